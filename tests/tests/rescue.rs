@@ -9,6 +9,8 @@ use client_fltk::model::Target;
 use serde_json::Value;
 use tests::cluster::{Cluster, Node, bare_command, run_to_end};
 use tests::device::Device;
+use tests::machines::addresses;
+use tests::proxy::free_address;
 use tests::wait_until;
 
 /// Exit code of a server that was removed from its cluster.
@@ -132,6 +134,47 @@ fn all_servers_are_gone_and_a_backup_is_left() {
     // The restored server has taken no harm.
     grow(&mut cluster, 0);
     cluster.stop();
+}
+
+/// Makes a backup on the first server, kills all servers, and starts a restored one at the address of the first.
+/// Returns the old first server, moved to another address.
+fn replace_by_backup(cluster: &mut Cluster, name: &str) -> Node {
+    cluster.settle();
+    let mut restored = cluster.new_node(name);
+    let (file, secret) = (restored.dir.with_extension("backup"), restored.dir.with_extension("secret"));
+    fs::write(&secret, PASSPHRASE).unwrap();
+    let (file, secret) = (file.to_str().unwrap(), ("--passphrase-file", secret.as_path()));
+    node(&["backup", file, "--with-authority"], &[("--data-dir", &cluster.nodes[0].dir), secret]).unwrap();
+    cluster.nodes.iter().for_each(Node::kill);
+    let mut old = cluster.nodes.drain(..).next().unwrap();
+    node(&["restore", file], &[("--data-dir", &restored.dir), secret]).unwrap();
+    restored.set_address(old.address());
+    let restored = cluster.start_node(restored, None);
+    wait_until("its address to be listed", || addresses(restored) == [old.address().to_string()]);
+    old.set_address(free_address());
+    old
+}
+
+#[test]
+fn the_server_that_made_the_backup_is_removed_by_the_restored_one() {
+    let mut cluster = Cluster::start(3);
+    // The second time the old server is itself a restored one, and a majority alone.
+    for name in ["restored", "restored-again"] {
+        let old = replace_by_backup(&mut cluster, name);
+        let printed = old.fails(None, REMOVED);
+        assert!(printed.contains("restored from its backup"), "{printed}");
+        let recovered = node(&["recover"], &[("--data-dir", &old.dir)]).unwrap();
+        assert_eq!(recovered["same_authority"], false, "two clusters have one pin");
+    }
+    grow(&mut cluster, 0);
+
+    // A restored server that dials itself is not removed.
+    cluster.stop();
+    let restored = &mut cluster.nodes[0];
+    restored.args = vec!["--peers".into(), restored.address().to_string()];
+    restored.start(None);
+    wait_until("it to meet itself", || restored.printed().contains("this server itself answers there"));
+    restored.stop();
 }
 
 #[test]

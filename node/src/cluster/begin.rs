@@ -333,6 +333,7 @@ pub(super) async fn join(
                 begun: false,
                 removed_by: None,
                 recovered: false,
+                restored_ms: None,
                 former_pins,
                 acquaintances: acquaintances.keys.into_iter().map(|(node, key)| (node, Fingerprint(key))).collect(),
             };

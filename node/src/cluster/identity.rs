@@ -198,6 +198,10 @@ pub struct Identity {
     /// Whether `node recover` has made this node the only member, and it has not started since.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recovered: bool,
+    /// Time at which `node restore` made this directory, in milliseconds since 1970. Of two directories with one key,
+    /// the one that was restored last is the server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored_ms: Option<u64>,
     /// Keys of the members at the time when this node was let in. It accepts them before it has the cluster's log.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub acquaintances: BTreeMap<u64, Fingerprint>,
@@ -381,6 +385,7 @@ impl DataDir {
             begun: false,
             removed_by: None,
             recovered: false,
+            restored_ms: None,
             acquaintances: BTreeMap::new(),
             former_pins: Vec::new(),
         })

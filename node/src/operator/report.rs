@@ -305,14 +305,19 @@ pub fn restored(restored: &Restored) -> String {
         }
         false => "Clients need the new link that the server prints: the cluster has a new authority.",
     };
+    let maker = backup.name.as_deref().unwrap_or("the server that made the backup");
+    let fence = match same_authority {
+        true => {
+            format!(" It learns of its removal only if it reaches the restored server at the old address of {maker}.")
+        }
+        false => String::new(),
+    };
     format!(
         "Cluster {cluster} is restored as it was on {}, at entry {}.\n\nStart its first server, with --listen as before if that was \
          given:\n  node --data-dir {directory}\nThen start the others with empty data directories, each with the line of\n  \
-         node join-code --data-dir {directory}\n\n{links} Never start a server of the old cluster again, above \
-         all not the old one of {}: the restored server has its identity.",
+         node join-code --data-dir {directory}\n\n{links} Never start a server of the old cluster again.{fence}",
         moment(backup.time_ms),
         backup.index,
-        backup.name.as_deref().unwrap_or("the server that made the backup")
     )
 }
 

@@ -22,6 +22,9 @@ pub(super) mod close {
     pub(in crate::quic) const CLONE: u32 = 3;
     /// One of the two nodes lacks entries that it has promised to have.
     pub(in crate::quic) const FALLEN: u32 = 4;
+    /// Both ends have one key, and this end was restored from a backup. The reason is the time of the restoration:
+    /// milliseconds since 1970, in eight bytes, big-endian.
+    pub(in crate::quic) const RESTORED: u32 = 5;
 }
 
 impl Unwelcome {

@@ -88,6 +88,21 @@ impl Dialler {
         certificate.map_or(Recognition::Impostor, |certificate| self.acquaintance.recognise(node, &certificate))
     }
 
+    /// Whether the other end has proven the key of this node. It is then this process, a copy, or a restored server.
+    pub(super) fn has_own_key(&self, connection: &Connection) -> bool {
+        self.recognise(self.node, connection) == Recognition::Known
+    }
+
+    /// Evaluates the reason for which a server with this node's own key has closed a connection. A server that was
+    /// restored later than this one has taken its place.
+    pub(super) fn ended_by_own_key(&self, reason: &ConnectionError) {
+        let ConnectionError::ApplicationClosed(closed) = reason else { return };
+        let restored_ms = closed.reason[..].try_into().ok().map(u64::from_be_bytes);
+        if closed.error_code == VarInt::from_u32(close::RESTORED) && restored_ms > self.acquaintance.restored_ms() {
+            self.removed.send_replace(Some("the server that was restored from its backup".to_owned()));
+        }
+    }
+
     /// Checks the other side's hello against the promises that are remembered, and records its process.
     pub(super) async fn introduce(&self, hello: &Hello, connection: &Connection) -> io::Result<Introduced> {
         let introduced = self.lives.introduce(&*self.acquaintance, hello, connection).await;

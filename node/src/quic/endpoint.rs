@@ -350,6 +350,10 @@ async fn serve<H: Handler>(
         return Ok(());
     };
     let (mut send, hello, mut more) = tokio::time::timeout(DIAL_TIMEOUT, greeted(&connection)).await??;
+    if let Some(restored_ms) = us.acquaintance.restored_ms().filter(|_| us.has_own_key(&connection)) {
+        connection.close(VarInt::from_u32(close::RESTORED), &restored_ms.to_be_bytes());
+        return Ok(());
+    }
     if !certificate::is_node(&certificate, hello.node, &us.cluster_id) || hello.node == us.node {
         turn_away(&connection, &Admission::Stranger);
         return Ok(());

@@ -48,6 +48,9 @@ pub trait Acquaintance: Debug + Send + Sync + 'static {
     /// Other members' endorsements of this node's key, for a member that does not know it.
     fn endorsements(&self) -> Endorsements;
 
+    /// Time at which this node was restored from a backup, in milliseconds since 1970; `None` if it never was.
+    fn restored_ms(&self) -> Option<u64>;
+
     /// The first frame to the member `to`.
     fn hello(&self, to: u64) -> Hello;
 

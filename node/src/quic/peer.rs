@@ -446,9 +446,6 @@ pub(super) async fn visit(dialler: Arc<Dialler>, remote: SocketAddr) -> io::Resu
     let attempt = async {
         let connection = dialler.connect_any(remote).await?;
         let id = dialler.member_at(&connection).ok_or_else(|| io::Error::other("its certificate names no server"))?;
-        if id == dialler.node {
-            return Err(io::Error::other("this server itself answers there"));
-        }
         let _introduced = greeted(&dialler, id, &connection).await?;
         Ok(id)
     };
@@ -461,6 +458,14 @@ fn no_answer() -> io::Error {
 
 /// Exchanges hellos over a new connection. If it is closed instead, the reason may concern this node.
 async fn greeted(dialler: &Dialler, id: u64, connection: &Connection) -> io::Result<Introduced> {
+    if dialler.has_own_key(connection) {
+        // Such a hello is never answered. Only the reason for the refusal is of interest.
+        let _ = greet(dialler, dialler.node, connection, Recognition::Stranger).await;
+        if let Some(reason) = connection.close_reason() {
+            dialler.ended_by_own_key(&reason);
+        }
+        return Err(io::Error::other("this server itself answers there"));
+    }
     let recognition = dialler.recognise(id, connection);
     if recognition == Recognition::Impostor {
         // Nothing from an impostor is believed, not even its reason for closing.

@@ -190,6 +190,27 @@ pub(super) async fn visit(leadership: Leadership, given: Vec<String>) {
     }
 }
 
+/// Dials the address under which this node was `listed` at its start. A server that was restored from this node's backup
+/// answers there, and this node then ends as a removed one.
+///
+/// A node that has moved asks at once, because it may be a majority by itself. Every node asks until it reaches a majority.
+pub(super) async fn visit_own(leadership: Leadership, listed: String, present: String) {
+    // The outcome that matters arrives as a removal.
+    let visit = || async { drop(leadership.peers().visit(&listed).await) };
+    if listed != present {
+        visit().await;
+    }
+    let mut pause = VISIT_PAUSE_MIN;
+    loop {
+        tokio::time::sleep(pause).await;
+        if leadership.reaches_majority() {
+            return;
+        }
+        visit().await;
+        pause = (pause * 2).min(VISIT_PAUSE_MAX);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

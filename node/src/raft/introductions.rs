@@ -379,6 +379,10 @@ impl Acquaintance for Introductions {
         self.0.keys.recognise(node, certificate, is_member)
     }
 
+    fn restored_ms(&self) -> Option<u64> {
+        self.0.keys.restored_ms
+    }
+
     fn hello(&self, to: u64) -> Hello {
         let known = self.0.promises.known(to);
         Hello {

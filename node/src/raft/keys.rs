@@ -36,6 +36,8 @@ pub struct Keys {
     acquaintances: Arc<BTreeMap<u64, Fingerprint>>,
     /// Other members' endorsements of this node's key.
     endorsements: Arc<Mutex<Vec<Endorsement>>>,
+    /// Time at which this node's own key was taken from a backup, in milliseconds since 1970.
+    pub(super) restored_ms: Option<u64>,
 }
 
 impl Keys {
@@ -47,7 +49,14 @@ impl Keys {
         roster: watch::Receiver<Roster>,
         acquaintances: BTreeMap<u64, Fingerprint>,
     ) -> Self {
-        Keys { own, ca, roster, acquaintances: Arc::new(acquaintances), endorsements: Arc::default() }
+        Keys {
+            own,
+            ca,
+            roster,
+            acquaintances: Arc::new(acquaintances),
+            endorsements: Arc::default(),
+            restored_ms: None,
+        }
     }
 
     /// Pin of the newest authority in force; `None` before the first was replaced.
@@ -58,6 +67,11 @@ impl Keys {
     /// Newest rule level of any entry that is applied here.
     pub fn applied_rules(&self) -> u16 {
         self.roster.borrow().rule_level
+    }
+
+    /// Adds the time at which this node was restored from a backup, if it was.
+    pub fn restored(self, restored_ms: Option<u64>) -> Self {
+        Keys { restored_ms, ..self }
     }
 
     /// Adds the endorsements that this node has collected so far.

@@ -289,6 +289,7 @@ impl Consensus {
                 roster.clone(),
                 identity.acquaintances.clone(),
             )
+            .restored(identity.restored_ms)
             .endorsed(data.endorsements()?),
             identity.name.clone(),
             store.clone(),
@@ -296,6 +297,7 @@ impl Consensus {
             state.membership().1.nodes,
             trust_data,
         );
+        let listed = state.membership().1.nodes.into_iter().find(|member| member.id == identity.node);
         state.set_listener(listener);
         state.count_texts(quota)?;
         let files = Arc::new(StateFiles::open(&state_path, alarm.clone())?);
@@ -348,6 +350,9 @@ impl Consensus {
             tokio::spawn(restored::skip_numbers(leadership.clone(), proposer.clone(), life));
         }
         let reads = Reads::start(raft.clone(), leadership.clone(), applied.subscribe(), &alarm);
+        if let Some(listed) = listed {
+            tokio::spawn(addresses::visit_own(leadership.clone(), listed.address, me.address.clone()));
+        }
         let own = watch::Sender::new(me);
         // An address that an operator has chosen is not followed.
         if identity.advertise.is_none() && listen.ip().is_unspecified() {

@@ -103,7 +103,9 @@ pub fn restore(
     data.void_endorsements()?;
     let mut former_pins = manifest.former_pins.clone();
     former_pins.extend((!same_authority).then(|| manifest.pin.clone()));
-    data.keep(&Identity { founder: false, begun: true, former_pins, ..identity })?;
+    // The clock of a new machine may be wrong, and a restoration is later than its backup in any case.
+    let restored_ms = Some(Clock::system().unix_ms().max(manifest.time_ms.saturating_add(1)));
+    data.keep(&Identity { founder: false, begun: true, restored_ms, former_pins, ..identity })?;
     undo.0 = None;
     give_to_owner(data.path())?;
     Ok(Restored {
