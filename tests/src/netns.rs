@@ -33,10 +33,9 @@ const NETWORK6: u16 = 0xfd77;
 /// # Panics
 /// When the inner run of the test fails.
 pub fn on_separate_machines(name: &str, body: impl FnOnce()) {
-    let made = |command: &mut Command| command.output().is_ok_and(|output| output.status.success());
     let missing = if !made(Command::new("ip").arg("-V")) {
         "the program `ip` is missing (Debian: apt-get install iproute2)"
-    } else if made(Command::new("unshare").args(["--net", "true"])) {
+    } else if can_make_machines() {
         return body();
     } else if std::env::var_os(INSIDE).is_none()
         && made(Command::new("unshare").args(["--map-root-user", "--net", "true"]))
@@ -50,6 +49,15 @@ pub fn on_separate_machines(name: &str, body: impl FnOnce()) {
         "network namespaces can be made neither as this user nor in a user namespace"
     };
     not_run(name, missing);
+}
+
+/// Whether this process can make a [`Lan`] as it is, without a user namespace.
+pub fn can_make_machines() -> bool {
+    made(Command::new("unshare").args(["--net", "ip", "link", "add", "type", "veth"]))
+}
+
+fn made(command: &mut Command) -> bool {
+    command.output().is_ok_and(|output| output.status.success())
 }
 
 /// A namespace, and the process that holds it.

@@ -9,11 +9,13 @@
 //! node, and opens the door before the next start.
 //!
 //! Clients use the nodes' own addresses.
+//!
+//! With [`Network::on_machines`] every node has a network namespace to itself, and the doors are in one more.
 
 use std::collections::{HashMap, HashSet};
 use std::ffi::OsString;
 use std::io;
-use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
@@ -21,6 +23,7 @@ use std::thread;
 use std::time::Duration;
 
 use crate::cluster::{Cluster, Join, Node};
+use crate::netns::Machine;
 use crate::switch::{Shape, Switch};
 use crate::wait_for;
 
@@ -41,6 +44,8 @@ pub struct Network {
     ways: Arc<Ways>,
     /// Doors by the address on which the node itself listens.
     doors: HashMap<SocketAddr, Door>,
+    /// The machine of the doors, and then those for nodes. Empty on loopback.
+    machines: Vec<Machine>,
 }
 
 #[derive(Debug)]
@@ -65,12 +70,18 @@ struct Door {
 }
 
 impl Network {
+    /// A network whose doors are on the first machine, and whose nodes take the others. The caller runs on the first.
+    pub fn on_machines(machines: Vec<Machine>) -> Self {
+        Network { node_env: Vec::new(), ways: Arc::default(), doors: HashMap::new(), machines }
+    }
+
     /// Makes a door to the node that listens on `node`, and returns the address that the node must advertise.
     ///
     /// # Panics
     /// When no port is free.
     pub fn add_door(&mut self, node: SocketAddr) -> SocketAddr {
-        let (listener, socket) = wait_for("a port that is free for TCP and UDP", || both_ports().ok());
+        let host = self.machines.first().map_or(Ipv4Addr::LOCALHOST, Machine::ip);
+        let (listener, socket) = wait_for("a port that is free for TCP and UDP", || both_ports(host).ok());
         let address = listener.local_addr().expect("it is bound");
         let listener = Arc::new(Mutex::new(Some(listener)));
         self.doors.insert(node, Door { address, listener: listener.clone() });
@@ -139,8 +150,8 @@ fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     Ok(listener)
 }
 
-fn both_ports() -> io::Result<(TcpListener, UdpSocket)> {
-    let listener = listen(([127, 0, 0, 1], 0).into())?;
+fn both_ports(host: Ipv4Addr) -> io::Result<(TcpListener, UdpSocket)> {
+    let listener = listen((host, 0).into())?;
     let socket = UdpSocket::bind(listener.local_addr()?)?;
     socket.set_read_timeout(Some(LOOK))?;
     Ok((listener, socket))
@@ -151,7 +162,7 @@ fn both_ports() -> io::Result<(TcpListener, UdpSocket)> {
 /// # Panics
 /// When no port is free.
 pub fn free_address() -> SocketAddr {
-    let (listener, _socket) = wait_for("a port that is free for TCP and UDP", || both_ports().ok());
+    let (listener, _socket) = wait_for("a port that is free for TCP and UDP", || both_ports(Ipv4Addr::LOCALHOST).ok());
     listener.local_addr().expect("it is bound")
 }
 
@@ -201,9 +212,16 @@ pub fn add_node<'a>(cluster: &'a mut Cluster, network: &mut Network, name: &str)
 /// When no port is free.
 pub fn new_node(cluster: &Cluster, network: &mut Network, name: &str) -> Node {
     let mut node = cluster.new_node(name);
-    let address = free_address();
-    node.set_address(address);
+    let mut address = free_address();
     node.env.clone_from(&network.node_env);
+    if let Some((_, machines)) = network.machines.split_first() {
+        let is_free = |machine: &&Machine| cluster.nodes.iter().all(|node| node.address().ip() != machine.ip());
+        let machine = machines.iter().find(is_free).expect("there is a machine for each node");
+        address.set_ip(machine.ip().into());
+        node.machine = Some(machine.clone());
+        node = crate::machines::open(node);
+    }
+    node.set_address(address);
     node.args = vec!["--advertise".into(), network.add_door(address).to_string()];
     node
 }
@@ -225,7 +243,7 @@ fn pass_datagrams(door: &UdpSocket, node: SocketAddr, ways: &Arc<Ways>) {
         let socket = match towards.get(&peer) {
             Some(socket) => socket,
             None => {
-                let Ok(socket) = socket_towards(node) else { continue };
+                let Ok(socket) = door.local_addr().and_then(|at| socket_towards(at.ip(), node)) else { continue };
                 let (back, door, ways) = (socket.clone(), door.clone(), ways.clone());
                 thread::spawn(move || pass_answers(&back, &door, node, peer, &ways));
                 towards.entry(peer).or_insert(socket)
@@ -237,8 +255,8 @@ fn pass_datagrams(door: &UdpSocket, node: SocketAddr, ways: &Arc<Ways>) {
     }
 }
 
-fn socket_towards(node: SocketAddr) -> io::Result<Arc<UdpSocket>> {
-    let socket = UdpSocket::bind(SocketAddr::from(([127, 0, 0, 1], 0)))?;
+fn socket_towards(host: IpAddr, node: SocketAddr) -> io::Result<Arc<UdpSocket>> {
+    let socket = UdpSocket::bind((host, 0))?;
     socket.connect(node)?;
     socket.set_read_timeout(Some(LOOK))?;
     Ok(Arc::new(socket))

@@ -17,6 +17,9 @@ use crate::{now, wait_until};
 /// Longest absence of a node, even if the others have not purged enough.
 const ABSENCE_MAX: Duration = Duration::from_secs(90);
 
+/// Longest wait for a snapshot to arrive at a node that is to be killed while it installs one.
+const ARRIVAL_MAX: Duration = Duration::from_secs(5);
+
 /// Time for which clients keep using a node that is cut off.
 const CLIENTS_STAY: Duration = Duration::from_secs(3);
 
@@ -48,6 +51,9 @@ impl Campaign<'_> {
         let purged = self.until_purged(Some(victim), has);
         match away {
             Away::Dead => {
+                if purged {
+                    self.kill_installing(node);
+                }
                 self.start(&[node]);
                 pass(step.then);
                 self.end(&[node], Node::kill);
@@ -63,6 +69,20 @@ impl Campaign<'_> {
         if away != Away::Dead {
             self.make_lead(victim);
         }
+    }
+
+    /// Starts a node that needs a snapshot, and kills it as soon as the snapshot has arrived in full.
+    fn kill_installing(&self, node: &Node) {
+        self.watch.turns(node);
+        self.network.open(node.address());
+        let (received, deadline) = (node.dir.join("received.db"), now() + ARRIVAL_MAX);
+        let _ready = node.spawn(None);
+        // A small snapshot is installed within milliseconds, and its file is gone then.
+        while !received.exists() && now() < deadline {
+            pass(Duration::from_millis(1));
+        }
+        self.end(&[node], Node::kill);
+        self.event(&if received.exists() { "  killed while installing" } else { "  killed, but not while installing" });
     }
 
     /// Cuts a node off from all other nodes, but not from its clients.

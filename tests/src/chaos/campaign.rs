@@ -4,16 +4,19 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::atomic::Ordering::Relaxed;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use super::devices;
 use super::report::Report;
 use super::rng::Rng;
 use super::schedule::{Blow, Cut, Fault, FaultStep, Schedule, Victims};
 use super::watch::Watch;
 use super::workload::Workload;
 use super::{Hogs, Violations, pass};
-use crate::cluster::{Cluster, Node};
+use crate::cluster::{Cluster, Node, built};
+use crate::netns::{Lan, can_make_machines};
 use crate::oracle::WriteOutcome;
 use crate::proxy::{self, Network};
 use crate::{now, wait_until};
@@ -71,20 +74,33 @@ pub struct Outcome {
     pub last_events: Vec<String>,
 }
 
-/// Runs a campaign. `progress` receives a line for each event.
+/// Runs a campaign. `progress` receives a line for each event. If this process may make network namespaces, every
+/// node gets a machine of its own, and the clients share another.
 ///
 /// # Panics
 /// When the cluster does not start, or no fault has the name in `only`.
-pub fn run(settings: &Settings, progress: &dyn Fn(&str)) -> Outcome {
+pub fn run(settings: &Settings, progress: &(dyn Fn(&str) + Sync)) -> Outcome {
+    if !can_make_machines() {
+        progress("NOT RUN: the faults `unplug`, because network namespaces need root and the program `ip`");
+        return run_on(None, settings, progress);
+    }
+    // A build may need the real network.
+    built("node");
+    let lan = Lan::new(u8::try_from(settings.nodes + 1).expect("a cluster has few nodes"));
+    lan.machines[0].run(|| run_on(Some(&lan), settings, progress))
+}
+
+fn run_on(lan: Option<&Lan>, settings: &Settings, progress: &dyn Fn(&str)) -> Outcome {
     let found = Violations::default();
     let mut rng = Rng::new(settings.seed);
     let schedule = Schedule::new(rng.bits(), settings.nodes, settings.length >= LONG, settings.only.as_deref());
     let schedule = schedule.unwrap_or_else(|names| panic!("{names}"));
-    let mut network = Network::default();
+    let mut network = lan.map_or_else(Network::default, |lan| Network::on_machines(lan.machines.clone()));
     network.node_env.push(("SAMIRA_TEST_LOG_ENTRIES".into(), settings.log_entries.clone().into()));
     let (cluster, network) = proxy::start_in(network, settings.nodes);
     let addresses = cluster.nodes.iter().map(Node::address).collect();
-    let workload = Workload::start(addresses, settings.clients, settings.rate, &mut rng, &found);
+    let mut workload = Workload::start(addresses, settings.clients, settings.rate, &mut rng, &found);
+    devices::start(&mut workload, &cluster, &mut rng);
     let mut watch = Watch::new(found.clone());
     cluster.nodes.iter().for_each(|node| watch.add(node));
     let began = now();
@@ -93,6 +109,7 @@ pub fn run(settings: &Settings, progress: &dyn Fn(&str)) -> Outcome {
         found: found.clone(),
         cluster,
         network,
+        lan,
         workload,
         watch,
         began,
@@ -113,6 +130,7 @@ pub(super) struct Campaign<'a> {
     pub(super) found: Violations,
     pub(super) cluster: Cluster,
     pub(super) network: Network,
+    lan: Option<&'a Lan>,
     pub(super) workload: Workload,
     pub(super) watch: Watch,
     began: Instant,
@@ -142,6 +160,9 @@ impl Campaign<'_> {
                 return;
             }
             pass(step.pause);
+            if self.lan.is_none() && matches!(step.fault, Fault::Unplug(_)) {
+                continue;
+            }
             if self.recovering && step.fault.comes_alone() {
                 let gap = self.overcome();
                 self.gaps.entry(WHILE_RECOVERING.into()).or_default().push(gap);
@@ -234,6 +255,12 @@ impl Campaign<'_> {
                 self.network.heal();
                 if cut == Cut::Off(Victims::All) { Since::Return } else { Since::Fault }
             }
+            Fault::Unplug(whom) => {
+                let victims = self.choose(whom, &mut rng);
+                self.event(&format_args!("{} {} for {:?}", step.fault, self.names(&victims), step.hold));
+                self.unplug(&victims, step.hold);
+                if whom == Victims::All { Since::Return } else { Since::Fault }
+            }
             Fault::Hogs => {
                 self.event(&format_args!("{} for {:?}", step.fault, step.hold));
                 let hogs = Hogs::start(HOGS);
@@ -283,6 +310,11 @@ impl Campaign<'_> {
                 pass(step.hold);
                 self.start(&nodes);
             }
+            Blow::Interrupt => {
+                self.end(&nodes, Node::interrupt);
+                pass(step.hold);
+                self.start(&nodes);
+            }
             Blow::Freeze => {
                 nodes.iter().for_each(|node| node.freeze());
                 pass(step.hold);
@@ -296,6 +328,18 @@ impl Campaign<'_> {
                 self.start(&nodes);
             }
         }
+    }
+
+    fn unplug(&self, victims: &[usize], hold: Duration) {
+        let lan = self.lan.expect("the fault is left out without machines");
+        let machine = |&victim: &usize| {
+            let host = self.cluster.nodes[victim].address().ip();
+            lan.machines.iter().position(|machine| host == machine.ip()).expect("every node has a machine")
+        };
+        let machines: Vec<_> = victims.iter().map(machine).collect();
+        lan.cut_off(&machines);
+        pass(hold);
+        lan.reconnect(&machines);
     }
 
     fn cut(&self, cut: Cut, victims: &[usize], rng: &mut Rng) {
@@ -391,6 +435,7 @@ impl Campaign<'_> {
             refused: shared.ledger.count(WriteOutcome::Refused),
             unknown: shared.ledger.count(WriteOutcome::Unknown),
             deleted: shared.ledger.deleted(),
+            of_devices: shared.of_devices.load(Relaxed),
             accounts: shared.accounts.count(),
             entries: self.entries,
             snapshots,

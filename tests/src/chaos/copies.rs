@@ -47,6 +47,8 @@ impl Campaign<'_> {
         let mut clone = Node::new(copy.parent().expect("it lies in the cluster's directory"), &node.name);
         clone.dir = copy;
         clone.env.clone_from(&node.env);
+        clone.machine.clone_from(&node.machine);
+        clone.set_address((node.address().ip(), 0).into());
         let (from, of_clone) = (node.printed().len(), clone.printed().len());
         let _ready = clone.spawn(None);
         wait_until(&format!("{} or a copy of it to stop", node.name), || !clone.is_running() || !node.is_running());

@@ -4,6 +4,7 @@
 //! * [`campaign`]: causes the faults, and measures how long no write succeeds. The longer faults have files of their
 //!   own: `absence`, `members` (blank nodes that join) and `copies` (of data directories).
 //! * [`workload`], [`pace`]: clients that write all the time and record the replies.
+//! * `devices`: people on the client library, who must never be logged out.
 //! * [`watch`]: compares the status reports of all nodes at every moment.
 //! * [`accounts`] and [`crate::oracle`]: compare the recorded replies with every database at the end.
 //! * [`report`]: the results of a campaign.
@@ -13,6 +14,7 @@ mod absence;
 pub mod accounts;
 pub mod campaign;
 mod copies;
+mod devices;
 pub mod endurance;
 mod members;
 pub mod pace;

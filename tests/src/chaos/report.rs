@@ -27,6 +27,8 @@ pub struct Report {
     pub unknown: usize,
     /// Number of messages with an acknowledged deletion.
     pub deleted: usize,
+    /// Number of acknowledged messages from devices, which have only their tokens to log in.
+    pub of_devices: u64,
     /// Number of accounts that clients tried to create.
     pub accounts: usize,
     /// Index of the last log entry.
@@ -61,6 +63,7 @@ impl Report {
             "messages": {
                 "acknowledged": self.stored, "refused": self.refused, "unknown": self.unknown, "deleted": self.deleted
             },
+            "messages_of_devices": self.of_devices,
             "accounts": self.accounts,
             "entries": self.entries,
             "snapshots_sent": self.snapshots,
@@ -89,8 +92,8 @@ impl fmt::Display for Report {
         writeln!(f, "(interruption of writing; where a majority was struck, counted from its return)")?;
         writeln!(
             f,
-            "messages: {} acknowledged, {} refused, {} unknown, {} deleted again; {} accounts",
-            self.stored, self.refused, self.unknown, self.deleted, self.accounts
+            "messages: {} acknowledged ({} of devices), {} refused, {} unknown, {} deleted again; {} accounts",
+            self.stored, self.of_devices, self.refused, self.unknown, self.deleted, self.accounts
         )?;
         writeln!(
             f,
@@ -98,7 +101,7 @@ impl fmt::Display for Report {
             self.entries, self.snapshots, self.elections.leaders, self.elections.term, self.elections.shared_terms
         )?;
         if self.violations.is_empty() {
-            write!(f, "verdict: nothing lost, doubled or reordered; all replicas equal")
+            write!(f, "verdict: nothing lost, doubled or reordered; nobody logged out; all replicas equal")
         } else {
             write!(f, "verdict: VIOLATED\n  {}", self.violations.join("\n  "))
         }

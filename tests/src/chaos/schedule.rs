@@ -31,6 +31,8 @@ pub enum Blow {
     Kill,
     /// A clean stop, and a start after some time.
     Stop,
+    /// SIGINT, as from Ctrl-C, and a start after some time.
+    Interrupt,
     /// SIGSTOP, and SIGCONT after some time.
     Freeze,
     /// SIGSTOP, then `kill -9`, and a start after some time.
@@ -63,7 +65,7 @@ impl Cut {
 /// Ways in which a node is away until the others have purged the part of the log that it lacks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Away {
-    /// The process is killed and started again, and killed once more while it catches up.
+    /// The process is killed and started again, and killed both while it installs a snapshot and soon afterwards.
     Dead,
     /// The process is frozen. Afterwards the node is made leader.
     Frozen,
@@ -92,6 +94,8 @@ pub enum Fault {
     Cloned,
     /// Datagrams between nodes are lost. All processes and their clients continue.
     Network(Cut),
+    /// The victims' machines are cut off in the kernel: from nodes and clients, for UDP and TCP. This needs namespaces.
+    Unplug(Victims),
     /// Programs beside the cluster take all processors.
     Hogs,
 }
@@ -114,6 +118,7 @@ impl fmt::Display for Fault {
         let blow = |blow| match blow {
             Blow::Kill => "kill",
             Blow::Stop => "stop",
+            Blow::Interrupt => "interrupt",
             Blow::Freeze => "freeze",
             Blow::FreezeThenKill => "freeze, then kill",
         };
@@ -130,12 +135,14 @@ impl fmt::Display for Fault {
             Self::Network(Cut::Deaf(victims)) => write!(f, "deafen {}", name(victims)),
             Self::Network(Cut::Mute(victims)) => write!(f, "mute {}", name(victims)),
             Self::Network(Cut::Pair) => f.write_str("cut a follower from the leader"),
+            Self::Unplug(victims) => write!(f, "unplug {}", name(victims)),
             Self::Successors(how) => write!(f, "{} leaders in a row", blow(how)),
             Self::Replacement => f.write_str("replace a node by a blank one"),
             Self::KilledJoining => f.write_str("replace a node, killed while joining"),
             Self::LostTwice => f.write_str("lose the disk of a node twice"),
             Self::Restored => f.write_str("put an older copy of a node back"),
             Self::Cloned => f.write_str("start a copy beside a node"),
+            Self::Absence(Away::Dead, Victims::Leader) => f.write_str("long absence of the leader, killed again"),
             Self::Absence(Away::Dead, _) => f.write_str("long absence, killed catching up"),
             Self::Absence(Away::Frozen, victims) => write!(f, "long freeze of {}, then it leads", name(victims)),
             Self::Absence(Away::Cut, victims) => write!(f, "long cut of {}, then it leads", name(victims)),
@@ -205,6 +212,9 @@ fn kinds(nodes: usize) -> Vec<Fault> {
         Strike(Stop, Leader),
         Strike(Stop, Follower),
         Strike(Stop, All),
+        Strike(Interrupt, Leader),
+        Strike(Interrupt, Follower),
+        Strike(Interrupt, All),
         Strike(Kill, Majority),
         Strike(Kill, All),
         Strike(Freeze, Majority),
@@ -219,6 +229,9 @@ fn kinds(nodes: usize) -> Vec<Fault> {
         Network(Cut::Mute(Follower)),
         Network(Cut::Pair),
         Network(Cut::Off(All)),
+        Unplug(Leader),
+        Unplug(Follower),
+        Unplug(All),
         Replacement,
         KilledJoining,
         LostTwice,
@@ -228,10 +241,9 @@ fn kinds(nodes: usize) -> Vec<Fault> {
     ];
     if nodes >= 5 {
         kinds.extend([Kill, Stop, Freeze, FreezeThenKill].map(|blow| Strike(blow, Minority)));
-        kinds.push(Network(Cut::Off(Minority)));
+        kinds.extend([Network(Cut::Off(Minority)), Unplug(Minority)]);
     }
-    kinds.push(Absence(Away::Dead, Follower));
-    for away in [Away::Frozen, Away::Cut] {
+    for away in [Away::Dead, Away::Frozen, Away::Cut] {
         kinds.extend([Leader, Follower].map(|victims| Absence(away, victims)));
     }
     kinds
@@ -249,8 +261,10 @@ impl Iterator for Schedule {
         let (rng, times) = (&mut self.rng, if self.long { 1 } else { 4 });
         let hold = match fault {
             // Half of these are near the election timeouts, where a wrong decision is likeliest, the others far longer.
-            Fault::Strike(Blow::Freeze, _) | Fault::Network(_) if rng.one_in(2) => rng.millis(200..=900),
-            Fault::Strike(Blow::Freeze, _) | Fault::Network(_) => rng.millis(900..=6000 / times),
+            Fault::Strike(Blow::Freeze, _) | Fault::Network(_) | Fault::Unplug(_) if rng.one_in(2) => {
+                rng.millis(200..=900)
+            }
+            Fault::Strike(Blow::Freeze, _) | Fault::Network(_) | Fault::Unplug(_) => rng.millis(900..=6000 / times),
             Fault::Successors(_) => rng.millis(50..=600),
             Fault::Hogs => rng.millis(500..=4000 / times),
             // A third of the nodes start again at once, as under a supervisor, the others after a while.

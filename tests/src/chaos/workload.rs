@@ -31,8 +31,11 @@ use crate::oracle::{Ledger, Turn, WriteOutcome};
 /// Requests that a writer has under way together, for one writer after the other.
 const WINDOWS: [usize; 4] = [1, 8, 1, 32];
 
-/// Pause between two looks at a list of conversations, and between two sign-ups.
-const LOOK_PAUSE: Duration = Duration::from_millis(100);
+/// Shortest pause between two looks at a list of conversations, and between two sign-ups.
+const LOOK_PAUSE_MIN: Duration = Duration::from_millis(100);
+
+/// Fewest messages of the writers during such a pause. Without this, password hashes would be most of a light load.
+const MESSAGES_PER_LOOK: u64 = 30;
 
 /// Pause before the next node is tried.
 const SEAT_PAUSE: Duration = Duration::from_millis(20);
@@ -51,10 +54,14 @@ pub struct Shared {
     pub accounts: Accounts,
     /// Instants at which messages were acknowledged.
     pub pulse: Pulse,
-    gate: Gate,
+    /// Number of acknowledged messages from devices.
+    pub of_devices: AtomicU64,
+    /// Pause between two turns of the clients that are no writers.
+    pub(super) look_pause: Duration,
+    pub(super) gate: Gate,
     /// Whether writers leave out their pauses.
     hurry: AtomicBool,
-    violations: Violations,
+    pub(super) violations: Violations,
     addresses: RwLock<Vec<SocketAddr>>,
     conversations: Vec<Counts>,
 }
@@ -92,22 +99,15 @@ impl Workload {
             ledger: Ledger::default(),
             accounts: Accounts::default(),
             pulse: Pulse::default(),
+            of_devices: AtomicU64::new(0),
+            look_pause: LOOK_PAUSE_MIN.max(Duration::from_millis(1000 * MESSAGES_PER_LOOK / rate.max(1) as u64)),
             gate: Gate::default(),
             hurry: AtomicBool::new(false),
             violations: found.clone(),
             addresses: RwLock::new(addresses),
             conversations: (0..pairs).map(|_| Counts::default()).collect(),
         });
-        let mut threads = Vec::new();
-        let mut spawn = |run: Box<dyn FnOnce(Arc<Shared>) + Send>| {
-            let shared = shared.clone();
-            shared.gate.enter();
-            threads.push(thread::spawn(move || {
-                let shared_too = shared.clone();
-                run(shared_too);
-                shared.gate.leave();
-            }));
-        };
+        let mut workload = Self { shared, threads: Vec::new() };
         for id in 0..clients {
             let (pair, window) = (id % pairs, WINDOWS[id % WINDOWS.len()]);
             let is_first = id / pairs != 1;
@@ -115,17 +115,27 @@ impl Workload {
             let turn_pause = Duration::from_secs(1) * u32::try_from(window * clients).unwrap_or(u32::MAX)
                 / u32::try_from(rate.max(1)).unwrap_or(u32::MAX);
             let (codec, rng) = (Codec::LEGACY[id % Codec::LEGACY.len()], rng.branch());
-            spawn(Box::new(move |shared| {
+            workload.spawn(move |shared| {
                 Writer { id, me, peer, pair, is_first, window, turn_pause, codec, rng, shared, next: 0 }.run();
-            }));
+            });
         }
         for pair in 0..pairs {
             let rng = rng.branch();
-            spawn(Box::new(move |shared| look(pair, rng, &shared)));
+            workload.spawn(move |shared| look(pair, rng, &shared));
         }
         let rng = rng.branch();
-        spawn(Box::new(move |shared| come_and_go(rng, &shared)));
-        Self { shared, threads }
+        workload.spawn(move |shared| come_and_go(rng, &shared));
+        workload
+    }
+
+    /// Starts one more client, which has to pass the gate before each of its turns.
+    pub(super) fn spawn(&mut self, run: impl FnOnce(Arc<Shared>) + Send + 'static) {
+        let shared = self.shared.clone();
+        shared.gate.enter();
+        self.threads.push(thread::spawn(move || {
+            run(shared.clone());
+            shared.gate.leave();
+        }));
     }
 
     /// Sets the nodes that clients may use from now on.
@@ -451,7 +461,7 @@ fn look(pair: usize, mut rng: Rng, shared: &Shared) {
                      and at most {deleted} deleted"
                 ));
             }
-            pass(LOOK_PAUSE);
+            pass(shared.look_pause);
         }
     }
 }
@@ -469,6 +479,6 @@ fn come_and_go(mut rng: Rng, shared: &Shared) {
             let deleted = client.delete_user(&name);
             shared.accounts.deleted(&name, WriteOutcome::by(&deleted));
         }
-        pass(LOOK_PAUSE);
+        pass(shared.look_pause);
     }
 }

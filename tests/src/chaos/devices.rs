@@ -1,0 +1,68 @@
+//! People on the client library, who type their passwords once and must never be asked again.
+//!
+//! The other clients of a campaign log in anew on each connection, so they would not notice a lost token.
+
+use std::sync::atomic::Ordering::Relaxed;
+
+use client_fltk::command::{Answer, Command};
+use client_fltk::model::{LinkState, Target};
+
+use super::pass;
+use super::rng::Rng;
+use super::workload::{Shared, Workload};
+use crate::cluster::Cluster;
+use crate::device::Device;
+use crate::oracle::{Turn, WriteOutcome};
+use crate::{PATIENCE, now};
+
+/// Each of these people writes to the next one.
+const PEOPLE: [&str; 3] = ["dora", "emil", "finn"];
+
+/// Mean number of messages between two starts of a device's program. Each start exchanges the token.
+const MESSAGES_PER_START: usize = 10;
+
+/// Signs the people up, and adds their devices to the workload.
+pub(super) fn start(workload: &mut Workload, cluster: &Cluster, rng: &mut Rng) {
+    let node = &cluster.nodes[0];
+    // The profiles lie beside the data directories, and are kept with them as evidence.
+    let devices = PEOPLE.map(|name| Device::signed_up(&node.dir.with_file_name(name), node, name));
+    for (person, device) in devices.into_iter().enumerate() {
+        let rng = rng.branch();
+        workload.spawn(move |shared| shared.violations.guard(|| write(person, device, rng, &shared)));
+    }
+}
+
+/// Sends one message after the other until the campaign ends.
+fn write(person: usize, mut device: Device, mut rng: Rng, shared: &Shared) {
+    let (name, to) = (PEOPLE[person], PEOPLE[(person + 1) % PEOPLE.len()]);
+    for number in 0.. {
+        let is_last = !shared.gate.pass();
+        // The first start forgets the password. The last one proves that the token in the profile is still good.
+        if number == 0 || is_last || rng.one_in(MESSAGES_PER_START) {
+            device.cut();
+            device.resume();
+        }
+        let (text, began) = (format!("{name}.{number}"), now());
+        let ticket = device.send(Command::Send { to: Target::Username(to.into()), text: text.as_str().into() });
+        let answer = loop {
+            device.turn();
+            let link = &device.model.link;
+            let is_out = matches!(link.state, LinkState::LogInNeeded { .. } | LinkState::Stopped { .. });
+            assert!(!is_out, "{name} was logged out: {link:?}");
+            assert!(began.elapsed() < PATIENCE, "`{text}` is not stored after {PATIENCE:?}: {link:?}");
+            if let Some(answer) = device.answer(ticket) {
+                break answer;
+            }
+            if !shared.violations.is_empty() {
+                return;
+            }
+        };
+        assert!(matches!(answer, Ok(Answer::Stored { .. })), "`{text}` is not stored: {answer:?}");
+        shared.ledger.note(&text, Turn { writer: person, number }, began, WriteOutcome::Stored);
+        shared.of_devices.fetch_add(1, Relaxed);
+        if is_last {
+            return;
+        }
+        pass(shared.look_pause);
+    }
+}
