@@ -235,7 +235,7 @@ fn config(log: LogEntries) -> Config {
         replication_lag_threshold: log.kept,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(log.between_snapshots),
         max_in_snapshot_log_to_keep: log.kept,
-        purge_batch_size: 256,
+        purge_batch_size: log.kept.min(256),
         // Elections begin in [`candidacy`].
         enable_elect: false,
         ..Config::default()
