@@ -26,6 +26,7 @@
 //! * [`oracle`]: compares the replies that clients received with the database of every node.
 //! * [`mod@bench`], [`chaos`], [`siege`]: measurements, campaigns of random faults, and attacks. The program of the
 //!   same name runs each.
+//! * [`crashes`]: a power failure after every call to the disk, also with a program of its name.
 //!
 //! The scenarios are in `tests/tests/`, one file per kind of trouble. No scenario sleeps: each waits for a condition
 //! with a deadline.
@@ -34,6 +35,7 @@ pub mod bench;
 pub mod chaos;
 pub mod clock;
 pub mod cluster;
+pub mod crashes;
 pub mod desktop;
 pub mod device;
 pub mod disk;

@@ -43,6 +43,8 @@ enum Task {
     Fuzz(fuzz::Args),
     /// Break a local cluster again and again under load, and check that every promise is kept
     Chaos(cargo::Handed),
+    /// Cut the power after every call to a node's disk, and check that it starts and has lost nothing
+    Crashes(cargo::Handed),
     /// Attack a local cluster in every known way, and measure what its other users notice
     Siege(cargo::Handed),
     /// Restart every node of a local cluster, one after the other, and measure what people notice
@@ -79,6 +81,7 @@ fn command() -> Result<()> {
         Some(Task::Bench(args)) => bench::run(&args),
         Some(Task::Fuzz(args)) => fuzz::run(&args),
         Some(Task::Chaos(args)) => chaos::run(&args),
+        Some(Task::Crashes(args)) => cargo::hand_over("crashes", false, &args.args),
         Some(Task::Siege(args)) => cargo::hand_over("siege", true, &args.args),
         Some(Task::Rolling(cargo::Handed { args })) => {
             cargo::hand_over("bench", true, [vec!["rolling".into()], args].concat())

@@ -1,11 +1,12 @@
 //! A bad disk for tests. The library is loaded into the real `node` with `LD_PRELOAD`, and replaces the calls that
 //! write and flush files.
 //!
-//! Two environment variables of the process control it:
+//! These environment variables of the process control it:
 //!
 //! * `DISKFAULTS_DIR`: the node's data directory. Files elsewhere, the node's log file and its sockets are left alone.
 //! * `DISKFAULTS_RULES`: a file with the faults, see [`rules`]. It is read before each call, so a test can change it
 //!   at any time. Every fault that happens is appended as a line to a file of the same name with the suffix `.fired`.
+//! * `DISKFAULTS_JOURNAL`, if it is set: a file that receives every change of the directory, see [`journal`].
 //!
 //! A process that is killed loses nothing, because the kernel has its writes. So the library can also simulate a power
 //! failure, see [`power`]. It remembers the bytes that every write since the last flush has replaced. When the power
@@ -16,16 +17,18 @@
 #![cfg(target_os = "linux")]
 #![expect(unsafe_code, reason = "functions of the C library cannot be replaced without; each use says why it is sound")]
 
+mod journal;
 mod power;
 mod rules;
 mod sys;
 
-use std::ffi::{c_int, c_void};
+use std::ffi::{CStr, c_char, c_int, c_void};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use libc::{iovec, off_t, size_t, ssize_t};
 
+use self::journal::Effect;
 use self::power::Power;
 use self::rules::{Action, Operation, Rules};
 use self::sys::Watched;
@@ -65,12 +68,20 @@ struct Call<'a> {
     range: Option<(Option<off_t>, usize)>,
     /// For a write, a function that does only the first half of it.
     half: Option<&'a dyn Fn()>,
+    /// Effect for the journal. A read has none, and that of `writev` is not recorded, because no database uses it.
+    effect: Option<Effect>,
 }
 
 /// Runs the call with `real`, unless a rule for this file demands a fault.
 fn through(call: &Call<'_>, real: impl FnOnce() -> ssize_t) -> ssize_t {
     let Some(settings) = settings() else { return real() };
-    let Some(file) = sys::watched(call.fd, &settings.directory) else { return real() };
+    let Some(file) = sys::watched(call.fd, &settings.directory) else {
+        if call.operation == Operation::Flush && journal::path().is_some() {
+            let _in_order = DISK.lock().unwrap_or_else(PoisonError::into_inner);
+            journal::note_directory(call.fd, &settings.directory);
+        }
+        return real();
+    };
     let mut disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
     let disk = &mut *disk;
     if let Some(text) = sys::read_file(&settings.rules) {
@@ -115,6 +126,9 @@ impl Disk {
             self.power.before_write(call.fd, file, offset.unwrap_or(file.length), count);
         }
         let result = real();
+        if let Some(effect) = call.effect {
+            journal::note_call(file, effect, result);
+        }
         if call.operation == Operation::Flush && result == 0 {
             self.power.flushed(file);
         }
@@ -123,7 +137,7 @@ impl Disk {
 }
 
 fn write_call<'a>(fd: c_int, offset: Option<off_t>, count: usize, half: &'a dyn Fn()) -> Call<'a> {
-    Call { fd, operation: Operation::Write, range: Some((offset, count)), half: Some(half) }
+    Call { fd, operation: Operation::Write, range: Some((offset, count)), half: Some(half), effect: None }
 }
 
 /// Replaces the function of this name in the C library.
@@ -135,7 +149,8 @@ pub unsafe extern "C" fn pwrite64(fd: c_int, bytes: *const c_void, count: size_t
     let half = || {
         sys::pwrite(fd, bytes, count / 2, offset);
     };
-    through(&write_call(fd, Some(offset), count, &half), || sys::pwrite(fd, bytes, count, offset))
+    let effect = Some(Effect::Write(Some(offset), bytes));
+    through(&Call { effect, ..write_call(fd, Some(offset), count, &half) }, || sys::pwrite(fd, bytes, count, offset))
 }
 
 /// Replaces the function of this name in the C library.
@@ -158,7 +173,9 @@ pub unsafe extern "C" fn write(fd: c_int, bytes: *const c_void, count: size_t) -
     let half = || {
         sys::write(fd, bytes, count / 2);
     };
-    through(&write_call(fd, sys::position(fd), count, &half), || sys::write(fd, bytes, count))
+    let offset = sys::position(fd);
+    let effect = Some(Effect::Write(offset, bytes));
+    through(&Call { effect, ..write_call(fd, offset, count, &half) }, || sys::write(fd, bytes, count))
 }
 
 /// Replaces the function of this name in the C library.
@@ -176,7 +193,7 @@ pub unsafe extern "C" fn writev(fd: c_int, pieces: *const iovec, count: c_int) -
 /// The caller keeps the contract of the replaced function.
 #[cfg_attr(not(test), unsafe(no_mangle))]
 pub unsafe extern "C" fn pread64(fd: c_int, bytes: *mut c_void, count: size_t, offset: off_t) -> ssize_t {
-    let call = Call { fd, operation: Operation::Read, range: None, half: None };
+    let call = Call { fd, operation: Operation::Read, range: None, half: None, effect: None };
     through(&call, || sys::pread(fd, bytes, count, offset))
 }
 
@@ -190,7 +207,7 @@ pub unsafe extern "C" fn ftruncate64(fd: c_int, length: off_t) -> c_int {
         let (from, to) = (old.min(length), old.max(length));
         (Some(from), usize::try_from(to - from).unwrap_or(0))
     });
-    let call = Call { fd, operation: Operation::Write, range, half: None };
+    let call = Call { fd, operation: Operation::Write, range, half: None, effect: Some(Effect::Truncate(length)) };
     narrow(through(&call, || sys::ftruncate(fd, length)))
 }
 
@@ -210,7 +227,7 @@ pub unsafe extern "C" fn ftruncate(fd: c_int, length: off_t) -> c_int {
 /// The caller keeps the contract of the replaced function.
 #[cfg_attr(not(test), unsafe(no_mangle))]
 pub unsafe extern "C" fn fdatasync(fd: c_int) -> c_int {
-    let call = Call { fd, operation: Operation::Flush, range: None, half: None };
+    let call = Call { fd, operation: Operation::Flush, range: None, half: None, effect: Some(Effect::Flush) };
     narrow(through(&call, || sys::fdatasync(fd)))
 }
 
@@ -220,8 +237,42 @@ pub unsafe extern "C" fn fdatasync(fd: c_int) -> c_int {
 /// The caller keeps the contract of the replaced function.
 #[cfg_attr(not(test), unsafe(no_mangle))]
 pub unsafe extern "C" fn fsync(fd: c_int) -> c_int {
-    let call = Call { fd, operation: Operation::Flush, range: None, half: None };
+    let call = Call { fd, operation: Operation::Flush, range: None, half: None, effect: Some(Effect::Flush) };
     narrow(through(&call, || sys::fsync(fd)))
+}
+
+/// Replaces the function of this name in the C library, for the journal only.
+///
+/// # Safety
+/// The caller keeps the contract of the replaced function.
+#[cfg_attr(not(test), unsafe(no_mangle))]
+pub unsafe extern "C" fn rename(old: *const c_char, new: *const c_char) -> c_int {
+    // SAFETY: by that contract both paths end with a zero byte.
+    let paths = unsafe { [CStr::from_ptr(old), CStr::from_ptr(new)] };
+    change_names(b"rename", &paths, || sys::rename(old, new))
+}
+
+/// Replaces the function of this name in the C library, for the journal only.
+///
+/// # Safety
+/// The caller keeps the contract of the replaced function.
+#[cfg_attr(not(test), unsafe(no_mangle))]
+pub unsafe extern "C" fn unlink(path: *const c_char) -> c_int {
+    // SAFETY: by that contract the path ends with a zero byte.
+    change_names(b"remove", &[unsafe { CStr::from_ptr(path) }], || sys::unlink(path))
+}
+
+/// Runs a call with `real`, and records it if all its paths are in the watched directory.
+fn change_names(kind: &[u8], paths: &[&CStr], real: impl FnOnce() -> c_int) -> c_int {
+    let Some(settings) = journal::path().and(settings()) else { return real() };
+    let names = paths.iter().map(|path| path.to_bytes().strip_prefix(&settings.directory[..])?.strip_prefix(b"/"));
+    let Some(words) = [Some(kind)].into_iter().chain(names).collect::<Option<Vec<_>>>() else { return real() };
+    let _in_order = DISK.lock().unwrap_or_else(PoisonError::into_inner);
+    let result = real();
+    if result == 0 {
+        journal::note(&words);
+    }
+    result
 }
 
 /// Converts a result for functions that return only 0 or -1.

@@ -162,6 +162,16 @@ pub(crate) fn ftruncate(fd: c_int, length: off_t) -> ssize_t {
     result(unsafe { libc::syscall(libc::SYS_ftruncate, fd, length) })
 }
 
+pub(crate) fn rename(old: *const c_char, new: *const c_char) -> c_int {
+    // SAFETY: the kernel checks the arguments, see `pwrite`.
+    unsafe { libc::renameat(libc::AT_FDCWD, old, libc::AT_FDCWD, new) }
+}
+
+pub(crate) fn unlink(path: *const c_char) -> c_int {
+    // SAFETY: the kernel checks the arguments, see `pwrite`.
+    unsafe { libc::unlinkat(libc::AT_FDCWD, path, 0) }
+}
+
 pub(crate) fn fsync(fd: c_int) -> ssize_t {
     // SAFETY: the kernel checks the arguments, see `pwrite`.
     result(unsafe { libc::syscall(libc::SYS_fsync, fd) })

@@ -1,0 +1,21 @@
+//! `cargo xtask crashes`: a power failure after every call that changes a node's disk.
+
+use std::process::ExitCode;
+
+use clap::Parser;
+use tests::crashes::{Settings, record, try_points};
+
+/// Cut the power after every call to the disk in a scripted run, and check that the node starts and has what it acknowledged
+#[derive(Parser)]
+#[command(name = "cargo xtask crashes")]
+struct Cli {
+    #[command(flatten)]
+    settings: Settings,
+}
+
+fn main() -> ExitCode {
+    let Cli { settings } = Cli::parse();
+    let report = try_points(&record(), &settings, &|line| println!("{line}"));
+    println!("\n{report}");
+    if report.failures.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}

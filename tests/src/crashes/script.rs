@@ -1,0 +1,238 @@
+//! The scripted run: three real nodes, of which the first two have their disks recorded.
+//!
+//! Each step checks that the event it is about has happened. A message counts as a node's promise only if no majority
+//! was possible without that node.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use wire::codec::Codec;
+use wire::legacy::Request;
+
+use super::journal::{self, DiskCall};
+use super::platter::{Image, Loss, Platter, read_image};
+use crate::cluster::{Cluster, Node, copy_files};
+use crate::disk::BadDisk;
+use crate::legacy_client::Client;
+use crate::oracle::{log_ends, messages, stored_texts};
+use crate::wait_for;
+
+/// Entries between two snapshots, and entries kept. Few entries make few calls.
+const LOG_ENTRIES: &str = "6,6";
+
+/// Data directory of an earlier build, whose state has an older format.
+const OLD: &str = "old/2026-12-20";
+
+/// Most messages that are sent to make nodes purge their logs.
+const FILLING_MAX: usize = 60;
+
+/// Time within which a leader appends a message, unless it has given up its office.
+const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Everything that one node has done to its disk, and has promised meanwhile.
+#[derive(Debug)]
+pub struct Recording {
+    pub(super) name: String,
+    /// Files before the first call.
+    pub(super) before: Image,
+    /// Calls with the offsets of their records in the journal.
+    pub(super) calls: Vec<(u64, DiskCall)>,
+    /// Promises with the length that the journal had when they were seen.
+    pub(super) promises: Vec<(u64, Promise)>,
+}
+
+/// Facts that a node must not forget.
+#[derive(Debug, Clone, Default, Hash)]
+pub(super) struct Promise {
+    pub(super) term: u64,
+    /// Texts of all messages so far, in their order.
+    pub(super) texts: Vec<String>,
+}
+
+/// Runs the script.
+///
+/// # Panics
+/// When a step fails, or a journal does not explain the files of its node.
+pub fn record() -> Vec<Recording> {
+    let mut script = Script { cluster: Cluster::empty(), recordings: Vec::new(), texts: Vec::new() };
+    script.migrate();
+    // The second node joins by a snapshot, because the first has purged its log.
+    script.write_until_purged(0);
+    script.join("joined", true);
+    script.write();
+    script.join("third", false);
+    script.truncate();
+    script.install();
+    script.finish()
+}
+
+struct Script {
+    cluster: Cluster,
+    /// Recordings of the first nodes, in the order of the nodes.
+    recordings: Vec<Recording>,
+    texts: Vec<String>,
+}
+
+impl Script {
+    /// Starts the first node on the directory of an earlier build.
+    fn migrate(&mut self) {
+        let old = Path::new(env!("CARGO_MANIFEST_DIR")).join(OLD);
+        let mut node = self.new_node("n1");
+        // A reader changes the files, so it gets a copy of its own.
+        let read = node.dir.with_extension("old");
+        copy_files(&old, &read);
+        self.texts = messages(&read).into_iter().map(|message| message.text).collect();
+        copy_files(&old, &node.dir);
+        self.watch(&mut node, Promise { term: 0, texts: self.texts.clone() });
+        let node = self.cluster.start_node(node, None);
+        Client::acquainted(node.address(), Codec::Json, ["scribe", "reader"]).expect("a single node serves");
+    }
+
+    fn join(&mut self, name: &str, is_recorded: bool) {
+        let mut node = self.new_node(name);
+        if is_recorded {
+            self.watch(&mut node, Promise::default());
+        }
+        let invitation = self.cluster.nodes[0].invite();
+        self.cluster.start_node(node, Some(&invitation));
+        self.cluster.wait_voters(self.cluster.nodes.len());
+    }
+
+    /// Lets the first node append an entry that no other receives, and that the next leader replaces.
+    fn truncate(&mut self) {
+        let chat = wait_for("an entry that only the first node has", || self.append_alone());
+        self.cluster.kill_together(&[1, 2]);
+        self.cluster.nodes[0].stop();
+        self.cluster.start_together(&[1, 2]);
+        self.write();
+        self.come_back(0);
+        let texts = stored_texts(&self.cluster.nodes[0], &chat);
+        assert!(self.texts.ends_with(&texts), "the entry was not truncated: {texts:?}");
+        self.write();
+    }
+
+    /// Freezes the followers of the first node, and sends it a message. Returns the conversation if the node has
+    /// appended the message. On a busy machine the node may have lost its office before.
+    fn append_alone(&mut self) -> Option<String> {
+        let (leader, nodes) = (self.cluster.leader(), &self.cluster.nodes);
+        if leader != 0 {
+            nodes[leader].stop();
+            nodes[leader].start(None);
+            return None;
+        }
+        let (mut client, chat) = self.scribe();
+        self.cluster.settle();
+        let newest = || log_ends(&nodes[0].dir).map(|(_, newest)| newest);
+        let before = newest();
+        let frame = client.encode(&Request::SendChatMessage {
+            chat_id: chat.as_str().into(),
+            sender: "scribe".into(),
+            content: "never committed".into(),
+        });
+        nodes[1..].iter().for_each(Node::freeze);
+        client.send_bytes(&frame).expect("the node serves");
+        if rig::wait::wait_for(APPEND_TIMEOUT, || (newest() > before).then_some(())).is_some() {
+            return Some(chat);
+        }
+        // The message ends with the process that holds it.
+        nodes[0].stop();
+        nodes[1..].iter().for_each(Node::thaw);
+        nodes[0].start(None);
+        None
+    }
+
+    /// Keeps the second node away until it needs a snapshot in place of its state.
+    fn install(&mut self) {
+        self.cluster.nodes[2].start(None);
+        self.cluster.settle();
+        let has = self.cluster.nodes[1].status().and_then(|status| status.last_log).expect("a voter has a log");
+        self.cluster.nodes[1].stop();
+        self.write_until_purged(has + 1);
+        self.come_back(1);
+        self.write();
+    }
+
+    /// Starts a node, and stops the third one, so that the next message needs both recorded nodes.
+    fn come_back(&self, place: usize) {
+        self.cluster.nodes[place].start(None);
+        self.cluster.settle();
+        self.cluster.nodes[2].stop();
+    }
+
+    fn write_until_purged(&mut self, index: u64) {
+        let mut scribe = self.scribe();
+        for _ in 0..FILLING_MAX {
+            self.send(&mut scribe);
+            if self.cluster.running().all(|node| log_ends(&node.dir).is_some_and(|(oldest, _)| oldest > index + 1)) {
+                return;
+            }
+        }
+        panic!("entry {index} is not purged after {FILLING_MAX} messages");
+    }
+
+    fn write(&mut self) {
+        self.send(&mut self.scribe());
+    }
+
+    /// A client of the leader, and its conversation.
+    fn scribe(&self) -> (Client, String) {
+        wait_for("a leader that serves", || {
+            let leader = self.cluster.nodes[self.cluster.leader()].address();
+            let mut client = Client::logged_in(leader, Codec::Json, "scribe").ok()?;
+            let chat = client.start_chat("scribe", "reader").ok()?;
+            Some((client, chat))
+        })
+    }
+
+    /// Sends a message, and notes it as a promise of all nodes that run.
+    fn send(&mut self, (client, chat): &mut (Client, String)) {
+        assert_eq!(self.cluster.running().count(), self.cluster.nodes.len() / 2 + 1, "a majority needs all of them");
+        let term = self.cluster.running().filter_map(Node::status).map(|status| status.term).min().unwrap_or(0);
+        let text = format!("message {}", self.texts.len());
+        client.send(chat, "scribe", &text).expect("a majority stores a message");
+        self.texts.push(text);
+        for (node, recording) in self.cluster.nodes.iter().zip(&mut self.recordings) {
+            if node.is_running() {
+                let length = fs::metadata(journal_path(node)).expect("the node has written").len();
+                recording.promises.push((length, Promise { term, texts: self.texts.clone() }));
+            }
+        }
+    }
+
+    fn new_node(&self, name: &str) -> Node {
+        let mut node = self.cluster.new_node(name);
+        node.env.push(("SAMIRA_TEST_LOG_ENTRIES".into(), LOG_ENTRIES.into()));
+        node
+    }
+
+    /// Records the disk of a node that has not started yet.
+    fn watch(&mut self, node: &mut Node, promise: Promise) {
+        // An acknowledgement that does not wait for its flush has to arrive before that flush is recorded.
+        BadDisk::under(node).set("log.db-wal flush 1+ slow:10");
+        node.env.push(("DISKFAULTS_JOURNAL".into(), journal_path(node).into()));
+        let (name, before) = (node.name.clone(), read_image(&node.dir));
+        self.recordings.push(Recording { name, before, calls: Vec::new(), promises: vec![(0, promise)] });
+    }
+
+    fn finish(mut self) -> Vec<Recording> {
+        self.cluster.settle();
+        self.cluster.stop();
+        for (node, recording) in self.cluster.nodes.iter().zip(&mut self.recordings) {
+            recording.calls = journal::parse(&fs::read(journal_path(node)).expect("the node has written"));
+            let mut platter = Platter::new(&recording.before);
+            recording.calls.iter().for_each(|(_, call)| platter.apply(call));
+            let mut images = [platter.image(Loss::Nothing), read_image(&node.dir)];
+            images.iter_mut().for_each(|image| image.retain(|_, bytes| !bytes.is_empty()));
+            assert!(images[0] == images[1], "{} has changed its files by a call that is not recorded", node.name);
+        }
+        let is_arrival = |call: &DiskCall| matches!(call, DiskCall::Rename(_, name) if name == "received.db");
+        let installed = self.recordings[1].calls.iter().filter(|(_, call)| is_arrival(call)).count();
+        assert!(installed >= 2, "the second node has installed {installed} snapshots");
+        self.recordings
+    }
+}
+
+fn journal_path(node: &Node) -> PathBuf {
+    node.dir.with_extension("journal")
+}

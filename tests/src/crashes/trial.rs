@@ -1,0 +1,56 @@
+//! One trial: a real node starts on the files that a power failure has left.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, Result, bail, ensure};
+use rig::wait::wait_for;
+use tempfile::TempDir;
+
+use super::platter::Image;
+use super::script::Promise;
+use crate::PATIENCE;
+use crate::cluster::{Cluster, Node, bare_command, run_to_end};
+use crate::oracle::messages;
+
+/// A directory for trials, in memory if the system has a place for that.
+pub(super) fn directory() -> TempDir {
+    tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a temporary directory")
+}
+
+/// Writes the files of an image into a directory, which is made if it is missing.
+pub(super) fn write_image(image: &Image, directory: &Path) -> Result<()> {
+    fs::create_dir_all(directory)?;
+    image.iter().try_for_each(|(name, bytes)| Ok(fs::write(directory.join(name), bytes)?))
+}
+
+/// Checks that a node starts on these files without help from others, and has kept its promise.
+pub(super) fn check(name: &str, image: &Image, promise: &Promise) -> Result<()> {
+    let directory = directory();
+    let mut node = Node::new(directory.path(), name);
+    node.args = vec!["--heal".into(), "false".into()];
+    write_image(image, &node.dir)?;
+    // A node that was not let in yet has to ask again.
+    let cluster = (!image.contains_key("node.json")).then(|| Cluster::start(1));
+    let _ready = node.spawn(cluster.as_ref().map(|cluster| cluster.nodes[0].invite()).as_ref());
+    let status = wait_for(PATIENCE, || if node.is_running() { node.status().map(Some) } else { Some(None) });
+    if !node.is_running() {
+        bail!("it does not start: {}", node.printed().lines().last().unwrap_or_default());
+    }
+    node.kill();
+    let term = status.flatten().context("it does not answer")?.term;
+    ensure!(term >= promise.term, "it has forgotten term {}, and is in term {term}", promise.term);
+    if promise.texts.is_empty() {
+        return Ok(());
+    }
+    // The node cannot know alone which entries are committed. A recovery applies all of them.
+    let output = run_to_end(bare_command().args(["recover", "--data-dir"]).arg(&node.dir));
+    ensure!(output.status.success(), "its log cannot be applied: {}", String::from_utf8_lossy(&output.stderr));
+    let texts: Vec<_> = messages(&node.dir).into_iter().map(|message| message.text).collect();
+    let (promised, last) = (promise.texts.len(), promise.texts.last());
+    ensure!(
+        texts.starts_with(&promise.texts),
+        "it has acknowledged {promised} messages up to {last:?}, and has {texts:?}"
+    );
+    Ok(())
+}

@@ -1,0 +1,29 @@
+//! Power failures at a sample of the calls to the disk; `cargo xtask crashes` tries all of them.
+
+use std::sync::LazyLock;
+
+use tests::crashes::{Recording, Report, Settings, record, try_points};
+
+static RECORDINGS: LazyLock<Vec<Recording>> = LazyLock::new(record);
+
+fn sample(ignore_flushes: Option<&str>) -> Report {
+    let ignore_flushes = ignore_flushes.map(Into::into);
+    let settings = Settings { seed: 1, one_in: 20, ignore_flushes, failures_max: 1, keep: None };
+    try_points(&RECORDINGS, &settings, &|_| {})
+}
+
+#[test]
+fn a_node_starts_after_a_power_failure_and_has_what_it_acknowledged() {
+    let report = sample(None);
+    eprintln!("{report}");
+    assert!(report.failures.is_empty() && report.starts > 100);
+}
+
+#[test]
+fn a_disk_that_ignores_flushes_is_found_out() {
+    for file in ["log.db-wal", "state.db"] {
+        let report = sample(Some(file));
+        eprintln!("{file}: {:?}", report.failures);
+        assert!(!report.failures.is_empty(), "{file}");
+    }
+}
