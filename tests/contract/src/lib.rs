@@ -28,6 +28,7 @@ pub struct KnownAccount {
     token: Token,
     last_seq: u64,
     cursor: u64,
+    conversation: u64,
 }
 
 /// Address of a node, and the codec to use.
@@ -111,7 +112,9 @@ pub fn with_a_majority(connector: Connector) -> Result<KnownAccount> {
     ensure!(first.last_seq == 0, "a new device has written something: {first:?}");
     let (mut bob, _) = connector.session(Credentials::SignUp("bob"))?;
     entries(connector, &first)?;
-    writes_happen_once(&mut ann)?;
+    tokens(connector)?;
+    let conversation = writes_happen_once(&mut ann)?;
+    ensure!(reads_are_stale(&mut ann, conversation)? == [false; 2], "nothing is stale with a majority");
     ensure!(sync(&mut bob, 0)?.texts == ["one", "two"], "a first sync hands over what is unread, in order");
     let what_happens = pushes(&mut ann, &mut bob);
     what_happens.context("what happens is pushed")?;
@@ -125,7 +128,7 @@ pub fn with_a_majority(connector: Connector) -> Result<KnownAccount> {
     drop(ann);
     let (_, session) =
         connector.session(Credentials::LogIn { name: "ann", password_of: "ann", device: first.device })?;
-    ensure!(session.device == first.device && session.last_seq >= 4, "a device goes on with its numbers: {session:?}");
+    ensure!(session.device == first.device && session.last_seq == 4, "a device goes on with its numbers: {session:?}");
     let token = session.token.context("no token")?;
     Ok(KnownAccount {
         name: "ann",
@@ -133,6 +136,7 @@ pub fn with_a_majority(connector: Connector) -> Result<KnownAccount> {
         token,
         last_seq: session.last_seq,
         cursor: caught_up.cursor,
+        conversation,
     })
 }
 
@@ -156,15 +160,30 @@ fn entries(connector: Connector, first: &Session) -> Result<()> {
     Ok(())
 }
 
-fn writes_happen_once(ann: &mut Client) -> Result<()> {
+/// Checks that a token outlives a lost reply, and ends with a logout.
+fn tokens(connector: Connector) -> Result<()> {
+    let (_, Session { device, token, .. }) =
+        connector.session(Credentials::LogIn { name: "bob", password_of: "bob", device: 0 })?;
+    let resume = Credentials::Resume { device, token: token.context("no token")? };
+    connector.session(resume)?;
+    let (mut client, again) = connector.session(resume).context("a token is good until its successor is used")?;
+    done(&mut client, Request::Logout(Default::default()))?;
+    let code = connector.refusal(Credentials::Resume { device, token: again.token.context("no token")? })?;
+    ensure!(code.remedy() == Remedy::LogIn, "after a logout: {code:?}");
+    Ok(())
+}
+
+/// Returns the conversation of the writes.
+fn writes_happen_once(ann: &mut Client) -> Result<u64> {
     let first = send(ann, "bob", "one", 1)?.map_err(refused)?;
     ensure!(send(ann, "bob", "one", 1)? == Ok(first), "a repeated write has the same answer");
     ensure!(send(ann, "bob", "three", 3)? == Err(Code::OutOfOrder), "a gap is refused, and uses no number up");
     let nobody = send(ann, "cyd", "to nobody", 2)?;
     ensure!(nobody.is_err_and(|code| code.remedy() == Remedy::GiveUp), "{nobody:?}");
+    ensure!(send(ann, "cyd", "to nobody", 2)? == nobody, "a repeated write has the same refusal");
     let second = send(ann, "bob", "two", 3)?.map_err(refused)?;
     ensure!(second == (first.0, first.1 + 1), "a refusal for good uses its number up: {second:?}");
-    Ok(())
+    Ok(first.0)
 }
 
 fn pushes(ann: &mut Client, bob: &mut Client) -> Result<()> {
@@ -203,7 +222,7 @@ fn pushes(ann: &mut Client, bob: &mut Client) -> Result<()> {
 /// # Errors
 /// The first rule that the node breaks.
 pub fn without_a_majority(connector: Connector, known: &KnownAccount) -> Result<()> {
-    let KnownAccount { name, device, token, last_seq, cursor } = *known;
+    let KnownAccount { name, device, token, last_seq, cursor, conversation } = *known;
     let log_in = |password_of| Credentials::LogIn { name, password_of, device };
     for credentials in [log_in(name), Credentials::Resume { device, token }] {
         let (mut client, session) = connector.session(credentials)?;
@@ -213,11 +232,15 @@ pub fn without_a_majority(connector: Connector, known: &KnownAccount) -> Result<
         ensure!(ahead.stale && !ahead.resync, "what this node does not know is no other history: {ahead:?}");
         let begun = sync(&mut client, 0)?;
         ensure!(begun.stale && begun.conversations == 1, "what is here is shown: {begun:?}");
+        ensure!(reads_are_stale(&mut client, conversation)? == [true; 2], "history and users are marked as stale");
         let refused = send(&mut client, "bob", "too early", last_seq + 1)?;
         ensure!(refused.is_err_and(|code| code.remedy() == Remedy::Retry), "{refused:?}");
         let refusal = history_refusal(&mut client, UNKNOWN_CONVERSATION)?;
         ensure!(refusal == Code::Unavailable, "a conversation may be news to this node: {refusal:?}");
     }
+    let (_, new) = connector.session(Credentials::LogIn { name, password_of: name, device: 0 })?;
+    let expected = Session { user: new.user, device: 0, token: None, last_seq: 0, stale: true };
+    ensure!(new == expected, "a new device may read, and is not remembered: {new:?}");
     let made_up = Credentials::Resume { device, token: Token([7; 24]) };
     for credentials in [log_in("somebody else"), made_up, Credentials::SignUp("dee")] {
         let code = connector.refusal(credentials)?;
@@ -239,6 +262,19 @@ pub fn again_with_a_majority(connector: Connector, known: &KnownAccount) -> Resu
 
 fn refused(code: Code) -> anyhow::Error {
     anyhow::anyhow!("refused: {code:?}")
+}
+
+/// Whether the history of a conversation and the list of users are marked as stale.
+fn reads_are_stale(client: &mut Client, conversation: u64) -> Result<[bool; 2]> {
+    let mut is_stale = |request| {
+        client.ask(request, |reply| match reply {
+            Reply::Messages(found) => Ok(found.stale),
+            Reply::Users(found) => Ok(found.stale),
+            other => anyhow::bail!("to a read: {other:?}"),
+        })
+    };
+    let history = request::History { conversation, limit: 1, ..Default::default() };
+    Ok([is_stale(Request::History(history))?, is_stale(Request::Users(Default::default()))?])
 }
 
 /// Reason why the node refuses to send the history of a conversation.

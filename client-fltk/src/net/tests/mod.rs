@@ -1,5 +1,6 @@
 //! Tests of the driver with nodes in this process.
 
+mod honesty;
 mod node;
 
 use std::collections::HashMap;
@@ -128,20 +129,6 @@ fn al_and_bo() -> (Node, u64, Program, u64) {
 
 fn stored(number: u64) -> Result<Answer, Failure> {
     Ok(Answer::Stored { conversation: 1, number })
-}
-
-/// The real node passes the same checks (`tests/tests/contract.rs`).
-#[test]
-fn the_node_of_these_tests_keeps_what_the_real_one_keeps() {
-    for codec in Codec::V2 {
-        let node = Node::start();
-        let connector = contract::Connector { address: node.address, codec };
-        let known = contract::with_a_majority(connector).unwrap();
-        node.world().stale = true;
-        contract::without_a_majority(connector, &known).unwrap();
-        node.world().stale = false;
-        contract::again_with_a_majority(connector, &known).unwrap();
-    }
 }
 
 #[test]

@@ -44,6 +44,8 @@ pub(crate) struct World {
     pub(crate) mute: bool,
     /// Answers `history` late, as a node does that asks the others first.
     pub(crate) slow_history: bool,
+    /// Changes each reply before it is sent, to show that the contract notices.
+    pub(crate) kindness: Option<Kindness>,
     /// Number of changes in one reply to `sync`.
     pub(crate) sync_limit: usize,
     /// Writes that were applied: device, number, text.
@@ -54,6 +56,9 @@ pub(crate) struct World {
     pub(crate) marks: Vec<(u64, u64, u64)>,
 }
 
+/// A change of replies by which a node is kinder than the real one.
+pub(crate) type Kindness = fn(&mut Reply<'_>);
+
 struct User {
     name: String,
     password: String,
@@ -62,8 +67,10 @@ struct User {
 struct KnownDevice {
     user: u64,
     token: [u8; 24],
+    /// Token with which the device has resumed last. It is good until its successor is used.
+    former_token: Option<[u8; 24]>,
     last_seq: u64,
-    replies: BTreeMap<u64, (u64, u64, u64)>,
+    replies: BTreeMap<u64, Result<(u64, u64, u64), Code>>,
 }
 
 #[derive(Default)]
@@ -183,7 +190,7 @@ impl Node {
     /// Makes the tokens of all devices worthless.
     pub(crate) fn forget_tokens(&self) {
         for device in self.world().devices.values_mut() {
-            device.token = [0xff; 24];
+            (device.token, device.former_token) = ([0xff; 24], None);
         }
     }
 
@@ -191,6 +198,7 @@ impl Node {
     pub(crate) fn swap_token(&self, token: Option<[u8; 24]>) -> [u8; 24] {
         let mut world = self.world();
         let device = world.devices.values_mut().next().unwrap();
+        device.former_token = None;
         std::mem::replace(&mut device.token, token.unwrap_or([0xff; 24]))
     }
 
@@ -481,11 +489,16 @@ impl World {
         cluster: &str,
     ) -> bool {
         let identity = server.identity().unwrap_or(Identity { user: 0, device: 0, read_only: false });
+        let kindness = self.kindness.unwrap_or(|_| {});
+        let reply_with = |stream: &mut TcpStream, mut reply: Reply<'_>| {
+            kindness(&mut reply);
+            send(stream, codec, &FromNode::Reply { re, reply: Some(reply) });
+        };
         let reply = match request {
             Request::Hello(_) => {
                 let nodes = self.nodes.iter().map(|address| item::Node { name: "n", address, leader: false }).collect();
                 let welcome = reply::Welcome { samira: 2, cluster, node: "n1", nodes, ..Default::default() };
-                send(stream, codec, &FromNode::Reply { re, reply: Some(Reply::Welcome(welcome)) });
+                reply_with(stream, Reply::Welcome(welcome));
                 return true;
             }
             Request::Signup(signup) => {
@@ -496,14 +509,14 @@ impl World {
                     error(Code::NameTaken)
                 } else {
                     let user = self.user(signup.username, signup.password);
-                    self.enter(id, server, user, 0)
+                    self.enter(id, server, user, 0, None)
                 }
             }
             Request::Login(login) => {
                 self.logins.push("login");
                 match self.user_named(login.username) {
                     Some(user) if self.users[user as usize - 1].password == login.password => {
-                        self.enter(id, server, user, login.device)
+                        self.enter(id, server, user, login.device, None)
                     }
                     _ if self.stale => error(Code::Unavailable),
                     _ => error(Code::BadCredentials),
@@ -512,10 +525,13 @@ impl World {
             Request::Resume(resume) => {
                 self.logins.push("resume");
                 let token = resume.token.as_ref().map(|token| token.0);
-                match self.devices.get(&resume.device).filter(|device| Some(device.token) == token) {
+                let fits = |device: &KnownDevice| {
+                    token.is_some() && [Some(device.token), device.former_token].contains(&token)
+                };
+                match self.devices.get(&resume.device).filter(|device| fits(device)) {
                     Some(device) => {
                         let user = device.user;
-                        self.enter(id, server, user, resume.device)
+                        self.enter(id, server, user, resume.device, token)
                     }
                     None if self.stale => error(Code::Unavailable),
                     None => error(Code::BadToken),
@@ -524,7 +540,7 @@ impl World {
             Request::Sync(sync) => {
                 let changes = self.changes(sync.cursor, identity);
                 let (cursor, done) = (changes.cursor, !changes.more);
-                send(stream, codec, &FromNode::Reply { re, reply: Some(Reply::Changes(changes)) });
+                reply_with(stream, Reply::Changes(changes));
                 let connection = self.connections.iter_mut().find(|connection| connection.id == id).unwrap();
                 (connection.cursor, connection.pushed) = (cursor, done);
                 return true;
@@ -579,8 +595,8 @@ impl World {
                     .take(asked.limit as usize)
                     .collect();
                 let more = messages.last().is_some_and(|message| message.number > 1);
-                let messages = reply::Messages { messages, more, ..Default::default() };
-                send(stream, codec, &FromNode::Reply { re, reply: Some(Reply::Messages(messages)) });
+                let messages = reply::Messages { messages, more, stale: self.stale, ..Default::default() };
+                reply_with(stream, Reply::Messages(messages));
                 return true;
             }
             Request::Users(_) => {
@@ -589,8 +605,8 @@ impl World {
                     username: &user.name,
                     ..Default::default()
                 });
-                let users = reply::Users { people: people.collect(), total: 0, stale: false };
-                send(stream, codec, &FromNode::Reply { re, reply: Some(Reply::Users(users)) });
+                let users = reply::Users { people: people.collect(), total: 0, stale: self.stale };
+                reply_with(stream, Reply::Users(users));
                 return true;
             }
             Request::Logout(_) => {
@@ -599,11 +615,18 @@ impl World {
             }
             _ => Reply::Done(Default::default()),
         };
-        send(stream, codec, &FromNode::Reply { re, reply: Some(reply) });
+        reply_with(stream, reply);
         true
     }
 
-    fn enter(&mut self, id: u64, server: &mut Server, user: u64, device: u64) -> Reply<'_> {
+    fn enter(
+        &mut self,
+        id: u64,
+        server: &mut Server,
+        user: u64,
+        device: u64,
+        former_token: Option<[u8; 24]>,
+    ) -> Reply<'_> {
         let known = self.devices.get(&device).is_some_and(|found| found.user == user);
         self.next += 1;
         let mut token = [0; 24];
@@ -615,8 +638,9 @@ impl World {
             (false, false) => 1000 + self.next,
         };
         if !self.stale {
-            let new = KnownDevice { user, token, last_seq: 0, replies: BTreeMap::new() };
-            self.devices.entry(device).or_insert(new).token = token;
+            let new = KnownDevice { user, token, former_token, last_seq: 0, replies: BTreeMap::new() };
+            let known = self.devices.entry(device).or_insert(new);
+            (known.token, known.former_token) = (token, former_token);
         }
         let identity = Identity { user, device, read_only: self.stale };
         server.logged_in(identity);
@@ -643,7 +667,7 @@ impl World {
             return Some(error(Code::Malformed));
         }
         if let Some(&again) = device.replies.get(&asked.seq) {
-            return sent(again);
+            return again.map_or_else(|code| Some(error(code)), sent);
         }
         if asked.seq != device.last_seq + 1 {
             return Some(error(Code::OutOfOrder));
@@ -656,7 +680,9 @@ impl World {
             0 => match Some(asked.user).filter(|&user| user != 0).or_else(|| self.user_named(asked.username)) {
                 Some(other) => self.direct(identity.user, other),
                 None => {
-                    self.devices.get_mut(&identity.device).unwrap().last_seq = asked.seq;
+                    let device = self.devices.get_mut(&identity.device).unwrap();
+                    device.last_seq = asked.seq;
+                    device.replies.insert(asked.seq, Err(Code::NoSuchUser));
                     return Some(error(Code::NoSuchUser));
                 }
             },
@@ -666,7 +692,7 @@ impl World {
         self.applied.push((identity.device, asked.seq, asked.text.to_owned()));
         let device = self.devices.get_mut(&identity.device).unwrap();
         device.last_seq = asked.seq;
-        device.replies.insert(asked.seq, (conversation, number, id));
+        device.replies.insert(asked.seq, Ok((conversation, number, id)));
         if self.swallow_replies > 0 {
             self.swallow_replies -= 1;
             return None;
