@@ -42,7 +42,6 @@ pub mod disk;
 pub mod grpc;
 pub mod history;
 pub mod impostor;
-pub mod legacy_client;
 pub mod legacy_page;
 pub mod load;
 pub mod long;
@@ -59,6 +58,7 @@ pub mod terminal;
 
 pub use contract::client as v2_client;
 pub use contract::client::read_some;
+pub use contract::legacy_client;
 pub use rig::wait::now;
 
 use std::io::Write;

@@ -6,6 +6,7 @@
 //! [`client`].
 
 pub mod client;
+pub mod legacy_client;
 
 use std::net::SocketAddr;
 

@@ -5,7 +5,6 @@ use std::io::{self, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::time::Duration;
 
-pub use contract::client::password;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use wire::codec::Codec;
@@ -16,7 +15,8 @@ use wire::legacy::reply::{
 };
 use wire::legacy::{Hello, Request};
 
-use crate::read_some;
+pub use crate::client::password;
+use crate::client::read_some;
 
 /// Time limit for one reply, longer than the server holds a write while there is no leader.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -38,6 +38,8 @@ impl fmt::Display for CallError {
         }
     }
 }
+
+impl std::error::Error for CallError {}
 
 impl From<io::Error> for CallError {
     fn from(error: io::Error) -> Self {
