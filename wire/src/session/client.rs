@@ -23,11 +23,11 @@
 //! [`Client::handle_timeout`] at the moment of [`Client::poll_timeout`].
 //!
 //! A connection is dead if a request has been open for [`REPLY_TIMEOUT_MS`]. It is also dead after a silence as long as
-//! the node's welcome or [`Client::patience`] allows, whichever is less. While a request to log in is open only the
-//! first rule counts: no ping is sent then, and a node lets logins queue.
+//! the node's welcome or [`Client::patience`] allows, whichever is less. A login may wait long in a node's queue, so
+//! pings go on meanwhile, and their answers show that the node is alive.
 //!
-//! Only one of the client's own requests (hello, login, ping) is open at a time, beside up to `PENDING` of the
-//! caller's. Ids rise over all connections, so that no reply is ever taken for another.
+//! Apart from those, only one of the client's own requests (hello, login, ping) is open at a time, beside up to
+//! `PENDING` of the caller's. Ids rise over all connections, so that no reply is ever taken for another.
 
 use core::fmt;
 
@@ -332,6 +332,10 @@ impl<const PENDING: usize> Client<PENDING> {
 
     /// Returns the next frame that the client sends by itself: the hello, or a ping that is due.
     pub fn poll_transmit(&mut self, now: Millis) -> Option<FromClient<'static>> {
+        if self.state == State::LoggingIn && now >= self.ping_due() {
+            self.last_sent = now;
+            return Some(FromClient { id: self.next_id(), request: Some(Request::Ping(Nothing {})) });
+        }
         if self.own.is_some() {
             return None;
         }
@@ -354,7 +358,7 @@ impl<const PENDING: usize> Client<PENDING> {
         if !self.is_connected() {
             return None;
         }
-        let ping = (self.own.is_none()).then(|| self.ping_due());
+        let ping = (self.own.is_none() || self.state == State::LoggingIn).then(|| self.ping_due());
         [self.reply_deadline(), ping, self.silence_deadline()].into_iter().flatten().min()
     }
 
@@ -433,8 +437,7 @@ impl<const PENDING: usize> Client<PENDING> {
 
     /// Moment at which the silence is too long. `None` while only a reply is awaited.
     fn silence_deadline(&self) -> Option<Millis> {
-        let is_asked = matches!(self.state, State::Greeting | State::LoggingIn);
-        (!is_asked).then(|| self.last_received.after(self.silence_ms))
+        (self.state != State::Greeting).then(|| self.last_received.after(self.silence_ms))
     }
 
     fn reply_deadline(&self) -> Option<Millis> {

@@ -125,7 +125,14 @@ fn the_impatient_give_a_silent_node_up_sooner() {
     assert!(matches!(ready.handle_frame(reply(login.id, session()), at(0)), Received::LoggedIn(_)));
     assert_eq!(run_out(&mut ready), (at(PATIENCE_MS), std::vec![PATIENCE_MS / 2]));
     assert_eq!(ready.state(), State::Lost(Why::Silence));
-    assert_eq!(run_out(&mut entering).0, at(REPLY_TIMEOUT_MS));
+    assert_eq!(run_out(&mut entering.clone()), (at(PATIENCE_MS), std::vec![PATIENCE_MS / 2]));
+    // A login that waits in the node's queue is no silence either.
+    for now in [4_000, 8_000, 12_000] {
+        entering.handle_timeout(at(now));
+        let ping = entering.poll_transmit(at(now)).expect("a ping");
+        assert_eq!(entering.handle_frame(reply(ping.id, Reply::Done(Nothing {})), at(now)), Received::Nothing);
+    }
+    assert!(matches!(entering.handle_frame(reply(login.id, session()), at(12_000)), Received::LoggedIn(_)));
     // A request that waits for a majority is no silence, as long as pings are answered.
     let mut asking = impatient(Small::new("test/1"));
     let login = asking.log_in(Credentials::Resume(Resume::default()), at(0)).expect("the moment to log in");
@@ -151,7 +158,7 @@ fn a_node_that_never_answers_is_given_up() {
         (greeting(), &[][..], REPLY_TIMEOUT_MS, Why::NoReply),
         // The ping would fail at 35 s, but the silence ends before that.
         (greeted(), &[HALF_MS], SILENCE_MS, Why::Silence),
-        (entering(), &[], REPLY_TIMEOUT_MS, Why::NoReply),
+        (entering(), &[HALF_MS], REPLY_TIMEOUT_MS, Why::NoReply),
         (ready(), &[HALF_MS], SILENCE_MS, Why::Silence),
         (asking(), &[HALF_MS], REPLY_TIMEOUT_MS, Why::NoReply),
     ] {
