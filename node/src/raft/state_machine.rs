@@ -28,6 +28,8 @@ pub struct ChatStateMachine {
     flushes: Flushes,
     log: RaftLog,
     time: ClusterTime,
+    /// Whether entries were left out, because the snapshot that is installed next contains them.
+    awaits_snapshot: bool,
 }
 
 impl ChatStateMachine {
@@ -43,11 +45,14 @@ impl ChatStateMachine {
         log: RaftLog,
         time: ClusterTime,
     ) -> Self {
-        ChatStateMachine { apply, builder, applied, flushes, log, time }
+        ChatStateMachine { apply, builder, applied, flushes, log, time, awaits_snapshot: false }
     }
 
     /// Takes the next entries, which are applied in one transaction. They are those with their content, up to the first
     /// without it. If the first has none, the content is read from the log.
+    ///
+    /// Takes none if the content is purged. openraft purges the log as soon as it has queued a snapshot, although older
+    /// entries may still wait in the same queue.
     async fn next(&self, entries: &mut VecDeque<Entry<TypeConfig>>) -> Result<Vec<LogEntry>, StorageError<u64>> {
         let mut here = Vec::new();
         while let Some(entry) = entries.pop_front_if(|entry| !is_left_in_log(entry)) {
@@ -57,6 +62,9 @@ impl ChatStateMachine {
         let start = first.log_id.index;
         let left = entries.iter().take_while(|entry| is_left_in_log(entry)).count();
         let read = self.log.content_of(start, start + left as u64).await;
+        if self.log.purged_index() >= Some(start) {
+            return Ok(Vec::new());
+        }
         let read = read.map_err(failed(ErrorVerb::Read, ErrorSubject::Logs))?;
         entries.drain(..read.len().min(left));
         Ok(read.iter().map(entry_out).collect())
@@ -85,9 +93,12 @@ impl RaftStateMachine<TypeConfig> for ChatStateMachine {
             self.flushes.upto(last).await.map_err(failed(ErrorVerb::Write, ErrorSubject::Logs))?;
         }
         let mut outcomes = Vec::with_capacity(entries.len());
-        while !entries.is_empty() {
+        while !entries.is_empty() && !self.awaits_snapshot {
             let part = self.next(&mut entries).await?;
-            let upto = part.last().map(|entry| entry.log_id.index);
+            let Some(upto) = part.last().map(|entry| entry.log_id.index) else {
+                self.awaits_snapshot = true;
+                break;
+            };
             // A batch begins with its rule level and its time.
             let stamps = part.iter().filter_map(|entry| match &entry.payload {
                 LogPayload::Batch(batch) => decode_prefix::<(u16, u64)>(batch).ok(),
@@ -95,11 +106,11 @@ impl RaftStateMachine<TypeConfig> for ChatStateMachine {
             });
             stamps.for_each(|((_, time_ms), _)| self.time.observe(time_ms));
             outcomes.extend(ask(|done| self.apply.apply(part, done)).await?);
-            if let Some(upto) = upto {
-                self.log.applied(upto);
-                self.applied.send_replace(Some(upto));
-            }
+            self.log.applied(upto);
+            self.applied.send_replace(Some(upto));
         }
+        // Entries that were left out have no outcomes here. Their writers ask the new leader.
+        outcomes.resize(outcomes.len() + entries.len(), Vec::new());
         Ok(outcomes.into_iter().map(Applied).collect())
     }
 
@@ -119,6 +130,7 @@ impl RaftStateMachine<TypeConfig> for ChatStateMachine {
             .map_err(failed(ErrorVerb::Read, ErrorSubject::Snapshot(None)))?;
         let kept = file.kept();
         ask(|done| self.apply.install(file, done)).await?;
+        self.awaits_snapshot = false;
         self.builder.build_snapshot().await?;
         // The state holds the content durably now.
         self.builder.files().release(kept);
