@@ -28,7 +28,9 @@ use super::lives::{Introduced, Recognition, answers_now};
 use super::places::Places;
 use crate::env::Clock;
 use crate::host::unmapped;
-use crate::limits::{DIAL_AGAIN, DIAL_PAUSE_MAX, DIAL_PAUSE_MIN, DIAL_TIMEOUT, DIALS_MAX};
+use crate::limits::{
+    DIAL_AGAIN, DIAL_PAUSE_MAX, DIAL_PAUSE_MIN, DIAL_TIMEOUT, DIALS_MAX, LINK_IDLE_TIMEOUT, LINK_KEEP_ALIVE,
+};
 use crate::trust::ANOTHER;
 use crate::trust::fingerprint::Fingerprint;
 
@@ -354,7 +356,10 @@ async fn keep_connected(
                 });
                 connected.send_replace(Some(connection.clone()));
                 dialler.changed.send_replace(());
-                let reason = read_datagrams(&connection, &line, dialler.clock).await;
+                let reason = tokio::select! {
+                    reason = read_datagrams(&connection, &line, dialler.clock) => reason,
+                    () = close_when_silent(&connection) => ConnectionError::TimedOut,
+                };
                 drop(introduced);
                 dialler.ended(id, &reason);
                 *lost.lock().expect("nobody panics while holding this lock") = dialler.clock.now();
@@ -396,6 +401,20 @@ async fn read_datagrams(connection: &Connection, line: &Line, clock: Clock) -> C
             Err(reason) => return reason,
         }
     }
+}
+
+/// Closes a connection over which nothing has come for longer than [`LINK_IDLE_TIMEOUT`].
+///
+/// QUIC stretches that timeout by the measured round trip. A process that was stopped takes its pause for one, and would
+/// keep the link to a dead member for three times as long as the pause.
+async fn close_when_silent(connection: &Connection) {
+    let (mut received, mut silence) = (0, Duration::ZERO);
+    while silence <= LINK_IDLE_TIMEOUT {
+        tokio::time::sleep(LINK_KEEP_ALIVE).await;
+        let before = std::mem::replace(&mut received, connection.stats().udp_rx.datagrams);
+        silence = if received == before { silence + LINK_KEEP_ALIVE } else { Duration::ZERO };
+    }
+    connection.close(VarInt::from_u32(0), b"silent for too long");
 }
 
 /// Dials until one attempt succeeds or fails, or [`DIAL_TIMEOUT`] is over.
