@@ -119,10 +119,11 @@ impl From<&Refusal> for No {
             Refusal::Overtaken => {
                 (Code::Unavailable, "a later request of this device was carried out before this one".into())
             }
-            // Other wrong values are found before the write is proposed.
+            // Other refusals come before the write is proposed. The log has only their number, and not their reason.
             Refusal::Malformed => (
                 Code::Malformed,
-                "nobody has this user id, or an earlier write with the same number had a wrong value".into(),
+                "nobody has this user id, or this write was refused before: for a wrong value, a nearly full disk or the \
+                 account's quota".into(),
             ),
             // Only commands of the nodes themselves end with these refusals.
             Refusal::CodeUnknown
