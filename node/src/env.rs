@@ -1,4 +1,4 @@
-//! Time and randomness as handles, and settings for tests that come from the environment.
+//! Time and randomness as handles.
 //!
 //! A process makes one [`Clock`] and one [`Entropy`] at its start and gives them to every room. Nothing else reads the
 //! time or draws random bytes, so a test can choose both. Keys, TLS and QUIC are the exception: their crates ask the
@@ -7,8 +7,6 @@
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
-
-use crate::limits::{LOG_KEPT_ENTRIES, SNAPSHOT_ENTRIES};
 
 /// Milliseconds from 1970 to the beginning of 2026, when this program was written. A clock that shows less is wrong.
 const WRITTEN_MS: u64 = 1_767_225_600_000;
@@ -237,31 +235,5 @@ mod tests {
     fn moments_are_spelled_as_dates() {
         assert_eq!(day(0), "1970-01-01 00:00 UTC");
         assert_eq!(day(WRITTEN_MS + 83_000), "2026-01-01 00:01 UTC");
-    }
-}
-
-/// Lengths of the replicated log, in entries.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LogEntries {
-    /// Entries between two checkpoints, [`SNAPSHOT_ENTRIES`] unless a test changes it.
-    pub between_snapshots: u64,
-    /// Entries that stay in the log before the newest checkpoint, [`LOG_KEPT_ENTRIES`] unless a test changes it.
-    pub kept: u64,
-}
-
-impl LogEntries {
-    /// Reads `SAMIRA_TEST_LOG_ENTRIES`, which only tests set. With `256,512` the log is so short that a follower needs
-    /// a snapshot after an absence of seconds. Any other text means the usual lengths.
-    pub fn from_environment() -> Self {
-        let given = std::env::var("SAMIRA_TEST_LOG_ENTRIES").ok();
-        given
-            .and_then(|given| Self::parse(&given))
-            .unwrap_or(LogEntries { between_snapshots: SNAPSHOT_ENTRIES, kept: LOG_KEPT_ENTRIES })
-    }
-
-    fn parse(given: &str) -> Option<Self> {
-        let (between_snapshots, kept) = given.split_once(',')?;
-        let number = |text: &str| text.parse().ok().filter(|&number| number > 0);
-        Some(LogEntries { between_snapshots: number(between_snapshots)?, kept: number(kept)? })
     }
 }

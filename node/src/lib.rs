@@ -17,6 +17,7 @@
 //! * [`listen`], [`host`], [`origin`], [`causes`]: sockets, addresses as text, the origin of a request, an error in one
 //!   line.
 //! * [`limits`], [`env`](mod@env): every bound and time with its reason; the only clock.
+//! * [`scale`], [`witness`]: bounds that tests make small; steps of consensus that the simulator checks.
 //!
 //! Its threads, and the queues between them, are in docs/ARCHITECTURE.md.
 
@@ -41,6 +42,7 @@ pub mod quic;
 pub mod raft;
 pub mod rescue;
 pub mod run;
+pub mod scale;
 pub mod seating;
 pub mod service;
 pub mod signals;
@@ -51,3 +53,4 @@ pub mod terminal;
 mod times;
 pub mod transport;
 pub mod trust;
+pub mod witness;

@@ -210,10 +210,7 @@ fn print_for<T: Serialize>(json: bool, answer: &T, text: impl FnOnce(&T) -> Stri
 fn serve(config: Config) -> ExitCode {
     telemetry::start(config.log);
     report_defects();
-    // One thread runs everything asynchronous. Heavy work has threads of its own, and more threads here would only wake
-    // each other up.
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(4).build();
-    let runtime = match runtime {
+    let runtime = match run::runtime() {
         Ok(runtime) => runtime,
         Err(error) => return fail(&error, 1),
     };

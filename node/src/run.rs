@@ -174,13 +174,29 @@ enum Next {
     StartAgain,
 }
 
+/// Makes the runtime for [`run`]. One thread runs everything asynchronous. Heavy work has threads of its own, and more
+/// threads here would only wake each other up.
+///
+/// # Errors
+/// The system refused a poller.
+pub fn runtime() -> io::Result<tokio::runtime::Runtime> {
+    tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(4).build()
+}
+
 /// Runs a node until a signal stops it, see [`Signals`]. Prints to standard output what its operator should know. A node
 /// that has lost its databases joins anew, unless its operator has forbidden that.
 ///
 /// # Errors
 /// [`RunError`] when the node does not start, or cannot go on.
 pub async fn run(config: Config) -> Result<(), RunError> {
-    let mut signals = Signals::receive().map_err(RunError::Signals)?;
+    run_until(config, Signals::receive().map_err(RunError::Signals)?).await
+}
+
+/// Runs a node like [`run`], until one of these `signals` stops it.
+///
+/// # Errors
+/// [`RunError`] when the node does not start, or cannot go on.
+pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunError> {
     // The advice for an operator is carried out here.
     let without_advice = |text: String| text.replace(&format!("; {DAMAGED}"), "");
     let mut bound = None;

@@ -11,16 +11,12 @@
 
 use std::io;
 
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::mpsc;
 
 /// Receiver of the signals that stop the server. Signals count from the moment it is created.
 #[derive(Debug)]
-pub struct Signals {
-    terminate: Signal,
-    interrupt: Signal,
-    /// `None` if the process was started with SIGHUP ignored.
-    hangup: Option<Signal>,
-}
+pub struct Signals(mpsc::Receiver<&'static str>);
 
 impl Signals {
     /// Installs the handlers. Must be called in a running tokio runtime.
@@ -39,22 +35,28 @@ impl Signals {
         let hangup = SignalKind::hangup();
         // Without a readable status, SIGHUP counts as not ignored.
         let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-        let hangup = (!is_ignored(&status, hangup.as_raw_value())).then(|| signal(hangup)).transpose()?;
-        Ok(Signals { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())?, hangup })
+        let hangup = (!is_ignored(&status, hangup.as_raw_value())).then_some((hangup, "SIGHUP"));
+        let (stop, signals) = Signals::by_hand();
+        for (kind, name) in
+            [(SignalKind::terminate(), "SIGTERM"), (SignalKind::interrupt(), "SIGINT")].into_iter().chain(hangup)
+        {
+            let (mut received, stop) = (signal(kind)?, stop.clone());
+            tokio::spawn(async move { while received.recv().await.is_some() && stop.send(name).await.is_ok() {} });
+        }
+        Ok(signals)
+    }
+
+    /// Receives the names that are given to the returned sender, and no signals of the system.
+    pub fn by_hand() -> (mpsc::Sender<&'static str>, Self) {
+        let (stop, stops) = mpsc::channel(1);
+        (stop, Signals(stops))
     }
 
     /// Waits for the next signal that stops the server, and returns its name.
     pub async fn stop(&mut self) -> &'static str {
-        let hangup = async {
-            match &mut self.hangup {
-                Some(hangup) => hangup.recv().await,
-                None => std::future::pending().await,
-            }
-        };
-        tokio::select! {
-            _ = self.terminate.recv() => "SIGTERM",
-            _ = self.interrupt.recv() => "SIGINT",
-            _ = hangup => "SIGHUP",
+        match self.0.recv().await {
+            Some(name) => name,
+            None => std::future::pending().await,
         }
     }
 }

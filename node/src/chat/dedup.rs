@@ -2,12 +2,12 @@
 //!
 //! A writer numbers its commands from 1 within an epoch, without gaps. Only the next number is ever applied. So a run
 //! that reaches the log twice, after a lost answer or through a second leader, takes effect once. A lost outcome is
-//! repeated from those kept of the last [`OUTCOMES_KEPT`] numbers.
+//! repeated from those kept of the last [`wire::limits::OUTCOMES_KEPT`] numbers.
 
-use wire::limits::OUTCOMES_KEPT;
 use wire::replication::command::Writer;
 
 use super::state::Position;
+use crate::scale::scale;
 
 /// Treatment of one command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,7 +34,7 @@ pub fn begin(stored: Option<Position>, writer: Writer) -> Position {
 
 /// Judges command `seq` of `epoch` for a writer at `position`. `None` stands for a number that does not fit 64 bits.
 pub fn judge(position: Position, epoch: u64, seq: Option<u64>) -> Verdict {
-    let kept_above = position.last_seq.saturating_sub(OUTCOMES_KEPT as u64);
+    let kept_above = position.last_seq.saturating_sub(scale().outcomes_kept as u64);
     match seq {
         _ if epoch < position.epoch => Verdict::Stale,
         // Numbers start at 1, so nothing was ever applied under 0.

@@ -368,7 +368,7 @@ impl DataDir {
     ) -> Result<Identity, IdentityError> {
         let (node, key) = match known {
             Some(known) => known,
-            None => (self.new_node_id()?, KeyPair::generate().map_err(CaError::from)?),
+            None => (self.new_node_id()?, ca::new_key()?),
         };
         let certificate = authority.sign(&ca::request(&key)?, node, cluster_id)?;
         self.write("ca.key", 0o600, authority.key_pem().as_bytes())?;
@@ -401,7 +401,7 @@ impl DataDir {
         let joining = match self.read_json::<Joining>("joining.json")? {
             Some(joining) => joining,
             None => {
-                let key = KeyPair::generate().map_err(CaError::from)?;
+                let key = ca::new_key()?;
                 self.write("node.key", 0o600, key.serialize_pem().as_bytes())?;
                 let joining = Joining { node: self.new_node_id()? };
                 self.write_json("joining.json", &joining)?;

@@ -6,7 +6,6 @@
 use std::sync::Arc;
 
 use tokio::sync::{mpsc, oneshot};
-use wire::limits::BATCH_BYTES_MAX;
 use wire::replication::command::{Batch, Outcome, Run, Writer};
 use wire::replication::encode;
 
@@ -15,6 +14,7 @@ use super::office::{Unanswered, in_office};
 use super::types::{Proposal, Raft};
 use crate::env::ClusterTime;
 use crate::limits::{COLLECTED_RUNS_MAX, PROPOSAL_PATIENCE};
+use crate::scale::scale;
 use crate::storage::disk_trouble::Alarm;
 
 /// Owned counterpart of [`Run`].
@@ -88,7 +88,7 @@ async fn collect(raft: Raft, time: ClusterTime, leadership: Leadership, mut queu
         let mut bytes = first.run.commands.len();
         let mut batch = vec![first];
         while let Ok(next) = queue.try_recv() {
-            if bytes + next.run.commands.len() > BATCH_BYTES_MAX {
+            if bytes + next.run.commands.len() > scale().batch_bytes_max {
                 held = Some(next);
                 break;
             }

@@ -14,6 +14,7 @@ use super::types::{Raft, entry_in, log_id_in, log_id_out, vote_in, vote_out};
 use crate::quic::endpoint::Content;
 use crate::storage::entry::LogEntry;
 use crate::storage::snapshot::{Announced, ReceiveError, SnapshotFile, StateFiles};
+use crate::witness::{self, Step};
 
 pub(super) async fn vote(raft: &Raft, vote: WireVote, last_log_id: Option<LogId>) -> PeerReply {
     match raft.vote(VoteRequest::new(vote_in(vote), last_log_id.map(log_id_in))).await {
@@ -99,6 +100,7 @@ pub(super) async fn snapshot(
             return PeerReply::Failed { reason };
         }
     };
+    witness::show(Step::SnapshotReceived);
     let kept = file.kept();
     let snapshot = Snapshot { meta: meta_in(header), snapshot: Box::new(SnapshotContent::File(file)) };
     match raft.install_full_snapshot(vote_in(vote), snapshot).await {

@@ -8,7 +8,7 @@
 //! for [`Flushes`].
 //!
 //! openraft reads all entries between applied and committed at once, and queues them for the apply thread. After a long
-//! absence these are many. So entries carry their content only up to [`APPLY_BYTES_MAX`]. The content of the others is
+//! absence these are many. So entries carry their content only up to [`crate::limits::APPLY_BYTES_MAX`]. The content of the others is
 //! read again when their turn comes ([`super::state_machine`]).
 
 use std::collections::VecDeque;
@@ -30,7 +30,8 @@ use super::types::{
     vote_out,
 };
 use super::verdict::Verdict;
-use crate::limits::{APPEND_BYTES_MAX, APPLY_BYTES_MAX, LOG_CACHE_BYTES};
+use crate::limits::APPEND_BYTES_MAX;
+use crate::scale::scale;
 use crate::storage::entry::LogEntry;
 use crate::storage::log::{LogStore, Value};
 
@@ -105,9 +106,9 @@ impl Tail {
         self.bytes = 0;
     }
 
-    /// Drops the oldest entries that exceed [`LOG_CACHE_BYTES`] and are on disk.
+    /// Drops the oldest entries that exceed [`crate::limits::LOG_CACHE_BYTES`] and are on disk.
     fn trim(&mut self) {
-        while self.bytes > LOG_CACHE_BYTES
+        while self.bytes > scale().log_cache_bytes
             && let Some(first) = self.entries.pop_front_if(|first| first.log_id.index < self.flushed)
         {
             self.bytes -= first.weight();
@@ -307,7 +308,7 @@ impl RaftLog {
     /// Reads entries in order to apply them. Those for which there is no room come without their content.
     async fn entries_to_apply(&self, start: u64, end: u64) -> io::Result<Vec<Entry<TypeConfig>>> {
         let handed_out: usize = self.to_apply().iter().map(|range| range.bytes).sum();
-        let mut room = APPLY_BYTES_MAX.saturating_sub(handed_out);
+        let mut room = scale().apply_bytes_max.saturating_sub(handed_out);
         let (mut entries, mut bytes, mut next) = (Vec::new(), 0, start);
         while next < end {
             let read = self.entries(next, end, APPEND_BYTES_MAX).await?;
@@ -569,6 +570,7 @@ mod tests {
 
     use super::super::types::{Proposal, is_left_in_log};
     use super::*;
+    use crate::limits::APPLY_BYTES_MAX;
     use crate::storage::disk_trouble::Alarm;
 
     const ENTRIES: u64 = 400;

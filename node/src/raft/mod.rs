@@ -90,9 +90,10 @@ use self::types::{Peer, Raft};
 use self::whisper::Whispers;
 use crate::chat::effect::Listener;
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
-use crate::env::{Clock, ClusterTime, Entropy, LogEntries};
+use crate::env::{Clock, ClusterTime, Entropy};
 use crate::limits::{CALL_TIMEOUT, ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, HEARTBEAT};
 use crate::quic::endpoint::{self, EndpointError, Peers};
+use crate::scale::scale;
 use crate::storage;
 use crate::storage::apply::ApplyThread;
 use crate::storage::disk_trouble::{Alarm, Damage};
@@ -103,6 +104,7 @@ use crate::storage::state::{self, StateDb};
 use crate::storage::usage::Quota;
 use crate::trust::chains::Chains;
 use crate::trust::fingerprint::Pin;
+use crate::witness::{self, Step};
 
 /// Reasons why consensus could not be started.
 #[derive(Debug, thiserror::Error)]
@@ -224,7 +226,7 @@ pub struct Indexes {
     pub committed: Option<u64>,
 }
 
-fn config(log: LogEntries) -> Config {
+fn config() -> Config {
     let ms = |duration: std::time::Duration| u64::try_from(duration.as_millis()).expect("short durations fit");
     Config {
         cluster_name: "samira".into(),
@@ -232,10 +234,10 @@ fn config(log: LogEntries) -> Config {
         election_timeout_min: ms(ELECTION_TIMEOUT_MIN),
         election_timeout_max: ms(ELECTION_TIMEOUT_MAX),
         max_payload_entries: 128,
-        replication_lag_threshold: log.kept,
-        snapshot_policy: SnapshotPolicy::LogsSinceLast(log.between_snapshots),
-        max_in_snapshot_log_to_keep: log.kept,
-        purge_batch_size: log.kept.min(256),
+        replication_lag_threshold: scale().log_kept_entries,
+        snapshot_policy: SnapshotPolicy::LogsSinceLast(scale().snapshot_entries),
+        max_in_snapshot_log_to_keep: scale().log_kept_entries,
+        purge_batch_size: scale().purged_entries_min,
         // Elections begin in [`candidacy`].
         enable_elect: false,
         ..Config::default()
@@ -268,6 +270,7 @@ impl Consensus {
             disk_reserve,
             quota,
         } = parts;
+        witness::show(Step::Began(identity.node));
         let credentials = data.credentials(&identity)?;
         // Read here, so that a damaged key is reported before anything is served.
         let _ = data.authority()?;
@@ -326,7 +329,7 @@ impl Consensus {
         let network =
             Network::new(clock, peers.clone(), identity.node, log.flushes().clone(), introductions.promises().clone());
         let raft_error = |error: &dyn std::fmt::Display| StartError::Raft(error.to_string());
-        let config = Arc::new(config(LogEntries::from_environment()).validate().map_err(|error| raft_error(&error))?);
+        let config = Arc::new(config().validate().map_err(|error| raft_error(&error))?);
         let raft = Raft::new(identity.node, config, network.clone(), log.clone(), machine)
             .await
             .map_err(|error| raft_error(&error))?;

@@ -39,6 +39,7 @@ use crate::quic::endpoint::Peers;
 use crate::quic::peer::{CallError, Lane, Peer};
 use crate::storage::entry::LogEntry;
 use crate::storage::promises::Promises;
+use crate::witness::{self, Step};
 
 type RpcError<E = openraft::error::Infallible> = RPCError<u64, Node, RaftError<u64, E>>;
 
@@ -261,6 +262,7 @@ impl Link {
     }
 
     async fn append(&self, rpc: &AppendEntriesRequest<TypeConfig>) -> Result<AppendEntriesResponse<u64>, Ended> {
+        witness::show(Step::Led(vote_out(&rpc.vote)));
         let line = self.peer.line();
         let leader_commit = rpc.leader_commit.as_ref().map(log_id_out);
         let (entries, bytes) = self.portion(&rpc.entries);
@@ -377,6 +379,7 @@ impl RaftNetwork<TypeConfig> for Link {
     async fn vote(&mut self, rpc: VoteRequest<u64>, option: RPCOption) -> Result<VoteResponse<u64>, RpcError> {
         let request =
             PeerRequest::Vote { vote: vote_out(&rpc.vote), last_log_id: rpc.last_log_id.as_ref().map(log_id_out) };
+        witness::show(Step::Voted(vote_out(&rpc.vote)));
         let timeout = ELECTION_TIMEOUT_MIN + 2 * self.peer.round_trip();
         match self.peer.call(Lane::Vote, &request, timeout).await {
             Ok(PeerReply::Vote { vote, granted, last_log_id }) => {
@@ -411,6 +414,7 @@ impl RaftNetwork<TypeConfig> for Link {
             let header = header_out(&meta, file.bytes(), file.sha256());
             let content = file.open().map_err(|error| failed(&error))?;
             tracing::info!(peer = format_args!("{:016x}", self.peer.id()), bytes = file.bytes(), "sending a snapshot");
+            witness::show(Step::SnapshotSent);
             let request = PeerRequest::Snapshot { vote: vote_out(&vote), header };
             let call = self.peer.call_with_content(&request, content, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIME_MAX);
             match self.attend(call, &vote, None, Patience::WhileMoving(SNAPSHOT_STALL)).await {

@@ -17,7 +17,7 @@ use std::sync::{Arc, Mutex};
 use prometheus_client::metrics::histogram::Histogram;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::Instant;
-use wire::limits::{RUN_BYTES_MAX, RUN_COMMANDS_MAX};
+use wire::limits::RUN_BYTES_MAX;
 use wire::replication::command::{Command, Outcome, Refusal, Run, Writer};
 
 use super::collect::{Collector, NotCollected, OwnedRun};
@@ -27,6 +27,7 @@ use crate::env::{Clock, Entropy};
 use crate::fairness::rate::UsedUp;
 use crate::limits::{PROPOSALS_MAX, PROPOSED_RUNS_MAX, RETRY_PAUSE, WRITE_HOLD};
 use crate::quic::peer::{CallError, Lane};
+use crate::scale::scale;
 use crate::storage::disk_trouble::Alarm;
 use crate::storage::log::{LogStore, Value};
 use crate::times::times;
@@ -153,7 +154,8 @@ impl Proposer {
                 return Err(ProposeError::Overloaded);
             }
             queue.writes += 1;
-            let room = |run: &Packed| run.tickets.len() < RUN_COMMANDS_MAX && run.commands.len() < RUN_BYTES_MAX / 2;
+            let room =
+                |run: &Packed| run.tickets.len() < scale().run_commands_max && run.commands.len() < RUN_BYTES_MAX / 2;
             if !queue.runs.back().is_some_and(room) {
                 let since = self.clock.now();
                 queue.runs.push_back(Packed { tickets: Vec::new(), commands: Vec::new(), since });

@@ -28,11 +28,9 @@ use crate::env::Entropy;
 use crate::fairness::network::Network;
 use crate::fairness::turns::{Bounds, Turns};
 use crate::limits::{PASSWORD_NICE, PASSWORDS_PER_CONNECTION_MAX, PASSWORDS_WAITING_MAX};
+use crate::scale::scale;
 use crate::service::guesses::Guess;
 use crate::storage::make_way;
-
-/// Cost of a hash: KiB of memory, passes, lanes. OWASP recommends these values for Argon2id with little memory.
-const COST: (u32, u32, u32) = (9 * 1024, 4, 1);
 
 /// Highest cost of a stored hash, in the same units. No release has made a more expensive one.
 const COST_MAX: (u32, u32, u32) = (64 * 1024, 16, 4);
@@ -287,7 +285,7 @@ struct Hasher {
 
 impl Hasher {
     fn hash(&mut self, password: &str) -> Option<String> {
-        let (memory, passes, lanes) = COST;
+        let (memory, passes, lanes) = scale().password_cost;
         let params = Params::new(memory, passes, lanes, None).ok()?;
         let salt = self.entropy.bytes::<16>().ok()?;
         let output = self.derive(&params, password, &salt)?;
@@ -482,7 +480,7 @@ mod tests {
     fn the_hash_of_nobody_costs_what_a_real_one_does() {
         let parsed = PasswordHash::new(NOBODY).unwrap();
         let params = Params::try_from(&parsed).unwrap();
-        assert_eq!((params.m_cost(), params.t_cost(), params.p_cost()), COST);
+        assert_eq!((params.m_cost(), params.t_cost(), params.p_cost()), scale().password_cost);
         assert_eq!(parsed.hash.unwrap().len(), Params::DEFAULT_OUTPUT_LEN);
         assert_eq!(Hasher { entropy: Entropy::system(), memory: Vec::new() }.verify("anything", NOBODY), Some(false));
     }

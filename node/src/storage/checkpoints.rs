@@ -18,7 +18,8 @@ use rusqlite::Connection;
 use super::disk_trouble::Alarm;
 use super::make_way;
 use super::state_copy::passive_checkpoint;
-use crate::limits::{CHECKPOINT_BYTES, CHECKPOINT_NICE};
+use crate::limits::CHECKPOINT_NICE;
+use crate::scale::scale;
 
 /// The writer's side of the checkpoints.
 #[derive(Debug)]
@@ -48,7 +49,7 @@ impl Checkpoints {
         alarm: Alarm,
     ) -> io::Result<Self> {
         let page_bytes = writer.pragma_query_value(None, "page_size", |row| row.get::<_, u32>(0));
-        let enough = CHECKPOINT_BYTES / page_bytes.map_err(io::Error::other)?;
+        let enough = scale().checkpoint_bytes / page_bytes.map_err(io::Error::other)?;
         let pages = Arc::new(AtomicU32::new(0));
         let seen = pages.clone();
         writer

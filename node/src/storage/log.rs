@@ -41,6 +41,7 @@ use super::wal::wal_path;
 use crate::env::{Clock, Entropy};
 use crate::limits::{FLUSHES_PER_COMMITTED, HINTS_PAUSE, LOG_JOBS_MAX};
 use crate::times::times;
+use crate::witness::{self, Step};
 
 /// Callback of a job. It runs once the effects of the job are on disk, or with the error that prevented that.
 pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
@@ -662,12 +663,19 @@ impl Writer {
                         .prepare_cached("INSERT OR REPLACE INTO entry (idx, crc, record) VALUES (?1, ?2, ?3)")?;
                     for entry in entries {
                         let record = entry.to_record();
+                        witness::show(Step::Logged(&record));
                         insert.execute(params![sql(entry.log_id.index), crc32fast::hash(&record), record])?;
                     }
                     end = end.max(entries.last().map(|entry| entry.log_id));
                 }
-                Write::Put { value, bytes } => put(&transaction, *value, bytes)?,
+                Write::Put { value, bytes } => {
+                    if *value == Value::Vote {
+                        witness::show(Step::VoteLogged(bytes));
+                    }
+                    put(&transaction, *value, bytes)?;
+                }
                 Write::Truncate { from, cut } => {
+                    witness::show(Step::Truncated);
                     transaction.write("DELETE FROM entry WHERE idx >= ?1", [sql(*from)])?;
                     if let Some(cut) = cut {
                         put(&transaction, Value::Cut, &encode(cut))?;
@@ -676,6 +684,7 @@ impl Writer {
                     self.sweep.stir();
                 }
                 Write::Purge { upto, purged } => {
+                    witness::show(Step::Purged);
                     transaction.write("DELETE FROM entry WHERE idx <= ?1", [sql(*upto)])?;
                     put(&transaction, Value::Purged, purged)?;
                     end = end.max(decode(purged).ok());

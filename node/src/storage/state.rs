@@ -27,6 +27,7 @@ use super::usage::{Quota, Usage};
 use super::wal;
 use crate::chat::apply::{self, EntryError};
 use crate::chat::effect::{Applied, Effects, Listener};
+use crate::witness::{self, Step};
 
 pub use super::schema::OpenError;
 pub use super::state_copy::{Checkpointer, CopyError, check, copy_gently, copy_to};
@@ -289,6 +290,7 @@ impl StateDb {
     pub fn install_checked(&mut self, copy: &Path) -> Result<(), CopyError> {
         state_copy::install(&mut self.connection, &self.path, copy)?;
         self.progress = Progress::load_or_begin(&self.connection).map_err(CopyError::Sqlite)?;
+        witness::show(Step::Installed(self.progress.applied, self.progress.state_hash));
         self.hashes.replaced(place(&self.progress));
         self.reload_roster().map_err(CopyError::Sqlite)?;
         self.usage.reload(&self.connection).map_err(CopyError::Sqlite)?;
@@ -326,6 +328,7 @@ fn apply_one(tx: &mut Tx<'_>, entry: &Entry<'_>, effects: &mut Effects) -> Resul
         EntryError::RuleLevel { got } => ApplyError::Entry { index, reason: EntryError::RuleLevel { got } },
         EntryError::Batch(error) => ApplyError::Entry { index, reason: EntryError::Batch(error) },
     })?;
+    witness::show(Step::Applied(entry.log_id, hash));
     tx.progress.state_hash = hash;
     tx.progress.applied = Some(entry.log_id);
     tx.progress.rule_level = tx.progress.rule_level.max(applied.rule_level);

@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 
 use rusqlite::{Connection, params};
-use wire::limits::OUTCOMES_KEPT;
 use wire::replication::command::{Outcome, Writer};
 
 use super::rows::{self, Prepared as _, sql, u64_at};
 use crate::chat::state::{KeptRun, Position};
+use crate::scale::scale;
 
 /// Number of commands after which outcomes that nobody may need any more are deleted.
 const PRUNE_EVERY: u64 = 64;
@@ -78,7 +78,7 @@ impl Writers {
             return Ok(());
         }
         // Numbers have no gaps, so new outcomes continue the gathered ones.
-        if moved.count as usize >= OUTCOMES_KEPT {
+        if moved.count as usize >= scale().outcomes_kept {
             moved.write_row(connection, writer.device)?;
         }
         if moved.count == 0 {
@@ -118,7 +118,7 @@ impl Writers {
             if first.saturating_sub(1) / PRUNE_EVERY == last_seq / PRUNE_EVERY {
                 continue;
             }
-            let forgotten = sql(last_seq.saturating_sub(OUTCOMES_KEPT as u64));
+            let forgotten = sql(last_seq.saturating_sub(scale().outcomes_kept as u64));
             connection.write(
                 "DELETE FROM kept_runs WHERE device = ?1 AND first_seq <= ?2 AND first_seq + count - 1 <= ?2",
                 params![sql(device), forgotten],

@@ -12,6 +12,7 @@ use rcgen::{
 };
 use rustls::pki_types::{CertificateDer, CertificateSigningRequestDer};
 
+use crate::scale::scale;
 use crate::trust::certificate::{cluster_name, node_name, pinned_name};
 use crate::trust::fingerprint::{Fingerprint, Pin};
 
@@ -33,7 +34,7 @@ impl Authority {
     /// # Errors
     /// The random source failed.
     pub fn found(cluster_id: &str) -> Result<Self, CaError> {
-        let key = KeyPair::generate()?;
+        let key = new_key()?;
         let mut params = CertificateParams::new(vec![cluster_name(cluster_id)])?;
         params.distinguished_name = name(&format!("Samira cluster {cluster_id}"));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -75,6 +76,15 @@ impl Authority {
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         Ok(params.signed_by(&request.public_key, &issuer)?.der().clone())
     }
+}
+
+/// Makes a key for an authority or a node.
+///
+/// # Errors
+/// The random source failed.
+pub fn new_key() -> Result<KeyPair, CaError> {
+    let curve = if scale().has_short_keys { &rcgen::PKCS_ECDSA_P256_SHA256 } else { &rcgen::PKCS_ECDSA_P384_SHA384 };
+    Ok(KeyPair::generate_for(curve)?)
 }
 
 /// Makes a certificate request (PKCS #10, DER) for `key`.

@@ -10,6 +10,7 @@ use rustls::sign::CertifiedKey;
 use tokio::sync::watch;
 
 use super::fingerprint::{Fingerprint, Pin};
+use crate::scale::scale;
 
 /// A node's proof of its identity under one authority.
 #[derive(Debug)]
@@ -51,14 +52,12 @@ impl TlsError {
     }
 }
 
-/// Cryptography (ring) for all handshakes. Both sides prefer X25519. The default of rustls is P-384, which takes several times
-/// as long, and strangers may begin as many handshakes as they like.
+/// Cryptography (ring) for all handshakes. A client's first key is of X25519, which is cheap. But a server of rustls
+/// chooses by a ranking of its own, and asks for one of P-384 if both sides know that group.
 #[expect(deprecated, reason = "ring has no post-quantum keys; docs/dependencies.md says why it stays")]
 pub(crate) fn provider() -> Arc<CryptoProvider> {
-    Arc::new(CryptoProvider {
-        kx_groups: vec![X25519, SECP256R1, SECP384R1],
-        ..rustls::crypto::ring::default_provider()
-    })
+    let kx_groups = if scale().has_short_keys { vec![X25519] } else { vec![X25519, SECP256R1, SECP384R1] };
+    Arc::new(CryptoProvider { kx_groups, ..rustls::crypto::ring::default_provider() })
 }
 
 /// Certificates that this node shows, one for each authority in force, the oldest first.

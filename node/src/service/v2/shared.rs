@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use wire::codec::Codec;
-use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX, PROTOCOL_VERSION, SILENCE_MS_MAX};
+use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX, PROTOCOL_VERSION};
 use wire::replication::command::Command;
 use wire::session::server::{Identity, Step};
 use wire::v2::code::Remedy;
@@ -29,6 +29,7 @@ use crate::chat::effect::{Audience, Effect, What};
 use crate::fairness::rate::UsedUp;
 use crate::limits::{RECHECK_HINT_MS, RETRY_AT_RATE_MIN, WATCHED_PER_REQUEST};
 use crate::raft::propose::ProposeError;
+use crate::scale::scale;
 use crate::service::backend::{Cluster, NodeAddress, Whom};
 use crate::service::named;
 use crate::service::standstill::Standstill;
@@ -144,13 +145,13 @@ impl<C: Cluster> V2<C> {
                     cluster: &self.whom.cluster,
                     node: &self.whom.node,
                     time_ms: self.work.backend.clock.unix_ms(),
-                    silence_ms: SILENCE_MS_MAX,
+                    silence_ms: scale().silence_ms_max,
                     text_max: MESSAGE_TEXT_BYTES_MAX as u64,
                     pipeline: PIPELINE_MAX as u64,
                     nodes: node_list(&self.nodes),
                     pin: &self.pin,
                 });
-                let reply = session.reply(id, welcome).bounding_silence(Duration::from_millis(SILENCE_MS_MAX));
+                let reply = session.reply(id, welcome).bounding_silence(Duration::from_millis(scale().silence_ms_max));
                 session.machine.handle_answered(id);
                 self.work.out.push(reply.in_dialect(session.client.codec));
             }
