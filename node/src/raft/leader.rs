@@ -20,6 +20,7 @@ use openraft::{ServerState, StoredMembership};
 use tokio::sync::watch;
 use tokio::time::Instant;
 use wire::replication::entry::{LogId, Member};
+use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::contact::LeaderContact;
 use super::introductions::Introductions;
@@ -27,6 +28,7 @@ use super::types::{Peer, Raft, Vote, vote_out};
 use crate::env::Clock;
 use crate::limits::{HEARTBEAT, LEADER_SILENCE, ROUND_TRIP_MAX};
 use crate::quic::endpoint::Peers;
+use crate::quic::peer::Lane;
 use crate::storage::disk_trouble::Alarm;
 
 /// View of the cluster from this node. Clones share it.
@@ -252,6 +254,17 @@ impl Leadership {
     /// Returns once `leader` does not lead any more, as far as this node knows.
     pub async fn not_any_more(&self, leader: u64) {
         self.until(|now| now != Some(leader)).await;
+    }
+
+    /// Sends a request to `leader`, and waits for as long as it leads, or for `timeout`. `None` without an answer; the
+    /// request may still be carried out.
+    pub(super) async fn ask(&self, leader: u64, request: &PeerRequest<'_>, timeout: Duration) -> Option<PeerReply> {
+        let peer = self.peers.find(leader)?;
+        tokio::select! {
+            biased;
+            answer = peer.call(Lane::Control, request, timeout) => answer.ok(),
+            () = self.not_any_more(leader) => None,
+        }
     }
 
     /// Returns once another node than `dead` leads.

@@ -18,7 +18,6 @@ use super::read::{Freshness, Reads};
 use super::rotation::holds_key;
 use crate::cluster::identity::DataDir;
 use crate::limits::{MEMBERSHIP_PAUSE, REMOVAL_PATIENCE};
-use crate::quic::peer::Lane;
 use crate::storage::roster::Roster;
 
 /// Result of a removal.
@@ -110,10 +109,9 @@ impl Remover {
         if leader == self.leadership.node() {
             return self.remove_as_leader(node, by).await;
         }
-        let peer = self.leadership.peers().find(leader)?;
-        match peer.call(Lane::Control, &PeerRequest::Remove { node, by }, REMOVAL_PATIENCE).await {
-            Ok(PeerReply::Removed { voters }) => Some(Ok(voters)),
-            Ok(PeerReply::Failed { reason }) => Some(Err(reason)),
+        match self.leadership.ask(leader, &PeerRequest::Remove { node, by }, REMOVAL_PATIENCE).await? {
+            PeerReply::Removed { voters } => Some(Ok(voters)),
+            PeerReply::Failed { reason } => Some(Err(reason)),
             _ => None,
         }
     }

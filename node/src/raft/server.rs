@@ -27,11 +27,11 @@ use crate::host::is_host_port;
 use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, RETRY_PAUSE, STRANGERS_LOG_PAUSE};
 use crate::quic::endpoint::{Admission, Content, Handler};
 use crate::quic::lives::{Acquaintance as _, Recognition};
-use crate::quic::peer::Lane;
 use crate::storage::roster::Roster;
 use crate::storage::snapshot::StateFiles;
 use crate::trust::ca;
 use crate::trust::fingerprint::{Fingerprint, Pin};
+use crate::witness::{self, Step};
 use rustls::pki_types::CertificateDer;
 
 /// Parts of this node that answers need.
@@ -215,6 +215,7 @@ impl AnswerParts {
             PeerRequest::Vote { vote, last_log_id } => {
                 let reply = incoming::vote(&self.raft, vote, last_log_id).await;
                 if matches!(reply, PeerReply::Vote { granted: true, .. }) {
+                    witness::show(Step::Voted(vote));
                     self.candidate.contact.voted();
                 }
                 reply
@@ -335,20 +336,18 @@ impl AnswerParts {
         if leader == self.leadership.node() {
             return Some(self.admission.admit(&self.raft, request.clone()).await);
         }
-        let peer = self.leadership.peers().find(leader)?;
         let forward = PeerRequest::Join { request: &encode(request) };
-        match peer.call(Lane::Control, &forward, JOIN_TIMEOUT / 2).await {
-            Ok(PeerReply::Join { reply }) => decode(&reply).ok(),
+        match self.leadership.ask(leader, &forward, JOIN_TIMEOUT / 2).await? {
+            PeerReply::Join { reply } => decode(&reply).ok(),
             _ => None,
         }
     }
 
     /// Passes a member's announcement on to the leader.
     async fn pass_on(&self, member: Member) -> PeerReply {
-        let leader = self.leadership.leader().and_then(|leader| self.leadership.peers().find(leader));
-        let Some(leader) = leader else { return self.not_leader() };
-        let announce = PeerRequest::Announce { member };
-        leader.call(Lane::Control, &announce, CALL_TIMEOUT).await.unwrap_or_else(|_| self.not_leader())
+        let Some(leader) = self.leadership.leader() else { return self.not_leader() };
+        let answer = self.leadership.ask(leader, &PeerRequest::Announce { member }, CALL_TIMEOUT).await;
+        answer.unwrap_or_else(|| self.not_leader())
     }
 
     fn leads(&self) -> bool {
