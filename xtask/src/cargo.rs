@@ -43,6 +43,14 @@ pub(crate) fn empty_directory(path: &Path) -> Result<()> {
     fs::create_dir_all(path).with_context(|| format!("cannot make {}", path.display()))
 }
 
+/// Paths of the files in a directory, sorted.
+pub(crate) fn files_in(directory: &Path) -> Result<Vec<PathBuf>> {
+    let entries = fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))?;
+    let mut files = entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+    files.sort();
+    Ok(files)
+}
+
 /// Builds one program, and returns its path.
 ///
 /// # Errors
@@ -50,7 +58,7 @@ pub(crate) fn empty_directory(path: &Path) -> Result<()> {
 pub(crate) fn build_binary(binary: &str, release: bool) -> Result<PathBuf> {
     let mut command = cargo();
     // `--workspace` gives the dependencies the same features as in the tests. Otherwise many would be built again.
-    command.args(["build", "--workspace", "--bin", binary, "--message-format=json-render-diagnostics"]);
+    command.args(["build", "--workspace", "--bin", binary]);
     if binary != DESKTOP_CLIENT && !DESKTOP.are_there() {
         // Only the client's library is then built, which needs no graphics.
         command.args(["--exclude", DESKTOP_CLIENT]);
@@ -58,6 +66,12 @@ pub(crate) fn build_binary(binary: &str, release: bool) -> Result<PathBuf> {
     if release {
         command.arg("--release");
     }
+    built(&mut command, binary)
+}
+
+/// Runs a `cargo build`, and returns the path of this program.
+pub(crate) fn built(command: &mut Command, binary: &str) -> Result<PathBuf> {
+    command.arg("--message-format=json-render-diagnostics");
     let output = command.stderr(Stdio::inherit()).output().context("cannot run cargo")?;
     if !output.status.success() {
         bail!("{binary} does not build");

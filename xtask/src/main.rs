@@ -12,8 +12,10 @@ mod counters;
 mod coverage;
 mod dist;
 mod fuzz;
+mod mutants;
 mod processor;
 mod set_up;
+mod sim;
 mod steps;
 mod system;
 mod test;
@@ -41,6 +43,10 @@ enum Task {
     Bench(cargo::Handed),
     /// Feed hostile bytes to everything that takes bytes from strangers
     Fuzz(fuzz::Args),
+    /// Run whole clusters in virtual time under random faults, each from one seed, and check every promise
+    Sim(cargo::Handed),
+    /// Plant known bugs one at a time, and show that the simulator finds each
+    Mutants(mutants::Args),
     /// Break a local cluster again and again under load, and check that every promise is kept
     Chaos(cargo::Handed),
     /// Cut the power after every call to a node's disk, and check that it starts and has lost nothing
@@ -80,6 +86,8 @@ fn command() -> Result<()> {
         Some(Task::Client(args)) => client::run(&args),
         Some(Task::Bench(args)) => bench::run(&args),
         Some(Task::Fuzz(args)) => fuzz::run(&args),
+        Some(Task::Sim(args)) => sim::run(&args),
+        Some(Task::Mutants(args)) => mutants::run(&args),
         Some(Task::Chaos(args)) => chaos::run(&args),
         Some(Task::Crashes(args)) => cargo::hand_over("crashes", false, &args.args),
         Some(Task::Siege(args)) => cargo::hand_over("siege", true, &args.args),

@@ -11,14 +11,14 @@ use crate::cargo::{cargo, root};
 use crate::counters::{self, Coverage};
 use crate::set_up::{BARE_METAL, set_up, tool};
 use crate::steps::{heading, step};
-use crate::tidy;
+use crate::{sim, tidy};
 
 /// Version of the program that checks libraries against `deny.toml`.
 const CARGO_DENY: &str = "0.22.2";
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Leave out clippy, the documentation and the coverage
+    /// Leave out clippy, the documentation, the simulator and the coverage
     #[arg(long)]
     quick: bool,
 }
@@ -49,6 +49,9 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let mut goldens = cargo();
     goldens.args(["insta", "test", "--package", "snapshots", "--unreferenced=reject", "--check"]).env("PATH", tools);
     step("goldens: none changed, none left over", &mut goldens)?;
+    if !args.quick {
+        sim::test()?;
+    }
     let coverage = if args.quick { None } else { Some(Coverage::begin()?) };
     let counts = tests(coverage.as_ref())?;
     let mut figure = None;

@@ -1,0 +1,192 @@
+//! Safety of Raft, checked at every step of every node.
+//!
+//! A node shows what it writes to its log. Only the simulated disk says when that is flushed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Context, Result, ensure};
+use node::witness::Step;
+use wire::replication::decode;
+use wire::replication::entry::{Entry, LogId, Membership, Payload};
+use wire::replication::rpc::Vote;
+
+/// Term and node of a candidate or leader.
+type LeaderId = (u64, u64);
+
+#[derive(Debug, Default)]
+pub(crate) struct Consensus {
+    nodes: BTreeMap<u64, NodeLog>,
+    entries: BTreeMap<LogId, Vec<u8>>,
+    predecessors: BTreeMap<LogId, LogId>,
+    /// Lists of members from the newest applied one on. A leader counts by the newest one in its log.
+    memberships: BTreeMap<LogId, Membership>,
+    /// For each leader id, the number of its node's start in which it was used.
+    leaders: BTreeMap<LeaderId, u32>,
+    /// For each index, the entry that was applied and the hash of the state after it.
+    applied: Vec<(LogId, [u8; 32])>,
+}
+
+#[derive(Debug, Default)]
+struct NodeLog {
+    starts: u32,
+    written: Writes,
+    flushed: Writes,
+    /// The entry that was written last, unless the log has lost entries since.
+    last_logged: Option<LogId>,
+    last_applied: Option<u64>,
+}
+
+#[derive(Debug, Default)]
+struct Writes {
+    entries: BTreeSet<LogId>,
+    vote: Option<LeaderId>,
+}
+
+impl Consensus {
+    pub(crate) fn step(&mut self, node: u64, step: Step<'_>) -> Result<()> {
+        let log = self.nodes.entry(node).or_default();
+        match step {
+            Step::Began(_) => (log.starts, log.last_logged, log.last_applied) = (log.starts + 1, None, None),
+            Step::Truncated | Step::Purged => log.last_logged = None,
+            Step::Logged(record) => return self.logged(node, record),
+            Step::VoteLogged(bytes) => log.written.vote = Some(leader_id(decode(bytes)?)),
+            Step::Voted(vote) => {
+                ensure!(log.flushed.vote >= Some(leader_id(vote)), "a vote is on disk before it leaves: {vote:x?}");
+            }
+            Step::Led(vote) => {
+                let start = *self.leaders.entry(leader_id(vote)).or_insert(log.starts);
+                ensure!((vote.node, start) == (node, log.starts), "one leader per leader id: {vote:x?}");
+            }
+            Step::Applied(id, hash) => {
+                let last = log.last_applied.replace(id.index);
+                ensure!(
+                    last.is_none_or(|last| last + 1 == id.index),
+                    "entries are applied in order: {} after {last:?}",
+                    id.index
+                );
+                if id.index == self.applied.len() as u64 {
+                    self.commit(id, hash)?;
+                }
+                return self.compare(id, hash);
+            }
+            Step::Installed(id, hash) => {
+                log.last_applied = id.map(|id| id.index);
+                return id.map_or(Ok(()), |id| self.compare(id, hash));
+            }
+            Step::SnapshotSent | Step::SnapshotReceived => {}
+        }
+        Ok(())
+    }
+
+    /// Notes that the disk has flushed the log of a node.
+    pub(crate) fn flushed(&mut self, node: u64) {
+        let NodeLog { written, flushed, .. } = self.nodes.entry(node).or_default();
+        flushed.entries.extend(std::mem::take(&mut written.entries));
+        flushed.vote = flushed.vote.max(written.vote);
+    }
+
+    /// The node that has led under the highest leader id.
+    pub(crate) fn leader(&self) -> Option<u64> {
+        self.leaders.last_key_value().map(|((_, node), _)| *node)
+    }
+
+    pub(crate) fn commits(&self) -> usize {
+        self.applied.len()
+    }
+
+    pub(crate) fn elections(&self) -> usize {
+        self.leaders.len()
+    }
+
+    fn logged(&mut self, node: u64, record: &[u8]) -> Result<()> {
+        let Entry { log_id: id, payload } = decode(record)?;
+        if let Payload::Membership(members) = payload
+            && !self.entries.contains_key(&id)
+        {
+            self.memberships.insert(id, members);
+        }
+        ensure!(
+            self.entries.entry(id).or_insert_with(|| record.to_vec()) == record,
+            "logs match: two contents of {id:x?}"
+        );
+        let log = self.nodes.entry(node).or_default();
+        log.written.entries.insert(id);
+        if let Some(before) = log.last_logged.replace(id) {
+            let is_usual = before.index + 1 == id.index && *self.predecessors.entry(id).or_insert(before) == before;
+            ensure!(is_usual, "logs match: {id:x?} follows {before:x?}");
+        }
+        Ok(())
+    }
+
+    /// Takes in an entry that is applied for the first time, after which its writes may be acknowledged.
+    fn commit(&mut self, id: LogId, hash: [u8; 32]) -> Result<()> {
+        if self.memberships.contains_key(&id) {
+            self.memberships = self.memberships.split_off(&id);
+        }
+        let holds = |node: &&u64| self.nodes.get(node).is_some_and(|log| log.flushed.entries.contains(&id));
+        let has_majority = |voters: &Vec<u64>| voters.iter().filter(holds).count() > voters.len() / 2;
+        let is_safe = self.memberships.values().any(|members| members.configs.iter().all(has_majority));
+        ensure!(is_safe, "an acknowledged entry is on the disks of a majority: {id:x?}");
+        // Once the first step of a change is committed, a leader counts by the second, even before it is written.
+        if let Some(Membership { configs, .. }) = self.memberships.get_mut(&id) {
+            configs.drain(..configs.len() - 1);
+        }
+        self.applied.push((id, hash));
+        Ok(())
+    }
+
+    fn compare(&self, id: LogId, hash: [u8; 32]) -> Result<()> {
+        let (first, first_hash) =
+            self.applied.get(id.index as usize).context("entries are applied in order: one was left out")?;
+        ensure!(*first == id, "all nodes apply the same entries: {id:x?} and {first:x?}");
+        ensure!(*first_hash == hash, "equal index means equal state: at {}", id.index);
+        Ok(())
+    }
+}
+
+fn leader_id(vote: Vote) -> LeaderId {
+    (vote.term, vote.node)
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::replication::encode;
+
+    use super::*;
+
+    const FIRST: LogId = LogId { term: 1, node: 1, index: 0 };
+
+    /// Three voters and a learner that have written their first entry. These nodes have flushed it.
+    fn flushed_by(nodes: &[u64]) -> Consensus {
+        let members = Membership { configs: vec![vec![1, 2, 3]], nodes: Vec::new() };
+        let record = encode(&Entry { log_id: FIRST, payload: Payload::Membership(members) });
+        let mut consensus = Consensus::default();
+        (1..=4).for_each(|node| consensus.step(node, Step::Logged(&record)).unwrap());
+        nodes.iter().for_each(|&node| consensus.flushed(node));
+        consensus
+    }
+
+    #[test]
+    fn only_flushed_copies_of_voters_count() {
+        for (nodes, is_safe) in [(&[1][..], false), (&[1, 4], false), (&[1, 3], true)] {
+            assert_eq!(flushed_by(nodes).step(1, Step::Applied(FIRST, [0; 32])).is_ok(), is_safe, "{nodes:?}");
+        }
+    }
+
+    #[test]
+    fn replicas_that_differ_are_found() {
+        let mut consensus = flushed_by(&[1, 2]);
+        consensus.step(1, Step::Applied(FIRST, [0; 32])).unwrap();
+        consensus.step(2, Step::Applied(FIRST, [1; 32])).unwrap_err();
+        consensus.step(3, Step::Applied(LogId { term: 2, ..FIRST }, [0; 32])).unwrap_err();
+        consensus.step(5, Step::Logged(&encode(&Entry { log_id: FIRST, payload: Payload::Blank }))).unwrap_err();
+    }
+
+    #[test]
+    fn a_leader_id_ends_with_its_process() {
+        let (mut consensus, vote) = (Consensus::default(), Vote { term: 1, node: 1, committed: true });
+        consensus.step(1, Step::Led(vote)).unwrap();
+        consensus.step(1, Step::Began(1)).unwrap();
+        consensus.step(1, Step::Led(vote)).unwrap_err();
+    }
+}

@@ -1,0 +1,189 @@
+//! `cargo xtask sim`: whole clusters and their users under one seed, with every promise checked.
+//!
+//! Nodes and clients are the real ones, from their sockets to their files. The crate `world` simulates the system below
+//! them. docs/faults.md has the faults and the promises, and ADR 34 the reasons. Reading order:
+//!
+//! * [`plan`]: a seed becomes a cluster, its bounds and its faults.
+//! * [`story`]: one run in order. [`servers`], [`users`] and [`faults`] act in it.
+//! * [`watch`], [`checks`], [`verdict`]: the nodes' steps, the promises, and the result.
+//! * [`runs`], [`failure`]: many runs, and what becomes of one that fails.
+
+#![forbid(unsafe_code)]
+
+mod checks;
+mod failure;
+mod faults;
+mod plan;
+mod runs;
+mod servers;
+mod story;
+mod time;
+mod users;
+mod verdict;
+mod watch;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::ops::ControlFlow::{Break, Continue};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::{Context, Result, ensure};
+use clap::{Parser, value_parser};
+use serde::Serialize;
+
+use crate::plan::Plan;
+use crate::verdict::Verdict;
+
+/// Seeds of a run for which nobody has chosen any.
+const FRESH_SEEDS: u64 = 100;
+
+/// Run whole clusters in virtual time under random faults, and check every promise
+#[derive(Parser)]
+#[command(name = "cargo xtask sim", bin_name = "cargo xtask sim")]
+struct Args {
+    /// First seed [default: a random one]
+    #[arg(long, value_name = "S")]
+    seed: Option<u64>,
+    /// Number of seeds [default: 1 with --seed, --plan or --trace, otherwise 100]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
+    seeds: Option<u64>,
+    /// Servers at the beginning, 1 to 5 [default: chosen by the seed]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u8).range(1..=5))]
+    nodes: Option<u8>,
+    /// Print the plan and everything that happens; a filter such as node=debug,sim=debug,openraft=info shows more
+    #[arg(long, value_name = "FILTER", num_args = 0..=1, default_missing_value = runs::FILTER, conflicts_with_all = ["seeds", "json", "twice", "shrink"])]
+    trace: Option<String>,
+    /// Take the cluster and its faults from a file; the seeds then choose the rest
+    #[arg(long, value_name = "FILE", conflicts_with = "nodes")]
+    plan: Option<PathBuf>,
+    /// After a failure, drop the faults that it does not need, and write that plan to a file
+    #[arg(long, value_name = "FILE", conflicts_with = "json")]
+    shrink: Option<PathBuf>,
+    /// Run every seed twice, and fail if the two traces differ
+    #[arg(long)]
+    twice: bool,
+    /// Go on after a failure, and list all that fail
+    #[arg(long)]
+    keep_going: bool,
+    /// Print the summary as JSON, and nothing else
+    #[arg(long)]
+    json: bool,
+    #[arg(long, hide = true)]
+    order: Option<String>,
+}
+
+#[derive(Default, Serialize)]
+struct Summary {
+    first_seed: u64,
+    seeds: u64,
+    seconds: f64,
+    virtual_ms: u64,
+    counts: BTreeMap<String, u64>,
+    failures: BTreeMap<u64, String>,
+}
+
+fn main() -> ExitCode {
+    match command(&Args::parse()) {
+        Ok(true) => ExitCode::SUCCESS,
+        Ok(false) => ExitCode::FAILURE,
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            ExitCode::from(2)
+        }
+    }
+}
+
+/// Returns whether every promise was kept.
+fn command(args: &Args) -> Result<bool> {
+    ensure!(cfg!(feature = "sealed"), "this build would use real sockets and clocks: run `cargo xtask sim`");
+    if let Some(order) = &args.order {
+        return runs::carry_out(order).map(|()| true);
+    }
+    let kept = args
+        .plan
+        .as_deref()
+        .map(|file| read_plan(file).with_context(|| format!("no plan in {}", file.display())))
+        .transpose()?;
+    let chosen = args.seed.or(kept.as_ref().map(|plan| plan.seed));
+    let first = chosen.unwrap_or_else(|| client_fltk::env::random() >> 24);
+    let plan =
+        |seed| kept.clone().map_or_else(|| Plan::draw(seed, args.nodes.map(usize::from)), |kept| Plan { seed, ..kept });
+    if let Some(filter) = &args.trace {
+        return trace(&plan(first), filter);
+    }
+    let seeds = args.seeds.unwrap_or(if chosen.is_some() { 1 } else { FRESH_SEEDS });
+    let last = first.checked_add(seeds - 1).context("the last seed would not fit 64 bits")?;
+    if !args.json {
+        println!("seeds {first} to {last}");
+    }
+    let (began, mut summary, mut failed) =
+        (rig::wait::now(), Summary { first_seed: first, ..Summary::default() }, None);
+    runs::many((first..=last).map(plan), |plan, mut verdict| {
+        if args.twice && !runs::one(&plan, None).is_ok_and(|again| again.trace_hash == verdict.trace_hash) {
+            verdict.failure = Some("a seed gives one trace: a second run has another".into());
+        }
+        summary.add(plan.seed, &verdict);
+        let Some(failure) = &verdict.failure else { return Continue(()) };
+        if args.keep_going && !args.json {
+            println!("seed {}: {failure}", plan.seed);
+        }
+        failed.get_or_insert((plan, verdict));
+        if args.keep_going { Continue(()) } else { Break(()) }
+    })?;
+    summary.seconds = began.elapsed().as_secs_f64();
+    match failed {
+        _ if args.json => println!("{}", serde_json::to_string(&summary)?),
+        Some((plan, verdict)) => explain(args, plan, &verdict)?,
+        None => summary.print(),
+    }
+    Ok(summary.failures.is_empty())
+}
+
+fn read_plan(file: &Path) -> Result<Plan> {
+    Ok(serde_json::from_slice(&fs::read(file)?)?)
+}
+
+fn trace(plan: &Plan, filter: &str) -> Result<bool> {
+    filter.parse::<tracing_subscriber::filter::Targets>().context("write the filter like node=debug,sim=debug")?;
+    let verdict = runs::one(plan, Some(filter))?;
+    let result = verdict.failure.as_deref().unwrap_or("every promise was kept");
+    // The reader may be a pager that has ended.
+    let _ = node::terminal::answer(&format!(
+        "{plan}\n{}\ntrace hash {:016x}: {result}",
+        verdict.trace.join("\n"),
+        verdict.trace_hash
+    ));
+    Ok(verdict.failure.is_none())
+}
+
+fn explain(args: &Args, plan: Plan, verdict: &Verdict) -> Result<()> {
+    let nodes = args.nodes.map(|nodes| format!(" --nodes {nodes}"));
+    let source = args.plan.as_ref().map(|file| format!(" --plan {}", file.display())).or(nodes);
+    failure::report(&plan, verdict, &format!("--seed {}{}", plan.seed, source.unwrap_or_default()));
+    let Some(file) = &args.shrink else { return Ok(()) };
+    let plan = failure::shrink(plan, verdict)?;
+    fs::write(file, serde_json::to_string(&plan)? + "\n")
+        .with_context(|| format!("cannot write {}", file.display()))?;
+    println!("\n{plan}\nrun it: cargo xtask sim --plan {}", file.display());
+    Ok(())
+}
+
+impl Summary {
+    fn add(&mut self, seed: u64, verdict: &Verdict) {
+        (self.seeds, self.virtual_ms) = (self.seeds + 1, self.virtual_ms + verdict.virtual_ms);
+        self.failures.extend(verdict.failure.clone().map(|failure| (seed, failure)));
+        for (what, times) in &verdict.counts {
+            *self.counts.entry(what.clone()).or_default() += times;
+        }
+    }
+
+    fn print(&self) {
+        self.counts.iter().for_each(|(what, times)| println!("{times:>10} {what}"));
+        let Summary { seeds, seconds, virtual_ms, .. } = *self;
+        let (rate, hours) = (seeds as f64 / seconds, virtual_ms as f64 / 3_600_000.0);
+        println!(
+            "every promise was kept; seeds: {seeds} in {seconds:.1} s, {rate:.1} a second; virtual hours: {hours:.2}"
+        );
+    }
+}

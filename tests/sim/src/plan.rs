@@ -1,0 +1,207 @@
+//! Everything that is decided before a run: the cluster, its bounds and its faults.
+//!
+//! A plan is data. So it can be shrunk, and kept in a file when its seed has come to mean something else.
+
+use std::fmt;
+
+use fastrand::Rng;
+use node::scale::Scale;
+use serde::{Deserialize, Serialize};
+use wire::replication::command::{RULE_LEVEL, RULE_LEVEL_ENDS};
+
+/// Time within which faults begin, after the cluster is formed.
+const STORM_MS: u64 = 3000;
+
+/// Seeds in a row that have the same cluster. Forming one takes two fifths of a run, so they share that work.
+pub(crate) const SEEDS_PER_CLUSTER: usize = 20;
+
+/// Devices with the client library, each with its account.
+pub(crate) const DEVICES: [(&str, &str); 3] = [("ann-desk", "ann"), ("ann-hand", "ann"), ("bob-desk", "bob")];
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Plan {
+    /// Seed of all choices from the first fault on: times, orders, losses, and what people do.
+    pub(crate) seed: u64,
+    pub(crate) cluster: Cluster,
+    pub(crate) faults: Vec<Fault>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Cluster {
+    /// Seed of all choices until the cluster is formed and people have signed up.
+    pub(crate) seed: u64,
+    pub(crate) nodes: usize,
+    /// Newest rules that the first servers know.
+    pub(crate) rule_level: u16,
+    pub(crate) scale: Scale,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Fault {
+    pub(crate) at_ms: u64,
+    pub(crate) lasts_ms: u64,
+    pub(crate) kind: Kind,
+    pub(crate) victim: Victim,
+}
+
+/// Kinds of faults; docs/faults.md describes each.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Kind {
+    Kill,
+    PowerCut,
+    Blackout,
+    Stop,
+    Upgrade,
+    Freeze,
+    SlowDisk,
+    FullDisk,
+    FailingDisk,
+    Isolation,
+    Deafness,
+    Muteness,
+    Partition,
+    BadLines,
+    ClockAhead,
+    ClockBehind,
+    ClockStopped,
+    DeviceMoves,
+    DeviceVanishes,
+    OldProfile,
+    Join,
+    Removal,
+    WipedDisk,
+    LostDatabases,
+    OldDisk,
+}
+
+/// Faults that may come any number of times. Those that stand twice come more often.
+const PASSING: &[Kind] = {
+    use Kind::*;
+    &[
+        Kill,
+        PowerCut,
+        PowerCut,
+        Blackout,
+        Stop,
+        Freeze,
+        Freeze,
+        SlowDisk,
+        FullDisk,
+        FailingDisk,
+        Isolation,
+        Isolation,
+        Deafness,
+        Muteness,
+        Partition,
+        BadLines,
+        ClockAhead,
+        ClockBehind,
+        ClockStopped,
+        DeviceMoves,
+        DeviceVanishes,
+    ]
+};
+
+/// Faults that cost a vote for good. A plan has one at most, because no cluster outlives the loss of its majority.
+const LOSSES: &[Kind] = &[Kind::Removal, Kind::WipedDisk, Kind::LostDatabases, Kind::OldDisk];
+
+/// Choice of the server that a fault strikes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Victim {
+    Any,
+    Leader,
+    /// The next server that comes to this point, a few turns of its threads later.
+    Next(Moment),
+}
+
+/// Points in the work of a server at which a fault does most harm.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Moment {
+    Start,
+    Append,
+    Vote,
+    Truncation,
+    Purge,
+    SnapshotSent,
+    SnapshotReceived,
+}
+
+const MOMENTS: &[Moment] = {
+    use Moment::*;
+    &[Start, Append, Append, Vote, Truncation, Purge, SnapshotSent, SnapshotReceived, SnapshotReceived]
+};
+
+pub(crate) fn pick<T: Clone>(rng: &mut Rng, all: &[T]) -> T {
+    all[rng.usize(..all.len())].clone()
+}
+
+impl Plan {
+    pub(crate) fn draw(seed: u64, nodes: Option<usize>) -> Plan {
+        let rng = &mut Rng::with_seed(!seed);
+        let cluster = Cluster::draw(seed / SEEDS_PER_CLUSTER as u64, nodes);
+        // A run has few kinds, so that each of them comes often and meets itself (Groce et al., "Swarm testing", 2012).
+        let menu: Vec<Kind> = (0..rng.usize(2..=6)).map(|_| pick(rng, PASSING)).collect();
+        let mut kinds: Vec<Kind> = (0..rng.usize(3..=9)).map(|_| pick(rng, &menu)).collect();
+        kinds.extend((rng.u8(..6) == 0).then_some(Kind::Join));
+        kinds.extend((rng.u8(..10) == 0).then_some(Kind::OldProfile));
+        kinds.extend((cluster.nodes >= 3 && rng.u8(..3) == 0).then(|| pick(rng, LOSSES)));
+        if cluster.rule_level < RULE_LEVEL {
+            kinds.extend(vec![Kind::Upgrade; rng.usize(1..=cluster.nodes + 1)]);
+        }
+        let mut faults: Vec<Fault> = kinds.into_iter().map(|kind| Fault::draw(rng, kind)).collect();
+        faults.sort_by_key(|fault| fault.at_ms);
+        Plan { seed, cluster, faults }
+    }
+
+    /// This plan under its own seed and the next ones.
+    pub(crate) fn under_seeds(self, count: u64) -> impl Iterator<Item = Plan> {
+        (0..count).map(move |step| Plan { seed: self.seed.wrapping_add(step), ..self.clone() })
+    }
+}
+
+impl fmt::Display for Plan {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "seed {}, {:?}", self.seed, self.cluster)?;
+        self.faults.iter().try_for_each(|Fault { at_ms, lasts_ms, kind, victim }| {
+            write!(f, "\n  at {at_ms:4} ms for {lasts_ms:5} ms: {kind:?} of {victim:?}")
+        })
+    }
+}
+
+impl Cluster {
+    fn draw(seed: u64, nodes: Option<usize>) -> Cluster {
+        let rng = &mut Rng::with_seed(!seed).fork();
+        let nodes = nodes.unwrap_or(pick(rng, &[1, 2, 3, 3, 3, 3, 3, 3, 4, 5]));
+        let rule_level = if rng.u8(..8) == 0 { rng.u16(RULE_LEVEL_ENDS..RULE_LEVEL) } else { RULE_LEVEL };
+        Cluster { seed, nodes, rule_level, scale: small_scale(rng) }
+    }
+}
+
+impl Fault {
+    fn draw(rng: &mut Rng, kind: Kind) -> Fault {
+        // One in twenty may outlast the ten seconds for which a write is held.
+        let longest_ms = if rng.u8(..20) == 0 { 14_000 } else { pick(rng, &[100, 1000, 2500, 4000]) };
+        let next = Victim::Next(pick(rng, MOMENTS));
+        let victim = pick(rng, &[Victim::Any, Victim::Leader, next]);
+        Fault { at_ms: rng.u64(..STORM_MS), lasts_ms: rng.u64(..longest_ms), kind, victim }
+    }
+}
+
+/// Bounds under which an absence of a second or two outlasts the log.
+fn small_scale(rng: &mut Rng) -> Scale {
+    let run_commands_max = pick(rng, &[1, 2, 4, 16]);
+    Scale {
+        snapshot_entries: rng.u64(4..16),
+        log_kept_entries: rng.u64(1..12),
+        purged_entries_min: rng.u64(1..4),
+        log_cache_bytes: pick(rng, &[0, 500, 1 << 20]),
+        apply_bytes_max: pick(rng, &[100, 1 << 20]),
+        checkpoint_bytes: pick(rng, &[64 << 10, 256 << 10]),
+        run_commands_max,
+        batch_bytes_max: pick(rng, &[64, 1 << 20]),
+        outcomes_kept: run_commands_max * rng.usize(1..3),
+        silence_ms_max: pick(rng, &[2000, 5000, Scale::USUAL.silence_ms_max]),
+        password_cost: (8, 1, 1),
+        has_short_keys: true,
+    }
+}

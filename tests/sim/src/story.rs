@@ -1,0 +1,163 @@
+//! One run in order: a cluster forms, people come, faults strike, the cluster recovers, and everything is compared.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use fastrand::Rng;
+use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::prelude::*;
+use world::{Machine, Sight};
+
+use crate::plan::{Cluster, DEVICES, Plan, pick};
+use crate::servers::{self, Server};
+use crate::time::by;
+use crate::users::audit::Auditor;
+use crate::users::device::Device;
+use crate::users::people::{self, PEOPLE, messages};
+use crate::users::{clerk, legacy};
+use crate::verdict::{self, Verdict, count, fail, uphold};
+use crate::{faults, watch};
+
+/// Time after the last fault by which everything works again. Each other stage has as long.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Virtual time after which a run has got stuck in a wait without a deadline.
+const RUN_TIME_MAX: Duration = Duration::from_secs(60);
+
+/// Runs plans that have the same cluster, with the log lines that `filter` selects in their traces.
+///
+/// This returns once for each plan, in a copy of the process. At last it returns in the process itself, with the verdict
+/// for the plans that have come to none.
+pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> Verdict {
+    cluster.scale.put_in_force();
+    node::witness::appoint(watch::step);
+    let lines = tracing_subscriber::fmt().with_max_level(LevelFilter::TRACE).without_time().with_ansi(false);
+    lines.with_writer(std::io::stderr).finish().with(filter).init();
+    std::panic::set_hook(Box::new(|panic| fail(format_args!("nothing panics: {panic}"))));
+    let observer = |sight: Sight<'_>| match sight {
+        Sight::Turn(process) => servers::switch_to(process),
+        Sight::Flushed(file) => watch::flushed(file),
+    };
+    verdict::conclude(world::run(cluster.seed, observer, move || {
+        thread::spawn(|| {
+            thread::sleep(RUN_TIME_MAX);
+            fail("every wait has an end: the faults or the last checks are still under way")
+        });
+        form(cluster);
+        let devices = uphold(welcome_people(&mut Rng::with_seed(cluster.seed).fork()).context("people can sign up"));
+        let plan = branch(plans);
+        let rng = &mut Rng::with_seed(plan.seed).fork();
+        storm(&plan, &devices, rng);
+        recover(&devices);
+        compare(&devices, rng);
+        watch::count_progress();
+    }))
+}
+
+/// Returns each plan in a copy of this process.
+fn branch(plans: Vec<Plan>) -> Plan {
+    let mut crash = String::new();
+    for plan in plans {
+        let Some(status) = world::branch(plan.seed) else {
+            verdict::begin(plan.seed);
+            return plan;
+        };
+        if !status.success() {
+            crash = status.to_string();
+        }
+    }
+    fail(format_args!("nothing crashes or spins: {crash}"))
+}
+
+fn form(cluster: Cluster) {
+    for number in 1..=cluster.nodes {
+        Server::add(&format!("n{number}"), cluster.rule_level);
+    }
+    by(world::now() + PATIENCE, "a cluster forms", all_vote);
+}
+
+/// Succeeds if every server runs, knows a leader, and knows that exactly these servers vote.
+fn all_vote() -> Result<()> {
+    let servers = servers::all();
+    for server in servers.iter().rev() {
+        let status = server.status()?;
+        let are_voters = status.members.len() == servers.len() && status.members.iter().all(|member| member.voter);
+        ensure!(
+            are_voters && status.leader.is_some(),
+            "{} has leader {:?} of {:?}",
+            server.name,
+            status.leader,
+            status.members
+        );
+    }
+    Ok(())
+}
+
+fn welcome_people(rng: &mut Rng) -> Result<Vec<Arc<Device>>> {
+    let servers = servers::all();
+    clerk::sign_up(servers[0].address())?;
+    legacy::sign_up(servers[0].address())?;
+    let mut devices: Vec<Arc<Device>> = Vec::new();
+    for (name, account) in DEVICES {
+        let link = pick(rng, &servers).status()?.client_link.parse()?;
+        let device =
+            Device::add((name, account), link, devices.iter().all(|other| other.account != account), rng.fork());
+        by(world::now() + PATIENCE, "people can sign up", || device.is_online());
+        devices.push(device);
+    }
+    Ok(devices)
+}
+
+fn storm(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
+    people::set_at_work(true);
+    devices.iter().for_each(|device| device.choose_by(rng.fork()));
+    let visits = [legacy::visit, clerk::visit_to_write, clerk::visit_to_write, clerk::visit_to_read];
+    for (name, visit) in ["lee", "clerk-1", "clerk-2", "reader"].into_iter().zip(visits) {
+        let mut rng = rng.fork();
+        Machine::new(name).start(move || people::visit_servers(&mut rng, visit));
+    }
+    thread::scope(|scope| {
+        for &fault in &plan.faults {
+            // The choices of a fault stay the same when others are dropped.
+            let mut rng = Rng::with_seed(plan.seed ^ fault.at_ms << 32 ^ fault.lasts_ms << 48);
+            scope.spawn(move || faults::cause(fault, devices, &mut rng));
+        }
+    });
+    people::set_at_work(false);
+    world::log("CALM: all faults are over");
+}
+
+fn recover(devices: &[Arc<Device>]) {
+    let deadline = world::now() + PATIENCE;
+    by(deadline, "every server is back in time", all_vote);
+    by(deadline, "every server takes a write in time", || {
+        servers::all().iter().try_for_each(|server| clerk::write_at(server.address()).context(server.name.clone()))
+    });
+    by(deadline, "every client is online in time", || devices.iter().try_for_each(|device| device.is_online()));
+}
+
+fn compare(devices: &[Arc<Device>], rng: &mut Rng) {
+    let deadline = world::now() + PATIENCE;
+    for device in devices {
+        by(deadline, "every command is answered", || {
+            ensure!(device.has_all_answers(), "{} has {:?}", device.name, device.shown().outbox);
+            Ok(())
+        });
+    }
+    let mut stored = BTreeMap::new();
+    for account in &PEOPLE[..2] {
+        let mut auditor =
+            by(deadline, "people can log in", || Auditor::log_in(pick(rng, &servers::all()).address(), account));
+        let holdings = by(deadline, "devices show what the cluster has", || {
+            let holdings = auditor.read()?;
+            let mut own = devices.iter().filter(|device| device.account == auditor.account);
+            own.try_for_each(|device| holdings.compare(&device.shown()).context(device.name)).map(|()| holdings)
+        });
+        stored.extend(holdings.texts());
+    }
+    uphold(messages().settle(&stored));
+    count("messages", stored.len());
+}

@@ -1,0 +1,102 @@
+//! The end of a run: a new client reads all conversations, and everybody's knowledge is compared with them.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use anyhow::{Context, Result, bail, ensure};
+use client_fltk::model::{Message, Model, Summary};
+use contract::client::Client;
+use sha2::{Digest, Sha256};
+use wire::v2::request::{History, Login, Page};
+use wire::v2::{Reply, Request};
+
+use super::people::{greet, messages};
+use crate::checks::messages::Place;
+use crate::verdict::uphold;
+
+/// A session that reads for an account.
+pub(crate) struct Auditor {
+    pub(crate) account: &'static str,
+    user: u64,
+    client: Client,
+}
+
+/// The conversations of one account, each with its messages by number.
+pub(crate) struct Holdings(Vec<(Summary, BTreeMap<u64, Message>)>);
+
+impl Auditor {
+    pub(crate) fn log_in(address: SocketAddr, account: &'static str) -> Result<Self> {
+        let (mut client, password) = (greet(address)?, data_encoding::HEXLOWER.encode(&Sha256::digest(account)));
+        let login = Request::Login(Login { username: account, password: &password, ..Login::default() });
+        let user = client.ask(login, |reply| match reply {
+            Reply::Session(session) if !session.stale => Ok(session.user),
+            other => bail!("to the login: {other:?}"),
+        })?;
+        Ok(Auditor { account, user, client })
+    }
+
+    pub(crate) fn read(&mut self) -> Result<Holdings> {
+        let summaries: Vec<Summary> =
+            self.client.ask(Request::Conversations(Page::default()), |reply| match reply {
+                Reply::Conversations(all) if !all.stale => Ok(all.conversations.iter().map(Summary::from).collect()),
+                other => bail!("to the list: {other:?}"),
+            })?;
+        let read = summaries.into_iter().map(|summary| self.history(&summary).map(|held| (summary, held)));
+        read.collect::<Result<_>>().map(Holdings)
+    }
+
+    fn history(&mut self, summary: &Summary) -> Result<BTreeMap<u64, Message>> {
+        let (conversation, mut held, mut more) = (summary.conversation, BTreeMap::new(), true);
+        while more {
+            let before = held.keys().next().copied().unwrap_or(summary.last_number + 1);
+            more =
+                self.client.ask(Request::History(History { conversation, before, ..History::default() }), |reply| {
+                    let Reply::Messages(page) = reply else { bail!("to the history: {reply:?}") };
+                    held.extend(page.messages.iter().map(|message| (message.number, Message::from(message))));
+                    Ok(page.more)
+                })?;
+        }
+        for number in 1..=summary.last_number {
+            uphold(match held.get(&number) {
+                Some(message) => messages().seen(self.account, (conversation, number), &message.text),
+                None => messages().missed((conversation, number)),
+            });
+        }
+        let (_, own) = summary.members.iter().find(|(person, _)| person.user == self.user).context("no member")?;
+        let unread = held.range(own.read + 1..).filter(|(_, message)| message.sender != self.user).count();
+        ensure!(summary.unread == unread as u64, "{unread} are unread in {summary:?}");
+        Ok(held)
+    }
+}
+
+impl Holdings {
+    pub(crate) fn texts(&self) -> impl Iterator<Item = (Place, String)> {
+        self.0
+            .iter()
+            .flat_map(|(summary, held)| held.values().map(|it| ((summary.conversation, it.number), it.text.0.clone())))
+    }
+
+    /// Compares a device of the same account: its conversations, marks, unread counts and messages.
+    pub(crate) fn compare(&self, shown: &Model) -> Result<()> {
+        for id in shown.conversations.keys() {
+            ensure!(
+                self.0.iter().any(|(summary, _)| summary.conversation == *id),
+                "it knows of foreign conversation {id}"
+            );
+        }
+        for (summary, held) in self.0.iter().filter(|(summary, _)| summary.last_number > 0) {
+            let id = summary.conversation;
+            let talk = shown.conversations.get(&id).with_context(|| format!("it lacks conversation {id}"))?;
+            let marks = summary.members.iter().map(|(person, marks)| (person.user, *marks)).collect();
+            let (here, there) =
+                ((talk.last_number, shown.unread(id), &talk.members), (summary.last_number, summary.unread, &marks));
+            ensure!(here == there, "last number, unread count and marks of {id} are {here:?}, not {there:?}");
+            for number in 1..=summary.last_number {
+                let here = talk.messages.get(&number).filter(|message| !message.deleted);
+                let may_lack = here.is_none() && !talk.spans.covers(number, number);
+                ensure!(may_lack || here == held.get(&number), "message {number} of {id} is {here:?}");
+            }
+        }
+        Ok(())
+    }
+}

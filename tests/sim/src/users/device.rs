@@ -1,0 +1,276 @@
+//! A person at a device: the whole client library, and the model that a window would show.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::thread::sleep;
+use std::time::Duration;
+
+use anyhow::{Result, bail, ensure};
+use client_fltk::command::{Answer, Command, Failure, Note, Password, Ticket};
+use client_fltk::link::Link;
+use client_fltk::model::{Delta, LinkState, Model, Target, Write, WriteState};
+use client_fltk::net::driver::{Driver, Settings};
+use fastrand::Rng;
+use wire::codec::Codec;
+use wire::v2::Code;
+use world::{Machine, Process};
+
+use super::people::{PEOPLE, are_at_work, messages, pause};
+use crate::checks::messages::Fate;
+use crate::plan::pick;
+use crate::time::{LOOK, ms};
+use crate::verdict::{count, lock, uphold};
+
+pub(crate) struct Device {
+    pub(crate) name: &'static str,
+    pub(crate) account: &'static str,
+    pub(crate) machine: Machine,
+    settings: Settings,
+    person: Mutex<Person>,
+}
+
+/// The person's memory, which outlives the program.
+struct Person {
+    rng: Rng,
+    process: Option<Process>,
+    shown: Model,
+    /// Commands of the running program that have no answer yet.
+    asked: BTreeMap<Ticket, Command>,
+    /// Whether an old token has come back, which the cluster takes for a stolen one.
+    has_old_profile: bool,
+    rests: bool,
+}
+
+impl Device {
+    /// Starts a new device, which makes its account or logs in to it.
+    pub(crate) fn add(
+        (name, account): (&'static str, &'static str),
+        link: Link,
+        signs_up: bool,
+        mut rng: Rng,
+    ) -> Arc<Self> {
+        let settings = Settings {
+            directory: Some("/profile".into()),
+            link: Some(link),
+            codec: pick(&mut rng, &[Codec::Samira2, Codec::Json2]),
+            device_name: name.to_owned(),
+            ..Settings::default()
+        };
+        let person = Person {
+            rng,
+            process: None,
+            shown: Model::default(),
+            asked: BTreeMap::new(),
+            has_old_profile: false,
+            rests: false,
+        };
+        let device =
+            Arc::new(Device { name, account, machine: Machine::new(name), settings, person: Mutex::new(person) });
+        let sign_up =
+            Command::SignUp { username: account.into(), nickname: String::new(), password: Password::of(account) };
+        device.start(vec![if signs_up { sign_up } else { device.log_in() }]);
+        device
+    }
+
+    /// Replaces the source of the person's choices.
+    pub(crate) fn choose_by(&self, rng: Rng) {
+        self.person().rng = rng;
+    }
+
+    pub(crate) fn shown(&self) -> Model {
+        self.person().shown.clone()
+    }
+
+    pub(crate) fn is_online(&self) -> Result<()> {
+        let Model { link, synced, .. } = &self.person().shown;
+        ensure!(
+            link.state == LinkState::Online && !link.stale && *synced,
+            "{} has {link:?}, synced: {synced}",
+            self.name
+        );
+        Ok(())
+    }
+
+    /// Whether the program runs, and the cluster has answered all of its writes.
+    pub(crate) fn has_all_answers(&self) -> bool {
+        let Person { process, shown, asked, .. } = &*self.person();
+        let waits = shown.outbox.values().any(|write| matches!(write.state, WriteState::Queued | WriteState::Sent));
+        process.is_some_and(|process| !process.has_ended()) && shown.synced && asked.is_empty() && !waits
+    }
+
+    /// Loses power after so many turns, and comes back after this time.
+    pub(crate) fn vanish(self: &Arc<Self>, turns: u32, time: Duration) {
+        let process = self.person().process;
+        process.into_iter().for_each(|process| process.wait_turns(turns, ms(1000)));
+        self.machine.cut_power();
+        sleep(time);
+        self.start(Vec::new());
+    }
+
+    /// Copies the profile, and starts again from that copy after this time.
+    pub(crate) fn go_back(self: &Arc<Self>, time: Duration) {
+        let (image, shown) = (self.machine.image(), self.shown());
+        messages().profile_copied(self.name);
+        sleep(time);
+        // A write that is still under way would take its number from the copy; see docs/faults.md.
+        self.person().rests = true;
+        while !self.has_all_answers() {
+            sleep(LOOK);
+        }
+        self.person().rests = false;
+        self.machine.replace_disk(image);
+        messages().profile_lost(self.name);
+        self.person().shown = shown;
+        self.person().has_old_profile = true;
+        self.start(Vec::new());
+    }
+
+    fn start(self: &Arc<Self>, commands: Vec<Command>) {
+        let (mut person, device) = (self.person(), self.clone());
+        if person.process.is_none_or(Process::has_ended) {
+            person.asked.clear();
+            person.shown.synced = false;
+            person.process = Some(self.machine.start(move || uphold(device.work(commands))));
+        }
+    }
+
+    fn work(&self, mut commands: Vec<Command>) -> Result<()> {
+        let driver = Driver::start(self.settings.clone(), || ())?;
+        let mut due = world::now() + pause(&mut self.person().rng);
+        loop {
+            for command in commands.drain(..) {
+                let ticket = driver.send(command.clone())?;
+                self.person().asked.insert(ticket, command);
+            }
+            let note = driver.wait_note(due.saturating_sub(world::now()));
+            let person = &mut *self.person();
+            match note {
+                Some(Note::Model(model)) => self.reopened(person, *model)?,
+                Some(Note::Changed(deltas)) => deltas.iter().try_for_each(|delta| self.changed(person, delta))?,
+                Some(Note::Answer { ticket, outcome }) => self.answered(person.asked.remove(&ticket), outcome)?,
+                Some(Note::Broken(why)) => bail!("a client goes on: {why}"),
+                None => (commands, due) = (self.choose(person), world::now() + pause(&mut person.rng)),
+            }
+        }
+    }
+
+    /// The next things that the person does.
+    fn choose(&self, Person { rng, shown, asked, rests, .. }: &mut Person) -> Vec<Command> {
+        if matches!(shown.link.state, LinkState::LogInNeeded { .. }) {
+            return Vec::from_iter(Some(self.log_in()).filter(|login| asked.values().all(|other| other != login)));
+        }
+        if *rests || !are_at_work() {
+            return Vec::new();
+        }
+        let to = pick(rng, &PEOPLE);
+        let send = |rng: &mut Rng| {
+            let text = messages().write(self.name, [self.account, to], pick(rng, &[0, 0, 0, 0, 0, 100, 100, 3000]));
+            Command::Send { to: Target::Username(to.into()), text: text.into() }
+        };
+        let command = match (rng.u8(..16), shown.direct(to)) {
+            (0, _) => return (0..rng.u8(2..8)).map(|_| send(rng)).collect(),
+            (1, _) => Command::ViewLimit(rng.u64(1..4)),
+            (2..5, Some(talk)) if talk.is_behind() => Command::Next { conversation: talk.id },
+            (2..6, Some(talk)) => Command::MarkRead { conversation: talk.id, upto: talk.readable() },
+            (6, Some(talk)) => Command::History { conversation: talk.id, before: 0, limit: 3 },
+            (7, Some(talk)) => {
+                let own = talk.messages.values().rfind(|message| message.sender == shown.me() && !message.deleted);
+                let Some(own) = own else { return Vec::new() };
+                messages().set_deletion((talk.id, own.number), Fate::Unknown);
+                Command::Delete { conversation: talk.id, numbers: vec![own.number] }
+            }
+            _ => send(rng),
+        };
+        vec![command]
+    }
+
+    /// Compares the model from the disk with the one that was shown before the program ended.
+    fn reopened(&self, person: &mut Person, model: Model) -> Result<()> {
+        for (id, before) in &person.shown.conversations {
+            for message in before.messages.values().filter(|message| !message.deleted) {
+                match model.conversations.get(id).and_then(|talk| talk.messages.get(&message.number)) {
+                    Some(held) if held.deleted => messages().missed((*id, message.number))?,
+                    held => ensure!(held == Some(message), "a client keeps what it has shown: {message:?} is {held:?}"),
+                }
+            }
+        }
+        person.shown = model;
+        person.shown.outbox.keys().try_for_each(|&key| note_fate(&person.shown, key))?;
+        self.stays_logged_in(person)
+    }
+
+    fn changed(&self, person: &mut Person, delta: &Delta) -> Result<()> {
+        tracing::debug!(?delta);
+        let was_empty = person.shown.is_empty();
+        person.shown.apply(delta);
+        match delta {
+            Delta::Wipe | Delta::SetAside => ensure!(was_empty, "a client keeps what it has shown: {delta:?}"),
+            Delta::Message { conversation, message, .. } if message.deleted => {
+                messages().missed((*conversation, message.number))?
+            }
+            Delta::Message { conversation, message, .. } => {
+                messages().seen(self.account, (*conversation, message.number), &message.text)?
+            }
+            Delta::Deleted { conversation, number } => messages().missed((*conversation, *number))?,
+            Delta::Queued(outgoing) => note_fate(&person.shown, outgoing.key)?,
+            Delta::WriteState { key, state: WriteState::Refused(_), .. } => note_fate(&person.shown, *key)?,
+            Delta::Link(link) => {
+                world::log(format_args!("{:?} {}{}", link.state, link.node, if link.stale { " stale" } else { "" }));
+                self.stays_logged_in(person)?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn stays_logged_in(&self, Person { shown, has_old_profile, .. }: &Person) -> Result<()> {
+        let is_out = matches!(shown.link.state, LinkState::LogInNeeded { .. } | LinkState::Stopped { .. });
+        ensure!(
+            !is_out || *has_old_profile || shown.account.is_none(),
+            "nobody is logged out: {} has {:?}",
+            self.name,
+            shown.link.state
+        );
+        Ok(())
+    }
+
+    fn answered(&self, command: Option<Command>, outcome: Result<Answer, Failure>) -> Result<()> {
+        tracing::debug!(?command, ?outcome);
+        match (command, outcome) {
+            (None, _) => bail!("a command has one answer: {} has received another", self.name),
+            (Some(Command::Send { text, .. }), Ok(Answer::Stored { conversation, number })) => {
+                messages().set_fate(&text, Fate::Stored)?;
+                match number {
+                    0 => count("outcomes forgotten", 1),
+                    _ => messages().seen(self.account, (conversation, number), &text)?,
+                }
+            }
+            (Some(Command::Delete { conversation, numbers }), Ok(_)) => {
+                messages().set_deletion((conversation, numbers[0]), Fate::Stored)
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn log_in(&self) -> Command {
+        Command::LogIn { username: self.account.into(), password: Password::of(self.account) }
+    }
+
+    fn person(&self) -> MutexGuard<'_, Person> {
+        lock(&self.person)
+    }
+}
+
+/// Reports what the outbox shows of a message.
+fn note_fate(shown: &Model, key: u64) -> Result<()> {
+    let Some(outgoing) = shown.outbox.get(&key) else { return Ok(()) };
+    let Write::Send { text, .. } = &outgoing.write else { return Ok(()) };
+    let fate = match &outgoing.state {
+        WriteState::Refused(refusal) if refusal.text.contains("disk") => Fate::Refused,
+        WriteState::Refused(refusal) if refusal.code == Code::Undecided => Fate::Unknown,
+        WriteState::Refused(refusal) => bail!("a message is refused only for a reason: {refusal:?}"),
+        _ => Fate::Queued,
+    };
+    messages().set_fate(text, fate)
+}

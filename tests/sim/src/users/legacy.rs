@@ -1,0 +1,36 @@
+//! A client of the legacy dialect. It has no write ids, so it never repeats a message.
+
+use std::net::SocketAddr;
+
+use anyhow::Result;
+use contract::legacy_client::Client;
+use fastrand::Rng;
+use wire::codec::Codec;
+
+use super::people::{PEOPLE, dial, goes_on, messages};
+use crate::checks::messages::Fate;
+use crate::plan::pick;
+use crate::time::ms;
+use crate::verdict::uphold;
+
+const ME: &str = PEOPLE[2];
+
+pub(crate) fn sign_up(address: SocketAddr) -> Result<()> {
+    Ok(Client::connect(address, Codec::Json)?.signup(ME)?)
+}
+
+pub(crate) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
+    let mut client = Client::greet(dial(address)?, pick(rng, &[Codec::Json, Codec::Samira1]), ms(4000))?;
+    client.login(ME)?;
+    let other = pick(rng, &PEOPLE[..2]);
+    let chat = client.start_chat(ME, other)?;
+    while goes_on(rng) {
+        let text = messages().write(ME, [ME, other], 0);
+        client.send(&chat, ME, &text)?;
+        uphold(messages().set_fate(&text, Fate::Stored));
+        if rng.u8(..3) == 0 {
+            client.messages(&chat, ME)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,88 @@
+//! The witness of all nodes. It hands their steps to the checks, and catches a node at a chosen moment.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::mpsc::{Sender, channel};
+use std::sync::{LazyLock, Mutex};
+use std::time::Duration;
+
+use node::witness::Step;
+use world::Machine;
+
+use crate::checks::consensus::Consensus;
+use crate::plan::Moment;
+use crate::verdict::{count, fail, lock, uphold};
+
+#[derive(Default)]
+struct Watch {
+    consensus: Consensus,
+    /// Id of the node on each machine.
+    nodes: BTreeMap<Machine, u64>,
+    ambushes: Vec<Ambush>,
+}
+
+struct Ambush {
+    moment: Moment,
+    caught: Sender<Machine>,
+}
+
+static WATCH: LazyLock<Mutex<Watch>> = LazyLock::new(Mutex::default);
+
+pub(crate) fn step(step: Step<'_>) {
+    let (mut watch, machine) = (lock(&WATCH), Machine::current());
+    if let Step::Began(node) = step
+        && watch.nodes.insert(machine, node).is_some_and(|before| before != node)
+    {
+        fail("a server starts from its own directory: this one has joined anew, and nobody has touched its files");
+    }
+    let node = watch.nodes[&machine];
+    uphold(watch.consensus.step(node, step));
+    let moment = match step {
+        Step::Began(_) => Moment::Start,
+        Step::Logged(_) => Moment::Append,
+        Step::VoteLogged(_) => Moment::Vote,
+        Step::Truncated => Moment::Truncation,
+        Step::Purged => Moment::Purge,
+        Step::SnapshotSent => Moment::SnapshotSent,
+        Step::SnapshotReceived => Moment::SnapshotReceived,
+        Step::Installed(..) => return count("snapshots installed", 1),
+        Step::Voted(_) | Step::Led(_) | Step::Applied(..) => return,
+    };
+    count(&format!("step {moment:?}"), 1);
+    let mut ambushes = watch.ambushes.extract_if(.., |ambush| ambush.moment == moment);
+    // An ambush that has given up has no receiver.
+    ambushes.any(|ambush| ambush.caught.send(machine).is_ok());
+}
+
+pub(crate) fn flushed(file: &Path) {
+    let mut watch = lock(&WATCH);
+    if let Some(&node) = watch.nodes.get(&Machine::current())
+        && file.ends_with("log.db-wal")
+    {
+        watch.consensus.flushed(node);
+    }
+}
+
+/// Waits until some node comes to this moment, and returns its machine.
+pub(crate) fn ambush(moment: Moment, patience: Duration) -> Option<Machine> {
+    let (caught, machine) = channel();
+    lock(&WATCH).ambushes.push(Ambush { moment, caught });
+    machine.recv_timeout(patience).ok()
+}
+
+/// Machine of the newest leader.
+pub(crate) fn leader() -> Option<Machine> {
+    let watch = lock(&WATCH);
+    watch.nodes.iter().find(|(_, node)| Some(**node) == watch.consensus.leader()).map(|(machine, _)| *machine)
+}
+
+/// Lets a machine that has lost its data come back as another node.
+pub(crate) fn forget(machine: Machine) {
+    lock(&WATCH).nodes.remove(&machine);
+}
+
+pub(crate) fn count_progress() {
+    let watch = lock(&WATCH);
+    count("commits", watch.consensus.commits());
+    count("elections", watch.consensus.elections());
+}

@@ -1,0 +1,43 @@
+//! `cargo xtask sim`: builds the simulator with optimisation, and runs it.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::Result;
+
+use crate::cargo::{Handed, built, cargo, files_in, root};
+use crate::steps::{self, heading, step};
+
+/// New seeds in each `cargo xtask test`.
+const FRESH_SEEDS: &str = "500";
+
+/// Seeds that run twice there, and must give the same trace.
+const REPEATED_SEEDS: &str = "50";
+
+/// Seeds under which a kept plan runs. Any change of the code moves the times of a run, so its own seed is not enough.
+const REGRESSION_SEEDS: &str = "40";
+
+pub(crate) fn run(args: &Handed) -> Result<()> {
+    steps::run("the simulator", Command::new(build(cargo())?).args(&args.args))
+}
+
+/// Builds the simulator with this call of cargo, and returns its path.
+pub(crate) fn build(mut cargo: Command) -> Result<PathBuf> {
+    built(cargo.args(["build", "--package", "sim", "--features", "sealed", "--profile", "sim", "--locked"]), "sim")
+}
+
+/// Runs the plans that have found bugs, proves that a seed gives one trace, and tries new seeds.
+pub(crate) fn test() -> Result<()> {
+    heading("simulator");
+    let sim = build(cargo())?;
+    for plan in files_in(&root().join("tests/sim/regressions"))? {
+        step(&title(&plan), Command::new(&sim).args(["--seeds", REGRESSION_SEEDS, "--plan"]).arg(&plan))?;
+    }
+    step("a seed gives one trace", Command::new(&sim).args(["--seed", "0", "--seeds", REPEATED_SEEDS, "--twice"]))?;
+    step("fresh seeds", Command::new(&sim).args(["--seeds", FRESH_SEEDS]))
+}
+
+/// The name of a file as a sentence.
+pub(crate) fn title(file: &Path) -> String {
+    file.file_stem().unwrap_or_default().to_string_lossy().replace('_', " ")
+}
