@@ -6,24 +6,25 @@ use tests::crashes::{Recording, Report, Settings, record, try_points};
 
 static RECORDINGS: LazyLock<Vec<Recording>> = LazyLock::new(record);
 
-fn sample(ignore_flushes: Option<&str>) -> Report {
+fn sample(ignore_flushes: Option<&str>, failures_max: usize) -> Report {
     let ignore_flushes = ignore_flushes.map(Into::into);
-    let settings = Settings { seed: 1, one_in: 20, ignore_flushes, failures_max: 1, keep: None };
+    let settings = Settings { seed: 1, one_in: 20, ignore_flushes, failures_max, keep: None };
     try_points(&RECORDINGS, &settings, &|_| {})
 }
 
 #[test]
 fn a_node_starts_after_a_power_failure_and_has_what_it_acknowledged() {
-    let report = sample(None);
+    let report = sample(None, 1);
     eprintln!("{report}");
     assert!(report.failures.is_empty() && report.starts > 100);
 }
 
 #[test]
 fn a_disk_that_ignores_flushes_is_found_out() {
-    for file in ["log.db-wal", "state.db"] {
-        let report = sample(Some(file));
-        eprintln!("{file}: {:?}", report.failures);
-        assert!(!report.failures.is_empty(), "{file}");
-    }
+    // A node itself notices most losses in its log, so one that it overlooks may come late.
+    let report = sample(Some("log.db-wal"), usize::MAX);
+    let lost = report.failures.iter().filter(|failure| failure.contains("it has acknowledged")).count();
+    eprintln!("{} failures, {lost} of them lost messages", report.failures.len());
+    assert!(lost > 0, "{report}");
+    assert!(!sample(Some("state.db"), 1).failures.is_empty());
 }

@@ -39,7 +39,13 @@ pub(super) fn check(name: &str, image: &Image, promise: &Promise) -> Result<()> 
     }
     node.kill();
     let term = status.flatten().context("it does not answer")?.term;
+    check_messages(&node, promise)?;
     ensure!(term >= promise.term, "it has forgotten term {}, and is in term {term}", promise.term);
+    Ok(())
+}
+
+/// Checks that a stopped node has the promised messages, in its state or in its log.
+fn check_messages(node: &Node, promise: &Promise) -> Result<()> {
     if promise.texts.is_empty() {
         return Ok(());
     }
