@@ -405,11 +405,13 @@ async fn read_datagrams(connection: &Connection, line: &Line, clock: Clock) -> C
 
 /// Closes a connection over which nothing has come for longer than [`LINK_IDLE_TIMEOUT`].
 ///
-/// QUIC stretches that timeout by the measured round trip. A process that was stopped takes its pause for one, and would
+/// QUIC stretches that timeout by the latest round trip. A process that was stopped takes its pause for one, and would
 /// keep the link to a dead member for three times as long as the pause.
 async fn close_when_silent(connection: &Connection) {
     let (mut received, mut silence) = (0, Duration::ZERO);
-    while silence <= LINK_IDLE_TIMEOUT {
+    // On a long line, lost packets take some round trips to be repeated.
+    let patience = LINK_IDLE_TIMEOUT + 6 * connection.rtt();
+    while silence <= patience {
         tokio::time::sleep(LINK_KEEP_ALIVE).await;
         let before = std::mem::replace(&mut received, connection.stats().udp_rx.datagrams);
         silence = if received == before { silence + LINK_KEEP_ALIVE } else { Duration::ZERO };
