@@ -15,7 +15,10 @@ const SHRINK_SEEDS: u64 = 4;
 pub(crate) fn report(plan: &Plan, verdict: &Verdict, arguments: &str) {
     verdict.trace.iter().for_each(|line| println!("{line}"));
     let commit = Command::new("git").args(["describe", "--always", "--dirty"]).output();
-    let commit = commit.map_or("unknown".into(), |found| String::from_utf8_lossy(&found.stdout).trim().to_owned());
+    let commit = commit
+        .ok()
+        .filter(|found| found.status.success())
+        .map_or("unknown".into(), |found| String::from_utf8_lossy(&found.stdout).trim().to_owned());
     println!("\nseed {} at commit {commit} breaks this promise", plan.seed);
     println!("  {}", verdict.failure.as_deref().unwrap_or_default());
     println!("see all of it:        cargo xtask sim {arguments} --trace");

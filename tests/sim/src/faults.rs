@@ -1,6 +1,7 @@
 //! The faults of a plan, carried out. Each has a thread, so that they overlap.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
 use std::thread::{self, sleep};
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use crate::plan::{Fault, Kind, Victim, pick};
 use crate::servers::{self, Server};
 use crate::time::{LOOK, ms};
 use crate::users::device::Device;
-use crate::verdict::count;
+use crate::verdict::{count, lock};
 use crate::watch;
 
 /// Time that a fault waits for its moment. After it the fault does not happen.
@@ -27,7 +28,10 @@ const CLOCK_ERRORS: [Duration; 3] = [ms(3000), Duration::from_hours(2), Duration
 /// Waits for the time of a fault, causes it, and returns when it is over.
 pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
     sleep(ms(fault.at_ms));
-    let Some(server) = catch(fault.victim, rng) else { return };
+    let Some(server) = catch(fault.victim, rng) else {
+        world::log(format_args!("MISSED {fault:?}"));
+        return count("faults whose moment never came", 1);
+    };
     let (time, device, machine) = (ms(fault.lasts_ms), pick(rng, devices), server.machine);
     let is_of_device = matches!(fault.kind, Kind::DeviceMoves | Kind::DeviceVanishes | Kind::OldProfile);
     let name = format!("{:?} of {}", fault.kind, if is_of_device { device.name } else { &server.name });
@@ -40,10 +44,18 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
         end();
         sleep(time);
     };
-    let disk = |health| lasting(time, |health| server.set_disk(health), health, DiskHealth::SOUND);
-    let clock = |wrong| lasting(time, |clock| machine.set_clock(clock), wrong, WallClock::Ahead(Duration::ZERO));
+    let disk = |health| {
+        server.set_disk(health);
+        lasting(time, vec![Part::Disk(machine)]).for_each(|_| server.set_disk(DiskHealth::SOUND));
+    };
+    let clock = |wrong| {
+        machine.set_clock(wrong);
+        lasting(time, vec![Part::Clock(machine)]).for_each(|_| machine.set_clock(WallClock::Ahead(Duration::ZERO)));
+    };
     let lines = |ends: Vec<(Machine, Machine)>, bad| {
-        lasting(time, |line| ends.iter().for_each(|&(from, to)| from.set_line(to, line)), bad, Line::SOUND);
+        ends.iter().for_each(|&(from, to)| from.set_line(to, bad));
+        let parts = ends.iter().map(|&(from, to)| Part::Line(from, to)).collect();
+        lasting(time, parts).map(|index| ends[index]).for_each(|(from, to)| from.set_line(to, Line::SOUND));
     };
     match fault.kind {
         Kind::Kill => down(&|| server.process().into_iter().for_each(Process::kill)),
@@ -63,8 +75,7 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
         Kind::Freeze => {
             let Some(process) = server.process() else { return };
             process.freeze();
-            sleep(time);
-            process.thaw();
+            lasting(time, vec![Part::Process(process)]).for_each(|_| process.thaw());
         }
         Kind::SlowDisk => disk(DiskHealth { flush: ms(pick(rng, &[50, 300, 1500])), ..DiskHealth::SOUND }),
         Kind::FullDisk => disk(DiskHealth { free_bytes: pick(rng, &[0, 20_000, 8 << 20]), ..DiskHealth::SOUND }),
@@ -119,11 +130,24 @@ fn catch(victim: Victim, rng: &mut Rng) -> Option<Arc<Server>> {
     Some(server)
 }
 
-/// Sets a bad condition for some time, and then the sound one.
-fn lasting<T>(time: Duration, set: impl Fn(T), bad: T, sound: T) {
-    set(bad);
+/// Things that several faults can hold at the same time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Part {
+    Process(Process),
+    Disk(Machine),
+    Clock(Machine),
+    Line(Machine, Machine),
+}
+
+/// Holds parts for some time. Returns the indexes of those that no other fault holds any more.
+fn lasting(time: Duration, parts: Vec<Part>) -> impl Iterator<Item = usize> {
+    static HELD_UNTIL: Mutex<BTreeMap<Part, Duration>> = Mutex::new(BTreeMap::new());
+    let end = world::now() + time;
+    for &part in &parts {
+        lock(&HELD_UNTIL).entry(part).and_modify(|until| *until = end.max(*until)).or_insert(end);
+    }
     sleep(time);
-    set(sound);
+    (0..parts.len()).filter(move |&index| lock(&HELD_UNTIL)[&parts[index]] == end)
 }
 
 fn one_way(from: &[Machine], to: &[Machine]) -> Vec<(Machine, Machine)> {

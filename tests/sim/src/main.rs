@@ -38,6 +38,9 @@ use crate::verdict::Verdict;
 /// Seeds of a run for which nobody has chosen any.
 const FRESH_SEEDS: u64 = 100;
 
+/// Latest end of a fault in a file. The rest of a run's minute is for the recovery and the last checks.
+const FAULTS_MS_MAX: u64 = 30_000;
+
 /// Run whole clusters in virtual time under random faults, and check every promise
 #[derive(Parser)]
 #[command(name = "cargo xtask sim", bin_name = "cargo xtask sim")]
@@ -52,7 +55,7 @@ struct Args {
     #[arg(long, value_name = "N", value_parser = value_parser!(u8).range(1..=5))]
     nodes: Option<u8>,
     /// Print the plan and everything that happens; a filter such as node=debug,sim=debug,openraft=info shows more
-    #[arg(long, value_name = "FILTER", num_args = 0..=1, default_missing_value = runs::FILTER, conflicts_with_all = ["seeds", "json", "twice", "shrink"])]
+    #[arg(long, value_name = "FILTER", num_args = 0..=1, require_equals = true, default_missing_value = runs::FILTER, conflicts_with_all = ["seeds", "json", "twice", "shrink"])]
     trace: Option<String>,
     /// Take the cluster and its faults from a file; the seeds then choose the rest
     #[arg(long, value_name = "FILE", conflicts_with = "nodes")]
@@ -120,8 +123,8 @@ fn command(args: &Args) -> Result<bool> {
     let (began, mut summary, mut failed) =
         (rig::wait::now(), Summary { first_seed: first, ..Summary::default() }, None);
     runs::many((first..=last).map(plan), |plan, mut verdict| {
-        if args.twice && !runs::one(&plan, None).is_ok_and(|again| again.trace_hash == verdict.trace_hash) {
-            verdict.failure = Some("a seed gives one trace: a second run has another".into());
+        if args.twice && verdict.failure.is_none() {
+            verdict.failure = repeat(&plan, &verdict).err().map(|error| format!("{error:#}"));
         }
         summary.add(plan.seed, &verdict);
         let Some(failure) = &verdict.failure else { return Continue(()) };
@@ -141,7 +144,16 @@ fn command(args: &Args) -> Result<bool> {
 }
 
 fn read_plan(file: &Path) -> Result<Plan> {
-    Ok(serde_json::from_slice(&fs::read(file)?)?)
+    let plan: Plan = serde_json::from_slice(&fs::read(file)?)?;
+    ensure!((1..=5).contains(&plan.cluster.nodes), "a cluster has 1 to 5 nodes");
+    let is_short = plan.faults.iter().all(|fault| fault.at_ms.saturating_add(fault.lasts_ms) <= FAULTS_MS_MAX);
+    ensure!(is_short, "every fault has to be over after {FAULTS_MS_MAX} ms");
+    Ok(plan)
+}
+
+fn repeat(plan: &Plan, first: &Verdict) -> Result<()> {
+    ensure!(runs::one(plan, None)?.trace_hash == first.trace_hash, "a seed gives one trace: a second run has another");
+    Ok(())
 }
 
 fn trace(plan: &Plan, filter: &str) -> Result<bool> {

@@ -18,6 +18,7 @@ use node::run::{RunError, run_until};
 use node::signals::Signals;
 use rig::admin::{self, Status};
 use wire::replication::command::RULE_LEVEL;
+use wire::replication::join::JoinRefusal;
 use world::{DiskHealth, DiskImage, Machine, Process};
 
 use crate::time::{LOOK, ms};
@@ -195,11 +196,15 @@ impl Server {
         let may_be_outrun = is_dismissed || all().iter().any(|server| server.life().is_latecomer);
         match error {
             RunError::Fallen(reason) if has_old_disk && reason.contains("is older than") => self.wipe(),
-            // A line was cut while the cluster tried it, or a wrong clock has ended the code.
-            RunError::Begin(BeginError::Refused(_)) => self.life().needs_code = true,
-            RunError::NotHealed { source, .. } if matches!(**source, BeginError::RefusedAnew(_)) => {}
+            RunError::Begin(BeginError::Refused(refusal)) if is_passing(refusal) => self.life().needs_code = true,
+            RunError::NotHealed { source, .. } if matches!(&**source, BeginError::RefusedAnew(refusal) if is_passing(refusal)) =>
+                {}
             _ if may_be_outrun && error.to_string().contains("rules of level") => self.upgrade(),
-            _ if had_bad_disk && !matches!(error, RunError::Defect(_) | RunError::Fallen(_)) => {}
+            _ if had_bad_disk
+                && !matches!(
+                    error,
+                    RunError::Defect(_) | RunError::Fallen(_) | RunError::Failed { is_damage: true, .. }
+                ) => {}
             _ => fail(format_args!("a server ends only for a reason: {} says {error}", self.name)),
         }
     }
@@ -254,6 +259,12 @@ impl Server {
     fn life(&self) -> MutexGuard<'_, Life> {
         lock(&self.life)
     }
+}
+
+/// Whether a newcomer may be refused so because a line was cut, or because a wrong clock has ended its code.
+fn is_passing(refusal: &JoinRefusal) -> bool {
+    use JoinRefusal::*;
+    matches!(refusal, Unreached { .. } | OneWay { .. } | CodeExpired | CodeUnknown)
 }
 
 /// Runs a node as its `main` does.

@@ -69,6 +69,7 @@ fn branch(plans: Vec<Plan>) -> Plan {
             crash = status.to_string();
         }
     }
+    // This verdict stands only for plans whose copy has printed none.
     fail(format_args!("nothing crashes or spins: {crash}"))
 }
 

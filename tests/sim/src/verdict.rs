@@ -52,6 +52,10 @@ pub(crate) fn count(what: &str, times: usize) {
     *lock(&VERDICT).counts.entry(what.to_owned()).or_default() += times as u64;
 }
 
+pub(crate) fn has_counted(what: &str) -> bool {
+    lock(&VERDICT).counts.contains_key(what)
+}
+
 pub(crate) fn conclude(record: world::Record) -> Verdict {
     Verdict {
         virtual_ms: record.elapsed.as_millis() as u64,

@@ -11,6 +11,7 @@ use std::cell::Cell;
 use std::ffi::c_void;
 use std::mem::{ManuallyDrop, MaybeUninit};
 use std::os::unix::process::ExitStatusExt;
+use std::panic::{self, AssertUnwindSafe};
 use std::process::ExitStatus;
 use std::ptr;
 
@@ -38,7 +39,8 @@ impl Stack {
         let stack = DefaultStack::new(STACK_BYTES).expect("the system has memory for a stack");
         let coroutine = Coroutine::with_stack(stack, |yielder: &Yielder<(), ()>, ()| {
             YIELDER.set(yielder);
-            body();
+            // The panic would go on in the caller, with the storage of this thread.
+            panic::catch_unwind(AssertUnwindSafe(body)).unwrap_or_else(|_| std::process::abort());
         });
         Stack { coroutine: ManuallyDrop::new(coroutine), thread_pointer: borrow_storage() }
     }

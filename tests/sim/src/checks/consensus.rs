@@ -110,6 +110,10 @@ impl Consensus {
             "logs match: two contents of {id:x?}"
         );
         let log = self.nodes.entry(node).or_default();
+        // Whatever this log had from here on was truncated, or lost with the power.
+        for writes in [&mut log.written, &mut log.flushed] {
+            writes.entries.retain(|held| held.index < id.index);
+        }
         log.written.entries.insert(id);
         if let Some(before) = log.last_logged.replace(id) {
             let is_usual = before.index + 1 == id.index && *self.predecessors.entry(id).or_insert(before) == before;

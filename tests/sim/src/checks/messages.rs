@@ -63,11 +63,20 @@ impl Messages {
         self.deletions.insert(place, fate);
     }
 
+    /// Checks that an account may see a text, and returns its index.
+    pub(crate) fn shown_to(&self, account: &str, text: &str) -> Result<usize> {
+        let index = self.find(text)?;
+        ensure!(
+            self.written[index].between.contains(&account),
+            "only members see a conversation: {account} has message {index}"
+        );
+        Ok(index)
+    }
+
     /// Takes in that an account has seen a text at this place.
     pub(crate) fn seen(&mut self, account: &str, place: Place, text: &str) -> Result<()> {
-        let index = self.find(text)?;
+        let index = self.shown_to(account, text)?;
         let message = &mut self.written[index];
-        ensure!(message.between.contains(&account), "only members see a conversation: {account} has message {index}");
         let first = *message.place.get_or_insert(place);
         ensure!(first == place || message.is_copied, "a message is stored once: {index} is at {first:?} and {place:?}");
         let other = *self.places.entry(place).or_insert(index);

@@ -19,7 +19,7 @@ use super::people::{PEOPLE, are_at_work, messages, pause};
 use crate::checks::messages::Fate;
 use crate::plan::pick;
 use crate::time::{LOOK, ms};
-use crate::verdict::{count, lock, uphold};
+use crate::verdict::{count, has_counted, lock, uphold};
 
 pub(crate) struct Device {
     pub(crate) name: &'static str,
@@ -267,8 +267,10 @@ fn note_fate(shown: &Model, key: u64) -> Result<()> {
     let Some(outgoing) = shown.outbox.get(&key) else { return Ok(()) };
     let Write::Send { text, .. } = &outgoing.write else { return Ok(()) };
     let fate = match &outgoing.state {
-        WriteState::Refused(refusal) if refusal.text.contains("disk") => Fate::Refused,
-        WriteState::Refused(refusal) if refusal.code == Code::Undecided => Fate::Unknown,
+        WriteState::Refused(refusal) if refusal.text.contains("disk") && has_counted("fault FullDisk") => Fate::Refused,
+        WriteState::Refused(refusal) if refusal.code == Code::Undecided && has_counted("fault OldProfile") => {
+            Fate::Unknown
+        }
         WriteState::Refused(refusal) => bail!("a message is refused only for a reason: {refusal:?}"),
         _ => Fate::Queued,
     };

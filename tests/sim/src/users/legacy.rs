@@ -29,7 +29,14 @@ pub(crate) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
         client.send(&chat, ME, &text)?;
         uphold(messages().set_fate(&text, Fate::Stored));
         if rng.u8(..3) == 0 {
-            client.messages(&chat, ME)?;
+            // A page has placeholders too, and cuts long texts.
+            for message in client
+                .messages(&chat, ME)?
+                .iter()
+                .filter(|it| it.id != 0 && !it.content.contains('.') && !it.content.contains('…'))
+            {
+                uphold(messages().shown_to(ME, &message.content));
+            }
         }
     }
     Ok(())

@@ -67,7 +67,7 @@ pub(super) unsafe fn output<'a>(bytes: *mut c_void, count: usize) -> &'a mut [u8
 
 pub(super) unsafe fn gather(pieces: *const libc::iovec, count: usize) -> Vec<u8> {
     let mut bytes = Vec::new();
-    for piece in slice::from_raw_parts(pieces, count) {
+    for piece in (0..count).map(|index| *pieces.add(index)) {
         bytes.extend_from_slice(input(piece.iov_base, piece.iov_len));
     }
     bytes

@@ -163,11 +163,12 @@ unsafe fn write_address(protocol: Protocol, address: SocketAddrV4, to: Address, 
         return Ok(0);
     }
     let mut written = sockaddr_in { sin_family: AF_UNIX as u16, ..zeroed() };
+    let room = *size;
     *size = size_of::<libc::sa_family_t>() as u32;
     if protocol != Protocol::Unix {
         (written.sin_family, written.sin_port) = (AF_INET as u16, address.port().to_be());
         (written.sin_addr.s_addr, *size) = (address.ip().to_bits().to_be(), size_of::<sockaddr_in>() as u32);
     }
-    to.write_unaligned(written);
+    to.cast::<u8>().copy_from((&raw const written).cast(), room.min(*size) as usize);
     Ok(0)
 }
