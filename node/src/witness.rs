@@ -26,7 +26,7 @@ pub enum Step<'a> {
     Led(Vote),
     /// This entry is applied, and the state has this hash afterwards.
     Applied(LogId, [u8; 32]),
-    /// A snapshot begins its way to another node.
+    /// Another node has begun to send a snapshot to this one.
     SnapshotSent,
     /// A snapshot has arrived, and is about to be installed.
     SnapshotReceived,

@@ -207,6 +207,13 @@ impl Peer {
         }
     }
 
+    /// Closes the present link, so that a new one is dialled.
+    pub fn redial(&self) {
+        if let Some(connection) = &*self.connection.borrow() {
+            connection.close(VarInt::from_u32(0), b"no data moves");
+        }
+    }
+
     /// Address of the present link and its number.
     pub fn link(&self) -> Option<(SocketAddr, usize)> {
         let connection = self.connection.borrow().clone()?;

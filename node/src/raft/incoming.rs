@@ -86,6 +86,7 @@ pub(super) async fn snapshot(
     header: SnapshotHeader,
     mut content: Content<'_>,
 ) -> PeerReply {
+    witness::show(Step::SnapshotSent);
     let received = receive(files, &header, &mut content).await;
     // If the disk is full, this text appears in the status, so that an operator makes room.
     let full =

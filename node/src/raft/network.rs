@@ -207,6 +207,8 @@ impl Link {
                     if self.peer.moved() != moved {
                         (moved, moved_at) = (self.peer.moved(), now);
                     } else if now - moved_at >= pause {
+                        // A connection can live on while its streams are stuck. Each further call would wait in vain too.
+                        self.peer.redial();
                         return Err(Ended::TimedOut);
                     }
                 }
@@ -414,7 +416,6 @@ impl RaftNetwork<TypeConfig> for Link {
             let header = header_out(&meta, file.bytes(), file.sha256());
             let content = file.open().map_err(|error| failed(&error))?;
             tracing::info!(peer = format_args!("{:016x}", self.peer.id()), bytes = file.bytes(), "sending a snapshot");
-            witness::show(Step::SnapshotSent);
             let request = PeerRequest::Snapshot { vote: vote_out(&vote), header };
             let call = self.peer.call_with_content(&request, content, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIME_MAX);
             match self.attend(call, &vote, None, Patience::WhileMoving(SNAPSHOT_STALL)).await {
