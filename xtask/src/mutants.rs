@@ -1,4 +1,7 @@
-//! `cargo xtask mutants`: plants one bug after another in a copy of the sources, and lets the simulator find it.
+//! `cargo xtask mutants`: plants bugs in a copy of the sources, and lets the simulator find one after another.
+//!
+//! Each patch in `tests/mutants` acts only if the variable `PLANTED` has its name, so one build serves all. A bug with the
+//! name of a plan in `tests/sim/regressions` has to be found by that plan, which shows that the plan still tests something.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -20,20 +23,15 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    let mut patches = patches()?;
-    patches.retain(|patch| sim::title(patch).contains(&args.only.replace('_', " ")));
-    ensure!(!patches.is_empty(), "no name in tests/mutants has {:?} in it", args.only);
-    let (copy, mut survivors) = (root().join("target/mutants"), Vec::new());
-    eprintln!("building in {}: some minutes the first time, and about one for each bug", copy.display());
+    let mut chosen = patches()?;
+    chosen.retain(|patch| sim::title(patch).contains(&args.only.replace('_', " ")));
+    ensure!(!chosen.is_empty(), "no name in tests/mutants has {:?} in it", args.only);
+    let (program, mut survivors) = (build()?, Vec::new());
     println!("| planted bug | seeds | broken promise |\n|---|---|---|");
-    for patch in &patches {
-        copy_sources(&copy)?;
-        // Inside a repository, git would take the paths of a patch from its root.
-        steps::run("git apply", apply(patch).current_dir(&copy).env("GIT_CEILING_DIRECTORIES", root().join("target")))?;
-        let found = hunt(&copy, args.seeds)?;
+    for patch in &chosen {
+        let found = hunt(&program, patch, args.seeds)?;
+        println!("| {} | {} |", sim::title(patch), found.as_deref().unwrap_or("| NONE"));
         survivors.extend(found.is_none().then(|| sim::title(patch)));
-        let (seeds, promise) = found.unwrap_or((args.seeds, "NONE".to_owned()));
-        println!("| {} | {seeds} | {promise} |", sim::title(patch));
     }
     ensure!(survivors.is_empty(), "not found: {}", survivors.join(", "));
     Ok(())
@@ -49,12 +47,29 @@ fn apply(patch: &Path) -> Command {
     git
 }
 
-/// Makes the copy equal to the working tree. Files that are equal keep their times, so cargo does not build them again.
-fn copy_sources(copy: &Path) -> Result<()> {
+/// Builds the simulator with all patches, and returns its path.
+fn build() -> Result<PathBuf> {
+    let (patched, copy) = (root().join("target/mutants-patched"), root().join("target/mutants"));
+    copy_sources(root(), &patched)?;
+    for patch in patches()? {
+        // Inside a repository, git would take the paths of a patch from its root.
+        steps::run(
+            "git apply",
+            apply(&patch).current_dir(&patched).env("GIT_CEILING_DIRECTORIES", root().join("target")),
+        )?;
+    }
+    copy_sources(&patched, &copy)?;
+    let mut cargo = cargo();
+    cargo.current_dir(&copy).env("CARGO_TARGET_DIR", copy.join("target"));
+    sim::build(cargo)
+}
+
+/// Copies the files of the project. Those that are equal already keep their times, so cargo does not build them again.
+fn copy_sources(from: &Path, to: &Path) -> Result<()> {
     let mut git = Command::new("git");
     git.current_dir(root()).args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
     for name in String::from_utf8(git.output().context("cannot run git")?.stdout)?.split_terminator('\0') {
-        let (Ok(content), to) = (fs::read(root().join(name)), copy.join(name)) else { continue };
+        let (Ok(content), to) = (fs::read(from.join(name)), to.join(name)) else { continue };
         if fs::read(&to).ok().as_ref() != Some(&content) {
             fs::create_dir_all(to.parent().expect("a file is in a directory"))?;
             fs::write(&to, content).with_context(|| format!("cannot write {}", to.display()))?;
@@ -63,16 +78,25 @@ fn copy_sources(copy: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Number of seeds up to the first failure, and the promise that it breaks.
-fn hunt(copy: &Path, seeds: u64) -> Result<Option<(u64, String)>> {
-    let mut cargo = cargo();
-    cargo.current_dir(copy).env("CARGO_TARGET_DIR", copy.join("target")).arg("--quiet");
-    let run =
-        Command::new(sim::build(cargo)?).args(["--json", "--seed", "0", "--seeds", &seeds.to_string()]).output()?;
+/// Two cells of the table: the number of seeds up to the first failure, and the promise that it breaks.
+fn hunt(program: &Path, patch: &Path, seeds: u64) -> Result<Option<String>> {
+    let bug = patch.file_stem().unwrap_or_default();
+    let plan = Some(sim::regressions().join(bug).with_extension("json")).filter(|plan| plan.exists());
+    let simulator = |first: &str| {
+        let mut command = Command::new(program);
+        command.args(["--json", "--seed", first]).args(plan.iter().flat_map(|plan| [Path::new("--plan"), plan]));
+        command
+    };
+    let seeds = if plan.is_some() { sim::REGRESSION_SEEDS.to_owned() } else { seeds.to_string() };
+    let run = simulator("0").args(["--seeds", &seeds]).env("PLANTED", bug).output()?;
     let summary: serde_json::Value =
         serde_json::from_slice(&run.stdout).with_context(|| String::from_utf8_lossy(&run.stderr).into_owned())?;
-    let failure = summary["failures"].as_object().and_then(|failures| failures.values().next()?.as_str());
-    Ok(summary["seeds"].as_u64().zip(failure.and_then(|failure| failure.split(':').next()).map(str::to_owned)))
+    let Some((seed, failure)) = summary["failures"].as_object().and_then(|all| all.iter().next()) else {
+        return Ok(None);
+    };
+    ensure!(simulator(seed).output()?.status.success(), "seed {seed} fails without any planted bug too");
+    let promise = failure.as_str().and_then(|failure| failure.split(':').next()).unwrap_or_default();
+    Ok(Some(format!("{} | {promise}", summary["seeds"])))
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ const FRESH_SEEDS: &str = "500";
 const REPEATED_SEEDS: &str = "50";
 
 /// Seeds under which a kept plan runs. Any change of the code moves the times of a run, so its own seed is not enough.
-const REGRESSION_SEEDS: &str = "40";
+pub(crate) const REGRESSION_SEEDS: &str = "40";
 
 pub(crate) fn run(args: &Handed) -> Result<()> {
     steps::run("the simulator", Command::new(build(cargo())?).args(&args.args))
@@ -30,11 +30,19 @@ pub(crate) fn build(mut cargo: Command) -> Result<PathBuf> {
 pub(crate) fn test() -> Result<()> {
     heading("simulator");
     let sim = build(cargo())?;
-    for plan in files_in(&root().join("tests/sim/regressions"))? {
-        step(&title(&plan), Command::new(&sim).args(["--seeds", REGRESSION_SEEDS, "--plan"]).arg(&plan))?;
+    for plan in files_in(&regressions())? {
+        step(
+            &title(&plan),
+            Command::new(&sim).args(["--seed", "0", "--seeds", REGRESSION_SEEDS, "--plan"]).arg(&plan),
+        )?;
     }
     step("a seed gives one trace", Command::new(&sim).args(["--seed", "0", "--seeds", REPEATED_SEEDS, "--twice"]))?;
     step("fresh seeds", Command::new(&sim).args(["--seeds", FRESH_SEEDS]))
+}
+
+/// Directory of the plans that have found bugs.
+pub(crate) fn regressions() -> PathBuf {
+    root().join("tests/sim/regressions")
 }
 
 /// The name of a file as a sentence.

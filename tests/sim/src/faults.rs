@@ -9,7 +9,7 @@ use fastrand::Rng;
 use wire::replication::command::RULE_LEVEL;
 use world::{DiskHealth, Line, Machine, Process, WallClock};
 
-use crate::plan::{Fault, Kind, Victim, pick};
+use crate::plan::{Fault, Kind, Moment, Victim, pick};
 use crate::servers::{self, Server};
 use crate::time::{LOOK, ms};
 use crate::users::device::Device;
@@ -121,6 +121,10 @@ fn catch(victim: Victim, rng: &mut Rng) -> Option<Arc<Server>> {
     let machine = match victim {
         Victim::Any => any,
         Victim::Leader => watch::leader().unwrap_or(any),
+        // The receiver notices the beginning, and the sender is struck.
+        Victim::Next(moment @ Moment::SnapshotSent) => {
+            watch::ambush(moment, AMBUSH_PATIENCE).and_then(|_| watch::leader())?
+        }
         Victim::Next(moment) => watch::ambush(moment, AMBUSH_PATIENCE)?,
     };
     let server = servers::all().into_iter().find(|server| server.machine == machine)?;

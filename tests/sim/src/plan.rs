@@ -149,6 +149,9 @@ impl Plan {
             kinds.extend(vec![Kind::Upgrade; rng.usize(1..=cluster.nodes + 1)]);
         }
         let mut faults: Vec<Fault> = kinds.into_iter().map(|kind| Fault::draw(rng, kind)).collect();
+        if rng.u8(..5) == 0 {
+            faults.extend(Fault::during_a_snapshot(rng));
+        }
         faults.sort_by_key(|fault| fault.at_ms);
         Plan { seed, cluster, faults }
     }
@@ -178,6 +181,15 @@ impl Cluster {
 }
 
 impl Fault {
+    /// An absence that outlasts the log, and a fault for the snapshot after it. By chance the two seldom meet.
+    fn during_a_snapshot(rng: &mut Rng) -> [Fault; 2] {
+        let at_ms = rng.u64(..STORM_MS / 3);
+        let absence = Fault { at_ms, lasts_ms: STORM_MS / 2, kind: Kind::Kill, victim: Victim::Any };
+        let kind = pick(rng, &[Kind::PowerCut, Kind::PowerCut, Kind::Kill, Kind::Isolation]);
+        let victim = Victim::Next(pick(rng, &[Moment::SnapshotSent, Moment::SnapshotReceived]));
+        [absence, Fault { at_ms: at_ms + absence.lasts_ms, victim, ..Fault::draw(rng, kind) }]
+    }
+
     fn draw(rng: &mut Rng, kind: Kind) -> Fault {
         // One in twenty may outlast the ten seconds for which a write is held.
         let longest_ms = if rng.u8(..20) == 0 { 14_000 } else { pick(rng, &[100, 1000, 2500, 4000]) };

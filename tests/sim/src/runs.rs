@@ -48,6 +48,8 @@ fn of_one_cluster(plans: &[Plan], trace: Option<&str>) -> Result<Vec<Verdict>> {
     // This path leads to the same program even after a new build.
     let mut command = Command::new("/proc/self/exe");
     command.args(["--order", &order]).env_clear().env("GLIBC_TUNABLES", ALLOCATOR).stderr(Stdio::inherit());
+    // This variable switches a bug of `cargo xtask mutants` on.
+    command.envs(std::env::vars_os().filter(|(name, _)| name == "PLANTED"));
     let output = command.output().context("cannot start a run")?;
     ensure!(output.status.success(), "the cluster of seed {} was not formed: {}", plans[0].seed, output.status);
     let verdicts =
