@@ -21,7 +21,7 @@ use super::connection::{STARTING, certificate_of, close, transport};
 use super::dial;
 use super::dialler::Dialler;
 use super::frame::{encode_frame, read_frame, read_message, write_frame};
-use super::handshakes::HandshakeSeat;
+use super::handshakes::{HandshakeSeat, unless_displaced};
 use super::lives::{Acquaintance, Unwelcome};
 use super::peer::{self, Peer};
 use super::places::Arrivals;
@@ -301,16 +301,14 @@ async fn accept<H: Handler>(peers: Arc<Peers>, handler: Arc<H>) {
             let _ = incoming.retry();
             continue;
         }
-        let Some((seat, displaced)) = handshakes.begin(remote.ip(), is_member) else {
+        let Some((seat, displaced)) = handshakes.take(remote.ip(), is_member) else {
             incoming.refuse();
             continue;
         };
         let (handler, us, newcomers) = (handler.clone(), peers.dialler.clone(), newcomers.clone());
         tokio::spawn(async move {
-            let ended = tokio::select! {
-                ended = serve(incoming, seat, &us, handler, &newcomers) => ended,
-                () = displaced => Err(io::Error::other("others that came later needed its place")),
-            };
+            let ended = unless_displaced(displaced, serve(incoming, seat, &us, handler, &newcomers)).await;
+            let ended = ended.unwrap_or_else(|| Err(io::Error::other("others that came later needed its place")));
             if let Err(reason) = ended {
                 tracing::debug!(%remote, %reason, "link ended");
             }

@@ -56,26 +56,15 @@ impl Handshakes {
         self.lock().answered.contains(&address)
     }
 
-    /// Takes a seat for one more handshake, if need be by displacing another one for a member. Returns the seat, and a
-    /// future that completes when the seat has to be left.
+    /// Takes a seat for one more handshake, if need be by displacing another one for a member. Returns the seat, and the
+    /// signal for [`unless_displaced`].
     ///
     /// `None` if this is no address of a member, and all seats or those of its network are taken.
-    pub(super) fn begin(
+    pub(super) fn take(
         self: &Arc<Self>,
         address: IpAddr,
         is_member: bool,
-    ) -> Option<(HandshakeSeat, impl Future<Output = ()> + use<>)> {
-        let (seat, displaced) = self.take(address, is_member)?;
-        let displaced = async move {
-            // The seat was left in time, so it is displaced by nobody.
-            if displaced.await.is_err() {
-                std::future::pending::<()>().await;
-            }
-        };
-        Some((seat, displaced))
-    }
-
-    fn take(self: &Arc<Self>, address: IpAddr, is_member: bool) -> Option<(HandshakeSeat, oneshot::Receiver<()>)> {
+    ) -> Option<(HandshakeSeat, oneshot::Receiver<()>)> {
         let network = Network::from(address);
         let mut under_way = self.lock();
         if let Some(leaves) = under_way.leaving(network, is_member)? {
@@ -89,6 +78,16 @@ impl Handshakes {
         under_way.held.insert(id, Handshake { network, is_member, displace });
         drop(under_way);
         Some((HandshakeSeat { all: self.clone(), id }, displaced))
+    }
+}
+
+/// Serves a connection, unless its seat is needed for another one before it is left.
+pub(super) async fn unless_displaced<T>(displaced: oneshot::Receiver<()>, serve: impl Future<Output = T>) -> Option<T> {
+    tokio::select! {
+        // One more step could make a link of the connection. It would answer heartbeats, and never accept a stream.
+        biased;
+        Ok(()) = displaced => None,
+        served = serve => Some(served),
     }
 }
 
@@ -143,6 +142,19 @@ mod tests {
 
     fn displaced(seats: &mut [Taken]) -> usize {
         seats.iter_mut().map(is_displaced).filter(|displaced| *displaced).count()
+    }
+
+    #[tokio::test]
+    async fn a_displaced_handshake_takes_no_further_step() {
+        let all = Arc::new(Handshakes::default());
+        let mut flood: Vec<_> = (0..HANDSHAKES_MAX).map(|_| all.take(address(1), true).unwrap()).collect();
+        for (seat, displaced) in flood.split_off(HANDSHAKES_MAX - HANDSHAKES_PER_NETWORK_MAX) {
+            drop(seat);
+            assert_eq!(unless_displaced(displaced, async {}).await, Some(()), "it has left its seat in time");
+        }
+        for (_seat, displaced) in flood {
+            assert_eq!(unless_displaced(displaced, async {}).await, None);
+        }
     }
 
     #[test]
