@@ -38,7 +38,7 @@ use crate::env::Clock;
 use crate::limits::{CLONE_REPORTED_FOR, FAREWELL, INTRODUCTION_PATIENCE};
 use crate::quic::lives::{Acquaintance, Recognition, Standing};
 use crate::storage::log::{LOST, LogStore, Value, place};
-use crate::storage::promises::{MemberRecord, Promises};
+use crate::storage::peer_promises::{MemberRecord, Promises};
 use rustls::pki_types::CertificateDer;
 
 /// Memory of the members' promises, and the checks that rest on it. Clones share it.

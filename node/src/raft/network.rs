@@ -38,7 +38,7 @@ use crate::limits::{
 use crate::quic::endpoint::Peers;
 use crate::quic::peer::{CallError, Lane, Peer};
 use crate::storage::entry::LogEntry;
-use crate::storage::promises::Promises;
+use crate::storage::peer_promises::Promises;
 use crate::witness::{self, Step};
 
 type RpcError<E = openraft::error::Infallible> = RPCError<u64, Node, RaftError<u64, E>>;

@@ -31,7 +31,7 @@ use super::checkpoints::Checkpoints;
 use super::disk_trouble::{Alarm, DAMAGED, Damage, is_foreign_content, is_other_shape};
 use super::entry::LogEntry;
 use super::mark::{FileId, Mark};
-use super::promises::Promises;
+use super::peer_promises::Promises;
 use super::rows::Prepared as _;
 use super::schema;
 use super::sweep::Sweep;
@@ -63,7 +63,7 @@ pub enum Value {
     File,
     /// Place at which a leader's log has replaced this one: the leader's id, and the last index before the cut.
     Cut,
-    /// Promises of the other members; see [`super::promises`].
+    /// Promises of the other members; see [`super::peer_promises`].
     Promises,
 }
 

@@ -26,7 +26,7 @@ pub mod log;
 mod mark;
 mod name_keys;
 mod pages;
-pub mod promises;
+pub mod peer_promises;
 pub mod query;
 mod query_pool;
 pub mod room;
