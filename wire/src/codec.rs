@@ -13,6 +13,7 @@ use crate::json::Style;
 use crate::legacy::{Hello, Request};
 use crate::limits::SAMIRA2_PREFACE;
 use crate::samira1::tag;
+use crate::samira2::table::{self, Whole};
 use crate::{json, samira1, samira2};
 
 /// Encoding of the messages on a connection. The first bytes of the connection decide it, once.
@@ -68,6 +69,31 @@ impl Codec {
             Self::Samira1 => samira1::from_slice(message),
             Self::Samira2 => samira2::from_slice(message),
         }
+    }
+
+    /// Decodes a message of the v2 dialect like [`Codec::decode`], in SAMIRA/2 with the faster reader of [`table`].
+    ///
+    /// # Errors
+    /// As for [`Codec::decode`].
+    pub fn decode_v2<'a, T: Deserialize<'a> + Whole<'a>>(self, message: &'a mut [u8]) -> Result<T, DecodeError> {
+        match self {
+            Self::Json | Self::Json2 => json::from_slice(message),
+            Self::Samira1 => samira1::from_slice(message),
+            Self::Samira2 => table::read(message),
+        }
+    }
+
+    /// Appends a frame of the v2 dialect like [`Codec::encode_frame_to_vec`], in SAMIRA/2 with the writer of [`table`].
+    ///
+    /// # Errors
+    /// Fails if the codec has no form for the value.
+    #[cfg(feature = "alloc")]
+    pub fn encode_v2<'a, T: Serialize + Whole<'a>>(self, value: &T, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+        if self != Self::Samira2 {
+            return self.encode_frame_to_vec(value, out);
+        }
+        table::append_frame(value, out);
+        Ok(())
     }
 
     /// Decodes the first message of a connection in the legacy dialect.

@@ -172,9 +172,6 @@ pub const ADDRESS_BYTES_MAX: usize = 253 + 6;
 /// Milliseconds for which a person is shown as typing after one `typing` event.
 pub const TYPING_TTL_MS: u64 = 6_000;
 
-/// Items that a list can hold on a device without an allocator.
-pub const DEVICE_LIST_ITEMS_MAX: usize = 16;
-
 // ---- first bytes on the client port ------------------------------------------------------------------------
 
 /// First and only byte of a TCP connection that one node holds to another, to notice at once when that node dies.

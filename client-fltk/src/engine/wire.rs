@@ -153,7 +153,7 @@ impl Wire {
         let Some(len) = splitter.push(&bytes[*taken..])? else { return Ok(None) };
         let frame = &mut bytes[*taken..][..len];
         *taken += len;
-        self.codec.decode(frame::body(self.codec, frame)).map(Some)
+        self.codec.decode_v2(frame::body(self.codec, frame)).map(Some)
     }
 
     pub(super) fn put_back(&mut self, mut incoming: Incoming) {
@@ -184,7 +184,7 @@ impl Wire {
     }
 
     fn encode(&mut self, frame: &FromClient<'_>) {
-        self.codec.encode_frame_to_vec(frame, &mut self.out).expect("every request has a form in both codecs");
+        self.codec.encode_v2(frame, &mut self.out).expect("every request has a form in both codecs");
     }
 }
 

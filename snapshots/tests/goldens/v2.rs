@@ -41,7 +41,7 @@ const NODES: [Node<'_>; 3] = [
 const ACCOUNT: reply::Account<'_> =
     reply::Account { user: 1, username: "alice", nickname: "Älice", view_limit: 6, stale: false };
 
-fn list<T>(items: impl IntoIterator<Item = T>) -> List<T> {
+fn list<T>(items: impl IntoIterator<Item = T>) -> List<'static, T> {
     items.into_iter().collect()
 }
 

@@ -238,6 +238,6 @@ impl Client {
 
 /// Name of the leader in a list of nodes.
 #[must_use]
-pub fn leader_of(nodes: &List<Node<'_>>) -> Option<String> {
+pub fn leader_of(nodes: &List<'_, Node<'_>>) -> Option<String> {
     nodes.iter().find(|node| node.leader).map(|node| node.name.to_owned())
 }

@@ -174,6 +174,20 @@ pub(crate) fn index(key: &str) -> Option<u8> {
     (*KEYS.get(usize::from(index))? == key).then_some(index)
 }
 
+/// Index of a name, for constants.
+///
+/// # Panics
+/// If the table lacks the name, which in a constant fails the compilation.
+#[must_use]
+pub const fn of(name: &str) -> u8 {
+    let mut index = 0;
+    // All names are in lower case, and constants have no other comparison of texts.
+    while !KEYS[index].eq_ignore_ascii_case(name) {
+        index += 1;
+    }
+    index as u8
+}
+
 /// Table of a perfect hash. Keys fall into buckets, and the factor of a bucket sends each of its keys to a slot of its
 /// own.
 struct Table {

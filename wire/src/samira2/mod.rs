@@ -22,12 +22,15 @@
 //! *Counts* stand before their items. Serde mostly knows them beforehand. If a count is missing or wrong, the items are
 //! written first, and moved once the right count is known. Each container moves a byte at most once.
 //!
+//! The messages of the v2 dialect have a reader and a writer without serde as well, in [`table`].
+//!
 //! *Frames.* On a connection each side first sends [`PREFACE`], and then frames. A frame is the length of the message
 //! as a varint, and the message ([`crate::frame`]).
 
 mod de;
 pub mod keys;
 mod ser;
+pub mod table;
 pub mod tag;
 
 use serde::{Deserialize, Serialize};

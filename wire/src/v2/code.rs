@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::samira2::table::{Input, Output, Value};
+
 /// Reaction of a client to an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Remedy {
@@ -142,6 +144,20 @@ impl Code {
 impl Default for Code {
     fn default() -> Self {
         Self::Unknown(0)
+    }
+}
+
+impl Value<'_> for Code {
+    fn read(&mut self, input: &mut Input<'_>) {
+        *self = Self::from_number(input.unsigned_16());
+    }
+
+    fn write(&self, out: &mut impl Output) {
+        out.unsigned(self.number().into());
+    }
+
+    fn is_left_out(&self) -> bool {
+        self.number() == 0
     }
 }
 

@@ -6,7 +6,8 @@ macro_rules! messages {
     ($($(#[$doc:meta])+ $name:ident $(<$life:lifetime>)? { $($(#[$field_doc:meta])+ $field:ident: $type:ty,)* })+) => {
         $(
             $(#[$doc])+
-            #[derive(Clone, PartialEq, Default, serde::Serialize, serde::Deserialize)]
+            #[derive(Clone, PartialEq, Default, serde::Serialize)]
+            #[cfg_attr(feature = "alloc", derive(serde::Deserialize))]
             #[serde(default)]
             // Lists borrow from the frame as well, but the derive sees borrows in plain references only.
             $(#[serde(bound(deserialize = "'de: 'a"))] #[cfg_attr(any(), borrows($life))])?
@@ -17,6 +18,8 @@ macro_rules! messages {
                     pub $field: $type,
                 )*
             }
+
+            $crate::fields! { $name $(<$life>)? { $($field,)* } }
 
             /// Hides passwords and the texts of messages, which belong in no log.
             impl $(<$life>)? core::fmt::Debug for $name $(<$life>)? {

@@ -63,7 +63,7 @@ messages! {
     /// Content of [`Event::Nodes`].
     Nodes<'a> {
         /// All members of the cluster.
-        nodes: List<Node<'a>>,
+        nodes: List<'a, Node<'a>>,
         /// Pin of the authority in force, as it stands in client links; empty while the cluster has its first. A client
         /// that checked this connection by another pin stores this one instead.
         pin: &'a str,

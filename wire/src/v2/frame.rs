@@ -4,14 +4,17 @@
 //! Pairs come in any order, and a reader skips those it does not know. A frame with two ids or two messages is
 //! malformed, because one of two requests would never get an answer.
 
-use core::fmt;
-use core::marker::PhantomData;
+#[cfg(feature = "alloc")]
+use core::{fmt, marker::PhantomData};
 
-use serde::de::{IgnoredAny, MapAccess, Visitor};
+#[cfg(feature = "alloc")]
+use serde::de::{Deserialize, Deserializer, IgnoredAny, MapAccess, Visitor};
 use serde::ser::SerializeMap;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Serialize, Serializer};
 
 use super::{Event, Reply, Request};
+use crate::samira2::keys;
+use crate::samira2::table::{Input, Output, Value, Whole};
 
 /// A set of messages of which a frame holds one, under its name.
 pub(crate) trait Body<'a>: Sized {
@@ -20,6 +23,7 @@ pub(crate) trait Body<'a>: Sized {
 
     /// Reads the content of the message `name`. Returns `None` and leaves `pairs` untouched if the set has no such
     /// message.
+    #[cfg(feature = "alloc")]
     fn next_value<M: MapAccess<'a>>(name: &str, pairs: &mut M) -> Result<Option<Self>, M::Error>;
 }
 
@@ -47,6 +51,30 @@ macro_rules! bodies {
             }
         }
 
+        impl<'a> $set<'a> {
+            /// Reads the content of the message with this key into `body`. Returns false if the set has no such message.
+            pub(super) fn read(key: u8, input: &mut $crate::samira2::table::Input<'a>, body: &mut Option<Self>) -> bool {
+                $(if key == const { $crate::samira2::keys::of(stringify!($name)) } {
+                    if let Self::$variant(content) = body.insert(Self::$variant(Default::default())) {
+                        $crate::samira2::table::Value::read(content, input);
+                    }
+                    return true;
+                })+
+                false
+            }
+
+            /// Writes the message under its key, and returns the number of pairs.
+            pub(super) fn write(&self, out: &mut impl $crate::samira2::table::Output) -> u8 {
+                match self {
+                    $(Self::$variant(content) => {
+                        out.byte(const { $crate::samira2::keys::of(stringify!($name)) });
+                        $crate::samira2::table::Value::write(content, out);
+                    })+
+                }
+                1
+            }
+        }
+
         impl<'a> $crate::v2::frame::Body<'a> for $set<'a> {
             fn serialize_pair<M: serde::ser::SerializeMap>(&self, pairs: &mut M) -> Result<(), M::Error> {
                 match self {
@@ -54,6 +82,7 @@ macro_rules! bodies {
                 }
             }
 
+            #[cfg(feature = "alloc")]
             fn next_value<M: serde::de::MapAccess<'a>>(name: &str, pairs: &mut M) -> Result<Option<Self>, M::Error> {
                 match name {
                     $(stringify!($name) => pairs.next_value().map(|content| Some(Self::$variant(content))),)+
@@ -88,6 +117,44 @@ pub enum FromNode<'a> {
     Event(Option<Event<'a>>),
 }
 
+/// Key of a request's id.
+pub(crate) const ID: u8 = keys::of("id");
+/// Key under which a reply repeats that id.
+pub(crate) const RE: u8 = keys::of("re");
+
+impl<'a> Whole<'a> for FromClient<'a> {
+    fn read_pairs(input: &mut Input<'a>) -> Self {
+        let mut request = None;
+        let id = input.envelope(ID, |key, input| Request::read(key, input, &mut request));
+        Self { id: id.unwrap_or_default(), request }
+    }
+
+    fn write_pairs(&self, out: &mut impl Output) -> u8 {
+        Some(self.id).write_pair(ID, out) + self.request.as_ref().map_or(0, |request| request.write(out))
+    }
+}
+
+impl<'a> Whole<'a> for FromNode<'a> {
+    fn read_pairs(input: &mut Input<'a>) -> Self {
+        let (mut reply, mut event) = (None, None);
+        match input
+            .envelope(RE, |key, input| Reply::read(key, input, &mut reply) || Event::read(key, input, &mut event))
+        {
+            Some(re) => Self::Reply { re, reply },
+            None => Self::Event(event),
+        }
+    }
+
+    fn write_pairs(&self, out: &mut impl Output) -> u8 {
+        match self {
+            Self::Reply { re, reply } => {
+                Some(*re).write_pair(RE, out) + reply.as_ref().map_or(0, |reply| reply.write(out))
+            }
+            Self::Event(event) => event.as_ref().map_or(0, |event| event.write(out)),
+        }
+    }
+}
+
 impl Serialize for FromClient<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serialize("id", Some(self.id), self.request.as_ref(), serializer)
@@ -119,6 +186,7 @@ fn serialize<'a, B: Body<'a>, S: Serializer>(
     pairs.end()
 }
 
+#[cfg(feature = "alloc")]
 impl<'de> Deserialize<'de> for FromClient<'de> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let (id, request) = deserializer.deserialize_map(Envelope { key: "id", body: PhantomData })?;
@@ -126,6 +194,7 @@ impl<'de> Deserialize<'de> for FromClient<'de> {
     }
 }
 
+#[cfg(feature = "alloc")]
 impl<'de> Deserialize<'de> for FromNode<'de> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let (re, body) = deserializer.deserialize_map(Envelope { key: "re", body: PhantomData })?;
@@ -139,11 +208,13 @@ impl<'de> Deserialize<'de> for FromNode<'de> {
 }
 
 /// Message in a node's frame. No reply has the name of an event, which a test of this module checks.
+#[cfg(feature = "alloc")]
 enum NodeBody<'a> {
     Reply(Reply<'a>),
     Event(Event<'a>),
 }
 
+#[cfg(feature = "alloc")]
 impl<'a> Body<'a> for NodeBody<'a> {
     fn serialize_pair<M: SerializeMap>(&self, pairs: &mut M) -> Result<(), M::Error> {
         match self {
@@ -161,11 +232,13 @@ impl<'a> Body<'a> for NodeBody<'a> {
 }
 
 /// Reads an id under `key`, and a message under its own name.
+#[cfg(feature = "alloc")]
 struct Envelope<B> {
     key: &'static str,
     body: PhantomData<B>,
 }
 
+#[cfg(feature = "alloc")]
 impl<'de, B: Body<'de>> Visitor<'de> for Envelope<B> {
     type Value = (Option<u64>, Option<B>);
 
@@ -190,6 +263,7 @@ impl<'de, B: Body<'de>> Visitor<'de> for Envelope<B> {
     }
 }
 
+#[cfg(feature = "alloc")]
 fn refuse_second<T, E: serde::de::Error>(first: &Option<T>, what: &'static str) -> Result<(), E> {
     match first {
         Some(_) => Err(E::duplicate_field(what)),
@@ -197,7 +271,7 @@ fn refuse_second<T, E: serde::de::Error>(first: &Option<T>, what: &'static str) 
     }
 }
 
-#[cfg(test)]
+#[cfg(all(test, feature = "alloc"))]
 mod tests {
     use super::*;
     use crate::codec::Codec;

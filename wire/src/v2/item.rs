@@ -8,6 +8,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::List;
 use super::content::{is_default, messages};
 use crate::limits::TOKEN_BYTES;
+use crate::samira2::table::{Input, Output, Value};
+use crate::samira2::tag;
 
 messages! {
     /// A message in a conversation.
@@ -34,7 +36,7 @@ messages! {
         /// Id of the conversation.
         conversation: u64,
         /// Members of the conversation, the asking user included. A notebook has one.
-        members: List<Member<'a>>,
+        members: List<'a, Member<'a>>,
         /// Number of the newest message, deleted or not; 0 if there was none yet.
         last_number: u64,
         /// Number of unread messages. They are from others, above the user's read mark, and not deleted.
@@ -115,7 +117,8 @@ messages! {
 }
 
 /// Member of a conversation, with marks for the messages received and read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(feature = "alloc", derive(Deserialize))]
 #[serde(default)]
 pub struct Member<'a> {
     /// Names and user id of the member.
@@ -129,6 +132,8 @@ pub struct Member<'a> {
     pub read: u64,
 }
 
+crate::fields! { Member<'a> { person always, delivered, read, } }
+
 /// Secret with which a device resumes without a password. Not even the debug output shows it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Token(pub [u8; TOKEN_BYTES]);
@@ -136,6 +141,26 @@ pub struct Token(pub [u8; TOKEN_BYTES]);
 impl fmt::Debug for Token {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Token(..)")
+    }
+}
+
+/// A token has no default, so only one that may be missing is a field.
+impl Value<'_> for Option<Token> {
+    fn read(&mut self, input: &mut Input<'_>) {
+        if !input.null() {
+            *self = input.bytes().copied().map(Token);
+        }
+    }
+
+    fn write(&self, out: &mut impl Output) {
+        let Some(Token(bytes)) = self else { return out.byte(tag::NULL) };
+        out.byte(tag::BYTES);
+        out.varint(TOKEN_BYTES as u64);
+        out.bytes(bytes);
+    }
+
+    fn is_left_out(&self) -> bool {
+        self.is_none()
     }
 }
 

@@ -44,8 +44,7 @@ pub use request::Request;
 
 /// List in a message, of any length.
 #[cfg(feature = "alloc")]
-pub type List<T> = alloc::vec::Vec<T>;
-/// List in a message, with room for a few items. Decoding a longer one is an error, so a device without an allocator
-/// asks for no more than it has room for.
+pub type List<'a, T> = alloc::vec::Vec<T>;
+/// List in a message, of any length. Without an allocator it stays in its frame, so only SAMIRA/2 can be read.
 #[cfg(not(feature = "alloc"))]
-pub type List<T> = heapless::Vec<T, { crate::limits::DEVICE_LIST_ITEMS_MAX }>;
+pub type List<'a, T> = crate::samira2::table::InFrame<'a, T>;

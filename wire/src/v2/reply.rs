@@ -2,7 +2,7 @@
 //! {"conversation": 3, "number": 9, "id": 71}}`.
 
 use super::content::messages;
-use super::item::{Conversation as Summary, Deleted, Device, Mark, Member, Message, Node, Person, Token};
+use super::item::{Conversation as Summary, Deleted, Device, Mark, Message, Node, Person, Token};
 use super::request::Nothing;
 use super::{Code, List};
 
@@ -71,7 +71,7 @@ messages! {
         /// Most requests that may be open at once.
         pipeline: u64,
         /// All members of the cluster.
-        nodes: List<Node<'a>>,
+        nodes: List<'a, Node<'a>>,
         /// Pin of the authority in force, as in [`super::event::Nodes::pin`].
         pin: &'a str,
     }
@@ -103,15 +103,15 @@ messages! {
     Changes<'a> {
         /// Conversations that are new to the device, or whose summary it cannot compute. Their counts include the
         /// messages of this reply.
-        conversations: List<Summary<'a>>,
+        conversations: List<'a, Summary<'a>>,
         /// New messages, in their order.
-        messages: List<Message<'a>>,
+        messages: List<'a, Message<'a>>,
         /// Deletions of messages, some of which the device may never have received.
-        deleted: List<Deleted>,
+        deleted: List<'a, Deleted>,
         /// Marks that have moved, as they are now.
-        marks: List<Mark>,
+        marks: List<'a, Mark>,
         /// People who have another nickname or have deleted their account.
-        people: List<Person<'a>>,
+        people: List<'a, Person<'a>>,
         /// The user's own account, if it has changed.
         account: Option<Account<'a>>,
         /// Cursor for the next `sync`, once the device has stored all of this.
@@ -128,7 +128,7 @@ messages! {
     /// Content of [`Reply::Conversations`].
     Conversations<'a> {
         /// Conversations, the one with the newest message first.
-        conversations: List<Summary<'a>>,
+        conversations: List<'a, Summary<'a>>,
         /// Whether the list goes on after these.
         more: bool,
         /// Whether no majority confirmed this reply.
@@ -138,7 +138,7 @@ messages! {
     /// Content of [`Reply::Messages`].
     Messages<'a> {
         /// Messages in the order of the request, without deleted ones.
-        messages: List<Message<'a>>,
+        messages: List<'a, Message<'a>>,
         /// Whether there are more messages in that direction.
         more: bool,
         /// Number of unread messages in the conversation that are not in this reply.
@@ -182,7 +182,7 @@ messages! {
     /// Content of [`Reply::Users`].
     Users<'a> {
         /// People in the order of their user names.
-        people: List<Person<'a>>,
+        people: List<'a, Person<'a>>,
         /// Number of people who fit the pattern. After those in this reply at most
         /// [`crate::limits::PEOPLE_COUNTED_MAX`] are counted.
         total: u64,
@@ -207,14 +207,15 @@ messages! {
     /// Content of [`Reply::Devices`].
     Devices<'a> {
         /// Devices that are logged in, the oldest first.
-        devices: List<Device<'a>>,
+        devices: List<'a, Device<'a>>,
         /// Whether no majority confirmed this reply.
         stale: bool,
     }
 }
 
 /// Finds a member of a conversation by user id.
+#[cfg(feature = "alloc")]
 #[must_use]
-pub fn member<'c, 'a>(conversation: &'c Summary<'a>, user: u64) -> Option<&'c Member<'a>> {
+pub fn member<'c, 'a>(conversation: &'c Summary<'a>, user: u64) -> Option<&'c super::item::Member<'a>> {
     conversation.members.iter().find(|member| member.person.user == user)
 }

@@ -73,6 +73,18 @@ macro_rules! requests {
     (numbered $effect:ident $body:expr) => { $body };
 }
 
+/// Names a content that borrows nothing but a list. With an allocator it owns the list, and so has no lifetime.
+#[cfg(feature = "alloc")]
+macro_rules! listing {
+    ($name:ident, $life:lifetime) => {
+        $name
+    };
+}
+#[cfg(not(feature = "alloc"))]
+macro_rules! listing {
+    ($name:ident, $life:lifetime) => { $name<$life> };
+}
+
 // A row has the name, the content, the reply, the stage, `secret` or `open`, the effect, and the equivalent call of
 // `samira.v2`. The name and keys of a new request also get numbers, at the end of the list in `samira2::keys`.
 requests! {
@@ -91,7 +103,7 @@ requests! {
     /// Shows that the connection is alive, because both sides close a silent one.
     ping: Ping(Nothing) => done, Greeted open None;
     /// Fetches the changes after a cursor. Once the client has them all, new changes are pushed.
-    sync: Sync(Sync) => changes, LoggedIn open None, Sync;
+    sync: Sync(listing!(Sync, 'a)) => changes, LoggedIn open None, Sync;
     /// Lists the user's conversations, the one with the newest message first.
     conversations: Conversations(Page) => conversations, LoggedIn open None, ListConversations;
     /// Finds or creates the direct conversation with somebody. It needs no number, because a repetition changes
@@ -104,15 +116,15 @@ requests! {
     /// Sends a message to a conversation or a user.
     send: Send(Send<'a>) => sent, LoggedIn open NumberedWrite, Send;
     /// Deletes some of the user's own messages, for everybody.
-    delete: Delete(Delete) => removed, LoggedIn open NumberedWrite, DeleteMessages;
+    delete: Delete(listing!(Delete, 'a)) => removed, LoggedIn open NumberedWrite, DeleteMessages;
     /// Empties the user's own view of a conversation. Messages that disappear count as read.
     clear: Clear(Clear) => done, LoggedIn open NumberedWrite, ClearView;
     /// Raises the user's own marks. It needs no number, because marks never fall.
-    mark: Mark(Marks) => done, LoggedIn open Write, SetMarks;
+    mark: Mark(listing!(Marks, 'a)) => done, LoggedIn open Write, SetMarks;
     /// Shows the other members that the user has begun or stopped typing. Never stored.
     typing: Typing(Typing) => done, LoggedIn open None, SetTyping;
     /// Chooses the people whose presence the client receives, instead of those chosen before. Never stored.
-    watch: Watch(Watch) => done, LoggedIn open None;
+    watch: Watch(listing!(Watch, 'a)) => done, LoggedIn open None;
     /// Searches for people by name.
     users: Users(Users<'a>) => users, LoggedIn open None, FindPeople;
     /// Reads the user's own account.
@@ -194,17 +206,6 @@ messages! {
         life: u64,
     }
 
-    /// Content of [`Request::Sync`].
-    Sync {
-        /// Change number up to which the device has stored everything; 0 for nothing.
-        cursor: u64,
-        /// Most changes in the reply; 0 leaves the number to the node.
-        limit: u64,
-        /// Ids of conversations that the device knows to be behind. Of these the reply has new summaries, but no
-        /// messages.
-        behind: List<u64>,
-    }
-
     /// Content of [`Request::Conversations`].
     Page {
         /// Number of conversations to skip.
@@ -253,16 +254,6 @@ messages! {
         seq: u64,
     }
 
-    /// Content of [`Request::Delete`].
-    Delete {
-        /// Id of the conversation.
-        conversation: u64,
-        /// Numbers of the messages to delete.
-        numbers: List<u64>,
-        /// Sequence number of the write.
-        seq: u64,
-    }
-
     /// Content of [`Request::Clear`].
     Clear {
         /// Id of the conversation.
@@ -273,24 +264,12 @@ messages! {
         seq: u64,
     }
 
-    /// Content of [`Request::Mark`].
-    Marks {
-        /// New marks, each with its conversation.
-        marks: List<Mark>,
-    }
-
     /// Content of [`Request::Typing`].
     Typing {
         /// Id of the conversation.
         conversation: u64,
         /// Whether the user is typing.
         on: bool,
-    }
-
-    /// Content of [`Request::Watch`].
-    Watch {
-        /// Ids of the users to watch.
-        users: List<u64>,
     }
 
     /// Content of [`Request::Users`].
@@ -342,6 +321,50 @@ messages! {
         confirm: bool,
     }
 }
+
+/// Declares the contents that `listing!` names.
+macro_rules! listings {
+    ($list:lifetime $(, $life:lifetime)?) => {
+        messages! {
+            /// Content of [`Request::Sync`].
+            Sync $(<$life>)? {
+                /// Change number up to which the device has stored everything; 0 for nothing.
+                cursor: u64,
+                /// Most changes in the reply; 0 leaves the number to the node.
+                limit: u64,
+                /// Ids of conversations that the device knows to be behind. Of these the reply has new summaries, but no
+                /// messages.
+                behind: List<$list, u64>,
+            }
+
+            /// Content of [`Request::Delete`].
+            Delete $(<$life>)? {
+                /// Id of the conversation.
+                conversation: u64,
+                /// Numbers of the messages to delete.
+                numbers: List<$list, u64>,
+                /// Sequence number of the write.
+                seq: u64,
+            }
+
+            /// Content of [`Request::Mark`].
+            Marks $(<$life>)? {
+                /// New marks, each with its conversation.
+                marks: List<$list, Mark>,
+            }
+
+            /// Content of [`Request::Watch`].
+            Watch $(<$life>)? {
+                /// Ids of the users to watch.
+                users: List<$list, u64>,
+            }
+        }
+    };
+}
+#[cfg(feature = "alloc")]
+listings!('static);
+#[cfg(not(feature = "alloc"))]
+listings!('a, 'a);
 
 #[cfg(test)]
 mod tests {

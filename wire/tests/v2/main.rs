@@ -13,7 +13,7 @@ use proptest::prelude::*;
 use wire::codec::Codec;
 use wire::frame::{Splitter, body};
 use wire::limits::{CLIENT_FRAME_BYTES_MAX, NODE_FRAME_BYTES_MAX, NODE_FRAME_JSON_BYTES_MAX, REQUEST_BYTES_MAX};
-use wire::samira2::keys;
+use wire::samira2::{keys, table};
 use wire::v2::item::Message;
 use wire::v2::{Event, FromClient, FromNode, Reply, Request, reply};
 use wire::{DecodeError, DecodeErrorKind, EncodeError};
@@ -83,7 +83,12 @@ fn parts() -> impl Strategy<Value = (Vec<u64>, Vec<String>)> {
 }
 
 /// Encodes a message as a frame in both codecs, and passes the body of each frame to `check`.
-fn each_codec<T: serde::Serialize>(message: &T, check: impl Fn(Codec, &mut [u8])) {
+fn each_codec<'a, T: serde::Serialize + table::Whole<'a>>(message: &T, check: impl Fn(Codec, &mut [u8])) {
+    let expected = frame(Codec::Samira2, message);
+    let mut room = vec![0xaa; expected.len()];
+    assert_eq!(table::write_frame(message, &mut room[1..]), Err(EncodeError::BufferFull));
+    assert_eq!(table::write_frame(message, &mut room), Ok(expected.len()));
+    assert_eq!(room, expected, "the table writes the bytes of serde");
     for codec in Codec::V2 {
         let mut bytes = frame(codec, message);
         assert!(Splitter::of_node(codec).push(&bytes).is_ok_and(|end| end.is_some()));
@@ -100,13 +105,13 @@ proptest! {
         for name in Request::NAMES {
             let message: FromClient<'_> = Inventor::any(&entropy, &texts).frame(Some("id"), name);
             assert!(message.request.is_some(), "{name}");
-            each_codec(&message, |codec, bytes| assert_eq!(codec.decode(bytes), Ok(message.clone()), "{codec:?}"));
+            each_codec(&message, |codec, bytes| assert_eq!(codec.decode_v2(bytes), Ok(message.clone()), "{codec:?}"));
         }
         for (re, names) in [(Some("re"), Reply::NAMES), (None, Event::NAMES)] {
             for name in names {
                 let message: FromNode<'_> = Inventor::any(&entropy, &texts).frame(re, name);
                 assert!(matches!(message, FromNode::Reply { reply: Some(_), .. } | FromNode::Event(Some(_))), "{name}");
-                each_codec(&message, |codec, bytes| assert_eq!(codec.decode(bytes), Ok(message.clone()), "{codec:?}"));
+                each_codec(&message, |codec, bytes| assert_eq!(codec.decode_v2(bytes), Ok(message.clone()), "{codec:?}"));
             }
         }
     }

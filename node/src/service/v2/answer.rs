@@ -38,8 +38,6 @@ pub(super) fn event(codec: Codec, event: Event<'_>) -> Vec<u8> {
 
 fn frame(codec: Codec, message: &FromNode<'_>) -> Vec<u8> {
     let mut bytes = Vec::new();
-    codec
-        .encode_frame_to_vec(message, &mut bytes)
-        .expect("messages hold texts, lists, bytes and numbers, which all encode");
+    codec.encode_v2(message, &mut bytes).expect("messages hold texts, lists, bytes and numbers, which all encode");
     bytes
 }

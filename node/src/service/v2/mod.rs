@@ -108,7 +108,7 @@ impl<C: Cluster> V2<C> {
     pub(super) fn frame(&mut self, session: &mut V2Session, frame: &mut [u8], left: bool) {
         session.left |= left;
         let codec = session.client.codec;
-        match codec.decode::<FromClient<'_>>(frame::body(codec, frame)) {
+        match codec.decode_v2::<FromClient<'_>>(frame::body(codec, frame)) {
             Ok(frame) => {
                 let step = session.machine.handle_frame(frame);
                 self.step(session, step);

@@ -107,7 +107,7 @@ fn encode(codec: Codec, effect: &Effect, device: u64) -> Vec<u8> {
     answer::event(codec, event)
 }
 
-pub(super) fn node_list(nodes: &[NodeAddress]) -> List<Node<'_>> {
+pub(super) fn node_list(nodes: &[NodeAddress]) -> List<'_, Node<'_>> {
     nodes.iter().map(|node| Node { name: &node.name, address: &node.address, leader: node.leader }).collect()
 }
 

@@ -44,10 +44,18 @@ pub(crate) fn check(codec: Codec, frame: &[u8]) {
 pub(crate) fn check_chat(codec: Codec, message: &[u8]) {
     macro_rules! check {
         ($kind:ty) => {
+            assert_eq!(
+                codec.decode_v2::<$kind>(&mut message.to_vec()),
+                codec.decode::<$kind>(&mut message.to_vec()),
+                "the table and serde read the same value, or find the same fault at the same offset"
+            );
             match codec.decode::<$kind>(&mut message.to_vec()) {
                 Ok(decoded) => {
                     for codec in Codec::V2 {
                         let mut frame = framed(codec, &decoded);
+                        let mut by_table = Vec::new();
+                        codec.encode_v2(&decoded, &mut by_table).expect("what was decoded has a form");
+                        assert_eq!(by_table, frame, "the table and serde write the same bytes");
                         assert_eq!(codec.decode::<$kind>(body(codec, &mut frame)).as_ref(), Ok(&decoded), "{codec:?}");
                     }
                 }

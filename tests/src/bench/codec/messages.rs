@@ -21,6 +21,8 @@ macro_rules! serde_messages {
                 pub(crate) struct $name<'a> {
                     $(#[serde(skip_serializing_if = "is_default")] pub(crate) $field: $type,)+
                 }
+
+                wire::fields! { $name<'a> { $($field,)+ } }
             )+
         }
 
@@ -44,11 +46,11 @@ serde_messages! {
         error_message: &'a str,
     }
     Message {
-        id: i32,
+        id: u64,
         sender: &'a str,
         content: &'a str,
         timestamp: &'a str,
-        read: i32,
+        read: u64,
     }
     Chats {
         chats: Vec<Chat<'a>>,
@@ -57,11 +59,11 @@ serde_messages! {
     Chat {
         chat_id: &'a str,
         other_user: &'a str,
-        unread_count: i32,
+        unread_count: u64,
     }
     Users {
         usernames: Vec<&'a str>,
-        total_pages: i32,
+        total_pages: u64,
         error_message: &'a str,
     }
 }
@@ -77,11 +79,11 @@ macro_rules! borrow_from_proto {
             impl<'a> $module::Messages<'a> {
                 pub(super) fn of(owned: &'a proto::Messages) -> Self {
                     let message = |message: &'a proto::Message| $module::Message {
-                        id: message.id,
+                        id: message.id.unsigned_abs().into(),
                         sender: &message.sender,
                         content: &message.content,
                         timestamp: &message.timestamp,
-                        read: message.read,
+                        read: message.read.unsigned_abs().into(),
                     };
                     let messages = owned.messages.iter().map(message).collect();
                     Self { messages, error_message: &owned.error_message }
@@ -93,7 +95,7 @@ macro_rules! borrow_from_proto {
                     let chat = |chat: &'a proto::Chat| $module::Chat {
                         chat_id: &chat.chat_id,
                         other_user: &chat.other_user,
-                        unread_count: chat.unread_count,
+                        unread_count: chat.unread_count.unsigned_abs().into(),
                     };
                     Self { chats: owned.chats.iter().map(chat).collect(), error_message: &owned.error_message }
                 }
@@ -103,7 +105,7 @@ macro_rules! borrow_from_proto {
                 pub(super) fn of(owned: &'a proto::Users) -> Self {
                     Self {
                         usernames: owned.usernames.iter().map(String::as_str).collect(),
-                        total_pages: owned.total_pages,
+                        total_pages: owned.total_pages.unsigned_abs().into(),
                         error_message: &owned.error_message,
                     }
                 }

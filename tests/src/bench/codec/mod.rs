@@ -13,6 +13,7 @@ use std::time::Duration;
 use prost::Message as _;
 use serde::Serialize;
 use wire::codec::Codec;
+use wire::samira2::table::{self, Whole as _};
 
 use self::messages::{full, proto, sparse};
 use super::usage::round;
@@ -185,7 +186,14 @@ macro_rules! contest {
             };
         }
         let contestants = vec![
-            ours!(Codec::Samira2, "samira2", sparse, sparse::$kind<'_>),
+            contestant!(
+                "samira2",
+                sparse,
+                sparse::$kind<'_>,
+                |value, out| _ = value.write_pairs(out),
+                bytes => table::read(bytes).expect("we wrote it")
+            ),
+            ours!(Codec::Samira2, "samira2_serde", sparse, sparse::$kind<'_>),
             ours!(Codec::Samira1, "samira1", full, full::$kind<'_>),
             ours!(Codec::Json2, "json2", sparse, sparse::$kind<'_>),
             contestant!(

@@ -1,0 +1,212 @@
+//! Types that the table reads and writes, and the functions for whole messages.
+
+use super::input::Input;
+use super::output::{Output, SliceOutput};
+use crate::error::{DecodeError, EncodeError};
+use crate::samira2::{keys, tag};
+
+/// Type of a field. [`fields!`](crate::fields) implements this for structs.
+pub trait Value<'a>: Default {
+    /// Reads the next value into `self`, which holds its default.
+    fn read(&mut self, input: &mut Input<'a>);
+
+    /// Writes the value with its tag.
+    fn write(&self, out: &mut impl Output);
+
+    /// Whether a dictionary leaves this value out.
+    fn is_left_out(&self) -> bool;
+
+    /// Writes the value under a key, unless it is left out. Returns the number of pairs written.
+    #[cfg_attr(not(target_os = "none"), inline(always))]
+    fn write_pair(&self, key: u8, out: &mut impl Output) -> u8 {
+        if self.is_left_out() {
+            return 0;
+        }
+        out.byte(key);
+        self.write(out);
+        1
+    }
+}
+
+/// Type of a whole message: pairs without a head.
+pub trait Whole<'a> {
+    /// Reads all pairs of the input.
+    fn read_pairs(input: &mut Input<'a>) -> Self;
+
+    /// Writes the pairs, and returns their number.
+    fn write_pairs(&self, out: &mut impl Output) -> u8;
+}
+
+/// Implements [`Value`] and [`Whole`] for a struct whose fields are named like keys of [`keys::KEYS`]. The struct is
+/// left out of a dictionary if all its fields are. A field marked `always` is written even then.
+#[macro_export]
+macro_rules! fields {
+    ($name:ident $(<$life:lifetime>)? { $($field:ident $($always:ident)?,)* }) => {
+        // A struct without fields uses none of the variables.
+        #[allow(unused_variables, unused_mut, unused_imports)]
+        const _: () = {
+            use $crate::samira2::table::{Input, Output, Pairs, Value, Whole};
+            use $crate::samira2::{keys, tag};
+
+            const KEYS: &[u8] = &[$(keys::of(stringify!($field)),)*];
+            assert!(KEYS.len() < tag::COUNT_BASE as usize, "the count of pairs stands in the tag");
+
+            impl $(<$life>)? $name $(<$life>)? {
+                #[inline(always)]
+                fn read_fields(&mut self, mut pairs: Pairs, input: &mut $crate::fields!(@input $($life)?)) {
+                    while let Some(place) = input.field(&mut pairs, KEYS) {
+                        let mut places = 0..;
+                        $(if places.next() == Some(place) {
+                            self.$field.read(input);
+                            continue;
+                        })*
+                    }
+                }
+            }
+
+            impl<'a> Value<'a> for $name $(<$life>)? {
+                #[inline]
+                fn read(&mut self, input: &mut Input<'a>) {
+                    self.read_fields(input.dictionary(), input);
+                }
+
+                #[inline]
+                fn write(&self, out: &mut impl Output) {
+                    let head = out.position();
+                    out.byte(tag::SHORT_DICTIONARY);
+                    let count = self.write_pairs(out);
+                    out.set(head, tag::SHORT_DICTIONARY | count);
+                }
+
+                fn is_left_out(&self) -> bool {
+                    true $(&& self.$field.is_left_out())*
+                }
+            }
+
+            impl<'a> Whole<'a> for $name $(<$life>)? {
+                #[inline]
+                fn read_pairs(input: &mut Input<'a>) -> Self {
+                    let mut whole = Self::default();
+                    whole.read_fields(input.message(), input);
+                    whole
+                }
+
+                #[inline]
+                fn write_pairs(&self, out: &mut impl Output) -> u8 {
+                    0 $(+ $crate::fields!(@pair $($always)?; self.$field, const { keys::of(stringify!($field)) }, out))*
+                }
+            }
+        };
+    };
+    (@input) => { Input<'_> };
+    (@input $life:lifetime) => { Input<$life> };
+    (@pair; $value:expr, $key:expr, $out:ident) => { $value.write_pair($key, $out) };
+    (@pair always; $value:expr, $key:expr, $out:ident) => { Some($value).write_pair($key, $out) };
+}
+
+/// Reads the message that fills `bytes`, the body of a frame. Texts are borrowed.
+///
+/// # Errors
+/// The same as those of [`crate::samira2::from_slice`], at the same offsets.
+#[inline]
+pub fn read<'a, T: Whole<'a>>(bytes: &'a [u8]) -> Result<T, DecodeError> {
+    let mut input = Input::new(bytes, keys::index);
+    let message = T::read_pairs(&mut input);
+    input.error(bytes.len()).map_or(Ok(message), Err)
+}
+
+/// Reads a node's message without the names of keys and faults, which then stay out of flash. Keys that come as text
+/// are skipped: a node has an index for every key that it sends. Returns `None` for a malformed message.
+#[must_use]
+pub fn read_indexed<'a, T: Whole<'a>>(bytes: &'a [u8]) -> Option<T> {
+    let mut input = Input::indexed(bytes);
+    let message = T::read_pairs(&mut input);
+    input.is_sound().then_some(message)
+}
+
+/// Writes the frame of `message` to the front of `room`, and returns the number of its bytes.
+///
+/// # Errors
+/// [`EncodeError::BufferFull`] if `room` is too small.
+pub fn write_frame<'a>(message: &impl Whole<'a>, room: &mut [u8]) -> Result<usize, EncodeError> {
+    let mut out = SliceOutput::new(room, 0);
+    out.frame(&|out| _ = message.write_pairs(out));
+    out.end().ok_or(EncodeError::BufferFull)
+}
+
+/// Appends the frame of `message`. A message of 128 bytes or more is moved once, to make room for its length.
+#[cfg(feature = "alloc")]
+pub fn append_frame<'a>(message: &impl Whole<'a>, out: &mut alloc::vec::Vec<u8>) {
+    let start = out.len();
+    out.push(0);
+    message.write_pairs(out);
+    let mut length = [0; crate::varint::BYTES_MAX];
+    let digits = crate::varint::write((out.len() - start - 1) as u64, &mut length);
+    out.splice(start..=start, length.into_iter().take(digits));
+}
+
+impl Value<'_> for u64 {
+    #[cfg_attr(not(target_os = "none"), inline(always))]
+    fn read(&mut self, input: &mut Input<'_>) {
+        *self = input.unsigned();
+    }
+
+    #[inline]
+    fn write(&self, out: &mut impl Output) {
+        out.unsigned(*self);
+    }
+
+    fn is_left_out(&self) -> bool {
+        *self == 0
+    }
+}
+
+impl Value<'_> for bool {
+    fn read(&mut self, input: &mut Input<'_>) {
+        *self = input.boolean();
+    }
+
+    fn write(&self, out: &mut impl Output) {
+        out.byte(if *self { tag::TRUE } else { tag::FALSE });
+    }
+
+    fn is_left_out(&self) -> bool {
+        !*self
+    }
+}
+
+impl<'a> Value<'a> for &'a str {
+    #[cfg_attr(not(target_os = "none"), inline(always))]
+    fn read(&mut self, input: &mut Input<'a>) {
+        *self = input.text();
+    }
+
+    #[cfg_attr(not(target_os = "none"), inline(always))]
+    fn write(&self, out: &mut impl Output) {
+        out.head(tag::SHORT_TEXT, tag::TEXT, tag::TEXT_BASE, self.len());
+        out.bytes(self.as_bytes());
+    }
+
+    fn is_left_out(&self) -> bool {
+        self.is_empty()
+    }
+}
+
+impl<'a, T: Value<'a>> Value<'a> for Option<T> {
+    fn read(&mut self, input: &mut Input<'a>) {
+        if !input.null() {
+            self.insert(T::default()).read(input);
+        }
+    }
+
+    fn write(&self, out: &mut impl Output) {
+        match self {
+            Some(value) => value.write(out),
+            None => out.byte(tag::NULL),
+        }
+    }
+
+    fn is_left_out(&self) -> bool {
+        self.is_none()
+    }
+}
