@@ -29,7 +29,7 @@ fn small_node(cluster: &Cluster) -> Node {
 
 /// First bytes of a client in JSON/2.
 fn greeting() -> Vec<u8> {
-    let hello = Request::Hello(Hello { samira: wire::limits::PROTOCOL_VERSION, client: "crowd" });
+    let hello = Request::Hello(Hello { samira: wire::limits::PROTOCOL_VERSION, client: "crowd", ..Default::default() });
     let mut bytes = Vec::new();
     Codec::Json2.encode_frame_to_vec(&FromClient { id: 1, request: Some(hello) }, &mut bytes).unwrap();
     bytes

@@ -31,7 +31,7 @@ fn change_password(client: &mut Client, name: &str) {
 
 fn devices(client: &mut Client) -> Vec<String> {
     client
-        .ask(v2::Request::Devices(request::Nothing {}), |reply| match reply {
+        .ask(v2::Request::Devices(Default::default()), |reply| match reply {
             Reply::Devices(list) => Ok(list.devices.iter().map(|device| device.device_name.to_owned()).collect()),
             other => panic!("{other:?}"),
         })

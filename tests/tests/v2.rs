@@ -185,7 +185,7 @@ fn acquaintance(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec)
     send(&mut a, chat, "seven");
     assert_eq!(pushed(&mut b), "message 7 seven");
     let history = |client: &mut Client, after, before| {
-        let page = History { conversation: chat, after, before, limit: 3 };
+        let page = History { conversation: chat, after, before, limit: 3, offset: 0 };
         let page = client.ask(Request::History(page), |reply| match reply {
             Reply::Messages(messages) => {
                 Ok((messages.messages.iter().map(|message| message.number).collect::<Vec<_>>(), messages.more))
@@ -362,7 +362,7 @@ fn devices_are_listed_and_logged_out_from_elsewhere() {
     let (device, ..) = enter(&mut phone, login.clone()).unwrap();
     sync(&mut phone, 0);
     let devices = |client: &mut Client| {
-        let devices = client.ask(Request::Devices(Nothing {}), |reply| match reply {
+        let devices = client.ask(Request::Devices(Default::default()), |reply| match reply {
             Reply::Devices(devices) => {
                 Ok(devices.devices.iter().map(|one| (one.device_name.to_owned(), one.own)).collect::<Vec<_>>())
             }

@@ -77,6 +77,9 @@ pub const NODE_FRAME_BYTES_MAX: usize = 256 << 10;
 /// Bytes of a node's frame in JSON/2: [`NODE_FRAME_BYTES_MAX`] with every character escaped (six bytes each).
 pub const NODE_FRAME_JSON_BYTES_MAX: usize = 6 * NODE_FRAME_BYTES_MAX;
 
+/// Smallest `frame_max` that a client may name. One change without names and texts fits in both codecs.
+pub const FRAME_BYTES_MIN: usize = 512;
+
 /// Bytes of content at which a node stops adding items to a list. One more item of any legal size still fits the frame.
 pub const REPLY_CONTENT_BYTES_MAX: usize = 128 << 10;
 

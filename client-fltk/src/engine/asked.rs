@@ -143,14 +143,18 @@ fn unreachable(local: &mut Local, ticket: Ticket, command: &Command, failure: &F
 fn request_of(command: &Command) -> Option<Request<'_>> {
     Some(match command {
         Command::LogOut => Request::Logout(request::Nothing {}),
-        Command::History { conversation, before, limit } => {
-            Request::History(request::History { conversation: *conversation, after: 0, before: *before, limit: *limit })
-        }
+        Command::History { conversation, before, limit } => Request::History(request::History {
+            conversation: *conversation,
+            after: 0,
+            before: *before,
+            limit: *limit,
+            offset: 0,
+        }),
         Command::Users { pattern, skip, limit } => {
             Request::Users(request::Users { pattern, skip: *skip, limit: *limit })
         }
         Command::OpenConversation { username } => Request::Open(request::Open { username }),
-        Command::Devices => Request::Devices(request::Nothing {}),
+        Command::Devices => Request::Devices(Default::default()),
         Command::Revoke { device } => Request::Revoke(request::Revoke { device: *device }),
         Command::ChangePassword { old, new } => {
             Request::Password(request::Password { password: old.wire(), new_password: new.wire() })

@@ -637,7 +637,7 @@ impl Engine {
         for (conversation, number) in sync::missed(&self.local.model) {
             let purpose = Purpose::Echo { conversation, number };
             if !self.asked.is_open(&purpose) {
-                let wanted = request::History { conversation, after: 0, before: number + 1, limit: 1 };
+                let wanted = request::History { conversation, after: 0, before: number + 1, limit: 1, offset: 0 };
                 // Without room for the request, the next change or sync repeats it.
                 self.ask(&Request::History(wanted), purpose);
             }

@@ -303,7 +303,7 @@ pub(super) mod tests {
     fn a_lost_connection_returns_its_open_requests() {
         let mut wire = ready();
         for tag in [5, 6] {
-            assert!(wire.request(tag, &Request::Devices(wire::v2::request::Nothing {}), NOW));
+            assert!(wire.request(tag, &Request::Devices(Default::default()), NOW));
         }
         assert_eq!(wire.lost(), [5, 6]);
         assert!(!wire.has_room() && wire.out.is_empty());

@@ -110,7 +110,7 @@ pub fn ask(address: &str) -> Result<PublicStatus, RemoteError> {
 fn greet(mut stream: impl Read + Write) -> io::Result<PublicStatus> {
     let foreign = || io::Error::new(io::ErrorKind::InvalidData, "its answer is no welcome");
     let clock = Clock::system();
-    let hello = Request::Hello(Hello { samira: PROTOCOL_VERSION, client: "node status" });
+    let hello = Request::Hello(Hello { samira: PROTOCOL_VERSION, client: "node status", ..Default::default() });
     let mut request = Vec::new();
     let encoded = Codec::Json2.encode_frame_to_vec(&FromClient { id: 1, request: Some(hello) }, &mut request);
     encoded.map_err(io::Error::other)?;

@@ -6,14 +6,19 @@ use wire::v2::{FromClient, FromNode};
 
 use crate::shape::{Shape, of, of_message};
 
+/// Keys that only a client with `frame_max` needs, each with its struct. A call has no hello, and so no such bound.
+const FOR_SMALL_FRAMES: [(&str, &str); 4] =
+    [("Message", "length"), ("History", "offset"), ("Skip", "skip"), ("Devices", "more")];
+
 /// Writes a type with all its keys by name, because protobuf numbers them in another order. A value that may be missing
 /// counts as one that is there.
 fn keys(shape: &Shape) -> String {
     match shape {
         Shape::Optional(value) => keys(value),
         Shape::List(item) => format!("[{}]", keys(item)),
-        Shape::Struct(_, fields) => {
-            let mut fields: Vec<_> = fields.iter().map(|(key, shape)| format!("{key}: {}", keys(shape))).collect();
+        Shape::Struct(name, fields) => {
+            let fields = fields.iter().filter(|(key, _)| !FOR_SMALL_FRAMES.contains(&(name, key)));
+            let mut fields: Vec<_> = fields.map(|(key, shape)| format!("{key}: {}", keys(shape))).collect();
             fields.sort();
             format!("{{{}}}", fields.join(", "))
         }

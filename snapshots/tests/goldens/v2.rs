@@ -27,8 +27,16 @@ const ALICE: Person<'_> = Person { user: 1, username: "alice", nickname: "Älice
 const BOB: Person<'_> = Person { user: 2, username: "bob", nickname: "", gone: false };
 const GONE: Person<'_> = Person { user: 77, username: "mallory", nickname: "", gone: true };
 
-const HELLO: Message<'_> =
-    Message { id: 4711, conversation: 3, number: 9, sender: 2, time_ms: NOON_MS, text: "Hello, Älice!", seq: 0 };
+const HELLO: Message<'_> = Message {
+    id: 4711,
+    conversation: 3,
+    number: 9,
+    sender: 2,
+    time_ms: NOON_MS,
+    text: "Hello, Älice!",
+    seq: 0,
+    length: 0,
+};
 
 const MARK: Mark = Mark { conversation: 3, user: 2, delivered: 9, read: 8 };
 
@@ -77,7 +85,7 @@ fn behind() -> Conversation<'static> {
 /// Every request, in the order of the declarations.
 fn requests() -> Vec<Request<'static>> {
     vec![
-        Request::Hello(request::Hello { samira: 2, client: "chat 0.1.0" }),
+        Request::Hello(request::Hello { samira: 2, client: "chat 0.1.0", ..Default::default() }),
         Request::Signup(request::Signup {
             username: "alice",
             nickname: "Älice",
@@ -92,7 +100,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Conversations(request::Page { skip: 200, limit: 50 }),
         Request::Open(request::Open { username: "bob" }),
         Request::Next(request::Next { conversation: 3, after: 9 }),
-        Request::History(request::History { conversation: 3, after: 1, before: 100, limit: 64 }),
+        Request::History(request::History { conversation: 3, after: 1, before: 100, limit: 64, offset: 0 }),
         Request::Send(request::Send { conversation: 3, username: "bob", user: 0, text: "Hello, Bob!", seq: 70 }),
         Request::Delete(request::Delete { conversation: 3, numbers: list([7, 64, 5000]), seq: 71 }),
         Request::Clear(request::Clear { conversation: 3, upto: 9, seq: 72 }),
@@ -109,7 +117,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Nickname(request::Nickname { nickname: "Alice 🔥", seq: 73 }),
         Request::ViewLimit(request::ViewLimit { view_limit: 100, seq: 74 }),
         Request::Password(request::Password { password: PASSWORD, new_password: NEW_PASSWORD }),
-        Request::Devices(Nothing {}),
+        Request::Devices(Default::default()),
         Request::Revoke(request::Revoke { device: 11 }),
         Request::DeleteAccount(request::DeleteAccount { password: PASSWORD, confirm: true }),
         Request::Unread(Nothing {}),
@@ -181,6 +189,7 @@ fn replies() -> Vec<Reply<'static>> {
                 },
                 Device { device: 12, device_name: "laptop", created_ms: NOON_MS, seen_ms: NOON_MS, own: true },
             ]),
+            more: false,
             stale: false,
         }),
         Reply::Lost(reply::Lost { count: 300, stale: true }),
@@ -253,6 +262,17 @@ fn what_is_special() {
     let people = people.iter().zip(1..).map(|(username, user)| Person { user, username, nickname: "", gone: false });
     reply("users_sixteen", Reply::Users(reply::Users { people: list(people), total: 16, stale: false }));
     golden!(Codec::V2, "v2_request_unknown", FromClient { id: 7, request: None }, FromClient<'_>);
+}
+
+#[test]
+fn small_frames() {
+    request("hello_small", 1, Request::Hello(request::Hello { samira: 2, client: "", frame_max: 512, all: true }));
+    let rest = request::History { conversation: 3, after: 0, before: 10, limit: 1, offset: 14 };
+    request("history_offset", 7, Request::History(rest));
+    request("devices_skip", 7, Request::Devices(request::Skip { skip: 4 }));
+    event("message_cut", Event::Message(Message { length: 5000, ..HELLO }));
+    let devices = list([Device { device: 11, ..Device::default() }]);
+    reply("devices_more", Reply::Devices(reply::Devices { devices, more: true, stale: false }));
 }
 
 /// Checks that no golden has a key in full where one byte would do.

@@ -81,7 +81,8 @@ impl Client {
                 bail!("the node answers with the preface {preface:02x?}");
             }
         }
-        let hello = Request::Hello(Hello { samira: wire::limits::PROTOCOL_VERSION, client: "tests" });
+        let hello =
+            Request::Hello(Hello { samira: wire::limits::PROTOCOL_VERSION, client: "tests", ..Default::default() });
         client.leader = client.ask(hello, |reply| match reply {
             Reply::Welcome(welcome) => Ok(leader_of(&welcome.nodes)),
             other => bail!("to the hello: {}", other.name()),

@@ -189,7 +189,7 @@ fn pushes(ann: &mut Client, bob: &mut Client) -> Result<()> {
         _ => None,
     })?;
     ensure!(read == (conversation, number), "{read:?}");
-    let history = Request::History(request::History { conversation, after: 0, before: number, limit: 1 });
+    let history = Request::History(request::History { conversation, after: 0, before: number, limit: 1, offset: 0 });
     let texts = bob.ask(history, |reply| match reply {
         Reply::Messages(found) => Ok((found.messages.iter().map(|one| one.text.to_owned()).collect(), found.more)),
         other => anyhow::bail!("to history: {}", other.name()),

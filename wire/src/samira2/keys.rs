@@ -145,6 +145,10 @@ pub const KEYS: &[&str] = &[
     "life",
     "failed_logins",
     "pin",
+    "frame_max",
+    "all",
+    "length",
+    "offset",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -337,7 +337,7 @@ impl<const PENDING: usize> Client<PENDING> {
         }
         match self.state {
             State::Greeting => {
-                let hello = Hello { samira: PROTOCOL_VERSION, client: self.name };
+                let hello = Hello { samira: PROTOCOL_VERSION, client: self.name, ..Default::default() };
                 Some(self.own_request(Request::Hello(hello), now))
             }
             State::Greeted | State::Ready if now >= self.ping_due() => {

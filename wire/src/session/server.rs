@@ -25,7 +25,7 @@
 
 use core::fmt;
 
-use crate::limits::{PIPELINE_MAX, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN};
+use crate::limits::{FRAME_BYTES_MIN, PIPELINE_MAX, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN};
 use crate::v2::reply::Error;
 use crate::v2::rule::{Effect, Stage};
 use crate::v2::{Code, FromClient, Request};
@@ -162,6 +162,11 @@ impl Server {
                 if hello.samira < PROTOCOL_VERSION_MIN {
                     return self.bye(Some(id), Code::Version);
                 }
+                if (1..FRAME_BYTES_MIN as u64).contains(&hello.frame_max) {
+                    self.end();
+                    let error = Error { text: "`frame_max` is 0, or at least 512", ..refusal(Code::Malformed) };
+                    return Step::Bye { id: Some(id), error };
+                }
                 self.version = hello.samira.min(PROTOCOL_VERSION) as u8;
                 self.state = State::Greeted;
                 self.ask(id, Request::Hello(hello))
@@ -297,7 +302,7 @@ mod tests {
 
     fn greeted(secure: bool) -> Server {
         let mut server = Server::new(secure);
-        let hello = Request::Hello(request::Hello { samira: PROTOCOL_VERSION, client: "test" });
+        let hello = Request::Hello(request::Hello { samira: PROTOCOL_VERSION, client: "test", ..Default::default() });
         assert_eq!(server.handle_frame(frame(1, hello.clone())), Step::Ask { id: 1, request: hello });
         server.handle_answered(1);
         server
@@ -334,7 +339,7 @@ mod tests {
 
     #[test]
     fn every_request_in_every_state() {
-        let hello = Request::Hello(request::Hello { samira: PROTOCOL_VERSION, client: "test" });
+        let hello = Request::Hello(request::Hello { samira: PROTOCOL_VERSION, client: "test", ..Default::default() });
         for request in [hello].into_iter().chain(Request::one_of_each().into_iter().skip(1)) {
             let rule = request.rule();
             let answer = |mut server: Server| {
@@ -414,7 +419,10 @@ mod tests {
             (u64::MAX, Some(PROTOCOL_VERSION)),
         ] {
             let mut server = Server::new(false);
-            let step = server.handle_frame(frame(1, Request::Hello(request::Hello { samira: theirs, client: "" })));
+            let step = server.handle_frame(frame(
+                1,
+                Request::Hello(request::Hello { samira: theirs, client: "", ..Default::default() }),
+            ));
             assert_eq!(server.version(), spoken);
             assert_eq!(code(&step), spoken.is_none().then_some(Code::Version), "{theirs}");
             assert_eq!(server.is_done(), spoken.is_none());

@@ -29,6 +29,8 @@ messages! {
         text: &'a str,
         /// Sequence number of the write. Only the device that sent the message receives it.
         seq: u64,
+        /// Bytes of the whole text if `text` is only a part of it, and otherwise 0.
+        length: u64,
     }
 
     /// A conversation as one of its members sees it.

@@ -208,6 +208,8 @@ messages! {
     Devices<'a> {
         /// Devices that are logged in, the oldest first.
         devices: List<'a, Device<'a>>,
+        /// Whether the list goes on after these, because the client takes only small frames.
+        more: bool,
         /// Whether no majority confirmed this reply.
         stale: bool,
     }

@@ -136,7 +136,7 @@ requests! {
     /// Changes the password. All other devices are logged out.
     password: Password(Password<'a>) => done, LoggedIn secret Write, ChangePassword;
     /// Lists the devices that are logged in.
-    devices: Devices(Nothing) => devices, LoggedIn open None, ListDevices;
+    devices: Devices(Skip) => devices, LoggedIn open None, ListDevices;
     /// Logs out one of the user's devices.
     revoke: Revoke(Revoke) => done, LoggedIn open Write, RevokeDevice;
     /// Deletes the account, or only counts the unread messages that would be lost.
@@ -168,6 +168,10 @@ messages! {
         samira: u64,
         /// Name and version of the program, for the node's log.
         client: &'a str,
+        /// Most bytes of a frame that the client can take, at least [`crate::limits::FRAME_BYTES_MIN`]; 0 for no bound.
+        frame_max: u64,
+        /// Whether `sync` and pushes hand over all unread messages, whatever the view limit. Nothing is behind then.
+        all: bool,
     }
 
     /// Content of [`Request::Signup`].
@@ -238,6 +242,14 @@ messages! {
         before: u64,
         /// Most messages in the reply; 0 leaves the number to the node.
         limit: u64,
+        /// Bytes to leave out at the beginning of the first message's text.
+        offset: u64,
+    }
+
+    /// Content of [`Request::Devices`].
+    Skip {
+        /// Number of devices to skip.
+        skip: u64,
     }
 
     /// Content of [`Request::Send`].

@@ -366,6 +366,7 @@ impl World {
             time_ms: 1_000 + id,
             text: if *deleted { "" } else { text },
             seq: if *by == device { *seq } else { 0 },
+            length: 0,
         }
     }
 

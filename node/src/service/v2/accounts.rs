@@ -40,7 +40,7 @@ impl std::fmt::Debug for Enter {
 pub(super) enum AccountJob {
     LogOut,
     Show,
-    Devices,
+    Devices { skip: u64 },
     Revoke { device: u64 },
     Password { old: String, new: String },
     Delete { password: String, confirm: bool },
@@ -51,7 +51,7 @@ impl std::fmt::Debug for AccountJob {
         f.write_str(match self {
             AccountJob::LogOut => "LogOut",
             AccountJob::Show => "Show",
-            AccountJob::Devices => "Devices",
+            AccountJob::Devices { .. } => "Devices",
             AccountJob::Revoke { .. } => "Revoke",
             AccountJob::Password { .. } => "Password",
             AccountJob::Delete { .. } => "Delete",
@@ -256,9 +256,10 @@ pub(super) async fn run<C: Cluster>(backend: &Backend<C>, job: AccountJob, asker
             let account = value.ok_or_else(|| no_account(stale))?;
             Ok(asker.reply(Reply::Profile(render::account(&account, stale))))
         }
-        AccountJob::Devices => {
+        AccountJob::Devices { skip } => {
             let Read { value: devices, stale } = backend.read(who, move |reader, _| reader.devices(user)).await?;
-            Ok(asker.reply(Reply::Devices(render::devices(&devices, device, stale))))
+            let rest = usize::try_from(skip).ok().and_then(|skip| devices.get(skip..)).unwrap_or_default();
+            Ok(asker.reply(Reply::Devices(render::devices(rest, device, stale))))
         }
         AccountJob::Password { old, new } => {
             checks::password(&new)?;

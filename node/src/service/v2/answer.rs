@@ -1,11 +1,11 @@
 //! Replies and events as frames.
 
-use wire::codec::Codec;
 use wire::replication::command::Outcome;
 use wire::v2::reply::{Count, Sent};
 use wire::v2::request::Nothing;
 use wire::v2::{Event, FromNode, Reply};
 
+use super::form::Form;
 use super::refusal::No;
 
 /// Converts the outcome of a write into its reply.
@@ -27,17 +27,11 @@ pub(super) const fn done() -> Reply<'static> {
 }
 
 /// Encodes the reply to request `re` as a frame.
-pub(super) fn reply(codec: Codec, re: u64, reply: Reply<'_>) -> Vec<u8> {
-    frame(codec, &FromNode::Reply { re, reply: Some(reply) })
+pub(super) fn reply(form: Form, re: u64, reply: Reply<'_>) -> Vec<u8> {
+    form.frame(FromNode::Reply { re, reply: Some(reply) })
 }
 
 /// Encodes an event as a frame.
-pub(super) fn event(codec: Codec, event: Event<'_>) -> Vec<u8> {
-    frame(codec, &FromNode::Event(Some(event)))
-}
-
-fn frame(codec: Codec, message: &FromNode<'_>) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    codec.encode_v2(message, &mut bytes).expect("messages hold texts, lists, bytes and numbers, which all encode");
-    bytes
+pub(super) fn event(form: Form, event: Event<'_>) -> Vec<u8> {
+    form.frame(FromNode::Event(Some(event)))
 }

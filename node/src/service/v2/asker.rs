@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use wire::codec::Codec;
 use wire::session::server::Identity;
 use wire::v2::Reply;
 
 use super::answer;
 use super::feed::Found;
+use super::form::Form;
 use super::refusal::No;
 use super::render;
 use crate::bridge::ConnId;
@@ -20,7 +20,7 @@ pub(super) const NOBODY: Identity = Identity { user: 0, device: 0, read_only: tr
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Asker {
     pub(super) conn: ConnId,
-    pub(super) codec: Codec,
+    pub(super) form: Form,
     /// Id of the request; `None` for work of the session itself, which has no reply.
     pub(super) id: Option<u64>,
     /// Account and device that are logged in, or [`NOBODY`].
@@ -30,7 +30,7 @@ pub(super) struct Asker {
 impl Asker {
     /// Ends a job with a reply, if a request waits for one.
     pub(super) fn reply(self, reply: Reply<'_>) -> Done {
-        let frame = self.id.map(|id| answer::reply(self.codec, id, reply));
+        let frame = self.id.map(|id| answer::reply(self.form, id, reply));
         Done { asker: self, frame, update: Update::Nothing }
     }
 

@@ -18,7 +18,7 @@ use crate::fairness::rate::UsedUp;
 #[derive(Debug)]
 pub(super) enum Plan<'r> {
     /// Reply with the greeting, which holds limits, names and nodes.
-    Welcome,
+    Welcome { frame_max: u64, all: bool },
     /// Reply that the request is done, without further work.
     Done,
     /// Propose a write under the device's own sequence number.
@@ -83,7 +83,7 @@ pub(super) fn plan<'r>(
     let account = |job| Ok(Plan::Job(V2Job::Account(job)));
     let user = who.map_or(0, |who| who.user);
     match request {
-        Request::Hello(_) => Ok(Plan::Welcome),
+        Request::Hello(hello) => Ok(Plan::Welcome { frame_max: hello.frame_max, all: hello.all }),
         Request::Ping(_) => Ok(Plan::Done),
         Request::Signup(signup) => enter(Enter::SignUp {
             username: signup.username.to_owned(),
@@ -166,7 +166,7 @@ pub(super) fn plan<'r>(
         Request::Password(password) => {
             account(AccountJob::Password { old: password.password.to_owned(), new: password.new_password.to_owned() })
         }
-        Request::Devices(_) => account(AccountJob::Devices),
+        Request::Devices(page) => account(AccountJob::Devices { skip: page.skip }),
         Request::Revoke(revoke) => account(AccountJob::Revoke { device: revoke.device }),
         Request::DeleteAccount(delete) => {
             account(AccountJob::Delete { password: delete.password.to_owned(), confirm: delete.confirm })

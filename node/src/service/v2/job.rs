@@ -122,7 +122,7 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, asker: Aske
         _ if asker.who == NOBODY => {
             // Work of the session itself may begin after its login has ended. Nobody waits for an answer to that.
             let refusal = || No::new(Code::NotLoggedIn, "log in first");
-            let frame = asker.id.map(|id| answer::reply(asker.codec, id, refusal().reply()));
+            let frame = asker.id.map(|id| answer::reply(asker.form, id, refusal().reply()));
             return Done { asker, frame, update: Update::Nothing };
         }
         V2Job::Account(job) => accounts::run(&backend, job, asker).await,
@@ -145,7 +145,7 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, asker: Aske
 }
 
 async fn sync<C: Cluster>(backend: &Backend<C>, asker: Asker, from: From, limit: u64) -> Result<Done, No> {
-    let (Asker { codec, who, .. }, limit) = (asker, at_most(limit, MESSAGES_PER_REPLY_MAX));
+    let (Asker { form, who, .. }, limit) = (asker, at_most(limit, MESSAGES_PER_REPLY_MAX));
     let read = backend.read(who, move |reader, stale| {
         // The answer is encoded here, on the query thread, because all other clients wait for the main thread.
         let From { cursor, first, since, unread_left, behind } = from;
@@ -154,11 +154,15 @@ async fn sync<C: Cluster>(backend: &Backend<C>, asker: Asker, from: From, limit:
             None => view_limit(reader, who)?,
         };
         let from = SyncFrom { cursor, first, since, unread_left, behind };
-        let chunk = reader.sync(who.user, &from, limit, stale)?;
+        let chunk = form.most_that_fit(
+            limit,
+            |limit| reader.sync(who.user, &from, limit, stale),
+            |chunk| Some(Reply::Changes(render::changes(chunk, who.device, stale))),
+        )?;
         let reply = render::changes(&chunk, who.device, stale);
         let frame = match asker.id {
-            Some(id) => answer::reply(codec, id, Reply::Changes(reply)),
-            None => answer::event(codec, Event::Update(reply)),
+            Some(id) => answer::reply(form, id, Reply::Changes(reply)),
+            None => answer::event(form, Event::Update(reply)),
         };
         let found = Found { next: chunk.next, more: chunk.more, resync: chunk.resync };
         Ok(Done { asker, frame: Some(frame), update: Update::Synced(found) })
@@ -244,7 +248,19 @@ async fn may_open<C: Cluster>(backend: &Backend<C>, asker: Asker, opening: Box<O
 
 async fn next<C: Cluster>(backend: &Backend<C>, asker: Asker, next: request::Next) -> Result<Done, No> {
     let (who, request::Next { conversation, after }) = (asker.who, next);
-    let read = backend.read(who, move |reader, _| reader.next(who.user, conversation, after, view_limit(reader, who)?));
+    let read = backend.read(who, move |reader, stale| {
+        asker.form.most_that_fit(
+            MESSAGES_PER_REPLY_MAX,
+            |count| reader.next(who.user, conversation, after, count, view_limit(reader, who)?),
+            // The session may still set `more`.
+            |page| {
+                Some(Reply::Messages(reply::Messages {
+                    more: true,
+                    ..render::page(page.as_ref()?, 0, who.device, stale)
+                }))
+            },
+        )
+    });
     let Read { value: handed, stale } = read.await?;
     let handed = handed.ok_or_else(|| no_such_conversation(stale))?;
     let (change, left) = (handed.change, handed.unread);
@@ -253,7 +269,7 @@ async fn next<C: Cluster>(backend: &Backend<C>, asker: Asker, next: request::Nex
 }
 
 async fn history<C: Cluster>(backend: &Backend<C>, asker: Asker, wanted: request::History) -> Result<Done, No> {
-    let request::History { conversation, after, before, limit } = wanted;
+    let request::History { conversation, after, before, limit, offset } = wanted;
     let span = match (after, before) {
         (0, 0) => Span::Before(u64::MAX),
         (0, before) => Span::Before(before),
@@ -261,11 +277,12 @@ async fn history<C: Cluster>(backend: &Backend<C>, asker: Asker, wanted: request
     };
     let (who, count) = (asker.who, at_most(limit, MESSAGES_PER_REPLY_MAX));
     let read = backend.read(who, move |reader, stale| {
-        let page = reader.history(who.user, conversation, span, count, view_limit(reader, who)?)?;
-        Ok(page.map(|page| {
-            let shown = render::MessageRows { messages: page.messages, device: who.device, stale };
-            asker.reply(Reply::Messages(shown.reply(page.more, page.unread)))
-        }))
+        let page = asker.form.most_that_fit(
+            count,
+            |count| reader.history(who.user, conversation, span, count, view_limit(reader, who)?),
+            |page| Some(Reply::Messages(render::page(page.as_ref()?, offset, who.device, stale))),
+        )?;
+        Ok(page.map(|page| asker.reply(Reply::Messages(render::page(&page, offset, who.device, stale)))))
     });
     let Read { value: done, stale } = read.await?;
     done.ok_or_else(|| no_such_conversation(stale))

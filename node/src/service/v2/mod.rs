@@ -12,6 +12,7 @@
 //! * [`presence`]: who is online, over all nodes; never stored.
 //! * [`job`], [`accounts`]: requests that run as tasks of their own.
 //! * [`render`], [`answer`]: rows and outcomes become messages.
+//! * [`form`]: messages become frames that their client can take.
 //! * [`refusal`]: reasons for which a request fails, in words.
 //!
 //! Writes go to the cluster in the order in which a connection sends them, each under its device's own sequence number;
@@ -23,6 +24,7 @@ mod asker;
 mod checks;
 mod dispatch;
 mod feed;
+mod form;
 mod job;
 mod marks;
 mod presence;
@@ -201,7 +203,7 @@ impl<C: Cluster> V2<C> {
             Update::HandedOver { conversation, change, more, left, shown } => {
                 let more = session.feed.handed_over(conversation, change, left) || more;
                 if let Some(id) = id {
-                    frame = Some(answer::reply(session.client.codec, id, Reply::Messages(shown.reply(more, left))));
+                    frame = Some(answer::reply(session.form, id, Reply::Messages(shown.reply(more, left))));
                 }
             }
             Update::Types { conversation, on, audience } => {
@@ -303,7 +305,7 @@ impl<C: Cluster> V2<C> {
         for other in audience.iter().filter(|other| *other != user) {
             for conn in self.by_user.get(other).into_iter().flatten() {
                 if let Some(session) = sessions.v2(*conn) {
-                    let frame = answer::event(session.client.codec, Event::Typing(typing.clone()));
+                    let frame = answer::event(session.form, Event::Typing(typing.clone()));
                     self.work.out.push(Outgoing::passing(*conn, frame));
                 }
             }
@@ -334,12 +336,13 @@ impl<C: Cluster> V2<C> {
             return;
         }
         (self.nodes, self.pin) = (nodes, pin);
-        let event = |codec| answer::event(codec, Event::Nodes(Nodes { nodes: node_list(&self.nodes), pin: &self.pin }));
+        let event = |form| answer::event(form, Event::Nodes(Nodes { nodes: node_list(&self.nodes), pin: &self.pin }));
         let mut encoded = BTreeMap::new();
         for session in sessions.all_v2() {
             if session.machine.version().is_some() && !session.machine.is_ending() {
                 let Client { conn, codec, .. } = session.client;
-                let bytes = encoded.entry(codec as u8).or_insert_with(|| event(codec)).clone();
+                let bytes =
+                    encoded.entry((codec as u8, session.form.frame_max)).or_insert_with(|| event(session.form)).clone();
                 self.work.out.push(Outgoing::push(conn, bytes));
             }
         }

@@ -7,7 +7,7 @@ use crate::storage::query::conversations::Summary;
 use crate::storage::query::devices::DeviceInfo;
 use crate::storage::query::people::{self, Profile};
 use crate::storage::query::sync::{Deletion, MovedMarks, SyncChunk};
-use crate::storage::query::timeline::StoredMessage;
+use crate::storage::query::timeline::{Handed, StoredMessage};
 
 /// Converts a conversation. `behind` marks one whose unread messages were not all handed over.
 pub(super) fn summary(summary: &Summary, behind: bool, device: u64) -> Conversation<'_> {
@@ -92,7 +92,7 @@ pub(super) fn devices(devices: &[DeviceInfo], own: u64, stale: bool) -> Devices<
         seen_ms: known.seen_ms,
         own: known.device == own,
     });
-    Devices { devices: devices.collect(), stale }
+    Devices { devices: devices.collect(), more: false, stale }
 }
 
 fn message(message: &StoredMessage, device: u64) -> Message<'_> {
@@ -104,10 +104,21 @@ fn message(message: &StoredMessage, device: u64) -> Message<'_> {
         time_ms: message.time_ms,
         text: &message.text,
         seq: message.seq_for(device),
+        length: 0,
     }
 }
 
-/// Messages for the reply to `next` or `history`.
+/// Converts a page of messages. The first text begins at the character that holds the byte `offset`.
+pub(super) fn page(page: &Handed, offset: u64, device: u64, stale: bool) -> Messages<'_> {
+    let mut messages: Vec<_> = page.messages.iter().map(|one| message(one, device)).collect();
+    if let Some(first) = messages.first_mut().filter(|_| offset > 0) {
+        first.length = first.text.len() as u64;
+        first.text = &first.text[first.text.floor_char_boundary(offset.min(first.length) as usize)..];
+    }
+    Messages { messages, more: page.more, unread: page.unread, stale }
+}
+
+/// Messages for the reply to `next`.
 #[derive(Debug)]
 pub(super) struct MessageRows {
     pub(super) messages: Vec<StoredMessage>,

@@ -8,6 +8,7 @@ use wire::v2::{Event, Reply};
 use super::answer;
 use super::asker::{Asker, NOBODY};
 use super::feed::Feed;
+use super::form::Form;
 use super::marks::Gathered;
 use super::refusal::No;
 use crate::bridge::Outgoing;
@@ -19,6 +20,10 @@ pub(in crate::service) struct V2Session {
     pub(in crate::service) client: Client,
     /// Whether the connection may carry tokens, because nobody can read along.
     pub(super) secure: bool,
+    /// Codec of the client, and the largest frame that its hello has named.
+    pub(super) form: Form,
+    /// Whether the hello has asked for all unread messages, whatever the view limit.
+    pub(super) takes_all: bool,
     /// Protocol state, which decides which requests are permitted now.
     pub(super) machine: Server,
     /// User for whom this session receives events and counts as online. Remains set for a while after the login in
@@ -52,6 +57,8 @@ pub(in crate::service) struct V2Session {
 impl V2Session {
     pub(in crate::service) fn new(client: Client, secure: bool, now: Instant) -> V2Session {
         V2Session {
+            form: Form { codec: client.codec, frame_max: None },
+            takes_all: false,
             client,
             secure,
             // Connections without TLS exist only where the operator trusts the network, so passwords are permitted.
@@ -89,16 +96,16 @@ impl V2Session {
 
     /// Sender of request `id`; `None` for work of the session itself.
     pub(super) fn asker(&self, id: Option<u64>) -> Asker {
-        Asker { conn: self.client.conn, codec: self.client.codec, id, who: self.who().unwrap_or(NOBODY) }
+        Asker { conn: self.client.conn, form: self.form, id, who: self.who().unwrap_or(NOBODY) }
     }
 
     /// Creates the message with the reply to request `id`.
     pub(super) fn reply(&self, id: u64, reply: Reply<'_>) -> Outgoing {
-        Outgoing::reply(self.client.conn, answer::reply(self.client.codec, id, reply))
+        Outgoing::reply(self.client.conn, answer::reply(self.form, id, reply))
     }
 
     /// Creates the message with an event.
     pub(super) fn event(&self, event: Event<'_>) -> Outgoing {
-        Outgoing::push(self.client.conn, answer::event(self.client.codec, event))
+        Outgoing::push(self.client.conn, answer::event(self.form, event))
     }
 }

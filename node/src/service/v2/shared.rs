@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use wire::codec::Codec;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX, PROTOCOL_VERSION, SILENCE_MS_MAX};
 use wire::replication::command::Command;
 use wire::session::server::{Identity, Step};
@@ -19,6 +18,7 @@ use super::answer;
 use super::asker::{Done, NOBODY};
 use super::dispatch::{self, Numbered, Plan};
 use super::feed::{Feed, Tell};
+use super::form::Form;
 use super::job::{self, V2Job};
 use super::marks::Gathered;
 use super::presence::Presence;
@@ -32,7 +32,7 @@ use crate::raft::propose::ProposeError;
 use crate::service::backend::{Cluster, NodeAddress, Whom};
 use crate::service::named;
 use crate::service::standstill::Standstill;
-use crate::service::work::{Client, Work};
+use crate::service::work::Work;
 
 /// Origin of a write that is under way, to find its session when the outcome arrives.
 #[derive(Debug)]
@@ -75,14 +75,16 @@ pub(super) struct Encoded {
 }
 
 impl Encoded {
-    fn get(&mut self, codec: Codec, effect: &Effect) -> Vec<u8> {
-        self.by_codec.entry(codec as u8).or_insert_with(|| encode(codec, effect, 0)).clone()
+    fn get(&mut self, form: Form, effect: &Effect) -> Vec<u8> {
+        let unbounded = Form { frame_max: None, ..form };
+        let whole = self.by_codec.entry(form.codec as u8).or_insert_with(|| encode(unbounded, effect, 0));
+        if form.takes(whole.len()) { whole.clone() } else { encode(form, effect, 0) }
     }
 }
 
 /// Encodes a change that is pushed as an event of its own. A message holds its sequence number only if `device` has
 /// written it.
-fn encode(codec: Codec, effect: &Effect, device: u64) -> Vec<u8> {
+fn encode(form: Form, effect: &Effect, device: u64) -> Vec<u8> {
     let id = effect.id;
     let event = match &effect.what {
         What::Message { conversation, number, sender, time_ms, text, device: by, seq } => Event::Message(Message {
@@ -93,6 +95,7 @@ fn encode(codec: Codec, effect: &Effect, device: u64) -> Vec<u8> {
             time_ms: *time_ms,
             text,
             seq: if device != 0 && *by == device { *seq } else { 0 },
+            length: 0,
         }),
         What::Deleted { conversation, number } => {
             Event::Deleted(Deleted { id, conversation: *conversation, number: *number })
@@ -104,7 +107,7 @@ fn encode(codec: Codec, effect: &Effect, device: u64) -> Vec<u8> {
         // Sessions read all other changes from the rows.
         _ => return Vec::new(),
     };
-    answer::event(codec, event)
+    answer::event(form, event)
 }
 
 pub(super) fn node_list(nodes: &[NodeAddress]) -> List<'_, Node<'_>> {
@@ -138,7 +141,9 @@ impl<C: Cluster> V2<C> {
 
     pub(super) fn carry_out(&mut self, session: &mut V2Session, id: u64, plan: Plan<'_>) {
         match plan {
-            Plan::Welcome => {
+            Plan::Welcome { frame_max, all } => {
+                session.form.frame_max = usize::try_from(frame_max).ok().filter(|max| *max > 0);
+                session.takes_all = all;
                 let welcome = Reply::Welcome(Welcome {
                     samira: session.machine.version().unwrap_or(PROTOCOL_VERSION),
                     cluster: &self.whom.cluster,
@@ -270,7 +275,11 @@ impl<C: Cluster> V2<C> {
 
     /// Begins a read of the changes after the session's cursor, for a request or for a push.
     pub(super) fn read(&mut self, session: &mut V2Session, request: Option<u64>) {
-        let job = V2Job::Sync { from: session.feed.from(), limit: session.feed.limit(request) };
+        let mut from = session.feed.from();
+        if session.takes_all {
+            from.unread_left = Some(u32::MAX);
+        }
+        let job = V2Job::Sync { from, limit: session.feed.limit(request) };
         self.spawn(session, request, job);
     }
 
@@ -423,9 +432,9 @@ impl<C: Cluster> V2<C> {
             Tell::Nothing => {}
             Tell::Read => self.read(session, None),
             Tell::Event => {
-                let Client { conn, codec, .. } = session.client;
+                let (conn, form) = (session.client.conn, session.form);
                 let own = matches!(effect.what, What::Message { device, .. } if device == who.device);
-                let bytes = if own { encode(codec, effect, who.device) } else { encoded.get(codec, effect) };
+                let bytes = if own { encode(form, effect, who.device) } else { encoded.get(form, effect) };
                 self.work.out.push(Outgoing::push(conn, bytes));
             }
         }

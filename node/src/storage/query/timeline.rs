@@ -104,17 +104,17 @@ impl StateReader {
         })
     }
 
-    /// Messages above number `after`, oldest first, with at most `view_limit` unread ones. Own messages between and
-    /// after them are included. `None` if the user is not in the conversation.
+    /// Up to `count` messages above number `after`, oldest first, with at most `view_limit` unread ones. Own messages
+    /// between and after them are included. `None` if the user is not in the conversation.
     pub fn next(
         &self,
         user: u64,
         conversation: u64,
         after: u64,
+        count: usize,
         view_limit: u32,
     ) -> Result<Option<Handed>, QueryError> {
-        let Some(handed) = self.history(user, conversation, Span::After(after), MESSAGES_PER_REPLY_MAX, view_limit)?
-        else {
+        let Some(handed) = self.history(user, conversation, Span::After(after), count, view_limit)? else {
             return Ok(None);
         };
         let last = handed.messages.last().map_or(after, |message| message.number);

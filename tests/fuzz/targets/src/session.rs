@@ -195,7 +195,7 @@ fn seed(settings: [u8; 2], codec: Codec, frames: &[impl serde::Serialize]) -> Ve
 /// Frames of a client that uses a little of everything.
 fn from_client() -> Vec<FromClient<'static>> {
     let requests = [
-        Request::Hello(Hello { samira: 2, client: "seed" }),
+        Request::Hello(Hello { samira: 2, client: "seed", ..Default::default() }),
         Request::Ping(Nothing {}),
         Request::Login(Login { username: "al", password: "00", ..Login::default() }),
         Request::Sync(Sync { cursor: 7, ..Sync::default() }),

@@ -48,7 +48,7 @@ struct Kind {
 
 fn mixed() -> Result<Vec<Kind>> {
     let mut greeting = Vec::new();
-    let hello = Request::Hello(Hello { samira: PROTOCOL_VERSION, client: "siege" });
+    let hello = Request::Hello(Hello { samira: PROTOCOL_VERSION, client: "siege", ..Default::default() });
     Codec::Json2.encode_frame_to_vec(&FromClient { id: 1, request: Some(hello) }, &mut greeting)?;
     let mut ping = Vec::new();
     Codec::Json2.encode_frame_to_vec(&FromClient { id: 2, request: Some(Request::Ping(Nothing {})) }, &mut ping)?;

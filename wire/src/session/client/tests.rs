@@ -41,7 +41,13 @@ fn greeting() -> Small {
     let mut client = Small::new("test/1");
     client.connected(at(0));
     let hello = client.poll_transmit(at(0)).expect("the hello");
-    assert_eq!(hello, FromClient { id: 1, request: Some(Request::Hello(Hello { samira: 2, client: "test/1" })) });
+    assert_eq!(
+        hello,
+        FromClient {
+            id: 1,
+            request: Some(Request::Hello(Hello { samira: 2, client: "test/1", ..Default::default() }))
+        }
+    );
     client
 }
 

@@ -321,7 +321,7 @@ proptest! {
             after = after.max(read);
             let mut seen = others(view);
             while seen < unread {
-                let handed = reader.next(ME, *conversation, after, 2).unwrap().unwrap();
+                let handed = reader.next(ME, *conversation, after, 500, 2).unwrap().unwrap();
                 let new = handed.messages.iter().filter(|message| message.sender != ME).count() as u64;
                 prop_assert!((1..=2).contains(&new));
                 seen += new;
@@ -421,7 +421,7 @@ fn history_hands_over_no_more_unread_messages_than_it_may_and_nothing_cleared() 
     assert_eq!((handed.messages.len(), handed.more, handed.unread, handed.last_number), (0, true, 1, 5));
     assert_eq!(handed.change, 9, "a limit, the conversation, five messages, a mark and a view");
     assert_eq!(world.reader.history(3, 1, Span::After(0), 10, 0).unwrap(), None, "not hers");
-    assert_eq!(world.reader.next(3, 1, 0, 9).unwrap(), None);
+    assert_eq!(world.reader.next(3, 1, 0, 500, 9).unwrap(), None);
     let summary = world.reader.summary(ME, 1).unwrap().unwrap();
     assert_eq!((summary.unread, summary.cleared, summary.newest.unwrap().number), (1, 3, 5));
     assert_eq!(world.reader.summary(3, 1).unwrap(), None);

@@ -1,0 +1,210 @@
+//! Form of the frames to one client: its codec, and the size that it can take (docs/wire.md, section 21).
+//!
+//! Reads with a position choose their number of items first, see [`Form::most_that_fit`]. Every frame then passes
+//! [`Form::frame`], which shortens what is still too long.
+
+use wire::codec::Codec;
+use wire::v2::event::{Bye, Nodes};
+use wire::v2::item::{Conversation, Message, Person};
+use wire::v2::reply::{Account, Error, Session, Welcome};
+use wire::v2::{Code, Event, FromNode, Reply};
+
+/// Bytes of a short message in a list. The first attempt to fill a frame assumes items of this size.
+const SHORT_ITEM_BYTES: usize = 32;
+
+/// Names give way before a text is cut to less than one in so many bytes of the frame.
+const TEXT_SHARE: usize = 4;
+
+/// Codec and largest frame of a client.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Form {
+    pub(super) codec: Codec,
+    /// Most bytes of a frame, with its length or line feed; `None` if the client has named no bound.
+    pub(super) frame_max: Option<usize>,
+}
+
+impl Form {
+    /// Whether a frame of so many bytes may be sent.
+    pub(super) fn takes(self, bytes: usize) -> bool {
+        self.frame_max.is_none_or(|max| bytes <= max)
+    }
+
+    /// Reads up to `count` items, and half as many again and again until their reply fits or one is left.
+    pub(super) fn most_that_fit<T, E>(
+        self,
+        count: usize,
+        read: impl Fn(usize) -> Result<T, E>,
+        reply: impl Fn(&T) -> Option<Reply<'_>>,
+    ) -> Result<T, E> {
+        let Some(max) = self.frame_max else { return read(count) };
+        let mut count = count.min(max / SHORT_ITEM_BYTES);
+        loop {
+            let items = read(count)?;
+            if count <= 1 || self.fits(&FromNode::Reply { re: u64::MAX, reply: reply(&items) }) {
+                return Ok(items);
+            }
+            count /= 2;
+        }
+    }
+
+    /// Encodes a message as a frame that the client can take.
+    pub(super) fn frame(self, mut message: FromNode<'_>) -> Vec<u8> {
+        let whole = self.encode(&message);
+        let Some(max) = self.frame_max.filter(|max| whole.len() > *max) else { return whole };
+        while !self.fits(&message) && halve_list(&mut message) {}
+        if !self.fits(&cut(&message, max / TEXT_SHARE)) {
+            leave_out_names(&mut message);
+        }
+        // The longest texts that fit have at least `low` bytes, and fewer than `high`.
+        let (mut low, mut high) = (0, max);
+        while high - low > 1 {
+            let middle = low.midpoint(high);
+            if self.fits(&cut(&message, middle)) { low = middle } else { high = middle }
+        }
+        let frame = self.encode(&cut(&message, low));
+        if frame.len() <= max {
+            return frame;
+        }
+        let (code, text) = (Code::Malformed, "the numbers alone are longer than `frame_max`: ask for larger frames");
+        self.encode(&match message {
+            FromNode::Reply { re, .. } => {
+                FromNode::Reply { re, reply: Some(Reply::Error(Error { code, text, retry_ms: 0 })) }
+            }
+            FromNode::Event(_) => FromNode::Event(Some(Event::Bye(Bye { code, text }))),
+        })
+    }
+
+    fn fits(self, message: &FromNode<'_>) -> bool {
+        self.takes(self.encode(message).len())
+    }
+
+    fn encode(self, message: &FromNode<'_>) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        self.codec
+            .encode_v2(message, &mut bytes)
+            .expect("messages hold texts, lists, bytes and numbers, which all encode");
+        bytes
+    }
+}
+
+/// Pattern of a frame with this reply.
+macro_rules! reply {
+    ($reply:pat) => {
+        FromNode::Reply { reply: Some($reply), .. }
+    };
+}
+
+/// Drops the second half of a list whose rest the client can ask for, or does not need. Returns whether it did.
+fn halve_list(message: &mut FromNode<'_>) -> bool {
+    fn halve<T>(list: &mut Vec<T>, least: usize, more: &mut bool) -> bool {
+        let is_long = list.len() > least;
+        list.truncate(least.max(list.len() / 2));
+        *more |= is_long;
+        is_long
+    }
+    match message {
+        reply!(Reply::Conversations(page)) => halve(&mut page.conversations, 1, &mut page.more),
+        reply!(Reply::Devices(page)) => halve(&mut page.devices, 1, &mut page.more),
+        reply!(Reply::Users(page)) => halve(&mut page.people, 1, &mut false),
+        reply!(Reply::Welcome(Welcome { nodes, .. })) | FromNode::Event(Some(Event::Nodes(Nodes { nodes, .. }))) => {
+            halve(nodes, 0, &mut false)
+        }
+        _ => false,
+    }
+}
+
+/// Leaves out names and previews. A name is never cut, because its beginning may be the name of somebody else.
+fn leave_out_names(message: &mut FromNode<'_>) {
+    fn person(person: &mut Person<'_>) {
+        (person.username, person.nickname) = ("", "");
+    }
+    fn summary(summary: &mut Conversation<'_>) {
+        summary.members.iter_mut().for_each(|member| person(&mut member.person));
+        summary.newest = None;
+    }
+    match message {
+        reply!(Reply::Changes(changes)) | FromNode::Event(Some(Event::Update(changes))) => {
+            changes.conversations.iter_mut().for_each(summary);
+            changes.people.iter_mut().for_each(person);
+            changes.account.iter_mut().for_each(|account| (account.username, account.nickname) = ("", ""));
+        }
+        reply!(Reply::Conversations(page)) => page.conversations.iter_mut().for_each(summary),
+        reply!(Reply::Opened(opened)) => summary(opened),
+        reply!(Reply::Users(page)) => page.people.iter_mut().for_each(person),
+        reply!(
+            Reply::Session(Session { username, nickname, .. }) | Reply::Profile(Account { username, nickname, .. })
+        ) => {
+            (*username, *nickname) = ("", "");
+        }
+        _ => {}
+    }
+}
+
+/// Copy of a message whose texts have `bytes_max` bytes at most.
+fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
+    let text = |text: &mut &'a str| *text = &text[..text.floor_char_boundary(bytes_max)];
+    let item = |item: &mut Message<'a>| {
+        if item.text.len() > bytes_max {
+            // A text that begins at an offset has its full length already.
+            item.length = item.length.max(item.text.len() as u64);
+            text(&mut item.text);
+        }
+    };
+    let mut message = message.clone();
+    match &mut message {
+        reply!(Reply::Changes(changes)) | FromNode::Event(Some(Event::Update(changes))) => {
+            changes.messages.iter_mut().for_each(item);
+        }
+        reply!(Reply::Messages(page)) => page.messages.iter_mut().for_each(item),
+        FromNode::Event(Some(Event::Message(pushed))) => item(pushed),
+        reply!(Reply::Error(error)) => text(&mut error.text),
+        FromNode::Event(Some(Event::Bye(bye))) => text(&mut bye.text),
+        _ => {}
+    }
+    message
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::limits::FRAME_BYTES_MIN;
+    use wire::v2::item::{Member, Node};
+    use wire::v2::reply::Changes;
+
+    use super::*;
+
+    #[test]
+    fn the_largest_single_items_fit_the_smallest_frame() {
+        let (name, text, big) = (&*"𠀀".repeat(64), &*"\"".repeat(65_536), 9_999_999_999);
+        let person = Person { user: big, username: name, nickname: name, gone: true };
+        let message =
+            Message { id: big, conversation: big, number: big, sender: big, time_ms: big, text, seq: big, length: 0 };
+        let summary = Conversation {
+            conversation: big,
+            members: vec![Member { person, delivered: big, read: big }; 2],
+            last_number: big,
+            unread: big,
+            cleared: big,
+            newest: Some(Message { text: name, ..message }),
+            ..Conversation::default()
+        };
+        let account = Account { user: big, username: name, nickname: name, view_limit: 100_000, stale: false };
+        let first = Changes { account: Some(account.clone()), cursor: big, more: true, ..Changes::default() };
+        let replies = [
+            Reply::Changes(Changes { conversations: vec![summary.clone()], ..first.clone() }),
+            Reply::Changes(Changes { messages: vec![message], ..first }),
+            Reply::Opened(summary),
+            Reply::Profile(account),
+            Reply::Welcome(Welcome {
+                nodes: vec![Node { name, address: name, leader: true }; 9],
+                ..Welcome::default()
+            }),
+        ];
+        for (codec, reply) in Codec::V2.into_iter().flat_map(|codec| replies.clone().map(|reply| (codec, reply))) {
+            let (form, name) = (Form { codec, frame_max: Some(FRAME_BYTES_MIN) }, reply.name());
+            let mut frame = form.frame(FromNode::Reply { re: big, reply: Some(reply) });
+            assert!(frame.len() <= FRAME_BYTES_MIN, "{name} in {codec:?}");
+            let read = codec.decode_v2(wire::frame::body(codec, &mut frame));
+            assert!(matches!(&read, Ok(reply!(read)) if read.name() == name), "{name} in {codec:?}: {read:?}");
+        }
+    }
+}
