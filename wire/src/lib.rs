@@ -14,6 +14,7 @@
 //! * [`v2`]: the requests, replies and events of the v2 dialect.
 //! * [`session`]: both sides of a v2 connection, as state machines. Callers pass in the time as a value of [`time`].
 //! * [`json`], [`samira1`], [`samira2`]: the encodings, as serde formats.
+//! * `device` (feature `device`): a whole client for firmware. `line` (feature `line`) carries it over a serial line.
 //! * `replication` (feature `alloc`): the messages between the nodes of a cluster, and the entries of their log.
 //! * `names` (feature `names`): the rules for new names, and the keys by which names are compared.
 //! * `dump` (feature `dump`): annotated hexdumps.
@@ -59,8 +60,12 @@ extern crate alloc;
 extern crate std;
 
 mod bytes;
+#[cfg(feature = "device")]
+mod checksum;
 pub mod codec;
 mod decode;
+#[cfg(feature = "device")]
+pub mod device;
 #[cfg(feature = "dump")]
 pub mod dump;
 mod encode;
@@ -70,6 +75,8 @@ pub mod frame;
 pub mod json;
 pub mod legacy;
 pub mod limits;
+#[cfg(feature = "line")]
+pub mod line;
 #[cfg(feature = "names")]
 pub mod names;
 #[cfg(feature = "alloc")]

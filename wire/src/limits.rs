@@ -175,6 +175,29 @@ pub const ADDRESS_BYTES_MAX: usize = 253 + 6;
 /// Milliseconds for which a person is shown as typing after one `typing` event.
 pub const TYPING_TTL_MS: u64 = 6_000;
 
+// ---- firmware and serial lines -----------------------------------------------------------------------------
+
+/// Smallest transmit buffer of a device, in bytes. Its longest own request, `resume`, fits with numbers of any size.
+pub const DEVICE_TRANSMIT_BYTES_MIN: usize = 64;
+
+/// Bytes that one turn of a blocking main loop reads. A line that never pauses must not stop the program's own work.
+pub const DEVICE_TURN_BYTES_MAX: usize = 512;
+
+/// Bytes of the stream in one packet. If three bytes in a thousand are hit by noise, two of three packets still arrive.
+pub const LINE_PIECE_BYTES_MAX: usize = 128;
+
+/// Milliseconds after which a device repeats a packet. At 9600 baud a full packet and a full answer take 320.
+pub const LINE_REPEAT_MS: u64 = 400;
+
+/// The same for a node. It differs, so that the two sides do not keep talking at the same moment.
+pub const LINE_REPEAT_NODE_MS: u64 = 500;
+
+/// Attempts to send one packet, after which the connection is lost. A device so notices a dead node within 5 seconds.
+pub const LINE_ATTEMPTS_MAX: u8 = 12;
+
+/// Milliseconds for which an acknowledgement waits for a piece to travel with. A cluster answers most requests sooner.
+pub const LINE_ACKNOWLEDGE_MS: u64 = 30;
+
 // ---- first bytes on the client port ------------------------------------------------------------------------
 
 /// First and only byte of a TCP connection that one node holds to another, to notice at once when that node dies.

@@ -26,6 +26,15 @@ impl Millis {
         Self(self.0.saturating_add(ms))
     }
 
+    /// The earlier of two deadlines, each of which may be missing.
+    #[must_use]
+    pub fn earlier(one: Option<Self>, other: Option<Self>) -> Option<Self> {
+        match (one, other) {
+            (Some(one), Some(other)) => Some(one.min(other)),
+            _ => one.or(other),
+        }
+    }
+
     /// Milliseconds from `earlier` to this moment; 0 if `earlier` is the later one.
     #[must_use]
     pub const fn since(self, earlier: Self) -> u64 {

@@ -29,6 +29,7 @@ macro_rules! golden {
 }
 
 mod calls;
+mod line;
 mod page;
 mod replication;
 mod replies;

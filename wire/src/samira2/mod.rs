@@ -57,6 +57,31 @@ pub fn strip_preface(received: &[u8]) -> Result<Option<&[u8]>, DecodeError> {
     }
 }
 
+/// Body of a frame, and the bytes after it.
+pub type Split<'a> = (&'a [u8], &'a [u8]);
+
+/// Finds the first frame like [`crate::frame::Splitter`], without the code for the other codecs. Returns `None` while the
+/// frame is incomplete.
+///
+/// # Errors
+/// Fails if the length is malformed, or if the frame would have more than `bytes_max` bytes.
+pub fn split_frame(received: &[u8], bytes_max: usize) -> Result<Option<Split<'_>>, DecodeError> {
+    let (mut rest, mut length) = (received, varint::Varint::new());
+    while let Some(byte) = rest.split_off_first() {
+        let digits = received.len() - rest.len();
+        let kind = match length.push(*byte) {
+            Ok(None) => continue,
+            Ok(Some(len)) if len.saturating_add(digits as u64) <= bytes_max as u64 => {
+                return Ok(rest.split_at_checked(len as usize));
+            }
+            Ok(Some(_)) => DecodeErrorKind::LimitExceeded { what: "message size", max: bytes_max },
+            Err(_) => DecodeErrorKind::Malformed("frame length"),
+        };
+        return Err(DecodeError { at: digits - 1, kind });
+    }
+    Ok(None)
+}
+
 pub(crate) fn write<T: Serialize + ?Sized>(value: &T, sink: &mut impl Sink) -> Result<(), EncodeError> {
     value.serialize(Serde(MessageFormat(sink)))
 }

@@ -170,6 +170,28 @@ impl fmt::Debug for Received<'_> {
     }
 }
 
+/// The part of a reply or event that changes the state of a connection. Firmware reads little more than this.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Gist {
+    Welcome { samira: u64, silence_ms: u64, pipeline: u64 },
+    Session,
+    Error(Code),
+    Bye(Code),
+    Other,
+}
+
+/// [`Received`] without the content of the frame.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Meaning {
+    Welcome,
+    LoggedIn,
+    Refused,
+    Reply(u64),
+    Event,
+    Bye,
+    Nothing,
+}
+
 /// Reason why a request cannot be made now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotNow {
@@ -218,7 +240,7 @@ impl<const PENDING: usize> Client<PENDING> {
     /// Returns the number of requests that the caller may make now.
     #[must_use]
     pub fn room(&self) -> usize {
-        if self.state == State::Ready { self.allowed.saturating_sub(self.pending.len()) } else { 0 }
+        if matches!(self.state, State::Ready) { self.allowed.saturating_sub(self.pending.len()) } else { 0 }
     }
 
     // ---- inputs --------------------------------------------------------------------------------------------
@@ -242,35 +264,58 @@ impl<const PENDING: usize> Client<PENDING> {
 
     /// Takes a frame from the node, and returns its meaning for the caller.
     pub fn handle_frame<'a>(&mut self, frame: FromNode<'a>, now: Millis) -> Received<'a> {
+        let (re, gist) = match &frame {
+            FromNode::Reply { re, reply } => (
+                Some(*re),
+                match reply {
+                    &Some(Reply::Welcome(Welcome { samira, silence_ms, pipeline, .. })) => {
+                        Gist::Welcome { samira, silence_ms, pipeline }
+                    }
+                    Some(Reply::Session(_)) => Gist::Session,
+                    Some(Reply::Error(error)) => Gist::Error(error.code),
+                    _ => Gist::Other,
+                },
+            ),
+            FromNode::Event(Some(Event::Bye(bye))) => (None, Gist::Bye(bye.code)),
+            FromNode::Event(_) => (None, Gist::Other),
+        };
+        match (self.handle_gist(re, gist, now), frame) {
+            (Meaning::Welcome, FromNode::Reply { reply: Some(Reply::Welcome(welcome)), .. }) => {
+                Received::Welcome(welcome)
+            }
+            (Meaning::LoggedIn, FromNode::Reply { reply: Some(Reply::Session(session)), .. }) => {
+                Received::LoggedIn(session)
+            }
+            (Meaning::Refused, FromNode::Reply { reply: Some(Reply::Error(error)), .. }) => Received::Refused(error),
+            (Meaning::Reply(tag), FromNode::Reply { reply, .. }) => Received::Reply { tag, reply },
+            (Meaning::Bye, FromNode::Event(Some(Event::Bye(bye)))) => Received::Bye(bye),
+            (Meaning::Event, FromNode::Event(Some(event))) => Received::Event(event),
+            _ => Received::Nothing,
+        }
+    }
+
+    /// Takes the gist of a reply to the request `re`, or of an event.
+    pub(crate) fn handle_gist(&mut self, re: Option<u64>, gist: Gist, now: Millis) -> Meaning {
         if !self.is_connected() {
-            return Received::Nothing;
+            return Meaning::Nothing;
         }
         self.handle_bytes(now);
-        match frame {
-            FromNode::Reply { re, reply } if self.own.is_some_and(|own| own.id == re) => {
-                self.own = None;
-                self.answered(reply)
-            }
-            FromNode::Reply { re, reply } => match self.pending.binary_search_by_key(&re, |pending| pending.id) {
-                Ok(at) => {
-                    let Pending { tag, .. } = self.pending.remove(at);
-                    if let (State::Ready, Some(Reply::Error(error))) = (self.state, &reply)
-                        && error.code.remedy() == Remedy::LogIn
-                    {
-                        self.state = State::Greeted;
-                    }
-                    Received::Reply { tag, reply }
-                }
-                // The node answered twice, or a request that was never made. That is no reason to end the connection.
-                Err(_) => Received::Nothing,
-            },
-            FromNode::Event(Some(Event::Bye(bye))) => {
-                self.state = State::Lost(Why::Bye(bye.code));
-                Received::Bye(bye)
-            }
-            FromNode::Event(Some(event)) => Received::Event(event),
-            FromNode::Event(None) => Received::Nothing,
+        let Some(re) = re else {
+            let Gist::Bye(code) = gist else { return Meaning::Event };
+            self.state = State::Lost(Why::Bye(code));
+            return Meaning::Bye;
+        };
+        if self.own.take_if(|own| own.id == re).is_some() {
+            return self.answered(gist);
         }
+        // The node may answer twice, or a request that was never made. That is no reason to end the connection.
+        let Some(tag) = self.take_pending(re) else { return Meaning::Nothing };
+        if let (State::Ready, Gist::Error(code)) = (self.state, gist)
+            && code.remedy() == Remedy::LogIn
+        {
+            self.state = State::Greeted;
+        }
+        Meaning::Reply(tag)
     }
 
     /// Reports bytes that are no frame, or a frame that cannot be decoded.
@@ -302,12 +347,17 @@ impl<const PENDING: usize> Client<PENDING> {
     /// # Errors
     /// Fails if the node has not answered the hello yet, if somebody is logged in, or if another login is open.
     pub fn log_in<'a>(&mut self, credentials: Credentials<'a>, now: Millis) -> Result<FromClient<'a>, NotNow> {
-        if self.state != State::Greeted {
+        Ok(FromClient { id: self.begin_login(now)?, request: Some(credentials.into()) })
+    }
+
+    /// Returns the id under which the caller sends its credentials.
+    pub(crate) fn begin_login(&mut self, now: Millis) -> Result<u64, NotNow> {
+        if !matches!(self.state, State::Greeted) {
             return Err(NotNow::State);
         }
         self.state = State::LoggingIn;
         // An open ping is forgotten, because this request shows as well whether the node is alive.
-        Ok(self.own_request(credentials.into(), now))
+        Ok(self.own_request(now))
     }
 
     /// Makes a request, and returns the id to send it under. The reply comes back with `tag`.
@@ -315,7 +365,7 @@ impl<const PENDING: usize> Client<PENDING> {
     /// # Errors
     /// Fails if nobody is logged in, or if as many requests are open as the node and `PENDING` allow.
     pub fn request(&mut self, tag: u64, now: Millis) -> Result<u64, NotNow> {
-        if self.state != State::Ready {
+        if !matches!(self.state, State::Ready) {
             return Err(NotNow::State);
         }
         if self.room() == 0 {
@@ -332,19 +382,24 @@ impl<const PENDING: usize> Client<PENDING> {
 
     /// Returns the next frame that the client sends by itself: the hello, or a ping that is due.
     pub fn poll_transmit(&mut self, now: Millis) -> Option<FromClient<'static>> {
-        if self.own.is_some() {
-            return None;
-        }
-        match self.state {
+        let id = self.poll_own(now)?;
+        let request = match self.state {
             State::Greeting => {
-                let hello = Hello { samira: PROTOCOL_VERSION, client: self.name, ..Default::default() };
-                Some(self.own_request(Request::Hello(hello), now))
+                Request::Hello(Hello { samira: PROTOCOL_VERSION, client: self.name, ..Hello::default() })
             }
-            State::Greeted | State::Ready if now >= self.ping_due() => {
-                Some(self.own_request(Request::Ping(Nothing {}), now))
-            }
-            _ => None,
-        }
+            _ => Request::Ping(Nothing {}),
+        };
+        Some(FromClient { id, request: Some(request) })
+    }
+
+    /// Returns the id of such a frame. In the state [`State::Greeting`] it is the hello.
+    pub(crate) fn poll_own(&mut self, now: Millis) -> Option<u64> {
+        let is_due = match self.state {
+            State::Greeting => true,
+            State::Greeted | State::Ready => now >= self.ping_due(),
+            _ => false,
+        };
+        (is_due && self.own.is_none()).then(|| self.own_request(now))
     }
 
     /// Time for the next call of [`Client::handle_timeout`], and of [`Client::poll_transmit`] after it. `None` while
@@ -355,16 +410,21 @@ impl<const PENDING: usize> Client<PENDING> {
             return None;
         }
         let ping = (self.own.is_none()).then(|| self.ping_due());
-        [self.reply_deadline(), ping, self.silence_deadline()].into_iter().flatten().min()
+        Millis::earlier(ping, self.loss_deadline())
+    }
+
+    /// Moment at which the connection is dead if nothing comes before.
+    pub(crate) fn loss_deadline(&self) -> Option<Millis> {
+        Millis::earlier(self.reply_deadline(), self.silence_deadline())
     }
 
     /// Returns the tag of a request that was open when the connection was lost, in the order of the requests. Nobody
     /// knows whether the request was carried out.
     pub fn poll_unanswered(&mut self) -> Option<u64> {
-        if self.is_connected() || self.pending.is_empty() {
+        if self.is_connected() {
             return None;
         }
-        Some(self.pending.remove(0).tag)
+        self.take_pending(self.pending.first()?.id)
     }
 
     // ---- inside --------------------------------------------------------------------------------------------
@@ -379,46 +439,56 @@ impl<const PENDING: usize> Client<PENDING> {
         }
     }
 
+    /// Removes an open request, and returns its tag. `Vec::remove` would link a panic and `memmove` into firmware.
+    fn take_pending(&mut self, id: u64) -> Option<u64> {
+        let at = self.pending.iter().position(|pending| pending.id == id)?;
+        let mut carried = self.pending.pop()?;
+        for pending in self.pending.get_mut(at..)?.iter_mut().rev() {
+            carried = core::mem::replace(pending, carried);
+        }
+        Some(carried.tag)
+    }
+
     /// Takes the reply to one of the client's own requests.
-    fn answered<'a>(&mut self, reply: Option<Reply<'a>>) -> Received<'a> {
+    fn answered(&mut self, reply: Gist) -> Meaning {
         match (self.state, reply) {
-            (State::Greeting, Some(Reply::Welcome(welcome)))
-                if (PROTOCOL_VERSION_MIN..=PROTOCOL_VERSION).contains(&welcome.samira) =>
+            (State::Greeting, Gist::Welcome { samira, silence_ms, pipeline })
+                if (PROTOCOL_VERSION_MIN..=PROTOCOL_VERSION).contains(&samira) =>
             {
                 self.state = State::Greeted;
-                let silence_ms = if welcome.silence_ms == 0 { SILENCE_MS_MAX } else { welcome.silence_ms };
-                self.silence_ms = silence_ms.clamp(SILENCE_MS_MIN, SILENCE_MS_MAX).min(self.patience_ms);
+                let silence_ms = if silence_ms == 0 { SILENCE_MS_MAX } else { silence_ms };
+                self.silence_ms = silence_ms.max(SILENCE_MS_MIN).min(self.silence_ms);
                 // One request is reserved for pings. A node that names no number allows as many as there is room for.
-                let pipeline = usize::try_from(welcome.pipeline).unwrap_or(usize::MAX);
+                let pipeline = usize::try_from(pipeline).unwrap_or(usize::MAX);
                 self.allowed = if pipeline == 0 { PENDING } else { PENDING.min((pipeline - 1).max(1)) };
-                Received::Welcome(welcome)
+                Meaning::Welcome
             }
-            (State::Greeting, Some(Reply::Error(error))) => {
-                self.state = State::Lost(Why::Refused(error.code));
-                Received::Refused(error)
+            (State::Greeting, Gist::Error(code)) => {
+                self.state = State::Lost(Why::Refused(code));
+                Meaning::Refused
             }
-            (State::LoggingIn, Some(Reply::Session(session))) => {
+            (State::LoggingIn, Gist::Session) => {
                 self.state = State::Ready;
-                Received::LoggedIn(session)
+                Meaning::LoggedIn
             }
-            (State::LoggingIn, Some(Reply::Error(error))) => {
+            (State::LoggingIn, Gist::Error(_)) => {
                 self.state = State::Greeted;
-                Received::Refused(error)
+                Meaning::Refused
             }
             (State::Greeting | State::LoggingIn, _) => {
                 self.lose(Why::Nonsense);
-                Received::Nothing
+                Meaning::Nothing
             }
             // The request was a ping, and any answer shows that the node is alive.
-            _ => Received::Nothing,
+            _ => Meaning::Nothing,
         }
     }
 
-    fn own_request<'a>(&mut self, request: Request<'a>, now: Millis) -> FromClient<'a> {
+    fn own_request(&mut self, now: Millis) -> u64 {
         self.last_sent = self.last_sent.max(now);
         let id = self.next_id();
         self.own = Some(Own { id, since: self.last_sent });
-        FromClient { id, request: Some(request) }
+        id
     }
 
     const fn next_id(&mut self) -> u64 {
@@ -440,7 +510,7 @@ impl<const PENDING: usize> Client<PENDING> {
     fn reply_deadline(&self) -> Option<Millis> {
         let own = self.own.map(|own| own.since);
         let oldest = self.pending.first().map(|pending| pending.since);
-        own.into_iter().chain(oldest).min().map(|since| since.after(REPLY_TIMEOUT_MS))
+        Millis::earlier(own, oldest).map(|since| since.after(REPLY_TIMEOUT_MS))
     }
 }
 

@@ -158,6 +158,12 @@ impl<const WINDOW: usize> Writes<WINDOW> {
         Ok(writes)
     }
 
+    /// Makes the state within a session, with `count` unanswered writes from the number `first` on.
+    #[cfg(feature = "device")]
+    pub(crate) const fn sending(first: u64, count: u32) -> Self {
+        Self { phase: Phase::Sending, first, sent: first, next: first.saturating_add(count as u64), ..Self::new() }
+    }
+
     // ---- getters -------------------------------------------------------------------------------------------
 
     /// Returns how many numbers were given out, from the first unanswered one on.

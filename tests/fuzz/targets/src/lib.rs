@@ -9,10 +9,13 @@
 //! * [`replication`]: the messages and log entries of nodes.
 //! * [`sniffer`]: a whole connection, from the first byte on.
 //! * [`session`]: both sides of a v2 connection, with their codecs.
+//! * [`device`], [`mod@line`]: the client for firmware, and the serial line under it.
 //! * [`seeds`]: the first inputs for fuzzing, from goldens and recordings.
 
+pub mod device;
 pub mod json;
 pub mod json2;
+pub mod line;
 pub mod replication;
 pub mod samira1;
 pub mod samira2;
@@ -85,5 +88,17 @@ pub const TARGETS: &[Target] = &[
         about: "both sides of a connection in v2, whatever the other side sends",
         run: session::run,
         seeds: session::seeds,
+    },
+    Target {
+        name: "device",
+        about: "the client for firmware, whatever a node sends",
+        run: device::run,
+        seeds: device::seeds,
+    },
+    Target {
+        name: "line",
+        about: "both ends of a serial line, with an attacker between them",
+        run: line::run,
+        seeds: line::seeds,
     },
 ];

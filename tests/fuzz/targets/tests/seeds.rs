@@ -49,6 +49,16 @@ fn splitter() {
 }
 
 #[test]
+fn device() {
+    seeds_of("device");
+}
+
+#[test]
+fn line() {
+    seeds_of("line");
+}
+
+#[test]
 fn json() {
     seeds_of("json");
 }

@@ -66,6 +66,12 @@ impl<'a> Input<'a> {
         self.fault.is_none()
     }
 
+    /// Number of bytes up to the end of the message.
+    #[must_use]
+    pub const fn unread(&self) -> usize {
+        self.rest.len()
+    }
+
     /// The first fault as an error of a message of `len` bytes.
     #[inline]
     pub(super) fn error(&self, len: usize) -> Option<DecodeError> {
@@ -148,7 +154,16 @@ impl<'a> Input<'a> {
     #[cfg_attr(not(target_os = "none"), inline(always))]
     fn utf8(&mut self, len: usize) -> &'a str {
         let start = self.rest.len();
-        core::str::from_utf8(self.take(len)).unwrap_or_else(|error| {
+        let bytes = self.take(len);
+        // Names and times are shorter than the two words that `from_utf8` prepares to look at.
+        if cfg!(not(target_os = "none"))
+            && len < 2 * size_of::<usize>()
+            && let Some(chunk) = bytes.utf8_chunks().next()
+            && chunk.invalid().is_empty()
+        {
+            return chunk.valid();
+        }
+        core::str::from_utf8(bytes).unwrap_or_else(|error| {
             self.fail(start - error.valid_up_to(), Fault::Utf8);
             ""
         })

@@ -38,6 +38,15 @@ impl<'a, T: Value<'a> + Clone> InFrame<'a, T> {
         self.len() == 0
     }
 
+    /// Bytes from the first item to the end of its frame, and the number of items there.
+    #[cfg(feature = "device")]
+    pub(crate) const fn place(&self) -> (usize, usize) {
+        match self.0 {
+            Source::Slice(_) => (0, 0),
+            Source::Frame { bytes, count, .. } => (bytes.len(), count),
+        }
+    }
+
     /// Returns the items in their order, by value.
     #[must_use]
     pub fn iter(&self) -> Items<'a, T> {

@@ -26,3 +26,6 @@ pub use output::{Output, SliceOutput};
 #[cfg(feature = "alloc")]
 pub use value::append_frame;
 pub use value::{Value, Whole, read, read_indexed, write_frame};
+
+#[cfg(all(test, feature = "std"))]
+mod tests;

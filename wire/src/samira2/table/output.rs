@@ -118,7 +118,7 @@ impl Output for alloc::vec::Vec<u8> {
         self.push(byte);
     }
 
-    #[inline]
+    #[inline(always)]
     fn bytes(&mut self, bytes: &[u8]) {
         self.extend_from_slice(bytes);
     }

@@ -65,7 +65,7 @@ macro_rules! fields {
             }
 
             impl<'a> Value<'a> for $name $(<$life>)? {
-                #[inline]
+                #[cfg_attr(not(target_os = "none"), inline(always))]
                 fn read(&mut self, input: &mut Input<'a>) {
                     self.read_fields(input.dictionary(), input);
                 }
@@ -159,6 +159,21 @@ impl Value<'_> for u64 {
     fn is_left_out(&self) -> bool {
         *self == 0
     }
+
+    /// Writes key and tag at once, which is faster and takes more code.
+    #[cfg(not(target_os = "none"))]
+    #[inline(always)]
+    fn write_pair(&self, key: u8, out: &mut impl Output) -> u8 {
+        match *self {
+            0 => return 0,
+            small @ 1..tag::INTEGER_12_BASE => out.bytes(&[key, small as u8]),
+            large => {
+                out.byte(key);
+                out.unsigned(large);
+            }
+        }
+        1
+    }
 }
 
 impl Value<'_> for bool {
@@ -189,6 +204,22 @@ impl<'a> Value<'a> for &'a str {
 
     fn is_left_out(&self) -> bool {
         self.is_empty()
+    }
+
+    /// Writes key and tag at once, as for numbers.
+    #[cfg(not(target_os = "none"))]
+    #[inline(always)]
+    fn write_pair(&self, key: u8, out: &mut impl Output) -> u8 {
+        match self.len() as u64 {
+            0 => return 0,
+            short @ 1..tag::TEXT_BASE => out.bytes(&[key, tag::SHORT_TEXT | short as u8]),
+            long => {
+                out.bytes(&[key, tag::TEXT]);
+                out.varint(long - tag::TEXT_BASE);
+            }
+        }
+        out.bytes(self.as_bytes());
+        1
     }
 }
 

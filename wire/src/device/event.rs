@@ -1,0 +1,80 @@
+//! Events of a device, and the words of its commands. None of the events holds a text or a secret, so all may be logged.
+
+/// Something that the program has to do, or may want to know.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub enum Event {
+    /// Store [`super::Device::record`] now, and call [`super::Device::stored`]. This event repeats until then.
+    Store,
+    /// Open a new connection before the next call, or report that it is closed. A plain UART needs nothing.
+    Connect {
+        /// Number of losses so far. The remainder by the number of addresses chooses one of them.
+        attempt: u32,
+    },
+    /// The device is logged in, and has handed over everything that it had missed.
+    Online,
+    /// A message has come; see [`super::Device::message`]. The next record counts it as received.
+    Message,
+    /// The answer to [`super::Device::fetch`] has come; see [`super::Device::message`].
+    Fetched,
+    /// The oldest unanswered message is on disk at a majority. After a reset this may be reported again.
+    Sent {
+        /// Id of its conversation; 0 if the cluster no longer remembers its answer.
+        conversation: u64,
+        /// Its number in that conversation.
+        number: u64,
+    },
+    /// The oldest unanswered message was refused for good, with this number of a [`crate::v2::Code`].
+    Refused(u16),
+    /// So many unanswered messages were dropped, and nobody knows whether they were stored. The cluster or the record
+    /// is an old copy, or two boards have one key.
+    Unsure(u32),
+    /// The connection has ended. Close it; the device asks for another one by itself.
+    Lost(Loss),
+    /// The key is not valid any more, and the device has gone to sleep.
+    Revoked,
+}
+
+/// Reason for the end of a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub enum Loss {
+    /// The program has reported the end.
+    Closed,
+    /// No answer came in time. On a serial line a wrong or revoked key looks the same.
+    Silence,
+    /// The node has sent something that cannot be understood.
+    Nonsense,
+    /// The node has sent a frame that is larger than the buffer.
+    LimitExceeded,
+    /// The node belongs to another cluster, and did not receive the token.
+    OtherCluster,
+    /// The node reaches no majority.
+    NoMajority,
+    /// The node has refused or ended the session, with this number of a [`crate::v2::Code`].
+    Refused(u16),
+}
+
+/// Recipient of a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum To<'a> {
+    /// The conversation with this id, which takes the fewest bytes.
+    Conversation(u64),
+    /// Whoever has this user name.
+    Name(&'a str),
+}
+
+/// Reason why a command was refused. Nothing has changed then.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub enum Refusal {
+    /// A buffer is too small for this, even when it is empty.
+    #[error("a buffer is too small")]
+    LimitExceeded,
+    /// There is no room until earlier requests have left or are answered.
+    #[error("no room at the moment")]
+    Full,
+    /// The command needs a connection.
+    #[error("not logged in")]
+    Offline,
+}

@@ -1,0 +1,475 @@
+//! The life of a device, from one connection to the next.
+//!
+//! ```text
+//!            Connect          welcome           session          last changes: Online
+//!  Waiting ──────────▶ hello ─────────▶ resume ─────────▶ sync ──────────────────────▶ pushes
+//!     ▲                                       Lost                                       │
+//!     └──────────────────────────────────────────────────────────────────────────────────┘
+//! ```
+//!
+//! The order that survives a reset: a token, a message and its number are in the record before anything uses them. An
+//! answer needs no record, because the cluster repeats it.
+
+use super::event::{Event, Loss, Refusal, To};
+use super::frames::{Incoming, Outgoing};
+use super::key::Key;
+use super::stored::{Record, Stored};
+use super::view::{self, View};
+use crate::limits::{DEVICE_TRANSMIT_BYTES_MIN, FRAME_BYTES_MIN, PROTOCOL_VERSION, RECONNECT_MS_MAX, RECONNECT_MS_MIN};
+use crate::samira2::table::{Output, SliceOutput, Value};
+use crate::samira2::{keys, tag};
+use crate::session::client::{Client, Gist, Meaning, State, Why};
+use crate::session::writes::{Due, Fate, Writes};
+use crate::time::Millis;
+use crate::v2::Code;
+use crate::v2::code::Remedy;
+use crate::v2::item::{Mark, Message};
+use crate::v2::reply::Error;
+use crate::v2::request::{Hello, History, Resume, Send};
+
+/// Tags of the requests that may be open, one of each.
+const SYNC: u64 = 0;
+const WRITE: u64 = 1;
+const FETCH: u64 = 2;
+
+/// Most bytes that a frame adds to a stored message: its length, the id, the key `send`, and the sequence number.
+const SEND_ENVELOPE_BYTES: usize = 3 + 12 + 1 + 12;
+
+/// Most bytes of a `history` frame: its length, its head, the limit, and four numbers of any size.
+const FETCH_BYTES_MAX: usize = 1 + 2 + 2 + 4 * 12;
+
+/// Memory of a device.
+pub struct Buffers<'b> {
+    /// Room for one frame of a node, at least [`FRAME_BYTES_MIN`] bytes. Longer texts come cut.
+    pub receive: &'b mut [u8],
+    /// Room for requests, at least [`DEVICE_TRANSMIT_BYTES_MIN`] bytes. It bounds the length of a message.
+    pub transmit: &'b mut [u8],
+    /// The last record, or zeros. The bytes after [`Stored::BYTES`] hold the unanswered messages.
+    pub record: &'b mut [u8],
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Phase {
+    Asleep,
+    Waiting,
+    Connected,
+    /// The connection has ended, and the program does not know yet.
+    Ended(Loss),
+}
+
+/// Progress through a frame that was read. Places count from its end.
+#[derive(Default)]
+struct Handing {
+    is_read: bool,
+    /// Place of the message that the program may look at.
+    current: usize,
+    next: usize,
+    /// Number of messages from `next` on.
+    left: usize,
+    /// Cursor after the last of them, if the frame has one.
+    cursor: Option<u64>,
+    is_end_of_sync: bool,
+}
+
+/// A client in a few hundred bytes. Its side towards the port is [`super::Endpoint`].
+pub struct Device<'b> {
+    phase: Phase,
+    /// Whether the record has changed in a way that must survive a reset.
+    must_store: bool,
+    /// Whether all messages were answered at some time since the start.
+    has_drained: bool,
+    must_sync: bool,
+    is_online: bool,
+    is_fetching: bool,
+    attempt: u32,
+    /// Wait after the next loss, in milliseconds.
+    backoff_ms: u32,
+    random: u32,
+    /// Beginning of the present connection, or of the next one.
+    connect_at: Millis,
+    handing: Handing,
+    incoming: Incoming<'b>,
+    outgoing: Outgoing<'b>,
+    record: Record<'b>,
+    writes: Writes<1>,
+    client: Client<3>,
+}
+
+impl<'b> Device<'b> {
+    /// Starts a device, which continues the record in its buffer. `random` is a new random number, or 0 on a chip that
+    /// has none; docs/embedded.md says what it protects.
+    ///
+    /// # Errors
+    /// [`Refusal::LimitExceeded`] if a buffer is too small.
+    pub fn new(key: &Key, buffers: Buffers<'b>, random: u32) -> Result<Self, Refusal> {
+        if buffers.receive.len() < FRAME_BYTES_MIN || buffers.transmit.len() < DEVICE_TRANSMIT_BYTES_MIN {
+            return Err(Refusal::LimitExceeded);
+        }
+        Ok(Self {
+            record: Record::start(key, buffers.record, random).ok_or(Refusal::LimitExceeded)?,
+            phase: Phase::Waiting,
+            must_store: true,
+            has_drained: false,
+            must_sync: false,
+            is_online: false,
+            is_fetching: false,
+            attempt: 0,
+            backoff_ms: 0,
+            random,
+            connect_at: Millis::from_ms(0),
+            handing: Handing::default(),
+            incoming: Incoming::new(buffers.receive),
+            outgoing: Outgoing::new(buffers.transmit),
+            writes: Writes::new(),
+            client: Client::new(""),
+        })
+    }
+
+    // ---- getters -------------------------------------------------------------------------------------------
+
+    /// The state as the next record will have it, with the program's note and the number of unanswered messages.
+    #[must_use]
+    pub const fn state(&self) -> &Stored {
+        &self.record.stored
+    }
+
+    /// Whether the device is online, and has nothing to store, to send or to wait for. This is the time to sleep.
+    #[must_use]
+    pub const fn is_idle(&self) -> bool {
+        let is_busy = self.must_store || self.is_fetching || self.handing.left > 0 || self.state().unanswered > 0;
+        self.is_online && !is_busy && self.outgoing.is_empty()
+    }
+
+    /// The message of the last [`Event::Message`] or [`Event::Fetched`], until the next poll. Otherwise an empty one.
+    #[must_use]
+    pub fn message(&self) -> Message<'_> {
+        view::message(self.incoming.body().unwrap_or_default(), &mut { self.handing.current })
+    }
+
+    /// Bytes to store at [`Event::Store`], all or none of them.
+    pub fn record(&mut self) -> &[u8] {
+        self.record.bytes()
+    }
+
+    // ---- inputs and commands -------------------------------------------------------------------------------
+
+    /// Reports that the bytes of [`Device::record`] are stored. No command may come between the two calls.
+    pub const fn stored(&mut self) {
+        self.must_store = false;
+    }
+
+    /// Reports that the connection could not be opened, or has ended.
+    pub fn handle_closed(&mut self) {
+        self.lose(Loss::Closed);
+    }
+
+    /// Queues a message, online or not. From the next record on it arrives exactly once, or is reported as refused.
+    ///
+    /// # Errors
+    /// [`Refusal::LimitExceeded`] if it can never fit the buffers, [`Refusal::Full`] if earlier messages take its room.
+    pub fn send(&mut self, to: To<'_>, text: &str) -> Result<(), Refusal> {
+        let mut send = Send { text, ..Send::default() };
+        match to {
+            To::Conversation(conversation) => send.conversation = conversation,
+            To::Name(username) => send.username = username,
+        }
+        self.record.push(&send, self.outgoing.capacity() - SEND_ENVELOPE_BYTES)?;
+        // Before a session this gives no number. Each session numbers the whole outbox anew.
+        self.writes.assign();
+        self.must_store = true;
+        Ok(())
+    }
+
+    /// Sets a number of the program, such as its count of readings. It is stored in one record with the messages that
+    /// were sent and received since the last poll.
+    pub const fn set_note(&mut self, note: u64) {
+        (self.record.stored.note, self.must_store) = (note, true);
+    }
+
+    /// Shows the sender that the messages of a conversation up to `number` were read. A mark is not repeated after a
+    /// loss; the next one covers it.
+    ///
+    /// # Errors
+    /// [`Refusal::Offline`] without a session, [`Refusal::Full`] while the transmit buffer is.
+    pub fn mark(&mut self, conversation: u64, number: u64) -> Result<(), Refusal> {
+        self.check_ready()?;
+        // The session never uses the id 0, and so ignores the reply.
+        let fits = self.outgoing.request(0, const { keys::of("mark") }, &|out| {
+            out.bytes(&const { [tag::SHORT_DICTIONARY | 1, keys::of("marks"), tag::SHORT_ARRAY | 1] });
+            Mark { conversation, read: number, ..Mark::default() }.write(out);
+        });
+        if fits { Ok(()) } else { Err(Refusal::Full) }
+    }
+
+    /// Asks for the text of a message from the byte `offset` on. [`Event::Fetched`] or [`Event::Lost`] follows. If the
+    /// fetched message has another number, the wanted one was deleted.
+    ///
+    /// # Errors
+    /// [`Refusal::Offline`] without a session, [`Refusal::Full`] during another fetch or with a full transmit buffer.
+    pub fn fetch(&mut self, conversation: u64, number: u64, offset: u64, now: Millis) -> Result<(), Refusal> {
+        self.check_ready()?;
+        if self.is_fetching || self.outgoing.room() < FETCH_BYTES_MAX {
+            return Err(Refusal::Full);
+        }
+        let id = self.client.request(FETCH, now).map_err(|_| Refusal::Full)?;
+        let history = History { conversation, after: 0, before: number.wrapping_add(1), limit: 1, offset };
+        self.is_fetching = self.outgoing.request(id, const { keys::of("history") }, &|out| history.write(out));
+        Ok(())
+    }
+
+    /// Forgets the connection, and asks for none until [`Device::wake`]. The cursor finds what comes meanwhile.
+    pub fn sleep(&mut self) {
+        self.outgoing.take(usize::MAX);
+        self.incoming.connected();
+        self.handing = Handing::default();
+        (self.phase, self.is_online, self.is_fetching) = (Phase::Asleep, false, false);
+    }
+
+    /// Ends the sleep. The next poll asks for a connection.
+    pub fn wake(&mut self) {
+        if matches!(self.phase, Phase::Asleep) {
+            self.phase = Phase::Waiting;
+        }
+    }
+
+    // ---- the side of the port, see `Endpoint` --------------------------------------------------------------
+
+    pub(super) const fn is_connected(&self) -> bool {
+        matches!(self.phase, Phase::Connected)
+    }
+
+    pub(super) const fn lose(&mut self, loss: Loss) {
+        if self.is_connected() {
+            self.phase = Phase::Ended(loss);
+        }
+    }
+
+    pub(super) fn receive(&mut self, bytes: &[u8], now: Millis) -> usize {
+        for (taken, byte) in bytes.iter().enumerate() {
+            if !self.is_connected() {
+                break;
+            }
+            if self.incoming.body().is_some() {
+                return taken;
+            }
+            self.client.handle_bytes(now);
+            if let Err(loss) = self.incoming.push(*byte) {
+                self.lose(loss);
+            }
+        }
+        bytes.len()
+    }
+
+    /// Shows `count` the bytes that may leave, and takes as many as it returns.
+    pub(super) fn transmit(&mut self, count: impl FnOnce(&[u8]) -> usize) -> &[u8] {
+        if self.must_store || !self.is_connected() {
+            return &[];
+        }
+        self.outgoing.take(count(self.outgoing.waiting()))
+    }
+
+    pub(super) fn deadline(&self) -> Option<Millis> {
+        match self.phase {
+            Phase::Asleep => None,
+            // Pings and writes wait for the transmit buffer, whatever their time.
+            Phase::Connected if !self.outgoing.is_empty() => self.client.loss_deadline(),
+            Phase::Connected => Millis::earlier(self.client.poll_timeout(), self.writes.poll_timeout()),
+            Phase::Waiting | Phase::Ended(_) => Some(self.connect_at),
+        }
+    }
+
+    pub(super) fn next_event(&mut self, now: Millis) -> Option<Event> {
+        let event = self.step(now)?;
+        #[cfg(feature = "log")]
+        log::debug!("{event:?}");
+        #[cfg(feature = "defmt")]
+        defmt::debug!("{}", event);
+        Some(event)
+    }
+
+    // ---- inside --------------------------------------------------------------------------------------------
+
+    fn check_ready(&self) -> Result<(), Refusal> {
+        if self.is_connected() && matches!(self.client.state(), State::Ready) { Ok(()) } else { Err(Refusal::Offline) }
+    }
+
+    fn step(&mut self, now: Millis) -> Option<Event> {
+        // All messages of a frame share one record, which spares the flash.
+        while self.is_connected() && self.incoming.body().is_some() {
+            let event = if self.handing.is_read { self.hand_over() } else { self.handle_frame(now) };
+            if event.is_some() {
+                return event;
+            }
+        }
+        if self.must_store {
+            return Some(Event::Store);
+        }
+        self.client.handle_timeout(now);
+        if let State::Lost(why) = self.client.state() {
+            self.lose(if matches!(why, Why::Nonsense) { Loss::Nonsense } else { Loss::Silence });
+        }
+        match self.phase {
+            Phase::Ended(loss) => return Some(self.end(loss, now)),
+            Phase::Waiting if now >= self.connect_at => {
+                self.incoming.connected();
+                self.writes.handle_lost();
+                self.client.connected(now);
+                (self.phase, self.connect_at, self.must_sync) = (Phase::Connected, now, true);
+                return Some(Event::Connect { attempt: self.attempt });
+            }
+            Phase::Connected if self.outgoing.is_empty() => self.ask(now),
+            _ => {}
+        }
+        None
+    }
+
+    fn end(&mut self, loss: Loss, now: Millis) -> Event {
+        if self.is_online && now.since(self.connect_at) >= RECONNECT_MS_MAX {
+            self.backoff_ms = 0;
+        }
+        self.sleep();
+        if matches!(loss, Loss::Refused(code) if (Code::BadToken.number()..=Code::Revoked.number()).contains(&code)) {
+            return Event::Revoked;
+        }
+        // Ids of devices are random, so boards that lost the same node return at different moments.
+        let spread = self.backoff_ms * u32::from(self.state().device as u8) / 512;
+        self.connect_at = now.after((self.backoff_ms - spread).into());
+        self.backoff_ms = (2 * self.backoff_ms + RECONNECT_MS_MIN as u32).min(RECONNECT_MS_MAX as u32);
+        (self.phase, self.attempt) = (Phase::Waiting, self.attempt.wrapping_add(1));
+        Event::Lost(loss)
+    }
+
+    /// Puts the next request into the empty transmit buffer, which each of them fits.
+    fn ask(&mut self, now: Millis) {
+        let stored = &self.record.stored;
+        if let Ok(id) = self.client.begin_login(now) {
+            let resume = Resume { device: stored.device, token: Some(stored.token), life: self.random.into() };
+            self.outgoing.request(id, const { keys::of("resume") }, &|out| resume.write(out));
+        } else if let Some(id) = self.client.poll_own(now) {
+            if matches!(self.client.state(), State::Greeting) {
+                let frame_max = self.incoming.capacity() as u64;
+                let hello = Hello { samira: PROTOCOL_VERSION, client: "", frame_max, all: true };
+                self.outgoing.preface();
+                self.outgoing.request(id, const { keys::of("hello") }, &|out| hello.write(out));
+            } else {
+                self.outgoing.request(id, const { keys::of("ping") }, &|out| out.byte(tag::SHORT_DICTIONARY));
+            }
+        } else if self.must_sync
+            && let Ok(id) = self.client.request(SYNC, now)
+        {
+            self.must_sync = false;
+            let sync = |out: &mut SliceOutput<'_>| extended(&[], const { keys::of("cursor") }, stored.cursor, out);
+            self.outgoing.request(id, const { keys::of("sync") }, &sync);
+        } else if self.client.room() > 0
+            && let Some(Due { seq, blank }) = self.writes.poll_send(now)
+            && let Ok(id) = self.client.request(WRITE, now)
+        {
+            let send = self.record.oldest();
+            // A message from before an update may not fit a smaller buffer. A blank then settles its number.
+            let blank = blank || send.len() + SEND_ENVELOPE_BYTES > self.outgoing.capacity();
+            let (name, content) =
+                if blank { (const { keys::of("clear") }, &[][..]) } else { (const { keys::of("send") }, send) };
+            self.outgoing.request(id, name, &|out| extended(content, const { keys::of("seq") }, seq, out));
+        }
+    }
+
+    fn handle_frame(&mut self, now: Millis) -> Option<Event> {
+        self.handing.is_read = true;
+        let mut frame = View::default();
+        if !frame.read(self.incoming.body()?) {
+            self.lose(Loss::Nonsense);
+            return None;
+        }
+        let (gist, content, stored) = (frame.gist(), &frame.content, &mut self.record.stored);
+        let error = matches!(gist, Gist::Error(_)).then_some(content.code.remedy());
+        let loss = match (self.client.handle_gist(frame.re, gist, now), frame.name) {
+            (Meaning::Welcome, _) if content.cluster.as_bytes() != stored.cluster => Loss::OtherCluster,
+            (Meaning::LoggedIn, _) if content.stale => Loss::NoMajority,
+            (Meaning::LoggedIn, _) => {
+                if let Some(token) = content.token {
+                    (stored.token, self.must_store) = (token, true);
+                }
+                return self.number_outbox(content.last_seq);
+            }
+            (Meaning::Reply(WRITE), _) if error != Some(Remedy::LogIn) => {
+                let refusal = Error { code: content.code, text: "", retry_ms: content.retry_ms };
+                let fate = self.writes.handle_answer(stored.first, error.map_or(Ok(()), |_| Err(&refusal)), now);
+                if self.writes.first_unanswered() > stored.first {
+                    self.record.pop();
+                    // Otherwise a board that starts, sends and is switched off would gather answered messages.
+                    if self.record.stored.unanswered == 0 && !self.has_drained {
+                        (self.has_drained, self.must_store) = (true, true);
+                    }
+                }
+                match (fate, error, content.code) {
+                    (Fate::Final, None, _) | (Fate::Final, _, Code::AlreadyDone) => {
+                        return Some(Event::Sent { conversation: content.conversation, number: content.number });
+                    }
+                    (Fate::Final, _, code) => return Some(Event::Refused(code.number())),
+                    (_, _, Code::Unavailable) => Loss::NoMajority,
+                    _ => return None,
+                }
+            }
+            (Meaning::Reply(FETCH), _) if matches!(error, None | Some(Remedy::GiveUp)) => {
+                self.handing.current = if frame.messages.1 > 0 { frame.messages.0 } else { 0 };
+                self.is_fetching = false;
+                return Some(Event::Fetched);
+            }
+            (Meaning::Reply(SYNC), view::CHANGES) | (Meaning::Event, view::UPDATE | view::MESSAGE) => {
+                (self.handing.next, self.handing.left) = frame.messages;
+                self.handing.cursor = (frame.name != view::MESSAGE).then_some(content.cursor);
+                self.must_store |= content.resync;
+                if frame.name == view::CHANGES {
+                    (self.must_sync, self.handing.is_end_of_sync) = (content.more, !content.more);
+                }
+                return None;
+            }
+            (Meaning::Refused | Meaning::Bye | Meaning::Reply(_), _) => Loss::Refused(content.code.number()),
+            (Meaning::Welcome | Meaning::Event | Meaning::Nothing, _) => return None,
+        };
+        self.lose(loss);
+        None
+    }
+
+    /// Compares the numbers of the unanswered messages with the last one that the cluster has applied.
+    fn number_outbox(&mut self, last_seq: u64) -> Option<Event> {
+        let (stored, next) = (&mut self.record.stored, last_seq.saturating_add(1));
+        let mut event = None;
+        if stored.first == 0 || next.wrapping_sub(stored.first) > stored.unanswered.into() {
+            if stored.first != 0 && stored.unanswered > 0 {
+                event = Some(Event::Unsure(stored.unanswered));
+                (stored.unanswered, stored.outbox_bytes) = (0, 0);
+            }
+            (stored.first, self.must_store) = (next, true);
+        }
+        self.writes = Writes::sending(stored.first, stored.unanswered);
+        event
+    }
+
+    /// Moves to the next message of the frame, or past the frame.
+    fn hand_over(&mut self) -> Option<Event> {
+        let (handing, stored) = (&mut self.handing, &mut self.record.stored);
+        if handing.left > 0 {
+            (handing.current, handing.left) = (handing.next, handing.left - 1);
+            let message = view::message(self.incoming.body()?, &mut handing.next);
+            stored.cursor = message.id;
+            // Only messages of this device have a sequence number.
+            self.must_store |= message.seq == 0;
+            return (message.seq == 0).then_some(Event::Message);
+        }
+        let Handing { cursor, is_end_of_sync, .. } = core::mem::take(handing);
+        stored.cursor = cursor.unwrap_or(stored.cursor);
+        self.incoming.next_frame();
+        self.is_online |= is_end_of_sync;
+        is_end_of_sync.then_some(Event::Online)
+    }
+}
+
+/// Writes a short dictionary with one more pair. No bytes stand for the empty dictionary.
+fn extended(dictionary: &[u8], key: u8, number: u64, out: &mut SliceOutput<'_>) {
+    let (head, pairs) = dictionary.split_first().unwrap_or((&tag::SHORT_DICTIONARY, &[]));
+    out.byte(head.wrapping_add(1));
+    out.bytes(pairs);
+    out.byte(key);
+    out.unsigned(number);
+}

@@ -1,0 +1,99 @@
+//! The part of a node's frames that a device needs. Every other key is checked and skipped, like one of a newer node.
+
+use crate::samira2::keys;
+use crate::samira2::table::{InFrame, Input, Value};
+use crate::session::client::Gist;
+use crate::v2::Code;
+use crate::v2::frame::RE;
+use crate::v2::item::{Message, Token};
+
+const WELCOME: u8 = keys::of("welcome");
+const SESSION: u8 = keys::of("session");
+const ERROR: u8 = keys::of("error");
+const BYE: u8 = keys::of("bye");
+const SENT: u8 = keys::of("sent");
+const MESSAGES: u8 = keys::of("messages");
+pub(super) const MESSAGE: u8 = keys::of("message");
+pub(super) const CHANGES: u8 = keys::of("changes");
+pub(super) const UPDATE: u8 = keys::of("update");
+
+/// Keys of the replies and events above, except `message`. Each has one type in all of them, so one reader serves all.
+#[derive(Default)]
+pub(super) struct Content<'a> {
+    samira: u64,
+    silence_ms: u64,
+    pipeline: u64,
+    pub(super) cluster: &'a str,
+    pub(super) token: Option<Token>,
+    pub(super) last_seq: u64,
+    pub(super) stale: bool,
+    pub(super) code: Code,
+    pub(super) retry_ms: u64,
+    pub(super) conversation: u64,
+    pub(super) number: u64,
+    messages: InFrame<'a, Message<'a>>,
+    pub(super) cursor: u64,
+    pub(super) more: bool,
+    pub(super) resync: bool,
+}
+
+crate::fields! {
+    Content<'a> {
+        samira, silence_ms, pipeline, cluster, token, last_seq, stale, code, retry_ms, conversation, number, messages,
+        cursor, more, resync,
+    }
+}
+
+/// A frame of a node.
+#[derive(Default)]
+pub(super) struct View<'a> {
+    pub(super) re: Option<u64>,
+    /// Key of the reply or event; 0 for one that a device does not read.
+    pub(super) name: u8,
+    pub(super) content: Content<'a>,
+    /// Bytes from the first message to the end of the frame, and the number of messages.
+    pub(super) messages: (usize, usize),
+}
+
+impl<'a> View<'a> {
+    /// Reads a frame's body into an empty view. Returns false if it is malformed.
+    pub(super) fn read(&mut self, body: &'a [u8]) -> bool {
+        let mut input = Input::indexed(body);
+        self.re = input.envelope(RE, |key, input| {
+            match key {
+                MESSAGE => {
+                    self.messages = (input.unread(), 1);
+                    Message::default().read(input);
+                }
+                WELCOME | SESSION | ERROR | BYE | SENT | MESSAGES | CHANGES | UPDATE => {
+                    self.content.read(input);
+                    self.messages = self.content.messages.place();
+                }
+                _ => return false,
+            }
+            self.name = key;
+            true
+        });
+        input.is_sound()
+    }
+
+    pub(super) fn gist(&self) -> Gist {
+        let Content { samira, silence_ms, pipeline, code, .. } = self.content;
+        match self.name {
+            WELCOME => Gist::Welcome { samira, silence_ms, pipeline },
+            SESSION => Gist::Session,
+            ERROR => Gist::Error(code),
+            BYE => Gist::Bye(code),
+            _ => Gist::Other,
+        }
+    }
+}
+
+/// Reads the message that begins `from_end` bytes before the end of a checked frame, and moves `from_end` past it.
+pub(super) fn message<'a>(body: &'a [u8], from_end: &mut usize) -> Message<'a> {
+    let mut input = Input::indexed(body.get(body.len().wrapping_sub(*from_end)..).unwrap_or_default());
+    let mut message = Message::default();
+    message.read(&mut input);
+    *from_end = input.unread();
+    message
+}

@@ -1,0 +1,139 @@
+//! The handshake. A device calls with a counter that it has never used, and the node answers with a random number.
+//!
+//! Each side so knows that the packets of the other are new. A call alone may be a recording, so a node keeps its present
+//! connection until the caller has sent a first piece.
+
+use super::channel::{Channel, FROM_DEVICE, FROM_NODE};
+use super::packet::{Packet, TAG_BYTES};
+use super::seal::{Head, LinkKey, Seal};
+use crate::time::Millis;
+
+const CALL: Head = Head { kind: 0x01, sent: 0, received: 0 };
+const ANSWER: Head = Head { kind: 0x02, sent: 0, received: 0 };
+
+/// The device's end of one connection.
+pub struct Caller {
+    device: u64,
+    is_answered: bool,
+    channel: Channel,
+}
+
+impl Caller {
+    /// Begins to call. `counter` must never have been used with this key, not even before a reset.
+    #[must_use]
+    pub const fn new(device: u64, key: LinkKey, counter: u64) -> Self {
+        let seal = Seal { key, counter: counter.to_be_bytes(), random: [0; 8] };
+        Self { device, is_answered: false, channel: Channel::new(seal, FROM_DEVICE) }
+    }
+
+    /// Whether the call or a piece has stayed without an answer for too long.
+    #[must_use]
+    pub fn is_lost(&self, now: Millis) -> bool {
+        self.channel.is_lost(now)
+    }
+
+    /// Takes the content of a packet, and returns the new bytes of the stream in it.
+    pub fn handle_packet<'c>(&mut self, content: &'c mut [u8], now: Millis) -> &'c [u8] {
+        if self.is_answered {
+            let len = self.channel.handle_packet(content, now).unwrap_or(0);
+            return content.get(1..1 + len).unwrap_or_default();
+        }
+        if let Some((&random, tag)) = content.strip_prefix(&[ANSWER.kind]).and_then(<[u8]>::split_first_chunk)
+            && let (Ok(tag), seal) = (tag.try_into(), Seal { random, ..self.channel.seal })
+            && seal.open(ANSWER, &mut [], tag)
+        {
+            (self.channel, self.is_answered) = (Channel::new(seal, FROM_DEVICE), true);
+        }
+        &[]
+    }
+
+    /// Takes bytes like [`Channel::offer`], but none before the node has answered.
+    pub fn offer(&mut self, bytes: &[u8]) -> usize {
+        if self.is_answered { self.channel.offer(bytes) } else { 0 }
+    }
+
+    /// Returns the packet to write to the line now, or no bytes.
+    pub fn poll_transmit<'p>(&mut self, now: Millis, out: &'p mut Packet) -> &'p [u8] {
+        if self.is_answered {
+            return self.channel.poll_transmit(now, out);
+        }
+        if !self.channel.attempt(now) {
+            return &[];
+        }
+        let seal = &self.channel.seal;
+        seal.packet(CALL, [self.device.to_be_bytes(), seal.counter].as_flattened(), &[], true, out)
+    }
+
+    /// Time for the next calls of [`Caller::is_lost`] and [`Caller::poll_transmit`].
+    #[must_use]
+    pub fn poll_timeout(&self) -> Option<Millis> {
+        if self.is_answered { self.channel.poll_timeout() } else { Some(self.channel.repeat_at) }
+    }
+}
+
+/// A call that is not checked yet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Call {
+    /// Id of the device that the caller claims to be.
+    pub device: u64,
+    counter: [u8; 8],
+    tag: [u8; TAG_BYTES],
+}
+
+impl Call {
+    fn decode(content: &[u8]) -> Option<Self> {
+        let (&device, rest) = content.strip_prefix(&[CALL.kind])?.split_first_chunk()?;
+        let (&counter, tag) = rest.split_first_chunk()?;
+        Some(Self { device: u64::from_be_bytes(device), counter, tag: tag.try_into().ok()? })
+    }
+}
+
+/// Meaning of a packet for a node.
+pub enum Heard<'c> {
+    /// The packet is foreign, repeated, or only an acknowledgement.
+    Nothing,
+    /// A device calls. The node looks up its key for [`Listener::answer`].
+    Call(Call),
+    /// The device with this id has proved its key, and these are its first bytes. An earlier connection has ended.
+    Opened(u64, &'c [u8]),
+    /// The next bytes of the present connection.
+    Bytes(&'c [u8]),
+}
+
+/// The node's end of a line, which carries one connection after another.
+#[derive(Default)]
+pub struct Listener {
+    /// The present connection. Whoever takes it away ends it.
+    pub channel: Option<Channel>,
+    /// The last call that was answered, until its first piece comes.
+    answered: Option<(Call, Seal)>,
+}
+
+impl Listener {
+    /// Takes the content of a packet.
+    pub fn handle_packet<'c>(&mut self, content: &'c mut [u8], now: Millis) -> Heard<'c> {
+        if let Some(call) = Call::decode(content) {
+            return Heard::Call(call);
+        }
+        if let Some(len) = self.channel.as_mut().and_then(|channel| channel.handle_packet(content, now)) {
+            return content.get(1..1 + len).filter(|_| len > 0).map_or(Heard::Nothing, Heard::Bytes);
+        }
+        let Some((call, seal)) = self.answered else { return Heard::Nothing };
+        let mut channel = Channel::new(seal, FROM_NODE);
+        let Some(len) = channel.handle_packet(content, now) else { return Heard::Nothing };
+        *self = Self { channel: Some(channel), answered: None };
+        Heard::Opened(call.device, content.get(1..1 + len).unwrap_or_default())
+    }
+
+    /// Returns the answer to a call, or no bytes if the call was not made with `key`. `random` is drawn anew each time.
+    pub fn answer<'p>(&mut self, call: Call, key: LinkKey, random: [u8; 8], out: &'p mut Packet) -> &'p [u8] {
+        let seal = Seal { key, counter: call.counter, random: [0; 8] };
+        if !seal.open(CALL, &mut [], &call.tag) {
+            return &[];
+        }
+        // A repeated call gets the same answer, because the first one may still be on its way.
+        self.answered.take_if(|(before, _)| *before != call);
+        let (_, seal) = self.answered.get_or_insert((call, Seal { random, ..seal }));
+        seal.packet(ANSWER, &seal.random, &[], true, out)
+    }
+}

@@ -1,0 +1,272 @@
+//! The device layer under a clock of its own: cuts of the power, noise, wear, and a node that refuses.
+
+mod flash;
+mod node;
+
+use std::task::{Context, Poll, Waker};
+
+use flash::Flash;
+use node::{KEY, Node};
+use wire::device::{Buffers, Device, Endpoint, Event, Journal, Key, Loss, Refusal, Sealed, To, asynch, blocking};
+use wire::line::Listener;
+use wire::time::Millis;
+use wire::v2::Code;
+
+const CHAT: To<'_> = To::Conversation(1);
+const HOUR_MS: u64 = 3_600_000;
+
+type New<E> = fn(&Key, Buffers<'static>, u32) -> Result<E, Refusal>;
+
+/// A board that answers each message with its first bytes.
+struct Board<E, const PAGE: usize> {
+    endpoint: E,
+    journal: Journal<Flash<PAGE>>,
+}
+
+impl<E: Endpoint<'static>, const PAGE: usize> Board<E, PAGE> {
+    fn start(new: New<E>, flash: &Flash<PAGE>) -> Self {
+        let [receive, transmit, record] = [1024, 256, 480].map(|len| vec![0; len].leak());
+        let journal = Journal::open(flash.clone(), 0..2 * PAGE as u32, record).expect("reading never fails");
+        Self { endpoint: new(&KEY, Buffers { receive, transmit, record }, 0).expect("large buffers"), journal }
+    }
+
+    /// Lets so many milliseconds pass, and returns the events. `None` if the power has failed.
+    fn run(&mut self, node: &mut Node, ms: u64) -> Option<Vec<Event>> {
+        let (end, mut events) = (node.now.after(ms), Vec::new());
+        while node.now < end {
+            let now = node.now;
+            let event = blocking::poll(&mut self.endpoint, node, &mut self.journal, now).ok()?;
+            match event {
+                Some(Event::Connect { .. }) if node.listener.is_none() => {
+                    node.connect();
+                    node.to_device.clear();
+                }
+                Some(Event::Message) => {
+                    let answer = format!("re {:.8}", self.endpoint.device().message().text);
+                    self.endpoint.device().send(CHAT, &answer).expect("room for an answer");
+                }
+                Some(_) => {}
+                None if node.has_bytes() => node.now = now.after(1),
+                None => {
+                    let next = Millis::earlier(self.endpoint.poll_timeout(), node.deadline());
+                    node.now = next.map_or(end, |at| at.min(end));
+                }
+            }
+            events.extend(event);
+        }
+        Some(events)
+    }
+}
+
+fn on_line() -> Node {
+    let mut node = Node::default();
+    node.listener = Some(Listener::default());
+    node
+}
+
+fn online<E: Endpoint<'static>>(new: New<E>, node: &mut Node) -> Board<E, 4096> {
+    let mut board = Board::start(new, &Flash::new());
+    assert_eq!(board.run(node, 1000), Some(vec![Event::Connect { attempt: 0 }, Event::Online]));
+    board
+}
+
+/// Checks that the device has sent so many readings and answers, each once and in order.
+fn check(node: &Node, count: u64, case: usize) {
+    let (answers, readings): (Vec<_>, Vec<_>) =
+        node.texts_of_device().into_iter().partition(|text| text.starts_with("re "));
+    assert_eq!(readings, (0..count).map(|number| format!("reading {number}")).collect::<Vec<_>>(), "case {case}");
+    assert_eq!(answers, (0..count).map(|number| format!("re {number:08}")).collect::<Vec<_>>(), "case {case}");
+}
+
+/// Cuts the power at each word that the flash writes or erases. A cut at the first word of a record stands for every
+/// moment since the record before it.
+fn cut_everywhere<E: Endpoint<'static>>(new: New<E>, make: fn() -> Node) {
+    for cut in 0.. {
+        let (mut node, flash) = (make(), Flash::<512>::new());
+        flash.0.borrow_mut().power = Some(cut);
+        (0..3).for_each(|number| node.add(&format!("{number:08}"), 0));
+        let mut life = || {
+            let mut board = Board::start(new, &flash);
+            for number in board.endpoint.device().state().note..3 {
+                let device = board.endpoint.device();
+                device.send(CHAT, &format!("reading {number}")).expect("room");
+                device.set_note(number + 1);
+                board.run(&mut node, 10_000)?;
+                board.endpoint.device().handle_closed();
+            }
+            board.run(&mut node, 10_000)
+        };
+        let was_cut = life().is_none();
+        flash.0.borrow_mut().power = None;
+        life().expect("the power stays");
+        check(&node, 3, cut);
+        assert!((1..node.calls.len()).all(|at| !node.calls[..at].contains(&node.calls[at])), "a counter comes twice");
+        if !was_cut {
+            return assert!(flash.0.borrow().erased_pages > 1, "the journal has changed its page");
+        }
+    }
+}
+
+#[test]
+fn a_cut_at_any_word_loses_and_doubles_nothing_while_tokens_change() {
+    cut_everywhere(Device::new, Node::default);
+}
+
+#[test]
+fn a_cut_at_any_word_loses_and_doubles_nothing_on_a_line() {
+    cut_everywhere(Sealed::new, on_line);
+}
+
+#[test]
+fn nothing_leaves_before_its_record_is_stored() {
+    let mut node = Node::default();
+    let device = &mut online(Device::new, &mut node).endpoint;
+    device.send(CHAT, "secret").unwrap();
+    device.mark(1, 1).unwrap();
+    for _ in 0..2 {
+        assert_eq!((device.poll(node.now), device.poll_transmit(node.now)), (Some(Event::Store), &[][..]));
+    }
+    device.stored();
+    assert!(!device.poll_transmit(node.now).is_empty());
+}
+
+#[test]
+fn a_day_of_noise_loses_and_doubles_nothing() {
+    let mut node = on_line();
+    let mut board = online(Sealed::new, &mut node);
+    node.noise = 1000;
+    let count = 24 * HOUR_MS / 30_000;
+    for number in 0..count {
+        board.endpoint.send(CHAT, &format!("reading {number}")).unwrap();
+        node.add(&format!("{number:08}{}", "x".repeat(number as usize % 300)), 0);
+        board.run(&mut node, 30_000).unwrap();
+    }
+    check(&node, count, 0);
+    let repeated = node.tapped.windows(2).filter(|pair| pair == &[0, 0]).count();
+    println!("{repeated} packets of the device were repeated, in {} sessions", node.resumes);
+    assert!(repeated > 1000 && node.resumes < 10);
+}
+
+#[test]
+fn a_year_of_hourly_starts_erases_each_page_a_few_hundred_times() {
+    let (mut node, flash) = (Node::default(), Flash::<4096>::new());
+    // The wear grows evenly, so one month is simulated. Each hour has a start, a new token and a message.
+    for _ in 0..365 * 24 / 12 {
+        let mut board = Board::start(Device::new, &flash);
+        board.endpoint.send(CHAT, &"x".repeat(40)).unwrap();
+        board.run(&mut node, 1000).unwrap();
+        assert!(board.endpoint.is_idle());
+    }
+    let erases = flash.0.borrow().erased_pages * 12 / 2;
+    println!("{erases} erases of each page in a year");
+    assert!(erases < 500);
+}
+
+#[test]
+fn a_recording_shows_no_text_and_opens_no_connection() {
+    let mut node = on_line();
+    let mut board = online(Sealed::new, &mut node);
+    board.endpoint.send(CHAT, "open the door").unwrap();
+    board.run(&mut node, 1000).unwrap();
+    let recording = node.tapped.clone();
+    assert!(!recording.windows(4).any(|part| part == b"door"));
+    node.handle_bytes(&recording);
+    node.to_device.extend(recording);
+    board.endpoint.send(CHAT, "close it").unwrap();
+    assert_eq!(board.run(&mut node, 1000).unwrap(), [Event::Sent { conversation: 1, number: 2 }]);
+    assert_eq!(node.resumes, 1);
+}
+
+#[test]
+fn a_wrong_key_gets_no_answer() {
+    let wrong: New<_> = |key, buffers, random| Sealed::new(&Key { link: [8; 32], ..*key }, buffers, random);
+    let events = Board::start(wrong, &Flash::<512>::new()).run(&mut on_line(), 5000).unwrap();
+    assert_eq!(events, [Event::Connect { attempt: 0 }, Event::Lost(Loss::Silence), Event::Connect { attempt: 1 }]);
+}
+
+#[test]
+fn a_message_that_does_not_fit_is_refused_at_once_and_costs_nothing() {
+    let mut node = Node::default();
+    let mut board = online(Device::new, &mut node);
+    let (before, long) = (board.endpoint.record().to_vec(), "x".repeat(222));
+    assert_eq!(board.endpoint.send(CHAT, &long), Err(Refusal::LimitExceeded));
+    assert!(board.endpoint.is_idle() && board.endpoint.record() == before);
+    assert_eq!(board.endpoint.send(CHAT, &long[1..]), Ok(()));
+    assert_eq!(board.endpoint.send(CHAT, &long[1..]), Err(Refusal::Full));
+    assert_eq!(board.run(&mut node, HOUR_MS).unwrap(), [Event::Sent { conversation: 1, number: 1 }]);
+    node.add(&"x".repeat(1024), 0);
+    assert_eq!(board.run(&mut node, 1).unwrap()[0], Event::Lost(Loss::LimitExceeded));
+}
+
+#[test]
+fn another_cluster_gets_no_token_and_ever_fewer_visits() {
+    let mut node = Node::default();
+    node.is_foreign = true;
+    let events = Board::start(Device::new, &Flash::<512>::new()).run(&mut node, 60_000).unwrap();
+    assert_eq!(events[1..3], [Event::Lost(Loss::OtherCluster), Event::Connect { attempt: 1 }]);
+    assert!(node.resumes == 0 && events.len() < 50);
+}
+
+#[test]
+fn each_refusal_has_its_consequence() {
+    let sent = |number| Event::Sent { conversation: 1, number };
+    let moved = vec![Event::Lost(Loss::NoMajority), Event::Connect { attempt: 1 }, Event::Online, sent(1), sent(2)];
+    for (code, expected) in [
+        (Code::Busy, vec![sent(1), sent(2)]),
+        (Code::Malformed, vec![Event::Refused(200), sent(1)]),
+        (Code::Unavailable, moved),
+        (Code::Revoked, vec![Event::Revoked]),
+    ] {
+        let mut node = Node::default();
+        let mut board = online(Device::new, &mut node);
+        node.refusals.push_back(code);
+        ["one", "two"].iter().for_each(|text| board.endpoint.send(CHAT, text).unwrap());
+        assert_eq!(board.run(&mut node, HOUR_MS).unwrap(), expected, "{code:?}");
+    }
+}
+
+#[test]
+fn a_sleeper_finds_what_came_meanwhile_and_notices_numbers_of_another_history() {
+    let mut node = on_line();
+    let mut board = online(Sealed::new, &mut node);
+    assert!(board.endpoint.is_idle());
+    board.endpoint.sleep();
+    board.endpoint.send(CHAT, "perhaps").unwrap();
+    node.add("wake up", 0);
+    node.last_seq = 9;
+    assert_eq!((board.run(&mut node, 10_000).unwrap(), board.endpoint.poll_timeout()), (vec![], None));
+    board.endpoint.wake();
+    assert_eq!(board.run(&mut node, 1000).unwrap()[1..4], [Event::Unsure(1), Event::Message, Event::Online]);
+    assert_eq!(node.texts_of_device(), ["re wake up"]);
+}
+
+#[test]
+fn the_async_loop_sends_and_keeps_its_deadline() {
+    struct Jumping(Millis);
+    impl asynch::Timer for Jumping {
+        fn now(&self) -> Millis {
+            self.0
+        }
+        async fn at(&mut self, moment: Millis) {
+            self.0 = moment;
+        }
+    }
+    let Board { mut endpoint, mut journal } = Board::start(Sealed::new, &Flash::<512>::new());
+    let (mut node, mut timer, until) = (on_line(), Jumping(Millis::default()), Millis::from_ms(HOUR_MS));
+    endpoint.send(CHAT, "hello").unwrap();
+    let sent = Event::Sent { conversation: 1, number: 1 };
+    for expected in [Some(Event::Connect { attempt: 0 }), Some(Event::Online), Some(sent), None] {
+        let next = std::pin::pin!(asynch::next(&mut endpoint, &mut node, &mut journal, &mut timer, until));
+        assert_eq!(next.poll(&mut Context::from_waker(Waker::noop())), Poll::Ready(Ok(expected)));
+    }
+    assert_eq!(timer.0, until);
+}
+
+#[test]
+fn only_a_whole_key_is_one() {
+    let text = KEY.reveal().to_string();
+    assert_eq!(Key::parse(format!("{text}\r\n").as_bytes()).unwrap().reveal().to_string(), text);
+    for wrong in [&text[1..], &format!("{text}0"), &text.replace('7', "g"), ""] {
+        assert!(Key::parse(wrong.as_bytes()).is_none(), "{wrong}");
+    }
+}

@@ -1,0 +1,229 @@
+//! A cluster with one conversation, behind a port. It panics where a real one would log the device out or lose a write.
+
+use std::collections::VecDeque;
+use std::convert::Infallible;
+
+use wire::device::Key;
+use wire::line::{Heard, LinkKey, Listener, Packet};
+use wire::samira2::{PREFACE, split_frame, table};
+use wire::time::Millis;
+use wire::v2::item::{Message, Token};
+use wire::v2::{Code, Event, FromClient, FromNode, Reply, Request, reply, request};
+
+pub(crate) const KEY: Key = Key { cluster: *b"0123456789abcdef", device: 77, token: Token([0; 24]), link: [7; 32] };
+
+#[derive(Default)]
+pub(crate) struct Node {
+    pub(crate) now: Millis,
+    /// End of the serial line; `None` on a plain stream, where tokens change.
+    pub(crate) listener: Option<Listener>,
+    /// One byte in so many is lost, as many are inserted, and as many are changed; 0 for a clean line.
+    pub(crate) noise: u64,
+    pub(crate) is_foreign: bool,
+    /// Errors for the next requests after a hello.
+    pub(crate) refusals: VecDeque<Code>,
+    /// Texts of the conversation, each with the device's sequence number or 0.
+    pub(crate) messages: Vec<(String, u64)>,
+    pub(crate) last_seq: u64,
+    pub(crate) resumes: u64,
+    pub(crate) calls: Vec<wire::line::Call>,
+    /// All bytes that the device has written.
+    pub(crate) tapped: Vec<u8>,
+    pub(crate) to_device: VecDeque<u8>,
+    /// Number in the newest token that the device has shown.
+    token: u64,
+    random: u64,
+    packet: Packet,
+    received: Vec<u8>,
+    frames: Vec<u8>,
+    is_live: bool,
+}
+
+impl Node {
+    pub(crate) fn connect(&mut self) {
+        (self.received, self.frames, self.is_live) = (Vec::new(), Vec::new(), false);
+    }
+
+    pub(crate) fn texts_of_device(&self) -> Vec<&str> {
+        self.messages.iter().filter(|(_, seq)| *seq > 0).map(|(text, _)| text.as_str()).collect()
+    }
+
+    pub(crate) fn add(&mut self, text: &str, seq: u64) {
+        self.messages.push((text.to_owned(), seq));
+        if self.is_live {
+            let event = Event::Message(message(&self.messages, self.messages.len()));
+            table::append_frame(&FromNode::Event(Some(event)), &mut self.frames);
+        }
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Millis> {
+        self.listener.as_ref()?.channel.as_ref()?.poll_timeout()
+    }
+
+    fn draw(&mut self) -> u64 {
+        self.random = self.random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        self.random >> 32
+    }
+
+    fn disturbed(&mut self, bytes: &[u8]) -> Vec<u8> {
+        let mut arrived = Vec::new();
+        for &byte in bytes {
+            match self.draw().checked_rem(self.noise) {
+                Some(0) => {}
+                Some(1) => arrived.extend([self.draw() as u8, byte]),
+                Some(2) => arrived.push(byte ^ (self.draw() as u8).max(1)),
+                _ => arrived.push(byte),
+            }
+        }
+        arrived
+    }
+
+    fn put(&mut self, bytes: &[u8]) {
+        let arrived = self.disturbed(bytes);
+        self.to_device.extend(arrived);
+    }
+
+    pub(crate) fn has_bytes(&mut self) -> bool {
+        match &mut self.listener {
+            None => self.to_device.extend(self.frames.drain(..)),
+            Some(listener) => {
+                listener.channel.take_if(|channel| channel.is_lost(self.now));
+                if let (Some(channel), mut packet) = (&mut listener.channel, Packet::default()) {
+                    self.frames.drain(..channel.offer(&self.frames));
+                    let bytes = channel.poll_transmit(self.now, &mut packet);
+                    self.put(bytes);
+                }
+            }
+        }
+        !self.to_device.is_empty()
+    }
+
+    pub(crate) fn handle_bytes(&mut self, bytes: &[u8]) {
+        self.tapped.extend(bytes);
+        let Some(mut listener) = self.listener.take() else { return self.handle_stream(bytes) };
+        for byte in self.disturbed(bytes) {
+            let Some(mut content) = self.packet.handle_byte(byte).map(|content| content.to_vec()) else { continue };
+            match listener.handle_packet(&mut content, self.now) {
+                Heard::Nothing => {}
+                Heard::Call(call) => {
+                    self.calls.push(call);
+                    let random = self.draw().to_be_bytes();
+                    self.put(listener.answer(call, LinkKey(KEY.link), random, &mut Packet::default()));
+                }
+                Heard::Opened(_, bytes) => {
+                    self.connect();
+                    self.handle_stream(bytes);
+                }
+                Heard::Bytes(bytes) => self.handle_stream(bytes),
+            }
+        }
+        self.listener = Some(listener);
+    }
+
+    fn handle_stream(&mut self, bytes: &[u8]) {
+        let received = [&self.received, bytes.strip_prefix(&PREFACE).unwrap_or(bytes)].concat();
+        let mut rest = &*received;
+        while let Some((body, after)) = split_frame(rest, 4096).expect("a frame") {
+            let FromClient { id, request } = table::read(body).expect("a message");
+            self.answer(id, request.expect("a known request"));
+            rest = after;
+        }
+        self.received = rest.to_vec();
+    }
+
+    fn answer(&mut self, re: u64, request: Request<'_>) {
+        let error = |code| Reply::Error(reply::Error { code, ..Default::default() });
+        let reply = match request {
+            Request::Hello(_) => {
+                self.frames.extend(PREFACE);
+                let cluster = if self.is_foreign { "fedcba9876543210" } else { "0123456789abcdef" };
+                Reply::Welcome(reply::Welcome { samira: 2, cluster, ..Default::default() })
+            }
+            _ if let Some(code) = self.refusals.pop_front() => error(code),
+            Request::Resume(resume) => {
+                let Token(mut token) = resume.token.expect("a token");
+                let shown = u64::from_be_bytes(*token.first_chunk().expect("24 bytes"));
+                assert!(shown >= self.token, "a token comes back after its successor was used");
+                (self.token, self.resumes) = (shown, self.resumes + 1);
+                token[..8].copy_from_slice(&self.resumes.to_be_bytes());
+                let token = self.calls.is_empty().then_some(Token(token));
+                Reply::Session(reply::Session { token, last_seq: self.last_seq, ..Default::default() })
+            }
+            Request::Sync(sync) => {
+                let end = self.messages.len().min(sync.cursor as usize + 2);
+                let messages = (sync.cursor as usize + 1..=end).map(|number| message(&self.messages, number)).collect();
+                self.is_live = end == self.messages.len();
+                Reply::Changes(reply::Changes {
+                    messages,
+                    cursor: end as u64,
+                    more: !self.is_live,
+                    ..Default::default()
+                })
+            }
+            Request::Send(request::Send { text, seq, .. }) => {
+                if seq == self.last_seq + 1 {
+                    self.last_seq = seq;
+                    self.add(text, seq);
+                }
+                let place = self.messages.iter().rposition(|known| known.1 == seq).expect("no gap in the numbers");
+                assert_eq!(self.messages[place].0, text, "one number for two messages");
+                Reply::Sent(reply::Sent { conversation: 1, number: place as u64 + 1, id: place as u64 + 1 })
+            }
+            Request::Clear(blank) => {
+                self.last_seq = self.last_seq.max(blank.seq);
+                error(Code::NoSuchConversation)
+            }
+            _ => Reply::Done(request::Nothing {}),
+        };
+        table::append_frame(&FromNode::Reply { re, reply: Some(reply) }, &mut self.frames);
+    }
+}
+
+fn message(messages: &[(String, u64)], number: usize) -> Message<'_> {
+    let ((text, seq), number) = (&messages[number - 1], number as u64);
+    Message { id: number, conversation: 1, number, text, seq: *seq, ..Message::default() }
+}
+
+impl embedded_io::ErrorType for Node {
+    type Error = Infallible;
+}
+
+impl embedded_io::ReadReady for Node {
+    fn read_ready(&mut self) -> Result<bool, Infallible> {
+        Ok(!self.to_device.is_empty() || self.has_bytes())
+    }
+}
+
+impl embedded_io::Read for Node {
+    fn read(&mut self, buffer: &mut [u8]) -> Result<usize, Infallible> {
+        buffer[0] = self.to_device.pop_front().expect("a read would block");
+        Ok(1)
+    }
+}
+
+impl embedded_io::Write for Node {
+    fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
+        self.handle_bytes(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> Result<(), Infallible> {
+        Ok(())
+    }
+}
+
+impl embedded_io_async::Read for Node {
+    async fn read(&mut self, buffer: &mut [u8]) -> Result<usize, Infallible> {
+        if self.has_bytes() { embedded_io::Read::read(self, buffer) } else { std::future::pending().await }
+    }
+}
+
+impl embedded_io_async::Write for Node {
+    async fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
+        embedded_io::Write::write(self, bytes)
+    }
+
+    async fn flush(&mut self) -> Result<(), Infallible> {
+        Ok(())
+    }
+}
