@@ -99,6 +99,15 @@ pub enum Event {
         /// Whether the call stays open and receives events.
         listens: bool,
     },
+    /// A device has proved its key on a serial line. Its frames are SAMIRA/2, and its replies travel like those of a call.
+    LineOpened {
+        /// Id of the connection.
+        conn: ConnId,
+        /// Network of the line.
+        origin: Origin,
+        /// Id of the only device that may log in.
+        device: u64,
+    },
     /// A whole frame has arrived.
     Frame {
         /// Id of the connection or call.

@@ -8,7 +8,7 @@
 //! * [`run`]: a node's life in order, from data directory to clean stop.
 //! * [`transport`], [`bridge`], [`service`]: a client's bytes become requests, requests become commands and queries.
 //! * [`fairness`], [`seating`]: how clients and networks share what is scarce, and which connection gives way.
-//! * [`grpc`]: the same way for clients that speak gRPC.
+//! * [`grpc`], [`serial`]: the same way for clients that speak gRPC, and for boards on serial lines.
 //! * [`chat`], [`storage`]: the rules, and the databases that keep their state.
 //! * [`raft`], [`quic`], [`cluster`]: how several nodes agree, talk to each other, and become members.
 //! * [`rescue`]: backups, and the ways out of a lost majority.
@@ -42,6 +42,7 @@ pub mod raft;
 pub mod rescue;
 pub mod run;
 pub mod seating;
+pub mod serial;
 pub mod service;
 pub mod signals;
 pub mod storage;

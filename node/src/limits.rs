@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
-pub use self::grpc::*;
-pub use self::operator::*;
-pub use self::priority::*;
+pub use self::{grpc::*, operator::*, priority::*, serial::*};
 use crate::fairness::failures::Patience;
 use crate::fairness::rate::Rate;
 
 mod grpc;
 mod operator;
 mod priority;
+mod serial;
 
 /// Time that a read waits for a quorum. After it the read is answered from local state and marked stale.
 pub const STALE_AFTER: Duration = Duration::from_secs(2);

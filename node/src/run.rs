@@ -35,7 +35,7 @@ use crate::storage::state::OpenError;
 use crate::storage::usage::Quota;
 use crate::trust::chains::{Chains, TlsError};
 use crate::trust::setup;
-use crate::{arguments, grpc, service, supervisor, transport};
+use crate::{arguments, grpc, serial, service, supervisor, transport};
 
 /// Errors that keep a node from starting, or that end it while it runs.
 #[derive(Debug, thiserror::Error)]
@@ -80,7 +80,10 @@ pub enum RunError {
         /// Error of the system.
         source: io::Error,
     },
-    /// The system refused a thread for passwords, for gRPC or for backups.
+    /// An address for serial lines cannot be used.
+    #[error(transparent)]
+    Serial(#[from] serial::BindError),
+    /// The system refused a thread for passwords, for gRPC, for serial lines or for backups.
     #[error("cannot start a thread: {0}")]
     Thread(io::Error),
     /// An operator removed this node from its cluster.
@@ -250,6 +253,7 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         .admin_http
         .map(|address| monitoring::bind(address).map_err(|source| RunError::Monitoring { address, source }));
     let watched = watched.transpose()?;
+    let lines = serial::Lines::bind(&config.serial)?;
     let report = |progress: Progress| say(config.log, &Notice::Beginning(progress));
     let identity = tokio::select! {
         begun = begin(&config, &data, listen, asked_back, report) => Arc::new(begun?),
@@ -320,6 +324,14 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
     let inputs = service::Inputs { turns, called: calls, completions, applied, whispered: whispers };
     let service::Started { task: mut service, legacy_calls, verifier, managed } =
         service::start(parts, inputs).map_err(RunError::Thread)?;
+    let parts = serial::Parts {
+        clock,
+        entropy,
+        queries: queries.clone(),
+        turns: called.clone(),
+        replies: call_replies.clone(),
+    };
+    lines.serve(parts).map_err(RunError::Thread)?;
     let grpc = grpc::start(grpc::Parts {
         clock,
         handed_over,

@@ -9,6 +9,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
+use super::serial::Serial;
 use super::size::Size;
 use super::time::Time;
 use crate::fairness::rate::Rate;
@@ -341,6 +342,9 @@ pub struct RunArgs {
     /// Clients that may connect without TLS [default: loopback]
     #[arg(long, env = "SAMIRA_PLAINTEXT", value_enum)]
     pub plaintext: Option<Plaintext>,
+    /// Serial lines to boards: a port like /dev/ttyUSB0 or /dev/ttyUSB0:57600, or tcp:ADDR:PORT [default: none]
+    #[arg(long, env = "SAMIRA_SERIAL", value_name = "LINE", value_delimiter = ',')]
+    pub serial: Option<Vec<Serial>>,
     /// Whether people may make accounts themselves [default: open]
     #[arg(long, env = "SAMIRA_SIGNUP", value_enum)]
     pub signup: Option<Signup>,

@@ -34,6 +34,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         join_code,
         expect_cluster,
         plaintext,
+        serial,
         signup,
         legacy_grpc,
         unused_max,
@@ -75,6 +76,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
             if passphrase_file.is_some() { "with" } else { "without" }
         ),
     };
+    let serial: Vec<_> = serial.iter().map(ToString::to_string).collect();
     let listed = [
         ("name", name.clone()),
         ("cluster-name", cluster_name.clone()),
@@ -85,6 +87,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("join-code", code),
         ("expect-cluster", expect_cluster.clone().unwrap_or_else(|| "any".to_owned())),
         ("plaintext", written(plaintext)),
+        ("serial", if serial.is_empty() { none() } else { serial.join(",") }),
         ("signup", written(signup)),
         ("legacy-grpc", written(legacy_grpc)),
         ("device-days", days(unused_max)),

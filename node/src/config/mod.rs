@@ -10,5 +10,6 @@ pub mod args;
 pub mod error;
 pub mod listed;
 pub mod resolved;
+pub mod serial;
 pub mod size;
 pub mod time;

@@ -9,6 +9,7 @@ use clap::Parser as _;
 
 use super::args::{Cli, LegacyGrpc, LogFormat, Plaintext, RunArgs, Signup};
 use super::error::ConfigError;
+use super::serial::Serial;
 use super::size::Size;
 use super::time::Time;
 use crate::causes::causes;
@@ -46,6 +47,8 @@ pub struct Config {
     pub expect_cluster: Option<String>,
     /// Clients that may connect without TLS.
     pub plaintext: Plaintext,
+    /// Serial lines on which boards are served.
+    pub serial: Vec<Serial>,
     /// Whether people may sign up by themselves.
     pub signup: Signup,
     /// Way to recognise callers of the legacy gRPC package that show no token.
@@ -237,6 +240,7 @@ impl Config {
             join_code,
             expect_cluster,
             plaintext: args.plaintext.or(file.plaintext).unwrap_or(Plaintext::Loopback),
+            serial: args.serial.or(file.serial).unwrap_or_default(),
             signup: args.signup.or(file.signup).unwrap_or(Signup::Open),
             legacy_grpc: args.legacy_grpc.or(file.legacy_grpc).unwrap_or(LegacyGrpc::Failover),
             unused_max: days(device_days),

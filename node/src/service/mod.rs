@@ -358,6 +358,9 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                     let client = Client::new(conn, origin, Codec::Samira2);
                     self.sessions.add_call(self.v2.called(client, secure != Security::Plain, who, listens));
                 }
+                Event::LineOpened { conn, origin, device } => {
+                    self.sessions.add_call(self.v2.on_line(Client::new(conn, origin, Codec::Samira2), device));
+                }
                 Event::Frame { conn, range } => {
                     let frame = &mut bytes[range];
                     match self.sessions.decided(conn, Some(frame)) {

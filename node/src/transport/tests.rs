@@ -117,7 +117,7 @@ fn echo(mut turns: mpsc::Receiver<Turn>, replies: &Replies, answer: Answer) -> V
         let mut batch = Vec::new();
         for event in turn.events {
             match event {
-                Event::Opened { .. } | Event::Called { .. } => seen.push("opened"),
+                Event::Opened { .. } | Event::Called { .. } | Event::LineOpened { .. } => seen.push("opened"),
                 Event::Frame { conn, range } => {
                     seen.push("frame");
                     let asked = &turn.bytes[range];

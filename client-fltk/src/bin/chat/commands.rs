@@ -112,18 +112,19 @@ pub(crate) fn run(
                 _ => Ok(()),
             }
         }
-        ChatCommand::Devices { command } => {
-            let mut client = connected()?;
-            match command {
-                None => match client.ask(Command::Devices)? {
-                    Answer::Devices(devices) => devices.iter().try_for_each(|device| show_device(device, json)),
-                    _ => Ok(()),
-                },
-                Some(DevicesCommand::Revoke { id }) => {
-                    client.ask(Command::Revoke { device: id })?;
-                    done("logged out")
-                }
-            }
+        ChatCommand::Devices { command: None } => match connected()?.ask(Command::Devices)? {
+            Answer::Devices(devices) => devices.iter().try_for_each(|device| show_device(device, json)),
+            _ => Ok(()),
+        },
+        ChatCommand::Devices { command: Some(DevicesCommand::Revoke { id }) } => {
+            connected()?.ask(Command::Revoke { device: id })?;
+            done("logged out")
+        }
+        ChatCommand::Devices { command: Some(DevicesCommand::Add { account, name }) } => {
+            let login = Command::LogIn { username: account, password: secrets.known("Password: ", "SAMIRA_PASSWORD")? };
+            let key = crate::board::add(Settings { device_name: name, ..settings }, login, timeout)?;
+            let text = key.reveal().to_string();
+            if json { print_json(&serde_json::json!({ "device": key.device, "key": text })) } else { print(&text) }
         }
         ChatCommand::Nickname { text } => {
             let mut client = connected()?;

@@ -3,6 +3,7 @@
 //! `main` reads the command line and sets the exit code. `client` waits for the driver, `commands` runs the commands,
 //! and `tail` follows conversations. `show` prints for people, `json` for programs. `secret` reads passwords.
 
+mod board;
 mod client;
 mod commands;
 mod json;
@@ -129,7 +130,7 @@ enum ChatCommand {
         #[arg(required = true)]
         numbers: Vec<u64>,
     },
-    /// List the devices that are logged in, or log one out
+    /// List the devices that are logged in, log one out, or add a board
     Devices {
         #[command(subcommand)]
         command: Option<DevicesCommand>,
@@ -171,6 +172,14 @@ enum OutboxCommand {
 
 #[derive(Debug, Subcommand)]
 enum DevicesCommand {
+    /// Make a device for a microcontroller, and print its secret key
+    Add {
+        /// User name of the account that the board acts for; its password is asked for
+        account: String,
+        /// Name in the list of devices
+        #[arg(long, default_value = "board")]
+        name: String,
+    },
     /// Log a device out
     Revoke {
         /// Id of the device

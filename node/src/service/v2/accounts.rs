@@ -24,6 +24,7 @@ pub(super) enum Enter {
     SignUp { username: String, nickname: String, password: String, device_name: String, open: bool },
     LogIn { username: String, password: String, device: u64, device_name: String },
     Resume { device: u64, token: Option<Token>, life: u64 },
+    OnLine { device: u64, token: Option<Token> },
 }
 
 impl std::fmt::Debug for Enter {
@@ -32,6 +33,7 @@ impl std::fmt::Debug for Enter {
             Enter::SignUp { .. } => "SignUp",
             Enter::LogIn { .. } => "LogIn",
             Enter::Resume { .. } => "Resume",
+            Enter::OnLine { .. } => "OnLine",
         })
     }
 }
@@ -85,6 +87,7 @@ pub(super) async fn enter<C: Cluster>(
             log_in(backend, (username, password), device, &device_name, secure).await?
         }
         Enter::Resume { device, token, life } => resume(backend, device, token, life).await?,
+        Enter::OnLine { device, token } => resume_on_line(backend, device, token).await?,
     };
     let Entered { user, device, token, stale } = entered;
     // The leader may report a write before this node has applied it. After the barrier the read below sees that write.
@@ -225,6 +228,20 @@ async fn resume<C: Cluster>(backend: &Backend<C>, device: u64, token: Option<Tok
         // The answer is the same as for a wrong token, so it does not reveal that the device existed.
         Outcome::Refused(Refusal::DeviceGone) => Err(No::from(&Refusal::TokenUnknown)),
         Outcome::Refused(refusal) => Err(No::from(&refusal)),
+        _ => Err(No::from(&Refusal::TokenUnknown)),
+    }
+}
+
+/// Resumes without a successor of the token. The line's key comes from the token, and a board's flash is spared a write.
+async fn resume_on_line<C: Cluster>(backend: &Backend<C>, device: u64, token: Option<Token>) -> Result<Entered, No> {
+    let shown = hash(&token.ok_or(No::from(&Refusal::TokenUnknown))?);
+    let stale = backend.cluster.barrier().await == Freshness::Stale;
+    match backend.queries.run(move |reader| TokenStatus::look(reader, device, &shown)).await? {
+        TokenStatus::Valid { who, seen_ms } => {
+            backend.note_use(device, seen_ms);
+            Ok(Entered { user: who.user, device, token: None, stale })
+        }
+        TokenStatus::Unknown if stale => Err(No::unconfirmed("this token is valid")),
         _ => Err(No::from(&Refusal::TokenUnknown)),
     }
 }

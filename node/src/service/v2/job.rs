@@ -94,7 +94,7 @@ impl V2Job {
     /// Whether the job hashes a password.
     pub(super) fn hashes(&self) -> bool {
         match self {
-            V2Job::Enter { enter, .. } => !matches!(enter, Enter::Resume { .. }),
+            V2Job::Enter { enter, .. } => !matches!(enter, Enter::Resume { .. } | Enter::OnLine { .. }),
             V2Job::Account(job) => matches!(job, AccountJob::Password { .. } | AccountJob::Delete { .. }),
             _ => false,
         }

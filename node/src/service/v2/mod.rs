@@ -94,6 +94,11 @@ impl<C: Cluster> V2<C> {
         session
     }
 
+    /// Begins a session on a serial line, on which `device` has proved its key.
+    pub(super) fn on_line(&self, client: Client, device: u64) -> V2Session {
+        V2Session { line_of: Some(device), ..V2Session::new(client, true, self.work.now()) }
+    }
+
     pub(super) fn closed(&mut self, session: &mut V2Session) {
         self.work.closed(&session.client);
         self.leave(session);
@@ -339,7 +344,7 @@ impl<C: Cluster> V2<C> {
         let event = |form| answer::event(form, Event::Nodes(Nodes { nodes: node_list(&self.nodes), pin: &self.pin }));
         let mut encoded = BTreeMap::new();
         for session in sessions.all_v2() {
-            if session.machine.version().is_some() && !session.machine.is_ending() {
+            if session.machine.version().is_some() && !session.machine.is_ending() && session.line_of.is_none() {
                 let Client { conn, codec, .. } = session.client;
                 let bytes =
                     encoded.entry((codec as u8, session.form.frame_max)).or_insert_with(|| event(session.form)).clone();

@@ -24,6 +24,8 @@ pub(in crate::service) struct V2Session {
     pub(super) form: Form,
     /// Whether the hello has asked for all unread messages, whatever the view limit.
     pub(super) takes_all: bool,
+    /// Device whose key has opened this serial line; `None` on other connections.
+    pub(super) line_of: Option<u64>,
     /// Protocol state, which decides which requests are permitted now.
     pub(super) machine: Server,
     /// User for whom this session receives events and counts as online. Remains set for a while after the login in
@@ -59,6 +61,7 @@ impl V2Session {
         V2Session {
             form: Form { codec: client.codec, frame_max: None },
             takes_all: false,
+            line_of: None,
             client,
             secure,
             // Connections without TLS exist only where the operator trusts the network, so passwords are permitted.

@@ -152,8 +152,9 @@ impl<C: Cluster> V2<C> {
                     silence_ms: SILENCE_MS_MAX,
                     text_max: MESSAGE_TEXT_BYTES_MAX as u64,
                     pipeline: PIPELINE_MAX as u64,
-                    nodes: node_list(&self.nodes),
-                    pin: &self.pin,
+                    // Addresses and pins are those of TLS, and of no use on a serial line.
+                    nodes: if session.line_of.is_none() { node_list(&self.nodes) } else { List::new() },
+                    pin: if session.line_of.is_none() { &self.pin } else { "" },
                 });
                 let reply = session.reply(id, welcome).bounding_silence(Duration::from_millis(SILENCE_MS_MAX));
                 session.machine.handle_answered(id);
@@ -182,6 +183,15 @@ impl<C: Cluster> V2<C> {
                     self.answer(session, id, &Err(No::from(used_up)));
                 }
             }
+            Plan::Job(V2Job::Enter { enter, secure }) if session.line_of.is_some() => match enter {
+                Enter::Resume { device, token, .. } if session.line_of == Some(device) => {
+                    self.spawn(session, Some(id), V2Job::Enter { enter: Enter::OnLine { device, token }, secure });
+                }
+                _ => {
+                    let no = No::new(Code::OutOfPlace, "on a serial line only the device of its key may resume");
+                    self.answer(session, id, &Err(no));
+                }
+            },
             Plan::Job(V2Job::Enter { enter: Enter::Resume { .. }, .. }) if self.may_be_late(session) => {
                 let no = No::new(Code::Unavailable, "this came when its sender may have left: the token is still good");
                 self.answer(session, id, &Err(no.clone()));

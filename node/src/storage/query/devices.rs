@@ -77,6 +77,18 @@ impl StateReader {
         )?)
     }
 
+    /// SHA-256 of each token with which a device may resume now.
+    pub fn valid_token_hashes(&self, device: u64) -> Result<Vec<[u8; 32]>, QueryError> {
+        if self.device(device)?.is_none_or(|known| known.revoked) {
+            return Ok(Vec::new());
+        }
+        let tokens = device_rows::tokens(&self.connection, device)?.into_iter();
+        Ok(tokens
+            .filter(|token| matches!(token.role, TokenRole::Current | TokenRole::Pending))
+            .map(|token| token.hash)
+            .collect())
+    }
+
     /// End of the permission of clients at an address to act for a user, in milliseconds since 1970, UTC. `None` if
     /// there is none.
     pub fn bound_until(&self, user: u64, address: &[u8; 16]) -> Result<Option<u64>, QueryError> {

@@ -1,0 +1,74 @@
+//! The values of `--serial`.
+
+use std::fmt;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use serde::Deserialize;
+
+use crate::limits::{SERIAL_BAUD, SERIAL_BAUD_MIN};
+
+/// Place at which a node serves boards.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub enum Serial {
+    /// A serial port of this machine, and its speed in baud.
+    Port(PathBuf, u32),
+    /// An address at which each TCP connection is a line.
+    Tcp(SocketAddr),
+}
+
+impl FromStr for Serial {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Serial, String> {
+        // Names under /dev/serial/by-path have colons of their own.
+        let with_speed = text.rsplit_once(':').and_then(|(path, baud)| Some((path, baud.parse().ok()?)));
+        match (text.strip_prefix("tcp:").map(str::parse), with_speed.unwrap_or((text, SERIAL_BAUD))) {
+            (Some(Ok(address)), _) => Ok(Serial::Tcp(address)),
+            (_, (path, baud @ SERIAL_BAUD_MIN..)) if path.starts_with('/') => Ok(Serial::Port(path.into(), baud)),
+            _ => Err(format!(
+                "give a port like /dev/ttyUSB0 or /dev/ttyUSB0:57600, with {SERIAL_BAUD_MIN} baud or more, or an address \
+                 like tcp:0.0.0.0:5556"
+            )),
+        }
+    }
+}
+
+impl TryFrom<String> for Serial {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Serial, String> {
+        text.parse()
+    }
+}
+
+impl fmt::Display for Serial {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Serial::Port(path, baud) => write!(f, "{}:{baud}", path.display()),
+            Serial::Tcp(address) => write!(f, "tcp:{address}"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_is_a_port_with_a_speed_or_an_address() {
+        for (text, expected) in [
+            ("/dev/ttyUSB0", Some("/dev/ttyUSB0:115200")),
+            ("/dev/ttyS1:9600", Some("/dev/ttyS1:9600")),
+            ("/dev/usb-0:2:1.0", Some("/dev/usb-0:2:1.0:115200")),
+            ("tcp:[::1]:0", Some("tcp:[::1]:0")),
+            ("/dev/ttyS1:9599", None),
+            ("127.0.0.1:15556", None),
+            ("tcp:15556", None),
+        ] {
+            assert_eq!(text.parse().ok().map(|serial: Serial| serial.to_string()).as_deref(), expected, "{text}");
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! The frames of one device that has proved its key, to the service and back.
+
+use std::collections::VecDeque;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+use tokio::time::Instant;
+use wire::codec::Codec;
+use wire::frame::Splitter;
+use wire::limits::{LINE_PIECE_BYTES_MAX, PIPELINE_MAX, SILENCE_MS_MAX};
+use wire::samira2::PREFACE;
+
+use crate::bridge::{CallReplies, ConnId, ConnKey, Event, Origin, Outgoing, OutgoingKind, Turn};
+use crate::env::{Clock, Entropy};
+use crate::fairness::network::Network;
+use crate::limits::{SERIAL_FRAMES_MAX, SERIAL_LOGIN_PATIENCE};
+use crate::storage::Queries;
+
+/// Parts of the node that lines need.
+#[derive(Debug)]
+pub struct Parts {
+    /// Clock of all deadlines.
+    pub clock: Clock,
+    /// Random numbers for the answers to calls.
+    pub entropy: Entropy,
+    /// Threads that read the keys of devices.
+    pub queries: Queries,
+    /// Requests to the service.
+    pub turns: mpsc::Sender<Turn>,
+    /// Replies and events from the service.
+    pub replies: CallReplies,
+}
+
+/// Number of the next connection. Calls and channels of gRPC count from 0, and never come so far.
+static NEXT: AtomicU64 = AtomicU64::new(1 << 62);
+
+/// A session at the service, which ends when this value is dropped.
+pub(super) struct Connection<'p> {
+    parts: &'p Parts,
+    conn: ConnId,
+    /// Room for the last message to the service, so that it is never lost.
+    end: Option<mpsc::Permit<'p, Turn>>,
+    frames: mpsc::Receiver<Outgoing>,
+    /// Whether the service has sent its last frame.
+    pub(super) is_closed: bool,
+    /// Bytes of the device's preface that are still to come.
+    preface: &'static [u8],
+    splitter: Splitter,
+    received: Vec<u8>,
+    /// Number of requests whose replies have not begun to leave, at most [`PIPELINE_MAX`].
+    open: usize,
+    /// Replies pass the events that wait. Otherwise a burst of messages on a slow line would look like a dead node.
+    replies: VecDeque<Outgoing>,
+    events: VecDeque<Outgoing>,
+    /// Frame that is leaving, and the number of its bytes that have left.
+    leaving: Option<(Outgoing, usize)>,
+    last_frame: Instant,
+    /// Time by which the device must be logged in; `None` while it is.
+    login_by: Option<Instant>,
+}
+
+impl<'p> Connection<'p> {
+    /// Begins a session. Returns `None` if the service has ended.
+    pub(super) async fn open(parts: &'p Parts, network: Network, device: u64) -> Option<Connection<'p>> {
+        let (number, now) = (NEXT.fetch_add(1, Ordering::Relaxed), parts.clock.now());
+        let (conn, origin) = (ConnId::of_call(number), Origin { network, connection: ConnKey::Channel(number) });
+        let connection = Connection {
+            parts,
+            conn,
+            end: Some(parts.turns.reserve().await.ok()?),
+            frames: parts.replies.expect(conn, network, true, SERIAL_FRAMES_MAX).frames,
+            is_closed: false,
+            preface: &PREFACE,
+            splitter: Splitter::new(Codec::Samira2),
+            received: Vec::new(),
+            open: 0,
+            replies: VecDeque::new(),
+            events: VecDeque::new(),
+            leaving: None,
+            last_frame: now,
+            login_by: Some(now + SERIAL_LOGIN_PATIENCE),
+        };
+        parts
+            .turns
+            .send(Turn { events: vec![Event::LineOpened { conn, origin, device }], ..Turn::default() })
+            .await
+            .ok()?;
+        Some(connection)
+    }
+
+    /// Moment at which the connection ends for silence, or for want of a login.
+    pub(super) fn deadline(&self) -> Instant {
+        self.login_by.unwrap_or(self.last_frame + Duration::from_millis(SILENCE_MS_MAX))
+    }
+
+    /// Passes whole frames to the service. Returns `None` if the bytes are no frames, or too many.
+    pub(super) async fn handle_bytes(&mut self, bytes: &[u8]) -> Option<()> {
+        let (preface, bytes) = bytes.split_at(self.preface.len().min(bytes.len()));
+        self.preface = self.preface.strip_prefix(preface)?;
+        if !preface.is_empty() && self.preface.is_empty() {
+            self.leaving = Some((Outgoing::reply(self.conn, PREFACE.into()), 0));
+        }
+        self.received.extend(bytes);
+        while let Some(len) = self.splitter.push(&self.received).ok()? {
+            self.open = Some(self.open + 1).filter(|open| *open <= PIPELINE_MAX)?;
+            self.last_frame = self.parts.clock.now();
+            // The service overwrites the buffer that it gets, which may hold a token.
+            let rest = self.received.split_off(len);
+            let bytes = std::mem::replace(&mut self.received, rest);
+            let events = vec![Event::Frame { conn: self.conn, range: 0..len }];
+            self.parts.turns.send(Turn { bytes, events, ..Turn::default() }).await.ok()?;
+        }
+        Some(())
+    }
+
+    /// Waits for a frame of the service or for its end, and notes either. Returns `None` at once if it takes none now.
+    pub(super) async fn next_frame(&mut self) -> Option<()> {
+        if self.is_closed || self.events.len() >= SERIAL_FRAMES_MAX {
+            return None;
+        }
+        let Some(frame) = self.frames.recv().await else {
+            self.is_closed = true;
+            return Some(());
+        };
+        match frame.logged_in {
+            Some(true) => self.login_by = None,
+            Some(false) => _ = self.login_by.get_or_insert(self.parts.clock.now() + SERIAL_LOGIN_PATIENCE),
+            None => {}
+        }
+        if frame.close {
+            // A device that was logged out receives nothing more. Any other finds these events again by its cursor.
+            self.events.clear();
+        }
+        if frame.kind == OutgoingKind::Reply { &mut self.replies } else { &mut self.events }.push_back(frame);
+        Some(())
+    }
+
+    /// Takes the bytes for the next packet. A frame counts against the bounds of memory until its last byte is taken.
+    pub(super) fn next_piece(&mut self) -> Vec<u8> {
+        let mut piece = Vec::new();
+        // The preface waits for the welcome, and saves a packet so.
+        if self.replies.is_empty()
+            && self.events.is_empty()
+            && self.leaving.as_ref().is_some_and(|(_, left)| *left == 0)
+        {
+            return piece;
+        }
+        while piece.len() < LINE_PIECE_BYTES_MAX
+            && let Some((frame, left)) = self.leaving.take().or_else(|| Some((self.next_to_leave()?, 0)))
+        {
+            let end = frame.bytes.len().min(left + LINE_PIECE_BYTES_MAX - piece.len());
+            piece.extend(&frame.bytes[left..end]);
+            if end < frame.bytes.len() {
+                self.leaving = Some((frame, end));
+            } else if frame.kind != OutgoingKind::Reply {
+                self.parts.replies.taken(self.conn, end);
+            }
+        }
+        piece
+    }
+
+    fn next_to_leave(&mut self) -> Option<Outgoing> {
+        self.replies
+            .pop_front()
+            .inspect(|_| self.open = self.open.saturating_sub(1))
+            .or_else(|| self.events.pop_front())
+    }
+}
+
+impl Drop for Connection<'_> {
+    fn drop(&mut self) {
+        self.parts.replies.forget(self.conn);
+        if let Some(end) = self.end.take() {
+            end.send(Turn { events: vec![Event::Closed { conn: self.conn }], ..Turn::default() });
+        }
+    }
+}
