@@ -16,6 +16,7 @@
 //! * [`legacy_page`]: the chat page of the legacy client, which remembers only a count of messages.
 //! * [`grpc`]: calls over gRPC, in the packages of both dialects.
 //! * [`device`]: a person's device, on the client library.
+//! * [`board`]: a microcontroller in QEMU.
 //! * [`desktop`], [`speech`]: the real desktop client on a screen in memory, and a screen reader beside it.
 //! * [`terminal`], [`python`]: a terminal for a program, and the clients in Python.
 //! * [`origin`]: connections from several addresses of this machine.
@@ -31,6 +32,7 @@
 //! with a deadline.
 
 pub mod bench;
+pub mod board;
 pub mod chaos;
 pub mod clock;
 pub mod cluster;

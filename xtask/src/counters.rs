@@ -138,7 +138,7 @@ fn llvm_cov(command: &str) -> Result<Command> {
 }
 
 /// A command of the LLVM tools that come with the compiler, and so can read its counters.
-fn tool(name: &str) -> Result<Command> {
+pub(crate) fn tool(name: &str) -> Result<Command> {
     let output = Command::new("rustc").args(["--print", "target-libdir"]).current_dir(root()).output();
     let output = output.context("cannot run rustc")?;
     let libraries = PathBuf::from(String::from_utf8(output.stdout)?.trim());

@@ -11,9 +11,11 @@ mod cluster;
 mod counters;
 mod coverage;
 mod dist;
+mod firmware;
 mod fuzz;
 mod processor;
 mod set_up;
+mod size;
 mod steps;
 mod system;
 mod test;
@@ -47,6 +49,12 @@ enum Task {
     Siege(cargo::Handed),
     /// Restart every node of a local cluster, one after the other, and measure what people notice
     Rolling(cargo::Handed),
+    /// Build the sensor for every board, or run it in QEMU against a cluster
+    Firmware(firmware::Args),
+    /// Measure flash, RAM and stack on microcontrollers, and look for panics there
+    Size(size::Args),
+    /// Run the tests of codec and sessions in Miri, with nightly Rust
+    Miri,
     /// Make packages with static programs, a systemd unit, man pages and completions
     Dist(dist::Args),
     /// Set up what a fresh machine needs, then run every check and test
@@ -83,6 +91,9 @@ fn command() -> Result<()> {
         Some(Task::Rolling(cargo::Handed { args })) => {
             cargo::hand_over("bench", true, [vec!["rolling".into()], args].concat())
         }
+        Some(Task::Firmware(args)) => firmware::run(&args),
+        Some(Task::Size(args)) => size::run(&args),
+        Some(Task::Miri) => firmware::miri(),
         Some(Task::Dist(args)) => dist::run_dist(&args),
         Some(Task::Test(args)) => test::run(&args),
         Some(Task::Coverage(args)) => coverage::run(&args),

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 
 use crate::cargo::{cargo, root};
 use crate::steps::{heading, step};
-use crate::system::{DESKTOP, MACHINES, PYTHON, SCREEN, SPEECH};
+use crate::system::{BOARDS, DESKTOP, MACHINES, PYTHON, SCREEN, SPEECH};
 
 /// The microcontroller that `wire` is built for: a Cortex-M4F, without an operating system.
 pub(crate) const BARE_METAL: &str = "thumbv7em-none-eabihf";
@@ -27,7 +27,7 @@ const PYTHON_VERSIONS: &str = "import sys, importlib.metadata as there\n\
 /// Installs everything that is missing, and returns the search path with the tools.
 pub(crate) fn set_up() -> Result<OsString> {
     heading("set-up");
-    rustup_add("target", BARE_METAL, |installed| installed == BARE_METAL)?;
+    boards()?;
     for component in ["rustfmt", "clippy", "llvm-tools"] {
         rustup_add("component", component, |installed| installed.starts_with(component))?;
     }
@@ -45,6 +45,15 @@ pub(crate) fn set_up() -> Result<OsString> {
     tools.pop();
     let path = std::env::var_os("PATH").unwrap_or_default();
     Ok(std::env::join_paths(std::iter::once(tools).chain(std::env::split_paths(&path)))?)
+}
+
+/// Installs the targets, tools and emulator for microcontrollers.
+pub(crate) fn boards() -> Result<()> {
+    for (target, _) in rig::firmware::TARGETS {
+        rustup_add("target", target, |installed| installed == target)?;
+    }
+    rustup_add("component", "llvm-tools", |installed| installed.starts_with("llvm-tools"))?;
+    BOARDS.require()
 }
 
 /// Installs a tool with cargo, unless this version is there, and returns its path. `ask` makes it print its version.

@@ -76,6 +76,15 @@ pub(crate) const SPEECH: Needs = Needs {
 pub(crate) const MACHINES: Needs =
     Needs { who: "the tests of separate machines need", things: &[(Sign::Program("ip"), "iproute2")] };
 
+/// An emulator of microcontrollers, and a C compiler for them.
+pub(crate) const BOARDS: Needs = Needs {
+    who: "the firmware needs",
+    things: &[
+        (Sign::Program("qemu-system-arm"), "qemu-system-arm"),
+        (Sign::Program("arm-none-eabi-gcc"), "gcc-arm-none-eabi"),
+    ],
+};
+
 /// Python with virtual environments. The packages inside the environment are installed separately.
 pub(crate) const PYTHON: Needs = Needs {
     who: "the tests with clients in Python need",
@@ -228,7 +237,7 @@ mod tests {
     #[test]
     fn each_package_stands_in_one_place() {
         // The method `dedup` removes only neighbours.
-        for needs in [&DESKTOP, &SCREEN, &SPEECH, &MACHINES, &PYTHON, &FOR_X86_64, &FOR_AARCH64, &EMULATORS] {
+        for needs in [&DESKTOP, &SCREEN, &SPEECH, &MACHINES, &BOARDS, &PYTHON, &FOR_X86_64, &FOR_AARCH64, &EMULATORS] {
             let mut packages: Vec<_> = needs.things.iter().map(|(_, package)| *package).collect();
             packages.dedup();
             let count = packages.len();

@@ -11,7 +11,7 @@ use crate::cargo::{cargo, root};
 use crate::counters::{self, Coverage};
 use crate::set_up::{BARE_METAL, set_up, tool};
 use crate::steps::{heading, step};
-use crate::tidy;
+use crate::{firmware, size, tidy};
 
 /// Version of the program that checks libraries against `deny.toml`.
 const CARGO_DENY: &str = "0.22.2";
@@ -40,7 +40,10 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let bare = ["build", "--package", "wire", "--no-default-features", "--locked", "--target", BARE_METAL];
     step("wire without std or an allocator", cargo().args(bare))?;
     step("wire without std", cargo().args(bare).args(["--features", "alloc"]))?;
+    heading("size on microcontrollers");
+    size::run(&size::Args::default())?;
     if !args.quick {
+        firmware::lint()?;
         let mut doc = cargo();
         doc.args(["doc", "--workspace", "--no-deps", "--document-private-items", "--locked"]);
         doc.env("RUSTDOCFLAGS", "--deny warnings");

@@ -1,0 +1,76 @@
+/* Samira's device layer on a serial line, for processors of 32 bits. docs/embedded.md is its guide.
+ *
+ * After each input or command: call samira_poll until it returns false, then write what samira_transmit returns.
+ * Nothing here allocates, blocks or reads a clock. No pointer may be null, and one thread at a time uses a device.
+ * Times are milliseconds on any clock that does not go back. */
+#ifndef SAMIRA_H
+#define SAMIRA_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+typedef struct { uint64_t opaque[144]; } samira_device;
+
+/* Three separate buffers, which belong to the device from samira_start on. */
+typedef struct {
+    uint8_t *receive;  size_t receive_bytes;  /* at least 512 */
+    uint8_t *transmit; size_t transmit_bytes; /* at least 64 */
+    uint8_t *record;   size_t record_bytes;   /* the last record or zeros: 88 bytes, and the unanswered messages */
+} samira_buffers;
+
+/* Results of commands. */
+enum { SAMIRA_OK, SAMIRA_LIMIT_EXCEEDED, SAMIRA_FULL, SAMIRA_OFFLINE, SAMIRA_BAD_TEXT };
+
+/* Kinds of events, with the fields that they set. */
+enum {
+    SAMIRA_STORE,   /* bytes: store all or none of them, then call samira_stored */
+    SAMIRA_CONNECT, /* detail: number of losses so far, which chooses the next address */
+    SAMIRA_ONLINE,
+    SAMIRA_MESSAGE, /* conversation, number, sender, time_ms; bytes: UTF-8 without a zero; detail: whole length if cut */
+    SAMIRA_FETCHED, /* as SAMIRA_MESSAGE */
+    SAMIRA_SENT,    /* conversation, number */
+    SAMIRA_REFUSED, /* detail: error code */
+    SAMIRA_UNSURE,  /* detail: number of dropped messages */
+    SAMIRA_LOST,    /* detail: the node's error code, or 0 */
+    SAMIRA_REVOKED
+};
+
+typedef struct {
+    uint32_t kind, detail;
+    uint64_t conversation, number, sender, time_ms;
+    const uint8_t *bytes; size_t len; /* valid until the next call for this device */
+} samira_event;
+
+/* Starts a device with the text of `chat devices add`. No other function may be called unless this returned SAMIRA_OK. */
+uint32_t samira_start(samira_device *device, const char *key, const samira_buffers *buffers, uint32_t random);
+
+/* Takes bytes from the port and returns how many; at least one after samira_poll has returned false. */
+size_t samira_receive(samira_device *device, const uint8_t *bytes, size_t len, uint64_t now);
+bool samira_poll(samira_device *device, uint64_t now, samira_event *event);
+/* Returns the number of bytes to write to the port. They are valid until the next call for this device. */
+size_t samira_transmit(samira_device *device, uint64_t now, const uint8_t **bytes);
+/* Time for the next poll; UINT64_MAX during sleep. */
+uint64_t samira_deadline(const samira_device *device);
+void samira_stored(samira_device *device);
+void samira_closed(samira_device *device);
+
+/* Queues a text for a conversation or, if that is 0, for a user name. */
+uint32_t samira_send(samira_device *device, uint64_t conversation, const char *name, const char *text);
+uint32_t samira_mark(samira_device *device, uint64_t conversation, uint64_t number);
+uint32_t samira_fetch(samira_device *device, uint64_t conversation, uint64_t number, uint64_t offset, uint64_t now);
+/* A number of the program, stored together with the messages. */
+uint64_t samira_note(const samira_device *device);
+void samira_set_note(samira_device *device, uint64_t note);
+bool samira_is_idle(const samira_device *device);
+void samira_sleep(samira_device *device);
+void samira_wake(samira_device *device);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

@@ -1,0 +1,162 @@
+//! The functions of `samira.h`, which says what each does and what its caller promises.
+#![no_std]
+
+use core::ffi::{CStr, c_char};
+use core::mem::MaybeUninit;
+use core::slice;
+
+use wire::device::{Buffers, Endpoint, Event, Key, Loss, Refusal, Sealed, To};
+use wire::time::Millis;
+use wire::v2::item::Message;
+
+type Device = Sealed<'static>;
+
+const _: () = assert!(size_of::<Device>() <= 144 * 8 && align_of::<Device>() <= 8, "`samira_device` holds a device");
+
+const BAD_TEXT: u32 = 4;
+
+#[repr(C)]
+struct Buffer(*mut u8, usize);
+
+#[repr(C)]
+struct CEvent {
+    kind: u32,
+    detail: u32,
+    conversation: u64,
+    number: u64,
+    sender: u64,
+    time_ms: u64,
+    bytes: *const u8,
+    len: usize,
+}
+
+fn result(result: Result<(), Refusal>) -> u32 {
+    match result {
+        Ok(()) => 0,
+        Err(Refusal::LimitExceeded) => 1,
+        Err(Refusal::Full) => 2,
+        Err(Refusal::Offline) => 3,
+    }
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn samira_start(
+    device: &mut MaybeUninit<Device>,
+    key: *const c_char,
+    buffers: &[Buffer; 3],
+    random: u32,
+) -> u32 {
+    // SAFETY: the key ends with a zero.
+    let Some(key) = Key::parse(unsafe { CStr::from_ptr(key) }.to_bytes()) else { return BAD_TEXT };
+    // SAFETY: the buffers are separate, and belong to the device from now on.
+    let [receive, transmit, record] = buffers.each_ref().map(|one| unsafe { slice::from_raw_parts_mut(one.0, one.1) });
+    result(Sealed::new(&key, Buffers { receive, transmit, record }, random).map(|started| _ = device.write(started)))
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn samira_receive(device: &mut Device, bytes: *const u8, len: usize, now: u64) -> usize {
+    // SAFETY: the caller has so many bytes there.
+    device.handle_bytes(unsafe { slice::from_raw_parts(bytes, len) }, Millis::from_ms(now))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_poll(device: &mut Device, now: u64, out: &mut MaybeUninit<CEvent>) -> bool {
+    let Some(event) = device.poll(Millis::from_ms(now)) else { return false };
+    let Message { mut conversation, mut number, sender, time_ms, text, length, .. } = device.message();
+    let (kind, detail) = match event {
+        Event::Store => (0, 0),
+        Event::Connect { attempt } => (1, attempt),
+        Event::Online => (2, 0),
+        Event::Message => (3, length as u32),
+        Event::Fetched => (4, length as u32),
+        Event::Sent { conversation: into, number: under } => {
+            (conversation, number) = (into, under);
+            (5, 0)
+        }
+        Event::Refused(code) => (6, code.into()),
+        Event::Unsure(count) => (7, count),
+        Event::Lost(Loss::Refused(code)) => (8, code.into()),
+        Event::Lost(_) => (8, 0),
+        Event::Revoked => (9, 0),
+    };
+    let bytes = if matches!(event, Event::Store) { device.record() } else { text.as_bytes() };
+    out.write(CEvent { kind, detail, conversation, number, sender, time_ms, bytes: bytes.as_ptr(), len: bytes.len() });
+    true
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_transmit(device: &mut Device, now: u64, out: &mut MaybeUninit<*const u8>) -> usize {
+    let bytes = device.poll_transmit(Millis::from_ms(now));
+    out.write(bytes.as_ptr());
+    bytes.len()
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_deadline(device: &Device) -> u64 {
+    device.poll_timeout().map_or(u64::MAX, Millis::as_ms)
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_stored(device: &mut Device) {
+    device.stored();
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_closed(device: &mut Device) {
+    device.handle_closed();
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn samira_send(
+    device: &mut Device,
+    conversation: u64,
+    name: *const c_char,
+    text: *const c_char,
+) -> u32 {
+    // SAFETY: both texts end with a zero.
+    let [Ok(name), Ok(text)] = [name, text].map(|one| unsafe { CStr::from_ptr(one) }.to_str()) else { return BAD_TEXT };
+    result(device.send(if conversation == 0 { To::Name(name) } else { To::Conversation(conversation) }, text))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_mark(device: &mut Device, conversation: u64, number: u64) -> u32 {
+    result(device.mark(conversation, number))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_fetch(device: &mut Device, conversation: u64, number: u64, offset: u64, now: u64) -> u32 {
+    result(device.fetch(conversation, number, offset, Millis::from_ms(now)))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_note(device: &Device) -> u64 {
+    device.state().note
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_set_note(device: &mut Device, note: u64) {
+    device.set_note(note);
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_is_idle(device: &Device) -> bool {
+    device.is_idle()
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_sleep(device: &mut Device) {
+    device.sleep();
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn samira_wake(device: &mut Device) {
+    device.wake();
+}
+
+/// Leaves a defect to the watchdog. No bytes of a peer lead here.
+#[panic_handler]
+fn halt(_: &core::panic::PanicInfo<'_>) -> ! {
+    loop {
+        core::hint::spin_loop();
+    }
+}

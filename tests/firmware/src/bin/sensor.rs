@@ -1,0 +1,83 @@
+//! A sensor that chats. It sends a reading to alice every second, prints what it receives, and answers `!status`.
+#![no_std]
+#![no_main]
+
+use core::fmt::Write;
+
+use board::{Flash, println};
+use heapless::String;
+use wire::device::{Buffers, Event, Journal, Key, Sealed, To, blocking};
+use wire::time::Millis;
+use wire::v2::item::Message;
+
+/// Milliseconds from one reading to the next.
+const READING_MS: u64 = 1000;
+
+/// Unanswered messages at which the readings pause, so that an answer to a person still finds room.
+const UNANSWERED_MAX: u32 = 20;
+
+board::entry!(main);
+
+fn main() -> ! {
+    let mut uart = board::start();
+    let (mut receive, mut transmit, mut record) = ([0; 2048], [0; 2048], [0; 2048]);
+    let Some(key) = Key::parse(board::read_file(c"key.txt", &mut receive)) else { stop("key.txt holds no key") };
+    let Some(flash) = Flash::open() else { stop("flash.bin cannot be opened") };
+    let Ok(mut journal) = Journal::open(flash, 0..Flash::BYTES, &mut record) else { stop("the flash has failed") };
+    let buffers = Buffers { receive: &mut receive, transmit: &mut transmit, record: &mut record };
+    let Ok(device) = &mut Sealed::new(&key, buffers, 0) else { stop("a buffer is too small") };
+    println!("start after {} readings, {} unanswered", device.state().note, device.state().unanswered);
+
+    let (mut next_reading, mut how) = (Millis::from_ms(READING_MS), "missed");
+    loop {
+        let now = Millis::from_ms(board::now_ms());
+        match blocking::poll(device, &mut uart, &mut journal, now) {
+            Ok(Some(Event::Message)) => handle_message(device, how),
+            Ok(Some(event)) => {
+                match event {
+                    Event::Online => how = "received",
+                    Event::Lost(_) => how = "missed",
+                    _ => {}
+                }
+                println!("{event:?}");
+            }
+            Ok(None) if now >= next_reading => {
+                next_reading = now.after(READING_MS);
+                send_reading(device, now);
+            }
+            Ok(None) => board::pause(),
+            Err(_) => stop("the flash has failed"),
+        }
+    }
+}
+
+fn send_reading(device: &mut Sealed<'_>, now: Millis) {
+    let (count, mut text) = (device.state().note + 1, String::<64>::new());
+    // The clock is the one thing that an emulated board can measure.
+    if device.state().unanswered < UNANSWERED_MAX
+        && write!(text, "reading {count}: up for {} ms", now.as_ms()).is_ok()
+        && device.send(To::Name("alice"), &text).is_ok()
+    {
+        device.set_note(count);
+    }
+}
+
+fn handle_message(device: &mut Sealed<'_>, how: &str) {
+    let Message { conversation, number, sender, text, length, .. } = device.message();
+    println!("{how} from user {sender}, {} bytes: {text:.40}", length.max(text.len() as u64));
+    if text == "!status" {
+        let (mut answer, stack) = (String::<64>::new(), board::stack_bytes().unwrap_or(0));
+        if write!(answer, "status: {} readings, stack {stack}", device.state().note).is_err()
+            || device.send(To::Conversation(conversation), &answer).is_err()
+        {
+            println!("no room for an answer");
+        }
+    }
+    // A mark that finds no room is covered by the next one.
+    let _ = device.mark(conversation, number);
+}
+
+fn stop(why: &str) -> ! {
+    println!("{why}");
+    board::exit(1)
+}

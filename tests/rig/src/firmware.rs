@@ -1,0 +1,71 @@
+//! Programs for boards: their builds, and QEMU. A function that fails has let the compiler print the reason.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, ensure};
+
+/// Target of QEMU's lm3s6965evb, a Cortex-M3.
+pub const EMULATED: &str = "thumbv7m-none-eabi";
+
+/// All targets, each with the machine of QEMU that runs its programs: Cortex-M4F, Cortex-M3, Pi Pico and ESP32-C3.
+pub const TARGETS: [(&str, Option<&str>); 4] = [
+    ("thumbv7em-none-eabihf", Some("mps2-an386")),
+    (EMULATED, Some("lm3s6965evb")),
+    ("thumbv6m-none-eabi", None),
+    ("riscv32imc-unknown-none-elf", None),
+];
+
+/// Root of the repository.
+#[must_use]
+pub fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate lies in tests/rig")
+}
+
+/// Directory of the firmware's sources.
+#[must_use]
+pub fn sources() -> PathBuf {
+    root().join("tests/firmware")
+}
+
+/// Directory of everything that is built for boards.
+#[must_use]
+pub fn output() -> PathBuf {
+    root().join("target/firmware")
+}
+
+/// A command of cargo for the crate in `directory`, without the flags and counters of the build around it.
+#[must_use]
+pub fn cargo(directory: &Path) -> Command {
+    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.current_dir(directory).env("CARGO_TARGET_DIR", output());
+    command.env_remove("RUSTC_WORKSPACE_WRAPPER").env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
+    command
+}
+
+/// Builds the crate in `directory` with further arguments of cargo, and returns the directory of the results.
+pub fn build(directory: &Path, target: &str, arguments: &[&str]) -> Result<PathBuf> {
+    let status = cargo(directory).args(["build", "--quiet", "--release", "--target", target]).args(arguments).status();
+    ensure!(status.context("cannot run cargo")?.success(), "{} does not build for {target}", directory.display());
+    Ok(output().join(target).join("release"))
+}
+
+/// Builds the static library, links the program in C with it, and returns that program.
+pub fn build_in_c() -> Result<PathBuf> {
+    let built = build(&sources(), EMULATED, &["--locked", "--package", "samira"])?;
+    let mut gcc = Command::new("arm-none-eabi-gcc");
+    gcc.current_dir(sources().join("c")).args(["-mcpu=cortex-m3", "-mthumb", "-Os", "-Wall", "-Wextra", "-Werror"]);
+    gcc.args(["-ffreestanding", "-nostdlib", "-Wl,--gc-sections,-z,noexecstack", "-Techo.ld", "echo.c"]);
+    let status = gcc.arg(built.join("libsamira.a")).arg("-o").arg(built.join("echo")).status();
+    ensure!(status.context("cannot run arm-none-eabi-gcc")?.success(), "echo.c does not build");
+    Ok(built.join("echo"))
+}
+
+/// A command that runs `program`, with `serial` at its UART and the files in `directory`.
+#[must_use]
+pub fn qemu(machine: &str, program: &Path, serial: &str, directory: &Path) -> Command {
+    let mut command = Command::new("qemu-system-arm");
+    command.args(["-machine", machine, "-display", "none", "-monitor", "none", "-nic", "none", "-semihosting"]);
+    command.args(["-serial", serial, "-kernel"]).arg(program).current_dir(directory).stdin(Stdio::null());
+    command
+}

@@ -1,0 +1,129 @@
+//! One board in QEMU, and the nodes that serve it.
+
+use std::fs::{self, File};
+use std::io;
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+use std::thread;
+
+use tempfile::TempDir;
+
+use crate::cluster::{Cluster, Node, program, run_to_end};
+use crate::device::link;
+use crate::{Running, read_some, wait_for, wait_until};
+
+/// Starts nodes that each take serial lines over TCP.
+#[must_use]
+pub fn cluster(count: usize) -> Cluster {
+    Cluster::start_prepared(count, |node| node.args.extend(["--serial".into(), "tcp:127.0.0.1:0".into()]))
+}
+
+/// Address for lines, from the node's log.
+#[must_use]
+pub fn line_address(node: &Node) -> SocketAddr {
+    wait_for("the address for lines", || {
+        node.printed().rsplit_once("boards are served at tcp:")?.1.split(['\n', '"']).next()?.parse().ok()
+    })
+}
+
+/// Runs `chat` as the account `sensor`, with its profile in `directory`, and returns the output.
+pub fn chat(node: &Node, directory: &Path, arguments: &[&str]) -> String {
+    let mut command = program("chat");
+    command.env("SAMIRA_PASSWORD", "sensor").arg("--data-dir").arg(directory.join("sensor"));
+    if arguments[0] == "signup" {
+        command.args(["--connect", &link(node).to_string()]);
+    }
+    let output = run_to_end(command.args(["--timeout", "1m"]).args(arguments));
+    assert!(output.status.success(), "chat {arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).expect("text")
+}
+
+/// Makes the account `sensor`, and returns the key of a board for it.
+#[must_use]
+pub fn provision(node: &Node, directory: &Path) -> String {
+    chat(node, directory, &["signup", "sensor"]);
+    chat(node, directory, &["devices", "add", "sensor"])
+}
+
+/// A board with its key and its flash, switched on or off.
+pub struct Board {
+    qemu: Option<Running>,
+    /// Directory with `key.txt`, the flash and the console.
+    pub directory: TempDir,
+}
+
+impl Board {
+    /// Makes a board for the new account `sensor`.
+    #[must_use]
+    pub fn provisioned(node: &Node) -> Self {
+        let directory = tempfile::tempdir().expect("a directory");
+        fs::write(directory.path().join("key.txt"), provision(node, directory.path())).expect("room for a key");
+        Self { qemu: None, directory }
+    }
+
+    /// Starts a program. Its UART leads to the first of these nodes that is alive.
+    pub fn switch_on<'n>(&mut self, program: &Path, nodes: impl IntoIterator<Item = &'n Node>) {
+        self.switch_off();
+        let cable = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let serial = format!("tcp:{},nodelay=on", cable.local_addr().expect("it is bound"));
+        let addresses: Vec<_> = nodes.into_iter().map(line_address).collect();
+        thread::spawn(move || relay(cable.accept()?.0, &addresses));
+        let console = File::options().create(true).append(true).open(self.console()).expect("a console");
+        let mut qemu = rig::firmware::qemu("lm3s6965evb", program, &serial, self.directory.path());
+        qemu.stderr(console.try_clone().expect("a free file")).stdout(console);
+        self.qemu = Some(Running(rig::child::spawn(&mut qemu).expect("QEMU is there: cargo xtask firmware")));
+    }
+
+    /// Cuts the power, whatever the board is doing.
+    pub fn switch_off(&mut self) {
+        self.qemu = None;
+    }
+
+    /// Everything that the board has printed since it was made.
+    #[must_use]
+    pub fn printed(&self) -> String {
+        fs::read_to_string(self.console()).unwrap_or_default()
+    }
+
+    /// Waits until the board has printed this text.
+    pub fn wait_printed(&self, text: &str) {
+        wait_until(text, || self.printed().contains(text));
+    }
+
+    fn console(&self) -> PathBuf {
+        self.directory.path().join("console.txt")
+    }
+}
+
+impl Drop for Board {
+    fn drop(&mut self) {
+        if thread::panicking() {
+            eprintln!("the board has printed:\n{}", self.printed());
+        }
+    }
+}
+
+/// Does the work of a serial device server with several addresses, until the board is gone. It knows nothing of the bytes,
+/// and loses those that come between two nodes.
+fn relay(mut board: TcpStream, addresses: &[SocketAddr]) -> io::Result<()> {
+    board.set_nodelay(true)?;
+    let (line, mut bytes) = (Arc::new(Mutex::new(None::<TcpStream>)), [0; 256]);
+    loop {
+        let len = read_some(&mut board, &mut bytes).unwrap_or(0);
+        let mut node = line.lock().expect("nothing panics with it");
+        if len == 0 {
+            return node.take().map_or(Ok(()), |node| node.shutdown(Shutdown::Both));
+        }
+        if node.is_none() {
+            let (mut from, mut to, line) = (TcpStream::connect(addresses)?, board.try_clone()?, line.clone());
+            from.set_nodelay(true)?;
+            *node = Some(from.try_clone()?);
+            thread::spawn(move || {
+                let _ended = io::copy(&mut from, &mut to);
+                line.lock().expect("nothing panics with it").take();
+            });
+        }
+        let _lost = node.as_mut().map(|node| io::Write::write_all(node, &bytes[..len]));
+    }
+}

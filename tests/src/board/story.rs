@@ -1,0 +1,128 @@
+//! The sensor, a person and three nodes, through a failover, resets and a crowd. Both sides are printed.
+
+use client_fltk::command::Command;
+use client_fltk::model::Target;
+use rig::firmware;
+use wire::codec::Codec;
+use wire::limits::{MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};
+use wire::v2::{Request, request};
+
+use super::emulated::{self, Board};
+use crate::device::Device;
+use crate::v2_client::Client;
+use crate::{oracle, wait_until};
+
+/// Bytes of RAM that the sensor may use, less its few static ones. Its buffers are on the stack.
+const STACK_BYTES_MAX: usize = (12 << 10) - 64;
+
+const STRANGERS: usize = 40;
+
+struct Stage {
+    alice: Device,
+    board: Board,
+    /// Bytes of the board's console, and messages of alice, that were printed.
+    shown: (usize, usize),
+}
+
+impl Stage {
+    fn wait(&mut self, what: &str, holds: impl Fn(&Self) -> bool) {
+        wait_until(what, || {
+            self.alice.turn();
+            let (holds, console) = (holds(self), self.board.printed());
+            let whole = console.rfind('\n').map_or(0, |at| at + 1);
+            console[self.shown.0..whole].lines().for_each(|line| println!("board | {line}"));
+            self.alice.received[self.shown.1..].iter().for_each(|(.., text)| println!("{:50}alice | {text:.40}", ""));
+            self.shown = (whole, self.alice.received.len());
+            holds
+        });
+    }
+
+    fn seen(&self, beginning: &str) -> usize {
+        self.alice.received.iter().filter(|(.., text)| text.starts_with(beginning)).count()
+    }
+
+    fn wait_more(&mut self, beginning: &str, more: usize) {
+        let count = self.seen(beginning) + more;
+        self.wait(beginning, |stage| stage.seen(beginning) >= count);
+    }
+
+    fn say(&mut self, text: &str) {
+        self.alice.send(Command::Send { to: Target::Username("sensor".into()), text: text.into() });
+    }
+
+    fn printed(&self, text: &str) -> usize {
+        self.board.printed().matches(text).count()
+    }
+}
+
+/// Plays the story, and checks the databases at its end.
+///
+/// # Panics
+/// When a promise is broken.
+pub fn play() {
+    let built = firmware::build(&firmware::sources(), firmware::EMULATED, &["--locked", "--bin", "sensor"]);
+    let (sensor, cluster) = (built.expect("the firmware builds").join("sensor"), emulated::cluster(3));
+    let board = Board::provisioned(&cluster.nodes[0]);
+    let mut alice = Device::signed_up(&board.directory.path().join("alice"), &cluster.nodes[0], "alice");
+    alice.ask_until_reached(&Command::ViewLimit(VIEW_LIMIT_MAX.into()));
+    let mut stage = Stage { alice, board, shown: (0, 0) };
+
+    println!("== alice writes, and then the board starts at the leader");
+    stage.say("good morning");
+    stage.alice.wait_written();
+    let leader = &cluster.nodes[cluster.leader()];
+    stage.board.switch_on(&sensor, [leader].into_iter().chain(&cluster.nodes));
+    stage.wait_more("reading", 2);
+    stage.say("!status");
+    stage.wait_more("status", 1);
+    assert_eq!((stage.printed("missed from"), stage.printed("good morning")), (1, 1));
+
+    println!("== the leader is killed");
+    leader.kill();
+    stage.wait("the board at another node", |stage| stage.printed("Online") > 1);
+    stage.wait_more("reading", 2);
+
+    println!("== the power is cut, and alice asks meanwhile");
+    stage.board.switch_off();
+    stage.say("!status");
+    stage.alice.wait_written();
+    println!("== the board starts without its cable, and is reset with readings that nobody has answered");
+    let losses = stage.printed("Lost");
+    stage.board.switch_on(&sensor, []);
+    stage.wait("the board to call in vain", |stage| stage.printed("Lost") > losses);
+    stage.board.switch_on(&sensor, cluster.running());
+    stage.wait_more("status", 1);
+
+    println!("== a message of 64 KiB, and {STRANGERS} strangers at once");
+    let address = cluster.running().next().expect("two are left").address();
+    let stranger =
+        |number| Client::logged_in(address, Codec::Samira2, &format!("stranger{number}")).expect("an account");
+    let mut strangers: Vec<_> = (0..STRANGERS).map(stranger).collect();
+    let (losses, longest) = (stage.printed("Lost"), "x".repeat(MESSAGE_TEXT_BYTES_MAX));
+    stage.say(&longest);
+    for (number, stranger) in strangers.iter_mut().enumerate() {
+        let text = &format!("knock {}", if number % 10 == 0 { &longest[6..] } else { "twice" });
+        let send = request::Send { username: "sensor", text, seq: stranger.take_seq(), ..Default::default() };
+        stranger.send(Request::Send(send)).expect("the node reads");
+    }
+    stage.wait("all strangers", |stage| stage.printed("knock") >= STRANGERS);
+    stage.say("!status");
+    stage.wait_more("status", 1);
+    assert_eq!([stage.printed("knock"), stage.printed("65536 bytes"), stage.printed("Lost")], [STRANGERS, 5, losses]);
+
+    stage.board.switch_off();
+    leader.start(None);
+    cluster.settle();
+    cluster.stop();
+    for node in &cluster.nodes {
+        let messages = oracle::messages(&node.dir);
+        let after = |beginning| messages.iter().filter_map(move |message| message.text.strip_prefix(beginning));
+        let number = |digits: Option<&str>| digits.and_then(|digits| digits.parse::<usize>().ok()).expect("a number");
+        let readings: Vec<_> = after("reading ").map(|rest| number(rest.split(':').next())).collect();
+        let taken = after("status: ").map(|rest| number(rest.split(' ').next())).max();
+        assert!(readings.iter().copied().eq(1..=readings.len()) && Some(readings.len()) >= taken, "{readings:?}");
+        let stacks: Vec<_> = after("status: ").map(|rest| number(rest.rsplit(' ').next())).collect();
+        assert!(stacks.len() == 3 && stacks.iter().all(|bytes| (1..=STACK_BYTES_MAX).contains(bytes)), "{stacks:?}");
+        println!("== {} has {} readings and 3 answers, each once and in order", node.name, readings.len());
+    }
+}

@@ -1,0 +1,67 @@
+//! Programs for a Cortex-M3 with 64 KiB of RAM, in QEMU, against real nodes.
+
+use std::fs;
+
+use client_fltk::command::Command;
+use client_fltk::model::Target;
+use rig::firmware;
+use tests::board::emulated::{self, Board};
+use tests::device::Device;
+use tests::wait_until;
+
+#[test]
+fn every_reading_arrives_once_through_a_failover_resets_and_a_crowd() {
+    tests::board::story::play();
+}
+
+/// Waits until alice has so many messages with this text, her own included.
+fn wait_text(alice: &mut Device, text: &str, count: usize) {
+    wait_until(text, || {
+        alice.turn();
+        alice.received.iter().filter(|(.., received)| received == text).count() == count
+    });
+}
+
+fn say(alice: &mut Device, text: &str) {
+    alice.send(Command::Send { to: Target::Username("sensor".into()), text: text.into() });
+}
+
+#[test]
+fn a_program_in_c_chats_through_a_reset() {
+    let (program, cluster) = (firmware::build_in_c().unwrap(), emulated::cluster(1));
+    let mut board = Board::provisioned(&cluster.nodes[0]);
+    let mut alice = Device::signed_up(&board.directory.path().join("alice"), &cluster.nodes[0], "alice");
+    for text in ["grüß dich", "once more"] {
+        board.switch_on(&program, &cluster.nodes);
+        say(&mut alice, text);
+        wait_text(&mut alice, text, 2);
+    }
+    wait_text(&mut alice, "hello from C", 1);
+    assert_eq!(alice.received.len(), 5);
+}
+
+/// Makes a crate of the guide's blocks. The line before each block ends with the name of its file.
+#[test]
+fn the_guide_builds_a_sensor_that_chats() {
+    let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
+    let mut board = Board::provisioned(&cluster.nodes[0]);
+    let page = fs::read_to_string(firmware::root().join("docs/embedded.md")).unwrap();
+    fs::create_dir(directory.path().join("src")).unwrap();
+    for pair in page.split("```").collect::<Vec<_>>().chunks_exact(2).filter(|pair| !pair[1].starts_with("sh\n")) {
+        let (_, file) =
+            pair[0].strip_suffix("`:\n\n").and_then(|before| before.rsplit_once('`')).expect("a file's name");
+        let code = pair[1].split_once('\n').unwrap().1.replace("../samira", firmware::root().to_str().unwrap());
+        let path = directory.path().join(file);
+        fs::write(&path, fs::read_to_string(&path).unwrap_or_default() + &code).unwrap();
+    }
+    fs::copy(board.directory.path().join("key.txt"), directory.path().join("key.txt")).unwrap();
+    fs::copy(firmware::sources().join("Cargo.lock"), directory.path().join("Cargo.lock")).unwrap();
+    let program = firmware::build(directory.path(), firmware::EMULATED, &[]).unwrap().join("thermometer");
+
+    let mut alice = Device::signed_up(&board.directory.path().join("alice"), &cluster.nodes[0], "alice");
+    board.switch_on(&program, &cluster.nodes);
+    wait_text(&mut alice, "reading 1: 21 degrees", 1);
+    say(&mut alice, "ping");
+    wait_text(&mut alice, "pong", 1);
+    board.wait_printed("says ping");
+}

@@ -1,0 +1,177 @@
+//! The device layer on this machine against a real node: over a terminal, a line over TCP, and a plain stream.
+
+use std::io::{ErrorKind, Read, Write};
+use std::net::TcpStream;
+use std::os::fd::{AsFd, AsRawFd};
+use std::time::Instant;
+
+use tests::board::emulated::{self, chat, line_address, provision};
+use tests::cluster::Cluster;
+use tests::v2_client::Client;
+use tests::{now, terminal, wait_for, wait_until};
+use wire::codec::Codec;
+use wire::device::{Buffers, Device, Endpoint, Event, Key, Loss, Sealed, To};
+use wire::time::Millis;
+use wire::v2::item::Token;
+use wire::v2::{Request, request};
+
+/// A device at a port, which counts the bytes.
+struct Plugged<E, P> {
+    endpoint: E,
+    port: P,
+    began: Instant,
+    /// Length of each write.
+    written: Vec<usize>,
+    read: Vec<u8>,
+}
+
+fn buffers() -> Buffers<'static> {
+    let [receive, transmit, record] = [512; 3].map(|len| vec![0; len].leak());
+    Buffers { receive, transmit, record }
+}
+
+fn sealed(key: &Key) -> Sealed<'static> {
+    Sealed::new(key, buffers(), 0).expect("large buffers")
+}
+
+impl<E: Endpoint<'static>, P: Read + Write + AsFd> Plugged<E, P> {
+    fn new(endpoint: E, port: P) -> Self {
+        rustix::io::ioctl_fionbio(&port, true).expect("an open file");
+        Self { endpoint, port, began: now(), written: Vec::new(), read: Vec::new() }
+    }
+
+    fn now(&self) -> Millis {
+        Millis::from_ms(self.began.elapsed().as_millis() as u64)
+    }
+
+    fn next(&mut self) -> Event {
+        wait_for("an event", || {
+            loop {
+                let (now, mut byte) = (self.now(), [0]);
+                match self.endpoint.poll(now) {
+                    Some(Event::Store) => self.endpoint.device().stored(),
+                    Some(Event::Connect { .. }) => {}
+                    Some(event) => return Some(event),
+                    None => {
+                        let bytes = self.endpoint.poll_transmit(now);
+                        self.port.write_all(bytes).expect("the node reads");
+                        self.written.extend(Some(bytes.len()).filter(|len| *len > 0));
+                        match self.port.read(&mut byte) {
+                            Ok(1) => self.read.extend(&byte[..self.endpoint.handle_bytes(&byte, now)]),
+                            Err(error) if error.kind() == ErrorKind::WouldBlock => return None,
+                            ended => panic!("{ended:?}"),
+                        }
+                    }
+                }
+            }
+        })
+    }
+
+    /// Returns the lengths of the writes since the last call, and the bytes that were read.
+    fn count(&mut self, what: &str) -> (Vec<usize>, Vec<u8>) {
+        let (written, read) = (std::mem::take(&mut self.written), std::mem::take(&mut self.read));
+        println!("{what}: {written:?} written, {} read", read.len());
+        (written, read)
+    }
+
+    /// Sends a note to the own account, wakes up at another port, and counts that and a message of 40 characters.
+    fn measure(&mut self, port: impl Fn() -> P) -> [(Vec<usize>, Vec<u8>); 2] {
+        assert_eq!(self.next(), Event::Online);
+        self.endpoint.device().send(To::Name("sensor"), "first").expect("room");
+        let Event::Sent { conversation, .. } = self.next() else { panic!("not sent") };
+        // The first waking may still bring the note.
+        let [_, waking] = [(); 2].map(|()| {
+            self.count("before");
+            self.endpoint.device().sleep();
+            self.endpoint.device().wake();
+            self.port = port();
+            rustix::io::ioctl_fionbio(&self.port, true).expect("an open file");
+            assert_eq!(self.next(), Event::Online);
+            self.count("waking")
+        });
+        self.endpoint.device().send(To::Conversation(conversation), &"x".repeat(40)).expect("room");
+        assert_eq!(self.next(), Event::Sent { conversation, number: 2 });
+        [waking, self.count("a message")]
+    }
+}
+
+#[test]
+fn a_terminal_is_served_once_it_is_plugged_in_and_until_the_key_is_revoked() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("ttyUSB0");
+    let cluster = Cluster::start_prepared(1, |node| node.args.push(format!("--serial={}:57600", path.display())));
+    let node = &cluster.nodes[0];
+    let key = Key::parse(provision(node, directory.path()).as_bytes()).unwrap();
+    let (mut ours, theirs) = terminal::open();
+    std::os::unix::fs::symlink(std::fs::read_link(format!("/proc/self/fd/{}", theirs.as_raw_fd())).unwrap(), &path)
+        .unwrap();
+    wait_until("the port", || node.printed().contains("ttyUSB0:57600"));
+    ours.write_all(b"boot ROM 1.0\r\n\x03\x13").unwrap();
+    let mut board = Plugged::new(sealed(&key), ours);
+    assert_eq!(board.next(), Event::Online);
+
+    let text = &*(0..1000).map(|number| format!("{number}é")).collect::<String>();
+    let mut stranger = Client::logged_in(node.address(), Codec::Samira2, "stranger").unwrap();
+    stranger.send(Request::Send(request::Send { username: "sensor", text, seq: 1, ..Default::default() })).unwrap();
+    assert_eq!(board.next(), Event::Message);
+    let message = board.endpoint.message();
+    let (conversation, length, mut whole) = (message.conversation, message.length, message.text.to_owned());
+    while (whole.len() as u64) < length {
+        let now = board.now();
+        board.endpoint.fetch(conversation, 1, whole.len() as u64, now).unwrap();
+        assert_eq!(board.next(), Event::Fetched);
+        whole += board.endpoint.message().text;
+    }
+    assert_eq!(whole, text);
+
+    board.endpoint.mark(conversation, 1).unwrap();
+    for text in [" ", "thanks"] {
+        board.endpoint.send(To::Conversation(conversation), text).unwrap();
+    }
+    assert_eq!([board.next(), board.next()], [Event::Refused(200), Event::Sent { conversation, number: 2 }]);
+    std::thread::scope(|scope| {
+        scope.spawn(|| chat(node, directory.path(), &["devices", "revoke", &key.device.to_string()]));
+        assert_eq!(board.next(), Event::Revoked);
+    });
+    board.endpoint.wake();
+    assert_eq!(board.next(), Event::Lost(Loss::Silence));
+}
+
+#[test]
+fn a_line_needs_both_the_link_key_and_the_token() {
+    let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
+    let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
+    let plug = |key| Plugged::new(sealed(&key), TcpStream::connect(line_address(&cluster.nodes[0])).unwrap());
+    let mut stranger = plug(Key { link: [1; 32], ..key });
+    assert_eq!((stranger.next(), stranger.read.len()), (Event::Lost(Loss::Silence), 0));
+    assert_eq!(plug(Key { token: Token([1; 24]), ..key }).next(), Event::Revoked);
+    assert_eq!(plug(key).next(), Event::Online);
+}
+
+#[test]
+fn waking_and_a_short_message_take_few_bytes() {
+    let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
+    let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
+    let port = || TcpStream::connect(line_address(&cluster.nodes[0])).unwrap();
+    let [_, (packets, _)] = Plugged::new(sealed(&key), port()).measure(port);
+    assert!(
+        packets.iter().max().is_some_and(|longest| (40..=80).contains(longest)),
+        "a sealed message with its ids and an acknowledgement has {packets:?} bytes"
+    );
+}
+
+#[test]
+fn on_a_plain_stream_the_token_changes_and_frames_are_all_that_travels() {
+    let (cluster, directory) = (Cluster::start(1), tempfile::tempdir().unwrap());
+    let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
+    let port = || TcpStream::connect(cluster.nodes[0].address()).unwrap();
+    let mut board = Plugged::new(Device::new(&key, buffers(), 0).unwrap(), port());
+    let [waking, mut message] = board.measure(port);
+    // The event of the own message may come before `sent`, which is the last frame.
+    while let Some((_, rest @ [_, ..])) = wire::samira2::split_frame(&message.1, 512).unwrap() {
+        message.1 = rest.to_vec();
+    }
+    let [waking, message] = [waking, message].map(|(written, read)| written.iter().sum::<usize>() + read.len());
+    assert!(waking <= 220 && message <= 80, "{waking} and {message} bytes in both directions");
+    assert_ne!(board.endpoint.state().token, key.token);
+}

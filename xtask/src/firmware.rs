@@ -1,0 +1,61 @@
+//! `cargo xtask firmware`: the sensor for every board, and a run of it against a cluster. Also `cargo xtask miri`.
+
+use std::process::Command;
+
+use anyhow::Result;
+use rig::firmware::{self, EMULATED, TARGETS};
+
+use crate::cargo::{cargo, hand_over, root};
+use crate::set_up::{BARE_METAL, boards};
+use crate::size::Memory;
+use crate::steps::step;
+
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Start three nodes, the board in QEMU and a person; kill the leader, reset the board, and show both sides
+    #[arg(long)]
+    run: bool,
+}
+
+pub(crate) fn run(args: &Args) -> Result<()> {
+    boards()?;
+    if args.run {
+        return hand_over::<&str>("sensor-story", false, []);
+    }
+    for (target, _) in TARGETS {
+        let program = firmware::build(&firmware::sources(), target, &["--locked", "--bin", "sensor"])?.join("sensor");
+        println!("{:>6} bytes of flash  {}", Memory::of(&program)?.flash, program.display());
+    }
+    let program = firmware::build_in_c()?;
+    println!("{:>6} bytes of flash  {}, with libsamira.a beside it", Memory::of(&program)?.flash, program.display());
+    Ok(())
+}
+
+/// Checks the code that the workspace's own checks do not see.
+pub(crate) fn lint() -> Result<()> {
+    let (there, strict) = (|| firmware::cargo(&firmware::sources()), ["--locked", "--", "--deny", "warnings"]);
+    step("format of the firmware", there().args(["fmt", "--all", "--check"]))?;
+    step(
+        "clippy on the firmware",
+        there().args(["clippy", "--release", "--workspace", "--target", EMULATED]).args(strict),
+    )?;
+    let mut wire = cargo();
+    wire.args(["clippy", "--package", "wire", "--no-default-features", "--target", BARE_METAL]);
+    wire.args(["--features", "line,blocking,async,defmt,log"]).args(strict);
+    // Requests of the legacy dialect differ in size, and without an allocator there is no box for the large ones.
+    step("wire with every feature for boards", wire.args(["--allow", "clippy::large_enum_variant"]))
+}
+
+/// Runs the tests of the codec and the sessions in Miri, which only nightly Rust has.
+pub(crate) fn miri() -> Result<()> {
+    let mut install = Command::new("rustup");
+    install.args(["toolchain", "install", "nightly", "--no-update", "--no-self-update", "--profile", "minimal"]);
+    step("nightly Rust", &mut install)?;
+    step("Miri", Command::new("rustup").args(["component", "add", "--toolchain", "nightly", "miri", "rust-src"]))?;
+    let mut test = Command::new("rustup");
+    test.args(["run", "nightly", "cargo", "miri", "test", "--locked", "--package", "wire", "--lib", "--"]);
+    step(
+        "codec and sessions in Miri",
+        test.args(["samira2::table::", "v2::", "varint::", "session::"]).current_dir(root()),
+    )
+}

@@ -1,0 +1,209 @@
+//! `cargo xtask size`: flash, RAM and stack of the probes in tests/firmware, compared with the table in docs/embedded.md.
+
+use std::fmt::Write as _;
+use std::fs;
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use rig::firmware::{self, TARGETS};
+use rig::wait::{now, wait_for};
+use serde_json::json;
+use wire::codec::Codec;
+use wire::limits::DEPTH_MAX;
+
+use crate::cargo::root;
+use crate::counters::tool;
+use crate::set_up::{BARE_METAL, boards};
+
+/// Growth in percent that needs no new table. Another compiler changes about as much.
+const GROWTH_PERCENT_MAX: u64 = 5;
+
+/// Longest build of one program with `wire`. Code that is generated for each message once took eight minutes.
+const BUILD_MAX: Duration = Duration::from_secs(120);
+
+/// Time after which a probe counts as hung. It needs milliseconds.
+const PROBE_MAX: Duration = Duration::from_secs(60);
+
+/// Bytes of stack for each step of a probe's exit code, and the lowest code that means a failure.
+const STACK_STEP_BYTES: u64 = 32;
+const FAILED: i32 = 101;
+
+/// Symbols that are shown for the device layer.
+const SYMBOLS_SHOWN: usize = 12;
+
+/// Parts that are measured, each with its budget of flash, RAM and stack on [`BARE_METAL`].
+const PARTS: [(&str, Figures); 5] = [
+    ("codec", [None; 3]),
+    ("session", [None; 3]),
+    ("device", [Some(16 << 10), Some(1 << 10), Some(2 << 10)]),
+    ("line", [None; 3]),
+    ("sensor", [Some(40 << 10), None, None]),
+];
+
+const HEAD: &str = "| target | part | flash | RAM | stack |\n|---|---|---|---|---|\n";
+
+/// Bytes of flash, of static RAM and of stack; `None` for one that is not measured.
+type Figures = [Option<u64>; 3];
+
+#[derive(clap::Args, Default)]
+pub(crate) struct Args {
+    /// Write the figures into docs/embedded.md
+    #[arg(long)]
+    update: bool,
+}
+
+/// Bytes of a linked program.
+pub(crate) struct Memory {
+    pub(crate) flash: u64,
+    ram: u64,
+}
+
+impl Memory {
+    pub(crate) fn of(program: &Path) -> Result<Memory> {
+        let sections = output("llvm-size", &["-A"], program)?;
+        let sum = |names: &[&str]| {
+            let rows =
+                sections.lines().filter_map(|line| line.split_once(' ')).filter(|(name, _)| names.contains(name));
+            rows.filter_map(|(_, rest)| rest.split_whitespace().next()?.parse::<u64>().ok()).sum()
+        };
+        Ok(Memory { flash: sum(&[".vector_table", ".text", ".rodata", ".data"]), ram: sum(&[".data", ".bss"]) })
+    }
+}
+
+pub(crate) fn run(args: &Args) -> Result<()> {
+    boards()?;
+    fs::create_dir_all(firmware::output())?;
+    fs::write(firmware::output().join("script.bin"), script()?)?;
+    let path = root().join("docs/embedded.md");
+    let page = fs::read_to_string(&path).context("cannot read docs/embedded.md")?;
+    let (before, rest) = page.split_once(HEAD).context("docs/embedded.md has no table of sizes")?;
+    let (old, after) = rest.split_once("\n\n").context("the table of sizes has no end")?;
+    let (mut table, mut faults) = (String::new(), Vec::new());
+    for (target, machine) in TARGETS {
+        for ((part, budget), figures) in PARTS.into_iter().zip(measure(target, machine, &mut faults)?) {
+            let (name, cells) =
+                (format!("| {target} | {part} |"), figures.map(|one| one.map_or("-".into(), |n| n.to_string())));
+            writeln!(table, "{name} {} |", cells.join(" | "))?;
+            if target == BARE_METAL && figures.iter().zip(budget).any(|(figure, max)| max.is_some() && *figure > max) {
+                faults.push(format!("{part} is above its budget of {budget:?}"));
+            }
+            if !args.update && has_grown(old, &name, figures) {
+                faults.push(format!("{part} has grown on {target}; if that is wanted: cargo xtask size --update"));
+            }
+        }
+    }
+    println!("\n{HEAD}{table}");
+    if args.update {
+        fs::write(&path, format!("{before}{HEAD}{table}\n{after}"))?;
+    }
+    ensure!(faults.is_empty(), "{}", faults.join("\n"));
+    Ok(())
+}
+
+/// Builds and measures all [`PARTS`] for one target.
+fn measure(target: &str, machine: Option<&str>, faults: &mut Vec<String>) -> Result<Vec<Figures>> {
+    let build = |name: &str| {
+        let began = now();
+        let program = firmware::build(&firmware::sources(), target, &["--locked", "--bin", name])?.join(name);
+        // The first build of a target includes the libraries. With LTO their machine code is made for each program.
+        ensure!(
+            name == "probe-empty" || began.elapsed() <= BUILD_MAX,
+            "{name} for {target} took {:.0?} to build",
+            began.elapsed()
+        );
+        Ok(program)
+    };
+    let base = Memory::of(&build("probe-empty")?)?;
+    ensure!(can_panic(&build("probe-panic")?)?, "the search for panics finds none on {target}, where there is one");
+    let mut measure = |part| {
+        if part == "sensor" {
+            return Ok([Some(Memory::of(&build(part)?)?.flash), None, None]);
+        }
+        let program = build(&format!("probe-{part}"))?;
+        // The cipher's crates keep checks of lengths that never fail.
+        if part != "line" && can_panic(&program)? {
+            faults
+                .push(format!("{} can panic: its disassembly shows the callers of core::panicking", program.display()));
+        }
+        if (target, part) == (BARE_METAL, "device") {
+            println!("Largest symbols of the device layer on {target}:");
+            for symbol in symbols(&program)?.lines().filter(|line| line.contains(" t ")).take(SYMBOLS_SHOWN) {
+                println!("  {}", symbol.split_once(' ').map_or(symbol, |(_, rest)| rest.trim_start_matches('0')));
+            }
+        }
+        let (memory, stack) = (Memory::of(&program)?, stack(machine.filter(|_| part != "line"), &program)?);
+        Ok([Some(memory.flash - base.flash), Some(memory.ram - base.ram), stack])
+    };
+    PARTS.iter().map(|(part, _)| measure(*part)).collect()
+}
+
+fn has_grown(table: &str, name: &str, figures: Figures) -> bool {
+    let Some(row) = table.lines().find_map(|line| line.strip_prefix(name)) else { return true };
+    let allowed =
+        row.split('|').map(|cell| cell.trim().parse().ok().map(|old: u64| old + old * GROWTH_PERCENT_MAX / 100));
+    figures.into_iter().zip(allowed).any(|(figure, allowed)| figure > allowed)
+}
+
+fn can_panic(program: &Path) -> Result<bool> {
+    Ok(symbols(program)?.lines().any(|symbol| symbol.contains("panic_fmt") || symbol.contains("rust_begin_unwind")))
+}
+
+fn symbols(program: &Path) -> Result<String> {
+    output("llvm-nm", &["--demangle", "--print-size", "--size-sort", "--reverse-sort", "--radix=d"], program)
+}
+
+fn output(name: &str, arguments: &[&str], program: &Path) -> Result<String> {
+    let output = tool(name)?.args(arguments).arg(program).output().with_context(|| format!("cannot run {name}"))?;
+    ensure!(output.status.success(), "{name} failed on {}", program.display());
+    Ok(String::from_utf8(output.stdout)?)
+}
+
+/// Runs a probe on the script, and returns the bytes of painted stack that it has overwritten.
+fn stack(machine: Option<&str>, program: &Path) -> Result<Option<u64>> {
+    let Some(machine) = machine else { return Ok(None) };
+    let mut qemu =
+        rig::child::spawn(firmware::qemu(machine, program, "null", &firmware::output()).stderr(Stdio::null()))?;
+    if wait_for(PROBE_MAX, || qemu.try_wait().transpose()).is_none() {
+        qemu.kill()?;
+    }
+    match qemu.wait()?.code() {
+        // QEMU's own failures have the code 1.
+        Some(steps @ 2..FAILED) => Ok(Some(u64::from(steps.unsigned_abs()) * STACK_STEP_BYTES)),
+        code => bail!("{} has not understood the script, or needs a large stack: code {code:?}", program.display()),
+    }
+}
+
+/// A node's side of a session, with the deepest nesting that a frame may have.
+fn script() -> Result<Vec<u8>> {
+    let nested = |around| (around..DEPTH_MAX).fold(json!("é"), |inner, _| json!({ "future": inner }));
+    let message = json!({"id": 9, "conversation": 1, "number": 2, "text": "hello", "future": nested(4)});
+    let summary = json!({"conversation": 1, "members": [{"person": {"username": "alice", "future": nested(7)}}]});
+    let mut bytes = wire::samira2::PREFACE.to_vec();
+    for frame in [
+        json!({"re": 1, "welcome": {"samira": 2, "cluster": "1".repeat(16), "nodes": [{"address": "a:1"}]}}),
+        json!({"re": 2, "session": {"user": 2, "device": 3}}),
+        json!({"re": 3, "changes": {"conversations": [summary], "cursor": 7}}),
+        json!({"re": 4, "sent": {"conversation": 1, "number": 1}}),
+        json!({ "message": message }),
+        json!({"re": 5, "messages": {"messages": [message]}}),
+    ] {
+        Codec::Samira2.encode_frame_to_vec(&frame, &mut bytes)?;
+    }
+    Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn more_than_five_percent_need_a_new_table() {
+        let grown = |name, figures| has_grown("| a | b | 1000 | 100 | - |", name, figures);
+        assert!(!grown("| a | b |", [Some(1050), Some(1), None]));
+        assert!(grown("| a | b |", [Some(1051), Some(100), None]));
+        assert!(grown("| a | b |", [Some(1000), Some(106), None]));
+        assert!(grown("| a | c |", [None; 3]), "a row that is missing");
+    }
+}
