@@ -27,6 +27,7 @@
 //! * [`oracle`]: compares the replies that clients received with the database of every node.
 //! * [`mod@bench`], [`chaos`], [`siege`]: measurements, campaigns of random faults, and attacks. The program of the
 //!   same name runs each.
+//! * [`crashes`]: a power failure after every call to the disk, also with a program of its name.
 //!
 //! The scenarios are in `tests/tests/`, one file per kind of trouble. No scenario sleeps: each waits for a condition
 //! with a deadline.
@@ -36,13 +37,13 @@ pub mod board;
 pub mod chaos;
 pub mod clock;
 pub mod cluster;
+pub mod crashes;
 pub mod desktop;
 pub mod device;
 pub mod disk;
 pub mod grpc;
 pub mod history;
 pub mod impostor;
-pub mod legacy_client;
 pub mod legacy_page;
 pub mod load;
 pub mod long;
@@ -59,6 +60,7 @@ pub mod terminal;
 
 pub use contract::client as v2_client;
 pub use contract::client::read_some;
+pub use contract::legacy_client;
 pub use rig::wait::now;
 
 use std::io::Write;

@@ -13,8 +13,10 @@ mod coverage;
 mod dist;
 mod firmware;
 mod fuzz;
+mod mutants;
 mod processor;
 mod set_up;
+mod sim;
 mod size;
 mod steps;
 mod system;
@@ -43,8 +45,14 @@ enum Task {
     Bench(cargo::Handed),
     /// Feed hostile bytes to everything that takes bytes from strangers
     Fuzz(fuzz::Args),
+    /// Run whole clusters in virtual time under random faults, each from one seed, and check every promise
+    Sim(cargo::Handed),
+    /// Plant known bugs one at a time, and show that the simulator finds each
+    Mutants(mutants::Args),
     /// Break a local cluster again and again under load, and check that every promise is kept
     Chaos(cargo::Handed),
+    /// Cut the power after every call to a node's disk, and check that it starts and has lost nothing
+    Crashes(cargo::Handed),
     /// Attack a local cluster in every known way, and measure what its other users notice
     Siege(cargo::Handed),
     /// Restart every node of a local cluster, one after the other, and measure what people notice
@@ -86,7 +94,10 @@ fn command() -> Result<()> {
         Some(Task::Client(args)) => client::run(&args),
         Some(Task::Bench(args)) => bench::run(&args),
         Some(Task::Fuzz(args)) => fuzz::run(&args),
+        Some(Task::Sim(args)) => sim::run(&args),
+        Some(Task::Mutants(args)) => mutants::run(&args),
         Some(Task::Chaos(args)) => chaos::run(&args),
+        Some(Task::Crashes(args)) => cargo::hand_over("crashes", false, &args.args),
         Some(Task::Siege(args)) => cargo::hand_over("siege", true, &args.args),
         Some(Task::Rolling(cargo::Handed { args })) => {
             cargo::hand_over("bench", true, [vec!["rolling".into()], args].concat())

@@ -198,6 +198,10 @@ pub struct Identity {
     /// Whether `node recover` has made this node the only member, and it has not started since.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recovered: bool,
+    /// Time at which `node restore` made this directory, in milliseconds since 1970. Of two directories with one key,
+    /// the one that was restored last is the server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored_ms: Option<u64>,
     /// Keys of the members at the time when this node was let in. It accepts them before it has the cluster's log.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub acquaintances: BTreeMap<u64, Fingerprint>,
@@ -364,7 +368,7 @@ impl DataDir {
     ) -> Result<Identity, IdentityError> {
         let (node, key) = match known {
             Some(known) => known,
-            None => (self.new_node_id()?, KeyPair::generate().map_err(CaError::from)?),
+            None => (self.new_node_id()?, ca::new_key()?),
         };
         let certificate = authority.sign(&ca::request(&key)?, node, cluster_id)?;
         self.write("ca.key", 0o600, authority.key_pem().as_bytes())?;
@@ -381,6 +385,7 @@ impl DataDir {
             begun: false,
             removed_by: None,
             recovered: false,
+            restored_ms: None,
             acquaintances: BTreeMap::new(),
             former_pins: Vec::new(),
         })
@@ -396,7 +401,7 @@ impl DataDir {
         let joining = match self.read_json::<Joining>("joining.json")? {
             Some(joining) => joining,
             None => {
-                let key = KeyPair::generate().map_err(CaError::from)?;
+                let key = ca::new_key()?;
                 self.write("node.key", 0o600, key.serialize_pem().as_bytes())?;
                 let joining = Joining { node: self.new_node_id()? };
                 self.write_json("joining.json", &joining)?;

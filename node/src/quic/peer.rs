@@ -28,7 +28,9 @@ use super::lives::{Introduced, Recognition, answers_now};
 use super::places::Places;
 use crate::env::Clock;
 use crate::host::unmapped;
-use crate::limits::{DIAL_AGAIN, DIAL_PAUSE_MAX, DIAL_PAUSE_MIN, DIAL_TIMEOUT, DIALS_MAX};
+use crate::limits::{
+    DIAL_AGAIN, DIAL_PAUSE_MAX, DIAL_PAUSE_MIN, DIAL_TIMEOUT, DIALS_MAX, LINK_IDLE_TIMEOUT, LINK_KEEP_ALIVE,
+};
 use crate::trust::ANOTHER;
 use crate::trust::fingerprint::Fingerprint;
 
@@ -354,7 +356,10 @@ async fn keep_connected(
                 });
                 connected.send_replace(Some(connection.clone()));
                 dialler.changed.send_replace(());
-                let reason = read_datagrams(&connection, &line, dialler.clock).await;
+                let reason = tokio::select! {
+                    reason = read_datagrams(&connection, &line, dialler.clock) => reason,
+                    () = close_when_silent(&connection) => ConnectionError::TimedOut,
+                };
                 drop(introduced);
                 dialler.ended(id, &reason);
                 *lost.lock().expect("nobody panics while holding this lock") = dialler.clock.now();
@@ -396,6 +401,22 @@ async fn read_datagrams(connection: &Connection, line: &Line, clock: Clock) -> C
             Err(reason) => return reason,
         }
     }
+}
+
+/// Closes a connection over which nothing has come for longer than [`LINK_IDLE_TIMEOUT`].
+///
+/// QUIC stretches that timeout by the latest round trip. A process that was stopped takes its pause for one, and would
+/// keep the link to a dead member for three times as long as the pause.
+async fn close_when_silent(connection: &Connection) {
+    let (mut received, mut silence) = (0, Duration::ZERO);
+    // On a long line, lost packets take some round trips to be repeated.
+    let patience = LINK_IDLE_TIMEOUT + 6 * connection.rtt();
+    while silence <= patience {
+        tokio::time::sleep(LINK_KEEP_ALIVE).await;
+        let before = std::mem::replace(&mut received, connection.stats().udp_rx.datagrams);
+        silence = if received == before { silence + LINK_KEEP_ALIVE } else { Duration::ZERO };
+    }
+    connection.close(VarInt::from_u32(0), b"silent for too long");
 }
 
 /// Dials until one attempt succeeds or fails, or [`DIAL_TIMEOUT`] is over.
@@ -446,9 +467,6 @@ pub(super) async fn visit(dialler: Arc<Dialler>, remote: SocketAddr) -> io::Resu
     let attempt = async {
         let connection = dialler.connect_any(remote).await?;
         let id = dialler.member_at(&connection).ok_or_else(|| io::Error::other("its certificate names no server"))?;
-        if id == dialler.node {
-            return Err(io::Error::other("this server itself answers there"));
-        }
         let _introduced = greeted(&dialler, id, &connection).await?;
         Ok(id)
     };
@@ -461,6 +479,14 @@ fn no_answer() -> io::Error {
 
 /// Exchanges hellos over a new connection. If it is closed instead, the reason may concern this node.
 async fn greeted(dialler: &Dialler, id: u64, connection: &Connection) -> io::Result<Introduced> {
+    if dialler.has_own_key(connection) {
+        // Such a hello is never answered. Only the reason for the refusal is of interest.
+        let _ = greet(dialler, dialler.node, connection, Recognition::Stranger).await;
+        if let Some(reason) = connection.close_reason() {
+            dialler.ended_by_own_key(&reason);
+        }
+        return Err(io::Error::other("this server itself answers there"));
+    }
     let recognition = dialler.recognise(id, connection);
     if recognition == Recognition::Impostor {
         // Nothing from an impostor is believed, not even its reason for closing.
