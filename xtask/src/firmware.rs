@@ -54,6 +54,8 @@ pub(crate) fn miri() -> Result<()> {
     step("Miri", Command::new("rustup").args(["component", "add", "--toolchain", "nightly", "miri", "rust-src"]))?;
     let mut test = Command::new("rustup");
     test.args(["run", "nightly", "cargo", "miri", "test", "--locked", "--package", "wire", "--lib", "--"]);
+    // This test tries every combination, which takes Miri too long.
+    test.args(["--skip", "every_input_in_every_phase"]);
     step(
         "codec and sessions in Miri",
         test.args(["samira2::table::", "v2::", "varint::", "session::"]).current_dir(root()),
