@@ -54,8 +54,8 @@ pub(crate) fn miri() -> Result<()> {
     step("Miri", Command::new("rustup").args(["component", "add", "--toolchain", "nightly", "miri", "rust-src"]))?;
     let mut test = Command::new("rustup");
     test.args(["run", "nightly", "cargo", "miri", "test", "--locked", "--package", "wire", "--lib", "--"]);
-    // This test tries every combination, which takes Miri too long.
-    test.args(["--skip", "every_input_in_every_phase"]);
+    // The first takes Miri too long, and proptest in the second needs the file system.
+    test.args(["--skip", "every_input_in_every_phase", "--skip", "writes_are_applied_once_and_in_order"]);
     step(
         "codec and sessions in Miri",
         test.args(["samira2::table::", "v2::", "varint::", "session::"]).current_dir(root()),
