@@ -22,12 +22,15 @@
 //! *Counts* stand before their items. Serde mostly knows them beforehand. If a count is missing or wrong, the items are
 //! written first, and moved once the right count is known. Each container moves a byte at most once.
 //!
+//! The messages of the v2 dialect have a reader and a writer without serde as well, in [`table`].
+//!
 //! *Frames.* On a connection each side first sends [`PREFACE`], and then frames. A frame is the length of the message
 //! as a varint, and the message ([`crate::frame`]).
 
 mod de;
 pub mod keys;
 mod ser;
+pub mod table;
 pub mod tag;
 
 use serde::{Deserialize, Serialize};
@@ -52,6 +55,31 @@ pub fn strip_preface(received: &[u8]) -> Result<Option<&[u8]>, DecodeError> {
         Some(at) => Err(DecodeError { at, kind: DecodeErrorKind::Malformed("preface") }),
         None => Ok(received.get(PREFACE.len()..)),
     }
+}
+
+/// Body of a frame, and the bytes after it.
+pub type Split<'a> = (&'a [u8], &'a [u8]);
+
+/// Finds the first frame like [`crate::frame::Splitter`], without the code for the other codecs. Returns `None` while the
+/// frame is incomplete.
+///
+/// # Errors
+/// Fails if the length is malformed, or if the frame would have more than `bytes_max` bytes.
+pub fn split_frame(received: &[u8], bytes_max: usize) -> Result<Option<Split<'_>>, DecodeError> {
+    let (mut rest, mut length) = (received, varint::Varint::new());
+    while let Some(byte) = rest.split_off_first() {
+        let digits = received.len() - rest.len();
+        let kind = match length.push(*byte) {
+            Ok(None) => continue,
+            Ok(Some(len)) if len.saturating_add(digits as u64) <= bytes_max as u64 => {
+                return Ok(rest.split_at_checked(len as usize));
+            }
+            Ok(Some(_)) => DecodeErrorKind::LimitExceeded { what: "message size", max: bytes_max },
+            Err(_) => DecodeErrorKind::Malformed("frame length"),
+        };
+        return Err(DecodeError { at: digits - 1, kind });
+    }
+    Ok(None)
 }
 
 pub(crate) fn write<T: Serialize + ?Sized>(value: &T, sink: &mut impl Sink) -> Result<(), EncodeError> {

@@ -24,6 +24,7 @@ pub(super) enum Enter {
     SignUp { username: String, nickname: String, password: String, device_name: String, open: bool },
     LogIn { username: String, password: String, device: u64, device_name: String },
     Resume { device: u64, token: Option<Token>, life: u64 },
+    OnLine { device: u64, token: Option<Token> },
 }
 
 impl std::fmt::Debug for Enter {
@@ -32,6 +33,7 @@ impl std::fmt::Debug for Enter {
             Enter::SignUp { .. } => "SignUp",
             Enter::LogIn { .. } => "LogIn",
             Enter::Resume { .. } => "Resume",
+            Enter::OnLine { .. } => "OnLine",
         })
     }
 }
@@ -40,7 +42,7 @@ impl std::fmt::Debug for Enter {
 pub(super) enum AccountJob {
     LogOut,
     Show,
-    Devices,
+    Devices { skip: u64 },
     Revoke { device: u64 },
     Password { old: String, new: String },
     Delete { password: String, confirm: bool },
@@ -51,7 +53,7 @@ impl std::fmt::Debug for AccountJob {
         f.write_str(match self {
             AccountJob::LogOut => "LogOut",
             AccountJob::Show => "Show",
-            AccountJob::Devices => "Devices",
+            AccountJob::Devices { .. } => "Devices",
             AccountJob::Revoke { .. } => "Revoke",
             AccountJob::Password { .. } => "Password",
             AccountJob::Delete { .. } => "Delete",
@@ -85,6 +87,7 @@ pub(super) async fn enter<C: Cluster>(
             log_in(backend, (username, password), device, &device_name, secure).await?
         }
         Enter::Resume { device, token, life } => resume(backend, device, token, life).await?,
+        Enter::OnLine { device, token } => resume_on_line(backend, device, token).await?,
     };
     let Entered { user, device, token, stale } = entered;
     // The leader may report a write before this node has applied it. After the barrier the read below sees that write.
@@ -229,6 +232,20 @@ async fn resume<C: Cluster>(backend: &Backend<C>, device: u64, token: Option<Tok
     }
 }
 
+/// Resumes without a successor of the token. The line's key comes from the token, and a board's flash is spared a write.
+async fn resume_on_line<C: Cluster>(backend: &Backend<C>, device: u64, token: Option<Token>) -> Result<Entered, No> {
+    let shown = hash(&token.ok_or(No::from(&Refusal::TokenUnknown))?);
+    let stale = backend.cluster.barrier().await == Freshness::Stale;
+    match backend.queries.run(move |reader| TokenStatus::look(reader, device, &shown)).await? {
+        TokenStatus::Valid { who, seen_ms } => {
+            backend.note_use(device, seen_ms);
+            Ok(Entered { user: who.user, device, token: None, stale })
+        }
+        TokenStatus::Unknown if stale => Err(No::unconfirmed("this token is valid")),
+        _ => Err(No::from(&Refusal::TokenUnknown)),
+    }
+}
+
 /// Hash under which the state keeps a client's `life` number. The hashed text is longer than a token, so no token has
 /// the same hash.
 fn life_hash(device: u64, life: u64) -> [u8; 32] {
@@ -256,9 +273,10 @@ pub(super) async fn run<C: Cluster>(backend: &Backend<C>, job: AccountJob, asker
             let account = value.ok_or_else(|| no_account(stale))?;
             Ok(asker.reply(Reply::Profile(render::account(&account, stale))))
         }
-        AccountJob::Devices => {
+        AccountJob::Devices { skip } => {
             let Read { value: devices, stale } = backend.read(who, move |reader, _| reader.devices(user)).await?;
-            Ok(asker.reply(Reply::Devices(render::devices(&devices, device, stale))))
+            let rest = usize::try_from(skip).ok().and_then(|skip| devices.get(skip..)).unwrap_or_default();
+            Ok(asker.reply(Reply::Devices(render::devices(rest, device, stale))))
         }
         AccountJob::Password { old, new } => {
             checks::password(&new)?;
