@@ -356,6 +356,8 @@ impl<const PENDING: usize> Client<PENDING> {
             return Err(NotNow::State);
         }
         self.state = State::LoggingIn;
+        // This request puts off the next ping, so the silence begins anew too.
+        self.handle_bytes(now);
         // An open ping is forgotten, because this request shows as well whether the node is alive.
         Ok(self.own_request(now))
     }
