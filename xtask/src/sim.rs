@@ -8,7 +8,7 @@ use anyhow::Result;
 use crate::cargo::{Handed, built, cargo, files_in, root};
 use crate::steps::{self, heading, step};
 
-/// New seeds in each `cargo xtask test`.
+/// Seeds that `cargo xtask test` tries for the first time on each commit.
 const FRESH_SEEDS: &str = "500";
 
 /// Seeds that run twice there, and must give the same trace.
@@ -37,7 +37,14 @@ pub(crate) fn test() -> Result<()> {
         )?;
     }
     step("a seed gives one trace", Command::new(&sim).args(["--seed", "0", "--seeds", REPEATED_SEEDS, "--twice"]))?;
-    step("fresh seeds", Command::new(&sim).args(["--seeds", FRESH_SEEDS]))
+    step("fresh seeds", Command::new(&sim).args(["--seed", &first_seed().to_string(), "--seeds", FRESH_SEEDS]))
+}
+
+/// A seed from the hash of the committed files; 0 outside a repository. So each change meets new seeds, and a second run of
+/// the tests cannot make a failure go away.
+fn first_seed() -> u64 {
+    let hash = Command::new("git").current_dir(root()).args(["rev-parse", "HEAD^{tree}"]).output();
+    hash.ok().and_then(|hash| u64::from_str_radix(str::from_utf8(hash.stdout.get(..10)?).ok()?, 16).ok()).unwrap_or(0)
 }
 
 /// Directory of the plans that have found bugs.

@@ -239,7 +239,10 @@ impl Device {
         match (command, outcome) {
             (None, _) => bail!("a command has one answer: {} has received another", self.name),
             (Some(Command::Send { text, .. }), Ok(Answer::Stored { conversation, number })) => {
-                messages().set_fate(&text, Fate::Stored)?;
+                // Only under small bounds has a device more open writes than outcomes are kept. A forgotten one may have
+                // been a refusal.
+                let is_certain = number != 0 || !has_counted("fault FullDisk");
+                messages().set_fate(&text, if is_certain { Fate::Stored } else { Fate::Unknown })?;
                 match number {
                     0 => count("outcomes forgotten", 1),
                     _ => messages().seen(self.account, (conversation, number), &text)?,
