@@ -21,7 +21,7 @@ const WIDTH: i32 = 440;
 const WHEEL: i32 = 60;
 
 /// Devices in the list. Nodes never report more.
-const DEVICES_MAX: usize = wire::limits::DEVICE_LIST_ITEMS_MAX;
+const DEVICES_MAX: usize = wire::limits::DEVICES_PER_USER_MAX;
 
 /// Heights in a section: its name with an explanation, a field, the text below that, and the space to the next section.
 const SECTION_HEAD: i32 = 52;
