@@ -12,6 +12,9 @@ use wire::replication::command::{RULE_LEVEL, RULE_LEVEL_ENDS};
 /// Time within which faults begin, after the cluster is formed.
 const STORM_MS: u64 = 3000;
 
+/// Time after which a link that is cut has ended.
+const OUTLASTS_A_LINK_MS: u64 = node::limits::LINK_IDLE_TIMEOUT.as_millis() as u64 + 500;
+
 /// Seeds in a row that have the same cluster. Forming one takes two fifths of a run, so they share that work.
 pub(crate) const SEEDS_PER_CLUSTER: usize = 20;
 
@@ -149,8 +152,10 @@ impl Plan {
             kinds.extend(vec![Kind::Upgrade; rng.usize(1..=cluster.nodes + 1)]);
         }
         let mut faults: Vec<Fault> = kinds.into_iter().map(|kind| Fault::draw(rng, kind)).collect();
-        if rng.u8(..5) == 0 {
-            faults.extend(Fault::during_a_snapshot(rng));
+        match rng.u8(..8) {
+            0 | 1 => faults.extend(Fault::during_a_snapshot(rng)),
+            2 => faults.extend(Fault::comeback(rng)),
+            _ => {}
         }
         faults.sort_by_key(|fault| fault.at_ms);
         Plan { seed, cluster, faults }
@@ -185,9 +190,20 @@ impl Fault {
     fn during_a_snapshot(rng: &mut Rng) -> [Fault; 2] {
         let at_ms = rng.u64(..STORM_MS / 3);
         let absence = Fault { at_ms, lasts_ms: STORM_MS / 2, kind: Kind::Kill, victim: Victim::Any };
-        let kind = pick(rng, &[Kind::PowerCut, Kind::PowerCut, Kind::Kill, Kind::Isolation]);
+        let kind = pick(rng, &[Kind::PowerCut, Kind::Kill, Kind::Isolation]);
         let victim = Victim::Next(pick(rng, &[Moment::SnapshotSent, Moment::SnapshotReceived]));
-        [absence, Fault { at_ms: at_ms + absence.lasts_ms, victim, ..Fault::draw(rng, kind) }]
+        // A shorter cut would only delay the snapshot.
+        let lasts_ms = if kind == Kind::Isolation { OUTLASTS_A_LINK_MS } else { rng.u64(..STORM_MS / 2) };
+        [absence, Fault { at_ms: at_ms + absence.lasts_ms, lasts_ms, kind, victim }]
+    }
+
+    /// A leader is cut off for longer than the log is kept. Then its successors fail, so that it may lead again.
+    fn comeback(rng: &mut Rng) -> [Fault; 3] {
+        let cut =
+            Fault { at_ms: rng.u64(..STORM_MS / 6), lasts_ms: STORM_MS, kind: Kind::Isolation, victim: Victim::Leader };
+        let kill =
+            |after_ms| Fault { at_ms: cut.at_ms + cut.lasts_ms + after_ms, lasts_ms: 100, kind: Kind::Kill, ..cut };
+        [cut, kill(1000), Fault { kind: Kind::Isolation, lasts_ms: 800, ..kill(1500) }]
     }
 
     fn draw(rng: &mut Rng, kind: Kind) -> Fault {
