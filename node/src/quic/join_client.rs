@@ -13,7 +13,7 @@ use wire::replication::join::{Acquaintances, Authorities, JoinReply, JoinRequest
 use super::connection::{speaks_otherwise, transport, undialled};
 use super::dial;
 use super::frame::{encode_frame, read_message, write_frame};
-use crate::limits::JOIN_TIMEOUT;
+use crate::limits::{FAREWELL, JOIN_TIMEOUT};
 use crate::trust::certificate;
 use crate::trust::chains::TlsError;
 use crate::trust::fingerprint::Pin;
@@ -94,7 +94,8 @@ pub async fn ask_to_join(
         tokio::time::timeout(JOIN_TIMEOUT, exchange).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
     let (reply, acquaintances, authorities) = reply.map_err(JoinError::Unreachable)?;
     connection.close(VarInt::from_u32(0), b"joined");
-    endpoint.wait_idle().await;
+    // QUIC would wait for nine round trips, and the pause of a server that was stopped counts as one.
+    let _ = tokio::time::timeout(FAREWELL, endpoint.wait_idle()).await;
     let ca = match &reply {
         JoinReply::Admitted { certificate, .. } => {
             let certificate = CertificateDer::from(certificate.as_slice());
