@@ -578,7 +578,7 @@ impl Cluster {
         self.nodes.iter().filter(|node| node.is_running())
     }
 
-    /// Waits until every running node sees `count` voters and the same leader.
+    /// Waits until every running node sees `count` voters and the same leader, and no newcomer waits for a voter's place.
     ///
     /// # Panics
     /// When that does not happen in time.
@@ -588,6 +588,7 @@ impl Cluster {
             statuses.len() == self.running().count()
                 && statuses.iter().all(|status| {
                     status.members.iter().filter(|member| member.voter).count() == count
+                        && !status.awaits_a_replacement()
                         && status.leader.is_some()
                         && status.leader == statuses[0].leader
                 })

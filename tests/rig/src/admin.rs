@@ -34,11 +34,21 @@ pub struct Status {
     pub client_link: String,
 }
 
+impl Status {
+    /// Whether a learner has the address or the name of a voter. Until it takes that place, the voter counts and is gone.
+    pub fn awaits_a_replacement(&self) -> bool {
+        let (voters, learners): (Vec<&Member>, Vec<_>) = self.members.iter().partition(|member| member.voter);
+        learners.iter().any(|new| voters.iter().any(|old| old.address == new.address || old.name == new.name))
+    }
+}
+
 /// A node in the list of members.
 #[derive(Debug, Clone, Deserialize)]
 pub struct Member {
     /// Name of the node.
     pub name: String,
+    /// Host and port at which the others reach it.
+    pub address: String,
     /// Whether the node votes.
     pub voter: bool,
 }
