@@ -304,7 +304,7 @@ impl RunningNode {
             address: self.consensus.address(),
             role: (role.to_owned(), term),
             leader: leader.map(|(member, _)| (member.name.clone(), member.address.clone())),
-            warning: leadership.quorum_when_joined().warning(),
+            warning: leadership.quorum_when_joined(|id| self.consensus.roster().removed.contains_key(&id)).warning(),
             founded: self.identity.founder && !self.identity.begun,
             cluster_id: self.identity.cluster_id.clone(),
             data_dir: self.data.path().to_owned(),

@@ -347,9 +347,9 @@ impl Leadership {
         self.quorum_of(self.members().into_iter().filter(|(_, voter)| *voter).map(|(member, _)| member))
     }
 
-    /// The same, as if all learners voted already.
-    pub fn quorum_when_joined(&self) -> Quorum {
-        self.quorum_of(self.members().into_iter().map(|(member, _)| member))
+    /// The same, as if all learners voted already, and the members that `is_removed` names had left.
+    pub fn quorum_when_joined(&self, is_removed: impl Fn(u64) -> bool) -> Quorum {
+        self.quorum_of(self.members().into_iter().map(|(member, _)| member).filter(|member| !is_removed(member.id)))
     }
 
     fn quorum_of(&self, voters: impl Iterator<Item = Member>) -> Quorum {
