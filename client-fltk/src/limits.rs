@@ -29,6 +29,8 @@ pub const PENDING_MAX: usize = 256;
 /// connection.
 pub const WRITES_MAX: usize = 128;
 
+const _: () = assert!(WRITES_MAX <= wire::limits::OUTCOMES_KEPT, "no open write has lost its reply");
+
 /// Writes that wait in the outbox. Only a program writes this many without a connection, and it receives `Busy` to slow
 /// it down.
 pub const OUTBOX_MAX: usize = 10_000;

@@ -375,7 +375,13 @@ impl Model {
         }
         if message.sender == me && message.seq != 0 {
             // The message proves that the write is done, whether its reply came before, comes later, or was lost.
-            let sent = |outgoing: &Outgoing| outgoing.seq == message.seq && outgoing.write.is_send();
+            // The number alone proves nothing, because a copy of this profile may have used it too.
+            let sent = |outgoing: &Outgoing| match &outgoing.write {
+                _ if outgoing.seq != message.seq => false,
+                Write::Send { to: Target::Conversation(id), .. } if *id != conversation => false,
+                Write::Send { text, .. } => message.deleted || *text == message.text,
+                _ => false,
+            };
             if let Some(key) = self.outbox.values().find(|outgoing| sent(outgoing)).map(|outgoing| outgoing.key) {
                 self.outbox.remove(&key);
             }

@@ -241,7 +241,7 @@ fn a_message_goes_from_the_outbox_into_the_conversation() {
     };
     let own = |number, seq| Delta::Message {
         conversation: HERE,
-        message: Message { seq, ..message(number, ME) },
+        message: Message { seq, text: "x".into(), ..message(number, ME) },
         way: Way::Stream,
     };
     let stored =
@@ -465,6 +465,19 @@ proptest! {
         prop_assert_eq!(once.hash(), twice.hash());
         prop_assert_eq!(once, twice);
     }
+}
+
+#[test]
+fn another_message_under_its_number_takes_nothing_from_the_outbox() {
+    let write = Write::Send { to: Target::Conversation(HERE), text: "x".into() };
+    let mut model = model();
+    model.apply(&Delta::Queued(Outgoing { key: 1, seq: 11, write, created_ms: 1, state: WriteState::Sent }));
+    model.apply(&Delta::Message {
+        conversation: HERE,
+        message: Message { seq: 11, ..message(1, ME) },
+        way: Way::Stream,
+    });
+    assert_eq!(model.outbox.len(), 1);
 }
 
 #[test]

@@ -7,6 +7,7 @@ mod marks;
 mod messages;
 mod names;
 mod nodes;
+mod repetitions;
 mod sessions;
 
 use wire::limits::{NAME_CHARS_MAX, VIEW_LIMIT_DEFAULT, VIEW_LIMIT_MAX};

@@ -211,6 +211,9 @@ pub trait Rows: Lookup + Sized {
     /// The message with this id, unless it is deleted.
     fn placed(&self, id: u64) -> Result<Option<Placed>, Self::Error>;
 
+    /// Whether the message with this id has another text. A deleted one has none to compare.
+    fn has_other_text(&self, id: u64, text: &str) -> Result<bool, Self::Error>;
+
     /// Marks of a member. All are 0 for somebody who is no member.
     fn standing(&self, conversation: u64, user: u64) -> Result<Standing, Self::Error>;
 

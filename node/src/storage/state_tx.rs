@@ -280,6 +280,11 @@ impl Rows for Tx<'_> {
         )
     }
 
+    fn has_other_text(&self, id: u64, text: &str) -> rusqlite::Result<bool> {
+        let query = "SELECT 1 FROM messages WHERE id = ?1 AND deleted = 0 AND text != ?2";
+        Ok(self.connection.find_one(query, params![rows::sql(id), text], |_| Ok(()))?.is_some())
+    }
+
     fn standing(&self, conversation: u64, user: u64) -> rusqlite::Result<Standing> {
         Ok(rows::standing(self.connection, conversation, user)?.unwrap_or_default())
     }

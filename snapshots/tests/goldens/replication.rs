@@ -152,6 +152,7 @@ fn refusals() {
         ("refusal_device_sequence_gap", Refusal::DeviceSequenceGap),
         ("refusal_other_key", Refusal::OtherKey),
         ("refusal_out_of_turn", Refusal::OutOfTurn),
+        ("refusal_number_taken", Refusal::NumberTaken),
     ] {
         owned(name, &Outcome::Refused(refusal));
     }

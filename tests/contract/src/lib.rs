@@ -178,6 +178,7 @@ fn tokens(connector: Connector) -> Result<()> {
 fn writes_happen_once(ann: &mut Client) -> Result<u64> {
     let first = send(ann, "bob", "one", 1)?.map_err(refused)?;
     ensure!(send(ann, "bob", "one", 1)? == Ok(first), "a repeated write has the same answer");
+    ensure!(send(ann, "bob", "uno", 1)? == Err(Code::NumberTaken), "another text is no repetition");
     ensure!(send(ann, "bob", "three", 3)? == Err(Code::OutOfOrder), "a gap is refused, and uses no number up");
     let nobody = send(ann, "cyd", "to nobody", 2)?;
     ensure!(nobody.is_err_and(|code| code.remedy() == Remedy::GiveUp), "{nobody:?}");

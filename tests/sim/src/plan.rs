@@ -7,7 +7,7 @@ use std::fmt;
 use fastrand::Rng;
 use node::scale::Scale;
 use serde::{Deserialize, Serialize};
-use wire::replication::command::{RULE_LEVEL, RULE_LEVEL_ENDS};
+use wire::replication::command::{RULE_LEVEL, RULE_LEVEL_COMPARES, RULE_LEVEL_ENDS};
 
 /// Time within which faults begin, after the cluster is formed.
 const STORM_MS: u64 = 3000;
@@ -146,7 +146,8 @@ impl Plan {
         let menu: Vec<Kind> = (0..rng.usize(2..=6)).map(|_| pick(rng, PASSING)).collect();
         let mut kinds: Vec<Kind> = (0..rng.usize(3..=9)).map(|_| pick(rng, &menu)).collect();
         kinds.extend((rng.u8(..6) == 0).then_some(Kind::Join));
-        kinds.extend((rng.u8(..10) == 0).then_some(Kind::OldProfile));
+        // Older rules take the writes of an old profile for repetitions.
+        kinds.extend((rng.u8(..10) == 0 && cluster.rule_level >= RULE_LEVEL_COMPARES).then_some(Kind::OldProfile));
         kinds.extend((cluster.nodes >= 3 && rng.u8(..3) == 0).then(|| pick(rng, LOSSES)));
         if cluster.rule_level < RULE_LEVEL {
             kinds.extend(vec![Kind::Upgrade; rng.usize(1..=cluster.nodes + 1)]);

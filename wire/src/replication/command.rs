@@ -27,7 +27,11 @@ use serde::{Deserialize, Serialize};
 ///   ([`Command::SetAuthority`]).
 /// * Level 10 deletes messages for their age ([`Command::DeleteOld`]).
 /// * Level 11 lets [`Command::BindAddress`] take a right back.
-pub const RULE_LEVEL: u16 = 11;
+/// * Level 12 refuses another write under a number that its device has used ([`Refusal::NumberTaken`]).
+pub const RULE_LEVEL: u16 = 12;
+
+/// First rule level at which a repeated write of a device is compared with the one that was applied.
+pub const RULE_LEVEL_COMPARES: u16 = 12;
 
 /// First rule level at which an address can lose the right to act for a user before its time.
 pub const RULE_LEVEL_UNBINDS: u16 = 11;
@@ -628,4 +632,6 @@ pub enum Refusal {
     PasswordChanged,
     /// Another authority has to reach its next stage first.
     OutOfTurn,
+    /// The device has used this number for another write.
+    NumberTaken,
 }

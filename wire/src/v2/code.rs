@@ -123,6 +123,8 @@ codes! {
     NoRoom = 217 GiveUp,
     /// The messages of this account take up all the room that one account may use. Deleting some makes room.
     QuotaReached = 218 GiveUp,
+    /// Another write of this device has this number, so this one was not done. The device runs twice, or from an old copy.
+    NumberTaken = 219 GiveUp,
 }
 
 impl Code {

@@ -667,6 +667,10 @@ impl World {
             self.refuse_at_door -= 1;
             return Some(error(Code::Malformed));
         }
+        if self.applied.iter().any(|(by, seq, text)| (*by, *seq) == (identity.device, asked.seq) && text != asked.text)
+        {
+            return Some(error(Code::NumberTaken));
+        }
         if let Some(&again) = device.replies.get(&asked.seq) {
             return again.map_or_else(|code| Some(error(code)), sent);
         }

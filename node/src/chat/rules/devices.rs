@@ -13,8 +13,9 @@
 //! disk. Such a request is only refused.
 
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX};
-use wire::replication::command::{Command, Outcome, RULE_LEVEL_FORGETS, Refusal, Writer};
+use wire::replication::command::{Command, Outcome, RULE_LEVEL_COMPARES, RULE_LEVEL_FORGETS, Refusal, Writer};
 
+use super::repetitions::is_another;
 use super::{Context, No, Ruling, live};
 use crate::chat::apply::kept_outcome;
 use crate::chat::dedup::{self, Verdict};
@@ -34,7 +35,7 @@ pub(super) fn write<S: State>(state: &mut S, at: Context, device: u64, seq: u64,
     let position = dedup::begin(state.position(device)?, writer);
     match dedup::judge(position, EPOCH, Some(seq)) {
         Verdict::Apply => {}
-        Verdict::Repeat => return Ok(kept_outcome(state, &mut None, device, seq)?),
+        Verdict::Repeat => return repeat(state, at, device, seq, command),
         Verdict::Forgotten => return Err(No::Refused(Refusal::AlreadyApplied)),
         Verdict::Gap | Verdict::Stale => return Err(No::Refused(Refusal::DeviceSequenceGap)),
     }
@@ -50,6 +51,19 @@ pub(super) fn write<S: State>(state: &mut S, at: Context, device: u64, seq: u64,
     let kept = postcard::to_allocvec(std::slice::from_ref(&outcome)).expect("outcomes always encode");
     state.write(&Change::WriterMoved { writer, last_seq: seq, kept: &kept, kept_first: seq, kept_count: 1 })?;
     Ok(outcome)
+}
+
+/// Answers a write under a number that the device has used.
+fn repeat<S: State>(state: &S, at: Context, device: u64, seq: u64, command: &[u8]) -> Ruling<S> {
+    let kept = kept_outcome(state, &mut None, device, seq)?;
+    if at.rule_level >= RULE_LEVEL_COMPARES
+        && let Ok(command) = postcard::from_bytes::<Command<'_>>(command)
+        && command.rule_level() <= at.rule_level
+        && is_another(&**state, &command, &kept)?
+    {
+        return Err(No::Refused(Refusal::NumberTaken));
+    }
+    Ok(kept)
 }
 
 /// The user for whom a command writes, or `None` for a command that a device must not number.

@@ -65,10 +65,32 @@ fn a_write_of_a_device_has_its_effect_once() {
     assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
     assert_eq!(by(&mut m, PHONE, 2, &to_bob("b")), sent(2));
     assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
-    assert_eq!(by(&mut m, PHONE, 2, &to_bob("never compared")), sent(2));
+    assert_eq!(by(&mut m, PHONE, 2, &to_bob("b")), sent(2));
     assert_eq!(by(&mut m, PHONE, u64::MAX, &to_bob("c")), refused(Refusal::DeviceSequenceGap));
     assert_eq!(by(&mut m, 7, 1, &to_bob("c")), refused(Refusal::DeviceGone));
     assert_eq!(by(&mut m, PHONE, 3, &to_bob("c")), sent(3));
+}
+
+#[test]
+fn another_write_under_a_used_number_is_refused() {
+    let mut m = pair();
+    let delete = |number| Command::DeleteMessages { user: ALICE, chat: Chat::Id(1), numbers: vec![number] };
+    let to_herself = Command::SendTo { user: ALICE, username: "alice", text: "a" };
+    let limit = Command::SetViewLimit { user: ALICE, limit: 3 };
+    let writes = [to_bob("a"), to_bob("b"), to_herself, delete(9), limit];
+    let outcomes: Vec<_> = (1..).zip(&writes).map(|(seq, write)| by(&mut m, PHONE, seq, write)).collect();
+    for ((seq, first), kept) in (1..).zip(&writes).zip(outcomes) {
+        for write in writes.iter().chain([&delete(1)]) {
+            let expected = if write == first { kept.clone() } else { refused(Refusal::NumberTaken) };
+            assert_eq!(by(&mut m, PHONE, seq, write), expected, "{write:?} after {first:?}");
+        }
+        for blank in [Command::Void, Command::ClearView { user: ALICE, conversation: 0, upto: 0 }] {
+            assert_eq!(by(&mut m, PHONE, seq, &blank), kept);
+        }
+    }
+    by(&mut m, PHONE, 6, &delete(1));
+    m.apply(Command::DeleteAccount { user: BOB });
+    assert_eq!([by(&mut m, PHONE, 1, &to_bob("a")), by(&mut m, PHONE, 2, &to_bob("b"))], [sent(1), sent(2)]);
 }
 
 #[test]

@@ -100,7 +100,7 @@ impl Calls {
             FromService { re: None, .. } => Err(gone()),
             reply => read(reply).ok_or_else(|| {
                 let text = "this number belongs to an earlier write of another kind, and that one is done";
-                status(&Error { code: Code::AlreadyDone, text, retry_ms: 0 })
+                status(&Error { code: Code::NumberTaken, text, retry_ms: 0 })
             }),
         }
     }

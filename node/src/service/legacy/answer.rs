@@ -81,6 +81,7 @@ fn refusal_text(refusal: &Refusal) -> ErrorText {
         | Refusal::NodeRemoved
         | Refusal::OtherKey
         | Refusal::OutOfTurn
+        | Refusal::NumberTaken
         | Refusal::DeviceExists
         | Refusal::TokenUnknown
         | Refusal::TokenReused

@@ -105,6 +105,10 @@ impl From<&Refusal> for No {
             Refusal::NotYours => (Code::NotYours, "people delete what they sent themselves".into()),
             Refusal::DeviceSequenceGap => (Code::OutOfOrder, "a write before this one has not arrived".into()),
             Refusal::AlreadyApplied => (Code::AlreadyDone, "this was done long ago".into()),
+            Refusal::NumberTaken => (
+                Code::NumberTaken,
+                "a copy of this device has written something else in this place: send it again".into(),
+            ),
             Refusal::DeviceGone => (
                 Code::Revoked,
                 "this device was logged out: by its user, by a new password, or to make room for a newer device".into(),

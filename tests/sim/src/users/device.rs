@@ -18,7 +18,7 @@ use world::{Machine, Process};
 use super::people::{PEOPLE, are_at_work, messages, pause};
 use crate::checks::messages::Fate;
 use crate::plan::pick;
-use crate::time::{LOOK, ms};
+use crate::time::ms;
 use crate::verdict::{count, has_counted, lock, uphold};
 
 pub(crate) struct Device {
@@ -38,7 +38,6 @@ struct Person {
     asked: BTreeMap<Ticket, Command>,
     /// Whether an old token has come back, which the cluster takes for a stolen one.
     has_old_profile: bool,
-    rests: bool,
 }
 
 impl Device {
@@ -56,14 +55,8 @@ impl Device {
             device_name: name.to_owned(),
             ..Settings::default()
         };
-        let person = Person {
-            rng,
-            process: None,
-            shown: Model::default(),
-            asked: BTreeMap::new(),
-            has_old_profile: false,
-            rests: false,
-        };
+        let person =
+            Person { rng, process: None, shown: Model::default(), asked: BTreeMap::new(), has_old_profile: false };
         let device =
             Arc::new(Device { name, account, machine: Machine::new(name), settings, person: Mutex::new(person) });
         let sign_up =
@@ -112,12 +105,6 @@ impl Device {
         let (image, shown) = (self.machine.image(), self.shown());
         messages().profile_copied(self.name);
         sleep(time);
-        // A write that is still under way would take its number from the copy; see docs/faults.md.
-        self.person().rests = true;
-        while !self.has_all_answers() {
-            sleep(LOOK);
-        }
-        self.person().rests = false;
         self.machine.replace_disk(image);
         messages().profile_lost(self.name);
         self.person().shown = shown;
@@ -155,11 +142,11 @@ impl Device {
     }
 
     /// The next things that the person does.
-    fn choose(&self, Person { rng, shown, asked, rests, .. }: &mut Person) -> Vec<Command> {
+    fn choose(&self, Person { rng, shown, asked, .. }: &mut Person) -> Vec<Command> {
         if matches!(shown.link.state, LinkState::LogInNeeded { .. }) {
             return Vec::from_iter(Some(self.log_in()).filter(|login| asked.values().all(|other| other != login)));
         }
-        if *rests || !are_at_work() {
+        if !are_at_work() {
             return Vec::new();
         }
         let to = pick(rng, &PEOPLE);
@@ -240,14 +227,15 @@ impl Device {
             (None, _) => bail!("a command has one answer: {} has received another", self.name),
             (Some(Command::Send { text, .. }), Ok(Answer::Stored { conversation, number })) => {
                 // Only under small bounds has a device more open writes than outcomes are kept. A forgotten one may have
-                // been a refusal.
-                let is_certain = number != 0 || !has_counted("fault FullDisk");
+                // been a refusal, or another write.
+                let is_certain = number != 0 || !["fault FullDisk", "fault OldProfile"].into_iter().any(has_counted);
                 messages().set_fate(&text, if is_certain { Fate::Stored } else { Fate::Unknown })?;
                 match number {
                     0 => count("outcomes forgotten", 1),
                     _ => messages().seen(self.account, (conversation, number), &text)?,
                 }
             }
+            (Some(Command::Delete { .. }), Ok(Answer::Done)) if has_counted("fault OldProfile") => {}
             (Some(Command::Delete { conversation, numbers }), Ok(_)) => {
                 messages().set_deletion((conversation, numbers[0]), Fate::Stored)
             }
@@ -273,6 +261,9 @@ fn note_fate(shown: &Model, key: u64) -> Result<()> {
         WriteState::Refused(refusal) if refusal.text.contains("disk") && has_counted("fault FullDisk") => Fate::Refused,
         WriteState::Refused(refusal) if refusal.code == Code::Undecided && has_counted("fault OldProfile") => {
             Fate::Unknown
+        }
+        WriteState::Refused(refusal) if refusal.code == Code::NumberTaken && has_counted("fault OldProfile") => {
+            Fate::Refused
         }
         WriteState::Refused(refusal) => bail!("a message is refused only for a reason: {refusal:?}"),
         _ => Fate::Queued,

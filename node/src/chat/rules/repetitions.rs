@@ -1,0 +1,47 @@
+//! Tells a repeated write from another one under the same number.
+//!
+//! A device that starts from an old copy may give a number out a second time. The kept outcome would then acknowledge a
+//! message that nobody has stored. The comparison is with the state, so a first attempt costs nothing, and no digest
+//! outlives a deleted text. Where the state cannot tell, the write counts as repeated.
+
+use wire::replication::command::{Addressee, Chat, Command, Outcome};
+
+use crate::chat::state::Rows;
+
+/// Whether `command` is certainly not the write that had the outcome `kept`.
+pub(super) fn is_another<R: Rows>(rows: &R, command: &Command<'_>, kept: &Outcome) -> Result<bool, R::Error> {
+    Ok(match (command, kept) {
+        // A refusal acknowledges nothing, and these two commands stand in for any write.
+        (_, Outcome::Refused(_)) | (Command::Void | Command::ClearView { conversation: 0, .. }, _) => false,
+        (Command::Send { text, .. } | Command::SendTo { text, .. } | Command::SendToAccount { text, .. }, _) => {
+            let &Outcome::Sent { conversation, id, .. } = kept else { return Ok(true) };
+            rows.has_other_text(id, text)? || goes_elsewhere(rows, command, conversation)?
+        }
+        (Command::DeleteMessages { user, chat, numbers }, _) => {
+            !matches!(kept, Outcome::Deleted { .. }) || is_any_left(rows, *user, *chat, numbers)?
+        }
+        _ => matches!(kept, Outcome::Sent { .. } | Outcome::Deleted { .. }),
+    })
+}
+
+fn goes_elsewhere<R: Rows>(rows: &R, send: &Command<'_>, conversation: u64) -> Result<bool, R::Error> {
+    let (user, other) = match *send {
+        Command::Send { chat: Chat::Id(id), .. } => return Ok(id != conversation),
+        Command::SendToAccount { user, to: Addressee::Account(other), .. } => (user, Some(other)),
+        Command::SendToAccount { user, to: Addressee::Named { name, .. }, .. }
+        | Command::SendTo { user, username: name, .. } => (user, rows.user_named(name)?),
+        _ => return Ok(false),
+    };
+    other.map_or(Ok(false), |other| Ok(rows.direct(user, other)? != Some(conversation)))
+}
+
+fn is_any_left<R: Rows>(rows: &R, user: u64, chat: Chat<'_>, numbers: &[u64]) -> Result<bool, R::Error> {
+    let Chat::Id(conversation) = chat else { return Ok(false) };
+    for &number in numbers {
+        // Only the user's own messages count, so the answer shows nothing of other people's conversations.
+        if rows.sender(conversation, number)? == Some(user) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
