@@ -45,26 +45,28 @@ impl<E: Endpoint<'static>, P: Read + Write + AsFd> Plugged<E, P> {
     }
 
     fn next(&mut self) -> Event {
-        wait_for("an event", || {
-            loop {
-                let (now, mut byte) = (self.now(), [0]);
-                match self.endpoint.poll(now) {
-                    Some(Event::Store) => self.endpoint.device().stored(),
-                    Some(Event::Connect { .. }) => {}
-                    Some(event) => return Some(event),
-                    None => {
-                        let bytes = self.endpoint.poll_transmit(now);
-                        self.port.write_all(bytes).expect("the node reads");
-                        self.written.extend(Some(bytes.len()).filter(|len| *len > 0));
-                        match self.port.read(&mut byte) {
-                            Ok(1) => self.read.extend(&byte[..self.endpoint.handle_bytes(&byte, now)]),
-                            Err(error) if error.kind() == ErrorKind::WouldBlock => return None,
-                            ended => panic!("{ended:?}"),
-                        }
+        wait_for("an event", || self.poll())
+    }
+
+    fn poll(&mut self) -> Option<Event> {
+        loop {
+            let (now, mut byte) = (self.now(), [0]);
+            match self.endpoint.poll(now) {
+                Some(Event::Store) => self.endpoint.device().stored(),
+                Some(Event::Connect { .. }) => {}
+                Some(event) => return Some(event),
+                None => {
+                    let bytes = self.endpoint.poll_transmit(now);
+                    self.port.write_all(bytes).expect("the node reads");
+                    self.written.extend(Some(bytes.len()).filter(|len| *len > 0));
+                    match self.port.read(&mut byte) {
+                        Ok(1) => self.read.extend(&byte[..self.endpoint.handle_bytes(&byte, now)]),
+                        Err(error) if error.kind() == ErrorKind::WouldBlock => return None,
+                        ended => panic!("{ended:?}"),
                     }
                 }
             }
-        })
+        }
     }
 
     /// Returns the lengths of the writes since the last call, and the bytes that were read.
@@ -90,7 +92,10 @@ impl<E: Endpoint<'static>, P: Read + Write + AsFd> Plugged<E, P> {
             self.count("waking")
         });
         self.endpoint.device().send(To::Conversation(conversation), &"x".repeat(40)).expect("room");
+        let cursor = self.endpoint.device().state().cursor;
         assert_eq!(self.next(), Event::Sent { conversation, number: 2 });
+        // The new cursor may come after `sent`, and counts too.
+        wait_until("the cursor to move", || self.poll().is_none() && self.endpoint.device().state().cursor > cursor);
         [waking, self.count("a message")]
     }
 }
@@ -162,16 +167,11 @@ fn waking_and_a_short_message_take_few_bytes() {
 
 #[test]
 fn on_a_plain_stream_the_token_changes_and_frames_are_all_that_travels() {
-    let (cluster, directory) = (Cluster::start(1), tempfile::tempdir().unwrap());
+    let (cluster, directory) = (Cluster::start(3), tempfile::tempdir().unwrap());
     let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
     let port = || TcpStream::connect(cluster.nodes[0].address()).unwrap();
     let mut board = Plugged::new(Device::new(&key, buffers(), 0).unwrap(), port());
-    let [waking, mut message] = board.measure(port);
-    // The event of the own message may come before `sent`, which is the last frame.
-    while let Some((_, rest @ [_, ..])) = wire::samira2::split_frame(&message.1, 512).unwrap() {
-        message.1 = rest.to_vec();
-    }
-    let [waking, message] = [waking, message].map(|(written, read)| written.iter().sum::<usize>() + read.len());
+    let [waking, message] = board.measure(port).map(|(written, read)| written.iter().sum::<usize>() + read.len());
     assert!(waking <= 220 && message <= 80, "{waking} and {message} bytes in both directions");
     assert_ne!(board.endpoint.state().token, key.token);
 }

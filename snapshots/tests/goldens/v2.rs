@@ -266,7 +266,11 @@ fn what_is_special() {
 
 #[test]
 fn small_frames() {
-    request("hello_small", 1, Request::Hello(request::Hello { samira: 2, client: "", frame_max: 512, all: true }));
+    request(
+        "hello_small",
+        1,
+        Request::Hello(request::Hello { samira: 2, client: "", frame_max: 512, all: true, lean: true }),
+    );
     let rest = request::History { conversation: 3, after: 0, before: 10, limit: 1, offset: 14 };
     request("history_offset", 7, Request::History(rest));
     request("devices_skip", 7, Request::Devices(request::Skip { skip: 4 }));

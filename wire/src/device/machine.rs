@@ -348,7 +348,7 @@ impl<'b> Device<'b> {
         } else if let Some(id) = self.client.poll_own(now) {
             if matches!(self.client.state(), State::Greeting) {
                 let frame_max = self.incoming.capacity() as u64;
-                let hello = Hello { samira: PROTOCOL_VERSION, client: "", frame_max, all: true };
+                let hello = Hello { samira: PROTOCOL_VERSION, client: "", frame_max, all: true, lean: true };
                 self.outgoing.preface();
                 self.outgoing.request(id, const { keys::of("hello") }, &|out| hello.write(out));
             } else {

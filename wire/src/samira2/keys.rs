@@ -149,6 +149,7 @@ pub const KEYS: &[&str] = &[
     "all",
     "length",
     "offset",
+    "lean",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -172,6 +172,8 @@ messages! {
         frame_max: u64,
         /// Whether `sync` and pushes hand over all unread messages, whatever the view limit. Nothing is behind then.
         all: bool,
+        /// Whether the node leaves out the list of nodes, the pin, and the pushes of this device's own messages.
+        lean: bool,
     }
 
     /// Content of [`Request::Signup`].

@@ -18,7 +18,7 @@ use crate::fairness::rate::UsedUp;
 #[derive(Debug)]
 pub(super) enum Plan<'r> {
     /// Reply with the greeting, which holds limits, names and nodes.
-    Welcome { frame_max: u64, all: bool },
+    Welcome { frame_max: u64, all: bool, lean: bool },
     /// Reply that the request is done, without further work.
     Done,
     /// Propose a write under the device's own sequence number.
@@ -83,7 +83,7 @@ pub(super) fn plan<'r>(
     let account = |job| Ok(Plan::Job(V2Job::Account(job)));
     let user = who.map_or(0, |who| who.user);
     match request {
-        Request::Hello(hello) => Ok(Plan::Welcome { frame_max: hello.frame_max, all: hello.all }),
+        Request::Hello(hello) => Ok(Plan::Welcome { frame_max: hello.frame_max, all: hello.all, lean: hello.lean }),
         Request::Ping(_) => Ok(Plan::Done),
         Request::Signup(signup) => enter(Enter::SignUp {
             username: signup.username.to_owned(),

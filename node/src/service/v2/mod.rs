@@ -344,7 +344,7 @@ impl<C: Cluster> V2<C> {
         let event = |form| answer::event(form, Event::Nodes(Nodes { nodes: node_list(&self.nodes), pin: &self.pin }));
         let mut encoded = BTreeMap::new();
         for session in sessions.all_v2() {
-            if session.machine.version().is_some() && !session.machine.is_ending() && session.line_of.is_none() {
+            if session.machine.version().is_some() && !session.machine.is_ending() && !session.is_lean {
                 let Client { conn, codec, .. } = session.client;
                 let bytes =
                     encoded.entry((codec as u8, session.form.frame_max)).or_insert_with(|| event(session.form)).clone();

@@ -24,6 +24,8 @@ pub(in crate::service) struct V2Session {
     pub(super) form: Form,
     /// Whether the hello has asked for all unread messages, whatever the view limit.
     pub(super) takes_all: bool,
+    /// Whether the hello has declined the list of nodes, the pin, and the pushes of the device's own messages.
+    pub(super) is_lean: bool,
     /// Device whose key has opened this serial line; `None` on other connections.
     pub(super) line_of: Option<u64>,
     /// Protocol state, which decides which requests are permitted now.
@@ -61,6 +63,7 @@ impl V2Session {
         V2Session {
             form: Form { codec: client.codec, frame_max: None },
             takes_all: false,
+            is_lean: false,
             line_of: None,
             client,
             secure,

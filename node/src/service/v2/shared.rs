@@ -10,7 +10,7 @@ use wire::session::server::{Identity, Step};
 use wire::v2::code::Remedy;
 use wire::v2::event::{self, Bye};
 use wire::v2::item::{Deleted, Mark, Message, Node};
-use wire::v2::reply::Welcome;
+use wire::v2::reply::{Changes, Welcome};
 use wire::v2::{Code, Event, List, Reply};
 
 use super::accounts::Enter;
@@ -142,9 +142,9 @@ impl<C: Cluster> V2<C> {
 
     pub(super) fn carry_out(&mut self, session: &mut V2Session, id: u64, plan: Plan<'_>) {
         match plan {
-            Plan::Welcome { frame_max, all } => {
+            Plan::Welcome { frame_max, all, lean } => {
                 session.form.frame_max = usize::try_from(frame_max).ok().filter(|max| *max > 0);
-                session.takes_all = all;
+                (session.takes_all, session.is_lean) = (all, lean);
                 let welcome = Reply::Welcome(Welcome {
                     samira: session.machine.version().unwrap_or(PROTOCOL_VERSION),
                     cluster: &self.whom.cluster,
@@ -153,9 +153,8 @@ impl<C: Cluster> V2<C> {
                     silence_ms: scale().silence_ms_max,
                     text_max: MESSAGE_TEXT_BYTES_MAX as u64,
                     pipeline: PIPELINE_MAX as u64,
-                    // Addresses and pins are those of TLS, and of no use on a serial line.
-                    nodes: if session.line_of.is_none() { node_list(&self.nodes) } else { List::new() },
-                    pin: if session.line_of.is_none() { &self.pin } else { "" },
+                    nodes: if lean { List::new() } else { node_list(&self.nodes) },
+                    pin: if lean { "" } else { &self.pin },
                 });
                 let reply = session.reply(id, welcome).bounding_silence(Duration::from_millis(scale().silence_ms_max));
                 session.machine.handle_answered(id);
@@ -445,7 +444,14 @@ impl<C: Cluster> V2<C> {
             Tell::Event => {
                 let (conn, form) = (session.client.conn, session.form);
                 let own = matches!(effect.what, What::Message { device, .. } if device == who.device);
-                let bytes = if own { encode(form, effect, who.device) } else { encoded.get(form, effect) };
+                let bytes = match (own, session.is_lean) {
+                    // The device has the text, and needs only its new cursor.
+                    (true, true) => {
+                        answer::event(form, Event::Update(Changes { cursor: effect.id, ..Changes::default() }))
+                    }
+                    (true, false) => encode(form, effect, who.device),
+                    (false, _) => encoded.get(form, effect),
+                };
                 self.work.out.push(Outgoing::push(conn, bytes));
             }
         }
