@@ -22,7 +22,7 @@ use self::port::Port;
 use crate::config::serial::Serial;
 use crate::fairness::network::Network;
 use crate::fairness::shares::Shares;
-use crate::limits::{SERIAL_LINES_MAX, SERIAL_REOPEN_PAUSE, SERIAL_UNUSED_MAX};
+use crate::limits::{SERIAL_CALL_PAUSE, SERIAL_LINES_MAX, SERIAL_REOPEN_PAUSE, SERIAL_UNUSED_MAX};
 
 /// Failure to listen for lines over TCP.
 #[derive(Debug, thiserror::Error)]
@@ -121,6 +121,8 @@ async fn accept(listener: TcpListener, seats: Shares<Network>, parts: Arc<Parts>
         tokio::spawn(async move {
             let Err(error) = line::serve(port, network, Some(SERIAL_UNUSED_MAX), &parts).await;
             tracing::debug!(%peer, %error, "a line has ended");
+            // A new line has its first lookup at once, so reconnecting must not be faster than waiting.
+            tokio::time::sleep(SERIAL_CALL_PAUSE).await;
             drop(seat);
         });
     }

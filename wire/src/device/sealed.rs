@@ -11,7 +11,8 @@ use crate::time::Millis;
 
 /// A [`Device`] whose bytes travel in the packets of [`crate::line`], over a UART or plain TCP.
 pub struct Sealed<'b> {
-    /// Number of calls since the start. With the stored count of starts it makes a counter that never repeats.
+    /// Rises with each call. With the stored count of starts it makes a counter that never repeats. It begins at random,
+    /// because an old copy of the record repeats that count.
     calls: u32,
     /// Bytes of the piece in `incoming`, and how many of them the device has not taken yet.
     piece: (usize, usize),
@@ -31,7 +32,7 @@ impl<'b> Sealed<'b> {
     pub fn new(key: &Key, buffers: Buffers<'b>, random: u32) -> Result<Self, Refusal> {
         Ok(Self {
             device: Device::new(key, buffers, random)?,
-            calls: 0,
+            calls: random >> 1,
             piece: (0, 0),
             key: LinkKey(key.link),
             caller: None,

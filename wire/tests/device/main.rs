@@ -178,6 +178,20 @@ fn a_recording_shows_no_text_and_opens_no_connection() {
 }
 
 #[test]
+fn two_starts_from_one_record_call_with_different_counters() {
+    let mut board = online(Sealed::new, &mut on_line());
+    let [first, second] = [100, 200].map(|random| {
+        let ([mut receive, mut transmit], mut record) = ([[0; 512]; 2], board.endpoint.record().to_vec());
+        let buffers = Buffers { receive: &mut receive, transmit: &mut transmit, record: &mut record };
+        let (mut copy, now) = (Sealed::new(&KEY, buffers, random).unwrap(), Millis::from_ms(0));
+        copy.stored();
+        assert_eq!(copy.poll(now), Some(Event::Connect { attempt: 0 }));
+        copy.poll_transmit(now).to_vec()
+    });
+    assert_ne!(first, second);
+}
+
+#[test]
 fn a_wrong_key_gets_no_answer() {
     let wrong: New<_> = |key, buffers, random| Sealed::new(&Key { link: [8; 32], ..*key }, buffers, random);
     let events = Board::start(wrong, &Flash::<512>::new()).run(&mut on_line(), 5000).unwrap();
