@@ -512,9 +512,12 @@ fn a_push_that_fits_no_more_closes_a_client_inside_tls() {
 #[test]
 fn a_thousand_idle_clients_inside_tls_hold_no_buffers() {
     let server = Server::start(config());
-    let mut clients: Vec<_> = (0..1000).map(|_| server.tls_client()).collect();
-    for client in &mut clients {
-        exchange(client, b"{}", b"{}");
+    let mut clients = Vec::new();
+    for _ in 0..1000 {
+        // The time for a handshake runs from the connection on.
+        let mut client = server.tls_client();
+        exchange(&mut client, b"{}", b"{}");
+        clients.push(client);
     }
     wait_until("all are idle", || server.stats.buffered_bytes() == 0);
     assert_eq!(server.stats.clients(), 1000);

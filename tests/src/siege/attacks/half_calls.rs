@@ -43,15 +43,22 @@ const CALL_PAUSE: Duration = Duration::from_millis(100);
 
 fn prepare(siege: &Siege<'_>) -> Result<Storm> {
     clients::greet(NEIGHBOUR, siege.target(), Codec::Samira2)?.sign_up(CALLER)?;
-    let runtime = crate::runtime();
-    let (attackers, caller) = runtime.block_on(async {
-        let attackers = clients::narrow(ATTACKER, siege.target(), CONNECTIONS, 0).await?;
-        anyhow::Ok((attackers, clients::log_in(NEIGHBOUR, siege.target(), CALLER).await?))
-    })?;
-    Ok(Box::new(move |siege| runtime.block_on(storm(siege, attackers, caller))))
+    // On the attacker's thread the caller would wait for the attacker, and not for the node.
+    let (theirs, ours) = (crate::runtime(), crate::runtime());
+    let attackers = theirs.block_on(clients::narrow(ATTACKER, siege.target(), CONNECTIONS, 0))?;
+    let caller = ours.block_on(clients::log_in(NEIGHBOUR, siege.target(), CALLER))?;
+    Ok(Box::new(move |siege| {
+        std::thread::scope(|scope| {
+            let served = scope.spawn(|| ours.block_on(call(siege, caller)));
+            let ended = theirs.block_on(storm(siege, attackers));
+            let served = served.join().expect("the caller does not panic");
+            format!("{} calls, {ended} ended by the node; somebody else made {served}", CONNECTIONS * CALLS)
+        })
+    }))
 }
 
-async fn storm(siege: &Siege<'_>, attackers: Vec<Channel>, (channel, token): (Channel, String)) -> String {
+/// Returns the number of calls that the node has ended.
+async fn storm(siege: &Siege<'_>, attackers: Vec<Channel>) -> usize {
     let mut calls = JoinSet::new();
     for attacker in attackers {
         for _ in 0..CALLS {
@@ -67,6 +74,14 @@ async fn storm(siege: &Siege<'_>, attackers: Vec<Channel>, (channel, token): (Ch
             });
         }
     }
+    while !siege.is_over() {
+        tokio::time::sleep(CALL_PAUSE).await;
+    }
+    std::iter::from_fn(|| calls.try_join_next()).count()
+}
+
+/// Returns the number of calls that were served.
+async fn call(siege: &Siege<'_>, (channel, token): (Channel, String)) -> usize {
     let mut served = 0;
     while !siege.is_over() {
         match ChatClient::new(channel.clone()).get_account(crate::grpc::with(&token, GetAccountRequest {})).await {
@@ -75,11 +90,7 @@ async fn storm(siege: &Siege<'_>, attackers: Vec<Channel>, (channel, token): (Ch
         }
         tokio::time::sleep(CALL_PAUSE).await;
     }
-    let mut ended = 0;
-    while calls.try_join_next().is_some() {
-        ended += 1;
-    }
-    format!("{} calls, {ended} ended by the node; somebody else made {served}", CONNECTIONS * CALLS)
+    served
 }
 
 fn half_request() -> http::Request<tonic::body::Body> {
