@@ -46,6 +46,9 @@ fn whoever_has_lost_the_databases_joins_anew_while_people_write() {
         cluster.wait_voters(3);
         assert_ne!(node.id(), before, "its promises are forgotten, so it is another one");
         assert!(node.printed().contains("THE DATA OF THIS SERVER IS LOST"));
+        wait_until("its greeting", || {
+            node.printed().rsplit("JOINED ANEW").take(1).any(|end| end.contains("To add a server"))
+        });
         assert!(!node.printed().contains("needs 3 of 4"), "it does not count its former self");
         let aside = set_aside(&node.dir);
         assert_eq!(aside.len(), losses + 1);

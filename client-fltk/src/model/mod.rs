@@ -379,6 +379,11 @@ impl Model {
             let sent = |outgoing: &Outgoing| match &outgoing.write {
                 _ if outgoing.seq != message.seq => false,
                 Write::Send { to: Target::Conversation(id), .. } if *id != conversation => false,
+                Write::Send { to: Target::Account { user, .. }, .. }
+                    if self.conversation_with(*user).is_some_and(|theirs| theirs.id != conversation) =>
+                {
+                    false
+                }
                 Write::Send { text, .. } => message.deleted || *text == message.text,
                 _ => false,
             };

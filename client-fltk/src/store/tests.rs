@@ -113,9 +113,9 @@ fn every_kind_of_write_survives() {
     let path = directory.path().join("p.db");
     let (mut store, mut model) = open(&path);
     let writes = [
-        Write::Send { to: Target::Conversation(3), text: "a\nb".into() },
-        Write::Send { to: Target::Username("bo".into()), text: "x".into() },
-        Write::Send { to: Target::Account { user: 9, username: "bo".into() }, text: "x".into() },
+        Write::Send { to: Target::Conversation(3), text: "m9".into() },
+        Write::Send { to: Target::Username("bo".into()), text: "m2".into() },
+        Write::Send { to: Target::Account { user: 9, username: "bo".into() }, text: "a\nb".into() },
         Write::Delete { conversation: 3, numbers: vec![4, 7, 5] },
         Write::Clear { conversation: 3, upto: 9 },
         Write::Nickname("Bö".into()),

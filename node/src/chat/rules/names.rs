@@ -46,10 +46,7 @@ pub(super) fn set_nickname<S: State>(state: &mut S, at: Context, user: u64, nick
 pub(super) fn account_of<S: State>(state: &S, to: Addressee<'_>) -> Result<(u64, Rc<User>), No<S::Error>> {
     let found = match to {
         Addressee::Account(id) => Some(id),
-        Addressee::Named { name, fold } => match state.user_named(name)? {
-            Some(id) => Some(id),
-            None => state.user_folded(fold)?,
-        },
+        Addressee::Named { name, fold } => owner_of(&**state, name, fold)?,
     };
     let account = match found {
         Some(id) => state.user(id)?.map(|account| (id, account)),
@@ -62,6 +59,11 @@ pub(super) fn account_of<S: State>(state: &S, to: Addressee<'_>) -> Result<(u64,
         // The refusal for a missing account would mean the sender's own, and log the sender's device out.
         (None, Addressee::Account(_)) => Err(No::Refused(Refusal::Malformed)),
     }
+}
+
+/// Id of the account with exactly this name, or else of the only one whose name has the key `fold`.
+pub(super) fn owner_of<L: Lookup>(rows: &L, name: &str, fold: &str) -> Result<Option<u64>, L::Error> {
+    rows.user_named(name)?.map_or_else(|| rows.user_folded(fold), |id| Ok(Some(id)))
 }
 
 /// Whether a key is short enough. A key may be empty, because some names fold to nothing.

@@ -6,6 +6,7 @@
 
 use wire::replication::command::{Addressee, Chat, Command, Outcome};
 
+use super::names::owner_of;
 use crate::chat::state::Rows;
 
 /// Whether `command` is certainly not the write that had the outcome `kept`.
@@ -28,11 +29,22 @@ fn goes_elsewhere<R: Rows>(rows: &R, send: &Command<'_>, conversation: u64) -> R
     let (user, other) = match *send {
         Command::Send { chat: Chat::Id(id), .. } => return Ok(id != conversation),
         Command::SendToAccount { user, to: Addressee::Account(other), .. } => (user, Some(other)),
-        Command::SendToAccount { user, to: Addressee::Named { name, .. }, .. }
-        | Command::SendTo { user, username: name, .. } => (user, rows.user_named(name)?),
+        // The name of a deleted account is nobody's, and later somebody else's.
+        _ if has_lost_a_member(rows, conversation)? => return Ok(false),
+        Command::SendToAccount { user, to: Addressee::Named { name, fold }, .. } => (user, owner_of(rows, name, fold)?),
+        // A name without its key may be another spelling of the first one.
         _ => return Ok(false),
     };
-    other.map_or(Ok(false), |other| Ok(rows.direct(user, other)? != Some(conversation)))
+    other.map_or(Ok(true), |other| Ok(rows.direct(user, other)? != Some(conversation)))
+}
+
+fn has_lost_a_member<R: Rows>(rows: &R, conversation: u64) -> Result<bool, R::Error> {
+    for &member in rows.conversation(conversation)?.iter().flat_map(|found| &found.members) {
+        if rows.user(member)?.is_none_or(|account| !account.live) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 fn is_any_left<R: Rows>(rows: &R, user: u64, chat: Chat<'_>, numbers: &[u64]) -> Result<bool, R::Error> {

@@ -1,7 +1,9 @@
 //! Devices: their writes, and the tokens with which they resume.
 
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX, OUTCOMES_KEPT};
-use wire::replication::command::{Chat, Command, Outcome, RULE_LEVEL_FORGETS, RULE_LEVEL_NUMBERED, Refusal, Writer};
+use wire::replication::command::{
+    Addressee, Chat, Command, Outcome, RULE_LEVEL_FORGETS, RULE_LEVEL_NUMBERED, Refusal, Writer,
+};
 use wire::replication::entry::Payload;
 
 use super::{Machine, encode_batch, encode_commands};
@@ -75,12 +77,12 @@ fn a_write_of_a_device_has_its_effect_once() {
 fn another_write_under_a_used_number_is_refused() {
     let mut m = pair();
     let delete = |number| Command::DeleteMessages { user: ALICE, chat: Chat::Id(1), numbers: vec![number] };
-    let to_herself = Command::SendTo { user: ALICE, username: "alice", text: "a" };
+    let to = |name, text| Command::SendToAccount { user: ALICE, to: Addressee::Named { name, fold: name }, text };
     let limit = Command::SetViewLimit { user: ALICE, limit: 3 };
-    let writes = [to_bob("a"), to_bob("b"), to_herself, delete(9), limit];
+    let writes = [to("bob", "a"), to("bob", "b"), to("alice", "a"), delete(9), limit];
     let outcomes: Vec<_> = (1..).zip(&writes).map(|(seq, write)| by(&mut m, PHONE, seq, write)).collect();
     for ((seq, first), kept) in (1..).zip(&writes).zip(outcomes) {
-        for write in writes.iter().chain([&delete(1)]) {
+        for write in writes.iter().chain([&delete(1), &to("nobody", "a")]) {
             let expected = if write == first { kept.clone() } else { refused(Refusal::NumberTaken) };
             assert_eq!(by(&mut m, PHONE, seq, write), expected, "{write:?} after {first:?}");
         }
@@ -90,7 +92,7 @@ fn another_write_under_a_used_number_is_refused() {
     }
     by(&mut m, PHONE, 6, &delete(1));
     m.apply(Command::DeleteAccount { user: BOB });
-    assert_eq!([by(&mut m, PHONE, 1, &to_bob("a")), by(&mut m, PHONE, 2, &to_bob("b"))], [sent(1), sent(2)]);
+    assert_eq!([by(&mut m, PHONE, 1, &writes[0]), by(&mut m, PHONE, 2, &writes[1])], [sent(1), sent(2)]);
 }
 
 #[test]
