@@ -72,11 +72,12 @@ def talk(alice, bob):
     (message,) = bob.messages(1)
     assert (message["text"], message["conversation"]) == ("hello, bob", conversation), message
     bob.client.request("mark", marks=[{"conversation": conversation, "read": 1}])
-    while True:
+    read = []
+    while not read:
         name, content = alice.client.wait_event()
-        if name == "mark" and content["mark"].get("read"):
-            break
-    assert content["mark"] == {"conversation": conversation, "user": bob.user, "delivered": 1, "read": 1}, content
+        marks = [content["mark"]] if name == "mark" else content.get("marks", [])
+        read = [mark for mark in marks if mark.get("read")]
+    assert read == [{"conversation": conversation, "user": bob.user, "delivered": 1, "read": 1}], read
     say("a first message over two nodes, and its mark back")
 
     asked = [(one, one.client.ask_send(f"{one.name} {n}", conversation=conversation))

@@ -163,7 +163,8 @@ pub fn run_within(patience: Duration, command: &mut Command) -> Output {
         // The output is collected below, for the panic message.
         let _ = child.kill();
         let output = child.wait_with_output().expect("it was killed");
-        panic!("{command:?} goes on instead of ending: {}", String::from_utf8_lossy(&output.stderr));
+        let printed = [output.stdout, output.stderr].concat();
+        panic!("{command:?} goes on instead of ending: {}", String::from_utf8_lossy(&printed));
     }
     child.wait_with_output().expect("it has ended")
 }
