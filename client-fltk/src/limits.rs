@@ -64,6 +64,9 @@ pub const PATIENCE_MS: u64 = 8_000;
 /// result.
 pub const STALE_MS: u64 = 2_000;
 
+/// IP addresses of one host that are asked for a majority at once. A machine has one or two of each family.
+pub const SCOUTS_PER_HOST_MAX: usize = 4;
+
 /// Milliseconds for which marks are gathered before they are sent. Nodes gather them for as long (section 17 of
 /// docs/wire.md).
 pub const MARKS_MS: u64 = 250;

@@ -250,6 +250,7 @@ fn an_outage_logs_nobody_out() {
     let reading_only = "no majority answers: reading only, and not remembered: log in again once it does";
     assert!(welcome.contains("logged in as ann") && welcome.contains(reading_only), "{welcome}");
     assert_eq!(ann.texts("ann"), ["before"]);
+    assert!(ann.chat(&["history", "ann"]).err.contains("newer messages may be missing"));
     cluster.start_together(&[1, 2]);
     cluster.wait_voters(3);
     ann.chat(&["send", "ann", "after"]).done();

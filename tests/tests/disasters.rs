@@ -5,10 +5,11 @@ use std::fs;
 use std::path::Path;
 use std::time::Instant;
 
+use client_fltk::command::Command;
 use serde_json::json;
 use tests::clock::WrongClock;
 use tests::cluster::{Cluster, Node, bare_command, run_to_end};
-use tests::device::link;
+use tests::device::{Device, link};
 use tests::disk::cluster_on_bad_disks;
 use tests::legacy_client::Client;
 use tests::load::Load;
@@ -228,7 +229,8 @@ fn a_clock_is_wrong() {
 fn the_network_is_cut_in_two() {
     let (cluster, network) = proxy::start(3);
     let load = Load::start(&cluster, 6);
-    let alone = cluster.leader();
+    let (alone, profile) = (cluster.leader(), tempfile::tempdir().unwrap());
+    let mut stranded = Device::signed_up(profile.path(), &cluster.nodes[alone], "cyd");
     for other in (0..3).filter(|&other| other != alone) {
         let [here, there] = [alone, other].map(|place| cluster.nodes[place].address());
         network.cut(here, there);
@@ -237,6 +239,10 @@ fn the_network_is_cut_in_two() {
     let began = now();
     wait_writable(&cluster.nodes[(alone + 1) % 3], "ann");
     report("the network is cut in two", began);
+    // A client of the server that is alone reaches the others too, and moves there.
+    stranded.ask(Command::ViewLimit(3)).unwrap();
+    println!("a client of the server that was cut off can write after {:?}", began.elapsed());
+    drop(stranded);
     network.heal();
     cluster.wait_voters(3);
     load.end(&cluster);

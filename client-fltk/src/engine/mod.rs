@@ -33,7 +33,7 @@ use self::local::Local;
 use self::login::Login;
 use self::outbox::Outbox;
 use self::sync::Syncing;
-use self::wire::Wire;
+pub(crate) use self::wire::Wire;
 use crate::command::{Answer, Command, Failure, Note, Password, Ticket};
 use crate::env::Clock;
 use crate::limits::{ADDRESSES_MAX, FIELD_BYTES_MAX};
@@ -115,6 +115,12 @@ impl Engine {
     /// Whether the node still has to answer the `hello`.
     pub(crate) fn is_greeting(&self) -> bool {
         self.wire.state() == State::Greeting
+    }
+
+    /// Whether the node serves this client, but has neither a majority nor a leader. Another node may have both.
+    pub(crate) fn is_cut_off(&self) -> bool {
+        let model = &self.local.model;
+        self.wire.is_ready() && model.link.stale && !model.nodes.iter().any(|node| node.leader)
     }
 
     /// Whether the program can end without leaving work: marks and writes are answered, and stored messages have come

@@ -17,14 +17,14 @@ use crate::limits::{PATIENCE_MS, PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX};
 
 /// State of the connection.
 #[derive(Debug)]
-pub(super) struct Wire {
+pub(crate) struct Wire {
     codec: Codec,
     pub(super) client: Client<PENDING_MAX>,
     /// Finds the ends of frames; `None` until the node's preface is complete.
     splitter: Option<Splitter>,
     incoming: Incoming,
     /// Bytes that leave once all changes are on disk.
-    pub(super) out: Vec<u8>,
+    pub(crate) out: Vec<u8>,
     /// Cluster id in the certificate of this connection; `None` without TLS.
     certified: Option<String>,
     /// Reason to close the connection, as soon as there is one.
@@ -33,13 +33,13 @@ pub(super) struct Wire {
 
 /// Bytes from the node, of which the first `taken` are handled.
 #[derive(Debug, Default)]
-pub(super) struct Incoming {
+pub(crate) struct Incoming {
     bytes: Vec<u8>,
     taken: usize,
 }
 
 impl Wire {
-    pub(super) fn new(codec: Codec) -> Self {
+    pub(crate) fn new(codec: Codec) -> Self {
         Self {
             codec,
             client: Client::new(PROGRAM).patience(PATIENCE_MS),
@@ -51,7 +51,7 @@ impl Wire {
         }
     }
 
-    pub(super) fn state(&self) -> State {
+    pub(crate) fn state(&self) -> State {
         self.client.state()
     }
 
@@ -67,7 +67,7 @@ impl Wire {
 
     // ---- begin and end -----------------------------------------------------------------------------------------
 
-    pub(super) fn connected(&mut self, certified: Option<&str>, now: Millis) {
+    pub(crate) fn connected(&mut self, certified: Option<&str>, now: Millis) {
         self.certified = certified.map(str::to_owned);
         // A logout without a connection may have left one, which would end this connection at once.
         self.hangup = None;
@@ -115,14 +115,14 @@ impl Wire {
 
     /// Takes bytes out of `bytes`, and hands out all that are not handled yet. [`Wire::next`] finds the frames in them,
     /// and [`Wire::put_back`] keeps the rest.
-    pub(super) fn receive(&mut self, bytes: &mut Vec<u8>, now: Millis) -> Incoming {
+    pub(crate) fn receive(&mut self, bytes: &mut Vec<u8>, now: Millis) -> Incoming {
         self.client.handle_bytes(now);
         self.incoming.bytes.append(bytes);
         mem::take(&mut self.incoming)
     }
 
     /// Handles the next whole frame, and returns its meaning. `None`: there is no other, or the connection is lost.
-    pub(super) fn next<'a>(&mut self, incoming: &'a mut Incoming, now: Millis) -> Option<Received<'a>> {
+    pub(crate) fn next<'a>(&mut self, incoming: &'a mut Incoming, now: Millis) -> Option<Received<'a>> {
         if matches!(self.state(), State::Lost(_)) {
             return None;
         }
@@ -156,7 +156,7 @@ impl Wire {
         self.codec.decode_v2(frame::body(self.codec, frame)).map(Some)
     }
 
-    pub(super) fn put_back(&mut self, mut incoming: Incoming) {
+    pub(crate) fn put_back(&mut self, mut incoming: Incoming) {
         incoming.bytes.drain(..mem::take(&mut incoming.taken));
         self.incoming = incoming;
     }
@@ -164,7 +164,7 @@ impl Wire {
     // ---- bytes to the node -------------------------------------------------------------------------------------
 
     /// Writes the hello or a ping, if one is due.
-    pub(super) fn pump(&mut self, now: Millis) {
+    pub(crate) fn pump(&mut self, now: Millis) {
         while let Some(frame) = self.client.poll_transmit(now) {
             self.encode(&frame);
         }

@@ -24,13 +24,14 @@ use wire::session::candidates::Next;
 use wire::time::Millis;
 
 use super::handover::Handover;
-use super::names::{self, LookUp, Lookup, Names};
+use super::names::{self, Found, LookUp, Lookup, Names};
+use super::scouts::Scouts;
 use super::socket::{Socket, SocketError};
 use super::tls;
 use crate::command::{Command, Note, Ticket};
 use crate::engine::{Engine, Options};
 use crate::env::{Clock, random};
-use crate::limits::{COMMANDS_MAX, CONNECT_MS_MAX, GOODBYE_MS_MAX, NOTES_MAX, READ_BYTES};
+use crate::limits::{COMMANDS_MAX, CONNECT_MS_MAX, GOODBYE_MS_MAX, NOTES_MAX, READ_BYTES, SCOUTS_PER_HOST_MAX};
 use crate::link::{Address, Link, Pin};
 use crate::profile::{Profile, ProfileError};
 use crate::store::{Identity, Store, StoreError};
@@ -178,6 +179,7 @@ impl Driver {
             wake: Box::new(wake),
             names: Names::new(look_up),
             phase: Phase::Idle,
+            scouts: None,
             retry_at: None,
             plaintext_any: settings.plaintext_any,
             link_pin: from_link.pin,
@@ -287,8 +289,9 @@ fn take_link(store: &mut Store, link: Option<Link>, plaintext_any: bool) -> Resu
 
 const WAKE: Token = Token(0);
 const SOCKET: Token = Token(1);
+const SCOUTS: Token = Token(2);
 /// First token of [`Handover`], which owns all tokens above it too.
-const HANDOVER: Token = Token(2);
+const HANDOVER: Token = Token(3);
 
 /// State of the driver's thread.
 struct Worker {
@@ -302,6 +305,8 @@ struct Worker {
     wake: Box<dyn Fn() + Send>,
     names: Names,
     phase: Phase,
+    /// Present round of the search for a node with a majority.
+    scouts: Option<Scouts>,
     /// Time at which the next round over all addresses begins.
     retry_at: Option<Millis>,
     plaintext_any: bool,
@@ -392,11 +397,12 @@ impl Worker {
             Phase::LookingUp { deadline, .. } | Phase::Dialling { deadline, .. } => Some(*deadline),
             Phase::Standing { deadline, .. } => self.engine.is_greeting().then_some(*deadline),
         };
-        phase.into_iter().chain(self.engine.deadline()).min()
+        phase.into_iter().chain(self.engine.deadline()).chain(self.scouts.as_ref().map(|scouts| scouts.until)).min()
     }
 
     fn has_more(&self) -> bool {
         matches!(&self.phase, Phase::Standing { socket, .. } if socket.may_have_more())
+            || self.scouts.as_ref().is_some_and(Scouts::may_have_more)
     }
 
     fn take_commands(&mut self) {
@@ -422,7 +428,7 @@ impl Worker {
     /// Does everything that is possible without waiting.
     fn turn(&mut self) -> Result<(), StoreError> {
         self.engine.tick();
-        while self.step()? {}
+        while self.step()? || self.scout() {}
         // Commands change the model and are answered without a connection too.
         self.finish()?;
         if let Phase::Standing { socket, .. } = &mut self.phase {
@@ -505,11 +511,43 @@ impl Worker {
         }
         // A reason that the node has sent explains more than the end of the connection.
         let Some(why) = self.engine.wants_hangup().or(trouble) else { return Ok(false) };
+        self.hang_up(why);
+        Ok(true)
+    }
+
+    fn hang_up(&mut self, why: String) {
         if let Phase::Standing { mut socket, .. } = std::mem::replace(&mut self.phase, Phase::Idle) {
             socket.say_goodbye();
         }
         self.engine.lost(why);
-        Ok(true)
+    }
+
+    /// Asks the other nodes for a leader while the present one is cut off. True: the client leaves for one of them.
+    fn scout(&mut self) -> bool {
+        let now = self.clock.monotonic();
+        self.scouts.take_if(|round| now >= round.until);
+        if !self.engine.is_cut_off() {
+            // The round keeps its time, so a better node that refuses the client is not tried again at once.
+            self.scouts.iter_mut().for_each(Scouts::recall);
+            return false;
+        }
+        let mut round = self.scouts.take().unwrap_or_else(|| {
+            let known = self.engine.candidates();
+            let others: Vec<_> =
+                known.addresses().filter(|&it| Some(it) != known.current()).map(str::to_owned).collect();
+            let lookups = others.into_iter().filter_map(|it| self.look_up(&it).ok().map(|lookup| (it, lookup)));
+            Scouts::new(lookups.collect(), now.after(CONNECT_MS_MAX))
+        });
+        let dial = |found: Found| {
+            let targets = self.usable(found.unwrap_or_default()).unwrap_or_default();
+            targets.into_iter().take(SCOUTS_PER_HOST_MAX).filter_map(|target| self.open(target, SCOUTS).ok()).collect()
+        };
+        let better = round.poll(&self.engine.store().identity().cluster, now, dial);
+        self.scouts = Some(round);
+        let Some(better) = better else { return false };
+        self.hang_up("the node is cut off from the others".to_owned());
+        self.engine.candidates().prefer(&better);
+        true
     }
 
     /// Writes to disk, hands out the notes, and passes bytes to the socket, in this order.
@@ -615,7 +653,7 @@ impl Worker {
     /// `why`.
     fn try_next(&mut self, mut targets: VecDeque<SocketAddr>, mut why: String, telling: bool) {
         while let Some(target) = targets.pop_front() {
-            match self.open(target) {
+            match self.open(target, SOCKET) {
                 Ok(socket) => {
                     let deadline = self.clock.monotonic().after(CONNECT_MS_MAX);
                     self.phase = Phase::Dialling { socket, rest: targets, deadline };
@@ -627,7 +665,7 @@ impl Worker {
         self.address_failed(&why, telling);
     }
 
-    fn open(&mut self, target: SocketAddr) -> Result<Socket, String> {
+    fn open(&self, target: SocketAddr, token: Token) -> Result<Socket, String> {
         let identity = self.engine.store().identity();
         let tls = match self.link_pin.or(identity.pin) {
             None => None,
@@ -638,7 +676,7 @@ impl Worker {
             }
         };
         let mut socket = Socket::dial(target, tls).map_err(|error| error.to_string())?;
-        socket.register(self.poll.registry(), SOCKET).map_err(|error| error.to_string())?;
+        socket.register(self.poll.registry(), token).map_err(|error| error.to_string())?;
         Ok(socket)
     }
 

@@ -165,6 +165,14 @@ impl<const COUNT: usize, const BYTES: usize> Candidates<COUNT, BYTES> {
         self.ended(now, RECONNECT_MS_MIN);
     }
 
+    /// Begins a new round with this address, if it is known. The caller has no connection.
+    pub fn prefer(&mut self, address: &str) {
+        if let Some(at) = self.known.iter().position(|candidate| candidate.address == address) {
+            (self.last_good, self.wait_until) = (Some(at), None);
+            self.begin_round();
+        }
+    }
+
     /// Handles the end of a connection. One that has lasted for `enough_ms` was a success.
     fn ended(&mut self, now: Millis, enough_ms: u64) {
         let Some(lost) = self.current.take() else { return };

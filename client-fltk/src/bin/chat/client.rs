@@ -49,6 +49,12 @@ impl Client {
             Note::Model(model) => self.model = *model,
             Note::Changed(deltas) => {
                 self.model.apply_all(&deltas);
+                if deltas.contains(&Delta::SetAside) && self.model.kept().next().is_some() {
+                    eprintln!(
+                        "chat: the servers were restored from an older state. `chat conversations` lists what this device \
+                         had as \"(kept here)\": send again what is missing"
+                    );
+                }
                 return Ok(deltas);
             }
             Note::Answer { ticket, outcome } => _ = self.answers.insert(ticket, outcome),
@@ -126,6 +132,8 @@ impl Client {
     pub(crate) fn connect_or_show_held(&mut self) -> Result<(), Stop> {
         if let Some(why) = self.connect_unless(!self.model.conversations.is_empty())? {
             eprintln!("chat: {}: this is what was here", for_line(&why));
+        } else if self.model.link.stale {
+            eprintln!("chat: this server reaches no majority, so newer messages may be missing");
         }
         Ok(())
     }
