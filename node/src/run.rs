@@ -475,11 +475,11 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
             Ok(()) => tracing::info!("stopped"),
             Err(_) => tracing::warn!("stopped, without waiting any longer for what does not end"),
         },
-        signal = signals.stop() => return Err(RunError::Hurried(signal)),
+        signal = signals.hurry() => return Err(RunError::Hurried(signal)),
     }
     // A socket file that stays would be found stale at the next start.
     let _ = std::fs::remove_file(running.data.file(ADMIN_SOCKET));
-    end
+    end.map(|next| if signals.has_come() { Next::Exit } else { next })
 }
 
 /// Lets another node lead, while this one still serves its clients.
@@ -487,7 +487,7 @@ async fn take_leave(running: &RunningNode, signals: &mut Signals) -> Result<(), 
     running.leaving.store(true, Relaxed);
     tokio::select! {
         () = running.consensus.resign() => Ok(()),
-        signal = signals.stop() => Err(RunError::Hurried(signal)),
+        signal = signals.hurry() => Err(RunError::Hurried(signal)),
     }
 }
 

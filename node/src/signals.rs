@@ -16,7 +16,10 @@ use tokio::sync::mpsc;
 
 /// Receiver of the signals that stop the server. Signals count from the moment it is created.
 #[derive(Debug)]
-pub struct Signals(mpsc::Receiver<&'static str>);
+pub struct Signals {
+    names: mpsc::Receiver<&'static str>,
+    has_come: bool,
+}
 
 impl Signals {
     /// Installs the handlers. Must be called in a running tokio runtime.
@@ -49,15 +52,27 @@ impl Signals {
     /// Receives the names that are given to the returned sender, and no signals of the system.
     pub fn by_hand() -> (mpsc::Sender<&'static str>, Self) {
         let (stop, stops) = mpsc::channel(1);
-        (stop, Signals(stops))
+        (stop, Signals { names: stops, has_come: false })
     }
 
     /// Waits for the next signal that stops the server, and returns its name.
     pub async fn stop(&mut self) -> &'static str {
-        match self.0.recv().await {
-            Some(name) => name,
-            None => std::future::pending().await,
+        let Some(name) = self.names.recv().await else { return std::future::pending().await };
+        self.has_come = true;
+        name
+    }
+
+    /// Waits for a signal after the first one. A server that stops for a reason of its own has not had the first yet.
+    pub async fn hurry(&mut self) -> &'static str {
+        if !self.has_come {
+            self.stop().await;
         }
+        self.stop().await
+    }
+
+    /// Whether a signal has asked the server to stop.
+    pub fn has_come(&self) -> bool {
+        self.has_come || !self.names.is_empty()
     }
 }
 

@@ -111,6 +111,19 @@ fn clients_of_a_removed_node_are_told_to_go_to_another() {
 }
 
 #[test]
+fn a_first_signal_does_not_hurry_a_node_that_stops_by_itself() {
+    let cluster = Cluster::start(2);
+    let (gone, asked) = (&cluster.nodes[cluster.follower()], &cluster.nodes[cluster.leader()]);
+    // A removed node waits for the commands that are under way.
+    let command = std::os::unix::net::UnixStream::connect(gone.dir.join("admin.sock")).unwrap();
+    asked.ask(&serde_json::json!({ "command": "remove-member", "member": gone.name })).unwrap();
+    wait_until("it to begin to stop", || gone.printed().contains("stopping: removed"));
+    gone.signal(Signal::TERM);
+    drop(command);
+    assert_eq!(gone.wait_end(), 3, "a supervisor would start it again");
+}
+
+#[test]
 fn a_second_signal_ends_a_node_that_still_waits_for_something() {
     let cluster = Cluster::start(2);
     let (node, other) = (&cluster.nodes[0], &cluster.nodes[1]);
