@@ -127,6 +127,8 @@ pub(crate) enum Moment {
     Purge,
     SnapshotSent,
     SnapshotReceived,
+    /// The first of the two steps of a change of the voters.
+    Joint,
 }
 
 const MOMENTS: &[Moment] = {
@@ -157,6 +159,11 @@ impl Plan {
             0 | 1 => faults.extend(Fault::during_a_snapshot(rng)),
             2 => faults.extend(Fault::comeback(rng)),
             _ => {}
+        }
+        if let Some(join) = faults.iter().find(|fault| fault.kind == Kind::Join).copied() {
+            // A change of the voters takes milliseconds, so chance seldom strikes it.
+            let others = faults.iter_mut().filter(|fault| fault.kind != Kind::Join && rng.u8(..4) == 0);
+            others.for_each(|fault| (fault.at_ms, fault.victim) = (join.at_ms, Victim::Next(Moment::Joint)));
         }
         faults.sort_by_key(|fault| fault.at_ms);
         Plan { seed, cluster, faults }

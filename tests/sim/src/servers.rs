@@ -160,10 +160,11 @@ impl Server {
         self.ask_others(|other| {
             let request = request.clone();
             let answer = other.administer(move |directory| admin::ask(directory, &request, ADMIN_PATIENCE));
-            let Status { members, role, last_log, applied, .. } = other.status()?;
-            let is_gone =
-                role == "leader" && last_log == applied && members.iter().all(|member| member.name != self.name);
-            if is_gone { Ok(()) } else { answer.map(drop) }
+            // The answer to an earlier attempt may have been lost.
+            answer.map(drop).or_else(|error| match format!("{error:#}").contains("was removed already") {
+                true => Ok(()),
+                false => Err(error),
+            })
         });
         lock(&SERVERS).retain(|server| server.name != self.name);
     }

@@ -7,6 +7,8 @@ use std::sync::{LazyLock, Mutex};
 use std::time::Duration;
 
 use node::witness::Step;
+use wire::replication::decode;
+use wire::replication::entry::{Entry, Payload};
 use world::Machine;
 
 use crate::checks::consensus::Consensus;
@@ -39,6 +41,7 @@ pub(crate) fn step(step: Step<'_>) {
     uphold(watch.consensus.step(node, step));
     let moment = match step {
         Step::Began(_) => Moment::Start,
+        Step::Logged(entry) if is_joint(entry) => Moment::Joint,
         Step::Logged(_) => Moment::Append,
         Step::VoteLogged(_) => Moment::Vote,
         Step::Truncated => Moment::Truncation,
@@ -52,6 +55,10 @@ pub(crate) fn step(step: Step<'_>) {
     let mut ambushes = watch.ambushes.extract_if(.., |ambush| ambush.moment == moment);
     // An ambush that has given up has no receiver.
     ambushes.any(|ambush| ambush.caught.send(machine).is_ok());
+}
+
+fn is_joint(entry: &[u8]) -> bool {
+    matches!(decode(entry), Ok(Entry { payload: Payload::Membership(members), .. }) if members.configs.len() > 1)
 }
 
 pub(crate) fn flushed(file: &Path) {
