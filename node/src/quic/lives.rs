@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 
-use quinn::Connection;
+use quinn::{Connection, VarInt};
 use rustls::pki_types::CertificateDer;
 use tokio::task::JoinSet;
 use wire::replication::rpc::{Endorsements, Hello, Life};
@@ -114,21 +114,28 @@ impl Lives {
         connection: &Connection,
     ) -> Result<Introduced, Unwelcome> {
         let _turn = self.turn.lock().await;
-        let standing = book.judge(hello, unmapped(connection.remote_address()));
+        let address = unmapped(connection.remote_address());
+        let standing = book.judge(hello, address);
         if standing != Standing::Known {
+            // Two processes cannot have one port. Late packets of the earlier one would pass for its answer.
+            let (ended, elsewhere): (Vec<_>, Vec<_>) = self
+                .of_other_lives(hello)
+                .into_iter()
+                .partition(|earlier| unmapped(earlier.remote_address()) == address);
             let mut answers = JoinSet::new();
-            for earlier in self.of_other_lives(hello) {
+            for earlier in elsewhere {
                 answers.spawn(async move { answers_now(&earlier).await.then(|| unmapped(earlier.remote_address())) });
             }
             while let Some(answered) = answers.join_next().await {
                 if let Ok(Some(first)) = answered {
-                    book.cloned(hello, first, unmapped(connection.remote_address()));
+                    book.cloned(hello, first, address);
                     return Err(Unwelcome::Clone(first));
                 }
             }
             if standing == Standing::Fallen || !book.note(hello).await {
                 return Err(Unwelcome::Fallen);
             }
+            ended.iter().for_each(close_as_dead);
         }
         self.lock().entry(hello.node).or_default().push((hello.life, connection.clone()));
         Ok(Introduced { lives: self.clone(), node: hello.node, connection: connection.stable_id() })
@@ -143,6 +150,11 @@ impl Lives {
     fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<u64, Vec<(Life, Connection)>>> {
         self.links.lock().expect("nobody panics while holding this lock")
     }
+}
+
+/// Closes the connection to a process that has ended, without waiting for the idle timeout.
+pub(super) fn close_as_dead(connection: &Connection) {
+    connection.close(VarInt::from_u32(0), b"this process is gone");
 }
 
 /// Datagram that calls for an acknowledgement. It has to be long, because a stateless reset is shorter than the packet

@@ -24,7 +24,7 @@ use super::dial;
 use super::dialler::Dialler;
 use super::frame::{encode_frame, read_frame, read_message, write_frame};
 use super::line::Line;
-use super::lives::{Introduced, Recognition, answers_now};
+use super::lives::{Introduced, Recognition, answers_now, close_as_dead};
 use super::places::Places;
 use crate::env::Clock;
 use crate::host::unmapped;
@@ -228,7 +228,7 @@ impl Peer {
         let Some(connection) = self.connection.borrow().clone().filter(|it| it.stable_id() == link) else { return };
         // A late packet of a dead process can pass for an answer once, but not twice.
         if !answers_now(&connection).await || !answers_now(&connection).await {
-            connection.close(VarInt::from_u32(0), b"this process is gone");
+            close_as_dead(&connection);
         }
     }
 
