@@ -7,6 +7,7 @@
 //! reached it a moment ago. A leader refuses if a majority has answered it a moment ago. openraft 0.9 has no pre-vote,
 //! and its own election timer is switched off.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tokio::task::JoinSet;
@@ -17,7 +18,7 @@ use super::contact::LeaderContact;
 use super::leader::Leadership;
 use super::types::{Raft, log_id_out};
 use crate::env::Entropy;
-use crate::limits::{ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, RETRY_PAUSE, VOTE_PATIENCE};
+use crate::limits::{CORE_PATIENCE, ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, RETRY_PAUSE, VOTE_PATIENCE};
 use crate::quic::peer::Lane;
 
 /// This node as a voter that may stand for election. Clones share everything.
@@ -54,31 +55,26 @@ impl Candidate {
     }
 
     /// Whether a majority of the voters would vote for this node; see [`Candidate::would_vote`].
-    ///
-    /// During a change of the members two majorities are needed. Only the election itself asks for both.
     pub(super) async fn would_win(&self, dead: Option<u64>) -> bool {
         let last_log_id = self.log_end();
         if !self.would_vote(last_log_id, dead) {
             return false;
         }
-        let members = self.leadership.members();
-        let voters = members.iter().filter(|(_, voter)| *voter).map(|(member, _)| member.id);
-        let (mut all, mut answers) = (0, JoinSet::new());
-        for voter in voters {
-            all += 1;
+        let mut answers = JoinSet::new();
+        for voter in self.leadership.voters() {
             let peer = self.leadership.peers().find(voter).filter(|peer| peer.is_connected());
             let Some(peer) = peer.filter(|_| voter != self.leadership.node()) else { continue };
             answers.spawn(async move {
                 let request = PeerRequest::PreVote { last_log_id, dead };
                 let timeout = ELECTION_TIMEOUT_MIN + 2 * peer.round_trip();
                 let answer = peer.call(Lane::Vote, &request, timeout).await;
-                matches!(answer, Ok(PeerReply::PreVote { granted: true }))
+                matches!(answer, Ok(PeerReply::PreVote { granted: true })).then_some(voter)
             });
         }
-        let mut granted = 1;
-        while granted < all / 2 + 1 {
+        let mut granted = BTreeSet::from([self.leadership.node()]);
+        while !self.leadership.is_majority(&granted) {
             match answers.join_next().await {
-                Some(answer) => granted += usize::from(answer.unwrap_or(false)),
+                Some(answer) => granted.extend(answer.ok().flatten()),
                 None => return false,
             }
         }
@@ -106,22 +102,22 @@ impl Candidate {
         let mut leadership = self.leadership.clone();
         let mut patience = patience(self.entropy);
         loop {
-            let members = leadership.members();
-            let me = leadership.node();
-            let voters = members.iter().filter(|(_, voter)| *voter).count();
-            if !members.iter().any(|(member, voter)| *voter && member.id == me) || leadership.holds_office() {
+            // A node that is only among the new voters stands too: it may have the longest log.
+            let voters = leadership.voters();
+            let is_alone = voters.len() == 1;
+            if !voters.contains(&leadership.node()) || leadership.holds_office() {
                 leadership.changed().await;
                 continue;
             }
             let due = |contact: &LeaderContact| contact.quiet_since(leadership.round_trip()) + patience;
             let due_at = due(&self.contact);
             // A single voter has no leader to wait for.
-            if voters > 1 && leadership.clock().now() < due_at {
+            if !is_alone && leadership.clock().now() < due_at {
                 tokio::time::sleep_until(due_at).await;
                 continue;
             }
             let would_win = self.would_win(None).await;
-            if voters > 1 && due(&self.contact) > due_at {
+            if !is_alone && due(&self.contact) > due_at {
                 // While the answers were on their way, a leader's message has arrived, or this node has voted.
                 continue;
             }
@@ -130,8 +126,10 @@ impl Candidate {
                 if !self.elect().await {
                     return;
                 }
-                // A single voter wins at once, and must not stand again before the metrics show it.
-                let _ = tokio::time::timeout(ELECTION_TIMEOUT_MIN, leadership.changed()).await;
+                if is_alone {
+                    // It wins once its vote is on disk. Another election before that would discard the vote.
+                    let _ = tokio::time::timeout(CORE_PATIENCE, leadership.led()).await;
+                }
             } else {
                 let _ = tokio::time::timeout(RETRY_PAUSE, leadership.changed()).await;
             }

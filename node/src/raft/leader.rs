@@ -9,6 +9,7 @@
 //! So the answer also changes with time, without any event. [`Leadership::changed`] returns for these changes too: a
 //! timer runs out when the newest proof would be too old. The only voter of a cluster needs no proof and has no timer.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
@@ -136,8 +137,15 @@ impl Leadership {
     }
 
     /// All voters; during a change of the members those of both sets.
-    fn voters(&self) -> Vec<u64> {
+    pub(super) fn voters(&self) -> Vec<u64> {
         self.metrics.borrow().membership_config.membership().voter_ids().collect()
+    }
+
+    /// Whether these nodes are a majority of the voters; during a change of the members, of both sets.
+    pub(super) fn is_majority(&self, nodes: &BTreeSet<u64>) -> bool {
+        let metrics = self.metrics.borrow();
+        let mut sets = metrics.membership_config.membership().get_joint_config().iter();
+        sets.all(|voters| voters.intersection(nodes).count() > voters.len() / 2)
     }
 
     /// Clock of this node.
