@@ -296,7 +296,8 @@ impl Peer {
             let frame = read_frame(&mut stream.recv, &mut stream.buffer, PEER_FRAME_BYTES_MAX).await?;
             let frame = frame.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
             let reply = decode(frame).map_err(io::Error::other)?;
-            if stopped {
+            // A peer that refuses a snapshot ends the stream, even if all of it was written by then.
+            if stopped || lane == Lane::Snapshot {
                 return Ok(reply);
             }
             self.streams.lock().expect("nobody panics while holding this lock").insert(lane, stream);

@@ -1,7 +1,10 @@
 //! The follower's side of Raft: hands the three Raft requests to openraft and returns its answers.
 
+use std::sync::Arc;
+
 use openraft::Snapshot;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
+use tokio::sync::{Mutex, MutexGuard, watch};
 use wire::limits::SNAPSHOT_CHUNK_BYTES;
 use wire::replication::entry::{Entry, LogId};
 use wire::replication::rpc::{AppendOutcome, Datagram, PeerReply, SnapshotHeader, Vote as WireVote};
@@ -76,18 +79,46 @@ pub(super) async fn append(
     }
 }
 
+/// Lets copies of the state in, one at a time.
+///
+/// A copy displaces an earlier one that is still arriving, unless that is of a later term. The earlier sender has given
+/// up or died, and its connection can take many seconds to show it.
+pub(super) struct SnapshotGate {
+    files: Arc<StateFiles>,
+    /// Latest term in which a copy was sent. Every copy of that term notifies.
+    newest: watch::Sender<u64>,
+    turn: Mutex<()>,
+}
+
+impl SnapshotGate {
+    pub(super) fn new(files: Arc<StateFiles>) -> Self {
+        SnapshotGate { files, newest: watch::Sender::new(0), turn: Mutex::new(()) }
+    }
+
+    /// Waits for the turn of a copy. The receiver is notified when another copy displaces it.
+    async fn enter(&self, term: u64) -> (MutexGuard<'_, ()>, watch::Receiver<u64>) {
+        self.newest.send_if_modified(|newest| {
+            *newest = term.max(*newest);
+            *newest == term
+        });
+        let displaced = self.newest.subscribe();
+        (self.turn.lock().await, displaced)
+    }
+}
+
 /// Installs a copy of the state. The answer waits until `state.db` holds it durably, or has the reason why the copy was
 /// refused.
 pub(super) async fn snapshot(
     raft: &Raft,
-    files: &StateFiles,
+    gate: &SnapshotGate,
     introductions: &Introductions,
     vote: WireVote,
     header: SnapshotHeader,
     mut content: Content<'_>,
 ) -> PeerReply {
     witness::show(Step::SnapshotSent);
-    let received = receive(files, &header, &mut content).await;
+    let (_turn, displaced) = gate.enter(vote.term).await;
+    let received = receive(&gate.files, &header, &mut content, displaced).await;
     // If the disk is full, this text appears in the status, so that an operator makes room.
     let full =
         received.as_ref().err().filter(|error| matches!(error, ReceiveError::NoRoom(_))).map(ToString::to_string);
@@ -107,7 +138,7 @@ pub(super) async fn snapshot(
     match raft.install_full_snapshot(vote_in(vote), snapshot).await {
         Ok(reply) => {
             // By now the state holds the copy, or openraft did not need it.
-            files.release(kept);
+            gate.files.release(kept);
             PeerReply::Snapshot { vote: vote_out(&reply.vote) }
         }
         Err(error) => PeerReply::Failed { reason: error.to_string() },
@@ -119,6 +150,7 @@ async fn receive(
     files: &StateFiles,
     header: &SnapshotHeader,
     content: &mut Content<'_>,
+    mut displaced: watch::Receiver<u64>,
 ) -> Result<SnapshotFile, ReceiveError> {
     let mut file = files.receive(Announced {
         bytes: header.bytes,
@@ -130,7 +162,10 @@ async fn receive(
     let mut left = header.bytes;
     while left > 0 {
         let part = &mut chunk[..usize::try_from(left).unwrap_or(usize::MAX).min(SNAPSHOT_CHUNK_BYTES)];
-        content.read_exact(part).await?;
+        tokio::select! {
+            read = content.read_exact(part) => read?,
+            _ = displaced.changed() => return Err(ReceiveError::Busy),
+        }
         file.write(part)?;
         left -= part.len() as u64;
     }

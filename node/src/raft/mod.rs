@@ -405,7 +405,7 @@ impl Consensus {
             admission,
             remover: remover.clone(),
             candidate,
-            files,
+            snapshots: incoming::SnapshotGate::new(files),
             whispered,
             received_hashes: received_hashes.clone(),
             space: space.clone(),

@@ -1,7 +1,7 @@
 //! Answers to the requests of other nodes. `docs/consensus.md` has a table of them.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Mutex, OnceLock};
 
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -16,7 +16,7 @@ use super::clocks::Clocks;
 use super::collect::{Collector, NotCollected};
 use super::comparison::ReceivedHashes;
 use super::flushes::Flushes;
-use super::incoming;
+use super::incoming::{self, SnapshotGate};
 use super::leader::Leadership;
 use super::membership::{self, MemberAdmission};
 use super::removal::Remover;
@@ -28,7 +28,6 @@ use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, RETRY_PAUSE, STRANGERS_LOG_PAUSE
 use crate::quic::endpoint::{Admission, Content, Handler};
 use crate::quic::lives::{Acquaintance as _, Recognition};
 use crate::storage::roster::Roster;
-use crate::storage::snapshot::StateFiles;
 use crate::trust::ca;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 use crate::witness::{self, Step};
@@ -44,7 +43,7 @@ pub(super) struct AnswerParts {
     pub(super) admission: MemberAdmission,
     pub(super) remover: Remover,
     pub(super) candidate: Candidate,
-    pub(super) files: Arc<StateFiles>,
+    pub(super) snapshots: SnapshotGate,
     pub(super) whispered: mpsc::Sender<whisper::Received>,
     pub(super) received_hashes: ReceivedHashes,
     pub(super) space: Space,
@@ -243,7 +242,7 @@ impl AnswerParts {
             }
             PeerRequest::Snapshot { vote, header } => {
                 let introductions = self.leadership.introductions();
-                incoming::snapshot(&self.raft, &self.files, introductions, vote, header, content).await
+                incoming::snapshot(&self.raft, &self.snapshots, introductions, vote, header, content).await
             }
             PeerRequest::Forward { runs } => match propose::forwarded(&self.collector, runs).await {
                 Ok(outcomes) => PeerReply::Forwarded { outcomes },
