@@ -47,7 +47,7 @@ impl MemberAdmission {
             match look_for(&self.leadership, &member, is_former).await {
                 Found::Gone => replaced.push(member),
                 // The newcomer was let in at an earlier attempt, when the place was free.
-                _ if again => {}
+                Found::Runs if again => {}
                 Found::Runs => return Err(JoinRefusal::Taken { name: member.name, address: member.address }),
                 Found::Unsure(reason) => return Err(JoinRefusal::Busy { reason }),
             }
