@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
 use tokio::sync::mpsc;
+use wire::replication::join::JoinRefusal;
 
 use crate::bridge::{self, CallReplies};
 use crate::causes::causes;
@@ -139,6 +140,7 @@ impl RunError {
     /// Whether this node has no place in its cluster any more: starting it again is of no use.
     pub fn is_removal(&self) -> bool {
         matches!(self, RunError::Removed(_) | RunError::Begin(BeginError::Removed(_)))
+            || matches!(self, RunError::Begin(BeginError::Refused(JoinRefusal::Removed)))
             || matches!(self, RunError::NotHealed { source, .. } if matches!(**source, BeginError::Forgotten { .. }))
     }
 
