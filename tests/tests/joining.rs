@@ -174,9 +174,7 @@ fn a_way_that_leads_to_another_server_is_called_that() {
     cluster.start_node(newcomer, Some(&join));
     cluster.wait_voters(2);
     let log = cluster.nodes[0].printed();
-    // A newcomer refuses connections for the moment in which its port changes hands.
-    let complains = |line: &str| line.contains("cannot connect") && !line.contains("refused to accept");
-    assert!(!log.lines().any(complains), "all went well: {log}");
+    assert!(!log.contains("cannot connect"), "all went well: {log}");
     elsewhere.stop();
     cluster.stop();
 }

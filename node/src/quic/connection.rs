@@ -88,6 +88,15 @@ pub(super) fn speaks_otherwise(error: &ConnectionError) -> bool {
     matches!(error, ConnectionError::ConnectionClosed(close) if close.error_code == refused)
 }
 
+/// Error for a server that takes no connection at this moment. A newcomer does not while its port changes hands.
+pub(super) const CLOSED: &str = "the server there is starting, stopping or busy with other connections";
+
+/// Whether the other side refused before any handshake.
+pub(super) fn is_closed(error: &ConnectionError) -> bool {
+    let refused = quinn::TransportErrorCode::CONNECTION_REFUSED;
+    matches!(error, ConnectionError::ConnectionClosed(close) if close.error_code == refused)
+}
+
 /// Explains why an address cannot be dialled, and which one to give instead.
 pub(super) fn undialled(error: ConnectError) -> io::Error {
     match error {

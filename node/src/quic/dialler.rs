@@ -9,7 +9,7 @@ use quinn::{Connection, ConnectionError, VarInt};
 use tokio::sync::watch;
 use wire::replication::rpc::Hello;
 
-use super::connection::{NEWCOMER, certificate_of, close, speaks_otherwise, transport, undialled};
+use super::connection::{CLOSED, NEWCOMER, certificate_of, close, is_closed, speaks_otherwise, transport, undialled};
 use super::dial;
 use super::handshakes::Handshakes;
 use super::lives::{Acquaintance, Introduced, Lives, Recognition, Unwelcome};
@@ -70,9 +70,10 @@ impl Dialler {
 
     async fn connect(&self, name: &str, remote: SocketAddr) -> io::Result<Connection> {
         let connecting = self.endpoint.connect_with(self.client.clone(), remote, name).map_err(undialled)?;
-        connecting.await.map_err(|error| match speaks_otherwise(&error) {
-            true => io::Error::other(NEWCOMER),
-            false => io::Error::other(error),
+        connecting.await.map_err(|error| match error {
+            _ if speaks_otherwise(&error) => io::Error::other(NEWCOMER),
+            _ if is_closed(&error) => io::Error::other(CLOSED),
+            _ => io::Error::other(error),
         })
     }
 

@@ -19,7 +19,7 @@ use wire::replication::decode;
 use wire::replication::encode;
 use wire::replication::rpc::{Datagram, Hello, PeerReply, PeerRequest};
 
-use super::connection::{NEWCOMER, is_starting, key_of};
+use super::connection::{CLOSED, NEWCOMER, is_starting, key_of};
 use super::dial;
 use super::dialler::Dialler;
 use super::frame::{encode_frame, read_frame, read_message, write_frame};
@@ -379,7 +379,7 @@ async fn keep_connected(
                 let error = error.to_string();
                 if error != last_error {
                     // The leader dials a newcomer before the newcomer knows that it was let in.
-                    if new && error.contains(NEWCOMER) {
+                    if new && (error.contains(NEWCOMER) || error.contains(CLOSED)) {
                         tracing::debug!(peer = format_args!("{id:016x}"), error, "cannot connect yet");
                     } else {
                         tracing::info!(peer = format_args!("{id:016x}"), error, "cannot connect, trying on");
