@@ -2,7 +2,7 @@
 
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX, OUTCOMES_KEPT};
 use wire::replication::command::{
-    Addressee, Chat, Command, Outcome, RULE_LEVEL_FORGETS, RULE_LEVEL_NUMBERED, Refusal, Writer,
+    Addressee, Chat, Command, Outcome, RULE_LEVEL_COMPARES, RULE_LEVEL_FORGETS, RULE_LEVEL_NUMBERED, Refusal, Writer,
 };
 use wire::replication::entry::Payload;
 
@@ -71,6 +71,15 @@ fn a_write_of_a_device_has_its_effect_once() {
     assert_eq!(by(&mut m, PHONE, u64::MAX, &to_bob("c")), refused(Refusal::DeviceSequenceGap));
     assert_eq!(by(&mut m, 7, 1, &to_bob("c")), refused(Refusal::DeviceGone));
     assert_eq!(by(&mut m, PHONE, 3, &to_bob("c")), sent(3));
+}
+
+#[test]
+fn older_rules_answer_another_write_like_the_first_one() {
+    let mut m = pair();
+    assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
+    let again = Command::ByDevice { device: PHONE, seq: 1, command: &encode_commands(&[to_bob("b")]) };
+    let batch = super::encode_run(RULE_LEVEL_COMPARES - 1, m.time_ms(), Writer { device: 77, epoch: 1 }, &[again]);
+    assert_eq!(m.payload(Payload::Batch(&batch)).unwrap().outcomes, [[sent(1)]]);
 }
 
 #[test]
