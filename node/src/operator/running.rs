@@ -291,6 +291,7 @@ impl RunningNode {
         let interfaces = if listen.ip().is_unspecified() { interfaces() } else { Vec::new() };
         let ports: Vec<u16> =
             members.iter().filter_map(|(member, _)| member.address.rsplit_once(':')?.1.parse().ok()).collect();
+        let removed = self.consensus.roster().removed;
         let greeting = Greeting {
             name: self.identity.name.clone(),
             cluster: self.identity.cluster_name.clone(),
@@ -304,7 +305,7 @@ impl RunningNode {
             address: self.consensus.address(),
             role: (role.to_owned(), term),
             leader: leader.map(|(member, _)| (member.name.clone(), member.address.clone())),
-            warning: leadership.quorum_when_joined(|id| self.consensus.roster().removed.contains_key(&id)).warning(),
+            warning: leadership.quorum_when_joined(|id| removed.contains_key(&id)).warning(),
             founded: self.identity.founder && !self.identity.begun,
             cluster_id: self.identity.cluster_id.clone(),
             data_dir: self.data.path().to_owned(),
