@@ -129,6 +129,8 @@ pub(crate) enum Moment {
     SnapshotReceived,
     /// The first of the two steps of a change of the voters.
     Joint,
+    /// The second step, or a change of the learners.
+    Members,
 }
 
 const MOMENTS: &[Moment] = {
@@ -151,6 +153,7 @@ impl Plan {
         // Older rules take the writes of an old profile for repetitions.
         kinds.extend((rng.u8(..10) == 0 && cluster.rule_level >= RULE_LEVEL_COMPARES).then_some(Kind::OldProfile));
         kinds.extend((cluster.nodes >= 3 && rng.u8(..3) == 0).then(|| pick(rng, LOSSES)));
+        kinds.extend((cluster.nodes == 2 && rng.u8(..6) == 0).then_some(Kind::Removal));
         if cluster.rule_level < RULE_LEVEL {
             kinds.extend(vec![Kind::Upgrade; rng.usize(1..=cluster.nodes + 1)]);
         }
@@ -160,11 +163,7 @@ impl Plan {
             2 => faults.extend(Fault::comeback(rng)),
             _ => {}
         }
-        if let Some(join) = faults.iter().find(|fault| fault.kind == Kind::Join).copied() {
-            // A change of the voters takes milliseconds, so chance seldom strikes it.
-            let others = faults.iter_mut().filter(|fault| fault.kind != Kind::Join && rng.u8(..4) == 0);
-            others.for_each(|fault| (fault.at_ms, fault.victim) = (join.at_ms, Victim::Next(Moment::Joint)));
-        }
+        strike_a_change(&mut faults, rng);
         faults.sort_by_key(|fault| fault.at_ms);
         Plan { seed, cluster, faults }
     }
@@ -220,6 +219,17 @@ impl Fault {
         let next = Victim::Next(pick(rng, MOMENTS));
         let victim = pick(rng, &[Victim::Any, Victim::Leader, next]);
         Fault { at_ms: rng.u64(..STORM_MS), lasts_ms: rng.u64(..longest_ms), kind, victim }
+    }
+}
+
+/// Moves some faults into a change of the voters. That takes milliseconds, so chance seldom strikes it.
+fn strike_a_change(faults: &mut [Fault], rng: &mut Rng) {
+    let is_change = |fault: &Fault| matches!(fault.kind, Kind::Join | Kind::Removal);
+    let Some(change) = faults.iter().copied().rfind(is_change) else { return };
+    for fault in faults {
+        if !is_change(fault) && rng.u8(..4) == 0 {
+            (fault.at_ms, fault.victim) = (change.at_ms, Victim::Next(pick(rng, &[Moment::Joint, Moment::Members])));
+        }
     }
 }
 

@@ -41,8 +41,11 @@ pub(crate) fn step(step: Step<'_>) {
     uphold(watch.consensus.step(node, step));
     let moment = match step {
         Step::Began(_) => Moment::Start,
-        Step::Logged(entry) if is_joint(entry) => Moment::Joint,
-        Step::Logged(_) => Moment::Append,
+        Step::Logged(entry) => match decode(entry).map(|entry: Entry<'_>| entry.payload) {
+            Ok(Payload::Membership(members)) if members.configs.len() > 1 => Moment::Joint,
+            Ok(Payload::Membership(_)) => Moment::Members,
+            _ => Moment::Append,
+        },
         Step::VoteLogged(_) => Moment::Vote,
         Step::Truncated => Moment::Truncation,
         Step::Purged => Moment::Purge,
@@ -55,10 +58,6 @@ pub(crate) fn step(step: Step<'_>) {
     let mut ambushes = watch.ambushes.extract_if(.., |ambush| ambush.moment == moment);
     // An ambush that has given up has no receiver.
     ambushes.any(|ambush| ambush.caught.send(machine).is_ok());
-}
-
-fn is_joint(entry: &[u8]) -> bool {
-    matches!(decode(entry), Ok(Entry { payload: Payload::Membership(members), .. }) if members.configs.len() > 1)
 }
 
 pub(crate) fn flushed(file: &Path) {
