@@ -128,7 +128,7 @@ impl Candidate {
                 }
                 if is_alone {
                     // It wins once its vote is on disk. Another election before that would discard the vote.
-                    let _ = tokio::time::timeout(CORE_PATIENCE, leadership.led()).await;
+                    let _ = tokio::time::timeout(CORE_PATIENCE, leadership.elected()).await;
                 }
             } else {
                 let _ = tokio::time::timeout(RETRY_PAUSE, leadership.changed()).await;

@@ -280,6 +280,11 @@ impl Leadership {
         self.until(|now| now.is_some_and(|leader| leader != dead)).await;
     }
 
+    /// Returns once this node leads in its own view.
+    pub(super) async fn elected(&self) {
+        self.until(|_| self.holds_office()).await;
+    }
+
     /// Returns once there is a leader.
     pub async fn led(&self) {
         self.until(|now| now.is_some()).await;
