@@ -9,6 +9,7 @@
 //! So the answer also changes with time, without any event. [`Leadership::changed`] returns for these changes too: a
 //! timer runs out when the newest proof would be too old. The only voter of a cluster needs no proof and has no timer.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::atomic::AtomicBool;
@@ -331,16 +332,21 @@ impl Leadership {
         self.members().into_iter().filter_map(|(member, _)| slow(member)).collect()
     }
 
-    /// Ids of the voters; during a change of the members those of the old set.
+    /// Ids of the voters. A change of the members needs a majority of two sets, and this is the one nearer to losing it.
     fn deciding(&self) -> Vec<u64> {
-        self.members().iter().filter(|(_, voter)| *voter).map(|(member, _)| member.id).collect()
+        let sets = self.metrics.borrow().membership_config.clone();
+        let margin = |voters: &BTreeSet<u64>| {
+            let reached = voters.iter().filter(|&&voter| self.reaches(voter)).count();
+            (reached.saturating_sub(voters.len() / 2), Reverse(voters.len()))
+        };
+        let weakest = sets.membership().get_joint_config().iter().min_by(|a, b| margin(a).cmp(&margin(b)));
+        weakest.into_iter().flatten().copied().collect()
     }
 
     /// Whether a majority of the voters has links to this node, so that it receives the messages of a leader among
     /// them.
     fn reached_by_majority(&self) -> bool {
-        let members = self.members();
-        let voters: Vec<u64> = members.iter().filter(|(_, voter)| *voter).map(|(member, _)| member.id).collect();
+        let voters = self.deciding();
         voters.iter().filter(|&&id| id == self.node || self.peers.is_here(id)).count() > voters.len() / 2
     }
 
@@ -357,7 +363,10 @@ impl Leadership {
 
     /// Numbers of voters that there are, that are needed, and that are reached from here.
     pub fn quorum(&self) -> Quorum {
-        self.quorum_of(self.members().into_iter().filter(|(_, voter)| *voter).map(|(member, _)| member))
+        let voters = self.deciding();
+        self.quorum_of(
+            self.members().into_iter().map(|(member, _)| member).filter(|member| voters.contains(&member.id)),
+        )
     }
 
     /// The same, as if all learners voted already, and the members that `is_removed` names had left.
@@ -421,14 +430,7 @@ impl Leadership {
             return confirmation;
         }
         let members = self.members();
-        let voters: Vec<&Member> = members.iter().filter(|(_, voter)| *voter).map(|(member, _)| member).collect();
-        let away: Vec<String> = voters
-            .iter()
-            .filter(|member| !self.reaches(member.id))
-            .map(|member| format!("{} ({})", member.name, member.address))
-            .collect();
-        let (all, here) = (voters.len(), voters.len() - away.len());
-        let needed = all / 2 + 1;
+        let Quorum { voters: all, needed, reached: here, away, .. } = self.quorum();
         if let Some(trouble) = self.introductions.trouble(self.node) {
             trouble
         } else if all == 0 {
