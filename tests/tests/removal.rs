@@ -116,7 +116,7 @@ fn a_server_removed_in_its_absence_is_told_when_it_comes_also_after_everybody_re
 fn a_leader_can_be_removed_from_outside_and_on_itself() {
     let mut cluster = Cluster::start(4);
     let load = Load::start(&cluster, 4);
-    for voters in [3, 2] {
+    for voters in [3, 2, 1] {
         load.wait_for_more(50);
         let leader = cluster.leader();
         let ask = if voters == 3 { leader } else { (leader + 1) % cluster.nodes.len() };

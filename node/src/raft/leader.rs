@@ -12,7 +12,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -44,8 +44,24 @@ pub struct Leadership {
     contact: LeaderContact,
     introductions: Introductions,
     won: Arc<Mutex<Option<(Vote, Instant)>>>,
-    /// Whether this node gives up its office, because it is about to stop.
-    resigns: Arc<AtomicBool>,
+    /// Number of [`Resignation`]s in force.
+    resignations: Arc<AtomicUsize>,
+}
+
+/// Makes a node count as one without an office until it is dropped, so that writes and reads wait for the next leader.
+pub(super) struct Resignation<'a>(&'a AtomicUsize);
+
+impl Resignation<'_> {
+    /// Keeps it in force until the process ends.
+    pub(super) fn make_final(self) {
+        std::mem::forget(self);
+    }
+}
+
+impl Drop for Resignation<'_> {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Relaxed);
+    }
 }
 
 /// Proof that the leader named by openraft still leads.
@@ -78,7 +94,7 @@ impl Leadership {
             contact,
             introductions,
             won: Arc::default(),
-            resigns: Arc::default(),
+            resignations: Arc::default(),
         };
         alarm.guard("watching who leads", leadership.clone().observe(changed));
         leadership
@@ -126,10 +142,11 @@ impl Leadership {
 
     /// Whether this node may vote for a candidate whose log ends at `end`; see [`Introductions::may_vote`].
     ///
-    /// A leader that has resigned does not vote. It would otherwise stand again itself, or help one of its successors to an
-    /// office that another takes over a moment later.
+    /// A leader that has resigned votes only if the others need it. It would otherwise stand again itself, or help one
+    /// of its successors to an office that another takes over a moment later.
     pub(super) fn may_vote(&self, end: Option<LogId>) -> bool {
-        !self.resigns.load(Relaxed) && self.introductions.may_vote(self.voters(), end)
+        let abstains = self.has_resigned() && self.is_dispensable();
+        !abstains && self.introductions.may_vote(self.voters(), end)
     }
 
     /// The newest rule level that every voter can apply.
@@ -164,15 +181,27 @@ impl Leadership {
         &self.peers
     }
 
-    /// Makes this node count as one without an office, so that writes and reads wait for the next leader.
-    pub(super) fn resign(&self) {
-        self.resigns.store(true, Relaxed);
+    /// Gives up this node's office.
+    pub(super) fn resign(&self) -> Resignation<'_> {
+        self.resignations.fetch_add(1, Relaxed);
+        Resignation(&self.resignations)
+    }
+
+    fn has_resigned(&self) -> bool {
+        self.resignations.load(Relaxed) > 0
+    }
+
+    /// Whether the voters that this node reaches are a majority without it.
+    pub(super) fn is_dispensable(&self) -> bool {
+        self.is_majority(
+            &self.voters().into_iter().filter(|&voter| voter != self.node && self.reaches(voter)).collect(),
+        )
     }
 
     /// Id of the leader, if there is recent proof that it leads; see the module.
     pub fn leader(&self) -> Option<u64> {
         let leader = self.metrics.borrow().current_leader?;
-        if leader == self.node && self.resigns.load(Relaxed) {
+        if leader == self.node && self.has_resigned() {
             return None;
         }
         let proven = match self.proof() {
@@ -527,8 +556,8 @@ enum Acknowledged {
     Never,
 }
 
-/// Latest moment such that a majority of the `voters` has acknowledged `leader` then or later. The leader is not among
-/// the voters while it is being removed.
+/// Latest moment such that a majority of the `voters` has acknowledged `leader` then or later. During a change the
+/// leader may be in the other set alone.
 fn acknowledged_by_majority(
     voters: &[u64],
     leader: u64,

@@ -18,7 +18,7 @@ use super::leader::{Leadership, members};
 use super::office::in_office;
 use super::propose::Proposer;
 use super::read::Reads;
-use super::succession::Watch;
+use super::succession::{Watch, step_aside};
 use super::types::{Peer, Raft};
 use crate::chat::state::KnownAuthority;
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
@@ -242,7 +242,9 @@ pub(super) async fn tend(
                 changed = roster.changed() => if changed.is_err() { return },
             },
             Some(next) => {
-                if let Some(change) = next
+                if is_leaving(&raft, me, &written) {
+                    step_aside(&raft, &leadership).await;
+                } else if let Some(change) = next
                     && newcomer_answers(&leadership, &members, &change).await
                 {
                     make(&raft, change).await;
@@ -251,6 +253,12 @@ pub(super) async fn tend(
             }
         }
     }
+}
+
+/// Whether a voter is about to lose its vote. The change may be in the log before the removal is applied here.
+fn is_leaving(raft: &Raft, voter: u64, removed: &BTreeSet<u64>) -> bool {
+    let members = raft.server_metrics().borrow().membership_config.clone();
+    removed.contains(&voter) || members.membership().get_joint_config().last().is_some_and(|new| !new.contains(&voter))
 }
 
 /// Next change of the members, for the leader to make: `None` if none is due, `Some(None)` if one is due but not

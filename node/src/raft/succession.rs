@@ -171,11 +171,23 @@ async fn connect(address: SocketAddr, link: Option<Arc<Peer>>) -> io::Result<Tcp
 /// Gives up this node's office before it stops, and returns once another node leads or after [`RESIGN_PATIENCE`]. Does
 /// nothing unless this node leads and the others can decide without it.
 pub(super) async fn resign(raft: &Raft, leadership: &Leadership) {
-    let (me, quorum) = (leadership.node(), leadership.quorum());
-    if leadership.leader() != Some(me) || quorum.reached <= quorum.needed {
-        return;
+    if leadership.leader() == Some(leadership.node()) && leadership.is_dispensable() {
+        leadership.resign().make_final();
+        hand_over(raft, leadership).await;
     }
-    leadership.resign();
+}
+
+/// Gives up the office of a leader that is being removed, so that its successor changes the members.
+///
+/// Otherwise the entry that takes its vote could be in its log alone. After a crash it could not stand for election any
+/// more, and would refuse its vote to all shorter logs.
+pub(super) async fn step_aside(raft: &Raft, leadership: &Leadership) {
+    let _resignation = leadership.resign();
+    hand_over(raft, leadership).await;
+}
+
+async fn hand_over(raft: &Raft, leadership: &Leadership) {
+    let me = leadership.node();
     let handing_over = async {
         // Writes that are in the log already are answered from here, so that nobody has to repeat them.
         let mut log = raft.data_metrics();
@@ -191,11 +203,11 @@ pub(super) async fn resign(raft: &Raft, leadership: &Leadership) {
     };
     match tokio::time::timeout(RESIGN_PATIENCE, handing_over).await {
         Ok(()) => tracing::info!("another server leads now"),
-        Err(_) => tracing::warn!("no other server has taken over the lead yet; they will notice that this one ends"),
+        Err(_) => tracing::warn!("no other server has taken over the lead yet"),
     }
 }
 
-/// Stands for election because the leader is about to stop.
+/// Stands for election because the leader gives up its office.
 pub(super) fn take_over(candidate: Candidate, leader: u64) {
     tokio::spawn(async move { succeed(&candidate, leader).await });
 }
