@@ -131,6 +131,21 @@ fn a_leader_can_be_removed_from_outside_and_on_itself() {
 }
 
 #[test]
+fn of_two_removals_at_once_that_would_leave_nobody_one_is_refused() {
+    let mut cluster = Cluster::start(2);
+    wait_until("both to have the key", || cluster.nodes.iter().all(|node| node.dir.join("ca.key").exists()));
+    let answers = std::thread::scope(|scope| {
+        let asking: Vec<_> = cluster.nodes.iter().map(|node| scope.spawn(|| remove(node, &node.name))).collect();
+        asking.into_iter().map(|asked| asked.join().unwrap()).collect::<Vec<_>>()
+    });
+    let gone = answers.iter().position(|answer| *answer == Ok(1)).unwrap_or_else(|| panic!("{answers:?}"));
+    assert!(answers[1 - gone].as_ref().is_err_and(|error| error.contains("the only server")), "{answers:?}");
+    assert_eq!(cluster.nodes.remove(gone).wait_end(), REMOVED);
+    cluster.wait_voters(1);
+    cluster.stop();
+}
+
+#[test]
 fn a_removal_that_would_stop_the_cluster_is_refused_with_the_reason() {
     let mut cluster = Cluster::start(3);
     let leader = cluster.leader();

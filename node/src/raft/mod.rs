@@ -394,8 +394,14 @@ impl Consensus {
         alarm.guard("reporting addresses", addresses::report(leadership.clone(), own.subscribe()));
         tokio::spawn(addresses::remember(leadership.clone(), data.clone()));
         tokio::spawn(addresses::visit(leadership.clone(), given));
-        let remover =
-            Remover { leadership: leadership.clone(), proposer: proposer.clone(), reads: reads.clone(), data, roster };
+        let remover = Remover {
+            leadership: leadership.clone(),
+            proposer: proposer.clone(),
+            reads: reads.clone(),
+            data,
+            roster,
+            turn: Arc::default(),
+        };
         server.fill(AnswerParts {
             clocks: clocks.clone(),
             raft: raft.clone(),

@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 use wire::replication::command::{Command, Outcome};
 use wire::replication::entry::Member;
 use wire::replication::rpc::{PeerReply, PeerRequest};
@@ -37,6 +37,8 @@ pub(super) struct Remover {
     pub(super) reads: Reads,
     pub(super) data: Arc<DataDir>,
     pub(super) roster: watch::Receiver<Roster>,
+    /// Held from the check of a removal until it is applied, so that the next check knows of it.
+    pub(super) turn: Arc<Mutex<()>>,
 }
 
 impl Remover {
@@ -119,6 +121,7 @@ impl Remover {
     /// On the leader, removes a member and returns the number of voters left. `None` if this node does not lead any
     /// more, or the removal takes too long.
     pub(super) async fn remove_as_leader(&self, node: u64, by: &str) -> Option<Result<u32, String>> {
+        let turn = self.turn.lock().await;
         let written = self.roster.borrow().removed.contains_key(&node);
         if !written {
             let members = self.leadership.members();
@@ -134,6 +137,7 @@ impl Remover {
                 Err(error) => return Some(Err(error.to_string())),
             }
         }
+        drop(turn);
         let mut roster = self.roster.clone();
         tokio::select! {
             biased;
@@ -180,6 +184,7 @@ impl Remover {
         let staying: Vec<&Member> = members
             .iter()
             .filter(|(member, voter)| *voter && member.id != leaving.id)
+            .filter(|(member, _)| !self.roster.borrow().removed.contains_key(&member.id))
             .map(|(member, _)| member)
             .collect();
         let away: Vec<String> = staying
