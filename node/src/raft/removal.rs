@@ -62,10 +62,10 @@ impl Remover {
             match attempt {
                 Ok(Some(Ok(voters))) => return Ok(RemovedMember { member, voters }),
                 Ok(Some(Err(reason))) => return Err(reason),
-                Ok(None) => {
+                Ok(None) if self.leadership.clock().now() < deadline => {
                     self.leadership.pause(MEMBERSHIP_PAUSE).await;
                 }
-                Err(_) => {
+                Ok(None) | Err(_) => {
                     return Err(format!(
                         "{} is not removed yet, ask again in a moment: {}",
                         member.name,
@@ -122,6 +122,10 @@ impl Remover {
     /// more, or the removal takes too long.
     pub(super) async fn remove_as_leader(&self, node: u64, by: &str) -> Option<Result<u32, String>> {
         let turn = self.turn.lock().await;
+        // A new leader may not have applied the removals of the one before.
+        if self.reads.barrier().await == Freshness::Stale || !self.leadership.holds_office() {
+            return None;
+        }
         let written = self.roster.borrow().removed.contains_key(&node);
         if !written {
             let members = self.leadership.members();
