@@ -366,6 +366,10 @@ pub const WATCH_PAUSE: Duration = Duration::from_millis(100);
 /// Time that a leader waits for its successor before it stops, some ten elections long.
 pub const RESIGN_PATIENCE: Duration = Duration::from_secs(1);
 
+/// Attempts of a leader that is being removed to find a successor. Writes wait during each, so after them it changes the
+/// members itself.
+pub const HAND_OVERS_MAX: u32 = 3;
+
 /// Unit of the pause between elections after the death of a leader, longer than one election takes.
 ///
 /// All survivors stand for election at once. If none wins, each tries again after as many units as there are survivors

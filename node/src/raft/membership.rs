@@ -26,7 +26,9 @@ use crate::cluster::succession::pin_of;
 use crate::cluster::takes_place_of;
 use crate::host::is_host_port;
 use crate::host::valid_name;
-use crate::limits::{CALL_TIMEOUT, CATCH_UP_ENTRIES, GUESS_REFUSED_AFTER, MEMBERSHIP_PATIENCE, MEMBERSHIP_PAUSE};
+use crate::limits::{
+    CALL_TIMEOUT, CATCH_UP_ENTRIES, GUESS_REFUSED_AFTER, HAND_OVERS_MAX, MEMBERSHIP_PATIENCE, MEMBERSHIP_PAUSE,
+};
 use crate::quic::peer::Lane;
 use crate::storage::roster::Roster;
 use crate::trust::ca;
@@ -201,7 +203,7 @@ pub(super) async fn tend(
     candidate: Candidate,
 ) {
     let mut watch = Watch::new(candidate);
-    let mut logged = None;
+    let (mut logged, mut hand_overs) = (None, 0);
     loop {
         let (role, term) = leadership.role();
         let led = leadership.leader().map(|leader| (leader, term));
@@ -242,7 +244,8 @@ pub(super) async fn tend(
                 changed = roster.changed() => if changed.is_err() { return },
             },
             Some(next) => {
-                if is_leaving(&raft, me, &written) {
+                if is_leaving(&raft, me, &written) && hand_overs < HAND_OVERS_MAX {
+                    hand_overs += 1;
                     step_aside(&raft, &leadership).await;
                 } else if let Some(change) = next
                     && newcomer_answers(&leadership, &members, &change).await

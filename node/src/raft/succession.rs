@@ -173,7 +173,7 @@ async fn connect(address: SocketAddr, link: Option<Arc<Peer>>) -> io::Result<Tcp
 pub(super) async fn resign(raft: &Raft, leadership: &Leadership) {
     if leadership.leader() == Some(leadership.node()) && leadership.is_dispensable() {
         leadership.resign().make_final();
-        hand_over(raft, leadership).await;
+        hand_over(raft, leadership, RESIGN_PATIENCE).await;
     }
 }
 
@@ -183,10 +183,11 @@ pub(super) async fn resign(raft: &Raft, leadership: &Leadership) {
 /// more, and would refuse its vote to all shorter logs.
 pub(super) async fn step_aside(raft: &Raft, leadership: &Leadership) {
     let _resignation = leadership.resign();
-    hand_over(raft, leadership).await;
+    // The last entries, the request, the votes and the first append each take a round trip.
+    hand_over(raft, leadership, RESIGN_PATIENCE + 4 * leadership.round_trip()).await;
 }
 
-async fn hand_over(raft: &Raft, leadership: &Leadership) {
+async fn hand_over(raft: &Raft, leadership: &Leadership, patience: Duration) {
     let me = leadership.node();
     let handing_over = async {
         // Writes that are in the log already are answered from here, so that nobody has to repeat them.
@@ -195,13 +196,13 @@ async fn hand_over(raft: &Raft, leadership: &Leadership) {
         let voters = leadership.members().into_iter().filter(|(member, voter)| *voter && member.id != me);
         let peers = voters.filter_map(|(member, _)| leadership.peers().find(member.id));
         let mut asked: JoinSet<_> = peers
-            .map(|peer| async move { peer.call(Lane::Vote, &PeerRequest::Resign, RESIGN_PATIENCE).await.is_ok() })
+            .map(|peer| async move { peer.call(Lane::Vote, &PeerRequest::Resign, patience).await.is_ok() })
             .collect();
         // An earlier release does not know the request. It notices the end of the process instead.
         while asked.join_next().await.is_some() {}
         leadership.led_by_another(me).await;
     };
-    match tokio::time::timeout(RESIGN_PATIENCE, handing_over).await {
+    match tokio::time::timeout(patience, handing_over).await {
         Ok(()) => tracing::info!("another server leads now"),
         Err(_) => tracing::warn!("no other server has taken over the lead yet"),
     }
