@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use quinn::{ConnectError, Connection, ConnectionError, TransportConfig, VarInt};
 use rustls::pki_types::CertificateDer;
@@ -57,13 +58,27 @@ pub(super) fn transport() -> TransportConfig {
         .max_idle_timeout(Some(LINK_IDLE_TIMEOUT.try_into().expect("a few seconds fit QUIC's varint")))
         .keep_alive_interval(Some(LINK_KEEP_ALIVE))
         // Nodes share a LAN. Without this first estimate of its round trip, a lost first packet costs a second.
-        .initial_rtt(std::time::Duration::from_millis(20))
+        .initial_rtt(Duration::from_millis(20))
         .congestion_controller_factory(Arc::new(Bounded))
         .datagram_receive_buffer_size(Some(DATAGRAMS_BYTES_MAX))
         .datagram_send_buffer_size(DATAGRAMS_BYTES_MAX)
         .max_concurrent_uni_streams(VarInt::from_u32(0))
         .max_concurrent_bidi_streams(VarInt::from_u32(PEER_STREAMS_MAX));
     transport
+}
+
+/// Closes a connection over which nothing has come for longer than [`LINK_IDLE_TIMEOUT`] and `grace`.
+///
+/// QUIC stretches that timeout by the latest round trip. A process that was stopped takes its pause for one, and would
+/// keep the link to a dead member for three times as long as the pause.
+pub(super) async fn close_when_silent(connection: &Connection, grace: Duration) {
+    let (mut received, mut silence) = (0, Duration::ZERO);
+    while silence <= LINK_IDLE_TIMEOUT + grace {
+        tokio::time::sleep(LINK_KEEP_ALIVE).await;
+        let before = std::mem::replace(&mut received, connection.stats().udp_rx.datagrams);
+        silence = if received == before { silence + LINK_KEEP_ALIVE } else { Duration::ZERO };
+    }
+    connection.close(VarInt::from_u32(0), b"silent for too long");
 }
 
 /// TLS alert of a server that speaks none of the offered protocols.

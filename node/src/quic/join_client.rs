@@ -10,10 +10,10 @@ use rustls::pki_types::CertificateDer;
 use wire::limits::PEER_FRAME_BYTES_MAX;
 use wire::replication::join::{Acquaintances, Authorities, JoinReply, JoinRequest};
 
-use super::connection::{speaks_otherwise, transport, undialled};
+use super::connection::{close_when_silent, speaks_otherwise, transport, undialled};
 use super::dial;
 use super::frame::{encode_frame, read_message, write_frame};
-use crate::limits::{FAREWELL, JOIN_TIMEOUT};
+use crate::limits::{FAREWELL, JOIN_TIMEOUT, ROUND_TRIP_MAX};
 use crate::trust::certificate;
 use crate::trust::chains::TlsError;
 use crate::trust::fingerprint::Pin;
@@ -89,9 +89,12 @@ pub async fn ask_to_join(
         let authorities: Authorities = read_message(&mut recv, PEER_FRAME_BYTES_MAX).await?.unwrap_or_default();
         Ok((reply, acquaintances, authorities))
     };
-    // A server that accepts the connection and never answers would be waited for as long as the connection stands.
-    let reply =
-        tokio::time::timeout(JOIN_TIMEOUT, exchange).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+    let reply = tokio::select! {
+        reply = exchange => reply,
+        () = close_when_silent(&connection, ROUND_TRIP_MAX) => Err(io::ErrorKind::TimedOut.into()),
+        // A server may keep the connection alive and never answer.
+        () = tokio::time::sleep(JOIN_TIMEOUT) => Err(io::ErrorKind::TimedOut.into()),
+    };
     let (reply, acquaintances, authorities) = reply.map_err(JoinError::Unreachable)?;
     connection.close(VarInt::from_u32(0), b"joined");
     // QUIC would wait for nine round trips, and the pause of a server that was stopped counts as one.

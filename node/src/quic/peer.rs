@@ -19,7 +19,7 @@ use wire::replication::decode;
 use wire::replication::encode;
 use wire::replication::rpc::{Datagram, Hello, PeerReply, PeerRequest};
 
-use super::connection::{CLOSED, NEWCOMER, is_starting, key_of};
+use super::connection::{CLOSED, NEWCOMER, close_when_silent, is_starting, key_of};
 use super::dial;
 use super::dialler::Dialler;
 use super::frame::{encode_frame, read_frame, read_message, write_frame};
@@ -28,9 +28,7 @@ use super::lives::{Introduced, Recognition, answers_now, close_as_dead};
 use super::places::Places;
 use crate::env::Clock;
 use crate::host::unmapped;
-use crate::limits::{
-    DIAL_AGAIN, DIAL_PAUSE_MAX, DIAL_PAUSE_MIN, DIAL_TIMEOUT, DIALS_MAX, LINK_IDLE_TIMEOUT, LINK_KEEP_ALIVE,
-};
+use crate::limits::{DIAL_AGAIN, DIAL_PAUSE_MAX, DIAL_PAUSE_MIN, DIAL_TIMEOUT, DIALS_MAX};
 use crate::trust::ANOTHER;
 use crate::trust::fingerprint::Fingerprint;
 
@@ -366,7 +364,8 @@ async fn keep_connected(
                 dialler.changed.send_replace(());
                 let reason = tokio::select! {
                     reason = read_datagrams(&connection, &line, dialler.clock) => reason,
-                    () = close_when_silent(&connection) => ConnectionError::TimedOut,
+                    // On a long line, lost packets take some round trips to be repeated.
+                    () = close_when_silent(&connection, 6 * connection.rtt()) => ConnectionError::TimedOut,
                 };
                 drop(introduced);
                 dialler.ended(id, &reason);
@@ -409,22 +408,6 @@ async fn read_datagrams(connection: &Connection, line: &Line, clock: Clock) -> C
             Err(reason) => return reason,
         }
     }
-}
-
-/// Closes a connection over which nothing has come for longer than [`LINK_IDLE_TIMEOUT`].
-///
-/// QUIC stretches that timeout by the latest round trip. A process that was stopped takes its pause for one, and would
-/// keep the link to a dead member for three times as long as the pause.
-async fn close_when_silent(connection: &Connection) {
-    let (mut received, mut silence) = (0, Duration::ZERO);
-    // On a long line, lost packets take some round trips to be repeated.
-    let patience = LINK_IDLE_TIMEOUT + 6 * connection.rtt();
-    while silence <= patience {
-        tokio::time::sleep(LINK_KEEP_ALIVE).await;
-        let before = std::mem::replace(&mut received, connection.stats().udp_rx.datagrams);
-        silence = if received == before { silence + LINK_KEEP_ALIVE } else { Duration::ZERO };
-    }
-    connection.close(VarInt::from_u32(0), b"silent for too long");
 }
 
 /// Dials until one attempt succeeds or fails, or [`DIAL_TIMEOUT`] is over.
