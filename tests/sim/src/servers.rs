@@ -212,13 +212,14 @@ impl Server {
 
     fn start(self: &Arc<Self>) -> Process {
         let (mut life, server) = (self.life(), self.clone());
-        let peers = self.others().map(|other| other.address().to_string()).collect();
+        let peers: Vec<String> = self.others().map(|other| other.address().to_string()).collect();
+        let join_code = life.join_code.clone().filter(|_| !peers.is_empty());
         let arguments = RunArgs {
             name: Some(self.name.clone()),
             listen: Some(self.address().to_string()),
             data_dir: Some(DATA_DIR.into()),
-            peers: life.join_code.is_some().then_some(peers),
-            join_code: life.join_code.clone(),
+            peers: join_code.is_some().then_some(peers),
+            join_code,
             ..RunArgs::default()
         };
         let (signal, signals) = Signals::by_hand();
