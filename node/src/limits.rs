@@ -207,6 +207,9 @@ pub const JOIN_CONNECTIONS_MAX: usize = 4;
 /// Time for the whole admission of a newcomer, long enough for a commit during an election.
 pub const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// Time for a newcomer's handshake: four times [`ROUND_TRIP_MAX`]. QUIC's own timeout grows with every late answer.
+pub const JOIN_DIAL_TIMEOUT: Duration = Duration::from_secs(6);
+
 /// Time for an attempt to reach a newcomer, and again for its answer. Twice that and a commit must fit into half of
 /// [`JOIN_TIMEOUT`]. After that half, the server that received the request gives up on the leader.
 pub const PROBE_TIMEOUT: Duration = Duration::from_secs(4);

@@ -13,7 +13,7 @@ use wire::replication::join::{Acquaintances, Authorities, JoinReply, JoinRequest
 use super::connection::{close_when_silent, speaks_otherwise, transport, undialled};
 use super::dial;
 use super::frame::{encode_frame, read_message, write_frame};
-use crate::limits::{FAREWELL, JOIN_TIMEOUT, ROUND_TRIP_MAX};
+use crate::limits::{FAREWELL, JOIN_DIAL_TIMEOUT, JOIN_TIMEOUT, ROUND_TRIP_MAX};
 use crate::trust::certificate;
 use crate::trust::chains::TlsError;
 use crate::trust::fingerprint::Pin;
@@ -125,7 +125,7 @@ async fn reach_at(
     let endpoint = quinn::Endpoint::client(any)?;
     let connecting =
         endpoint.connect_with(client, remote, &certificate::pinned_name(pin, "join")).map_err(undialled)?;
-    match connecting.await {
+    match tokio::time::timeout(JOIN_DIAL_TIMEOUT, connecting).await.unwrap_or(Err(ConnectionError::TimedOut)) {
         Ok(connection) => Ok(Reached { endpoint, connection, local }),
         Err(error) => {
             if let ConnectionError::TransportError(error) = &error
