@@ -197,6 +197,8 @@ impl Server {
         let may_be_outrun = is_dismissed || all().iter().any(|server| server.life().is_latecomer);
         match error {
             RunError::Fallen(reason) if has_old_disk && reason.contains("is older than") => self.wipe(),
+            // The copy of the disk is from before the node used its code.
+            RunError::Begin(BeginError::Refused(JoinRefusal::CodeUsed)) if has_old_disk => self.wipe(),
             RunError::Begin(BeginError::Refused(refusal)) if is_passing(refusal) => self.life().needs_code = true,
             RunError::NotHealed { source, .. } if matches!(&**source, BeginError::RefusedAnew(refusal) if is_passing(refusal)) =>
                 {}
