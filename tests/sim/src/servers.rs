@@ -169,6 +169,10 @@ impl Server {
         lock(&SERVERS).retain(|server| server.name != self.name);
     }
 
+    pub(crate) fn is_dismissed(&self) -> bool {
+        self.life().is_dismissed
+    }
+
     fn supervise(self: Arc<Self>) {
         loop {
             if std::mem::take(&mut self.life().needs_code) {

@@ -84,6 +84,7 @@ fn form(cluster: Cluster) {
 fn all_vote() -> Result<()> {
     let servers = servers::all();
     for server in servers.iter().rev() {
+        ensure!(!server.is_dismissed(), "{} is not removed yet", server.name);
         let status = server.status()?;
         let are_voters = status.members.len() == servers.len() && status.members.iter().all(|member| member.voter);
         ensure!(
