@@ -162,6 +162,16 @@ fn every_developer_command_of_the_readme_works() {
 }
 
 #[test]
+fn the_benchmark_of_growth_measures_each_size() {
+    let cluster = tests::cluster::Cluster::start(3);
+    for wanted in [100, 2000] {
+        let row = tests::bench::growth::run(&cluster, wanted, drop).unwrap();
+        assert!(row.messages >= wanted && row.join.is_some(), "{row:?}");
+    }
+    cluster.stop();
+}
+
+#[test]
 fn no_row_goes_untested() {
     let tested = ["start the first server", "add a replica", "start the client", "test", "benchmark", "show addresses"];
     assert_eq!(rows(), tested.len());

@@ -6,6 +6,7 @@
 //! * [`failover`]: the time without an acknowledged write when the leader dies or hangs.
 //! * [`codec`]: the size of messages in each codec, and the time to write and read them.
 //! * [`connections`]: the memory of a node for each idle client.
+//! * [`growth`]: the same requests against a state that grows.
 //! * [`latency`]: the time until a message reaches another client.
 //! * [`links`]: a cluster over long, narrow and lossy lines.
 //! * [`rolling`]: what people notice while every node is restarted.
@@ -20,6 +21,7 @@ pub mod closed_loop;
 pub mod codec;
 pub mod connections;
 pub mod failover;
+pub mod growth;
 pub mod grpc_loop;
 pub mod latency;
 pub mod links;

@@ -2,7 +2,7 @@
 //! results.
 
 use std::fs::File;
-use std::io::Write;
+use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -16,6 +16,7 @@ use tests::bench::closed_loop::{self, LoadRow, Plan};
 use tests::bench::codec::{self, Effort};
 use tests::bench::connections;
 use tests::bench::failover::{self, Fault};
+use tests::bench::growth::{self, GrowthRow};
 use tests::bench::grpc_loop;
 use tests::bench::latency;
 use tests::bench::links;
@@ -50,6 +51,8 @@ enum Bench {
     Rolling(RollingArgs),
     /// Writes while a backup of a large state is made, and the time to restore it
     Backup(BackupArgs),
+    /// The same requests, a start and a new server, with more and more messages
+    Growth(GrowthArgs),
     /// Writes, and a follower that catches up, over long, narrow and lossy lines between the nodes
     Links(LinksArgs),
     /// How soon the desktop client is there, what it takes, and whether a very long conversation can be looked through
@@ -97,6 +100,16 @@ struct BackupArgs {
     /// Length of each measurement in seconds
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
     seconds: u64,
+    /// Write the results to this file as well
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+}
+
+#[derive(Args)]
+struct GrowthArgs {
+    /// Sizes of the state in rising order; a million messages need 1 GB of disk for the three nodes
+    #[arg(long, value_delimiter = ',', default_values_t = [10_000, 1_000_000, 10_000_000])]
+    messages: Vec<u64>,
     /// Write the results to this file as well
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
@@ -235,6 +248,7 @@ fn main() -> ExitCode {
         Bench::Connections(args) => connections(&args),
         Bench::Rolling(args) => rolling(&args),
         Bench::Backup(args) => backup(&args),
+        Bench::Growth(args) => growth(&args),
         Bench::Links(args) => links(&args),
         Bench::Client(args) => client(&args),
     };
@@ -346,6 +360,33 @@ struct BackupReport {
     bench: &'static str,
     #[serde(flatten)]
     found: backup::BackedUp,
+}
+
+fn growth(args: &GrowthArgs) -> Result<()> {
+    println!("3 nodes, {TEXT_BYTES}-byte messages; milliseconds unless noted, medians but for sending");
+    println!(
+        "messages  send p99  history     list  (unread)    login   search     sync    start  RSS MB  state MB  new server"
+    );
+    let (cluster, mut rows) = (Cluster::start(3), Vec::new());
+    for &wanted in &args.messages {
+        let row = growth::run(&cluster, wanted, |stored| {
+            if std::io::stderr().is_terminal() {
+                eprint!("{stored} of {wanted} messages\r");
+            }
+        })?;
+        let GrowthRow { messages, send_p99_ms, history_ms, list_ms, list_unread_ms, login_ms, .. } = row;
+        let GrowthRow { search_ms, sync_ms, start_ms, rss_mb, state_mb, join, .. } = row;
+        let join = join.map_or_else(|| "-".into(), |join| format!("{} s, send p99 {}", join.seconds, join.send_p99_ms));
+        println!(
+            "{messages:>8} {send_p99_ms:>9.2} {history_ms:>8.2} {list_ms:>8.2} {list_unread_ms:>9.2} {login_ms:>8.1} \
+             {search_ms:>8.2} {sync_ms:>8.2} {start_ms:>8.0} {rss_mb:>7.1} {state_mb:>9.0}  {join}"
+        );
+        rows.push(row);
+    }
+    cluster.stop();
+    let Some(path) = &args.json else { return Ok(()) };
+    let report = serde_json::json!({ "bench": "growth", "rows": rows });
+    write(path, &report).with_context(|| format!("cannot write {}", path.display()))
 }
 
 fn links(args: &LinksArgs) -> Result<()> {
