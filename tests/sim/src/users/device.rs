@@ -181,6 +181,11 @@ impl Device {
                 }
             }
         }
+        // The program may have ended between storing a message and showing it.
+        for (id, talk) in &model.conversations {
+            let mut held = talk.messages.values().filter(|message| !message.deleted);
+            held.try_for_each(|message| messages().seen(self.account, (*id, message.number), &message.text))?;
+        }
         person.shown = model;
         person.shown.outbox.keys().try_for_each(|&key| note_fate(&person.shown, key))?;
         self.stays_logged_in(person)
