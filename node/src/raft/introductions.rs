@@ -28,7 +28,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 use wire::replication::encode;
 use wire::replication::entry::{LogId, Member};
-use wire::replication::rpc::{Endorsements, Hello, Life, Remembered};
+use wire::replication::rpc::{Endorsements, Hello, Life, Remembered, Vote};
 
 use super::keys::Keys;
 use super::log_adapter::RaftLog;
@@ -228,13 +228,11 @@ impl Introductions {
     }
 
     /// Whether an append shows that the leader's log lacks entries that are committed here. This node must then end.
-    pub fn is_contradicted(&self, leader: u64, prev: Option<LogId>, commit: Option<LogId>) -> bool {
-        self.0.log.is_contradicted(leader, commit)
-            // The entry before the new ones need not be committed.
-            || prev.is_some_and(|prev| {
-                self.0.log.committed_index().is_some_and(|committed| prev.index <= committed)
-                    && self.0.log.is_contradicted(leader, Some(prev))
-            })
+    pub fn is_contradicted(&self, leader: Vote, prev: Option<LogId>, commit: Option<LogId>) -> bool {
+        let log = &self.0.log;
+        // The entry before the new ones need not be committed. If a later leader is known, that one may have replaced it.
+        let prev = prev.filter(|prev| Some(prev.index) <= log.committed_index() && !log.knows_later_than(leader));
+        log.is_contradicted(leader.node, commit) || log.is_contradicted(leader.node, prev)
     }
 
     /// Ends the conditions for a copy that has answered a leader. `leader_commit` is of the leader's own term, and this
@@ -501,7 +499,10 @@ mod tests {
     use std::fs;
     use std::path::Path;
 
+    use openraft::storage::RaftLogStorage as _;
+
     use super::*;
+    use crate::raft::types::{log_id_in, vote_in};
     use crate::storage::disk_trouble::Alarm;
     use crate::storage::roster::Roster;
     use crate::trust::fingerprint::Fingerprint;
@@ -538,6 +539,19 @@ mod tests {
         let (_, roster) = watch::channel(Roster::default());
         let keys = Keys::new((1, Fingerprint([1; 32])), CertificateDer::from(Vec::new()), roster, BTreeMap::new());
         Introductions::new(clock, keys, "n1".into(), store, log, VOTERS.map(member).into(), false)
+    }
+
+    #[tokio::test]
+    async fn a_late_append_of_a_replaced_leader_is_no_other_history() {
+        let directory = tempfile::tempdir().unwrap();
+        let node = copied(directory.path(), Clock::system()).await;
+        let leader = |term, node| Vote { term, node, committed: true };
+        let mut log = node.0.log.clone();
+        log.save_vote(&vote_in(leader(4, 2))).await.unwrap();
+        log.save_committed(at(9).map(log_id_in)).await.unwrap();
+        let replaced = Some(LogId { term: 3, node: 3, index: 9 });
+        assert!(!node.is_contradicted(leader(3, 3), replaced, None));
+        assert!(node.is_contradicted(leader(5, 3), replaced, None));
     }
 
     #[tokio::test]

@@ -22,6 +22,7 @@ use openraft::{Entry, ErrorSubject, ErrorVerb, LogState, OptionalSend, RaftLogRe
 use prometheus_client::metrics::histogram::Histogram;
 use tokio::sync::oneshot;
 use wire::replication::entry::LogId as WireLogId;
+use wire::replication::rpc::Vote as WireVote;
 use wire::replication::{decode, encode};
 
 use super::flushes::Flushes;
@@ -216,6 +217,11 @@ impl RaftLog {
             self.verdict.pass(another_history(claim.index.min(committed.index), leader));
         }
         contradicted
+    }
+
+    /// Whether this node's vote is for a later leader or candidate than this one.
+    pub(super) fn knows_later_than(&self, leader: WireVote) -> bool {
+        self.tail().vote.is_some_and(|own| own.leader_id > vote_in(leader).leader_id)
     }
 
     /// End of this log. It never goes back, even if a leader truncates the log; see [`Value::Cut`].

@@ -147,7 +147,7 @@ impl Handler for PeerServer {
         match datagram {
             Datagram::Heartbeat { vote, leader_commit } if vote.node == from => {
                 parts.note_leader(vote);
-                if parts.leadership.introductions().is_contradicted(vote.node, None, leader_commit) {
+                if parts.leadership.introductions().is_contradicted(vote, None, leader_commit) {
                     return None;
                 }
                 incoming::heartbeat(&parts.raft, vote, leader_commit).await
@@ -226,7 +226,7 @@ impl AnswerParts {
                 // Recorded on arrival, because the answer waits for the disk, which may be slow.
                 self.note_leader(vote);
                 let introductions = self.leadership.introductions();
-                if introductions.is_contradicted(vote.node, prev_log_id, leader_commit) {
+                if introductions.is_contradicted(vote, prev_log_id, leader_commit) {
                     return PeerReply::Failed { reason: "the entries contradict what is committed here".into() };
                 }
                 let reply =
