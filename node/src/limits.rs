@@ -465,6 +465,9 @@ pub const FEED_RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// Milliseconds that a client is asked to wait before it tries a write again on a session that may only read.
 pub const RECHECK_HINT_MS: u64 = 1000;
 
+/// Devices remembered for having repeated a message while there was no room. A forgotten one only sends it once more.
+pub const REPEATING_DEVICES_MAX: usize = 4096;
+
 /// Time for the check whether such a session may write again.
 pub const RECHECK_PATIENCE: Duration = Duration::from_secs(5);
 

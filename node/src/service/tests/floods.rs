@@ -251,6 +251,24 @@ fn without_room_nothing_grows_and_everything_else_goes_on() {
 }
 
 #[test]
+fn without_room_a_message_under_a_used_number_is_still_compared() {
+    run(async {
+        let mut server = Server::start().await;
+        let mut alice = server.sign_up(Codec::Samira2, "alice").await;
+        let sent = server.send_text(&mut alice, "alice", "one").await;
+        server.with(|inner| inner.has_room = false);
+        for expected in [Code::Undecided, Code::NumberTaken] {
+            alice.seq -= 1;
+            let reply = server.send_text(&mut alice, "alice", "another").await;
+            assert_eq!(code(&reply), u64::from(expected.number()), "{reply}");
+        }
+        alice.seq -= 1;
+        assert_eq!(server.send_text(&mut alice, "alice", "one").await["sent"], sent["sent"]);
+        assert_eq!(code(&server.send_text(&mut alice, "alice", "two").await), u64::from(Code::NoRoom.number()));
+    });
+}
+
+#[test]
 fn who_has_used_up_the_quota_deletes_something_and_goes_on() {
     run(async {
         let mut server = Server::start_as(true, Rates::OFF, Quota::new(Some(100))).await;

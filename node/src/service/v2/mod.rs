@@ -9,6 +9,7 @@
 //! * [`shared`]: state of all sessions, and the methods for one session at a time.
 //! * [`feed`]: position of a session in the stream of changes.
 //! * [`marks`]: gathers marks before they are written.
+//! * [`used_numbers`]: repeated messages while there is no room.
 //! * [`presence`]: who is online, over all nodes; never stored.
 //! * [`job`], [`accounts`]: requests that run as tasks of their own.
 //! * [`render`], [`answer`]: rows and outcomes become messages.
@@ -32,6 +33,7 @@ mod refusal;
 mod render;
 pub(super) mod session;
 mod shared;
+mod used_numbers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -50,6 +52,7 @@ use self::presence::Presence;
 use self::refusal::No;
 use self::session::V2Session;
 use self::shared::{Encoded, Write, node_list};
+use self::used_numbers::UsedNumbers;
 use super::backend::{Backend, Cluster, Whom};
 use super::sessions::Sessions;
 use super::standstill::Standstill;
@@ -71,6 +74,7 @@ impl<C: Cluster> V2<C> {
             whom,
             audience,
             by_user: BTreeMap::new(),
+            used_numbers: UsedNumbers::default(),
             deadlines: BTreeSet::new(),
             presence: Presence::default(),
             nodes,
@@ -148,7 +152,7 @@ impl<C: Cluster> V2<C> {
             Err(error) => Err(No::from(error)),
         };
         match write {
-            Write::Request { conn, id, opener, wrong, .. } => {
+            Write::Request { conn, id, device, seq, opener, wrong, .. } => {
                 if let (Some(opener), Ok(Outcome::Sent { number: 1, conversation, .. })) = (opener, result) {
                     self.work.backend.allowances.opened(opener, *conversation);
                 }
@@ -157,6 +161,10 @@ impl<C: Cluster> V2<C> {
                 // malformed. The reply is then the refusal that was found first.
                 let answer = match (answer, wrong) {
                     (Err(no), Some(wrong)) if no.code == Code::Malformed => Err(wrong),
+                    (Ok(_), Some(No { code: Code::NoRoom | Code::QuotaReached, .. })) => {
+                        self.used_numbers.note(device, seq);
+                        Err(No::new(Code::Undecided, "it is not known whether it is stored: send it again"))
+                    }
                     (answer, _) => answer,
                 };
                 self.answer(session, id, &answer);

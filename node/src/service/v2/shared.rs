@@ -24,6 +24,7 @@ use super::marks::Gathered;
 use super::presence::Presence;
 use super::refusal::No;
 use super::session::V2Session;
+use super::used_numbers::UsedNumbers;
 use crate::bridge::{ConnId, Outgoing};
 use crate::chat::effect::{Audience, Effect, What};
 use crate::fairness::rate::UsedUp;
@@ -40,7 +41,7 @@ use crate::service::work::Work;
 pub(in crate::service) enum Write {
     /// Write for a request of a client. `wrong` is sent in place of the outcome, and `by_name` marks a write that
     /// addresses a person by name. `opener` is the user whose new conversation this write may open.
-    Request { conn: ConnId, id: u64, opener: Option<u64>, wrong: Option<No>, by_name: bool },
+    Request { conn: ConnId, id: u64, device: u64, seq: u64, opener: Option<u64>, wrong: Option<No>, by_name: bool },
     /// Write of gathered marks, perhaps for several requests.
     Marks { conn: ConnId },
 }
@@ -67,6 +68,7 @@ pub(in crate::service) struct V2<C> {
     /// Pin of the cluster, as last sent to clients.
     pub(super) pin: String,
     pub(super) standstill: Standstill,
+    pub(super) used_numbers: UsedNumbers,
 }
 
 /// One event in each codec, encoded when the first session needs it.
@@ -253,6 +255,7 @@ impl<C: Cluster> V2<C> {
             return Err(No::behind_another(after));
         }
         match self.work.backend.admit(user, &command) {
+            Err(ProposeError::NoRoom | ProposeError::QuotaReached) if self.used_numbers.contains(device, seq) => {}
             // A later write, such as a deletion, may make room. Therefore this one uses up its number in spite of the
             // refusal.
             Err(error @ (ProposeError::NoRoom | ProposeError::QuotaReached)) => {
@@ -263,7 +266,11 @@ impl<C: Cluster> V2<C> {
         let inner = named::encoded(&command, self.work.backend.cluster.rules())?;
         let opener = matches!(command, Command::SendTo { .. } | Command::SendToAccount { .. }).then_some(user);
         let command = Command::ByDevice { device, seq, command: &inner };
-        Ok(self.work.submit(who, &command, Write::Request { conn: session.client.conn, id, opener, wrong, by_name })?)
+        Ok(self.work.submit(
+            who,
+            &command,
+            Write::Request { conn: session.client.conn, id, device, seq, opener, wrong, by_name },
+        )?)
     }
 
     /// Whether the client may have given up this request before it was read, and sent its token elsewhere. A token that
