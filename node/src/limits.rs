@@ -50,6 +50,10 @@ pub const PROBE_PAUSE: Duration = Duration::from_millis(5);
 /// Time for which a server that must end still answers introductions, so that the others learn the reason.
 pub const FAREWELL: Duration = Duration::from_millis(150);
 
+/// Time for which a server that stops repeats that its links are closed. QUIC would take up to nine round trips, and a
+/// pause of the process counts as one.
+pub const LINKS_CLOSE_PATIENCE: Duration = Duration::from_millis(500);
+
 /// Distance in entries at which every replica keeps the hash of its state.
 pub const STATE_COMPARED_ENTRIES: u64 = 256;
 

@@ -28,8 +28,8 @@ use super::places::Arrivals;
 use crate::env::Clock;
 use crate::host::{is_link_local, unmapped};
 use crate::limits::{
-    DIAL_TIMEOUT, ENDORSEMENTS_TIMEOUT, FAREWELL, HANDSHAKES_MAX, JOIN_CONNECTIONS_MAX, JOIN_TIMEOUT, PEER_STREAMS_MAX,
-    STRANGER_WINDOW_BYTES,
+    DIAL_TIMEOUT, ENDORSEMENTS_TIMEOUT, FAREWELL, HANDSHAKES_MAX, JOIN_CONNECTIONS_MAX, JOIN_TIMEOUT,
+    LINKS_CLOSE_PATIENCE, PEER_STREAMS_MAX, STRANGER_WINDOW_BYTES,
 };
 use crate::trust::certificate;
 use crate::trust::chains::{Chains, Credentials, TlsError};
@@ -217,7 +217,7 @@ impl Peers {
     pub async fn close(&self) {
         self.retain(|_| false);
         self.dialler.endpoint.close(VarInt::from_u32(close::STOPPING), b"stopping");
-        self.dialler.endpoint.wait_idle().await;
+        let _ = tokio::time::timeout(LINKS_CLOSE_PATIENCE, self.dialler.endpoint.wait_idle()).await;
     }
 }
 
