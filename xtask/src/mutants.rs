@@ -82,19 +82,20 @@ fn copy_sources(from: &Path, to: &Path) -> Result<()> {
 fn hunt(program: &Path, patch: &Path, seeds: u64) -> Result<Option<String>> {
     let bug = patch.file_stem().unwrap_or_default();
     let plan = Some(sim::regressions().join(bug).with_extension("json")).filter(|plan| plan.exists());
-    let simulator = |first: &str| {
+    let simulator = |first: Option<&str>| {
         let mut command = Command::new(program);
-        command.args(["--json", "--seed", first]).args(plan.iter().flat_map(|plan| [Path::new("--plan"), plan]));
+        command.arg("--json").args(first.iter().flat_map(|first| ["--seed", first]));
+        command.args(plan.iter().flat_map(|plan| [Path::new("--plan"), plan]));
         command
     };
     let seeds = if plan.is_some() { sim::REGRESSION_SEEDS.to_owned() } else { seeds.to_string() };
-    let run = simulator("0").args(["--seeds", &seeds]).env("PLANTED", bug).output()?;
+    let run = simulator(plan.is_none().then_some("0")).args(["--seeds", &seeds]).env("PLANTED", bug).output()?;
     let summary: serde_json::Value =
         serde_json::from_slice(&run.stdout).with_context(|| String::from_utf8_lossy(&run.stderr).into_owned())?;
     let Some((seed, failure)) = summary["failures"].as_object().and_then(|all| all.iter().next()) else {
         return Ok(None);
     };
-    ensure!(simulator(seed).output()?.status.success(), "seed {seed} fails without any planted bug too");
+    ensure!(simulator(Some(seed)).output()?.status.success(), "seed {seed} fails without any planted bug too");
     let promise = failure.as_str().and_then(|failure| failure.split(':').next()).unwrap_or_default();
     Ok(Some(format!("{} | {promise}", summary["seeds"])))
 }

@@ -14,7 +14,7 @@ const FRESH_SEEDS: &str = "500";
 /// Seeds that run twice there, and must give the same trace.
 const REPEATED_SEEDS: &str = "50";
 
-/// Seeds under which a kept plan runs. Any change of the code moves the times of a run, so its own seed is not enough.
+/// Seeds under which a kept plan runs, from its own on. A change of the code may move the times, so one is not enough.
 pub(crate) const REGRESSION_SEEDS: &str = "40";
 
 pub(crate) fn run(args: &Handed) -> Result<()> {
@@ -31,10 +31,7 @@ pub(crate) fn test() -> Result<()> {
     heading("simulator");
     let sim = build(cargo())?;
     for plan in files_in(&regressions())? {
-        step(
-            &title(&plan),
-            Command::new(&sim).args(["--seed", "0", "--seeds", REGRESSION_SEEDS, "--plan"]).arg(&plan),
-        )?;
+        step(&title(&plan), Command::new(&sim).args(["--seeds", REGRESSION_SEEDS, "--plan"]).arg(&plan))?;
     }
     step("a seed gives one trace", Command::new(&sim).args(["--seed", "0", "--seeds", REPEATED_SEEDS, "--twice"]))?;
     step("fresh seeds", Command::new(&sim).args(["--seed", &first_seed().to_string(), "--seeds", FRESH_SEEDS]))
