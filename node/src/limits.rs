@@ -700,7 +700,7 @@ pub const JOIN_CODE_LIFETIME: Duration = Duration::from_secs(15 * 60);
 /// Longest lifetime of a join code. A code from last week on a note must let nobody in.
 pub const JOIN_CODE_LIFETIME_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Time for clients to take their last replies when the server stops.
+/// Time for clients to take their last replies when the server stops. A leader's wait for its successor is part of it.
 pub const SHUTDOWN_PATIENCE: Duration = Duration::from_secs(3);
 
 /// Time for the whole stop: clients, then consensus and the links. Anything still running then ends with the process,

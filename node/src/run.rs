@@ -20,8 +20,8 @@ use crate::cluster::identity::{ADMIN_SOCKET, DataDir, Identity, IdentityError};
 use crate::config::resolved::Config;
 use crate::env::{Clock, Entropy};
 use crate::limits::{
-    COMPLETIONS_MAX, DIRECTORY_LOOK, GRPC_HANDED_OVER_MAX, GRPC_TURNS_MAX, QUERY_THREADS, SHUTDOWN_PATIENCE,
-    STOP_PATIENCE, TURNS_MAX, WHISPERS_MAX,
+    COMPLETIONS_MAX, DIRECTORY_LOOK, GRPC_HANDED_OVER_MAX, GRPC_TURNS_MAX, QUERY_THREADS, RESIGN_PATIENCE,
+    SHUTDOWN_PATIENCE, STOP_PATIENCE, TURNS_MAX, WHISPERS_MAX,
 };
 use crate::listen::{self, Bound, ListenError};
 use crate::operator::notice::{Notice, say};
@@ -424,6 +424,7 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         signal = signals.stop() => Ok(End::Signal(signal)),
     };
     greeting.abort();
+    let stopping_since = clock.now();
     let end = match end {
         Err(error) => {
             // Ends at once, with consensus still running: the closed connections show the others that this leader is
@@ -462,9 +463,11 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
             Ok(Next::Exit)
         }
     };
+    let handed_over_in = (clock.now() - stopping_since).min(RESIGN_PATIENCE);
     let farewell = async {
         // Client connections close first, so that clients still receive what was acknowledged. Consensus stops last.
-        let drained = tokio::task::spawn_blocking(move || transport.shutdown(SHUTDOWN_PATIENCE));
+        let patience = SHUTDOWN_PATIENCE.saturating_sub(handed_over_in);
+        let drained = tokio::task::spawn_blocking(move || transport.shutdown(patience));
         let closed = tokio::task::spawn_blocking(move || grpc.shutdown());
         if drained.await.is_err() || closed.await.is_err() {
             tracing::error!("the clients' connections were not closed cleanly");
