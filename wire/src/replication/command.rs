@@ -93,7 +93,7 @@ pub struct Run<'a> {
     /// Number of commands, at most [`crate::limits::RUN_COMMANDS_MAX`].
     pub count: u32,
     /// Commands in postcard, one after another. Forwarding and batching never decode them.
-    #[serde(borrow)]
+    #[serde(borrow, serialize_with = "super::in_one_piece")]
     pub commands: &'a [u8],
 }
 
@@ -190,7 +190,7 @@ pub enum Command<'a> {
         /// The write in postcard, for the device's user: [`Command::Void`], [`Command::Send`], [`Command::SendTo`],
         /// [`Command::DeleteMessages`], [`Command::ClearView`], [`Command::SetNickname`], [`Command::SetViewLimit`] or
         /// their keyed forms.
-        #[serde(borrow)]
+        #[serde(borrow, serialize_with = "super::in_one_piece")]
         command: &'a [u8],
     },
     /// Does nothing, and is refused as malformed. With it a service uses up the number of a write that it cannot hand
@@ -345,7 +345,7 @@ pub enum Command<'a> {
         /// Id of the session's device.
         device: u64,
         /// The write in postcard. Any write for one user is allowed, if the device belongs to that user.
-        #[serde(borrow)]
+        #[serde(borrow, serialize_with = "super::in_one_piece")]
         command: &'a [u8],
     },
     /// Carries a write that a password allows. It is refused if the account has another password by now, because the
@@ -356,7 +356,7 @@ pub enum Command<'a> {
         /// SHA-256 of the stored hash against which the password was checked.
         password: [u8; 32],
         /// The write in postcard. Any write for this account is allowed.
-        #[serde(borrow)]
+        #[serde(borrow, serialize_with = "super::in_one_piece")]
         command: &'a [u8],
     },
     /// Logs a legacy client in. All legacy clients with the same name are one device of the user.

@@ -32,7 +32,7 @@ pub enum Payload<'a> {
     /// No content. A new leader commits such an entry first.
     Blank,
     /// An encoded [`super::command::Batch`]. It stays in bytes, so that storing and sending never decode it.
-    Batch(#[serde(borrow)] &'a [u8]),
+    Batch(#[serde(borrow, serialize_with = "super::in_one_piece")] &'a [u8]),
     /// A change of the cluster's members.
     Membership(Membership),
 }

@@ -35,6 +35,11 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     encode_into(value, Vec::new())
 }
 
+/// Writes bytes with one copy. serde would write a slice byte by byte, to the same result in postcard.
+fn in_one_piece<S: serde::Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_bytes(bytes)
+}
+
 /// Decodes one value that fills `bytes`.
 ///
 /// # Errors
