@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::rc::Rc;
 
-use rusqlite::{Connection, params};
+use rusqlite::{CachedStatement, Connection, params};
 use wire::replication::entry::{LogId, Membership};
 
 use super::rows::Prepared as _;
@@ -145,6 +145,8 @@ pub(super) struct Tx<'c> {
     conversations: RefCell<BTreeMap<u64, CachedConversation>>,
     devices: RefCell<BTreeMap<u64, Device>>,
     writers: Writers,
+    /// Statement that adds a message. The cache of statements would hash its text again for each message.
+    add_message: Option<CachedStatement<'c>>,
 }
 
 impl<'c> Tx<'c> {
@@ -161,6 +163,7 @@ impl<'c> Tx<'c> {
             conversations: RefCell::default(),
             devices: RefCell::default(),
             writers: Writers::default(),
+            add_message: None,
         }
     }
 
@@ -432,21 +435,24 @@ impl Rows for Tx<'_> {
                 self.number(changed);
             }
             Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq } => {
-                db.write(
-                    "INSERT INTO messages (id, conversation, number, sender, time_ms, text, device, epoch, seq)
-                     VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
-                    params![
-                        sql(id),
-                        sql(conversation),
-                        sql(number),
-                        sql(sender),
-                        sql(time_ms),
-                        text,
-                        sql(writer.device),
-                        sql(writer.epoch),
-                        sql(seq),
-                    ],
-                )?;
+                let statement = match &mut self.add_message {
+                    Some(statement) => statement,
+                    none => none.insert(db.prepare_cached(
+                        "INSERT INTO messages (id, conversation, number, sender, time_ms, text, device, epoch, seq)
+                         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
+                    )?),
+                };
+                statement.execute(params![
+                    sql(id),
+                    sql(conversation),
+                    sql(number),
+                    sql(sender),
+                    sql(time_ms),
+                    text,
+                    sql(writer.device),
+                    sql(writer.epoch),
+                    sql(seq),
+                ])?;
                 self.number(id);
                 *self.texts.entry(sender).or_default() += text.len() as i64;
                 self.with_conversation(conversation, |found| {
