@@ -236,6 +236,7 @@ pub(super) async fn tend(
             }
         }
         leadership.introductions().promises().retain(|id| !written.contains(&id));
+        let written = sparing_the_last_vote(written, &members, me);
         let linked = |id| leadership.reaches(id);
         let next = if leadership.leader() == Some(me) { next_change(&raft, &members, &written, linked) } else { None };
         match next {
@@ -256,6 +257,17 @@ pub(super) async fn tend(
             }
         }
     }
+}
+
+/// Removals that a leader can carry out now.
+///
+/// Each removal is checked before it is proposed, but one that timed out may still be committed after the next check.
+/// Together they may name every voter. The leader then keeps its vote until a newcomer has one.
+fn sparing_the_last_vote(mut removed: BTreeSet<u64>, members: &[(Member, bool)], leader: u64) -> BTreeSet<u64> {
+    if members.iter().all(|(member, voter)| !voter || removed.contains(&member.id)) {
+        removed.remove(&leader);
+    }
+    removed
 }
 
 /// Whether a voter is about to lose its vote. The change may be in the log before the removal is applied here.
@@ -390,4 +402,21 @@ pub(super) async fn answers(leadership: &Leadership, member: u64) -> bool {
     let Some(peer) = leadership.peers().find(member).filter(|peer| peer.is_connected()) else { return false };
     let answer = peer.call(Lane::Control, &PeerRequest::Reaches { node: member }, CALL_TIMEOUT).await;
     matches!(answer, Ok(PeerReply::Reaches { .. }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_leader_keeps_its_vote_only_while_no_other_voter_would_remain() {
+        let due = |removed: &[u64], voters: &[u64]| {
+            let member =
+                |id| (Member { id, name: format!("n{id}"), address: format!("n{id}:5555") }, voters.contains(&id));
+            Vec::from_iter(sparing_the_last_vote(removed.iter().copied().collect(), &[1, 2, 3].map(member), 1))
+        };
+        assert_eq!(due(&[1], &[1, 2]), [1]);
+        assert_eq!(due(&[1, 2], &[1, 2]), [2], "a learner is no voter that remains");
+        assert_eq!(due(&[1, 2], &[1, 2, 3]), [1, 2], "the newcomer has its vote");
+    }
 }
