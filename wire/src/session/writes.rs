@@ -17,7 +17,7 @@
 //!     └── handle_lost, or an answer that says to log in, in any state
 //! ```
 //!
-//! A node accepts only the next number. When it refuses one write for now, it also refuses those after it. So nothing
+//! A node accepts only the next number. When it refuses that one for now, it also refuses those after it. So nothing
 //! more is sent until all writes in flight are answered. Then they are sent again, from the first unanswered one on. No
 //! number is in flight twice on one connection, so an answer belongs to one attempt.
 //!
