@@ -7,8 +7,11 @@ use std::io::{BufRead, BufReader};
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
+use tests::bench::Protocol;
+use tests::bench::comparison::{self, System};
 use tests::cluster::built;
 use tests::legacy_client::Client;
 use tests::legacy_page::Original;
@@ -169,6 +172,15 @@ fn the_benchmark_of_growth_measures_each_size() {
         assert!(row.messages >= wanted && row.join.is_some(), "{row:?}");
     }
     cluster.stop();
+}
+
+#[test]
+fn a_comparison_has_a_result_and_a_bar_for_each_load() {
+    let systems = [System::Samira(Protocol::Samira2)];
+    let results = comparison::run(&systems, 1, Duration::from_secs(1), |_, _| {}).unwrap();
+    let in_flight: Vec<_> = results.iter().map(|load| load.systems[0].runs[0].in_flight).collect();
+    assert_eq!(in_flight, [1, 64, 512, 64]);
+    assert_eq!(comparison::svg(&results).matches(">Samira<").count(), 4);
 }
 
 #[test]

@@ -31,6 +31,7 @@ const OWNED: &[Owned] = &[
             "node/src/grpc",
             "proto/src",
             "tests/src/bench/grpc_loop.rs",
+            "tests/src/bench/rivals/etcd.rs",
             "tests/src/grpc.rs",
             "tests/src/siege",
             "tests/tests/desktop.rs",

@@ -10,9 +10,9 @@ use anyhow::{Context, Result, bail};
 use hdrhistogram::Histogram;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde::Serialize;
-use wire::frame::Splitter;
 
 use super::Protocol;
+use super::producer::Producer;
 use super::speaker::{self, Speaker};
 use super::usage::{Meter, Usage, round};
 use crate::cluster::Node;
@@ -65,10 +65,18 @@ pub struct LoadRow {
 /// When a message is refused or a connection fails, because such a figure could not be compared with others.
 pub fn run(protocol: Protocol, target: SocketAddr, nodes: &[Node], plan: Plan) -> Result<LoadRow> {
     speaker::accounts(target, protocol, plan.connections)?;
-    let mut connections: Vec<_> = (0..plan.connections)
-        .map(|place| Connection::open(target, protocol, place, plan.window))
-        .collect::<Result<_>>()?;
-    let meter = || meter(nodes);
+    let speakers = (0..plan.connections).map(|place| Speaker::open(target, protocol, place)).collect::<Result<_>>()?;
+    drive(speakers, || meter(nodes), plan)
+}
+
+/// Measures over connections that are logged in. `meter` is called when the time for warming up is over.
+pub(super) fn drive(
+    producers: Vec<(impl Producer, TcpStream)>,
+    meter: impl Fn() -> Meter,
+    plan: Plan,
+) -> Result<LoadRow> {
+    let mut connections: Vec<_> =
+        producers.into_iter().map(|(producer, stream)| Connection::new(producer, stream)).collect::<Result<_>>()?;
     let mut recorder = Recorder::new(plan);
     let mut usage = None;
     for connection in &mut connections {
@@ -95,11 +103,11 @@ pub fn run(protocol: Protocol, target: SocketAddr, nodes: &[Node], plan: Plan) -
 /// Starts to measure the use of processors and disk by the nodes.
 pub(super) fn meter(nodes: &[Node]) -> Meter {
     let disk = nodes.first().map_or(Path::new("."), |node| &node.dir);
-    Meter::start(nodes.iter().filter(|node| node.is_running()), disk)
+    Meter::start(nodes.iter().filter_map(Node::running_pid), disk)
 }
 
 /// Waits until a socket is ready, and returns for each connection whether it is.
-fn wait(connections: &[Connection]) -> Result<Vec<bool>> {
+fn wait(connections: &[Connection<impl Producer>]) -> Result<Vec<bool>> {
     let mut sockets: Vec<_> = connections.iter().map(|it| PollFd::new(&it.stream, it.interest())).collect();
     let silence = Timespec::try_from(SILENCE_MAX).expect("a short time");
     let count = loop {
@@ -158,28 +166,20 @@ impl Recorder {
 }
 
 /// A connection that is logged in, with its messages under way.
-struct Connection {
+struct Connection<W> {
     stream: TcpStream,
-    splitter: Splitter,
-    speaker: Speaker,
+    producer: W,
     input: Vec<u8>,
     output: Vec<u8>,
     /// Instants at which the messages under way were sent. Replies come in the same order.
     outstanding: VecDeque<Instant>,
 }
 
-impl Connection {
-    fn open(target: SocketAddr, protocol: Protocol, place: usize, window: usize) -> Result<Self> {
-        let (speaker, stream, splitter) = Speaker::open(target, protocol, place)?;
+impl<W: Producer> Connection<W> {
+    fn new(producer: W, stream: TcpStream) -> Result<Self> {
         stream.set_nonblocking(true)?;
-        Ok(Self {
-            stream,
-            splitter,
-            speaker,
-            input: Vec::with_capacity(READ_BYTES),
-            output: Vec::new(),
-            outstanding: VecDeque::with_capacity(window),
-        })
+        let input = Vec::with_capacity(READ_BYTES);
+        Ok(Self { stream, producer, input, output: Vec::new(), outstanding: VecDeque::new() })
     }
 
     fn interest(&self) -> PollFlags {
@@ -190,7 +190,7 @@ impl Connection {
     fn fill(&mut self, messages: usize) -> Result<()> {
         let started = now();
         for _ in 0..messages {
-            self.speaker.say(&mut self.output)?;
+            self.producer.write(&mut self.output)?;
             self.outstanding.push_back(started);
         }
         Ok(())
@@ -224,11 +224,12 @@ impl Connection {
             }
             recorder.last = now();
             let mut taken = 0;
-            while let Some(end) = self.splitter.push(&self.input[taken..])? {
-                self.speaker.hear(&mut self.input[taken..taken + end])?;
-                taken += end;
-                answered += 1;
-                recorder.done(self.outstanding.pop_front().context("a reply to nothing")?);
+            while let Some((bytes, acknowledged)) = self.producer.read(&mut self.input[taken..])? {
+                taken += bytes;
+                answered += acknowledged;
+                for _ in 0..acknowledged {
+                    recorder.done(self.outstanding.pop_front().context("a reply to nothing")?);
+                }
             }
             self.input.drain(..taken);
         }

@@ -4,18 +4,18 @@ use std::cell::RefCell;
 use std::net::SocketAddr;
 use std::rc::Rc;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use proto::legacy::chat_service_client::ChatServiceClient;
 use proto::legacy::{LoginRequest, SendMessageRequest, StartChatRequest};
 use tokio::task::LocalSet;
 use tonic::transport::{Channel, Endpoint};
 
 use super::closed_loop::{LoadRow, Plan, Recorder, meter};
-use super::usage::Usage;
+use super::usage::{Meter, Usage};
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender, speaker};
 use crate::cluster::Node;
 use crate::legacy_client::password;
-use crate::now;
+use crate::{PATIENCE, now};
 
 /// Measures against `target`, on one thread like [`super::closed_loop::run`].
 ///
@@ -23,22 +23,45 @@ use crate::now;
 /// When a call is refused or a connection fails, because such a figure could not be compared with others.
 pub fn run(target: SocketAddr, nodes: &[Node], plan: Plan) -> Result<LoadRow> {
     speaker::accounts(target, Protocol::Grpc, plan.connections)?;
-    let runtime = crate::runtime();
-    LocalSet::new().block_on(&runtime, measure(target, nodes, plan))
+    block_on(async {
+        let mut producers = Vec::new();
+        for place in 0..plan.connections {
+            let (client, requests) = open(target, place).await?;
+            for first in 0..plan.window {
+                let (mut client, requests) = (client.clone(), requests.clone());
+                producers.push(async move |number: usize| {
+                    let request = requests[(first + number) % requests.len()].clone();
+                    let reply = client.send_chat_message(request).await?.into_inner();
+                    ensure!(reply.success, "instead of an acknowledgement: {}", reply.error_message);
+                    Ok(())
+                });
+            }
+        }
+        drive(producers, || meter(nodes), plan).await
+    })
 }
 
-async fn measure(target: SocketAddr, nodes: &[Node], plan: Plan) -> Result<LoadRow> {
-    let mut clients = Vec::new();
-    for place in 0..plan.connections {
-        clients.push(open(target, place).await?);
-    }
+/// Runs a future that calls [`drive`] on this thread.
+pub(super) fn block_on<T>(future: impl Future<Output = T>) -> T {
+    LocalSet::new().block_on(&crate::runtime(), future)
+}
+
+/// Opens a channel of its own to a server. A call that takes longer than [`PATIENCE`] fails.
+pub(super) async fn connect(target: SocketAddr) -> Result<Channel> {
+    Ok(Endpoint::from_shared(format!("http://{target}"))?.timeout(PATIENCE).connect().await?)
+}
+
+/// Lets each producer store one message after the other, which it counts from 0. `meter` is called when the time for
+/// warming up is over.
+pub(super) async fn drive(
+    producers: Vec<impl AsyncFnMut(usize) -> Result<()> + 'static>,
+    meter: impl Fn() -> Meter,
+    plan: Plan,
+) -> Result<LoadRow> {
     let recorder = Rc::new(RefCell::new(Recorder::new(plan)));
     let mut workers = tokio::task::JoinSet::new();
-    for (client, requests) in clients {
-        for first in 0..plan.window {
-            let (client, requests) = (client.clone(), requests.clone());
-            workers.spawn_local(work(client, requests, first, recorder.clone()));
-        }
+    for producer in producers {
+        workers.spawn_local(work(producer, recorder.clone()));
     }
     let (from, to) = (recorder.borrow().from, recorder.borrow().to);
     let measured: Usage = tokio::select! {
@@ -48,7 +71,7 @@ async fn measure(target: SocketAddr, nodes: &[Node], plan: Plan) -> Result<LoadR
         },
         measured = async {
             tokio::time::sleep_until(from.into()).await;
-            let meter = meter(nodes);
+            let meter = meter();
             tokio::time::sleep_until(to.into()).await;
             meter.read()
         } => measured,
@@ -59,8 +82,7 @@ async fn measure(target: SocketAddr, nodes: &[Node], plan: Plan) -> Result<LoadR
 
 /// Logs in on a channel of its own, and prepares one request for each conversation.
 async fn open(target: SocketAddr, place: usize) -> Result<(ChatServiceClient<Channel>, Rc<[SendMessageRequest]>)> {
-    let channel = Endpoint::from_shared(format!("http://{target}"))?.connect().await?;
-    let mut client = ChatServiceClient::new(channel);
+    let mut client = ChatServiceClient::new(connect(target).await?);
     let me = sender(place);
     let login = LoginRequest { username: me.clone(), password: password(&me) };
     let reply = client.login(login).await.context("logging in")?.into_inner();
@@ -79,19 +101,10 @@ async fn open(target: SocketAddr, place: usize) -> Result<(ChatServiceClient<Cha
     Ok((client, requests.into()))
 }
 
-/// Sends one message after the other.
-async fn work(
-    mut client: ChatServiceClient<Channel>,
-    requests: Rc<[SendMessageRequest]>,
-    first: usize,
-    recorder: Rc<RefCell<Recorder>>,
-) -> Result<()> {
-    for request in requests.iter().cycle().skip(first) {
+async fn work(mut store: impl AsyncFnMut(usize) -> Result<()>, recorder: Rc<RefCell<Recorder>>) -> Result<()> {
+    for number in 0.. {
         let started = now();
-        let reply = client.send_chat_message(request.clone()).await?.into_inner();
-        if !reply.success {
-            bail!("instead of an acknowledgement: {}", reply.error_message);
-        }
+        store(number).await?;
         let mut recorder = recorder.borrow_mut();
         recorder.last = now();
         recorder.done(started);

@@ -3,6 +3,7 @@
 //! * [`backup`]: writes while a backup of a large state is made, and its restoration.
 //! * [`client`]: the desktop client, as a user sees it.
 //! * [`closed_loop`]: a fixed number of messages under way. [`grpc_loop`] is the same over gRPC.
+//! * [`comparison`]: the same loads for Samira, etcd and RabbitMQ.
 //! * [`failover`]: the time without an acknowledged write when the leader dies or hangs.
 //! * [`codec`]: the size of messages in each codec, and the time to write and read them.
 //! * [`connections`]: the memory of a node for each idle client.
@@ -19,12 +20,16 @@ pub mod backup;
 pub mod client;
 pub mod closed_loop;
 pub mod codec;
+pub mod comparison;
 pub mod connections;
 pub mod failover;
 pub mod growth;
 pub mod grpc_loop;
 pub mod latency;
 pub mod links;
+mod plot;
+mod producer;
+mod rivals;
 pub mod rolling;
 mod speaker;
 pub mod usage;

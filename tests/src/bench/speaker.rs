@@ -10,6 +10,7 @@ use wire::legacy::reply::Outcome;
 use wire::v2::request::Send;
 use wire::v2::{FromClient, FromNode, Reply};
 
+use super::producer::Producer;
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender};
 use crate::legacy_client::{CallError, Client};
 use crate::v2_client;
@@ -17,6 +18,7 @@ use crate::v2_client;
 /// A source of messages for all conversations in turn.
 pub(super) struct Speaker {
     turn: usize,
+    splitter: Splitter,
     dialect: Dialect,
 }
 
@@ -24,7 +26,7 @@ enum Dialect {
     /// All requests are prepared, and all replies are equal.
     Legacy { requests: Vec<Vec<u8>>, stored: Vec<u8> },
     /// Each request has numbers of its own.
-    Chat { codec: Codec, conversations: Vec<u64>, text: String, next_id: u64, next_seq: u64 },
+    V2 { codec: Codec, conversations: Vec<u64>, text: String, next_id: u64, next_seq: u64 },
 }
 
 /// Creates the accounts that are missing.
@@ -53,7 +55,7 @@ fn failed(doing: &'static str) -> impl Fn(CallError) -> anyhow::Error {
 
 impl Speaker {
     /// Logs in as the user of connection `place`, and opens the conversations.
-    pub(super) fn open(target: SocketAddr, protocol: Protocol, place: usize) -> Result<(Self, TcpStream, Splitter)> {
+    pub(super) fn open(target: SocketAddr, protocol: Protocol, place: usize) -> Result<(Self, TcpStream)> {
         let (me, text, codec) = (sender(place), "x".repeat(TEXT_BYTES), protocol.codec());
         // Each connection begins with another conversation.
         let receivers = (0..CONVERSATIONS).map(|i| receiver((i + place) % CONVERSATIONS));
@@ -61,8 +63,8 @@ impl Speaker {
             let mut client = v2_client::Client::logged_in(target, codec, &me)?;
             let conversations = receivers.map(|name| client.open(&name)).collect::<Result<_>>()?;
             let (stream, next_id, next_seq) = client.into_stream();
-            let dialect = Dialect::Chat { codec, conversations, text, next_id, next_seq };
-            return Ok((Self { turn: 0, dialect }, stream, Splitter::of_node(codec)));
+            let dialect = Dialect::V2 { codec, conversations, text, next_id, next_seq };
+            return Ok((Self { turn: 0, splitter: Splitter::of_node(codec), dialect }, stream));
         }
         let mut client = Client::logged_in(target, codec, &me).map_err(failed("logging in"))?;
         let mut requests = Vec::with_capacity(CONVERSATIONS);
@@ -77,16 +79,32 @@ impl Speaker {
         }
         let stored = client.encode(&Outcome { success: true, error_message: "" });
         let dialect = Dialect::Legacy { requests, stored };
-        Ok((Self { turn: 0, dialect }, client.into_stream(), Splitter::new(codec)))
+        Ok((Self { turn: 0, splitter: Splitter::new(codec), dialect }, client.into_stream()))
     }
 
-    /// Appends the next message to `output`.
-    pub(super) fn say(&mut self, output: &mut Vec<u8>) -> Result<()> {
+    /// Checks that a frame acknowledges a message. Replies come in the order of the messages.
+    fn check(&self, reply: &mut [u8]) -> Result<()> {
+        match &self.dialect {
+            Dialect::Legacy { stored, .. } if reply == stored.as_slice() => Ok(()),
+            Dialect::Legacy { .. } => bail!("instead of an acknowledgement: {}", String::from_utf8_lossy(reply)),
+            Dialect::V2 { codec, .. } => match codec.decode(frame::body(*codec, reply))? {
+                FromNode::Reply { reply: Some(Reply::Sent(_)), .. } => Ok(()),
+                FromNode::Reply { reply: Some(Reply::Error(error)), .. } => {
+                    Err(anyhow!("{:?}: {}", error.code, error.text)).context("instead of an acknowledgement")
+                }
+                other => bail!("instead of an acknowledgement: {other:?}"),
+            },
+        }
+    }
+}
+
+impl Producer for Speaker {
+    fn write(&mut self, output: &mut Vec<u8>) -> Result<()> {
         let turn = self.turn;
         self.turn = (turn + 1) % CONVERSATIONS;
         match &mut self.dialect {
             Dialect::Legacy { requests, .. } => output.extend_from_slice(&requests[turn]),
-            Dialect::Chat { codec, conversations, text, next_id, next_seq } => {
+            Dialect::V2 { codec, conversations, text, next_id, next_seq } => {
                 let send = Send { conversation: conversations[turn], text, seq: *next_seq, ..Send::default() };
                 let request = FromClient { id: *next_id, request: Some(wire::v2::Request::Send(send)) };
                 codec.encode_frame_to_vec(&request, output)?;
@@ -97,18 +115,9 @@ impl Speaker {
         Ok(())
     }
 
-    /// Checks that a frame acknowledges a message. Replies come in the order of the messages.
-    pub(super) fn hear(&self, reply: &mut [u8]) -> Result<()> {
-        match &self.dialect {
-            Dialect::Legacy { stored, .. } if reply == stored.as_slice() => Ok(()),
-            Dialect::Legacy { .. } => bail!("instead of an acknowledgement: {}", String::from_utf8_lossy(reply)),
-            Dialect::Chat { codec, .. } => match codec.decode(frame::body(*codec, reply))? {
-                FromNode::Reply { reply: Some(Reply::Sent(_)), .. } => Ok(()),
-                FromNode::Reply { reply: Some(Reply::Error(error)), .. } => {
-                    Err(anyhow!("{:?}: {}", error.code, error.text)).context("instead of an acknowledgement")
-                }
-                other => bail!("instead of an acknowledgement: {other:?}"),
-            },
-        }
+    fn read(&mut self, input: &mut [u8]) -> Result<Option<(usize, usize)>> {
+        let Some(bytes) = self.splitter.push(input)? else { return Ok(None) };
+        self.check(&mut input[..bytes])?;
+        Ok(Some((bytes, 1)))
     }
 }

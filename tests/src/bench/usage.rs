@@ -7,7 +7,6 @@ use std::time::Instant;
 
 use serde::Serialize;
 
-use crate::cluster::Node;
 use crate::now;
 
 /// Average number of cores in use, and flushes of the disk.
@@ -15,7 +14,7 @@ use crate::now;
 pub struct Usage {
     /// Cores used by this program.
     pub client_cores: f64,
-    /// Cores used by all nodes together.
+    /// Cores used by all servers together.
     pub server_cores: f64,
     /// Cores used by other programs. A value well above 0.1 means that the measurement was disturbed.
     pub other_cores: f64,
@@ -44,9 +43,9 @@ struct Counters {
 }
 
 impl Meter {
-    /// Begins a measurement. `disk` is any directory on the disk to be measured.
-    pub fn start<'a>(nodes: impl Iterator<Item = &'a Node>, disk: &Path) -> Self {
-        let servers: Vec<_> = nodes.map(|node| node.pid().to_string()).collect();
+    /// Begins to measure the servers with these process ids. `disk` is any directory on the disk to be measured.
+    pub fn start(servers: impl Iterator<Item = u32>, disk: &Path) -> Self {
+        let servers: Vec<_> = servers.map(|pid| pid.to_string()).collect();
         let at_begin = Counters::read(&servers, disk);
         Self { servers, disk: disk.into(), began: now(), at_begin }
     }

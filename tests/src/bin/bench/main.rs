@@ -1,8 +1,10 @@
 //! `cargo xtask bench`: measures the codecs, a cluster on this machine or the desktop client, and prints a table of the
 //! results.
 
-use std::fs::File;
-use std::io::{IsTerminal, Write};
+mod all;
+mod compare;
+
+use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -37,6 +39,10 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Bench {
+    /// Every benchmark, one after the other
+    All(all::Args),
+    /// Samira beside etcd and RabbitMQ, where they are installed
+    Compare(compare::Args),
     /// Sizes of the original's benchmark messages in every codec, and the time to write and read them
     Codec(CodecArgs),
     /// Acknowledged messages per second and their latency, then interruptions when the leader dies or hangs
@@ -240,6 +246,8 @@ struct CodecReport<'a> {
 
 fn main() -> ExitCode {
     let result = match Cli::parse().bench {
+        Bench::All(args) => all::run(&args),
+        Bench::Compare(args) => compare::run(&args),
         Bench::Codec(args) => codec(&args),
         Bench::Cluster(args) => cluster(&args),
         Bench::Failover(args) => failover(&args.common, args.trials)
@@ -281,7 +289,7 @@ fn latency(args: &LatencyArgs) -> Result<()> {
     cluster.stop();
     let Some(path) = &args.json else { return Ok(()) };
     let report = LatencyReport { bench: "latency", protocol: protocol.name(), found };
-    write(path, &report).with_context(|| format!("cannot write {}", path.display()))
+    write(path, &report)
 }
 
 /// Content of the file of `latency --json`. Scripts rely on the names of the fields.
@@ -302,7 +310,7 @@ fn connections(args: &ConnectionsArgs) -> Result<()> {
     println!("{} idle connections, {}: {} bytes each", found.idle, protocol.name(), found.rss_bytes_per_connection);
     let Some(path) = &args.json else { return Ok(()) };
     let report = ConnectionsReport { bench: "connections", protocol: protocol.name(), found };
-    write(path, &report).with_context(|| format!("cannot write {}", path.display()))
+    write(path, &report)
 }
 
 /// Content of the file of `connections --json`. Scripts rely on the names of the fields.
@@ -329,7 +337,7 @@ fn rolling(args: &RollingArgs) -> Result<()> {
         found.longest_stop_ms
     );
     let Some(path) = &args.json else { return Ok(()) };
-    write(path, &RollingReport { bench: "rolling", found }).with_context(|| format!("cannot write {}", path.display()))
+    write(path, &RollingReport { bench: "rolling", found })
 }
 
 /// Content of the file of `rolling --json`. Scripts rely on the names of the fields.
@@ -351,7 +359,7 @@ fn backup(args: &BackupArgs) -> Result<()> {
     }
     println!("a backup takes {} s, its restoration {} s", found.backup_s, found.restore_s);
     let Some(path) = &args.json else { return Ok(()) };
-    write(path, &BackupReport { bench: "backup", found }).with_context(|| format!("cannot write {}", path.display()))
+    write(path, &BackupReport { bench: "backup", found })
 }
 
 /// Content of the file of `backup --json`. Scripts rely on the names of the fields.
@@ -386,7 +394,7 @@ fn growth(args: &GrowthArgs) -> Result<()> {
     cluster.stop();
     let Some(path) = &args.json else { return Ok(()) };
     let report = serde_json::json!({ "bench": "growth", "rows": rows });
-    write(path, &report).with_context(|| format!("cannot write {}", path.display()))
+    write(path, &report)
 }
 
 fn links(args: &LinksArgs) -> Result<()> {
@@ -409,7 +417,7 @@ fn links(args: &LinksArgs) -> Result<()> {
         rows.push(row);
     }
     let Some(path) = &args.json else { return Ok(()) };
-    write(path, &LinksReport { bench: "links", rows }).with_context(|| format!("cannot write {}", path.display()))
+    write(path, &LinksReport { bench: "links", rows })
 }
 
 /// Content of the file of `links --json`. Scripts rely on the names of the fields.
@@ -435,7 +443,7 @@ fn client(args: &ClientArgs) -> Result<()> {
     println!("starts {:.0?} ms, openings {:.0?} ms", found.starts_ms, found.opens_ms);
     println!("frames {}", found.frames);
     let Some(path) = &args.json else { return Ok(()) };
-    write(path, &ClientReport { bench: "client", found }).with_context(|| format!("cannot write {}", path.display()))
+    write(path, &ClientReport { bench: "client", found })
 }
 
 /// Content of the file of `client --json`. Scripts rely on the names of the fields.
@@ -479,11 +487,10 @@ fn codec(args: &CodecArgs) -> Result<()> {
         );
     }
     if let Some(path) = &args.svg {
-        std::fs::write(path, codec::svg(&rows)).with_context(|| format!("cannot write {}", path.display()))?;
+        write_text(path, &codec::svg(&rows))?;
     }
     let Some(path) = &args.json else { return Ok(()) };
     write(path, &CodecReport { bench: "codec", rows: &rows })
-        .with_context(|| format!("cannot write {}", path.display()))
 }
 
 fn cluster(args: &ClusterArgs) -> Result<()> {
@@ -565,12 +572,14 @@ fn failover(common: &Common, trials: usize) -> Result<Gaps> {
 fn report(bench: &'static str, common: &Common, rows: Vec<LoadRow>, failover: Gaps) -> Result<()> {
     let Some(path) = &common.json else { return Ok(()) };
     let report = Report { bench, nodes: common.nodes, protocol: common.protocol.0.name(), rows, failover };
-    write(path, &report).with_context(|| format!("cannot write {}", path.display()))
+    write(path, &report)
 }
 
+/// Writes a report as one line of JSON.
 fn write(path: &Path, report: &impl Serialize) -> Result<()> {
-    let mut file = File::create(path)?;
-    serde_json::to_writer(&mut file, report)?;
-    writeln!(file)?;
-    Ok(())
+    write_text(path, &(serde_json::to_string(report)? + "\n"))
+}
+
+fn write_text(path: &Path, text: &str) -> Result<()> {
+    std::fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
 }

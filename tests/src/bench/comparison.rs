@@ -1,0 +1,139 @@
+//! Samira, etcd and RabbitMQ under the same loads, in turn on this machine.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use serde::Serialize;
+
+use super::closed_loop::{self, LoadRow, Plan};
+use super::plot::{self, Bar, Panel};
+use super::rivals::{etcd, rabbitmq};
+use super::{Protocol, TEXT_BYTES};
+use crate::cluster::Cluster;
+
+/// Connections, and messages under way on each.
+const LOADS: [(usize, usize); 4] = [(1, 1), (1, 64), (1, 512), (64, 1)];
+
+/// Time of full load before each measurement.
+const WARM: Duration = Duration::from_secs(1);
+
+/// A cluster of three that acknowledges a message when it is on disk at a majority.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum System {
+    /// Samira, with a client of this protocol.
+    Samira(Protocol),
+    /// etcd, with one key for each message.
+    Etcd,
+    /// RabbitMQ, with a quorum queue.
+    RabbitMq,
+}
+
+impl System {
+    /// Name in tables and plots.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Samira(_) => "Samira",
+            Self::Etcd => "etcd",
+            Self::RabbitMq => "RabbitMQ",
+        }
+    }
+
+    /// Debian's package with this system, if it is not installed.
+    #[must_use]
+    pub fn missing_package(self) -> Option<&'static str> {
+        match self {
+            Self::Samira(_) => None,
+            Self::Etcd => etcd::program().is_err().then_some("etcd-server"),
+            Self::RabbitMq => rabbitmq::program().is_err().then_some("rabbitmq-server"),
+        }
+    }
+
+    /// Starts a fresh cluster, measures one plan after the other, and ends it.
+    fn measure(self, plans: &[Plan]) -> Result<Vec<LoadRow>> {
+        match self {
+            Self::Samira(protocol) => {
+                let cluster = Cluster::start(3);
+                let leader = || cluster.nodes[cluster.leader()].address();
+                plans.iter().map(|&plan| closed_loop::run(protocol, leader(), &cluster.nodes, plan)).collect()
+            }
+            Self::Etcd => etcd::measure(plans),
+            Self::RabbitMq => rabbitmq::measure(plans),
+        }
+    }
+}
+
+/// Results of all systems under one load.
+#[derive(Debug, Clone, Serialize)]
+pub struct Compared {
+    /// The load in words.
+    pub load: String,
+    /// Results in the order of the systems.
+    pub systems: Vec<Runs>,
+}
+
+/// Results of one system under one load.
+#[derive(Debug, Clone, Serialize)]
+pub struct Runs {
+    /// Name of the system.
+    pub system: &'static str,
+    /// One measurement for each run, at least one.
+    pub runs: Vec<LoadRow>,
+}
+
+impl Runs {
+    /// Median of a figure over the runs; of an even number, the higher one in the middle.
+    #[must_use]
+    pub fn median(&self, figure: impl Fn(&LoadRow) -> f64) -> f64 {
+        let mut figures: Vec<f64> = self.runs.iter().map(figure).collect();
+        figures.sort_by(f64::total_cmp);
+        figures[figures.len() / 2]
+    }
+}
+
+/// Measures each system in each of `runs`, so that a slow hour of the machine hits all alike. `begins` receives the
+/// number of the run and the system that is next.
+///
+/// # Errors
+/// When a system does not start, or refuses a message.
+pub fn run(
+    systems: &[System],
+    runs: usize,
+    measure: Duration,
+    begins: impl Fn(usize, System),
+) -> Result<Vec<Compared>> {
+    let plans = LOADS.map(|(connections, window)| Plan { connections, window, warm: WARM, measure });
+    let mut results = LOADS.map(|load| Compared {
+        load: match load {
+            (1, window) => format!("{window} in flight"),
+            (connections, window) => format!("{connections} connections with {window} in flight each"),
+        },
+        systems: systems.iter().map(|system| Runs { system: system.name(), runs: Vec::new() }).collect(),
+    });
+    for run in 1..=runs {
+        for (place, &system) in systems.iter().enumerate() {
+            begins(run, system);
+            let rows = system.measure(&plans).with_context(|| format!("cannot measure {}", system.name()))?;
+            for (compared, row) in results.iter_mut().zip(rows) {
+                compared.systems[place].runs.push(row);
+            }
+        }
+    }
+    Ok(results.into())
+}
+
+/// Draws the medians as an SVG file, with one panel for each load. The first system stands out.
+#[must_use]
+pub fn svg(results: &[Compared]) -> String {
+    let panel = |Compared { load, systems }: &Compared| {
+        let bars = systems.iter().enumerate().map(|(place, runs)| {
+            let (value, p99_ms) = (runs.median(|row| row.ops_per_s), runs.median(|row| row.p99_ms));
+            Bar { label: runs.system, value, text: format!("{value:.0}/s, p99 {p99_ms:.1} ms"), is_ours: place == 0 }
+        });
+        Panel {
+            title: format!("{load}: messages of {TEXT_BYTES} bytes, on disk at two of three servers"),
+            bars: bars.collect(),
+        }
+    };
+    plot::svg(&results.iter().map(panel).collect::<Vec<_>>())
+}
