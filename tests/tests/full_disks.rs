@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use anyhow::bail;
 use tests::cluster::{Cluster, Node};
@@ -126,4 +127,25 @@ fn one_client_that_fills_the_disks_stops_no_server_and_everything_else_goes_on()
         cluster.settle();
         cluster.stop();
     });
+}
+
+#[test]
+fn a_server_that_starts_again_with_room_holds_up_no_message() {
+    let mut cluster = Cluster::start(3);
+    let (leader, low) = (cluster.leader(), cluster.follower());
+    let mut ann = Client::signed_up(cluster.nodes[leader].address(), Codec::Json, "ann").unwrap();
+    let chat = ann.start_chat("ann", "ann").unwrap();
+    let mut restart_with_reserve = |reserve: &str| {
+        let node = &mut cluster.nodes[low];
+        node.kill();
+        node.env = vec![("SAMIRA_DISK_RESERVE".into(), reserve.into())];
+        node.start(None);
+        cluster.settle();
+    };
+    restart_with_reserve("1000000G");
+    wait_until("the leader to refuse messages", || ann.send(&chat, "ann", "hello").is_err());
+    restart_with_reserve("1M");
+    // The report of the earlier process would be good for at least ten more seconds.
+    rig::wait::wait_for(Duration::from_secs(5), || ann.send(&chat, "ann", "again").ok()).expect("sending goes on");
+    cluster.stop();
 }

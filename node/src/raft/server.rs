@@ -282,7 +282,7 @@ impl AnswerParts {
                 PeerReply::Done
             }
             PeerRequest::DiskLow { low } => {
-                self.space.note(from, low);
+                self.space.note(from, low, &self.leadership);
                 PeerReply::Done
             }
             PeerRequest::Reaches { node } => PeerReply::Reaches { linked: self.leadership.reaches(node) },

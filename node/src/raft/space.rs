@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 use tokio::time::Instant;
-use wire::replication::rpc::PeerRequest;
+use wire::replication::rpc::{Life, PeerRequest};
 
 use super::leader::Leadership;
 use super::types::Raft;
@@ -50,8 +50,8 @@ struct Disks {
     reserve: Option<u64>,
     /// Free bytes of this node's disk, while it is low.
     here: Option<u64>,
-    /// Nodes with a low disk, each with the time of its last report.
-    others: BTreeMap<u64, Instant>,
+    /// Nodes with a low disk, each with the time of its last report and the process that made it.
+    others: BTreeMap<u64, (Instant, Option<Life>)>,
 }
 
 /// Whether a disk is low. It stays low until a quarter more than the reserve is free, so that single messages do not
@@ -98,10 +98,11 @@ impl Space {
     }
 
     /// Records whether the disk of another node is low.
-    pub(super) fn note(&self, node: u64, low: bool) {
+    pub(super) fn note(&self, node: u64, low: bool, leadership: &Leadership) {
+        let report = (self.0.clock.now(), life_of(node, leadership));
         let mut disks = self.lock();
         let changed = match low {
-            true => disks.others.insert(node, self.0.clock.now()).is_none(),
+            true => disks.others.insert(node, report).is_none(),
             false => disks.others.remove(&node).is_some(),
         };
         if changed {
@@ -157,15 +158,20 @@ impl Space {
             if low {
                 shorten_log(&raft, !was_low).await;
             }
-            let _ = tokio::time::timeout(until_next_look(left, reserve), self.0.reported.notified()).await;
+            // Nothing wakes this task when the report of another node becomes void.
+            let pause = if self.is_left() { until_next_look(left, reserve) } else { DISK_LOOK_MIN };
+            let _ = tokio::time::timeout(pause, self.0.reported.notified()).await;
         }
     }
 
-    /// Decides whether the databases may grow, and forgets reports that are too old.
+    /// Decides whether the databases may grow. Forgets reports that are too old, and those of an earlier process, which
+    /// the next one does not know of and so would not take back.
     fn weigh(&self, leadership: &Leadership) {
         let (members, now) = (leadership.members(), self.0.clock.now());
+        let lives: BTreeMap<_, _> =
+            members.iter().map(|(member, _)| (member.id, life_of(member.id, leadership))).collect();
         let mut disks = self.lock();
-        disks.others.retain(|_, at| now - *at < DISK_REPORT_VALIDITY);
+        disks.others.retain(|node, (at, life)| now - *at < DISK_REPORT_VALIDITY && lives.get(node) == Some(life));
         let voter = |node: &u64| members.iter().any(|(member, voter)| *voter && member.id == *node);
         let low = disks.here.is_some() || disks.others.keys().any(voter);
         self.0.low.store(low, Ordering::Relaxed);
@@ -174,6 +180,11 @@ impl Space {
     fn lock(&self) -> std::sync::MutexGuard<'_, Disks> {
         self.0.disks.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Latest process of a member.
+fn life_of(node: u64, leadership: &Leadership) -> Option<Life> {
+    leadership.introductions().promises().known(node).map(|known| known.life)
 }
 
 /// Notifies every linked node of the state of this disk. An earlier release answers that it does not know the request.
