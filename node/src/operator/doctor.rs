@@ -153,12 +153,12 @@ impl Findings {
 
     fn of_disk(&mut self, directory: &Path) {
         if let Some(disk) = room::disk(directory) {
-            let text = format!("{} of {} MB are free", disk.free / 1_000_000, disk.bytes / 1_000_000);
+            let text = format!("{} of {} MiB are free", disk.free >> 20, disk.bytes >> 20);
             self.add(
                 "space",
                 match disk.free > 2 * disk.default_reserve() {
                     true => Ok(text),
-                    false => Err(format!("{text}: free some before the servers stop taking messages")),
+                    false => Err(format!("{text}: free some, because a nearly full disk stops all messages")),
                 },
             );
         }

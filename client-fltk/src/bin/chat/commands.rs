@@ -437,8 +437,8 @@ fn conversations(mut client: Client, json: bool) -> Result<(), Stop> {
             unread => format!(" ({unread} unread)"),
         };
         let newest = found.newest().map_or_else(String::new, |newest| format!("  {}", beginning(&newest.text)));
-        // The view limit keeps newer messages back until somebody reads the first ones.
-        let more = if found.unheld > 0 { format!("  (and {} newer)", found.unheld) } else { String::new() };
+        // The view limit keeps messages back until somebody reads the first ones. The one shown may be among them.
+        let more = if found.unheld > 0 { format!("  ({} not fetched yet)", found.unheld) } else { String::new() };
         let day = found.newest().filter(|_| is_aside(id)).and_then(|newest| local(newest.time_ms));
         let until = day.map_or_else(String::new, |day| format!(" until {}", day.format("%Y-%m-%d %H:%M")));
         print(&format!("#{id:<4} {}{until}{unread}{newest}{more}", for_line(&model.title(id))))?;
