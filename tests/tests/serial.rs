@@ -143,6 +143,34 @@ fn a_terminal_is_served_once_it_is_plugged_in_and_until_the_key_is_revoked() {
 }
 
 #[test]
+fn a_board_that_postpones_answers_each_message_of_a_backlog_once() {
+    let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
+    let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
+    let mut owner = Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "owner").unwrap();
+    for seq in 1..=40 {
+        let open = Request::Send(request::Send { username: "sensor", text: "open", seq, ..Default::default() });
+        owner.ask(open, |_| Ok(())).unwrap();
+    }
+    let mut board = Plugged::new(sealed(&key), TcpStream::connect(line_address(&cluster.nodes[0])).unwrap());
+    // The record holds some eight answers.
+    let (mut answered, mut postponed) = (Vec::new(), 0);
+    while answered.len() < 40 {
+        if board.next() == Event::Message {
+            let (conversation, number) = (board.endpoint.message().conversation, board.endpoint.message().number);
+            if board.endpoint.send(To::Conversation(conversation), &"x".repeat(40)).is_ok() {
+                answered.push(board.endpoint.message().id);
+                board.endpoint.mark(conversation, number).unwrap_or_default();
+            } else {
+                board.endpoint.postpone();
+                postponed += 1;
+            }
+        }
+    }
+    assert!(answered.is_sorted_by(|one, next| one < next), "{answered:?}");
+    assert!(postponed > 0);
+}
+
+#[test]
 fn a_line_needs_both_the_link_key_and_the_token() {
     let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
     let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();

@@ -41,7 +41,9 @@ static void handle(const samira_event *event) {
     } else if (event->kind == SAMIRA_MESSAGE && event->len < sizeof answer) {
         __builtin_memcpy(answer, event->bytes, event->len);
         answer[event->len] = 0;
-        if (samira_send(&device, event->conversation, "", answer) == SAMIRA_OK)
+        if (samira_send(&device, event->conversation, "", answer) == SAMIRA_FULL)
+            samira_postpone(&device);
+        else
             samira_mark(&device, event->conversation, event->number);
     }
 }

@@ -61,6 +61,8 @@ void samira_closed(samira_device *device);
 
 /* Queues a text for a conversation or, if that is 0, for a user name. */
 uint32_t samira_send(samira_device *device, uint64_t conversation, const char *name, const char *text);
+/* After SAMIRA_MESSAGE, if the answer finds no room: this message comes again when the queued ones are answered. */
+void samira_postpone(samira_device *device);
 uint32_t samira_mark(samira_device *device, uint64_t conversation, uint64_t number);
 uint32_t samira_fetch(samira_device *device, uint64_t conversation, uint64_t number, uint64_t offset, uint64_t now);
 /* A number of the program, stored together with the messages. */

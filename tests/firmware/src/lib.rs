@@ -79,6 +79,9 @@ pub fn react(device: &mut Device<'_>, event: Event) {
             let (conversation, number, offset) = (message.conversation, message.number, message.length);
             let _ = black_box((device.mark(conversation, number), device.fetch(conversation, number, offset, now())));
             device.set_note(number);
+            if black_box(false) {
+                device.postpone();
+            }
         }
         Event::Fetched if device.is_idle() => device.sleep(),
         Event::Revoked => device.wake(),

@@ -51,6 +51,8 @@ pub enum Loss {
     OtherCluster,
     /// The node reaches no majority.
     NoMajority,
+    /// The device connects anew, to receive what the program has postponed.
+    Postponed,
     /// The node has refused or ended the session, with this number of a [`crate::v2::Code`].
     Refused(u16),
 }

@@ -68,6 +68,8 @@ struct Handing {
     left: usize,
     /// Cursor after the last of them, if the frame has one.
     cursor: Option<u64>,
+    /// Cursor before the current message, if that one can be postponed.
+    before: Option<u64>,
     is_end_of_sync: bool,
 }
 
@@ -81,6 +83,8 @@ pub struct Device<'b> {
     must_sync: bool,
     is_online: bool,
     is_fetching: bool,
+    /// Whether a message was postponed on this connection. No later one is handed over, and the cursor stays.
+    has_postponed: bool,
     attempt: u32,
     /// Wait after the next loss, in milliseconds.
     backoff_ms: u32,
@@ -113,6 +117,7 @@ impl<'b> Device<'b> {
             must_sync: false,
             is_online: false,
             is_fetching: false,
+            has_postponed: false,
             attempt: 0,
             backoff_ms: 0,
             random,
@@ -137,7 +142,7 @@ impl<'b> Device<'b> {
     #[must_use]
     pub const fn is_idle(&self) -> bool {
         let is_busy = self.must_store || self.is_fetching || self.handing.left > 0 || self.state().unanswered > 0;
-        self.is_online && !is_busy && self.outgoing.is_empty()
+        self.is_online && !is_busy && !self.has_postponed && self.outgoing.is_empty()
     }
 
     /// The message of the last [`Event::Message`] or [`Event::Fetched`], until the next poll. Otherwise an empty one.
@@ -178,6 +183,17 @@ impl<'b> Device<'b> {
         self.writes.assign();
         self.must_store = true;
         Ok(())
+    }
+
+    /// Gives the message of the last [`Event::Message`] back, because its answer finds no room. Once all queued messages
+    /// are answered, the device connects anew and hands it over again, with all later ones. After any other event this
+    /// does nothing.
+    pub fn postpone(&mut self) {
+        if let Some(before) = self.handing.before {
+            self.record.stored.cursor = before;
+            self.handing = Handing { is_read: true, current: self.handing.current, ..Handing::default() };
+            (self.has_postponed, self.must_sync) = (true, false);
+        }
     }
 
     /// Sets a number of the program, such as its count of readings. It is stored in one record with the messages that
@@ -222,7 +238,7 @@ impl<'b> Device<'b> {
         self.outgoing.take(usize::MAX);
         self.incoming.connected();
         self.handing = Handing::default();
-        (self.phase, self.is_online, self.is_fetching) = (Phase::Asleep, false, false);
+        (self.phase, self.is_online, self.is_fetching, self.has_postponed) = (Phase::Asleep, false, false, false);
     }
 
     /// Ends the sleep. The next poll asks for a connection.
@@ -307,6 +323,10 @@ impl<'b> Device<'b> {
         self.client.handle_timeout(now);
         if let State::Lost(why) = self.client.state() {
             self.lose(if matches!(why, Why::Nonsense) { Loss::Nonsense } else { Loss::Silence });
+        }
+        if self.has_postponed && self.state().unanswered == 0 {
+            // On this connection, pushes that are under way could not be told from those after a new sync.
+            self.lose(Loss::Postponed);
         }
         match self.phase {
             Phase::Ended(loss) => return Some(self.end(loss, now)),
@@ -416,6 +436,9 @@ impl<'b> Device<'b> {
                 return Some(Event::Fetched);
             }
             (Meaning::Reply(SYNC), view::CHANGES) | (Meaning::Event, view::UPDATE | view::MESSAGE) => {
+                if self.has_postponed {
+                    return None;
+                }
                 (self.handing.next, self.handing.left) = frame.messages;
                 self.handing.cursor = (frame.name != view::MESSAGE).then_some(content.cursor);
                 self.must_store |= content.resync;
@@ -452,7 +475,7 @@ impl<'b> Device<'b> {
         if handing.left > 0 {
             (handing.current, handing.left) = (handing.next, handing.left - 1);
             let message = view::message(self.incoming.body()?, &mut handing.next);
-            stored.cursor = message.id;
+            handing.before = Some(core::mem::replace(&mut stored.cursor, message.id));
             // Only messages of this device have a sequence number.
             self.must_store |= message.seq == 0;
             return (message.seq == 0).then_some(Event::Message);

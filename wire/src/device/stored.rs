@@ -29,7 +29,7 @@ pub struct Stored {
     pub cursor: u64,
     /// Sequence number of the first unanswered message; 0 before the first session.
     pub first: u64,
-    /// Number that belongs to the program.
+    /// Number that belongs to the program, and so outlasts a change of the key.
     pub note: u64,
     /// Id of the cluster.
     pub cluster: [u8; 16],
@@ -112,6 +112,7 @@ impl<'b> Record<'b> {
             }
             // The count goes on under another key, because the former key may come back.
             stored.starts = found.starts.wrapping_add(1);
+            stored.note = found.note;
         }
         (buffer.len().checked_sub(Stored::BYTES)? >= stored.outbox_bytes as usize).then_some(Self { stored, buffer })
     }

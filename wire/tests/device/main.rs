@@ -43,7 +43,9 @@ impl<E: Endpoint<'static>, const PAGE: usize> Board<E, PAGE> {
                 }
                 Some(Event::Message) => {
                     let answer = format!("re {:.8}", self.endpoint.device().message().text);
-                    self.endpoint.device().send(CHAT, &answer).expect("room for an answer");
+                    if self.endpoint.device().send(CHAT, &answer) == Err(Refusal::Full) {
+                        self.endpoint.device().postpone();
+                    }
                 }
                 Some(_) => {}
                 None if node.has_bytes() => node.now = now.after(1),
@@ -115,6 +117,32 @@ fn a_cut_at_any_word_loses_and_doubles_nothing_while_tokens_change() {
 #[test]
 fn a_cut_at_any_word_loses_and_doubles_nothing_on_a_line() {
     cut_everywhere(Sealed::new, on_line);
+}
+
+#[test]
+fn a_backlog_with_more_answers_than_the_record_holds_is_answered_once_whenever_the_power_fails() {
+    for cut in (0..).step_by(17) {
+        let (mut node, flash) = (Node::default(), Flash::<1024>::new());
+        flash.0.borrow_mut().power = Some(cut);
+        (0..60).for_each(|number| node.add(&format!("{number:08}"), 0));
+        let events = Board::start(Device::new, &flash).run(&mut node, 60_000);
+        flash.0.borrow_mut().power = None;
+        Board::start(Device::new, &flash).run(&mut node, 60_000).unwrap();
+        assert_eq!(node.texts_of_device(), (0..60).map(|number| format!("re {number:08}")).collect::<Vec<_>>());
+        if let Some(events) = events {
+            return assert!(events.contains(&Event::Lost(Loss::Postponed)), "{events:?}");
+        }
+    }
+}
+
+#[test]
+fn the_note_outlasts_a_change_of_the_key() {
+    let mut board = online(Device::new, &mut Node::default());
+    board.endpoint.set_note(134);
+    let ([mut receive, mut transmit], mut record) = ([[0; 512]; 2], board.endpoint.record().to_vec());
+    let buffers = Buffers { receive: &mut receive, transmit: &mut transmit, record: &mut record };
+    let device = Device::new(&Key { device: KEY.device + 1, ..KEY }, buffers, 0).unwrap();
+    assert_eq!((device.state().note, device.state().first), (134, 0));
 }
 
 #[test]

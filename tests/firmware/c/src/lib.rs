@@ -119,6 +119,11 @@ unsafe extern "C" fn samira_send(
 }
 
 #[unsafe(no_mangle)]
+extern "C" fn samira_postpone(device: &mut Device) {
+    device.postpone();
+}
+
+#[unsafe(no_mangle)]
 extern "C" fn samira_mark(device: &mut Device, conversation: u64, number: u64) -> u32 {
     result(device.mark(conversation, number))
 }

@@ -70,7 +70,7 @@ fn handle_message(device: &mut Sealed<'_>, how: &str) {
         if write!(answer, "status: {} readings, stack {stack}", device.state().note).is_err()
             || device.send(To::Conversation(conversation), &answer).is_err()
         {
-            println!("no room for an answer");
+            return device.postpone();
         }
     }
     // A mark that finds no room is covered by the next one.

@@ -41,6 +41,9 @@ fn feed(mut stream: &[u8]) {
                     device.fetch(conversation, number, number, now),
                     device.mark(conversation, number),
                 );
+                if number % 7 == 6 {
+                    device.postpone();
+                }
             }
             None => match device.poll_transmit(now) {
                 [] if stream.is_empty() => return,
