@@ -1,8 +1,10 @@
 //! A backup: a consistent copy of `state.db` with a manifest behind it, in one file.
 //!
 //! ```text
-//! state.db, as SQLite writes it | manifest, JSON | length of the manifest, 8 bytes, big endian | "SAMIRA BACKUP 1\n"
+//! state.db, as SQLite writes it | manifest, JSON | its SHA-256 | length of both, 8 bytes, big endian | "SAMIRA BACKUP 2\n"
 //! ```
+//!
+//! The first form had no SHA-256 of the manifest, and is still read.
 //!
 //! SQLite ignores what follows its last page, so its tools can read a backup too. The process that asks for a backup makes
 //! the copy, over a connection of its own. The node need not run.
@@ -28,7 +30,10 @@ use crate::storage::state::{self, copy_gently};
 use crate::trust::fingerprint::Pin;
 
 /// Last bytes of every backup, with the version of its form.
-const MAGIC: &[u8; 16] = b"SAMIRA BACKUP 1\n";
+const MAGIC: &[u8; 16] = b"SAMIRA BACKUP 2\n";
+
+/// Last bytes of a backup in the first form. They differ from [`MAGIC`] in two bits.
+const FIRST_MAGIC: &[u8; 16] = b"SAMIRA BACKUP 1\n";
 
 /// Longest manifest. Its longest part are the names of the members.
 const MANIFEST_BYTES_MAX: u64 = 1 << 20;
@@ -123,6 +128,7 @@ pub fn make(directory: &Path, file: &Path, passphrase: Option<&str>, verify: boo
     };
     let finish = || {
         let mut text = serde_json::to_vec(&manifest)?;
+        text.extend_from_slice(&Sha256::digest(&text));
         text.extend_from_slice(&(text.len() as u64).to_be_bytes());
         text.extend_from_slice(MAGIC);
         let mut written = OpenOptions::new().append(true).open(&part.0)?;
@@ -209,17 +215,24 @@ pub fn manifest(file: &Path) -> Result<Manifest, RescueError> {
         backup.read_exact(&mut tail)?;
         let [length @ .., _, _, _, _, _, _, _, _, _, _, _, _, _, _, _, _] = tail;
         let length = u64::from_be_bytes(length);
-        if !tail.ends_with(MAGIC) || length > MANIFEST_BYTES_MAX || length > tail_at {
+        if !(tail.ends_with(MAGIC) || tail.ends_with(FIRST_MAGIC)) || length > MANIFEST_BYTES_MAX || length > tail_at {
             return Ok(None);
         }
         backup.seek(SeekFrom::Start(tail_at - length))?;
         let mut text = Vec::new();
         (&mut backup).take(length).read_to_end(&mut text)?;
-        let manifest = serde_json::from_slice::<Manifest>(&text).ok();
+        let json = if tail.ends_with(MAGIC) { without_checksum(&text) } else { Some(&text[..]) };
+        let manifest = json.and_then(|json| serde_json::from_slice::<Manifest>(json).ok());
         Ok(manifest.filter(|manifest| manifest.bytes == tail_at - length && manifest.is_harmless()))
     };
     let manifest = read().map_err(RescueError::file(file))?;
-    manifest.ok_or_else(|| unusable(file, "it is no backup of `node backup`, or its end is missing"))
+    manifest.ok_or_else(|| unusable(file, "it is no backup of `node backup`, or its end is missing or damaged"))
+}
+
+/// The bytes before their SHA-256, if it is right.
+fn without_checksum(bytes: &[u8]) -> Option<&[u8]> {
+    let (content, checksum) = bytes.split_last_chunk::<32>()?;
+    (Sha256::digest(content)[..] == checksum[..]).then_some(content)
 }
 
 /// Writes the state in a backup to the empty or new file `state`, and checks all of it.
