@@ -9,6 +9,8 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+use std::fs::File;
+use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -87,10 +89,12 @@ fn main() -> ExitCode {
         }
         Cli { command: Some(AdminCommand::Doctor { node, bundle, json }), .. } => {
             let examination = doctor::examine(&data_dir(node.data_dir));
+            // An existing file may be a key, a database or a backup.
             if let Some(file) = bundle
-                && let Err(error) = std::fs::write(&file, terminal::json(&examination) + "\n")
+                && let Err(error) =
+                    File::create_new(&file).and_then(|mut new| writeln!(new, "{}", terminal::json(&examination)))
             {
-                terminal::complain(format_args!("node: cannot write {}: {error}", file.display()));
+                terminal::complain(format_args!("node: cannot make {}: {error}; choose another name", file.display()));
                 return ExitCode::from(1);
             }
             let code = print_for(json, &examination, |found| doctor::report(&terminal::kept_to_lines(found)));

@@ -128,6 +128,10 @@ fn the_doctor_finds_a_server_that_is_gone() {
     let output = run_to_end(bare_command().args(["doctor", "--data-dir", directory, "--bundle"]).arg(&bundle));
     assert!(String::from_utf8_lossy(&output.stdout).contains("LOOK AT   n3"), "{output:?}");
     assert!(fs::read_to_string(&bundle).unwrap().contains("cluster_id"));
+    let key = cluster.nodes[0].dir.join("ca.key");
+    let output = run_to_end(bare_command().args(["doctor", "--data-dir", directory, "--bundle"]).arg(&key));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("choose another name"), "{output:?}");
+    assert!(fs::read_to_string(&key).unwrap().contains("PRIVATE KEY"));
 }
 
 #[test]

@@ -53,7 +53,7 @@ pub enum AdminCommand {
         /// Data directory of the server.
         #[command(flatten)]
         node: RunningNode,
-        /// Write everything that was found to this file as JSON, for somebody who helps. It holds no secrets and no messages
+        /// Write everything that was found to this new file as JSON, for somebody who helps. It holds no secrets and no messages
         #[arg(long, value_name = "FILE")]
         bundle: Option<PathBuf>,
         /// Print one JSON object

@@ -481,6 +481,15 @@ pub enum AskError {
         /// Id of the node's process.
         pid: u32,
     },
+    /// The node closed the connection without a word.
+    #[error(
+        "the node on {directory} ended before it answered, and may have done what was asked: look with `node status` on another \
+         server. The end of its log says why it ended"
+    )]
+    Ended {
+        /// The data directory that was given.
+        directory: PathBuf,
+    },
     /// The connection broke before the answer was complete, or the answer was malformed.
     #[error("the node on {directory} did not answer: {source}")]
     NoAnswer {
@@ -558,10 +567,14 @@ fn ask_within<T: for<'a> Deserialize<'a>>(
     stream.write_all(request.as_bytes()).map_err(no_answer)?;
     let mut line = String::new();
     BufReader::new(stream.take(ADMIN_ANSWER_BYTES_MAX)).read_line(&mut line).map_err(no_answer)?;
+    if line.is_empty() {
+        return Err(AskError::Ended { directory: directory.to_owned() });
+    }
     if let Ok(Problem { error }) = serde_json::from_str(&line) {
         return Err(AskError::Refused(error));
     }
-    serde_json::from_str(&line).map_err(|error| no_answer(io::Error::new(io::ErrorKind::InvalidData, error)))
+    // The kind `InvalidData` would bring the advice for damaged databases.
+    serde_json::from_str(&line).map_err(|error| no_answer(io::Error::other(error)))
 }
 
 #[cfg(test)]
@@ -579,6 +592,16 @@ mod tests {
         let error = ask::<Status>(directory.path(), &Request::Status).unwrap_err();
         assert!(matches!(error, AskError::NoAnswer { .. }), "{error}");
         talker.join().unwrap();
+    }
+
+    #[test]
+    fn a_node_that_ends_during_a_request_may_have_done_it() {
+        let directory = tempfile::tempdir().unwrap();
+        let listener = std::os::unix::net::UnixListener::bind(directory.path().join(ADMIN_SOCKET)).unwrap();
+        let node = std::thread::spawn(move || BufReader::new(listener.accept().unwrap().0).lines().next());
+        let error = ask::<Status>(directory.path(), &Request::Status).unwrap_err();
+        assert!(matches!(error, AskError::Ended { .. }), "{error}");
+        node.join().unwrap();
     }
 
     #[test]
