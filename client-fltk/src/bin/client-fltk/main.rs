@@ -16,6 +16,7 @@ use std::collections::{HashMap, VecDeque};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::rc::Rc;
+use std::time::Duration;
 
 use clap::Parser;
 use client_fltk::command::{Failure, Note, Ticket};
@@ -76,6 +77,9 @@ fn main() -> ExitCode {
     }
     ExitCode::SUCCESS
 }
+
+/// Longest wait for a new driver's first note. Its thread sends that before it touches the disk or the network.
+const MODEL_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Notes that one turn takes. The window is drawn before more are taken.
 const NOTES_PER_TURN: usize = 64;
@@ -138,8 +142,13 @@ impl Program {
         self.asked.clear();
         let why = match Driver::start(self.settings.clone(), fltk::app::awake) {
             Ok(driver) => {
+                // A window that appeared before the model would show the wrong page, and drop the first keys.
+                let model = driver.wait_note(MODEL_PATIENCE);
                 self.driver = Some(driver);
                 self.settings.link = None;
+                if let Some(model) = model {
+                    self.note(model);
+                }
                 return;
             }
             Err(StartError::NoLink) => String::new(),
