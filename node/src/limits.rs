@@ -132,6 +132,14 @@ pub const ROUND_TRIP_MAX: Duration = Duration::from_millis(1500);
 /// the next entry would wait for a second round trip, a multiple of what a disk takes.
 pub const LONG_ROUND_TRIP: Duration = Duration::from_millis(25);
 
+/// Time for which the notice of a commit waits for an entry to travel with. It is the shortest that tokio's timers know,
+/// and enough for a writer on a LAN to receive its answer and send the next message.
+pub const NOTICE_HOLD: Duration = Duration::from_millis(1);
+
+/// Most notices that are sent at once between two that are held in vain. So few messages wait that no percentile up to
+/// the 99th shows them, and a stream of messages is noticed within half a second.
+pub const NOTICES_UNHELD_MAX: u32 = 256;
+
 /// Bytes of datagrams that may wait on a link in each direction: dozens of heartbeats. The oldest are dropped first.
 pub const DATAGRAMS_BYTES_MAX: usize = 4 << 10;
 
@@ -287,6 +295,13 @@ pub const IDS_SKIPPED: u64 = 1 << 20;
 
 /// Jobs that wait for the apply thread. openraft has one under way at a time.
 pub const APPLY_JOBS_MAX: usize = 16;
+
+/// Time for which applied entries share a transaction, unless somebody reads. Under full load they change half of the
+/// writer's cache in this time. A longer one saves few more pages, and the next entry waits for its commit.
+pub const UNPUBLISHED_FOR: Duration = Duration::from_millis(50);
+
+/// Time that a reader waits for that commit. It flushes once at most, when the write-ahead log starts over.
+pub const PUBLISH_PATIENCE: Duration = Duration::from_secs(2);
 
 /// Writes of this node's clients that wait for their turn. Further ones are refused as busy.
 pub const PROPOSALS_MAX: usize = 16 << 10;

@@ -50,7 +50,9 @@ fn main() -> ExitCode {
             ..
         } => {
             let made = secret(passphrase_file).and_then(|passphrase| {
-                backup::make(&data_dir(node.data_dir), &file, passphrase.as_deref().map(String::as_str), verify)
+                let directory = data_dir(node.data_dir);
+                admin::publish_state(&directory);
+                backup::make(&directory, &file, passphrase.as_deref().map(String::as_str), verify)
             });
             done(json, made, |made| report::backup(made, &file, verify))
         }

@@ -308,7 +308,7 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         None => error.into(),
     })?;
     let consensus = Arc::new(consensus);
-    let queries = Queries::start(&data.file("state.db"), QUERY_THREADS, alarm.clone())?;
+    let queries = Queries::start(&data.file("state.db"), QUERY_THREADS, alarm.clone())?.beside(consensus.apply.clone());
 
     let (turned, turns) = mpsc::channel(TURNS_MAX);
     let tls = setup::client_server(chains.clone())?;

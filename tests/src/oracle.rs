@@ -24,7 +24,8 @@ use crate::cluster::Node;
 use crate::legacy_client::{Call, CallError};
 use crate::now;
 
-/// Texts of a conversation that are not deleted, oldest first. The node may run.
+/// Texts of a conversation that are not deleted, oldest first. The node may run, and shows its answered
+/// writes to other processes after [`Node::status`].
 ///
 /// # Panics
 /// When the node's database cannot be read.

@@ -507,6 +507,8 @@ fn how_callers_without_a_token_are_known_is_the_operators_choice() {
 
 /// Names of the accounts that a client on this machine may go on with after a failover, as one node has stored them.
 fn kept_logins(node: &Node) -> Vec<String> {
+    // A node publishes its newest entries for a status.
+    node.status();
     let state = Connection::open(node.dir.join("state.db")).unwrap();
     let now_ms = true_time().as_millis();
     let mut kept = state

@@ -182,6 +182,8 @@ fn a_removed_servers_disk_opens_no_door() {
 
 /// Number of nodes whose keys this node has recorded.
 fn noted(node: &Node) -> i64 {
+    // A node publishes its newest entries for a status.
+    node.status();
     let state = rusqlite::Connection::open(node.dir.join("state.db")).expect("the state is there");
     state.query_row("SELECT count(*) FROM node_keys", [], |row| row.get(0)).expect("a number")
 }

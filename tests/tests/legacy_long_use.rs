@@ -55,6 +55,7 @@ impl Pair {
 
     /// Numbers of the messages that exist, read from the database.
     fn exist(&self, node: &Node) -> BTreeSet<usize> {
+        node.status().unwrap();
         stored_texts(node, &self.chat).iter().map(|text| number(text).unwrap()).collect()
     }
 }

@@ -530,6 +530,12 @@ pub fn ask<T: for<'a> Deserialize<'a>>(directory: &Path, request: &Request) -> R
     ask_within(ADMIN_TIMEOUT, directory, request)
 }
 
+/// Makes `state.db` show other processes everything that its node has answered. A node does that for its status. Without
+/// a node that answers, the file is as new as it gets.
+pub fn publish_state(directory: &Path) {
+    let _ = ask_within::<Status>(2 * crate::limits::PUBLISH_PATIENCE, directory, &Request::Status);
+}
+
 /// Process that has locked a data directory, from the system's list of locks. To try the lock could keep a
 /// node from starting.
 fn holder(directory: &Path) -> Option<u32> {

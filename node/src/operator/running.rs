@@ -69,8 +69,10 @@ impl Administration for RunningNode {
         let leader = leadership.leader();
         let (known, members) = (leadership.members(), self.member_list());
         let pin = self.pin()?;
-        let (hash_at, hash) =
-            self.queries.run(|reader| reader.state_hash()).await.map_err(|error| error.to_string())?;
+        // A disk that hangs must not take the status away from the operator who looks for it.
+        self.consensus.apply.published().await;
+        let state = self.queries.as_published().run(|reader| reader.state_hash()).await;
+        let (hash_at, hash) = state.map_err(|error| error.to_string())?;
         let troubles = members.iter().filter_map(MemberStatus::warning).collect::<Vec<_>>();
         // The log is read after the state, which is therefore never shown ahead of the log.
         let indexes = self.consensus.indexes().await;

@@ -93,6 +93,9 @@ impl MemberAdmission {
         if self.reads.barrier().await == Freshness::Stale {
             return Err(busy(self.missing_for(request)));
         }
+        if !self.apply.published().await {
+            return Err(busy("the leader's disk hangs".into()));
+        }
         let (path, hash) = (self.data.file("state.db"), JoinCode::hash(&request.secret));
         let code = tokio::task::spawn_blocking(move || {
             let reader = StateReader::open(&path).map_err(|error| error.to_string())?;

@@ -20,12 +20,14 @@ use tokio::sync::watch;
 
 use crate::limits::LOG_QUEUE_BYTES_MAX;
 
-/// FlushState of the flushes. Clones share it.
+/// State of the flushes. Clones share it.
 #[derive(Debug, Clone)]
 pub struct Flushes {
     state: Arc<watch::Sender<FlushState>>,
     /// Bytes of entries that the log thread has received and not yet flushed.
     queued: Arc<AtomicUsize>,
+    /// First index of the newest append. It has a channel of its own, because other tasks wait for it than for flushes.
+    newest: Arc<watch::Sender<u64>>,
     /// Reason for which nothing will be flushed any more. It has a channel of its own, so that a task that waits for it
     /// does not wake at each flush.
     failed: Arc<watch::Sender<Option<String>>>,
@@ -47,13 +49,13 @@ impl Flushes {
     /// Begins with all entries below `end` on disk.
     pub fn new(end: u64) -> Self {
         let state = Arc::new(watch::Sender::new(FlushState { end, ..FlushState::default() }));
-        Flushes { state, queued: Arc::default(), failed: Arc::new(watch::Sender::new(None)) }
+        Flushes { state, queued: Arc::default(), newest: Arc::default(), failed: Arc::default() }
     }
 
     /// Records that the log thread receives an append of entries from `first` on. Returns the number of the append.
     pub(super) fn begin(&self, first: u64) -> u64 {
         let mut number = 0;
-        // No task waits for the start of an append.
+        self.newest.send_replace(first);
         self.state.send_if_modified(|state| {
             state.begun += 1;
             // Older entries from `first` on were truncated, or are replaced now.
@@ -62,6 +64,11 @@ impl Flushes {
             false
         });
         number
+    }
+
+    /// Returns once the log thread has received an append that begins after `index`.
+    pub(super) async fn begun_after(&self, index: u64) {
+        self.newest.subscribe().wait_for(|&first| first > index).await.expect("we hold the sender");
     }
 
     /// Counts bytes of entries that the log thread receives.

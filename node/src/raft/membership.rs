@@ -30,6 +30,7 @@ use crate::limits::{
     CALL_TIMEOUT, CATCH_UP_ENTRIES, GUESS_REFUSED_AFTER, HAND_OVERS_MAX, MEMBERSHIP_PATIENCE, MEMBERSHIP_PAUSE,
 };
 use crate::quic::peer::Lane;
+use crate::storage::apply::ApplyThread;
 use crate::storage::roster::Roster;
 use crate::trust::ca;
 use crate::trust::ca::Authority;
@@ -39,6 +40,7 @@ use crate::trust::join_code::JoinCode;
 /// Decides on the leader about newcomers, and passes authority keys on to voters.
 #[derive(Debug, Clone)]
 pub(super) struct MemberAdmission {
+    pub(super) apply: ApplyThread,
     pub(super) data: Arc<DataDir>,
     pub(super) identity: Arc<Identity>,
     pub(super) proposer: Proposer,

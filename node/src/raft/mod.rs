@@ -38,6 +38,7 @@ pub mod leader;
 pub mod log_adapter;
 mod membership;
 pub mod network;
+mod notices;
 mod office;
 pub mod propose;
 pub mod read;
@@ -194,6 +195,8 @@ pub struct Consensus {
     pub introductions: Introductions,
     /// Free space on the voters' disks.
     pub space: Space,
+    /// Writer of the state, which readers ask to publish.
+    pub apply: ApplyThread,
     raft: Raft,
     log: RaftLog,
     peers: Arc<Peers>,
@@ -313,7 +316,7 @@ impl Consensus {
         }
         let apply = ApplyThread::start(state, alarm.clone(), clock)?;
         let (flushes, stamped) = (log.flushes().clone(), time.clone());
-        let machine = ChatStateMachine::new(apply, builder, applied.clone(), flushes, log.clone(), stamped);
+        let machine = ChatStateMachine::new(apply.clone(), builder, applied.clone(), flushes, log.clone(), stamped);
 
         let server = Arc::new(PeerServer::default());
         let acquaintance = Arc::new(introductions.clone());
@@ -365,6 +368,7 @@ impl Consensus {
         let space = Space::new(clock, data.path().to_owned(), disk_reserve, alarm.clone());
         let clocks = Clocks::new(leadership.clone(), time.clone());
         let admission = MemberAdmission {
+            apply: apply.clone(),
             data: data.clone(),
             identity: identity.clone(),
             proposer: proposer.clone(),
@@ -430,6 +434,7 @@ impl Consensus {
             whispers,
             introductions,
             space,
+            apply,
             raft,
             log,
             peers,
@@ -530,6 +535,7 @@ impl Consensus {
         if let Err(error) = self.raft.shutdown().await {
             tracing::warn!(%error, "consensus did not end cleanly");
         }
-        self.peers.close().await;
+        // Entries that are not published by then are applied again at the next start.
+        tokio::join!(self.peers.close(), self.apply.published());
     }
 }

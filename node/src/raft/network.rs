@@ -28,14 +28,16 @@ use wire::replication::entry::LogId as WireLogId;
 use wire::replication::rpc::{AppendOutcome, Datagram, PeerReply, PeerRequest};
 
 use super::flushes::Flushes;
+use super::notices::Notices;
 use super::snapshot::header_out;
 use super::types::{Peer as Node, Raft, TypeConfig, Vote, entry_out, log_id_in, log_id_out, vote_in, vote_out};
 use crate::env::Clock;
 use crate::limits::{
-    APPEND_STALL, CALL_BACKSTOP, CORE_PATIENCE, ELECTION_TIMEOUT_MIN, HEARTBEAT, LONG_ROUND_TRIP, RAFT_BACKOFF,
-    ROUND_TRIP_MAX, SNAPSHOT_PAUSE_MAX, SNAPSHOT_PAUSE_MIN, SNAPSHOT_STALL, SNAPSHOT_TIME_MAX,
+    APPEND_STALL, CALL_BACKSTOP, CORE_PATIENCE, ELECTION_TIMEOUT_MIN, HEARTBEAT, LONG_ROUND_TRIP, NOTICE_HOLD,
+    RAFT_BACKOFF, ROUND_TRIP_MAX, SNAPSHOT_PAUSE_MAX, SNAPSHOT_PAUSE_MIN, SNAPSHOT_STALL, SNAPSHOT_TIME_MAX,
 };
 use crate::quic::endpoint::Peers;
+use crate::quic::line::LastVote;
 use crate::quic::peer::{CallError, Lane, Peer};
 use crate::storage::entry::LogEntry;
 use crate::storage::peer_promises::Promises;
@@ -94,6 +96,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             core: self.core.clone(),
             number: self.links.fetch_add(1, Relaxed) + 1,
             used: false,
+            notices: Notices::default(),
             snapshot_pause: SNAPSHOT_PAUSE_MIN,
         }
     }
@@ -113,6 +116,7 @@ pub struct Link {
     /// Whether an append has been answered over this link. openraft sends several appends only over a link for
     /// replication. For the question before a read it makes a new link.
     used: bool,
+    notices: Notices,
     /// Pause before the next copy of the state, if this one is refused.
     snapshot_pause: Duration,
 }
@@ -242,10 +246,27 @@ impl Link {
     /// for the answer to the heartbeat before it, which is a second round trip. openraft takes the answer for a match
     /// at the previous entry. That is correct, because a heartbeat names the last entry that has matched.
     fn goes_in_passing(&self, vote: &Vote) -> bool {
-        let follows = |last: crate::quic::line::LastVote| {
-            vote_in(last.vote) == *vote && self.clock.now() - last.at < HEARTBEAT * 3
-        };
-        self.used && self.peer.round_trip() > LONG_ROUND_TRIP && self.peer.line().last_vote().is_some_and(follows)
+        self.is_followed(vote, HEARTBEAT * 3) && self.peer.round_trip() > LONG_ROUND_TRIP
+    }
+
+    /// Whether this is a link for replication, and the peer has followed this leader within this time.
+    fn is_followed(&self, vote: &Vote, within: Duration) -> bool {
+        let follows = |last: LastVote| vote_in(last.vote) == *vote && self.clock.now() - last.at < within;
+        self.used && self.peer.line().last_vote().is_some_and(follows)
+    }
+
+    /// Holds an append that only reports a commit, if that seems worth it ([`super::notices`]). Returns whether an entry
+    /// has followed it. It is then not sent, and taken for answered as in [`Link::goes_in_passing`].
+    async fn is_overtaken(&mut self, rpc: &AppendEntriesRequest<TypeConfig>) -> bool {
+        let is_notice = self.notices.is_news(rpc.leader_commit.as_ref().map(log_id_out)) && rpc.entries.is_empty();
+        let Some(matched) = rpc.prev_log_id.filter(|_| is_notice) else { return false };
+        // A peer that has been silent for longer needs the append as a heartbeat.
+        if !self.is_followed(&rpc.vote, HEARTBEAT / 2) || !self.notices.is_worth_holding() {
+            return false;
+        }
+        let is_followed = tokio::time::timeout(NOTICE_HOLD, self.flushes.begun_after(matched.index)).await.is_ok();
+        self.notices.held(is_followed);
+        is_followed
     }
 
     /// Takes as many of the entries as the line carries in a moment, and at least one. The second value is their weight
@@ -358,6 +379,9 @@ impl RaftNetwork<TypeConfig> for Link {
             let flushed = tokio::time::timeout(HEARTBEAT, self.flushes.upto(commit.index)).await;
             let flushed = flushed.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
             flushed.map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
+        }
+        if self.is_overtaken(&rpc).await {
+            return Ok(AppendEntriesResponse::Success);
         }
         let failed = |ended| self.error(ended, RPCTypes::AppendEntries, &option);
         self.connected().await.map_err(failed)?;

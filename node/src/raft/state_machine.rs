@@ -115,6 +115,8 @@ impl RaftStateMachine<TypeConfig> for ChatStateMachine {
     }
 
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
+        // A snapshot describes what is published. If this fails, it is only older than openraft has asked for.
+        self.apply.published().await;
         self.builder.clone()
     }
 

@@ -1,7 +1,13 @@
 //! The apply thread: the only writer of `state.db`.
+//!
+//! An entry is answered as soon as it is applied, because the log has it on disk. Its transaction stays open for the
+//! entries of the next [`UNPUBLISHED_FOR`], which mostly change the same pages. The commit *publishes* them to other
+//! connections. A reader first calls [`ApplyThread::publish`], and so sees everything that anybody was answered (ADR 39).
 
 use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard};
+use std::time::{Duration, Instant};
 
 use wire::replication::command::Outcome;
 
@@ -10,24 +16,21 @@ use super::entry::LogEntry;
 use super::entry::Position;
 use super::make_way;
 use super::snapshot::SnapshotFile;
-use super::state::{ApplyError, CopyError, StateDb};
+use super::state::{ApplyError, CopyError, OpenState, StateDb};
 use crate::env::Clock;
-use crate::limits::{APPLY_JOBS_MAX, APPLY_NICE};
+use crate::limits::{APPLY_JOBS_MAX, APPLY_NICE, PUBLISH_PATIENCE, UNPUBLISHED_FOR};
 
-/// Callback that receives the result of a job.
+/// Callback that receives the result of a job. It is dropped if the thread fails before that.
 pub type Done<T> = Box<dyn FnOnce(Result<T, ApplyFailed>) + Send>;
 
-/// Errors of a job. The state is then as it was before the job. The node must stop, because a replica that is unsure of
+/// Errors of a job. The state is then as it was last published. The node must stop, because a replica that is unsure of
 /// its state must not vote.
 #[derive(Debug, thiserror::Error)]
 pub enum ApplyFailed {
-    /// The entries could not be applied.
-    #[error(transparent)]
-    Apply(#[from] ApplyError),
     /// The snapshot could not be installed.
     #[error(transparent)]
     Install(#[from] CopyError),
-    /// The apply thread has ended.
+    /// The apply thread has ended, and has raised the alarm.
     #[error("the apply thread is gone")]
     Gone,
 }
@@ -36,12 +39,43 @@ enum ApplyJob {
     Position(Done<Position>),
     Apply(Vec<LogEntry>, Done<Vec<Vec<Vec<Outcome>>>>),
     Install(SnapshotFile, Done<()>),
+    /// A reader waits for the open transaction.
+    Publish,
+}
+
+/// What readers and the apply thread know of each other.
+#[derive(Debug, Default)]
+struct Publishing {
+    transactions: Mutex<Transactions>,
+    changed: Condvar,
+}
+
+/// Numbers of the newest transactions that were begun, that a reader has asked for, and that were committed.
+#[derive(Debug, Default)]
+struct Transactions {
+    begun: u64,
+    asked: u64,
+    published: u64,
+    /// Whether the thread has ended with a transaction that was not committed.
+    has_failed: bool,
+}
+
+impl Publishing {
+    fn lock(&self) -> MutexGuard<'_, Transactions> {
+        self.transactions.lock().expect("nobody panics while holding this lock")
+    }
+
+    fn change(&self, change: impl FnOnce(&mut Transactions)) {
+        change(&mut self.lock());
+        self.changed.notify_all();
+    }
 }
 
 /// Handle to the apply thread, which ends with the last handle.
 #[derive(Debug, Clone)]
 pub struct ApplyThread {
     jobs: SyncSender<ApplyJob>,
+    publishing: Arc<Publishing>,
 }
 
 impl ApplyThread {
@@ -49,11 +83,38 @@ impl ApplyThread {
     ///
     /// # Errors
     /// The error of the system when a thread cannot be started, or that of SQLite.
-    pub fn start(mut state: StateDb, alarm: Alarm, clock: Clock) -> io::Result<Self> {
+    pub fn start(state: StateDb, alarm: Alarm, clock: Clock) -> io::Result<Self> {
+        Self::publishing_after(UNPUBLISHED_FOR, state, alarm, clock)
+    }
+
+    fn publishing_after(unpublished_for: Duration, mut state: StateDb, alarm: Alarm, clock: Clock) -> io::Result<Self> {
         state.keep_log_short(alarm.clone())?;
         let (jobs, queue) = sync_channel(APPLY_JOBS_MAX);
-        std::thread::Builder::new().name("apply".into()).spawn(move || run(state, &queue, &alarm, clock))?;
-        Ok(ApplyThread { jobs })
+        let publishing = Arc::<Publishing>::default();
+        let worker = Applier { queue, publishing: publishing.clone(), unpublished_for, alarm, clock };
+        std::thread::Builder::new().name("apply".into()).spawn(move || worker.run(state))?;
+        Ok(ApplyThread { jobs, publishing })
+    }
+
+    /// Blocks until other connections see every entry that was answered before the call. Returns `false` if the
+    /// disk has failed, or hangs for [`PUBLISH_PATIENCE`].
+    pub fn publish(&self) -> bool {
+        let mut transactions = self.publishing.lock();
+        let wanted = transactions.begun;
+        if transactions.published.max(transactions.asked) < wanted {
+            transactions.asked = wanted;
+            // Without this job the transaction ends by its age.
+            let _ = self.jobs.try_send(ApplyJob::Publish);
+        }
+        let is_open = |now: &mut Transactions| now.published < wanted && !now.has_failed;
+        let waited = self.publishing.changed.wait_timeout_while(transactions, PUBLISH_PATIENCE, is_open);
+        waited.is_ok_and(|(now, _)| now.published >= wanted)
+    }
+
+    /// [`ApplyThread::publish`] for the async thread.
+    pub async fn published(&self) -> bool {
+        let apply = self.clone();
+        tokio::task::spawn_blocking(move || apply.publish()).await.unwrap_or(false)
     }
 
     /// Passes the last applied entry and the members to `done`.
@@ -61,7 +122,7 @@ impl ApplyThread {
         self.send(ApplyJob::Position(done));
     }
 
-    /// Applies entries in one transaction. For each entry `done` receives one list of outcomes per run.
+    /// Applies entries. For each entry `done` receives one list of outcomes per run.
     pub fn apply(&self, entries: Vec<LogEntry>, done: Done<Vec<Vec<Vec<Outcome>>>>) {
         self.send(ApplyJob::Apply(entries, done));
     }
@@ -77,46 +138,164 @@ impl ApplyThread {
                 ApplyJob::Position(done) => done(Err(ApplyFailed::Gone)),
                 ApplyJob::Apply(_, done) => done(Err(ApplyFailed::Gone)),
                 ApplyJob::Install(_, done) => done(Err(ApplyFailed::Gone)),
+                ApplyJob::Publish => {}
             }
         }
     }
 }
 
-fn run(mut state: StateDb, queue: &Receiver<ApplyJob>, alarm: &Alarm, clock: Clock) {
-    make_way(APPLY_NICE);
-    loop {
-        let next = match state.sweep_due(clock.monotonic()) {
-            Some(wait) => queue.recv_timeout(wait),
-            None => queue.recv().map_err(RecvTimeoutError::from),
-        };
-        let job = match next {
-            Ok(job) => job,
-            Err(RecvTimeoutError::Timeout) => {
-                let _ = reported(alarm, "cannot write state.db", state.sweep(alarm).map_err(ApplyFailed::from));
-                continue;
+/// The thread's own side.
+struct Applier {
+    queue: Receiver<ApplyJob>,
+    publishing: Arc<Publishing>,
+    unpublished_for: Duration,
+    alarm: Alarm,
+    clock: Clock,
+}
+
+impl Applier {
+    fn run(self, mut state: StateDb) {
+        make_way(APPLY_NICE);
+        let mut held = None;
+        while let Some(job) = held.take().or_else(|| self.wait(&mut state)) {
+            match job {
+                ApplyJob::Position(done) => done(Ok((state.applied(), state.membership()))),
+                ApplyJob::Apply(..) => {
+                    held = Some(job);
+                    if let Err(error) = self.transact(&mut state, &mut held) {
+                        // Entries that were answered are missing from the state now, so no later one may follow them.
+                        self.alarm.raise("cannot apply to state.db", &error);
+                        return self.publishing.change(|transactions| transactions.has_failed = true);
+                    }
+                    self.report(state.tend());
+                }
+                ApplyJob::Install(file, done) => {
+                    let installed = state.install_checked(file.path()).map_err(ApplyFailed::from);
+                    done(
+                        installed
+                            .inspect_err(|error| self.alarm.raise("cannot install a snapshot into state.db", error)),
+                    );
+                }
+                ApplyJob::Publish => {}
             }
-            Err(RecvTimeoutError::Disconnected) => return,
-        };
-        match job {
-            ApplyJob::Position(done) => done(Ok((state.applied(), state.membership()))),
-            ApplyJob::Apply(entries, done) => {
-                let applied = state.apply(entries.iter().map(LogEntry::as_wire)).map_err(ApplyFailed::from);
-                done(
-                    reported(alarm, "cannot apply to state.db", applied)
-                        .map(|applied| applied.into_iter().map(|entry| entry.outcomes).collect()),
-                );
-                // The answer comes first, because the entries stay applied even if this fails.
-                let _ = reported(alarm, "cannot write state.db", state.tend().map_err(ApplyFailed::from));
+        }
+    }
+
+    /// Sweeps until a job comes. Returns `None` when the last handle is gone.
+    fn wait(&self, state: &mut StateDb) -> Option<ApplyJob> {
+        while let Some(pause) = state.sweep_due(self.clock.monotonic()) {
+            match self.queue.recv_timeout(pause) {
+                Err(RecvTimeoutError::Timeout) => self.report(state.sweep(&self.alarm)),
+                job => return job.ok(),
             }
-            ApplyJob::Install(file, done) => {
-                let installed = state.install_checked(file.path()).map_err(ApplyFailed::from);
-                done(reported(alarm, "cannot install a snapshot into state.db", installed));
+        }
+        self.queue.recv().ok()
+    }
+
+    /// Does the job in `held` and those that follow it in one transaction, and publishes that.
+    fn transact(&self, state: &mut StateDb, held: &mut Option<ApplyJob>) -> Result<(), ApplyError> {
+        let until = self.clock.monotonic() + self.unpublished_for;
+        self.publishing.lock().begun += 1;
+        state.in_transaction(|open| self.apply_until(until, open, held))?;
+        self.publishing.change(|transactions| transactions.published += 1);
+        Ok(())
+    }
+
+    /// Applies entries until the time is over or another job comes, which is left in `held`. So is a job that fails:
+    /// nobody learns of that before the alarm is raised.
+    fn apply_until(
+        &self,
+        until: Instant,
+        open: &mut OpenState<'_, '_>,
+        held: &mut Option<ApplyJob>,
+    ) -> Result<(), ApplyError> {
+        while let Some(ApplyJob::Apply(entries, _)) = held {
+            let applied = open.apply(entries.iter().map(LogEntry::as_wire))?;
+            if let Some(ApplyJob::Apply(_, done)) = held.take() {
+                done(Ok(applied.into_iter().map(|entry| entry.outcomes).collect()));
             }
+            open.work_ahead()?;
+            let left = until.checked_duration_since(self.clock.monotonic());
+            *held = left.and_then(|left| self.queue.recv_timeout(left).ok());
+        }
+        Ok(())
+    }
+
+    fn report(&self, written: Result<(), ApplyError>) {
+        if let Err(error) = written {
+            self.alarm.raise("cannot write state.db", &error);
         }
     }
 }
 
-/// Raises the alarm for a failed job, before anybody receives the error.
-fn reported<T>(alarm: &Alarm, what: &str, result: Result<T, ApplyFailed>) -> Result<T, ApplyFailed> {
-    result.inspect_err(|error| alarm.raise(what, error))
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc::channel;
+
+    use tempfile::TempDir;
+
+    use super::*;
+    use crate::chat::tests::log_id;
+    use crate::storage::entry::LogPayload;
+    use crate::storage::query::StateReader;
+
+    struct Scene {
+        thread: ApplyThread,
+        reader: StateReader,
+        alarm: Alarm,
+        _directory: TempDir,
+    }
+
+    impl Scene {
+        fn publishing_after(time: Duration) -> Scene {
+            let (directory, alarm) = (tempfile::tempdir().unwrap(), Alarm::default());
+            let path = directory.path().join("state.db");
+            let state = StateDb::open(&path).unwrap();
+            let thread = ApplyThread::publishing_after(time, state, alarm.clone(), Clock::system()).unwrap();
+            Scene { thread, reader: StateReader::open(&path).unwrap(), alarm, _directory: directory }
+        }
+
+        /// Applies an entry, and returns whether that was answered with success.
+        fn apply(&self, index: u64) -> bool {
+            let (done, answer) = channel();
+            let entry = LogEntry { log_id: log_id(index), payload: LogPayload::Blank };
+            self.thread.apply(vec![entry], Box::new(move |result| done.send(result.is_ok()).unwrap()));
+            answer.recv().unwrap_or(false)
+        }
+
+        fn visible(&self) -> Option<u64> {
+            self.reader.state_hash().unwrap().0.map(|applied| applied.index)
+        }
+    }
+
+    const NEVER: Duration = Duration::from_hours(1);
+
+    #[test]
+    fn entries_are_answered_before_the_commit_and_visible_to_a_reader_that_asks() {
+        let scene = Scene::publishing_after(NEVER);
+        assert!(scene.thread.publish(), "with nothing to publish");
+        for (first, before) in [(1, None), (3, Some(2))] {
+            assert!(scene.apply(first) && scene.apply(first + 1));
+            assert_eq!(scene.visible(), before);
+            assert!(scene.thread.publish());
+            assert_eq!(scene.visible(), Some(first + 1));
+        }
+    }
+
+    #[test]
+    fn a_transaction_ends_by_its_age_although_entries_keep_coming() {
+        let scene = Scene::publishing_after(Duration::from_millis(1));
+        assert!((1..100_000).any(|index| scene.apply(index) && scene.visible().is_some()));
+    }
+
+    #[test]
+    fn after_a_failure_no_reader_is_shown_a_state_without_the_answered_entries() {
+        let scene = Scene::publishing_after(NEVER);
+        assert!(scene.apply(1));
+        assert!(!scene.apply(1), "it is out of order");
+        assert!(scene.alarm.reason().is_some());
+        assert!(!scene.thread.publish());
+        assert!(!scene.apply(2), "it would follow an entry that was rolled back");
+        assert_eq!(scene.visible(), None);
+    }
 }

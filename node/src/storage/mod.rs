@@ -14,7 +14,7 @@
 //! When a disk fails or returns wrong data, [`disk_trouble`] finds the cause and the remedy. Every thread raises the same
 //! alarm, and the process ends.
 //!
-//! Readers have connections of their own, and see the last committed transaction.
+//! Readers have connections of their own, and see the last committed transaction. [`apply`] commits when they ask.
 
 pub mod apply;
 mod checkpoints;
@@ -25,6 +25,7 @@ pub mod hashes;
 pub mod log;
 mod mark;
 mod name_keys;
+mod new_messages;
 mod pages;
 pub mod peer_promises;
 pub mod query;

@@ -32,8 +32,8 @@ pub enum QueryError {
     /// SQLite cannot read the database.
     #[error("the state database failed")]
     Sqlite(#[from] rusqlite::Error),
-    /// Too many queries wait already.
-    #[error("too many queries are waiting")]
+    /// Too many queries wait already, or the newest entries cannot be written.
+    #[error("too many queries are waiting, or the disk hangs")]
     Busy,
 }
 

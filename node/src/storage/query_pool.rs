@@ -10,6 +10,7 @@ use std::thread;
 
 use tokio::sync::oneshot;
 
+use super::apply::ApplyThread;
 use super::disk_trouble::Alarm;
 use super::make_way;
 use super::query::{QueryError, StateReader};
@@ -42,6 +43,7 @@ const OURSELVES: (Network, ConnNumber) = (Network::V4([0; 4]), 0);
 pub struct Queries {
     handle: Arc<Handle>,
     alarm: Alarm,
+    writer: Option<ApplyThread>,
     turn: (Network, ConnNumber),
     /// Reader of [`Queries::on_this_thread`].
     #[cfg(test)]
@@ -100,10 +102,22 @@ impl Queries {
         Ok(Queries {
             handle: Arc::new(handle),
             alarm,
+            writer: None,
             turn: OURSELVES,
             #[cfg(test)]
             reader: None,
         })
+    }
+
+    /// Makes each query see all entries that `writer` has answered before it.
+    #[must_use]
+    pub fn beside(self, writer: ApplyThread) -> Queries {
+        Queries { writer: Some(writer), ..self }
+    }
+
+    /// A handle to the same threads, whose queries do not wait for the writer. They may miss the newest entries.
+    pub fn as_published(&self) -> Queries {
+        Queries { writer: None, ..self.clone() }
     }
 
     /// Runs every query at once on the thread that asks, so that answers come in the same order every time.
@@ -121,16 +135,16 @@ impl Queries {
     /// Runs `query` on one consistent state.
     ///
     /// # Errors
-    /// The error of the query, or [`QueryError::Busy`] when too many queries wait.
+    /// The error of the query, or [`QueryError::Busy`] when too many queries wait, or the disk hangs.
     pub async fn run<T: Send + 'static>(
         &self,
         query: impl FnOnce(&StateReader) -> Result<T, QueryError> + Send + 'static,
     ) -> Result<T, QueryError> {
         let (answer, answered) = oneshot::channel();
-        let alarm = self.alarm.clone();
+        let (alarm, writer) = (self.alarm.clone(), self.writer.clone());
         self.push(Box::new(move |reader: &StateReader| {
             // Nobody needs the answer any more when the asking connection is gone.
-            if !answer.is_closed() {
+            if !answer.is_closed() && writer.is_none_or(|writer| writer.publish()) {
                 let result = reader.snapshot(query);
                 if let Err(error) = &result {
                     alarm.raise_if_disk("cannot read state.db", error);
@@ -138,7 +152,8 @@ impl Queries {
                 let _ = answer.send(result);
             }
         }));
-        // A dropped job has found no place in the queue, or has lost its place to another.
+        // A dropped job has found no place in the queue, has lost its place to another, or has waited for the
+        // writer in vain.
         answered.await.unwrap_or(Err(QueryError::Busy))
     }
 

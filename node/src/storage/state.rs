@@ -7,6 +7,7 @@
 //! to such an index and no further.
 
 use std::io;
+use std::mem;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -33,7 +34,7 @@ pub use super::schema::OpenError;
 pub use super::state_copy::{Checkpointer, CopyError, check, copy_gently, copy_to};
 pub use crate::chat::apply::AppliedEntry;
 
-/// Errors of applying entries. The state is then as it was before the call, and the node must stop.
+/// Errors of applying entries. The state is then as it was before the transaction, and the node must stop.
 #[derive(Debug, thiserror::Error)]
 pub enum ApplyError {
     /// SQLite failed during the transaction.
@@ -65,13 +66,9 @@ pub struct StateDb {
     connection: Connection,
     path: PathBuf,
     progress: Progress,
-    roster: Roster,
-    observer: Option<Observer>,
-    listener: Option<Listener>,
+    watchers: Watchers,
     checkpoints: Option<Checkpoints>,
-    hashes: Hashes,
     sweep: Sweep,
-    usage: Usage,
 }
 
 impl StateDb {
@@ -95,18 +92,8 @@ impl StateDb {
         let roster = Roster::load(&connection, &progress.membership, progress.rule_level)?;
         let hashes = Hashes::default();
         hashes.replaced(place(&progress));
-        Ok(StateDb {
-            connection,
-            path,
-            progress,
-            roster,
-            observer: None,
-            listener: None,
-            checkpoints: None,
-            hashes,
-            sweep: Sweep::new(),
-            usage: Usage::default(),
-        })
+        let watchers = Watchers { roster, observer: None, listener: None, hashes, usage: Usage::default() };
+        Ok(StateDb { connection, path, progress, watchers, checkpoints: None, sweep: Sweep::new() })
     }
 
     /// Starts the thread that keeps the write-ahead log short. The thread reports failures to `alarm`.
@@ -156,24 +143,24 @@ impl StateDb {
 
     /// Hashes for the comparison with other replicas. The returned value is updated by later entries.
     pub fn hashes(&self) -> &Hashes {
-        &self.hashes
+        &self.watchers.hashes
     }
 
     /// Members of the cluster, and the nodes that were removed.
     pub fn roster(&self) -> &Roster {
-        &self.roster
+        &self.watchers.roster
     }
 
     /// Calls `observer` with the roster now, and after every change. The calls come from the thread that applies, so
     /// they must be quick.
     pub fn observe_roster(&mut self, observer: impl Fn(&Roster) + Send + 'static) {
-        observer(&self.roster);
-        self.observer = Some(Box::new(observer));
+        observer(&self.watchers.roster);
+        self.watchers.observer = Some(Box::new(observer));
     }
 
     /// Sets the receiver of the reports about applied entries and installed snapshots.
     pub fn set_listener(&mut self, listener: Listener) {
-        self.listener = Some(listener);
+        self.watchers.listener = Some(listener);
     }
 
     /// Sets the quota that is updated whenever an account stores or deletes text.
@@ -181,7 +168,7 @@ impl StateDb {
     /// # Errors
     /// [`OpenError`] if SQLite fails.
     pub fn count_texts(&mut self, quota: Quota) -> Result<(), OpenError> {
-        self.usage.watch(&self.connection, quota).map_err(|error| OpenError::from_sqlite(&self.path, error))
+        self.watchers.usage.watch(&self.connection, quota).map_err(|error| OpenError::from_sqlite(&self.path, error))
     }
 
     /// Applies all entries in one transaction, or none of them.
@@ -189,45 +176,31 @@ impl StateDb {
     /// # Errors
     /// [`ApplyError`] if an entry is out of order, follows unknown rules or does not decode, or if SQLite fails.
     pub fn apply<'e>(&mut self, entries: impl IntoIterator<Item = Entry<'e>>) -> Result<Vec<AppliedEntry>, ApplyError> {
-        let present = self.listener.as_ref().map(|listener| listener.audience.present()).unwrap_or_default();
-        let mut effects = Effects::new(present.clone());
-        let transaction = Transaction::begin(&mut self.connection)?;
-        let mut tx = Tx::new(&transaction, self.progress.clone());
-        let (mut applied, mut kept) = (Vec::new(), Vec::new());
-        for entry in entries {
-            applied.push(apply_one(&mut tx, &entry, &mut effects)?);
-            kept.extend(place(&tx.progress).filter(|(index, _)| Hashes::is_kept(*index)));
-        }
-        let (nodes, deleted, texts) = (tx.nodes, tx.deleted, std::mem::take(&mut tx.texts));
-        let progress = tx.finish()?;
-        self.usage.count(&transaction, &texts)?;
-        transaction.commit()?;
-        self.sweep.worked();
-        if deleted {
-            self.sweep.stir();
-        }
-        let members = progress.membership_log_id != self.progress.membership_log_id;
-        let rules = progress.rule_level != self.progress.rule_level;
-        self.progress = progress;
-        self.hashes.applied(kept, place(&self.progress));
-        if nodes || members || rules {
-            self.reload_roster()?;
-        }
-        if let Some(Listener { audience, tell }) = &self.listener {
-            let effects = effects.into_vec();
-            if !effects.is_empty() {
-                tell(Applied::Effects(effects));
-            }
-            // A session that begins after this look reads the changes that are committed by now.
-            let missed = audience.present().since(&present);
-            if !missed.is_empty() {
-                tell(Applied::Missed(missed));
-            }
-        }
-        Ok(applied)
+        self.in_transaction(|open| open.apply(entries))
     }
 
-    /// Keeps the write-ahead log short. The caller does this after [`StateDb::apply`], once the outcomes are answered.
+    /// Lets `work` apply entries, and commits all of them when it returns. Other connections see them from then on.
+    ///
+    /// # Errors
+    /// The error of `work` or of the commit. All of these entries are then missing from the state again.
+    pub(super) fn in_transaction<T>(
+        &mut self,
+        work: impl FnOnce(&mut OpenState<'_, '_>) -> Result<T, ApplyError>,
+    ) -> Result<T, ApplyError> {
+        let transaction = Transaction::begin(&mut self.connection)?;
+        let mut tx = Tx::new(&transaction, self.progress.clone());
+        let result = work(&mut OpenState { connection: &transaction, tx: &mut tx, watchers: &mut self.watchers })?;
+        if tx.deleted {
+            self.sweep.stir();
+        }
+        let progress = tx.finish()?;
+        transaction.commit()?;
+        self.progress = progress;
+        self.sweep.worked();
+        Ok(result)
+    }
+
+    /// Keeps the write-ahead log short. The caller does this between two transactions.
     ///
     /// # Errors
     /// [`ApplyError`] if SQLite fails.
@@ -253,7 +226,7 @@ impl StateDb {
             return Ok(());
         }
         let transaction = Transaction::begin(&mut self.connection)?;
-        self.usage.write_all(&transaction)?;
+        self.watchers.usage.write_all(&transaction)?;
         transaction.commit()?;
         Ok(self.sweep.step(&self.connection, alarm.is_disk_low())?)
     }
@@ -291,18 +264,82 @@ impl StateDb {
         state_copy::install(&mut self.connection, &self.path, copy)?;
         self.progress = Progress::load_or_begin(&self.connection).map_err(CopyError::Sqlite)?;
         witness::show(Step::Installed(self.progress.applied, self.progress.state_hash));
-        self.hashes.replaced(place(&self.progress));
-        self.reload_roster().map_err(CopyError::Sqlite)?;
-        self.usage.reload(&self.connection).map_err(CopyError::Sqlite)?;
+        self.watchers.hashes.replaced(place(&self.progress));
+        self.watchers.reload_roster(&self.connection, &self.progress).map_err(CopyError::Sqlite)?;
+        self.watchers.usage.reload(&self.connection).map_err(CopyError::Sqlite)?;
         self.sweep.stir();
-        if let Some(listener) = &self.listener {
+        if let Some(listener) = &self.watchers.listener {
             (listener.tell)(Applied::Replaced);
         }
         state_copy::checkpoint(&self.connection, &self.path)
     }
+}
 
-    fn reload_roster(&mut self) -> rusqlite::Result<()> {
-        self.roster = Roster::load(&self.connection, &self.progress.membership, self.progress.rule_level)?;
+/// The state inside a transaction, which may take the entries of many calls.
+pub(super) struct OpenState<'s, 'c> {
+    connection: &'s Connection,
+    tx: &'s mut Tx<'c>,
+    watchers: &'s mut Watchers,
+}
+
+impl OpenState<'_, '_> {
+    /// Applies entries, and reports their effects at once.
+    ///
+    /// # Errors
+    /// As [`StateDb::apply`]. The transaction must not be committed then.
+    pub(super) fn apply<'e>(
+        &mut self,
+        entries: impl IntoIterator<Item = Entry<'e>>,
+    ) -> Result<Vec<AppliedEntry>, ApplyError> {
+        let OpenState { connection, tx, watchers } = self;
+        let present = watchers.listener.as_ref().map(|listener| listener.audience.present()).unwrap_or_default();
+        let mut effects = Effects::new(present.clone());
+        let before = (tx.progress.membership_log_id, tx.progress.rule_level);
+        let (mut applied, mut kept) = (Vec::new(), Vec::new());
+        for entry in entries {
+            applied.push(apply_one(tx, &entry, &mut effects)?);
+            kept.extend(place(&tx.progress).filter(|(index, _)| Hashes::is_kept(*index)));
+        }
+        watchers.usage.count(connection, &mem::take(&mut tx.texts))?;
+        watchers.hashes.applied(kept, place(&tx.progress));
+        if mem::take(&mut tx.nodes) || before != (tx.progress.membership_log_id, tx.progress.rule_level) {
+            watchers.reload_roster(connection, &tx.progress)?;
+        }
+        if let Some(Listener { audience, tell }) = &watchers.listener {
+            let effects = effects.into_vec();
+            if !effects.is_empty() {
+                tell(Applied::Effects(effects));
+            }
+            // A session that begins after this look reads the changes that are applied by now.
+            let missed = audience.present().since(&present);
+            if !missed.is_empty() {
+                tell(Applied::Missed(missed));
+            }
+        }
+        Ok(applied)
+    }
+
+    /// Writes rows that the commit would have to write otherwise. The caller does this once the outcomes are answered.
+    ///
+    /// # Errors
+    /// [`ApplyError`] if SQLite fails. The transaction must not be committed then.
+    pub(super) fn work_ahead(&mut self) -> Result<(), ApplyError> {
+        Ok(self.tx.work_ahead()?)
+    }
+}
+
+/// Everything in memory that follows the applied entries.
+struct Watchers {
+    roster: Roster,
+    observer: Option<Observer>,
+    listener: Option<Listener>,
+    hashes: Hashes,
+    usage: Usage,
+}
+
+impl Watchers {
+    fn reload_roster(&mut self, connection: &Connection, progress: &Progress) -> rusqlite::Result<()> {
+        self.roster = Roster::load(connection, &progress.membership, progress.rule_level)?;
         if let Some(observer) = &self.observer {
             observer(&self.roster);
         }

@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::rc::Rc;
 
-use rusqlite::{CachedStatement, Connection, params};
+use rusqlite::{Connection, params};
 use wire::replication::entry::{LogId, Membership};
 
+use super::new_messages::NewMessages;
 use super::rows::Prepared as _;
 use super::schema::OpenError;
 use super::usage::Changes;
@@ -145,8 +146,7 @@ pub(super) struct Tx<'c> {
     conversations: RefCell<BTreeMap<u64, CachedConversation>>,
     devices: RefCell<BTreeMap<u64, Device>>,
     writers: Writers,
-    /// Statement that adds a message. The cache of statements would hash its text again for each message.
-    add_message: Option<CachedStatement<'c>>,
+    new_messages: RefCell<NewMessages>,
 }
 
 impl<'c> Tx<'c> {
@@ -163,12 +163,24 @@ impl<'c> Tx<'c> {
             conversations: RefCell::default(),
             devices: RefCell::default(),
             writers: Writers::default(),
-            add_message: None,
+            new_messages: RefCell::default(),
         }
     }
 
-    /// Writes the gathered counters, and returns the new progress. The caller commits.
+    /// Does a part of the work of [`Tx::finish`], for a moment in which nobody waits.
+    pub(super) fn work_ahead(&mut self) -> rusqlite::Result<()> {
+        self.new_messages.get_mut().write_groups(self.connection)
+    }
+
+    /// The connection, for statements about the table `messages`. The new messages are written first.
+    fn messages(&self) -> rusqlite::Result<&'c Connection> {
+        self.new_messages.borrow_mut().write_all(self.connection)?;
+        Ok(self.connection)
+    }
+
+    /// Writes the gathered messages and counters, and returns the new progress. The caller commits.
     pub(super) fn finish(self) -> rusqlite::Result<Progress> {
+        self.messages()?;
         for (id, conversation) in self.conversations.into_inner() {
             if conversation.unwritten {
                 self.connection.write(
@@ -262,7 +274,7 @@ impl Rows for Tx<'_> {
     }
 
     fn sender(&self, conversation: u64, number: u64) -> rusqlite::Result<Option<u64>> {
-        self.connection.find_one(
+        self.messages()?.find_one(
             "SELECT sender FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
             params![rows::sql(conversation), rows::sql(number)],
             |row| rows::u64_at(row, 0),
@@ -270,7 +282,7 @@ impl Rows for Tx<'_> {
     }
 
     fn placed(&self, id: u64) -> rusqlite::Result<Option<Placed>> {
-        self.connection.find_one(
+        self.messages()?.find_one(
             "SELECT conversation, number, time_ms FROM messages WHERE id = ?1 AND deleted = 0",
             [rows::sql(id)],
             |row| {
@@ -285,7 +297,7 @@ impl Rows for Tx<'_> {
 
     fn has_other_text(&self, id: u64, text: &str) -> rusqlite::Result<bool> {
         let query = "SELECT 1 FROM messages WHERE id = ?1 AND deleted = 0 AND text != ?2";
-        Ok(self.connection.find_one(query, params![rows::sql(id), text], |_| Ok(()))?.is_some())
+        Ok(self.messages()?.find_one(query, params![rows::sql(id), text], |_| Ok(()))?.is_some())
     }
 
     fn standing(&self, conversation: u64, user: u64) -> rusqlite::Result<Standing> {
@@ -435,24 +447,8 @@ impl Rows for Tx<'_> {
                 self.number(changed);
             }
             Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq } => {
-                let statement = match &mut self.add_message {
-                    Some(statement) => statement,
-                    none => none.insert(db.prepare_cached(
-                        "INSERT INTO messages (id, conversation, number, sender, time_ms, text, device, epoch, seq)
-                         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
-                    )?),
-                };
-                statement.execute(params![
-                    sql(id),
-                    sql(conversation),
-                    sql(number),
-                    sql(sender),
-                    sql(time_ms),
-                    text,
-                    sql(writer.device),
-                    sql(writer.epoch),
-                    sql(seq),
-                ])?;
+                let numbers = [id, conversation, number, sender, time_ms, writer.device, writer.epoch, seq];
+                self.new_messages.get_mut().push(db, numbers.map(sql), text)?;
                 self.number(id);
                 *self.texts.entry(sender).or_default() += text.len() as i64;
                 self.with_conversation(conversation, |found| {
@@ -466,6 +462,7 @@ impl Rows for Tx<'_> {
             }
             Change::MessageDeleted { conversation, number, changed } => {
                 self.deleted = true;
+                let db = self.messages()?;
                 let stored = db.find_one(
                     "SELECT sender, octet_length(text) FROM messages
                      WHERE conversation = ?1 AND number = ?2 AND deleted = 0",

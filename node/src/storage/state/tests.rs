@@ -52,6 +52,17 @@ fn everything_is_there_again_after_reopening() {
 }
 
 #[test]
+fn a_message_can_be_deleted_before_it_has_a_row() {
+    let (_directory, path) = place();
+    let mut machine = talked(&path);
+    let chat = Chat::Legacy("alice_bob");
+    let send = |text| Command::Send { user: 1, chat, text };
+    let delete = Command::DeleteMessages { user: 1, chat, numbers: vec![4] };
+    machine.run(Writer { device: 77, epoch: 1 }, 1, &[send("four"), send("five"), delete, send("six")]);
+    assert_eq!(texts(&StateReader::open(&path).unwrap()), ["one", "two", "three", "five", "six"]);
+}
+
+#[test]
 fn no_more_is_read_than_there_is_room_for() {
     let (_directory, path) = place();
     let _machine = talked(&path);
