@@ -25,6 +25,7 @@ use tests::bench::links;
 use tests::bench::rolling;
 use tests::bench::{Protocol, TEXT_BYTES};
 use tests::cluster::Cluster;
+use tests::siege::people;
 
 #[derive(Parser)]
 #[command(
@@ -116,6 +117,9 @@ struct GrowthArgs {
     /// Sizes of the state in rising order; a million messages need 1 GB of disk for the three nodes
     #[arg(long, value_delimiter = ',', default_values_t = [10_000, 1_000_000, 10_000_000])]
     messages: Vec<u64>,
+    /// Further accounts, which exist from the second size on
+    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(..=400_000))]
+    accounts: u32,
     /// Write the results to this file as well
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
@@ -377,6 +381,10 @@ fn growth(args: &GrowthArgs) -> Result<()> {
     );
     let (cluster, mut rows) = (Cluster::start(3), Vec::new());
     for &wanted in &args.messages {
+        if rows.len() == 1 {
+            people::add(&cluster, args.accounts as usize)?;
+            println!("with {} further accounts:", args.accounts);
+        }
         let row = growth::run(&cluster, wanted, |stored| {
             if std::io::stderr().is_terminal() {
                 eprint!("{stored} of {wanted} messages\r");
@@ -393,7 +401,7 @@ fn growth(args: &GrowthArgs) -> Result<()> {
     }
     cluster.stop();
     let Some(path) = &args.json else { return Ok(()) };
-    let report = serde_json::json!({ "bench": "growth", "rows": rows });
+    let report = serde_json::json!({ "bench": "growth", "accounts_from_second_row": args.accounts, "rows": rows });
     write(path, &report)
 }
 
