@@ -2,6 +2,7 @@
 //!
 //! Each patch in `tests/mutants` acts only if the variable `PLANTED` has its name, so one build serves all. A bug with the
 //! name of a plan in `tests/sim/regressions` has to be found by that plan, which shows that the plan still tests something.
+//! A change of the code can move the bug out of the seeds that the tests run. The plan then gets the next seed that shows it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,12 +13,15 @@ use anyhow::{Context, Result, ensure};
 use crate::cargo::{cargo, files_in, root};
 use crate::{sim, steps};
 
+/// Seeds after which a kept plan counts as useless. The weakest one shows its bug under one seed of 200.
+const PLAN_SEEDS_MAX: u64 = 2000;
+
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Plant only the bugs with this text in their names
     #[arg(default_value = "", hide_default_value = true)]
     only: String,
-    /// Seeds after which a bug counts as not found
+    /// Seeds after which a bug without a kept plan counts as not found
     #[arg(long, value_name = "N", default_value_t = 500)]
     seeds: u64,
 }
@@ -88,7 +92,7 @@ fn hunt(program: &Path, patch: &Path, seeds: u64) -> Result<Option<String>> {
         command.args(plan.iter().flat_map(|plan| [Path::new("--plan"), plan]));
         command
     };
-    let seeds = if plan.is_some() { sim::REGRESSION_SEEDS.to_owned() } else { seeds.to_string() };
+    let seeds = if plan.is_some() { PLAN_SEEDS_MAX } else { seeds }.to_string();
     let run = simulator(plan.is_none().then_some("0")).args(["--seeds", &seeds]).env("PLANTED", bug).output()?;
     let summary: serde_json::Value =
         serde_json::from_slice(&run.stdout).with_context(|| String::from_utf8_lossy(&run.stderr).into_owned())?;
@@ -97,12 +101,34 @@ fn hunt(program: &Path, patch: &Path, seeds: u64) -> Result<Option<String>> {
     };
     ensure!(simulator(Some(seed)).output()?.status.success(), "seed {seed} fails without any planted bug too");
     let promise = failure.as_str().and_then(|failure| failure.split(':').next()).unwrap_or_default();
-    Ok(Some(format!("{} | {promise}", summary["seeds"])))
+    let mut tried = summary["seeds"].as_u64().context("the simulator has counted no seeds")?;
+    if let Some(plan) = plan.filter(|_| tried > sim::REGRESSION_SEEDS) {
+        fs::write(&plan, with_seed(&fs::read_to_string(&plan)?, seed).context("the plan begins with no seed")?)?;
+        eprintln!("{} has the new seed {seed}, the first of {tried} to show its bug: commit it", plan.display());
+        tried = 1;
+    }
+    Ok(Some(format!("{tried} | {promise}")))
+}
+
+/// The text of a plan with another seed of its own. The rest stays byte for byte.
+fn with_seed(plan: &str, seed: &str) -> Option<String> {
+    let (_, rest) = plan.strip_prefix(r#"{"seed":"#)?.split_once(',')?;
+    Some(format!(r#"{{"seed":{seed},{rest}"#))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_kept_plan_can_get_a_new_seed_and_keeps_that_of_its_cluster() {
+        for path in files_in(&sim::regressions()).unwrap() {
+            let text = fs::read_to_string(&path).unwrap();
+            let mut expected: serde_json::Value = serde_json::from_str(&text).unwrap();
+            expected["seed"] = 77.into();
+            assert_eq!(serde_json::from_str::<serde_json::Value>(&with_seed(&text, "77").unwrap()).unwrap(), expected);
+        }
+    }
 
     #[test]
     fn every_planted_bug_still_fits_the_sources() {

@@ -15,7 +15,7 @@ const FRESH_SEEDS: &str = "500";
 const REPEATED_SEEDS: &str = "50";
 
 /// Seeds under which a kept plan runs, from its own on. A change of the code may move the times, so one is not enough.
-pub(crate) const REGRESSION_SEEDS: &str = "40";
+pub(crate) const REGRESSION_SEEDS: u64 = 40;
 
 pub(crate) fn run(args: &Handed) -> Result<()> {
     steps::run("the simulator", Command::new(build(cargo())?).args(&args.args))
@@ -31,7 +31,7 @@ pub(crate) fn test() -> Result<()> {
     heading("simulator");
     let sim = build(cargo())?;
     for plan in files_in(&regressions())? {
-        step(&title(&plan), Command::new(&sim).args(["--seeds", REGRESSION_SEEDS, "--plan"]).arg(&plan))?;
+        step(&title(&plan), Command::new(&sim).args(["--seeds", &REGRESSION_SEEDS.to_string(), "--plan"]).arg(&plan))?;
     }
     step("a seed gives one trace", Command::new(&sim).args(["--seed", "0", "--seeds", REPEATED_SEEDS, "--twice"]))?;
     step("fresh seeds", Command::new(&sim).args(["--seed", &first_seed().to_string(), "--seeds", FRESH_SEEDS]))

@@ -121,6 +121,7 @@ fn catch(victim: Victim, rng: &mut Rng) -> Option<Arc<Server>> {
     let machine = match victim {
         Victim::Any => any,
         Victim::Leader => watch::leader().unwrap_or(any),
+        Victim::Newest => servers::all().last()?.machine,
         // The receiver notices the beginning, and sometimes the sender is struck.
         Victim::Next(moment @ Moment::SnapshotSent) if rng.u8(..3) == 0 => {
             watch::ambush(moment, AMBUSH_PATIENCE).and_then(|_| watch::leader())?

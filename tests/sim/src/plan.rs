@@ -113,6 +113,8 @@ const LOSSES: &[Kind] = &[Kind::Removal, Kind::WipedDisk, Kind::LostDatabases, K
 pub(crate) enum Victim {
     Any,
     Leader,
+    /// The server that was set up last. Only kept plans choose it, to follow a newcomer through several faults.
+    Newest,
     /// The next server that comes to this point, a few turns of its threads later.
     Next(Moment),
 }
