@@ -136,7 +136,7 @@ pub const LONG_ROUND_TRIP: Duration = Duration::from_millis(25);
 /// and enough for a writer on a LAN to receive its answer and send the next message.
 pub const NOTICE_HOLD: Duration = Duration::from_millis(1);
 
-/// Most notices that are sent at once between two that are held in vain. So few messages wait that no percentile up to
+/// Most notices that pass between two that are held in vain. So few messages wait that no percentile up to
 /// the 99th shows them, and a stream of messages is noticed within half a second.
 pub const NOTICES_UNHELD_MAX: u32 = 256;
 

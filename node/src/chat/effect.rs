@@ -134,9 +134,9 @@ impl fmt::Debug for What {
 /// Reports of the apply thread, in the order of the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Applied {
-    /// The effects of one committed transaction, at least one.
+    /// The effects of entries that were applied together, at least one. A query that begins now sees these entries.
     Effects(Vec<Effect>),
-    /// Users with a new session that began while a transaction was under way, and so missed its effects. Their sessions
+    /// Users with a new session that began while entries were applied, and so missed their effects. Their sessions
     /// have to read again from their cursors.
     Missed(Vec<u64>),
     /// A snapshot has replaced the whole state. Every session has to read again from its cursor.
@@ -211,7 +211,7 @@ impl Present {
     }
 }
 
-/// Effects of one transaction, gathered while it is applied.
+/// Effects of entries that are applied together, gathered meanwhile.
 #[derive(Debug, Default)]
 pub struct Effects {
     present: Present,

@@ -530,8 +530,8 @@ pub fn ask<T: for<'a> Deserialize<'a>>(directory: &Path, request: &Request) -> R
     ask_within(ADMIN_TIMEOUT, directory, request)
 }
 
-/// Makes `state.db` show other processes everything that its node has answered. A node does that for its status. Without
-/// a node that answers, the file is as new as it gets.
+/// Makes `state.db` show other processes everything that its node has answered. A node does that for its status. If
+/// none answers, the file may lack the entries of its last transaction.
 pub fn publish_state(directory: &Path) {
     let _ = ask_within::<Status>(2 * crate::limits::PUBLISH_PATIENCE, directory, &Request::Status);
 }

@@ -62,6 +62,10 @@ pub struct RunningNode {
     pub(crate) leaving: AtomicBool,
 }
 
+/// Warning for a commit of the state that does not end.
+const DISK_HANGS: &str = "this server's disk has not finished a write to state.db for seconds, and reads are refused until it \
+                          does. Look at the disk and at other programs that use it; if it stays so, stop this server";
+
 impl Administration for RunningNode {
     async fn status(&self) -> Result<Status, String> {
         let leadership = &self.consensus.leadership;
@@ -70,8 +74,8 @@ impl Administration for RunningNode {
         let (known, members) = (leadership.members(), self.member_list());
         let pin = self.pin()?;
         // A disk that hangs must not take the status away from the operator who looks for it.
-        self.consensus.apply.published().await;
-        let state = self.queries.as_published().run(|reader| reader.state_hash()).await;
+        let is_published = self.consensus.apply.publish().await;
+        let state = self.queries.ignoring_the_writer().run(|reader| reader.state_hash()).await;
         let (hash_at, hash) = state.map_err(|error| error.to_string())?;
         let troubles = members.iter().filter_map(MemberStatus::warning).collect::<Vec<_>>();
         // The log is read after the state, which is therefore never shown ahead of the log.
@@ -113,6 +117,7 @@ impl Administration for RunningNode {
                 .into_iter()
                 .chain(self.clock.trouble())
                 .chain(troubles)
+                .chain((!is_published).then(|| DISK_HANGS.to_owned()))
                 .chain(self.consensus.space.warnings(leadership))
                 .chain(self.consensus.introductions.older_releases())
                 .chain(self.two_authorities())
@@ -368,8 +373,8 @@ impl RunningNode {
         }
     }
 
-    /// Whether a leader with a majority answers now. `false` comes only after the timeout of a read.
+    /// Whether a leader with a majority answers now, and the state can be read. `false` comes only after the timeout of a read.
     async fn serves(&self) -> bool {
-        self.consensus.reads.barrier().await == Freshness::Linearizable
+        self.consensus.reads.barrier().await == Freshness::Linearizable && self.consensus.apply.publish().await
     }
 }

@@ -93,7 +93,7 @@ impl MemberAdmission {
         if self.reads.barrier().await == Freshness::Stale {
             return Err(busy(self.missing_for(request)));
         }
-        if !self.apply.published().await {
+        if !self.apply.publish().await {
             return Err(busy("the leader's disk hangs".into()));
         }
         let (path, hash) = (self.data.file("state.db"), JoinCode::hash(&request.secret));

@@ -536,6 +536,6 @@ impl Consensus {
             tracing::warn!(%error, "consensus did not end cleanly");
         }
         // Entries that are not published by then are applied again at the next start.
-        tokio::join!(self.peers.close(), self.apply.published());
+        tokio::join!(self.peers.close(), self.apply.publish());
     }
 }

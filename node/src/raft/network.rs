@@ -256,17 +256,17 @@ impl Link {
     }
 
     /// Holds an append that only reports a commit, if that seems worth it ([`super::notices`]). Returns whether an entry
-    /// has followed it. It is then not sent, and taken for answered as in [`Link::goes_in_passing`].
+    /// has come meanwhile. It is then not sent, and taken for answered as in [`Link::goes_in_passing`].
     async fn is_overtaken(&mut self, rpc: &AppendEntriesRequest<TypeConfig>) -> bool {
-        let is_notice = self.notices.is_news(rpc.leader_commit.as_ref().map(log_id_out)) && rpc.entries.is_empty();
-        let Some(matched) = rpc.prev_log_id.filter(|_| is_notice) else { return false };
+        // On a long line no entry waits for a notice.
+        let Some(matched) = rpc.prev_log_id.filter(|_| !self.goes_in_passing(&rpc.vote)) else { return false };
         // A peer that has been silent for longer needs the append as a heartbeat.
         if !self.is_followed(&rpc.vote, HEARTBEAT / 2) || !self.notices.is_worth_holding() {
             return false;
         }
-        let is_followed = tokio::time::timeout(NOTICE_HOLD, self.flushes.begun_after(matched.index)).await.is_ok();
-        self.notices.held(is_followed);
-        is_followed
+        let is_overtaken = tokio::time::timeout(NOTICE_HOLD, self.flushes.begun_after(matched.index)).await.is_ok();
+        self.notices.held(is_overtaken);
+        is_overtaken
     }
 
     /// Takes as many of the entries as the line carries in a moment, and at least one. The second value is their weight
@@ -380,7 +380,8 @@ impl RaftNetwork<TypeConfig> for Link {
             let flushed = flushed.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
             flushed.map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
         }
-        if self.is_overtaken(&rpc).await {
+        let is_news = self.notices.is_news(rpc.leader_commit.as_ref().map(log_id_out));
+        if is_news && rpc.entries.is_empty() && self.is_overtaken(&rpc).await {
             return Ok(AppendEntriesResponse::Success);
         }
         let failed = |ended| self.error(ended, RPCTypes::AppendEntries, &option);

@@ -4,7 +4,7 @@
 //! So a link holds a notice for a millisecond, and drops it if an entry follows, because that carries the same news.
 //!
 //! Holding is in vain when nothing follows, or when the next writer waits for this very notice. After each such time
-//! the link sends twice as many notices at once before it tries again (ADR 39).
+//! the link lets twice as many notices pass before it holds one again (ADR 39).
 
 use wire::replication::entry::LogId;
 
@@ -15,7 +15,7 @@ use crate::limits::NOTICES_UNHELD_MAX;
 pub(super) struct Notices {
     /// Commit in the last append of this link.
     last: Option<LogId>,
-    /// Notices that are sent at once before the next one is held.
+    /// Notices that pass before the next one is held.
     unheld: u32,
     /// Value that `unheld` got when the last notice was held in vain; 0 if an entry followed it.
     penalty: u32,

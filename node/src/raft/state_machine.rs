@@ -48,7 +48,7 @@ impl ChatStateMachine {
         ChatStateMachine { apply, builder, applied, flushes, log, time, awaits_snapshot: false }
     }
 
-    /// Takes the next entries, which are applied in one transaction. They are those with their content, up to the first
+    /// Takes the next entries, which are applied in one job. They are those with their content, up to the first
     /// without it. If the first has none, the content is read from the log.
     ///
     /// Takes none if the content is purged. openraft purges the log as soon as it has queued a snapshot, although older
@@ -116,7 +116,7 @@ impl RaftStateMachine<TypeConfig> for ChatStateMachine {
 
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
         // A snapshot describes what is published. If this fails, it is only older than openraft has asked for.
-        self.apply.published().await;
+        self.apply.publish().await;
         self.builder.clone()
     }
 

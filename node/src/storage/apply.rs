@@ -5,9 +5,9 @@
 //! connections. A reader first calls [`ApplyThread::publish`], and so sees everything that anybody was answered (ADR 39).
 
 use std::io;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use wire::replication::command::Outcome;
 
@@ -15,10 +15,13 @@ use super::disk_trouble::Alarm;
 use super::entry::LogEntry;
 use super::entry::Position;
 use super::make_way;
+use super::publishing::Publishing;
 use super::snapshot::SnapshotFile;
 use super::state::{ApplyError, CopyError, OpenState, StateDb};
 use crate::env::Clock;
-use crate::limits::{APPLY_JOBS_MAX, APPLY_NICE, PUBLISH_PATIENCE, UNPUBLISHED_FOR};
+use crate::limits::{APPLY_JOBS_MAX, APPLY_NICE, UNPUBLISHED_FOR};
+
+const CANNOT_APPLY: &str = "cannot apply to state.db";
 
 /// Callback that receives the result of a job. It is dropped if the thread fails before that.
 pub type Done<T> = Box<dyn FnOnce(Result<T, ApplyFailed>) + Send>;
@@ -35,40 +38,18 @@ pub enum ApplyFailed {
     Gone,
 }
 
+/// Entries to apply, and the receiver of their outcomes.
+struct Entries {
+    entries: Vec<LogEntry>,
+    done: Done<Vec<Vec<Vec<Outcome>>>>,
+}
+
 enum ApplyJob {
     Position(Done<Position>),
-    Apply(Vec<LogEntry>, Done<Vec<Vec<Vec<Outcome>>>>),
+    Apply(Entries),
     Install(SnapshotFile, Done<()>),
     /// A reader waits for the open transaction.
     Publish,
-}
-
-/// What readers and the apply thread know of each other.
-#[derive(Debug, Default)]
-struct Publishing {
-    transactions: Mutex<Transactions>,
-    changed: Condvar,
-}
-
-/// Numbers of the newest transactions that were begun, that a reader has asked for, and that were committed.
-#[derive(Debug, Default)]
-struct Transactions {
-    begun: u64,
-    asked: u64,
-    published: u64,
-    /// Whether the thread has ended with a transaction that was not committed.
-    has_failed: bool,
-}
-
-impl Publishing {
-    fn lock(&self) -> MutexGuard<'_, Transactions> {
-        self.transactions.lock().expect("nobody panics while holding this lock")
-    }
-
-    fn change(&self, change: impl FnOnce(&mut Transactions)) {
-        change(&mut self.lock());
-        self.changed.notify_all();
-    }
 }
 
 /// Handle to the apply thread, which ends with the last handle.
@@ -96,35 +77,21 @@ impl ApplyThread {
         Ok(ApplyThread { jobs, publishing })
     }
 
-    /// Blocks until other connections see every entry that was answered before the call. Returns `false` if the
-    /// disk has failed, or hangs for [`PUBLISH_PATIENCE`].
-    pub fn publish(&self) -> bool {
-        let mut transactions = self.publishing.lock();
-        let wanted = transactions.begun;
-        if transactions.published.max(transactions.asked) < wanted {
-            transactions.asked = wanted;
-            // Without this job the transaction ends by its age.
-            let _ = self.jobs.try_send(ApplyJob::Publish);
-        }
-        let is_open = |now: &mut Transactions| now.published < wanted && !now.has_failed;
-        let waited = self.publishing.changed.wait_timeout_while(transactions, PUBLISH_PATIENCE, is_open);
-        waited.is_ok_and(|(now, _)| now.published >= wanted)
+    /// Returns once other connections see every entry that was answered before the call. Returns `false` if the disk has
+    /// failed, or hangs for [`crate::limits::PUBLISH_PATIENCE`].
+    pub async fn publish(&self) -> bool {
+        // If the queue is full, the transaction ends by its age.
+        self.publishing.wait(|| drop(self.jobs.try_send(ApplyJob::Publish))).await
     }
 
-    /// [`ApplyThread::publish`] for the async thread.
-    pub async fn published(&self) -> bool {
-        let apply = self.clone();
-        tokio::task::spawn_blocking(move || apply.publish()).await.unwrap_or(false)
-    }
-
-    /// Passes the last applied entry and the members to `done`.
+    /// Passes the last applied entry and the members to `done`, once they are published.
     pub fn position(&self, done: Done<Position>) {
         self.send(ApplyJob::Position(done));
     }
 
     /// Applies entries. For each entry `done` receives one list of outcomes per run.
     pub fn apply(&self, entries: Vec<LogEntry>, done: Done<Vec<Vec<Vec<Outcome>>>>) {
-        self.send(ApplyJob::Apply(entries, done));
+        self.send(ApplyJob::Apply(Entries { entries, done }));
     }
 
     /// Replaces the state by a snapshot.
@@ -136,7 +103,7 @@ impl ApplyThread {
         if let Err(gone) = self.jobs.send(job) {
             match gone.0 {
                 ApplyJob::Position(done) => done(Err(ApplyFailed::Gone)),
-                ApplyJob::Apply(_, done) => done(Err(ApplyFailed::Gone)),
+                ApplyJob::Apply(Entries { done, .. }) => done(Err(ApplyFailed::Gone)),
                 ApplyJob::Install(_, done) => done(Err(ApplyFailed::Gone)),
                 ApplyJob::Publish => {}
             }
@@ -156,17 +123,18 @@ struct Applier {
 impl Applier {
     fn run(self, mut state: StateDb) {
         make_way(APPLY_NICE);
-        let mut held = None;
-        while let Some(job) = held.take().or_else(|| self.wait(&mut state)) {
+        let mut next = None;
+        while let Some(job) = next.take().or_else(|| self.wait(&mut state)) {
             match job {
                 ApplyJob::Position(done) => done(Ok((state.applied(), state.membership()))),
-                ApplyJob::Apply(..) => {
-                    held = Some(job);
-                    if let Err(error) = self.transact(&mut state, &mut held) {
-                        // Entries that were answered are missing from the state now, so no later one may follow them.
-                        self.alarm.raise("cannot apply to state.db", &error);
-                        return self.publishing.change(|transactions| transactions.has_failed = true);
-                    }
+                ApplyJob::Apply(first) => {
+                    self.publishing.begin();
+                    let ended = state.in_transaction(|open| self.apply_from(first, open));
+                    let ended = ended.inspect_err(|error| self.alarm.raise(CANNOT_APPLY, error));
+                    self.publishing.end(ended.is_ok());
+                    // After a failure the state lacks entries that were answered, so no later one may follow them.
+                    let Ok(other) = ended else { return };
+                    next = other;
                     self.report(state.tend());
                 }
                 ApplyJob::Install(file, done) => {
@@ -192,33 +160,20 @@ impl Applier {
         self.queue.recv().ok()
     }
 
-    /// Does the job in `held` and those that follow it in one transaction, and publishes that.
-    fn transact(&self, state: &mut StateDb, held: &mut Option<ApplyJob>) -> Result<(), ApplyError> {
+    /// Applies entries for the time of one transaction. Another job ends that time, and is returned.
+    fn apply_from(&self, first: Entries, open: &mut OpenState<'_, '_>) -> Result<Option<ApplyJob>, ApplyError> {
         let until = self.clock.monotonic() + self.unpublished_for;
-        self.publishing.lock().begun += 1;
-        state.in_transaction(|open| self.apply_until(until, open, held))?;
-        self.publishing.change(|transactions| transactions.published += 1);
-        Ok(())
-    }
-
-    /// Applies entries until the time is over or another job comes, which is left in `held`. So is a job that fails:
-    /// nobody learns of that before the alarm is raised.
-    fn apply_until(
-        &self,
-        until: Instant,
-        open: &mut OpenState<'_, '_>,
-        held: &mut Option<ApplyJob>,
-    ) -> Result<(), ApplyError> {
-        while let Some(ApplyJob::Apply(entries, _)) = held {
-            let applied = open.apply(entries.iter().map(LogEntry::as_wire))?;
-            if let Some(ApplyJob::Apply(_, done)) = held.take() {
-                done(Ok(applied.into_iter().map(|entry| entry.outcomes).collect()));
-            }
+        let mut next = Some(ApplyJob::Apply(first));
+        while let Some(ApplyJob::Apply(Entries { entries, done })) = next {
+            let applied = open.apply(entries.iter().map(LogEntry::as_wire));
+            // The alarm comes before `done` is dropped, so that the node ends with the true reason.
+            let applied = applied.inspect_err(|error| self.alarm.raise(CANNOT_APPLY, error))?;
+            done(Ok(applied.into_iter().map(|entry| entry.outcomes).collect()));
             open.work_ahead()?;
             let left = until.checked_duration_since(self.clock.monotonic());
-            *held = left.and_then(|left| self.queue.recv_timeout(left).ok());
+            next = left.and_then(|left| self.queue.recv_timeout(left).ok());
         }
-        Ok(())
+        Ok(next)
     }
 
     fn report(&self, written: Result<(), ApplyError>) {
@@ -270,14 +225,14 @@ mod tests {
 
     const NEVER: Duration = Duration::from_hours(1);
 
-    #[test]
-    fn entries_are_answered_before_the_commit_and_visible_to_a_reader_that_asks() {
+    #[tokio::test]
+    async fn entries_are_answered_before_the_commit_and_visible_to_a_reader_that_asks() {
         let scene = Scene::publishing_after(NEVER);
-        assert!(scene.thread.publish(), "with nothing to publish");
+        assert!(scene.thread.publish().await, "with nothing to publish");
         for (first, before) in [(1, None), (3, Some(2))] {
             assert!(scene.apply(first) && scene.apply(first + 1));
             assert_eq!(scene.visible(), before);
-            assert!(scene.thread.publish());
+            assert!(scene.thread.publish().await);
             assert_eq!(scene.visible(), Some(first + 1));
         }
     }
@@ -288,13 +243,13 @@ mod tests {
         assert!((1..100_000).any(|index| scene.apply(index) && scene.visible().is_some()));
     }
 
-    #[test]
-    fn after_a_failure_no_reader_is_shown_a_state_without_the_answered_entries() {
+    #[tokio::test]
+    async fn after_a_failure_no_reader_is_shown_a_state_without_the_answered_entries() {
         let scene = Scene::publishing_after(NEVER);
         assert!(scene.apply(1));
         assert!(!scene.apply(1), "it is out of order");
         assert!(scene.alarm.reason().is_some());
-        assert!(!scene.thread.publish());
+        assert!(!scene.thread.publish().await);
         assert!(!scene.apply(2), "it would follow an entry that was rolled back");
         assert_eq!(scene.visible(), None);
     }

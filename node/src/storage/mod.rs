@@ -28,6 +28,7 @@ mod name_keys;
 mod new_messages;
 mod pages;
 pub mod peer_promises;
+mod publishing;
 pub mod query;
 mod query_pool;
 pub mod room;

@@ -116,7 +116,7 @@ impl Queries {
     }
 
     /// A handle to the same threads, whose queries do not wait for the writer. They may miss the newest entries.
-    pub fn as_published(&self) -> Queries {
+    pub fn ignoring_the_writer(&self) -> Queries {
         Queries { writer: None, ..self.clone() }
     }
 
@@ -140,11 +140,16 @@ impl Queries {
         &self,
         query: impl FnOnce(&StateReader) -> Result<T, QueryError> + Send + 'static,
     ) -> Result<T, QueryError> {
+        if let Some(writer) = &self.writer
+            && !writer.publish().await
+        {
+            return Err(QueryError::Busy);
+        }
         let (answer, answered) = oneshot::channel();
-        let (alarm, writer) = (self.alarm.clone(), self.writer.clone());
+        let alarm = self.alarm.clone();
         self.push(Box::new(move |reader: &StateReader| {
             // Nobody needs the answer any more when the asking connection is gone.
-            if !answer.is_closed() && writer.is_none_or(|writer| writer.publish()) {
+            if !answer.is_closed() {
                 let result = reader.snapshot(query);
                 if let Err(error) = &result {
                     alarm.raise_if_disk("cannot read state.db", error);
@@ -152,8 +157,7 @@ impl Queries {
                 let _ = answer.send(result);
             }
         }));
-        // A dropped job has found no place in the queue, has lost its place to another, or has waited for the
-        // writer in vain.
+        // A dropped job has found no place in the queue, or has lost its place to another.
         answered.await.unwrap_or(Err(QueryError::Busy))
     }
 

@@ -125,7 +125,7 @@ impl StateFiles {
         Ok(StateFiles { state: state.to_owned(), directory, checkpointer, counter, arrivals, alarm })
     }
 
-    /// Makes everything applied so far durable, and returns the last applied entry and the members. Blocks on the disk.
+    /// Makes everything published so far durable, and returns the last such entry and the members. Blocks on the disk.
     ///
     /// # Errors
     /// [`CopyError`] if SQLite or the disk fails, which also raises the alarm.

@@ -86,7 +86,7 @@ impl Checkpointer {
         Ok(Checkpointer { connection: open_beside(path)?, path: path.to_owned() })
     }
 
-    /// Makes everything applied before the call durable, and returns how far that is. The log may be purged up to
+    /// Makes everything committed before the call durable, and returns how far that is. The log may be purged up to
     /// there.
     ///
     /// # Errors

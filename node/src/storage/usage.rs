@@ -48,7 +48,7 @@ impl Quota {
     }
 }
 
-/// Bytes of text that a transaction has added, by sender. Deletions make the number negative.
+/// Bytes of text that entries have added, by sender. Deletions make the number negative.
 pub(super) type Changes = BTreeMap<u64, i64>;
 
 /// Sums of the accounts that were active lately, for the thread that applies.
@@ -82,7 +82,7 @@ impl Usage {
         Ok(())
     }
 
-    /// Adds the changes of a transaction. Must be called inside that transaction.
+    /// Adds the changes of entries. Must be called inside their transaction.
     pub(super) fn count(&mut self, connection: &Connection, changes: &Changes) -> rusqlite::Result<()> {
         for (&user, &change) in changes {
             let sum = match self.known.get_mut(&user) {

@@ -185,7 +185,9 @@ impl From<UsedUp> for No {
 impl From<QueryError> for No {
     fn from(error: QueryError) -> No {
         match error {
-            QueryError::Busy => No::later(Code::Busy, "too many reads are waiting", RETRY_SOON_MS),
+            QueryError::Busy => {
+                No::later(Code::Busy, "too many reads are waiting, or the server's disk is slow", RETRY_SOON_MS)
+            }
             QueryError::Sqlite(error) => {
                 tracing::error!(%error, "a query failed");
                 No::later(Code::ReadFailed, "reading failed on this server", RETRY_LATER_MS)
