@@ -147,7 +147,7 @@ pub enum Applied {
 pub struct Listener {
     /// Users for whom effects are made.
     pub audience: Audience,
-    /// Function that takes a report. The apply thread calls it after each commit, before the outcomes are answered, and
+    /// Function that takes a report. The apply thread calls it for each job of entries, before the outcomes are answered, and
     /// applies nothing until it returns.
     pub tell: Box<dyn Fn(Applied) + Send>,
 }

@@ -9,6 +9,7 @@
 //! * [`sessions`]: the table of all connections, which decides the dialect of each.
 //! * [`work`]: clients, writes and jobs, as both dialects have them.
 //! * [`backend`]: cluster, state and password thread, as both dialects use them.
+//! * [`applied`]: the queue by which applied changes reach the sessions.
 //! * [`v2`]: the v2 dialect, in SAMIRA/2 and JSON/2, with pipelined requests and pushed events.
 //! * [`legacy`]: the dialect of the original system, for legacy clients.
 //! * [`allowances`]: rates for requests and writes that cost everybody something.
@@ -24,6 +25,7 @@
 
 mod ages;
 mod allowances;
+mod applied;
 mod backend;
 pub(crate) mod bearer;
 mod entitled;
@@ -46,7 +48,7 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Instant;
 
-use tokio::sync::{Notify, mpsc, watch};
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
 use wire::codec::Codec;
@@ -55,6 +57,7 @@ use wire::replication::rpc::Whisper;
 
 use self::allowances::Allowances;
 pub use self::allowances::Policy;
+pub use self::applied::{AppliedQueue, applied_queue};
 pub use self::backend::Whom;
 use self::backend::{Backend, Cluster, NodeAddress};
 pub use self::guesses::Counts as GuessCounts;
@@ -66,9 +69,9 @@ use self::sessions::{Session, Sessions};
 use self::v2::V2;
 use self::work::{Client, SessionTicket};
 use crate::bridge::{Answers, CallReplies, ConnId, Event, Origin, Outgoing, Replies, Security, Turn};
-use crate::chat::effect::{Applied, Audience, Listener};
+use crate::chat::effect::Audience;
 use crate::env::{Clock, Entropy};
-use crate::limits::{DEVICES_LOOK, EFFECTS_MAX, FRAMES_PER_TURN, STANDSTILL_LOOK};
+use crate::limits::{DEVICES_LOOK, FRAMES_PER_TURN, STANDSTILL_LOOK};
 use crate::raft::Consensus;
 use crate::raft::leader::Leadership;
 use crate::raft::propose::{Completion, ProposeError, Ticket};
@@ -117,28 +120,6 @@ pub struct Inputs {
     pub applied: AppliedQueue,
     /// Whispers of other nodes.
     pub whispered: mpsc::Receiver<Received>,
-}
-
-/// Queue of applied effects from the apply thread to the service, at most [`EFFECTS_MAX`] transactions. When the queue
-/// is full, effects are dropped and `left_out` is notified; every session then reads again from its cursor.
-#[derive(Debug)]
-pub struct AppliedQueue {
-    audience: Audience,
-    queue: mpsc::Receiver<Applied>,
-    left_out: Arc<Notify>,
-}
-
-/// Creates the queue from the apply thread to the service. The [`Listener`] is the end of the apply thread.
-pub fn applied_queue() -> (Listener, AppliedQueue) {
-    let (sender, queue) = mpsc::channel(EFFECTS_MAX);
-    let (audience, left_out) = (Audience::default(), Arc::new(Notify::new()));
-    let noticed = left_out.clone();
-    let tell = Box::new(move |applied| {
-        if sender.try_send(applied).is_err() {
-            noticed.notify_one();
-        }
-    });
-    (Listener { audience: audience.clone(), tell }, AppliedQueue { audience, queue, left_out })
 }
 
 /// Starts the service as a task of the running runtime. The task ends when the channel from the transport or from the
@@ -278,7 +259,7 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
 
     async fn run(mut self, inputs: Inputs, mut leadership: Option<Leadership>) {
         let Inputs { mut turns, mut called, mut completions, applied, mut whispered } = inputs;
-        let AppliedQueue { mut queue, left_out, .. } = applied;
+        let AppliedQueue { mut queue, gap, .. } = applied;
         let mut pin = self.backend.cluster.pin();
         let mut looks = tokio::time::interval(STANDSTILL_LOOK);
         looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -299,7 +280,7 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                         self.v2.applied(&mut self.sessions, &more);
                     }
                 }
-                () = left_out.notified() => self.v2.missed(&mut self.sessions, |_| true),
+                () = gap.take() => self.v2.missed(&mut self.sessions, |_| true),
                 Some((done, held)) = self.legacy.work.next_ended() => self.legacy.job_done(&mut self.sessions, done, held),
                 Some((done, held)) = self.v2.work.next_ended() => self.v2.job_done(&mut self.sessions, done, held),
                 () = changed(&mut leadership) => self.v2.cluster_changed(&mut self.sessions),

@@ -2,7 +2,7 @@
 //!
 //! An entry is answered as soon as it is applied, because the log has it on disk. Its transaction stays open for the
 //! entries of the next [`UNPUBLISHED_FOR`], which mostly change the same pages. The commit *publishes* them to other
-//! connections. A reader first calls [`ApplyThread::publish`], and so sees everything that anybody was answered (ADR 39).
+//! connections. A reader that must see everything that anybody was answered calls [`ApplyThread::publish`] first (ADR 39).
 
 use std::io;
 use std::sync::Arc;

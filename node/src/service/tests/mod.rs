@@ -6,6 +6,7 @@ mod conversation;
 mod floods;
 mod limits;
 mod order;
+mod pushes;
 mod same_again;
 mod sessions;
 mod v2;
@@ -18,7 +19,7 @@ use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 use wire::codec::Codec;
 use wire::replication::command::{Chat, Outcome, Writer};
 
@@ -56,6 +57,8 @@ struct Inner {
     held: Option<VecDeque<(Vec<u8>, Ticket)>>,
     failing: Option<ProposeError>,
     freshness: Freshness,
+    /// Signal that the next barrier waits for.
+    gate: Option<oneshot::Receiver<()>>,
     submitted: usize,
     has_room: bool,
 }
@@ -97,6 +100,10 @@ impl Cluster for FakeCluster {
     }
 
     async fn barrier(&self) -> Freshness {
+        let gate = self.inner.lock().unwrap().gate.take();
+        if let Some(gate) = gate {
+            gate.await.unwrap();
+        }
         self.inner.lock().unwrap().freshness
     }
 
@@ -134,6 +141,7 @@ impl Cluster for FakeCluster {
 /// Running service, with the replies and events that its clients have received.
 struct Server {
     cluster: FakeCluster,
+    gap: Arc<applied::Gap>,
     turns: mpsc::Sender<Turn>,
     outgoing: mpsc::Receiver<Vec<Outgoing>>,
     received: HashMap<ConnId, VecDeque<Outgoing>>,
@@ -181,6 +189,7 @@ impl Server {
             held: None,
             failing: None,
             freshness: Freshness::Linearizable,
+            gate: None,
             submitted: 0,
             has_room: true,
         };
@@ -194,7 +203,7 @@ impl Server {
         let (turns, turned) = mpsc::channel(16);
         let (send, outgoing) = mpsc::channel(65_536);
         let whom = Whom { cluster: "cluster".into(), node: "alpha".into() };
-        let audience = applied.audience.clone();
+        let (audience, gap) = (applied.audience.clone(), applied.gap.clone());
         let service = Service::new(backend, whom, audience, move |batch: Vec<Outgoing>| {
             if !batch.is_empty() {
                 // Sending fails when the test has ended.
@@ -204,7 +213,7 @@ impl Server {
         let (_, whispered) = mpsc::channel(1);
         let (_, called) = mpsc::channel(1);
         tokio::spawn(service.run(Inputs { turns: turned, called, completions, applied, whispered }, None));
-        Server { cluster, turns, outgoing, received: HashMap::new(), sent: Vec::new(), next_slot: 0, directory }
+        Server { cluster, gap, turns, outgoing, received: HashMap::new(), sent: Vec::new(), next_slot: 0, directory }
     }
 
     fn with<T>(&self, look: impl FnOnce(&mut Inner) -> T) -> T {

@@ -13,7 +13,7 @@ pub(super) const CODECS: [Codec; 2] = [Codec::Json2, Codec::Samira2];
 /// Person who is logged in on a connection, with the last sequence number.
 pub(super) struct LoggedIn {
     pub(super) client: Client,
-    device: u64,
+    pub(super) device: u64,
     pub(super) seq: u64,
 }
 
@@ -77,7 +77,7 @@ impl Server {
     }
 
     /// Waits for the last frame of a connection. Returns its code and text.
-    async fn bye(&mut self, client: Client) -> (u64, String) {
+    pub(super) async fn bye(&mut self, client: Client) -> (u64, String) {
         loop {
             let mut last = self.receive(client).await;
             if last.close {

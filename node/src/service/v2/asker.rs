@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use wire::session::server::Identity;
-use wire::v2::Reply;
+use wire::v2::{Code, Reply};
 
 use super::answer;
-use super::feed::Found;
+use super::feed::{Found, ReadNumber};
 use super::form::Form;
 use super::refusal::No;
 use super::render;
@@ -28,6 +28,11 @@ pub(super) struct Asker {
 }
 
 impl Asker {
+    /// Whether the job was begun for an earlier login than `present`.
+    pub(super) fn is_replaced_by(self, present: Identity) -> bool {
+        self.who != NOBODY && (self.who.user, self.who.device) != (present.user, present.device)
+    }
+
     /// Ends a job with a reply, if a request waits for one.
     pub(super) fn reply(self, reply: Reply<'_>) -> Done {
         let frame = self.id.map(|id| answer::reply(self.form, id, reply));
@@ -36,7 +41,11 @@ impl Asker {
 
     /// Ends a job with a refusal. `undone` is the change of the session, unless the refusal ends its login.
     pub(super) fn refuse(self, no: &No, undone: Update) -> Done {
-        let update = if self.who != NOBODY && no.is_revocation() { Update::LoggedOut } else { undone };
+        let update = match self.id {
+            _ if self.who == NOBODY || !no.is_revocation() => undone,
+            None if no.code == Code::Revoked => Update::Revoked(Box::new(no.clone())),
+            _ => Update::LoggedOut,
+        };
         Done { update, ..self.reply(no.reply()) }
     }
 }
@@ -69,10 +78,12 @@ pub(super) enum Update {
     Nothing,
     LoggedIn(Identity),
     LoggedOut,
+    /// Work of the session itself has found the device logged out, and no reply tells the client.
+    Revoked(Box<No>),
     /// The account is deleted, and the connection ends after the reply.
     AccountDeleted,
     Synced(Found),
-    NotSynced,
+    NotSynced(ReadNumber),
     /// Unread messages of a conversation were read as of change number `change`; `left` of them remain. The session
     /// makes the reply, because only the session knows whether more have arrived meanwhile.
     HandedOver {

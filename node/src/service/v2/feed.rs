@@ -20,6 +20,9 @@
 //!
 //! A read leaves out the messages of a conversation that was behind when it began. If these messages are handed over
 //! before the read ends, its result is void and the read is repeated.
+//!
+//! A sync request begins a new read even if one for a push is under way. The two may end in either order, so reads have
+//! numbers, and only the result of the newest counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -64,9 +67,14 @@ pub(super) enum Next {
     Again,
 }
 
+/// Number of a read among those of its connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct ReadNumber(u32);
+
 /// Starting point of a read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct From {
+    pub(super) read: ReadNumber,
     pub(super) cursor: u64,
     /// Whether the device has no data yet, see [`SyncFrom::first`].
     pub(super) first: bool,
@@ -80,6 +88,7 @@ pub(super) struct From {
 /// Result of a read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Found {
+    pub(super) read: ReadNumber,
     /// Starting point of the next read.
     pub(super) next: SyncFrom,
     /// Whether there are more changes.
@@ -92,6 +101,8 @@ pub(super) struct Found {
 #[derive(Debug)]
 pub(super) struct Feed {
     phase: Phase,
+    /// Number of the newest read.
+    read: ReadNumber,
     /// Number of the last change that the client has received.
     cursor: u64,
     /// State of a sync that takes several reads, see [`SyncFrom`].
@@ -99,8 +110,8 @@ pub(super) struct Feed {
     unread_left: Option<u32>,
     /// Highest number of an applied change that this feed has seen.
     newest: u64,
-    /// Conversations that are behind, each with the change number of the newest message that this feed has seen. New
-    /// messages wait until the client has taken the old ones.
+    /// Conversations that are behind, each with a change number up to which it may have messages. New messages wait
+    /// until the client has taken the old ones.
     behind: BTreeMap<u64, u64>,
     /// Whether a read for a push has failed and must be repeated.
     to_retry: bool,
@@ -114,6 +125,7 @@ impl Feed {
     pub(super) const fn new() -> Feed {
         Feed {
             phase: Phase::Off,
+            read: ReadNumber(0),
             cursor: 0,
             since: 0,
             unread_left: None,
@@ -125,9 +137,15 @@ impl Feed {
         }
     }
 
+    /// Forgets the position, because the login has ended. Reads that are still under way become void.
+    pub(super) fn reset(&mut self) {
+        *self = Feed { read: self.read, ..Feed::new() };
+    }
+
     /// Starting point of the next read.
     pub(super) fn from(&self) -> From {
         From {
+            read: self.read,
             cursor: self.cursor,
             // A push always follows changes that the client has received, so it is never the first read.
             first: self.cursor == 0 && self.phase != Phase::Reading { request: None },
@@ -153,10 +171,11 @@ impl Feed {
             (self.since, self.unread_left) = (0, None);
             self.behind.clear();
         }
-        self.phase = Phase::Reading { request: Some(request) };
-        (self.cursor, self.limit, self.is_overtaken) = (cursor, limit, false);
+        self.begin(Some(request));
+        (self.cursor, self.limit) = (cursor, limit);
         for &conversation in behind {
-            self.behind.entry(conversation).or_insert(0);
+            // A node that lacks changes up to the cursor cannot know that it has handed over everything.
+            self.behind.entry(conversation).or_insert(cursor);
         }
         true
     }
@@ -200,14 +219,25 @@ impl Feed {
     }
 
     fn read(&mut self) -> Tell {
-        self.is_overtaken = false;
-        self.phase = Phase::Reading { request: None };
+        self.begin(None);
         Tell::Read
+    }
+
+    /// Begins a read, which makes all earlier ones void.
+    fn begin(&mut self, request: Option<u64>) {
+        self.phase = Phase::Reading { request };
+        self.read = ReadNumber(self.read.0.wrapping_add(1));
+        (self.is_overtaken, self.to_retry) = (false, false);
+    }
+
+    /// Whether the feed waits for this read, made for `request`.
+    fn awaits(&self, request: Option<u64>, read: ReadNumber) -> bool {
+        self.phase == (Phase::Reading { request }) && self.read == read
     }
 
     /// Handles the result of a read for `request`. Returns `None` if the result is void, and otherwise the next action.
     pub(super) fn found(&mut self, request: Option<u64>, found: &Found) -> Option<Next> {
-        if self.phase != (Phase::Reading { request }) {
+        if !self.awaits(request, found.read) {
             return None;
         }
         if std::mem::take(&mut self.is_overtaken) {
@@ -216,7 +246,7 @@ impl Feed {
         let SyncFrom { cursor, since, unread_left, behind, .. } = &found.next;
         self.cursor = *cursor;
         // Earlier conversations that are missing here were read on another device.
-        self.behind.retain(|conversation, _| behind.contains(conversation));
+        self.behind.retain(|conversation, _| !found.resync && behind.contains(conversation));
         for &conversation in behind {
             self.behind.entry(conversation).or_insert(*cursor);
         }
@@ -236,8 +266,8 @@ impl Feed {
     }
 
     /// Handles a failed read. Returns whether the session must repeat it; a client repeats its own request itself.
-    pub(super) fn failed(&mut self, request: Option<u64>) -> bool {
-        if self.phase != (Phase::Reading { request }) {
+    pub(super) fn failed(&mut self, request: Option<u64>, read: ReadNumber) -> bool {
+        if !self.awaits(request, read) {
             return false;
         }
         if request.is_some() {
@@ -249,7 +279,7 @@ impl Feed {
 
     /// Returns whether a failed read must be repeated now.
     pub(super) fn retry(&mut self) -> bool {
-        let is_due = std::mem::take(&mut self.to_retry) && self.phase == (Phase::Reading { request: None });
+        let is_due = std::mem::take(&mut self.to_retry);
         self.is_overtaken &= !is_due;
         is_due
     }
@@ -283,16 +313,23 @@ mod tests {
         Effect { id, audience: vec![1].into(), what: What::Person { user: 2 } }
     }
 
-    fn found(cursor: u64, more: bool, behind: &[u64]) -> Found {
+    fn found(read: ReadNumber, cursor: u64, more: bool, behind: &[u64]) -> Found {
         let behind = behind.iter().copied().collect();
-        Found { next: SyncFrom { cursor, first: false, since: 0, unread_left: 3, behind }, more, resync: false }
+        Found { read, next: SyncFrom { cursor, first: false, since: 0, unread_left: 3, behind }, more, resync: false }
+    }
+
+    impl Feed {
+        /// Ends the newest read.
+        fn finds(&mut self, request: Option<u64>, cursor: u64, more: bool, behind: &[u64]) -> Option<Next> {
+            self.found(request, &found(self.read, cursor, more, behind))
+        }
     }
 
     /// Creates a feed whose client has received all changes up to `cursor`.
     fn live(cursor: u64, behind: &[u64]) -> Feed {
         let mut feed = Feed::new();
         assert!(feed.ask(1, (0, 0), behind));
-        assert_eq!(feed.found(Some(1), &found(cursor, false, behind)), Some(Next::Nothing));
+        assert_eq!(feed.finds(Some(1), cursor, false, behind), Some(Next::Nothing));
         feed
     }
 
@@ -311,10 +348,10 @@ mod tests {
     fn a_sync_in_parts_remembers_what_its_first_part_called_behind() {
         let mut feed = Feed::new();
         assert!(feed.ask(1, (0, 0), &[]));
-        assert_eq!(feed.found(Some(1), &found(4, true, &[9])), Some(Next::Nothing));
+        assert_eq!(feed.finds(Some(1), 4, true, &[9]), Some(Next::Nothing));
         assert!(feed.ask(2, (4, 0), &[8]));
         assert_eq!(feed.from().behind, [8, 9].into());
-        assert_eq!(feed.found(Some(2), &found(5, false, &[8, 9])), Some(Next::Nothing));
+        assert_eq!(feed.finds(Some(2), 5, false, &[8, 9]), Some(Next::Nothing));
         assert_eq!(feed.applied(&message(6, 9)), Tell::Read, "its older messages were not handed over");
         // Another cursor is another beginning: the device says what it has.
         assert!(feed.ask(3, (0, 0), &[]));
@@ -327,21 +364,44 @@ mod tests {
         assert!(feed.ask(1, (0, 0), &[]));
         assert!(!feed.ask(2, (0, 0), &[]), "one at a time");
         assert_eq!(feed.applied(&message(8, 9)), Tell::Nothing);
-        assert_eq!(feed.found(Some(1), &found(7, false, &[])), Some(Next::Read));
-        assert_eq!(feed.found(None, &found(8, false, &[])), Some(Next::Nothing));
+        assert_eq!(feed.finds(Some(1), 7, false, &[]), Some(Next::Read));
+        assert_eq!(feed.finds(None, 8, false, &[]), Some(Next::Nothing));
         assert_eq!(feed.applied(&message(9, 9)), Tell::Event);
+    }
+
+    #[test]
+    fn a_read_that_a_request_has_overtaken_does_not_pass_for_a_later_one() {
+        let mut feed = live(5, &[]);
+        assert_eq!(feed.applied(&person(6)), Tell::Read);
+        let overtaken = feed.from().read;
+        assert!(feed.ask(2, (5, 0), &[]));
+        assert_eq!(feed.applied(&message(7, 9)), Tell::Nothing);
+        assert_eq!(feed.finds(Some(2), 6, false, &[]), Some(Next::Read));
+        assert_eq!(feed.found(None, &found(overtaken, 6, false, &[])), None, "it lacks the message");
+        assert!(!feed.failed(None, overtaken));
+        assert_eq!(feed.finds(None, 7, false, &[]), Some(Next::Nothing));
+    }
+
+    #[test]
+    fn a_read_of_an_earlier_login_is_void() {
+        let mut feed = Feed::new();
+        assert!(feed.ask(1, (0, 0), &[]));
+        let earlier = feed.from().read;
+        feed.reset();
+        assert!(feed.ask(1, (0, 0), &[]));
+        assert_eq!(feed.found(Some(1), &found(earlier, 6, false, &[])), None);
     }
 
     #[test]
     fn a_client_that_is_told_of_more_asks_when_it_is_ready() {
         let mut feed = Feed::new();
         assert!(feed.ask(1, (0, 0), &[]));
-        assert_eq!(feed.found(Some(1), &found(4, true, &[])), Some(Next::Nothing));
+        assert_eq!(feed.finds(Some(1), 4, true, &[]), Some(Next::Nothing));
         assert_eq!(feed.applied(&message(9, 9)), Tell::Nothing);
         assert!(feed.ask(2, (4, 0), &[]));
         assert_eq!(feed.from().unread_left, Some(3), "it goes on with what was left");
-        assert_eq!(feed.found(Some(1), &found(9, false, &[])), None, "of another request");
-        assert!(!feed.failed(Some(2)), "the client asks again itself");
+        assert_eq!(feed.finds(Some(1), 9, false, &[]), None, "of another request");
+        assert!(!feed.failed(Some(2), feed.read), "the client asks again itself");
         assert!(feed.ask(3, (0, 0), &[]));
         assert_eq!(feed.from().unread_left, None, "it begins anew");
     }
@@ -350,28 +410,24 @@ mod tests {
     fn what_single_events_do_not_tell_is_read() {
         let mut feed = live(5, &[9]);
         assert_eq!(feed.applied(&person(6)), Tell::Read);
-        assert_eq!(feed.found(None, &found(6, false, &[9])), Some(Next::Nothing));
+        assert_eq!(feed.finds(None, 6, false, &[9]), Some(Next::Nothing));
         assert_eq!(feed.applied(&message(7, 9)), Tell::Read, "it is behind");
-        assert_eq!(feed.found(None, &found(7, false, &[9])), Some(Next::Nothing));
+        assert_eq!(feed.finds(None, 7, false, &[9]), Some(Next::Nothing));
         assert_eq!(feed.missed(), Tell::Read);
         assert_eq!(feed.missed(), Tell::Nothing);
-        assert_eq!(
-            feed.found(None, &found(7, false, &[])),
-            Some(Next::Read),
-            "once more, for what was missed meanwhile"
-        );
-        assert_eq!(feed.found(None, &found(7, false, &[])), Some(Next::Nothing));
+        assert_eq!(feed.finds(None, 7, false, &[]), Some(Next::Read), "once more, for what was missed meanwhile");
+        assert_eq!(feed.finds(None, 7, false, &[]), Some(Next::Nothing));
     }
 
     #[test]
     fn a_failed_read_is_tried_again_unless_a_client_does_that() {
         let mut feed = live(5, &[]);
         assert_eq!(feed.applied(&person(6)), Tell::Read);
-        assert!(feed.failed(None));
+        assert!(feed.failed(None, feed.read));
         assert!(feed.retry() && !feed.retry());
         let mut feed = Feed::new();
         assert!(feed.ask(1, (0, 0), &[]));
-        assert!(!feed.failed(Some(1)) && !feed.retry());
+        assert!(!feed.failed(Some(1), feed.read) && !feed.retry());
     }
 
     #[test]
@@ -379,36 +435,49 @@ mod tests {
         let mut feed = live(5, &[9]);
         assert_eq!(feed.applied(&person(6)), Tell::Read);
         assert!(!feed.handed_over(9, 6, 0));
-        assert_eq!(feed.found(None, &found(6, false, &[9])), Some(Next::Again));
+        assert_eq!(feed.finds(None, 6, false, &[9]), Some(Next::Again));
         assert_eq!((feed.from().cursor, feed.from().behind.len()), (5, 0));
-        assert_eq!(feed.found(None, &found(6, false, &[])), Some(Next::Nothing));
+        assert_eq!(feed.finds(None, 6, false, &[]), Some(Next::Nothing));
         assert_eq!(feed.applied(&message(7, 9)), Tell::Event, "it is not behind any more");
         // The same happens when a client requests a sync and unread messages at once.
         let mut feed = Feed::new();
         assert!(feed.ask(1, (5, 7), &[8, 9]));
         assert!(feed.handed_over(8, 6, 1), "this one stays behind");
         assert!(!feed.handed_over(9, 6, 0));
-        assert_eq!(feed.found(Some(1), &found(6, true, &[8, 9])), Some(Next::Again));
+        assert_eq!(feed.finds(Some(1), 6, true, &[8, 9]), Some(Next::Again));
         assert_eq!((feed.limit(Some(1)), feed.from().behind), (7, BTreeSet::from([8])));
-        assert_eq!(feed.found(Some(1), &found(6, false, &[8])), Some(Next::Nothing));
+        assert_eq!(feed.finds(Some(1), 6, false, &[8]), Some(Next::Nothing));
         assert_eq!(feed.applied(&message(7, 9)), Tell::Event);
         // Messages that are handed over between two reads make no result void.
         assert!(!feed.handed_over(8, 7, 0));
         assert_eq!(feed.applied(&person(8)), Tell::Read);
-        assert_eq!(feed.found(None, &found(8, false, &[])), Some(Next::Nothing));
+        assert_eq!(feed.finds(None, 8, false, &[]), Some(Next::Nothing));
     }
 
     #[test]
     fn what_was_read_elsewhere_is_not_behind_any_more() {
         let mut feed = live(5, &[8, 9]);
         assert_eq!(feed.applied(&message(6, 9)), Tell::Read);
-        assert_eq!(feed.found(None, &found(6, false, &[8])), Some(Next::Nothing));
+        assert_eq!(feed.finds(None, 6, false, &[8]), Some(Next::Nothing));
         assert_eq!(feed.applied(&message(7, 9)), Tell::Event);
         // A message that arrives during a read has a higher change number than the result.
         assert_eq!(feed.applied(&message(8, 8)), Tell::Read);
         assert_eq!(feed.applied(&message(9, 8)), Tell::Nothing);
-        assert_eq!(feed.found(None, &found(8, false, &[])), Some(Next::Read));
+        assert_eq!(feed.finds(None, 8, false, &[]), Some(Next::Read));
         assert_eq!((feed.from().cursor, feed.from().behind.len()), (8, 0));
+    }
+
+    #[test]
+    fn a_node_that_is_behind_the_cursor_does_not_claim_to_have_handed_over_everything() {
+        let mut feed = Feed::new();
+        assert!(feed.ask(1, (100, 0), &[9]));
+        assert_eq!(feed.finds(Some(1), 100, false, &[9]), Some(Next::Nothing));
+        assert!(feed.handed_over(9, 90, 0));
+        assert!(!feed.handed_over(9, 100, 0));
+        // The cursor of another history says nothing about this one.
+        assert!(feed.ask(2, (100, 0), &[9]));
+        feed.found(Some(2), &Found { resync: true, ..found(feed.read, 50, false, &[9]) });
+        assert!(!feed.handed_over(9, 50, 0));
     }
 
     #[test]

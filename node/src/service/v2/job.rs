@@ -85,7 +85,7 @@ impl V2Job {
     /// Change of the session if the job is refused. A read for a push is repeated later.
     pub(super) fn undone(&self) -> Update {
         match self {
-            V2Job::Sync { .. } => Update::NotSynced,
+            V2Job::Sync { from, .. } => Update::NotSynced(from.read),
             V2Job::Recheck => Update::Rechecked { writable: false },
             _ => Update::Nothing,
         }
@@ -148,7 +148,7 @@ async fn sync<C: Cluster>(backend: &Backend<C>, asker: Asker, from: From, limit:
     let (Asker { form, who, .. }, limit) = (asker, at_most(limit, MESSAGES_PER_REPLY_MAX));
     let read = backend.read(who, move |reader, stale| {
         // The answer is encoded here, on the query thread, because all other clients wait for the main thread.
-        let From { cursor, first, since, unread_left, behind } = from;
+        let From { read, cursor, first, since, unread_left, behind } = from;
         let unread_left = match unread_left {
             Some(left) => left,
             None => view_limit(reader, who)?,
@@ -164,7 +164,7 @@ async fn sync<C: Cluster>(backend: &Backend<C>, asker: Asker, from: From, limit:
             Some(id) => answer::reply(form, id, Reply::Changes(reply)),
             None => answer::event(form, Event::Update(reply)),
         };
-        let found = Found { next: chunk.next, more: chunk.more, resync: chunk.resync };
+        let found = Found { read, next: chunk.next, more: chunk.more, resync: chunk.resync };
         Ok(Done { asker, frame: Some(frame), update: Update::Synced(found) })
     });
     Ok(read.await?.value)

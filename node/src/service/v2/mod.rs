@@ -182,11 +182,20 @@ impl<C: Cluster> V2<C> {
 
     /// Handles the result of a job: changes the session and sends the reply or event.
     pub(super) fn job_done(&mut self, sessions: &mut Sessions, done: Done, held: Option<AnswerMemory>) {
-        let Done { asker: Asker { conn, id, who, .. }, mut frame, update } = done;
+        let Done { asker: asker @ Asker { conn, id, who, .. }, mut frame, update } = done;
         let Some(session) = sessions.v2(conn) else { return };
         let (mut read_again, mut types, mut watches, mut slows) = (false, None, None, false);
+        let is_outdated = session.who().is_some_and(|present| asker.is_replaced_by(present));
         match update {
             Update::Nothing => {}
+            // The refusal of a request ends any login for the client, so it must do that here too.
+            Update::LoggedOut if is_outdated && id.is_none() => {}
+            Update::Revoked(_)
+            | Update::Types { .. }
+            | Update::Watches { .. }
+            | Update::Rechecked { .. }
+            | Update::Held { .. }
+                if is_outdated => {}
             Update::LoggedIn(who) => {
                 session.client.asking = None;
                 session.machine.logged_in(who);
@@ -194,10 +203,8 @@ impl<C: Cluster> V2<C> {
                     self.enter(session, who);
                 }
             }
-            Update::LoggedOut => {
-                session.rechecking = false;
-                self.log_out(session);
-            }
+            Update::LoggedOut => self.log_out(session),
+            Update::Revoked(why) => self.revoked(session, *why),
             Update::AccountDeleted => self.end(session, No::revoked(Revocation::AccountDeleted)),
             Update::Synced(found) => match session.feed.found(id, &found) {
                 Some(Next::Read) => read_again = true,
@@ -207,14 +214,14 @@ impl<C: Cluster> V2<C> {
                 None if id.is_none() => frame = None,
                 None => {}
             },
-            Update::NotSynced => {
-                if session.feed.failed(id) {
+            Update::NotSynced(read) => {
+                if session.feed.failed(id, read) {
                     let at = self.work.now() + FEED_RETRY_PAUSE;
                     self.note_deadline(session, Some(at));
                 }
             }
             Update::HandedOver { conversation, change, more, left, shown } => {
-                let more = session.feed.handed_over(conversation, change, left) || more;
+                let more = (!is_outdated && session.feed.handed_over(conversation, change, left)) || more;
                 if let Some(id) = id {
                     frame = Some(answer::reply(session.form, id, Reply::Messages(shown.reply(more, left))));
                 }

@@ -17,7 +17,7 @@ use super::accounts::Enter;
 use super::answer;
 use super::asker::{Done, NOBODY};
 use super::dispatch::{self, Numbered, Plan};
-use super::feed::{Feed, Tell};
+use super::feed::Tell;
 use super::form::Form;
 use super::job::{self, V2Job};
 use super::marks::Gathered;
@@ -396,7 +396,7 @@ impl<C: Cluster> V2<C> {
 
     /// Repeats the search if some wanted users shared no conversation with the user so far.
     pub(super) fn look_for_acquaintances(&mut self, session: &mut V2Session) {
-        if session.wanted.len() > session.watched.len() {
+        if session.wanted != session.watched {
             let users = session.wanted.clone();
             self.spawn(session, None, V2Job::Watch { users });
         }
@@ -407,11 +407,22 @@ impl<C: Cluster> V2<C> {
         self.leave(session);
         session.machine.logged_out();
         session.logging_out = false;
-        session.feed = Feed::new();
+        session.rechecking = false;
+        session.feed.reset();
         // Waiting marks belong to the account that was logged in, and nobody can write them now.
         for id in session.marks.take().map(|mut marks| marks.abandon()).unwrap_or_default() {
             let reply = session.reply(id, No::new(Code::NotLoggedIn, "log in first").reply());
             self.send_reply(session, id, reply);
+        }
+    }
+
+    /// Ends a session whose device is logged out, and tells the client why.
+    pub(super) fn revoked(&mut self, session: &mut V2Session, why: No) {
+        if session.logging_out {
+            // The reply to the logout reports the same, so there is no event.
+            self.log_out(session);
+        } else if session.who().is_some() {
+            self.end(session, why);
         }
     }
 
@@ -434,11 +445,8 @@ impl<C: Cluster> V2<C> {
     pub(super) fn effect(&mut self, session: &mut V2Session, effect: &Effect, encoded: &mut Encoded) {
         let Some(who) = session.who() else { return };
         if let What::DeviceRevoked { device, why, .. } = effect.what {
-            if device == who.device && session.logging_out {
-                // The reply to the logout reports the same, so there is no event.
-                self.log_out(session);
-            } else if device == who.device {
-                self.end(session, No::revoked(why));
+            if device == who.device {
+                self.revoked(session, No::revoked(why));
             }
             return;
         }
