@@ -250,12 +250,17 @@ pub fn of_next(conversation: u64, after: u64, messages: &reply::Messages<'_>) ->
 }
 
 /// Converts a reply to `history` into changes. `before` is the upper bound in the request, 0 for none. `newest` is the
-/// number of the conversation's newest message.
+/// number of the conversation's newest message. A stale reply says nothing about numbers above its own.
 #[must_use]
 pub fn of_history(conversation: u64, before: u64, newest: u64, messages: &reply::Messages<'_>) -> Vec<Delta> {
     let mut deltas = of_messages(conversation, messages, Way::History);
     let numbers = || messages.messages.iter().map(|message| message.number);
-    let last = if before > 0 { before - 1 } else { newest.max(numbers().max().unwrap_or(0)) };
+    let highest = numbers().max().unwrap_or(0);
+    let last = match before {
+        _ if messages.stale => highest,
+        0 => newest.max(highest),
+        before => before - 1,
+    };
     let first = if messages.more { numbers().min().unwrap_or(last + 1) } else { 1 };
     deltas.push(Delta::Covered { conversation, first, last });
     deltas

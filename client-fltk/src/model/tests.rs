@@ -176,6 +176,19 @@ fn looking_at_the_newest_hands_nothing_over() {
 }
 
 #[test]
+fn a_stale_page_leaves_the_numbers_above_it_to_be_fetched() {
+    for before in [0, 21] {
+        let mut model = model();
+        model.apply(&Delta::Conversation(summary(&[ME, BO], 20, 0)));
+        let tenth = item::Message { number: 10, sender: BO, text: "x", ..Default::default() };
+        let page = reply::Messages { messages: [tenth].into_iter().collect(), stale: true, ..Default::default() };
+        model.apply_all(&of_history(HERE, before, 20, &page));
+        let spans = &model.conversations[&HERE].spans;
+        assert!(spans.covers(1, 10) && !spans.covers(11, 11), "{spans:?}");
+    }
+}
+
+#[test]
 fn history_closes_gaps_even_where_messages_were_deleted() {
     let mut model = model();
     model.apply(&Delta::Conversation(summary(&[ME, BO], 10, 0)));

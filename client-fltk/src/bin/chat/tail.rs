@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use client_fltk::command::{Command, Ticket};
+use client_fltk::command::{Answer, Command, Ticket};
 use client_fltk::harmless::for_line;
 use client_fltk::model::{Conversation, Delta, Link, LinkState};
 
@@ -19,6 +19,8 @@ pub(crate) struct Tail {
     shown: BTreeMap<u64, u64>,
     /// Request for more messages that the node keeps back.
     next: Option<Ticket>,
+    /// Whether the last such request brought nothing. Without a majority another would bring nothing either.
+    was_empty: bool,
     online: bool,
     /// True while no majority answers.
     stale: bool,
@@ -29,7 +31,17 @@ impl Tail {
     pub(crate) fn new(client: &Client, only: Option<u64>, keep_unread: bool, json: bool) -> Self {
         let me = client.model.me();
         let shown = client.model.conversations.values().map(|found| (found.id, found.read(me))).collect();
-        Self { only, keep_unread, json, shown, next: None, online: true, stale: false, screen: Screen::new() }
+        Self {
+            only,
+            keep_unread,
+            json,
+            shown,
+            next: None,
+            was_empty: false,
+            online: true,
+            stale: false,
+            screen: Screen::new(),
+        }
     }
 
     /// Prints until the output is closed or the connection has failed for good.
@@ -53,7 +65,8 @@ impl Tail {
         if let Some(ticket) = self.next
             && client.has_answer(ticket)
         {
-            client.take_answer(ticket);
+            let answer = client.take_answer(ticket);
+            self.was_empty = !matches!(answer, Some(Ok(Answer::Messages { messages, .. })) if !messages.is_empty());
             self.next = None;
         }
         let (mut read, mut behind) = (Vec::new(), None);
@@ -85,6 +98,7 @@ impl Tail {
         if self.next.is_none()
             && let Some(conversation) = behind
             && self.online
+            && !(self.stale && self.was_empty)
         {
             self.next = Some(client.send(Command::Next { conversation })?);
         }
