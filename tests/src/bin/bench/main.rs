@@ -379,7 +379,9 @@ fn growth(args: &GrowthArgs) -> Result<()> {
     println!(
         "messages  send p99  history     list  (unread)    login   search     sync    start  RSS MB  state MB  new server"
     );
-    let (cluster, mut rows) = (Cluster::start(3), Vec::new());
+    // One account sends everything, and the usual quota ends at eight million messages.
+    let cluster = Cluster::start_prepared(3, |node| node.env.push(("SAMIRA_ACCOUNT_QUOTA".into(), "1000G".into())));
+    let mut rows = Vec::new();
     for &wanted in &args.messages {
         if rows.len() == 1 {
             people::add(&cluster, args.accounts as usize)?;
