@@ -51,8 +51,12 @@ fn main() -> ExitCode {
         } => {
             let made = secret(passphrase_file).and_then(|passphrase| {
                 let directory = data_dir(node.data_dir);
-                admin::publish_state(&directory);
-                backup::make(&directory, &file, passphrase.as_deref().map(String::as_str), verify)
+                let published = admin::publish_state(&directory);
+                let made = backup::make(&directory, &file, passphrase.as_deref().map(String::as_str), verify)?;
+                if let Err(doubt) = published {
+                    terminal::complain(format_args!("node: {}", report::backup_may_be_old(doubt)));
+                }
+                Ok(made)
             });
             done(json, made, |made| report::backup(made, &file, verify))
         }

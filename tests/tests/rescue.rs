@@ -229,6 +229,24 @@ fn a_damaged_backup_is_found_out() {
 }
 
 #[test]
+fn a_backup_of_a_server_that_may_be_behind_comes_with_a_warning() {
+    let cluster = Cluster::start(2);
+    let [first, second] = &cluster.nodes[..] else { unreachable!() };
+    let warning = || {
+        let mut command = bare_command();
+        command.arg("backup").arg(first.dir.with_extension("backup")).arg("--data-dir").arg(&first.dir);
+        let output = run_to_end(&mut command);
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stderr).unwrap()
+    };
+    wait_until("a backup without a warning", || warning().is_empty());
+    second.kill();
+    wait_until("the missing majority to be named", || warning().contains("waits for others"));
+    first.kill();
+    assert!(warning().contains("does not run, so the backup may lack newer messages"));
+}
+
+#[test]
 fn a_backup_replaces_nothing_but_a_backup() {
     let cluster = Cluster::start(1);
     let dir = &cluster.nodes[0].dir;

@@ -454,6 +454,10 @@ fn to_line<T: Serialize>(reply: Result<T, String>) -> String {
     text.expect("plain structs have a JSON form") + "\n"
 }
 
+/// Warning for a commit of the state that does not end.
+pub(super) const DISK_HANGS: &str = "this server's disk has not finished a write to state.db for seconds, and reads are refused \
+    until it does. Look at the disk and at other programs that use it; if it stays so, stop this server";
+
 /// Errors of a request to a running node.
 #[derive(Debug, thiserror::Error)]
 pub enum AskError {
@@ -530,10 +534,18 @@ pub fn ask<T: for<'a> Deserialize<'a>>(directory: &Path, request: &Request) -> R
     ask_within(ADMIN_TIMEOUT, directory, request)
 }
 
-/// Makes `state.db` show other processes everything that its node has answered. A node does that for its status. If
-/// none answers, the file may lack the entries of its last transaction.
-pub fn publish_state(directory: &Path) {
-    let _ = ask_within::<Status>(2 * crate::limits::PUBLISH_PATIENCE, directory, &Request::Status);
+/// Makes `state.db` show other processes everything that its node has answered. A node does that for its status.
+///
+/// # Errors
+/// A clause that says why the file may lack messages that the cluster has acknowledged.
+pub fn publish_state(directory: &Path) -> Result<(), &'static str> {
+    match ask_within::<Status>(2 * crate::limits::PUBLISH_PATIENCE, directory, &Request::Status) {
+        Err(AskError::NotRunning { .. }) => Err("this server does not run"),
+        Err(_) => Err("this server did not answer"),
+        Ok(status) if status.warnings.iter().any(|warning| warning == DISK_HANGS) => Err("this server's disk hangs"),
+        Ok(status) if status.waiting_for.is_some() => Err("this server waits for others"),
+        Ok(_) => Ok(()),
+    }
 }
 
 /// Process that has locked a data directory, from the system's list of locks. To try the lock could keep a

@@ -284,12 +284,20 @@ pub fn backup(manifest: &Manifest, file: &Path, checked: bool) -> String {
         None => "It holds no key of the cluster's authority: after a restoration all clients need a new link.",
     };
     format!(
-        "{} has everything of cluster {cluster} ({}) up to entry {index}, {:.1} MB of {}.{}\n{authority}",
+        "{} has everything of cluster {cluster} ({}) up to entry {index}, {:.1} MB, copied on {}.{}\n{authority}",
         file.display(),
         members.join(", "),
         *bytes as f64 / 1e6,
         moment(manifest.time_ms),
         if checked { " It was checked." } else { "" }
+    )
+}
+
+/// Warning of `node backup`, with the reason from [`super::admin::publish_state`].
+pub fn backup_may_be_old(doubt: &str) -> String {
+    format!(
+        "warning: {doubt}, so the backup may lack newer messages. If the cluster runs, make a backup on a server whose \
+         `node status` has no complaint"
     )
 }
 
@@ -313,8 +321,8 @@ pub fn restored(restored: &Restored) -> String {
         false => String::new(),
     };
     format!(
-        "Cluster {cluster} is restored as it was on {}, at entry {}.\n\nStart its first server, with --listen as before if that was \
-         given:\n  node --data-dir {directory}\nThen start the others with empty data directories, each with the line of\n  \
+        "Cluster {cluster} is restored from a backup made on {}, at entry {}.\n\nStart its first server, with --listen as before if \
+         that was given:\n  node --data-dir {directory}\nThen start the others with empty data directories, each with the line of\n  \
          node join-code --data-dir {directory}\n\n{links} Never start a server of the old cluster again.{fence}",
         moment(backup.time_ms),
         backup.index,

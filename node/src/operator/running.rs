@@ -10,8 +10,8 @@ use std::time::Duration;
 use wire::replication::command::{AuthorityStage, Command, Outcome};
 
 use super::admin::{
-    AccountDeleted, Administration, FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode, PasswordReset,
-    Reloaded, Rotated, Status,
+    AccountDeleted, Administration, DISK_HANGS, FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode,
+    PasswordReset, Reloaded, Rotated, Status,
 };
 use super::greeting::{Greeting, client_link};
 use super::metrics::{self, Measured};
@@ -61,10 +61,6 @@ pub struct RunningNode {
     /// Whether the node is stopping.
     pub(crate) leaving: AtomicBool,
 }
-
-/// Warning for a commit of the state that does not end.
-const DISK_HANGS: &str = "this server's disk has not finished a write to state.db for seconds, and reads are refused until it \
-                          does. Look at the disk and at other programs that use it; if it stays so, stop this server";
 
 impl Administration for RunningNode {
     async fn status(&self) -> Result<Status, String> {
