@@ -304,7 +304,7 @@ fn another_account_may_log_in_where_nothing_is_held() {
     first.chat(&["login", "ann"]).done();
     second.chat(&["login", "bob"]).done();
     let status = second.chat(&["status"]).done();
-    assert!(status.contains("bob"), "{status}");
+    assert!(status.contains("bob (bob)"), "{status}");
     second.chat(&["send", "ann", "it is me now"]).done();
     first.chat(&["login", "ann"]).failed(REFUSED, "another profile");
 }

@@ -54,7 +54,7 @@ fn a_cluster_whose_clocks_all_begin_in_1970_starts_again_and_names_the_clock() {
     for node in &cluster.nodes {
         assert!(node.printed().contains("this machine's clock says 1970-01-01"), "{}", node.printed());
         let status = node.admin("status").unwrap();
-        assert!(status["warnings"].to_string().contains("1970"), "{status}");
+        assert!(status["warnings"].to_string().contains("clock says 1970-01-01"), "{status}");
     }
     // The clocks are corrected while the nodes run.
     clocks.iter().for_each(|clock| clock.move_by(0));

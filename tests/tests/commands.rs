@@ -116,7 +116,7 @@ fn every_server_command_of_the_readme_works() {
     let shown = place.command(&status[0]).output().unwrap();
     let shown = String::from_utf8(shown.stdout).unwrap();
     for port in place.ports {
-        assert!(shown.contains(&format!("127.0.0.1:{port}")), "{shown}");
+        assert!(shown.split_whitespace().any(|word| word == format!("127.0.0.1:{port}")), "{shown}");
     }
 
     // The legacy client reads host and port from a file of its own, and uses either protocol.

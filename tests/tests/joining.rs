@@ -159,7 +159,7 @@ fn a_way_that_leads_to_another_server_is_called_that() {
     let printed = newcomer.refused(&join);
     assert!(printed.contains(&format!("another server answers at {address}")), "{printed}");
     assert!(printed.contains("--advertise HOST:PORT") && printed.contains("not used up"), "{printed}");
-    assert!(!printed.contains("120") && !printed.contains("protocol"), "{printed}");
+    assert!(!printed.contains("error 120") && !printed.contains("protocol"), "{printed}");
     newcomer.args.clear();
 
     let elsewhere = Cluster::start(1);

@@ -152,7 +152,7 @@ fn every_command_of_the_manual_works() {
     second.kill();
     first.stop();
     let plan = page.run(&first, "node recover --plan --data-dir /srv/samira", &at_first);
-    assert!(plan.contains("term"), "{plan}");
+    assert!(plan.contains("last entry"), "{plan}");
     page.run(&first, "node recover --data-dir /srv/samira", &at_first);
     page.serve(&mut first, "node --data-dir /srv/samira", &at_first);
     wait_for("the server to lead alone", || first.leads().then_some(()));

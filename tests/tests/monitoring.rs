@@ -154,14 +154,14 @@ fn a_running_server_logs_more_when_it_is_asked() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     let own = ["--data-dir", node.dir.to_str().unwrap()];
-    assert!(!node.printed().contains("DEBUG"));
+    assert!(!node.printed().contains(" DEBUG "));
     for wrong in ["node::transport=loud", "debgu"] {
         assert_eq!(ask(&["log-level", wrong], &own).0, 1, "{wrong}");
     }
     assert_eq!(ask(&["log-level", "debug"], &own).0, 0);
     wait_until("more in the log", || {
         let _ = TcpStream::connect(node.address()).unwrap().write_all(b"not a protocol");
-        node.printed().contains("DEBUG")
+        node.printed().contains(" DEBUG ")
     });
     cluster.stop();
 }

@@ -200,5 +200,5 @@ fn a_node_that_cannot_start_says_why_and_what_to_do() {
     same_dir.args.clear();
     let (status, printed) = end(&same_dir);
     assert_eq!(status.code(), Some(1), "{printed}");
-    assert!(printed.contains("n1"), "it names the directory: {printed}");
+    assert!(printed.contains(same_dir.dir.to_str().unwrap()), "it names the directory: {printed}");
 }

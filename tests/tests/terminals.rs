@@ -54,7 +54,7 @@ fn what_other_servers_are_called_steers_no_terminal() {
             answer["removed"] = json!([{ "id": "0f", "name": STEERS, "by": STEERS, "time_ms": 0 }]);
         }
         let printed = check(&answering(&answer, command));
-        assert!(printed.contains("owned"), "it is shown: {printed}");
+        assert!(printed.contains("]0;owned"), "it is shown: {printed}");
         assert!(!printed.contains("\nWARNING: z"), "a name makes no line of its own: {printed}");
 
         let printed = check(&answering(&answer, &[command, &["--json"]].concat()));
@@ -80,6 +80,6 @@ fn an_address_that_steers_terminals_is_refused_and_not_repeated() {
     }
     // A value that is only printed is made harmless.
     let output = run_to_end(bare_command().args(["check", "--data-dir", STEERS]));
-    assert!(output.status.success() && check(&output).contains("owned"));
+    assert!(output.status.success() && check(&output).contains("]0;owned"));
     cluster.nodes.remove(0).stop();
 }

@@ -231,6 +231,9 @@ fn check(path: &str, text: &str, findings: &mut Vec<String>) {
         if code.trim_start().starts_with(&ignored) {
             report(line, "an ignored test tests nothing; assert today's behaviour with a note".into());
         }
+        if searches_for_bare_number(code) {
+            report(line, "a timestamp, port or id can contain this number; search for the words around it too".into());
+        }
     }
     let lines = text.lines().count();
     if lines > FILE_LINES_MAX {
@@ -239,6 +242,12 @@ fn check(path: &str, text: &str, findings: &mut Vec<String>) {
             format!("{lines} lines; more than {FILE_LINES_MAX} have more than one reason to change"),
         );
     }
+}
+
+/// Whether a line searches a text for digits alone, as in `log.contains("120")`.
+fn searches_for_bare_number(code: &str) -> bool {
+    let mut needles = code.split(".contains(\"").skip(1).filter_map(|rest| rest.split_once("\")"));
+    needles.any(|(needle, _)| needle.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
 /// Whether a line uses the crate `name`, in a path or an import.
@@ -327,6 +336,12 @@ mod tests {
     #[test]
     fn a_test_is_not_switched_off() {
         assert_eq!(found("tests/tests/x.rs", &["    #[", "ignore = \"slow\"]"].concat()).len(), 1);
+    }
+
+    #[test]
+    fn rejects_a_search_that_a_timestamp_can_satisfy() {
+        assert_eq!(found("tests/tests/x.rs", r#"assert!(log.contains("up") && !log.contains("120"));"#).len(), 1);
+        assert!(found("tests/tests/x.rs", r#"assert!(!log.contains("error 120"));"#).is_empty());
     }
 
     #[test]

@@ -118,7 +118,7 @@ mod tests {
         for (mode, holds) in [(0o1777, &[][..]), (0o755, &["home"])] {
             let (closed, after) = close(mode, holds, None);
             let error = closed.unwrap_err().to_string();
-            assert!(error.contains("/samira-data") && !error.contains("chmod"), "{error}");
+            assert!(error.contains("/samira-data") && !error.contains("chmod "), "{error}");
             assert_eq!(after, mode);
         }
     }

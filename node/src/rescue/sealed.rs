@@ -96,7 +96,7 @@ mod tests {
     fn only_the_passphrase_opens_it_and_only_beside_its_content() {
         let seal = || Sealed::new("the key", "state", "correct horse", Entropy::system()).unwrap();
         let sealed = seal();
-        assert!(!serde_json::to_string(&sealed).unwrap().contains("key"));
+        assert!(!serde_json::to_string(&sealed).unwrap().contains("the key"));
         assert_eq!(sealed.open("state", "correct horse").unwrap().as_str(), "the key");
         assert!(sealed.open("state", "correct hors").is_none());
         assert!(sealed.open("another state", "correct horse").is_none());

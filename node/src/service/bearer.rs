@@ -181,7 +181,7 @@ mod tests {
         let bearer = Bearer { device: 0x1f_ffff_ffff_ffff, token: Token([0xab; TOKEN_BYTES]) };
         let text = bearer.text();
         assert_eq!(text.parse(), Ok(bearer));
-        assert!(!format!("{bearer:?}").contains("ab"));
+        assert!(!format!("{bearer:?}").contains("abababab"));
         let long = format!("{text}00");
         for wrong in
             ["", ".", "1.", "x.ab", &text[..text.len() - 1], &long, &text.replace('.', ":"), &text.to_uppercase()]

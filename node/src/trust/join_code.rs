@@ -93,6 +93,6 @@ mod tests {
     #[test]
     fn debug_hides_the_secret() {
         let code = JoinCode { pin: Pin([0; 16]), secret: vec![0xab; SECRET_BYTES] };
-        assert!(!format!("{code:?}").contains("171"));
+        assert!(!format!("{code:?}").contains("171, 171"));
     }
 }
