@@ -9,6 +9,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+use std::backtrace::{Backtrace, BacktraceStatus};
 use std::fs::File;
 use std::io::Write;
 use std::path::PathBuf;
@@ -34,7 +35,11 @@ fn main() -> ExitCode {
         Cli { command: None, run } => {
             arguments::hide_join_code();
             match Config::resolve(run) {
-                Ok(config) => serve(config),
+                Ok(config) => {
+                    let code = serve(config);
+                    terminal::flush();
+                    code
+                }
                 Err(error) => fail(&error, 2),
             }
         }
@@ -252,9 +257,13 @@ const STORAGE_THREADS: [&str; 4] = ["log", "apply", "log-checkpoint", "state-che
 /// Installs a panic hook that names the thread with the defect. A panic of a storage thread also ends the process,
 /// because no other thread notices it.
 fn report_defects() {
-    let usual = std::panic::take_hook();
-    std::panic::set_hook(Box::new(move |panic| {
-        usual(panic);
+    // The default hook is replaced, because it blocks on standard error.
+    std::panic::set_hook(Box::new(|panic| {
+        terminal::complain(panic);
+        let backtrace = Backtrace::capture();
+        if backtrace.status() == BacktraceStatus::Captured {
+            terminal::complain(backtrace);
+        }
         let thread = std::thread::current();
         // `complain` ignores errors, so that a closed or full standard error causes no second panic.
         terminal::complain(format_args!(
@@ -262,6 +271,7 @@ fn report_defects() {
             thread.name().unwrap_or("without a name")
         ));
         if thread.name().is_some_and(|name| STORAGE_THREADS.contains(&name)) {
+            terminal::flush();
             std::process::exit(1);
         }
     }));

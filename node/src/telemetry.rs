@@ -10,6 +10,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Layer, reload};
 
 use crate::config::args::{LOG_FILTER, LogFormat};
+use crate::terminal;
 
 /// Filter without either variable. openraft is off because it logs every unreachable peer several times a second at
 /// `error`, and h2 warns of whatever a client does wrong. The node itself logs what matters of that: links, leaders, members, and the failure that ends it.
@@ -19,10 +20,11 @@ const DEFAULT_FILTER: &str = "info,openraft=off,quinn=warn,quinn_proto=warn,rust
 pub fn start(format: LogFormat) {
     let chosen = std::env::var(LOG_FILTER).or_else(|_| std::env::var("RUST_LOG")).ok();
     let (filter, error) = filter(chosen.as_deref());
+    let stderr = terminal::make_non_blocking();
     let logs = tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
-        .with_writer(std::io::stderr)
-        // With this on, a failed write to standard error is reported on standard error, which panics.
+        .with_writer(stderr)
+        // Internal errors would bypass the queue, and panic if standard error is closed.
         .log_internal_errors(false);
     match format {
         LogFormat::Pretty => {

@@ -1,4 +1,4 @@
-//! Standard output and standard error. Either may be full or closed, and a server goes on without them.
+//! Standard output and standard error. Either may be full, closed or blocked, and a server goes on without them.
 //!
 //! Names, addresses and reasons come from other machines, and a terminal obeys control characters in them. So all text
 //! goes through [`harmless`] here, even if it was checked before.
@@ -6,11 +6,63 @@
 use std::borrow::Cow;
 use std::fmt::{Display, Write as _};
 use std::io::{self, Write};
+use std::sync::{Mutex, OnceLock, PoisonError, mpsc};
+use std::time::Duration;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use tracing_appender::non_blocking::{NonBlocking, NonBlockingBuilder, WorkerGuard};
 use wire::text::{is_control, is_direction, is_separator, json_for_terminal};
+
+/// Lines that may wait for each stream, about 1 MB. Further lines are dropped.
+const QUEUED_LINES_MAX: usize = 4096;
+
+/// Longest wait for queued lines when the process exits.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Non-blocking writers of a server. Commands have none, because they must not lose output.
+static QUEUES: OnceLock<Queues> = OnceLock::new();
+
+struct Queues {
+    stdout: NonBlocking,
+    stderr: NonBlocking,
+    workers: Mutex<Vec<WorkerGuard>>,
+}
+
+/// Makes [`say`] and [`complain`] non-blocking, and returns the writer for standard error.
+///
+/// Without this, Ctrl-S in the terminal or an unread pipe would block the thread that runs Raft. Call [`flush`] before
+/// the process exits.
+pub fn make_non_blocking() -> NonBlocking {
+    let queues = QUEUES.get_or_init(|| {
+        let builder = |name| NonBlockingBuilder::default().buffered_lines_limit(QUEUED_LINES_MAX).thread_name(name);
+        let (stdout, stdout_worker) = builder("stdout").finish(io::stdout());
+        let (stderr, stderr_worker) = builder("stderr").finish(io::stderr());
+        Queues { stdout, stderr, workers: Mutex::new(vec![stderr_worker, stdout_worker]) }
+    });
+    queues.stderr.clone()
+}
+
+/// Number of lines that were dropped since the start, because their stream was blocked.
+pub fn lines_dropped() -> u64 {
+    let dropped = |writer: &NonBlocking| writer.error_counter().dropped_lines() as u64;
+    QUEUES.get().map_or(0, |queues| dropped(&queues.stdout) + dropped(&queues.stderr))
+}
+
+/// Waits until the queued lines are written, at most [`FLUSH_TIMEOUT`]. Later lines are dropped.
+pub fn flush() {
+    let Some(queues) = QUEUES.get() else { return };
+    let workers = std::mem::take(&mut *queues.workers.lock().unwrap_or_else(PoisonError::into_inner));
+    let (done, all_done) = mpsc::channel::<()>();
+    for worker in workers {
+        // Dropping a guard flushes its queue. If the queue is full it prints to standard output, which may block too.
+        let done = done.clone();
+        let _ = std::thread::Builder::new().spawn(move || drop((worker, done)));
+    }
+    drop(done);
+    let _ = all_done.recv_timeout(FLUSH_TIMEOUT);
+}
 
 /// Whether a character does more to a terminal than appear on it. Line feeds and tabs do not count.
 fn steers(c: char) -> bool {
@@ -69,14 +121,21 @@ pub fn answer(text: &str) -> io::Result<()> {
 
 /// Prints a message of a running server on standard output.
 pub fn say(text: impl Display) {
-    let mut out = io::stdout().lock();
-    // A server goes on when its output is closed or full.
-    let _ = writeln!(out, "{}", harmless(&text.to_string())).and_then(|()| out.flush());
+    write_line(QUEUES.get().map(|queues| &queues.stdout), io::stdout(), text);
 }
 
 /// Prints the reason of a failure on standard error. Errors are ignored, because the exit code reports the failure too.
 pub fn complain(text: impl Display) {
-    let _ = writeln!(io::stderr(), "{}", harmless(&text.to_string()));
+    write_line(QUEUES.get().map(|queues| &queues.stderr), io::stderr(), text);
+}
+
+/// Writes to `queue` if there is one, and otherwise to `stream`. A closed or full stream is ignored.
+fn write_line(queue: Option<&NonBlocking>, mut stream: impl Write, text: impl Display) {
+    let line = format!("{}\n", harmless(&text.to_string()));
+    let _ = match queue {
+        Some(queue) => queue.clone().write_all(line.as_bytes()),
+        None => stream.write_all(line.as_bytes()),
+    };
 }
 
 #[cfg(test)]

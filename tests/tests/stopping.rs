@@ -2,10 +2,12 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs::{File, OpenOptions};
-use std::net::UdpSocket;
+use std::io::{PipeReader, PipeWriter, Write};
+use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::process::{Command, Stdio};
 use std::thread;
 
+use rustix::fs::{OFlags, fcntl_setfl};
 use rustix::process::Signal;
 use tests::cluster::{Cluster, Join, Node, built};
 use tests::load::Load;
@@ -17,6 +19,15 @@ use wire::v2::{Code, Event};
 /// A file to which every write fails, as on a full disk.
 fn full() -> File {
     OpenOptions::new().write(true).open("/dev/full").unwrap()
+}
+
+/// A full pipe: every write blocks while the reader exists, as on a terminal after Ctrl-S.
+fn blocked_pipe() -> (PipeReader, PipeWriter) {
+    let (reader, mut writer) = std::io::pipe().unwrap();
+    fcntl_setfl(&writer, OFlags::NONBLOCK).unwrap();
+    while writer.write(&[b'\n'; 4096]).is_ok() {}
+    fcntl_setfl(&writer, OFlags::empty()).unwrap();
+    (reader, writer)
 }
 
 /// Whether a process has ended.
@@ -176,6 +187,27 @@ fn a_node_whose_output_nobody_takes_serves() {
     let pid = rustix::process::Pid::from_child(&process.0);
     rustix::process::kill_process(pid, Signal::TERM).unwrap();
     let status = wait_for("its end", || process.0.try_wait().unwrap());
+    assert!(status.success(), "{status}");
+}
+
+#[test]
+fn blocked_output_does_not_stall_a_node_or_its_shutdown() {
+    let cluster = Cluster::empty();
+    let node = cluster.new_node("n1");
+    let (_unread, output) = blocked_pipe();
+    let mut command = node.command(None);
+    command.env("SAMIRA_LOG_FILTER", "trace").stdout(output.try_clone().unwrap()).stderr(output);
+    let mut process = Running(command.spawn().unwrap());
+    let status = wait_for("a leader", || node.admin("status").ok().filter(|status| status["role"] == "leader"));
+    let address: SocketAddr = status["address"].as_str().unwrap().parse().unwrap();
+    wait_until("the log queue to overflow", || {
+        let _ = TcpStream::connect(address).unwrap().write_all(b"not a protocol");
+        node.admin("join-code").unwrap();
+        node.admin("status").unwrap()["log_lines_dropped"].as_u64() > Some(0)
+    });
+    legacy_client::Client::acquainted(address, Codec::Json, ["ann", "bob"]).unwrap();
+    rustix::process::kill_process(rustix::process::Pid::from_child(&process.0), Signal::TERM).unwrap();
+    let status = wait_for("the node to exit", || process.0.try_wait().unwrap());
     assert!(status.success(), "{status}");
 }
 

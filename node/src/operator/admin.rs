@@ -115,6 +115,9 @@ pub struct Status {
     /// Connections since the start, mostly without a login, that had to give their seats to others.
     #[serde(default)]
     pub clients_displaced: u64,
+    /// Lines of the log that were dropped since the start, because standard error or standard output was blocked.
+    #[serde(default)]
+    pub log_lines_dropped: u64,
     /// Address at which others reach this node.
     pub address: String,
     /// Link for clients, with the address of this node and the pin of the cluster's key.

@@ -114,6 +114,7 @@ fn counters(registry: &mut Registry, status: &Status) {
     };
     counter("samira_clients_refused", "connections refused, without a seat or without TLS", status.clients_refused);
     counter("samira_clients_displaced", "connections that gave their seats to others", status.clients_displaced);
+    counter("samira_log_lines_dropped", "log lines dropped because the output was blocked", status.log_lines_dropped);
     counter("samira_passwords_wrong", "wrong passwords", status.passwords.wrong);
     counter(
         "samira_passwords_refused",

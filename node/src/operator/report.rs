@@ -114,6 +114,9 @@ pub fn status(status: &Status) -> String {
             ),
         );
     }
+    if status.log_lines_dropped > 0 {
+        fact("logging", format!("{} lines were dropped because the output was blocked", status.log_lines_dropped));
+    }
     if let Some(address) = status.admin_http {
         fact("monitoring", format!("http://{address}/metrics"));
     }

@@ -37,7 +37,7 @@ use crate::transport::Stats;
 use crate::trust::chains::Chains;
 use crate::trust::fingerprint::Pin;
 use crate::trust::join_code::JoinCode;
-use crate::{supervisor, telemetry};
+use crate::{supervisor, telemetry, terminal};
 
 /// A running node, as its operator sees it.
 pub struct RunningNode {
@@ -94,6 +94,7 @@ impl Administration for RunningNode {
             passwords: self.managed.guesses(),
             clients_refused: self.stats.refused(),
             clients_displaced: self.stats.displaced(),
+            log_lines_dropped: terminal::lines_dropped(),
             client_link: client_link(&self.consensus.address(), &pin.to_string()),
             address: self.consensus.address(),
             node_id: format!("{:016x}", self.identity.node),
