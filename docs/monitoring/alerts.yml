@@ -1,7 +1,22 @@
 # Rules for Prometheus. Each says what to do; docs/operating.md has more.
+# They assume that all servers of a cluster are scraped by one job, named samira.
 groups:
   - name: samira
     rules:
+      - alert: SamiraDown
+        expr: up{job="samira"} == 0 or absent(up{job="samira"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus, so no other rule can fire for it"
+          action: "Start the server. If it runs, check --admin-http and the scrape job."
+      - alert: SamiraReplicaStalled
+        expr: samira_log_applied < scalar(max(samira_log_applied)) and changes(samira_log_applied[2m]) == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not apply the writes that other servers have"
+          action: "Run `node doctor` there. Its disk may hang or be full."
       - alert: SamiraCannotWrite
         expr: samira_voters_reached < samira_voters_needed
         for: 30s

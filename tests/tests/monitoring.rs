@@ -9,6 +9,7 @@ use std::path::Path;
 
 use serde_json::Value;
 use tests::cluster::{Cluster, Node, bare_command, run_to_end};
+use tests::disk::cluster_on_bad_disks;
 use tests::legacy_client::Client;
 use tests::{wait_for, wait_until};
 use wire::codec::Codec;
@@ -34,6 +35,15 @@ fn ask(words: &[&str], about: &[&str]) -> (i32, Value) {
     let output = run_to_end(bare_command().args(words).args(about).arg("--json"));
     let answer = serde_json::from_slice(&output.stdout);
     (output.status.code().unwrap(), answer.unwrap_or_else(|_| String::from_utf8_lossy(&output.stderr).into()))
+}
+
+/// Texts of the findings about `what` that `node doctor` reports as problems.
+fn problems(node: &Node, what: &str) -> Vec<String> {
+    let (code, found) = ask(&["doctor"], &["--data-dir", node.dir.to_str().unwrap()]);
+    let problems = found["findings"].as_array().unwrap().iter().filter(|finding| finding["fine"] == false);
+    assert_eq!(code == 1, problems.clone().count() > 0, "{found}");
+    let about = problems.filter(|finding| finding["what"].as_str().unwrap().starts_with(what));
+    about.map(|finding| finding["text"].as_str().unwrap().to_owned()).collect()
 }
 
 fn value(metrics: &str, name: &str) -> f64 {
@@ -101,6 +111,8 @@ fn the_manual_and_the_files_for_prometheus_name_what_there_is() {
             assert!(there.contains(name) || base.is_some_and(|base| there.contains(base)), "{file} has {name}");
         }
     }
+    let alerts = fs::read_to_string(docs.join("monitoring/alerts.yml")).unwrap();
+    assert!(alerts.contains(r#"up{job="samira"} == 0"#), "a node that is down exports no metric of its own");
     cluster.stop();
 }
 
@@ -132,6 +144,36 @@ fn the_doctor_finds_a_server_that_is_gone() {
     let output = run_to_end(bare_command().args(["doctor", "--data-dir", directory, "--bundle"]).arg(&key));
     assert!(String::from_utf8_lossy(&output.stderr).contains("choose another name"), "{output:?}");
     assert!(fs::read_to_string(&key).unwrap().contains("PRIVATE KEY"));
+}
+
+#[test]
+fn doctor_reports_voters_on_one_host_and_a_last_voter() {
+    let cluster = Cluster::start(1);
+    assert_eq!(problems(&cluster.nodes[0], "redundancy"), [""; 0], "a single node by choice");
+
+    let cluster = Cluster::start(2);
+    let found = problems(&cluster.nodes[0], "redundancy").concat();
+    assert!(
+        found.contains("n1 and n2 run on one machine") || found.contains("n2 and n1 run on one machine"),
+        "{found}"
+    );
+
+    cluster.nodes[0].ask(&serde_json::json!({ "command": "remove-member", "member": "n2" })).unwrap();
+    wait_until("the last voter to be reported", || {
+        problems(&cluster.nodes[0], "redundancy").concat().contains("only one voter is left")
+    });
+}
+
+#[test]
+fn doctor_reports_a_hung_disk_on_another_node() {
+    let (cluster, disks) = cluster_on_bad_disks(3);
+    let hung = cluster.follower();
+    let other = (0..3).find(|&node| node != hung && node != cluster.leader()).unwrap();
+    let (asked, name) = (&cluster.nodes[other], format!("{} at", cluster.nodes[hung].name));
+    wait_until("a healthy cluster", || problems(asked, &name).is_empty());
+    disks[hung].set("* flush 1+ slow:600000");
+    let found = problems(asked, &name).concat();
+    assert!(found.contains("did not store a test write"), "{found}");
 }
 
 #[test]

@@ -47,6 +47,8 @@ pub enum Request {
     },
     /// Members of the cluster. The answer is [`Members`].
     Members,
+    /// A test write, which every member must apply. The answer is a [`WriteChecked`].
+    CheckWrite,
     /// A new authority, or the end of the old one. The answer is a [`Rotated`].
     RotateAuthority {
         /// Whether to end the time of the old authority. Otherwise a new one comes into force beside the old one.
@@ -255,6 +257,13 @@ pub struct FormerMember {
     pub time_ms: u64,
 }
 
+/// Result of a test write that the answering node has applied.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WriteChecked {
+    /// Ids of the connected members that did not apply it in time, hexadecimal.
+    pub behind: Vec<String>,
+}
+
 /// Answer to a removal that was carried out.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberRemoved {
@@ -340,6 +349,8 @@ pub trait Administration: Send + Sync + 'static {
     fn new_code(&self, valid: Option<Duration>) -> impl Future<Output = Result<NewCode, String>> + Send;
     /// Members of the cluster, and those that were removed.
     fn members(&self) -> impl Future<Output = Result<Members, String>> + Send;
+    /// Commits a test write, and waits for the members to apply it.
+    fn check_write(&self) -> impl Future<Output = Result<WriteChecked, String>> + Send;
     /// Puts a new authority in force, or ends the time of the old one. The arguments are those of
     /// [`Request::RotateAuthority`].
     fn rotate_authority(
@@ -429,6 +440,7 @@ async fn answer<A: Administration>(stream: UnixStream, administration: &A) -> io
                 to_line(administration.new_code(valid_s.map(Duration::from_secs)).await)
             }
             Ok(Request::Members) => to_line(administration.members().await),
+            Ok(Request::CheckWrite) => to_line(administration.check_write().await),
             Ok(Request::RotateAuthority { finish, replaces }) => {
                 to_line(administration.rotate_authority(finish, replaces).await)
             }

@@ -1,20 +1,23 @@
 //! `node doctor`: looks at everything that an operator can put right, and says what to do.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
+use std::net::ToSocketAddrs;
 use std::path::Path;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use wire::replication::command::RULE_LEVEL;
 
-use super::admin::{self, MemberStatus, Request, Status};
+use super::admin::{self, MemberStatus, Members, Request, Status, WriteChecked};
 use super::remote::{self, RemoteError};
 use crate::causes::causes;
 use crate::config::time::Time;
 use crate::env::{Clock, day};
 use crate::limits::{FLUSH_SLOW, FLUSHES_TRIED};
+use crate::raft::write_check::WRITE_CHECK_TIMEOUT;
 use crate::storage::room;
 
 /// One thing that was looked at.
@@ -58,7 +61,11 @@ pub fn examine(directory: &Path) -> Examination {
     };
     if let Some(status) = &status {
         findings.of_cluster(status);
-        status.members.iter().for_each(|member| findings.of_member(status, member));
+        let members = admin::ask::<Members>(directory, &Request::Members).map_err(|error| causes(&error));
+        findings.add("redundancy", members.and_then(|members| redundancy(&members)));
+        // Without a majority the test write could only time out.
+        let behind = if status.waiting_for.is_none() { findings.of_test_write(directory) } else { Vec::new() };
+        status.members.iter().for_each(|member| findings.of_member(status, member, behind.contains(&member.id)));
         findings.of_backups(status);
     }
     findings.of_disk(directory);
@@ -100,8 +107,17 @@ impl Findings {
         }
     }
 
-    /// Checks the ways to a member: UDP by the server's own link, and TCP by a greeting.
-    fn of_member(&mut self, status: &Status, member: &MemberStatus) {
+    /// Makes a test write, and returns the ids of the members that did not apply it.
+    fn of_test_write(&mut self, directory: &Path) -> Vec<String> {
+        let checked = admin::ask::<WriteChecked>(directory, &Request::CheckWrite);
+        let found = checked.as_ref().map(|_| "a majority has stored a test write".to_owned());
+        self.add("writes", found.map_err(|error| causes(error)));
+        checked.map(|checked| checked.behind).unwrap_or_default()
+    }
+
+    /// Checks the ways to a member: UDP by the server's own link, and TCP by a greeting. `is_behind` says that the
+    /// member did not apply the test write.
+    fn of_member(&mut self, status: &Status, member: &MemberStatus, is_behind: bool) {
         let MemberStatus { name, address, .. } = member;
         let port = address.rsplit(':').next().unwrap_or_default();
         let trouble = member.trouble.clone().or_else(|| member.note.clone());
@@ -120,6 +136,11 @@ impl Findings {
             (Ok(_), None) if !member.connected => {
                 Err(format!("it serves clients, and the server has no link to it: let UDP port {port} through there and here"))
             }
+            (_, None) if is_behind => Err(format!(
+                "it did not store a test write within {} s. Its disk may hang or be full, or it is still catching up. Run \
+                 `node doctor` there",
+                WRITE_CHECK_TIMEOUT.as_secs()
+            )),
             (Err(error), None) => {
                 Err(format!("{}. Start it, or let port {port} through there, for TCP and UDP", causes(&error)))
             }
@@ -178,6 +199,44 @@ impl Findings {
     }
 }
 
+/// Checks that the voters are spread so that the failure of one machine leaves a majority.
+///
+/// A cluster that never had a second server passes: its operator has chosen that.
+fn redundancy(cluster: &Members) -> Result<String, String> {
+    let voters: Vec<&MemberStatus> = cluster.members.iter().filter(|member| member.voter).collect();
+    if let [only] = voters[..] {
+        // A restored or rejoined server is listed as removed under its former id.
+        let had_others = cluster.members.len() > 1 || cluster.removed.iter().any(|former| former.name != only.name);
+        return match had_others {
+            true => Err("only one voter is left, so the loss of its disk loses all messages. Add two servers with \
+                         `node join-code`"
+                .to_owned()),
+            false => Ok("this is a single server. Three would survive the failure of one".to_owned()),
+        };
+    }
+    let mut machines = BTreeMap::<String, Vec<&str>>::new();
+    for voter in &voters {
+        machines.entry(machine(&voter.address)).or_default().push(&voter.name);
+    }
+    let is_critical = |names: &[&str]| names.len() > 1 && voters.len() - names.len() < cluster.quorum.needed;
+    match machines.iter().find(|(_, names)| is_critical(names)) {
+        Some((machine, names)) => Err(format!(
+            "{} run on one machine ({machine}), so its failure stops all writes. Give each voter its own machine",
+            names.join(" and ")
+        )),
+        None => Ok(format!("{} voters run on {} machines", voters.len(), machines.len())),
+    }
+}
+
+/// IP address of `HOST:PORT`, or the host if it does not resolve. All loopback addresses count as one.
+fn machine(address: &str) -> String {
+    match address.to_socket_addrs().ok().and_then(|resolved| resolved.map(|socket| socket.ip()).min()) {
+        Some(ip) if ip.is_loopback() => "localhost".to_owned(),
+        Some(ip) => ip.to_string(),
+        None => address.rsplit_once(':').map_or(address, |(host, _)| host).to_owned(),
+    }
+}
+
 /// Median time of small flushes on the disk of the data directory.
 fn flush_time(directory: &Path) -> io::Result<Duration> {
     let (clock, path) = (Clock::system(), directory.join(".doctor"));
@@ -209,4 +268,34 @@ pub fn report(examination: &Examination) -> String {
         writeln!(text, "{mark}  {what}: {found}").expect("text grows");
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::replication::entry::Member;
+
+    use super::*;
+    use crate::operator::admin::QuorumStatus;
+
+    fn check(hosts: &[&str], is_fine: bool) {
+        let voter = |(id, host)| {
+            let member = Member { id, name: format!("n{id}"), address: format!("{host}:{}", 5554 + id) };
+            MemberStatus::new(member, true, None, None)
+        };
+        let quorum = QuorumStatus { needed: hosts.len() / 2 + 1, ..QuorumStatus::default() };
+        let members = (1..).zip(hosts).map(voter).collect();
+        let found = redundancy(&Members { leader: None, members, removed: Vec::new(), quorum });
+        assert_eq!(found.is_ok(), is_fine, "{hosts:?}: {found:?}");
+    }
+
+    #[test]
+    fn voters_may_share_a_machine_only_if_its_failure_leaves_a_majority() {
+        let [a, b, c] = ["192.0.2.1", "192.0.2.2", "[2001:db8::3]"];
+        check(&[a, b, c], true);
+        check(&[a, b, a], false);
+        check(&["127.0.0.1", "127.0.0.2", c], false);
+        check(&[a, a, b, b, c], true);
+        check(&[a, a, b, a, c], false);
+        check(&[a, a, b, c], false);
+    }
 }

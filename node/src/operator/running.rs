@@ -11,7 +11,7 @@ use wire::replication::command::{AuthorityStage, Command, Outcome};
 
 use super::admin::{
     AccountDeleted, Administration, DISK_HANGS, FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode,
-    PasswordReset, Reloaded, Rotated, Status,
+    PasswordReset, Reloaded, Rotated, Status, WriteChecked,
 };
 use super::greeting::{Greeting, client_link};
 use super::metrics::{self, Measured};
@@ -163,6 +163,11 @@ impl Administration for RunningNode {
                 .collect(),
             quorum: self.consensus.leadership.quorum().into(),
         })
+    }
+
+    async fn check_write(&self) -> Result<WriteChecked, String> {
+        let behind = self.consensus.check_write().await?;
+        Ok(WriteChecked { behind: behind.iter().map(|id| format!("{id:016x}")).collect() })
     }
 
     async fn rotate_authority(&self, finish: bool, replaces: Option<String>) -> Result<Rotated, String> {

@@ -29,6 +29,11 @@ impl ReceivedHashes {
         self.lock().insert(from, places);
     }
 
+    /// Index of the last entry that `node` has reported as applied.
+    pub(super) fn applied_by(&self, node: u64) -> Option<u64> {
+        self.lock().get(&node)?.last().map(|&(index, _)| index)
+    }
+
     fn of(&self, keep: impl Fn(u64) -> bool) -> BTreeMap<u64, Vec<StateHash>> {
         let mut received = self.lock();
         received.retain(|&node, _| keep(node));

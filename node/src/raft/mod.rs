@@ -20,6 +20,7 @@
 //! * [`keys`], [`rotation`]: the nodes' keys, and replacement of the authority.
 //! * [`server`], [`incoming`]: answers to other nodes.
 //! * [`addresses`], [`clocks`], [`space`], [`whisper`]: reports between nodes that are not logged.
+//! * [`write_check`]: the test write of `node doctor`.
 
 mod addresses;
 mod admission;
@@ -56,6 +57,7 @@ mod tests;
 pub mod types;
 mod verdict;
 pub mod whisper;
+pub mod write_check;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -98,6 +100,7 @@ use crate::scale::scale;
 use crate::storage;
 use crate::storage::apply::ApplyThread;
 use crate::storage::disk_trouble::{Alarm, Damage};
+use crate::storage::hashes::Hashes;
 use crate::storage::log::{self, LogStore};
 use crate::storage::roster::Roster;
 use crate::storage::snapshot::{StateFiles, finish_received};
@@ -203,6 +206,8 @@ pub struct Consensus {
     remover: Remover,
     rotator: Rotator,
     own: watch::Sender<Member>,
+    hashes: Hashes,
+    received_hashes: ReceivedHashes,
 }
 
 impl std::fmt::Debug for Consensus {
@@ -422,8 +427,9 @@ impl Consensus {
         });
         alarm.guard("looking at the disk", space.clone().keep_looking(raft.clone(), leadership.clone()));
         let (compared, failed) = (leadership.clone(), alarm.clone());
+        let (ours, theirs) = (hashes.clone(), received_hashes.clone());
         tokio::spawn(async move {
-            comparison::keep_comparing(compared, hashes, received_hashes, &state_path, failed).await;
+            comparison::keep_comparing(compared, ours, theirs, &state_path, failed).await;
         });
         let whispers = Whispers::start(leadership.clone());
         Ok(Consensus {
@@ -441,6 +447,8 @@ impl Consensus {
             remover,
             rotator,
             own,
+            hashes,
+            received_hashes,
         })
     }
 
