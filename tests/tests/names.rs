@@ -92,6 +92,59 @@ fn a_name_is_one_persons_and_found_however_it_is_typed() {
 }
 
 #[test]
+fn a_name_that_is_taken_finds_its_owner_in_both_dialects() {
+    let cluster = Cluster::start(1);
+    let address = cluster.nodes[0].address();
+    let connect = || Client::connect(address, Codec::Json2).unwrap();
+    let mut bob = Client::logged_in(address, Codec::Samira2, "bob").unwrap();
+    let mut legacy = legacy_client::Client::connect(address, Codec::Json).unwrap();
+    legacy.login("bob").unwrap();
+    for (name, typed) in [("O’Brien", "O'Brien"), ("O’Malley", "o'malley"), ("сосо", "coco")] {
+        Client::logged_in(address, Codec::Samira2, name).unwrap();
+        assert_eq!(logged_in_as(&mut connect(), typed, &password(name)), name);
+        assert_eq!(refused(&mut connect(), signup(typed, &password(typed))).0, Code::NameTaken);
+        assert_eq!(found(&mut bob, typed), [name]);
+        let seq = bob.take_seq();
+        let sent = bob.ask(send_to(0, typed, seq), |reply| match reply {
+            Reply::Sent(sent) => Ok(sent.conversation),
+            other => bail!("{other:?}"),
+        });
+        assert_eq!([sent.unwrap(), bob.open(typed).unwrap()], [bob.open(name).unwrap(); 2]);
+        assert_eq!(legacy.start_chat("bob", typed).unwrap(), legacy.start_chat("bob", name).unwrap());
+        let mut other = legacy_client::Client::connect(address, Codec::Json).unwrap();
+        let refusal = other.login_with(typed, &password(name)).unwrap_err().to_string();
+        assert!(refusal.contains(&format!("spelled {name}")), "{refusal}");
+    }
+    // Look-alike spellings share one allowance of guesses, and using it up does not lock the owner out.
+    for typed in ["cосо", "сoсо", "соcо", "сосo", "coсо"] {
+        assert_eq!(refused(&mut connect(), login(typed, &password("wrong"))).0, Code::BadCredentials);
+    }
+    assert_eq!(refused(&mut connect(), login("соco", &password("сосо"))).0, Code::BadCredentials);
+    assert_eq!(logged_in_as(&mut connect(), "сосо", &password("сосо")), "сосо");
+}
+
+#[test]
+fn real_names_are_accepted() {
+    let cluster = Cluster::start(1);
+    let address = cluster.nodes[0].address();
+    let connect = || Client::connect(address, Codec::Json2).unwrap();
+    let names = ["Ian", "Lan", "\u{d05}\u{d35}\u{d28}\u{d4d}\u{200d}", "\u{9b0}\u{200d}\u{9cd}\u{9af}"];
+    let accounts: Vec<_> = names
+        .iter()
+        .map(|&username| {
+            let signup =
+                Signup { username, nickname: "Иван (IT)", password: &password(username), ..Signup::default() };
+            connect().ask(Request::Signup(signup), |reply| Ok(matches!(reply, Reply::Session(_)))).unwrap()
+        })
+        .collect();
+    assert_eq!(accounts, [true; 4]);
+    assert_eq!(logged_in_as(&mut connect(), "IAN", &password("Ian")), "Ian");
+    assert_eq!(logged_in_as(&mut connect(), "lan", &password("Lan")), "Lan");
+    let (_, why) = refused(&mut connect(), signup("Ann\u{200b}e", &password("Anne")));
+    assert!(why.ends_with("U+200B (zero width space) at position 4"), "{why}");
+}
+
+#[test]
 fn a_message_for_an_account_is_not_for_its_names_next_owner() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();

@@ -36,8 +36,11 @@ fn the_calls_of_the_original_keep_the_rule_too() {
         for name in ["bob", "alice"] {
             grpc::sign_up(&mut calls, name, password(name)).await;
         }
-        let control = "The message contains a control character; only line breaks and tabs are allowed.";
-        let table = [("a\r\nb", ""), ("a\rb", control), ("a\0", control), (" \n", "Missing required fields.")];
+        let control = |found| {
+            format!("The message contains a control character; only line breaks and tabs are allowed. It is {found}.")
+        };
+        let (cr, nul) = (control("U+000D (carriage return) at position 2"), control("U+0000 (null) at position 2"));
+        let table = [("a\r\nb", ""), ("a\rb", &*cr), ("a\0", &*nul), (" \n", "Missing required fields.")];
         for (content, expected) in table {
             let (chat_id, sender) = ("alice_bob".into(), "alice".into());
             let send = SendMessageRequest { chat_id, sender, content: content.into() };

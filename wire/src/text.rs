@@ -7,6 +7,7 @@
 use alloc::borrow::Cow;
 #[cfg(feature = "alloc")]
 use alloc::string::String;
+use core::fmt;
 #[cfg(feature = "alloc")]
 use core::fmt::Write;
 
@@ -22,8 +23,67 @@ pub enum TextError {
     #[error("a message has at most {MESSAGE_TEXT_BYTES_MAX} bytes")]
     TooLong,
     /// The text has a character of Unicode's category Cc (C0, delete, C1) that is neither line feed nor tab.
-    #[error("a message has no control characters but line feed and tab")]
-    Control,
+    #[error("a message has no control characters but line feed and tab; this one has {0}")]
+    Control(CharAt),
+}
+
+/// A character and its position in a text, for errors about characters that the user cannot see. It is displayed like
+/// `U+200D (zero width joiner) at position 4`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CharAt {
+    /// The offending character.
+    pub character: char,
+    /// Position in code points, counted from 1.
+    pub position: usize,
+}
+
+impl CharAt {
+    /// Finds the first character of `text` that satisfies `predicate`.
+    pub fn find(text: &str, predicate: impl Fn(char) -> bool) -> Option<Self> {
+        text.chars().zip(1..).find(|&(c, _)| predicate(c)).map(|(character, position)| Self { character, position })
+    }
+}
+
+impl fmt::Display for CharAt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "U+{:04X}", u32::from(self.character))?;
+        if let Some(name) = common_name(self.character) {
+            write!(f, " ({name})")?;
+        }
+        write!(f, " at position {}", self.position)
+    }
+}
+
+/// Names of the invisible characters that keyboards, terminals and web pages produce. The table of all Unicode names
+/// would add hundreds of kilobytes, so the others are identified by code point only.
+fn common_name(c: char) -> Option<&'static str> {
+    Some(match c {
+        '\0' => "null",
+        '\u{7}' => "bell",
+        '\u{8}' => "backspace",
+        '\t' => "tab",
+        '\n' => "line feed",
+        '\u{c}' => "form feed",
+        '\r' => "carriage return",
+        '\u{1b}' => "escape",
+        ' ' => "space",
+        '\u{7f}' => "delete",
+        '\u{a0}' => "no-break space",
+        '\u{ad}' => "soft hyphen",
+        '\u{200b}' => "zero width space",
+        '\u{200c}' => "zero width non-joiner",
+        '\u{200d}' => "zero width joiner",
+        '\u{200e}' => "left-to-right mark",
+        '\u{200f}' => "right-to-left mark",
+        '\u{2028}' => "line separator",
+        '\u{2029}' => "paragraph separator",
+        '\u{2060}' => "word joiner",
+        '\u{3000}' => "ideographic space",
+        '\u{feff}' => "byte order mark",
+        '\u{fe00}'..='\u{fe0f}' | '\u{e0100}'..='\u{e01ef}' => "variation selector",
+        c if is_direction(c) => "bidirectional control",
+        _ => return None,
+    })
 }
 
 /// Whether `c` is a control character that no text may hold. Line feed and tab are allowed; the rest of C0, delete and
@@ -70,8 +130,8 @@ pub fn json_for_terminal(json: &str) -> String {
 pub fn check(text: &str) -> Result<(), TextError> {
     if text.len() > MESSAGE_TEXT_BYTES_MAX {
         Err(TextError::TooLong)
-    } else if text.contains(is_control) {
-        Err(TextError::Control)
+    } else if let Some(found) = CharAt::find(text, is_control) {
+        Err(TextError::Control(found))
     } else if text.chars().all(char::is_whitespace) {
         Err(TextError::Blank)
     } else {
@@ -110,6 +170,7 @@ mod tests {
     fn texts_are_judged() {
         let full = "x".repeat(MESSAGE_TEXT_BYTES_MAX);
         let too_long = "x".repeat(MESSAGE_TEXT_BYTES_MAX + 1);
+        let control = |character, position| Err(TextError::Control(CharAt { character, position }));
         let table: &[(&str, Result<&str, TextError>)] = &[
             ("hello", Ok("hello")),
             ("a\n\tb\n", Ok("a\n\tb\n")),
@@ -120,14 +181,14 @@ mod tests {
             ("", Err(TextError::Blank)),
             (" \t\n\u{a0}\u{2003}\u{3000}", Err(TextError::Blank)),
             ("\r\n\r\n", Err(TextError::Blank)),
-            ("a\0b", Err(TextError::Control)),
-            ("a\x1b[31m", Err(TextError::Control)),
-            ("a\x7f", Err(TextError::Control)),
-            ("a\u{85}b", Err(TextError::Control)),
-            ("a\u{9b}31m", Err(TextError::Control)),
-            ("a\rb", Err(TextError::Control)),
-            ("a\r\r\nb", Err(TextError::Control)),
-            ("a\n\r", Err(TextError::Control)),
+            ("a\0b", control('\0', 2)),
+            ("a\x1b[31m", control('\x1b', 2)),
+            ("a\x7f", control('\x7f', 2)),
+            ("a\u{85}b", control('\u{85}', 2)),
+            ("a\u{9b}31m", control('\u{9b}', 2)),
+            ("a\rb", control('\r', 2)),
+            ("a\r\r\nb", control('\r', 2)),
+            ("a\n\r", control('\r', 3)),
         ];
         for (text, expected) in table {
             assert_eq!(accept(text, &mut String::new()), *expected, "{text:?}");
@@ -139,7 +200,7 @@ mod tests {
         for c in (0..=0xff).filter_map(char::from_u32) {
             let text = std::format!("a{c}b");
             let refused = matches!(u32::from(c), 0..=8 | 11..=31 | 127..=159);
-            assert_eq!(check(&text) == Err(TextError::Control), refused, "{text:?}");
+            assert_eq!(matches!(check(&text), Err(TextError::Control(_))), refused, "{text:?}");
         }
     }
 }

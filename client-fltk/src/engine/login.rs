@@ -2,7 +2,7 @@
 //!
 //! The device's id and token are in the store's [`Identity`], because a token must never be lost.
 
-use wire::names::found_by;
+use wire::names::collide;
 use wire::session::client::Credentials;
 use wire::v2::reply::Session;
 use wire::v2::{Code, request};
@@ -157,7 +157,7 @@ impl Login {
 
 /// Whether `username` may find the account `own`. Only the node knows for certain.
 pub(super) fn may_be_own(own: Option<&Account>, username: &str) -> bool {
-    own.is_some_and(|account| found_by(&account.username) == found_by(username))
+    own.is_some_and(|account| collide(username, &account.username))
 }
 
 /// Reason why no other account can log in here; `None` if nothing is held. Held messages are deleted only when their

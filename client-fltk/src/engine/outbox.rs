@@ -144,7 +144,7 @@ impl Outbox {
                     let length = text.len();
                     not_now(&format!("the message is too long: {length} bytes, at most {MESSAGE_TEXT_BYTES_MAX}"))
                 }
-                Err(error @ TextError::Control) => not_now(&error.to_string()),
+                Err(error @ TextError::Control(_)) => not_now(&error.to_string()),
             },
             Write::Delete { numbers, .. } if numbers.is_empty() => not_now("no message is named"),
             Write::Delete { numbers, .. } if numbers.len() > ITEMS_PER_REQUEST_MAX => {

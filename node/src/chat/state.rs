@@ -182,6 +182,20 @@ pub trait Lookup {
     /// Id of the live account with this folded name; `None` if there are several.
     fn user_folded(&self, fold: &str) -> Result<Option<u64>, Self::Error>;
 
+    /// Ids of the accounts whose names collide with `name` (see [`wire::names::collide`]), given its fold and skeleton
+    /// keys, in ascending order. Accounts deleted after `since_ms` count too; `u64::MAX` selects live ones only.
+    fn users_colliding(&self, name: &str, keys: (&str, &str), since_ms: u64) -> Result<Vec<u64>, Self::Error>;
+
+    /// Id of the live account with exactly this name, or else of the only one with its fold key, or else of the only one
+    /// whose name collides with it.
+    fn user_typed(&self, name: &str, keys: (&str, &str)) -> Result<Option<u64>, Self::Error> {
+        if let Some(id) = self.user_named(name)?.map_or_else(|| self.user_folded(keys.0), |id| Ok(Some(id)))? {
+            return Ok(Some(id));
+        }
+        let colliding = self.users_colliding(name, keys, u64::MAX)?;
+        Ok(colliding.first().copied().filter(|_| colliding.len() == 1))
+    }
+
     /// The conversation with this id.
     fn conversation(&self, id: u64) -> Result<Option<Rc<Conversation>>, Self::Error>;
 

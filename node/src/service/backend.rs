@@ -9,6 +9,7 @@ use wire::session::server::Identity;
 
 use super::allowances::{Allowances, Greedy};
 use super::guesses::{AccountHash, Giver, Guess, Guesses};
+use super::look_alikes::LookAlikeLogins;
 use super::passwords::{PasswordError, Passwords};
 use crate::bridge::{Answers, Origin};
 use crate::chat::state::Lookup;
@@ -84,6 +85,7 @@ pub(crate) struct Backend<C> {
     /// Memory that is reserved for the answer before a read begins.
     pub(super) answers: Answers,
     pub(super) guesses: Guesses,
+    pub(super) look_alikes: LookAlikeLogins,
     pub(super) allowances: Allowances,
     pub(super) quota: Quota,
     /// Network and connection of the request; [`Origin::NODE`] for work of the node itself.
@@ -127,6 +129,7 @@ impl<C: Cluster> Backend<C> {
             queries: self.queries.asked_by(origin.network, origin.connection.number()),
             passwords: self.passwords.asked_from(origin),
             guesses: self.guesses.clone(),
+            look_alikes: self.look_alikes.clone(),
             answers: self.answers.clone(),
             allowances: self.allowances.clone(),
             quota: self.quota.clone(),

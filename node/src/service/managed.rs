@@ -69,7 +69,13 @@ impl<C: Cluster> Backend<C> {
         }
         let wanted = name.to_owned();
         let found = self.queries.run(move |reader| reader.found(&wanted)).await.map_err(|error| error.to_string())?;
-        found.ok_or_else(|| format!("nobody has the user name {name}; a nickname is not enough"))
+        match found {
+            // These commands cannot be undone, so a look-alike is only suggested.
+            Some((_, exact)) if wire::names::found_by(&exact) != wire::names::found_by(name) => {
+                Err(format!("nobody has the user name {name}; if you mean {exact}, use that spelling"))
+            }
+            found => found.ok_or_else(|| format!("nobody has the user name {name}; a nickname is not enough")),
+        }
     }
 
     async fn manage(&self, command: &Command<'_>) -> Result<(), String> {

@@ -31,6 +31,7 @@ pub(crate) mod bearer;
 mod entitled;
 mod guesses;
 pub(crate) mod legacy;
+mod look_alikes;
 mod managed;
 mod named;
 mod passwords;
@@ -130,6 +131,7 @@ pub struct Inputs {
 pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
     let leadership = parts.consensus.leadership.clone();
     let backend = Backend {
+        look_alikes: look_alikes::LookAlikeLogins::default(),
         clock: parts.clock,
         entropy: parts.entropy,
         cluster: RealCluster { consensus: parts.consensus, pin: parts.pin },

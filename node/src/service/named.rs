@@ -3,13 +3,24 @@
 //! While a voter runs a release without these keys, writes go out without them. An account that was created so is found
 //! only by its exact name.
 
-use wire::names::{Keys, found_by, search_key};
-use wire::replication::command::{Addressee, Command, NameKeys, Outcome, RULE_LEVEL_KEYED};
+use wire::names::{Keys, found_by, looks_like, search_key};
+use wire::replication::command::{Addressee, Command, NameKeys, Outcome, RULE_LEVEL_COLLISIONS, RULE_LEVEL_KEYED};
 
 use super::backend::{Backend, Cluster};
 use crate::raft::propose::ProposeError;
+use crate::storage::query::{Account, QueryError};
 
 impl<C: Cluster> Backend<C> {
+    /// Finds the account whose password a login as `typed` is checked against. Beyond its rate limit a
+    /// look-alike spelling is treated as an unknown name; the exact one keeps working.
+    pub(super) async fn account_for_login(&self, typed: &str) -> Result<Option<Account>, QueryError> {
+        let wanted = typed.to_owned();
+        let account = self.queries.run(move |reader| reader.account_found(&wanted)).await?;
+        Ok(account.filter(|account| {
+            found_by(&account.name) == found_by(typed) || self.look_alikes.admit(account.id, self.clock.monotonic())
+        }))
+    }
+
     /// Creates an account. The caller has already checked that the name is allowed.
     pub(super) async fn register(
         &self,
@@ -35,13 +46,16 @@ pub(super) fn encoded(command: &Command<'_>, rules: u16) -> Result<Vec<u8>, Prop
     if command.rule_level() > rules {
         return Err(ProposeError::not_known_by_all());
     }
-    let key = match *command {
-        Command::SendTo { username, .. } => found_by(username),
-        Command::SetNickname { nickname, .. } => search_key(nickname),
-        _ => String::new(),
+    let (key, skeleton) = match *command {
+        Command::SendTo { username, .. } => (found_by(username), looks_like(username)),
+        Command::SetNickname { nickname, .. } => (search_key(nickname), String::new()),
+        _ => Default::default(),
     };
     let keyed = match *command {
         _ if rules < RULE_LEVEL_KEYED => None,
+        Command::SendTo { user, username: name, text } if rules >= RULE_LEVEL_COLLISIONS => {
+            Some(Command::SendToAccount { user, to: Addressee::Typed { name, fold: &key, skeleton: &skeleton }, text })
+        }
         Command::SendTo { user, username: name, text } => {
             Some(Command::SendToAccount { user, to: Addressee::Named { name, fold: &key }, text })
         }

@@ -175,7 +175,7 @@ impl StateReader {
         )?)
     }
 
-    /// The live account with this name, or else the only one with this folded name.
+    /// The live account that a typed name finds; see [`StateReader::found`].
     pub fn account_found(&self, name: &str) -> Result<Option<Account>, QueryError> {
         match self.found(name)? {
             Some((_, name)) => self.account(&name),
@@ -301,6 +301,10 @@ impl Lookup for StateReader {
 
     fn user_folded(&self, fold: &str) -> Result<Option<u64>, QueryError> {
         Ok(rows::user_folded(&self.connection, fold)?)
+    }
+
+    fn users_colliding(&self, name: &str, keys: (&str, &str), since_ms: u64) -> Result<Vec<u64>, QueryError> {
+        Ok(super::name_keys::colliding(&self.connection, name, keys, since_ms)?)
     }
 
     fn conversation(&self, id: u64) -> Result<Option<Rc<Conversation>>, QueryError> {

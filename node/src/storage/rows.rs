@@ -89,14 +89,6 @@ pub(super) fn user_folded(connection: &Connection, fold: &str) -> rusqlite::Resu
     }
 }
 
-/// Id of the live account with this name, or else of the only one with this folded name.
-pub(super) fn user_found(connection: &Connection, name: &str) -> rusqlite::Result<Option<u64>> {
-    match user_named(connection, name)? {
-        Some(user) => Ok(Some(user)),
-        None => user_folded(connection, &wire::names::found_by(name)),
-    }
-}
-
 /// A conversation and the number of its last message.
 pub(super) fn conversation(connection: &Connection, id: u64) -> rusqlite::Result<Option<(Conversation, u64)>> {
     let found = connection.find_one(

@@ -240,6 +240,10 @@ impl Lookup for Tx<'_> {
         rows::user_folded(self.connection, fold)
     }
 
+    fn users_colliding(&self, name: &str, keys: (&str, &str), since_ms: u64) -> rusqlite::Result<Vec<u64>> {
+        name_keys::colliding(self.connection, name, keys, since_ms)
+    }
+
     fn conversation(&self, id: u64) -> rusqlite::Result<Option<Rc<Conversation>>> {
         self.with_conversation(id, |found| Rc::clone(&found.rules))
     }

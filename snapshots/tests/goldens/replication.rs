@@ -100,6 +100,14 @@ fn commands() {
             "command_send_to_named",
             Command::SendToAccount { user: 1, to: Addressee::Named { name: "Bob", fold: "bob" }, text: "hello" },
         ),
+        (
+            "command_send_to_typed",
+            Command::SendToAccount {
+                user: 1,
+                to: Addressee::Typed { name: "Tom", fold: "tom", skeleton: "torn" },
+                text: "hello",
+            },
+        ),
     ] {
         golden(name, &command, &mut Vec::new());
     }

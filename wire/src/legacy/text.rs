@@ -180,6 +180,15 @@ pub struct NameRefused<R> {
     pub reason: R,
 }
 
+/// Answers a `login` with the right password and another spelling of the user name. The original system does not have
+/// this sentence.
+#[derive(Debug, Clone, Copy, thiserror::Error)]
+#[error("Your user name is spelled {0}. Please log in with exactly this spelling.")]
+pub struct ExactSpelling<'a>(
+    /// User name of the account.
+    pub &'a str,
+);
+
 /// Answers a `login` after too many wrong passwords, without checking this one. The original system does not have this
 /// sentence.
 #[derive(Debug, Clone, Copy, thiserror::Error)]

@@ -1,11 +1,13 @@
 //! Rules for each character of a name, which depend on its neighbours.
 
+use unicode_joining_type::{JoiningType, get_joining_type};
 use unicode_normalization::char::canonical_combining_class;
 use unicode_properties::{GeneralCategory, GeneralCategoryGroup, UnicodeEmoji, UnicodeGeneralCategory};
 use unicode_script::{Script, UnicodeScript};
 
 use super::NameError;
 use crate::limits::NAME_MARKS_IN_A_ROW_MAX;
+use crate::text::CharAt;
 
 const ZWNJ: char = '\u{200c}';
 const ZWJ: char = '\u{200d}';
@@ -16,47 +18,35 @@ const KEYCAP: char = '\u{20e3}';
 /// shape.
 pub(super) const VIRAMA: u8 = 9;
 
-/// Scripts whose letters join. A non-joiner between two of them is visible.
-const JOINING: &[Script] = &[
-    Script::Arabic,
-    Script::Syriac,
-    Script::Mandaic,
-    Script::Mongolian,
-    Script::Nko,
-    Script::Phags_Pa,
-    Script::Adlam,
-    Script::Hanifi_Rohingya,
-];
-
 /// Checks every character of a name beside its neighbours, and returns the first fault.
 pub(super) fn check_each(name: &str) -> Result<(), NameError> {
-    let (mut before, mut marks) = (None, 0);
-    for (at, c) in name.char_indices() {
-        let after = name[at + c.len_utf8()..].chars().next();
-        check_one(before, c, after)?;
-        marks = if is_mark(c) { marks + 1 } else { 0 };
-        match before {
-            None if marks > 0 => return Err(NameError::Mark),
-            _ if marks > NAME_MARKS_IN_A_ROW_MAX => return Err(NameError::ManyMarks),
-            _ => before = Some(c),
+    let mut marks = 0;
+    for ((at, character), position) in name.char_indices().zip(1..) {
+        check_one(&name[..at], CharAt { character, position }, &name[at + character.len_utf8()..])?;
+        marks = if is_mark(character) { marks + 1 } else { 0 };
+        if at == 0 && marks > 0 {
+            return Err(NameError::Mark);
+        }
+        if marks > NAME_MARKS_IN_A_ROW_MAX {
+            return Err(NameError::ManyMarks);
         }
     }
     Ok(())
 }
 
-fn check_one(before: Option<char>, c: char, after: Option<char>) -> Result<(), NameError> {
+fn check_one(head: &str, found: CharAt, tail: &str) -> Result<(), NameError> {
+    let c = found.character;
     if is_ignorable(c) {
-        let needed = before.is_some_and(|before| is_needed(before, c, after));
-        return if needed { Ok(()) } else { Err(NameError::Control) };
+        return if is_needed(head, c, tail) { Ok(()) } else { Err(NameError::Control(found)) };
     }
     match c.general_category() {
-        GeneralCategory::PrivateUse | GeneralCategory::Unassigned => Err(NameError::Meaningless),
+        GeneralCategory::PrivateUse | GeneralCategory::Unassigned => Err(NameError::Meaningless(found)),
         GeneralCategory::Control
         | GeneralCategory::Format
         | GeneralCategory::Surrogate
         | GeneralCategory::LineSeparator
-        | GeneralCategory::ParagraphSeparator => Err(NameError::Control),
-        _ if is_blank(c) => Err(NameError::Control),
+        | GeneralCategory::ParagraphSeparator => Err(NameError::Control(found)),
+        _ if is_blank(c) => Err(NameError::Control(found)),
         _ => Ok(()),
     }
 }
@@ -67,12 +57,21 @@ fn is_mark(c: char) -> bool {
     mark && !is_ignorable(c)
 }
 
-/// Whether an invisible character changes what its neighbours look like, so that a script or an emoji needs it.
-fn is_needed(before: char, c: char, after: Option<char>) -> bool {
+/// Whether the invisible character between `head` and `tail` changes what they look like, so that a script or an emoji
+/// needs it.
+fn is_needed(head: &str, c: char, tail: &str) -> bool {
+    let (Some(before), after) = (head.chars().next_back(), tail.chars().next()) else { return false };
+    let is_virama = |c: char| canonical_combining_class(c) == VIRAMA;
     let is_letter = |c: char| c.general_category_group() == GeneralCategoryGroup::Letter;
     match c {
-        ZWNJ | ZWJ if canonical_combining_class(before) == VIRAMA => after.is_some_and(is_letter),
-        ZWNJ => after.is_some_and(|after| is_letter(after) && joins(before) && joins(after)),
+        // RFC 5892, A.1 and A.2. Nothing has to follow: Malayalam words end with such a sequence.
+        ZWNJ | ZWJ if is_virama(before) => true,
+        ZWNJ => breaks_cursive_connection(head, tail),
+        // Missing from RFC 5892, but prescribed by chapters 12 and 13 of the Unicode Standard: Bengali ra with
+        // ya-phalaa, Kannada ra without repha, and the touching letters of Sinhala.
+        ZWJ if after.is_some_and(is_virama) => {
+            is_letter(before) && after.is_some_and(|it| it.script() == before.script())
+        }
         ZWJ => is_pictograph_end(before) && after.is_some_and(is_pictograph),
         EMOJI_FORM => is_pictograph(before) || (matches!(before, '0'..='9' | '#' | '*') && after == Some(KEYCAP)),
         // Variants of one ideograph, which some people have in their names.
@@ -82,8 +81,13 @@ fn is_needed(before: char, c: char, after: Option<char>) -> bool {
     }
 }
 
-fn joins(c: char) -> bool {
-    JOINING.contains(&c.script())
+/// Whether the letters on both sides would join without a non-joiner between them (RFC 5892, A.1).
+fn breaks_cursive_connection(head: &str, tail: &str) -> bool {
+    let is_opaque = |joining: &JoiningType| *joining != JoiningType::Transparent;
+    let before = head.chars().rev().map(get_joining_type).find(is_opaque);
+    let after = tail.chars().map(get_joining_type).find(is_opaque);
+    matches!(before, Some(JoiningType::LeftJoining | JoiningType::DualJoining))
+        && matches!(after, Some(JoiningType::RightJoining | JoiningType::DualJoining))
 }
 
 /// Whether a character is a picture that can be joined with others.

@@ -38,7 +38,6 @@ pub fn found_by(name: &str) -> String {
 
 /// Key of a name's looks. Names that the eye cannot tell apart have the same one. It is the skeleton of Technical
 /// Standard #39, with its case folded afterwards. A capital `I` looks like a small `l`, but a folded one does not.
-/// #39, with its case folded afterwards. A capital `I` looks like a small `l`, but a folded one does not.
 #[must_use]
 pub fn looks_like(name: &str) -> String {
     let skeleton = unicode_security::skeleton(name).default_case_fold().nfkc();

@@ -8,11 +8,15 @@
 //! and the log carries them. The state compares the stored keys
 //! (`docs/adr/0023-a-name-carries-its-keys-through-the-log.md`).
 //!
+//! Two names *collide* if they cannot both be user names (see [`collide`]). A typed name finds the account with which
+//! it collides, so a name that is refused as taken always leads to its owner.
+//!
 //! Sources: Unicode Standard Annex #15 (normal forms), chapter 3.13 (case folding), Unicode Technical Standard #39
-//! (scripts, similar looks), Annex #31 section 2.3 (joiners). `docs/client.md` has a table of accepted and refused
+//! (scripts, similar looks), RFC 5892 appendix A (joiners). `docs/client.md` has a table of accepted and refused
 //! names, which a test checks.
 
 mod chars;
+mod collision;
 mod fold;
 mod pattern;
 #[cfg(test)]
@@ -21,10 +25,13 @@ mod tests;
 use alloc::string::String;
 
 use unicode_normalization::UnicodeNormalization;
+use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 use unicode_script::Script;
 use unicode_security::mixed_script::AugmentedScriptSet;
 
 use crate::limits::{NAME_CHARS_MAX, NAME_MARKS_IN_A_ROW_MAX};
+use crate::text::CharAt;
+pub use collision::{collide, differ_by_capital_i_and_l, punctuation_variants};
 pub use fold::{Keys, found_by, looks_like, search_key};
 pub use pattern::Pattern;
 
@@ -38,15 +45,15 @@ pub enum NameError {
     #[error("is longer than {NAME_CHARS_MAX} characters")]
     TooLong,
     /// The name has white space at one of its ends.
-    #[error("begins or ends with white space")]
-    EdgeSpace,
+    #[error("begins or ends with white space: {0}")]
+    EdgeSpace(CharAt),
     /// The name has a control character, or an invisible one that its neighbours do not need.
-    #[error("contains a control or invisible character")]
-    Control,
+    #[error("contains a control or invisible character: {0}")]
+    Control(CharAt),
     /// The name has a character that Unicode has not defined, or one of a private area. Each reader sees something
     /// else.
-    #[error("contains a character that has no meaning in Unicode")]
-    Meaningless,
+    #[error("contains a character that has no meaning in Unicode: {0}")]
+    Meaningless(CharAt),
     /// The name is not in Unicode's normal form C, so that another name could look the same.
     #[error("is not in Unicode normal form C")]
     NotNormal,
@@ -64,18 +71,38 @@ pub enum NameError {
     MixedScripts,
 }
 
-/// Checks a new user name or nickname.
+/// Checks a new user name.
 ///
 /// # Errors
 /// Returns the first fault of the name.
 pub fn check(name: &str) -> Result<(), NameError> {
+    check_characters(name)?;
+    if is_one_script(name) { Ok(()) } else { Err(NameError::MixedScripts) }
+}
+
+/// Checks a new nickname. The rules are those of [`check`], except that each word may have its own script, as in
+/// `Иван (IT)`. A nickname identifies nobody: clients add the user name to one that looks like somebody else's.
+///
+/// # Errors
+/// Returns the first fault of the name.
+pub fn check_nickname(name: &str) -> Result<(), NameError> {
+    check_characters(name)?;
+    let separates = |c: char| {
+        matches!(c.general_category_group(), GeneralCategoryGroup::Separator | GeneralCategoryGroup::Punctuation)
+    };
+    if name.split(separates).all(is_one_script) { Ok(()) } else { Err(NameError::MixedScripts) }
+}
+
+fn check_characters(name: &str) -> Result<(), NameError> {
     let Some(first) = name.chars().next() else { return Err(NameError::Empty) };
     // The number of bytes is compared first, because counting the characters of half a megabyte takes long.
     if name.len() > NAME_CHARS_MAX * 4 || name.chars().count() > NAME_CHARS_MAX {
         return Err(NameError::TooLong);
     }
-    if name.starts_with(char::is_whitespace) || name.ends_with(char::is_whitespace) {
-        return Err(NameError::EdgeSpace);
+    for (character, position) in [(first, 1), (name.chars().next_back().unwrap_or(first), name.chars().count())] {
+        if character.is_whitespace() {
+            return Err(NameError::EdgeSpace(CharAt { character, position }));
+        }
     }
     chars::check_each(name)?;
     if !is_nfc(name) {
@@ -85,7 +112,7 @@ pub fn check(name: &str) -> Result<(), NameError> {
     if core::iter::once(first).nfkc().next().is_some_and(|first| matches!(first, '#' | '@')) {
         return Err(NameError::Sign);
     }
-    if is_one_script(name) { Ok(()) } else { Err(NameError::MixedScripts) }
+    Ok(())
 }
 
 /// Converts a text to Unicode's normal form C, which is the same for equal-looking input of different keyboards. Names

@@ -3,17 +3,20 @@
 //! `*` stands for any text, and `?` for one character. A pattern with a wildcard describes the whole name; without one
 //! it is a piece of the name. All other characters stand for themselves, `%` and `_` included. Case, accents and
 //! compatibility forms make no difference in any script, because the pattern is compared with the [`search_key`] of a
-//! name.
+//! name. Neither does the kind of apostrophe or hyphen. A pattern also matches a name with which it collides.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::str::Chars;
 
+use super::collision::{collide, plain_punctuation};
 use super::fold::unaccented;
 use super::search_key;
 
 /// A parsed search pattern.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pattern {
+    text: String,
     parts: Vec<Part>,
 }
 
@@ -36,7 +39,7 @@ impl Pattern {
             let key = search_key(text);
             let piece = key.chars().map(Part::Char);
             let parts = core::iter::once(Part::Any).chain(piece).chain([Part::Any]).collect();
-            return Pattern { parts };
+            return Pattern { text: text.into(), parts };
         }
         let mut parts = Vec::new();
         // Only a typed `*` or `?` is a wildcard. A character that folds to one is not.
@@ -58,18 +61,24 @@ impl Pattern {
         if parts.first() == space {
             parts.remove(0);
         }
-        Pattern { parts }
+        Pattern { text: text.into(), parts }
+    }
+
+    /// The pattern as it was typed.
+    #[must_use]
+    pub fn text(&self) -> &str {
+        &self.text
     }
 
     /// Whether the pattern matches `name`.
     #[must_use]
     pub fn matches(&self, name: &str) -> bool {
-        self.matches_key(&search_key(name))
+        self.matches_key(&search_key(name)) || collide(&self.text, name)
     }
 
     /// Whether the pattern matches the name with this [`search_key`]. The number of steps is at most the length of the
     /// pattern times that of the key. After a mismatch only the last `*` takes more text, because each earlier one has
-    /// taken the shortest text that works.
+    /// taken the shortest text that works. Collisions are left to the caller, which has an index for them.
     #[must_use]
     pub fn matches_key(&self, key: &str) -> bool {
         let mut at = 0;
@@ -85,7 +94,9 @@ impl Pattern {
             let fits = match (self.parts.get(at), rest.next()) {
                 (None, None) => return true,
                 (Some(Part::One), Some(_)) => true,
-                (Some(Part::Char(wanted)), Some(c)) => *wanted == c,
+                (Some(Part::Char(wanted)), Some(c)) => {
+                    *wanted == c || plain_punctuation(*wanted) == plain_punctuation(c)
+                }
                 _ => false,
             };
             if fits {
@@ -170,6 +181,11 @@ mod tests {
             ("？", "what?", true),
             ("？", "what", false),
             ("é?", "Éa", true),
+            ("o'mal", "O’Malley", true),
+            ("*’b*", "O'Brien", true),
+            ("n-l", "Jean\u{2011}Luc", true),
+            ("coco", "сосо", true),
+            ("Lan", "Ian", false),
         ];
         for (pattern, name, expected) in table {
             assert_eq!(Pattern::parse(pattern).matches(name), expected, "{pattern:?} on {name:?}");

@@ -38,10 +38,9 @@ fn verdict(name: &str, beside: &str) -> (&'static str, String) {
     if let Err(error) = check(name) {
         return ("refused", error.to_string());
     }
-    let (new, old) = (Keys::of(name), Keys::of(beside));
-    let why = if new.fold == old.fold {
+    let why = if found_by(name) == found_by(beside) {
         "is found by the same key"
-    } else if new.skeleton == old.skeleton {
+    } else if collide(name, beside) {
         "looks the same"
     } else {
         return ("taken", String::new());
@@ -55,11 +54,35 @@ fn the_table_of_names_holds() {
     assert!(rows.len() >= 60, "{} rows", rows.len());
     let wrong = rows.iter().filter_map(|[name, beside, is, why]| {
         let (expected, reason) = verdict(name, beside);
-        let holds = expected == is && (expected == "taken" || reason == *why);
+        let holds = expected == is && (expected == "taken" || reason.starts_with(why.as_str()));
         (!holds).then(|| std::format!("{name:?} beside {beside:?}: {is}, {why}; it is {expected}, {reason}"))
     });
     let wrong: Vec<_> = wrong.collect();
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn errors_name_the_invisible_character_and_its_position() {
+    for (name, expected) in [
+        ("Zoë\u{200d}x", ": U+200D (zero width joiner) at position 4"),
+        ("\u{feff}Ann", ": U+FEFF (byte order mark) at position 1"),
+        ("Ann\u{a0}", ": U+00A0 (no-break space) at position 4"),
+        ("A\u{e0041}nn", ": U+E0041 at position 2"),
+        ("An\u{e000}", ": U+E000 at position 3"),
+    ] {
+        let error = check(name).unwrap_err().to_string();
+        assert!(error.ends_with(expected), "{error}");
+    }
+}
+
+#[test]
+fn each_word_of_a_nickname_has_one_script() {
+    for name in ["Иван (IT)", "Иван(IT)", "Ali محمد", "Ελένη/HR"] {
+        assert_eq!((check_nickname(name), check(name)), (Ok(()), Err(NameError::MixedScripts)), "{name}");
+    }
+    for name in ["P\u{430}ul", "Ann P\u{430}ul", "R2\u{414}2"] {
+        assert_eq!(check_nickname(name), Err(NameError::MixedScripts), "{name}");
+    }
 }
 
 #[test]

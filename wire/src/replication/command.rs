@@ -28,7 +28,12 @@ use serde::{Deserialize, Serialize};
 /// * Level 10 deletes messages for their age ([`Command::DeleteOld`]).
 /// * Level 11 lets [`Command::BindAddress`] take a right back.
 /// * Level 12 refuses another write under a number that its device has used ([`Refusal::NumberTaken`]).
-pub const RULE_LEVEL: u16 = 12;
+/// * Level 13 finds an account by any name that collides with its own ([`Addressee::Typed`]), and changes which names
+///   collide.
+pub const RULE_LEVEL: u16 = 13;
+
+/// First rule level at which a name finds the account with which it collides.
+pub const RULE_LEVEL_COLLISIONS: u16 = 13;
 
 /// First rule level at which a repeated write of a device is compared with the one that was applied.
 pub const RULE_LEVEL_COMPARES: u16 = 12;
@@ -439,6 +444,15 @@ pub enum Addressee<'a> {
         /// Key that finds the name.
         fold: &'a str,
     },
+    /// As [`Addressee::Named`], or else the only account whose name collides with this one.
+    Typed {
+        /// User name as it was typed.
+        name: &'a str,
+        /// Key that finds the name.
+        fold: &'a str,
+        /// Key of the name's looks.
+        skeleton: &'a str,
+    },
 }
 
 /// Marks of a user in one conversation.
@@ -467,6 +481,7 @@ impl Command<'_> {
             | Command::ConsumeJoinCode { .. } => 1,
             Command::RemoveNode { .. } => 2,
             Command::BindAddress { .. } => 4,
+            Command::SendToAccount { to: Addressee::Typed { .. }, .. } => RULE_LEVEL_COLLISIONS,
             Command::Register { .. }
             | Command::SetNicknameKeyed { .. }
             | Command::SendToAccount { .. }

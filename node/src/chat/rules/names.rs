@@ -5,7 +5,7 @@
 use std::rc::Rc;
 
 use wire::limits::{NAME_KEY_BYTES_MAX, NAME_REST_MS};
-use wire::replication::command::{Addressee, NameKeys, Outcome, Refusal};
+use wire::replication::command::{Addressee, NameKeys, Outcome, RULE_LEVEL_COLLISIONS, Refusal};
 
 use super::{Context, No, Ruling, bounded, set_nickname as set_plain_nickname, signup};
 use crate::chat::state::{Change, Lookup, Rows, State, User};
@@ -22,7 +22,13 @@ pub(super) fn register<S: State>(
         return Err(No::Refused(Refusal::Malformed));
     }
     // A name must rest after it has lost its owner. Otherwise messages for that person would reach somebody else.
-    if state.is_name_held(fold, skeleton, at.time_ms.saturating_sub(NAME_REST_MS))? {
+    let since_ms = at.time_ms.saturating_sub(NAME_REST_MS);
+    let is_taken = if at.rule_level >= RULE_LEVEL_COLLISIONS {
+        !state.users_colliding(name, (fold, skeleton), since_ms)?.is_empty()
+    } else {
+        state.is_name_held(fold, skeleton, since_ms)?
+    };
+    if is_taken {
         return Err(No::Refused(Refusal::NameTaken));
     }
     let made = signup(state, at, name, nickname, password_hash)?;
@@ -47,6 +53,7 @@ pub(super) fn account_of<S: State>(state: &S, to: Addressee<'_>) -> Result<(u64,
     let found = match to {
         Addressee::Account(id) => Some(id),
         Addressee::Named { name, fold } => owner_of(&**state, name, fold)?,
+        Addressee::Typed { name, fold, skeleton } => state.user_typed(name, (fold, skeleton))?,
     };
     let account = match found {
         Some(id) => state.user(id)?.map(|account| (id, account)),
@@ -55,7 +62,9 @@ pub(super) fn account_of<S: State>(state: &S, to: Addressee<'_>) -> Result<(u64,
     match (account, to) {
         (Some((id, account)), _) if account.live => Ok((id, account)),
         (Some((_, gone)), _) => Err(No::Refused(Refusal::PeerGone { name: gone.name.clone() })),
-        (None, Addressee::Named { name, .. }) => Err(No::Refused(Refusal::PeerGone { name: bounded(name)? })),
+        (None, Addressee::Named { name, .. } | Addressee::Typed { name, .. }) => {
+            Err(No::Refused(Refusal::PeerGone { name: bounded(name)? }))
+        }
         // The refusal for a missing account would mean the sender's own, and log the sender's device out.
         (None, Addressee::Account(_)) => Err(No::Refused(Refusal::Malformed)),
     }

@@ -32,6 +32,16 @@ fn goes_elsewhere<R: Rows>(rows: &R, send: &Command<'_>, conversation: u64) -> R
         // The name of a deleted account is nobody's, and later somebody else's.
         _ if has_lost_a_member(rows, conversation)? => return Ok(false),
         Command::SendToAccount { user, to: Addressee::Named { name, fold }, .. } => (user, owner_of(rows, name, fold)?),
+        Command::SendToAccount { user, to: Addressee::Typed { name, fold, skeleton }, .. } => {
+            // A better match may have signed up since the first attempt, so every candidate counts.
+            let colliding = rows.users_colliding(name, (fold, skeleton), u64::MAX)?;
+            for other in colliding.into_iter().chain(rows.user_named(name)?) {
+                if rows.direct(user, other)? == Some(conversation) {
+                    return Ok(false);
+                }
+            }
+            return Ok(true);
+        }
         // A name without its key may be another spelling of the first one.
         _ => return Ok(false),
     };

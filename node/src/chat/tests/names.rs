@@ -1,8 +1,10 @@
 //! Names with keys, as nodes propose them.
 
 use wire::limits::{NAME_KEY_BYTES_MAX, NAME_REST_MS};
-use wire::names::{Keys, found_by, search_key};
-use wire::replication::command::{Addressee, Command, NameKeys, Outcome, RULE_LEVEL_KEYED, Refusal, Writer};
+use wire::names::{Keys, collide, found_by, search_key};
+use wire::replication::command::{
+    Addressee, Command, NameKeys, Outcome, RULE_LEVEL_COLLISIONS, RULE_LEVEL_KEYED, Refusal, Writer,
+};
 use wire::replication::entry::Payload;
 
 use super::{Machine, encode_run};
@@ -82,6 +84,54 @@ fn somebody_is_found_to_the_letter_or_by_a_key_that_is_theirs_alone() {
     assert!(matches!(to("BOB"), Outcome::Sent { conversation: 1, .. }));
     assert!(matches!(to("Bob"), Outcome::Sent { conversation: 1, .. }));
     assert_eq!(to("bo"), Outcome::Refused(Refusal::PeerGone { name: "bo".into() }));
+}
+
+#[test]
+fn a_name_is_taken_exactly_if_it_finds_the_owner() {
+    let names = [
+        "O’Malley",
+        "o'malley",
+        "Ian",
+        "Lan",
+        "lan",
+        "IAN",
+        "coco",
+        "сосо",
+        "Jean-Luc",
+        "jean\u{2011}luc",
+        "അവൻ",
+        "അവന്\u{200d}",
+    ];
+    for existing in names {
+        for typed in names {
+            let mut m = Machine::new();
+            assert_eq!((register(&mut m, "sender"), register(&mut m, existing)), (made(1), made(2)));
+            let Keys { fold, skeleton, .. } = Keys::of(typed);
+            let to = Addressee::Typed { name: typed, fold: &fold, skeleton: &skeleton };
+            let is_found = matches!(m.apply(Command::SendToAccount { user: 1, to, text: "x" }), Outcome::Sent { .. });
+            let expected = collide(typed, existing);
+            assert_eq!((is_found, register(&mut m, typed) == TAKEN), (expected, expected), "{typed} beside {existing}");
+        }
+    }
+}
+
+#[test]
+fn an_ambiguous_name_finds_nobody() {
+    let mut m = Machine::new();
+    assert_eq!((register(&mut m, "Ian"), register(&mut m, "Lan")), (made(1), made(2)));
+    let to = Addressee::Typed { name: "1an", fold: "1an", skeleton: "lan" };
+    let refused = Outcome::Refused(Refusal::PeerGone { name: "1an".into() });
+    assert_eq!(m.apply(Command::SendToAccount { user: 1, to, text: "x" }), refused);
+}
+
+#[test]
+fn entries_of_an_earlier_rule_level_keep_their_collisions() {
+    let mut m = Machine::new();
+    register(&mut m, "Ian");
+    let keys = NameKeys { fold: "lan", skeleton: "lan", search: "lan" };
+    let lan = Command::Register { username: "Lan", nickname: "Lan", password_hash: "h", keys, nickname_search: "lan" };
+    let old = encode_run(RULE_LEVEL_COLLISIONS - 1, m.time_ms(), Writer { device: 99, epoch: 1 }, &[lan]);
+    assert_eq!(m.payload(Payload::Batch(&old)).unwrap().outcomes, [[TAKEN]]);
 }
 
 #[test]

@@ -144,9 +144,9 @@ pub(super) fn plan<'r>(
             }
             oneself(who, sender)?;
             let text = wire::text::accept(content, spare).map_err(|error| match error {
-                TextError::Blank => text::MISSING_FIELDS,
-                TextError::TooLong => text::MESSAGE_TOO_LONG,
-                TextError::Control => text::MESSAGE_CONTROL,
+                TextError::Blank => ErrorText::from(text::MISSING_FIELDS),
+                TextError::TooLong => text::MESSAGE_TOO_LONG.into(),
+                TextError::Control(found) => format!("{} It is {found}.", text::MESSAGE_CONTROL).into(),
             })?;
             let chat = Chat::Legacy(chat_id_of(chat)?);
             Ok(LegacyPlan::Write(Command::Send { user: who.id, chat, text }))
@@ -183,8 +183,8 @@ fn signup<'r>(name: &str, nickname: &str, password: &str, open: bool) -> Result<
     if !open {
         return Err(text::SIGNUP_CLOSED.into());
     }
-    for (which, value) in [("user name", name), ("nickname", nickname)] {
-        names::check(value).map_err(|reason| text::NameRefused { which, reason }.to_string())?;
+    for (which, checked) in [("user name", names::check(name)), ("nickname", names::check_nickname(nickname))] {
+        checked.map_err(|reason| text::NameRefused { which, reason }.to_string())?;
     }
     if password.len() > PASSWORD_BYTES_MAX {
         return Err(text::PASSWORD_TOO_LONG.into());

@@ -209,7 +209,7 @@ impl<C: Cluster> Backend<C> {
     async fn login(&self, username: String, password: String) -> Finished {
         let mut guess = self.guess(&username, 0).await?;
         let stale = self.cluster.barrier().await == Freshness::Stale;
-        let account = self.queries.run(move |reader| reader.account(&username)).await?;
+        let account = self.account_for_login(&username).await?;
         let hash = account.as_ref().map(|account| account.password_hash.clone());
         guess.name = account.as_ref().map(|account| account.name.as_str().into());
         guess.counts = account.is_some() || !stale;
@@ -218,6 +218,10 @@ impl<C: Cluster> Backend<C> {
             return Err(not_found(stale, text::CREDENTIALS_INVALID));
         };
         self.entered(&account.name, 0);
+        // The original client keeps the name as it was typed, and compares it with the sender of each message.
+        if account.name != username {
+            return Err(refused(text::ExactSpelling(&account.name).to_string()));
+        }
         let by = By::Unconfirmed(password_digest(&account.password_hash));
         let mut who = Who { id: account.id, name: account.name.into(), by };
         if !stale {
@@ -296,16 +300,18 @@ impl<C: Cluster> Backend<C> {
 
     // ---- conversations and messages ----
 
-    async fn start_chat(&self, who: &Who, other: String) -> Finished {
-        let (user, wanted) = (who.id, other.clone());
+    async fn start_chat(&self, who: &Who, wanted: String) -> Finished {
+        let user = who.id;
         let read = self
             .read(who.identity(), move |reader, _| {
-                let Some(other) = reader.user_named(&wanted)? else { return Ok(OtherUser::Nobody) };
-                let Some(id) = reader.direct(user, other)? else { return Ok(OtherUser::Person) };
-                Ok(reader.conversation(id)?.map_or(OtherUser::Person, |known| OtherUser::Chat(known.legacy_id.clone())))
+                let Some((other, name)) = reader.found(&wanted)? else { return Ok((OtherUser::Nobody, wanted)) };
+                let Some(id) = reader.direct(user, other)? else { return Ok((OtherUser::Person, name)) };
+                let known = reader.conversation(id)?;
+                Ok((known.map_or(OtherUser::Person, |known| OtherUser::Chat(known.legacy_id.clone())), name))
             })
             .await?;
-        let chat_id = match read.value {
+        let (found, other) = read.value;
+        let chat_id = match found {
             OtherUser::Chat(id) => id,
             // The reply is that of the original server. The client opens an empty page, and a message that it sends
             // there is refused.

@@ -20,7 +20,12 @@ fn accounts_are_made_and_proven_as_the_original_did() {
             (signup("ALICE", "n", PASSWORD), refused("Username already taken.")),
             (signup("ａｌｉｃｅ", "n", PASSWORD), refused("Username already taken.")),
             (signup("аlice", "n", PASSWORD), refused("This user name mixes letters of several scripts.")),
-            (signup("u1\u{200d}", "n", PASSWORD), refused("This user name contains a control or invisible character.")),
+            (
+                signup("u1\u{200d}", "n", PASSWORD),
+                refused(
+                    "This user name contains a control or invisible character: U+200D (zero width joiner) at position 3.",
+                ),
+            ),
             (
                 signup("#1", "n", PASSWORD),
                 refused("This user name begins with # or @, which have a meaning of their own in front of a name."),
@@ -37,8 +42,16 @@ fn accounts_are_made_and_proven_as_the_original_did() {
                 refused("Invalid value for 'username'."),
             ),
             (signup(&"x".repeat(65), "n", "p"), refused("This user name is longer than 64 characters.")),
-            (signup("a\u{202e}b", "n", "p"), refused("This user name contains a control or invisible character.")),
-            (signup("u1", " n", "p"), refused("This nickname begins or ends with white space.")),
+            (
+                signup("a\u{202e}b", "n", "p"),
+                refused(
+                    "This user name contains a control or invisible character: U+202E (bidirectional control) at position 2.",
+                ),
+            ),
+            (
+                signup("u1", " n", "p"),
+                refused("This nickname begins or ends with white space: U+0020 (space) at position 1."),
+            ),
             (signup("u1", "n", &"p".repeat(257)), refused("The password is too long.")),
             (
                 login(json!("alice"), json!(PASSWORD)),
@@ -56,7 +69,11 @@ fn accounts_are_made_and_proven_as_the_original_did() {
                 json!({"success": true, "error_message": "", "user_id": 3, "nickname": "5", "view_limit": 6}),
             ),
             // Legacy clients continue with the name as it was typed, so it must be exact.
-            (login(json!("ALICE"), json!(PASSWORD)), refused("Invalid username or password.")),
+            (
+                login(json!("ALICE"), json!(PASSWORD)),
+                refused("Your user name is spelled alice. Please log in with exactly this spelling."),
+            ),
+            (login(json!("ALICE"), json!("0000")), refused("Invalid username or password.")),
         ];
         for (request, expected) in table {
             let reply = server.ask(client, request.clone()).await;

@@ -324,6 +324,7 @@ fn decode(codec: Codec, bytes: &mut [u8]) -> Value {
 
 fn backend(cluster: &FakeCluster, path: &Path, clock: Clock, entropy: Entropy) -> Backend<FakeCluster> {
     Backend {
+        look_alikes: super::look_alikes::LookAlikeLogins::default(),
         clock,
         entropy,
         cluster: cluster.clone(),

@@ -165,15 +165,19 @@ fn the_original_dialect_keeps_the_same_rule_in_its_words() {
                 server.ask(ask, signup).await;
             }
             server.ask(ask, login("alice")).await;
-            let control = "The message contains a control character; only line breaks and tabs are allowed.";
+            let control = |found| {
+                format!(
+                    "The message contains a control character; only line breaks and tabs are allowed. It is {found}."
+                )
+            };
             for (text, expected) in [
                 ("a\r\n\tb\n", ""),
                 (" \r\n\t", "Missing required fields."),
                 ("", "Missing required fields."),
-                ("a\0b", control),
-                ("a\rb", control),
-                ("\u{9b}2J", control),
-                ("\u{7f}", control),
+                ("a\0b", &*control("U+0000 (null) at position 2")),
+                ("a\rb", &*control("U+000D (carriage return) at position 2")),
+                ("\u{9b}2J", &*control("U+009B at position 1")),
+                ("\u{7f}", &*control("U+007F (delete) at position 1")),
             ] {
                 let reply = server.say(ask, "alice", "alice_bob", text).await;
                 assert_eq!(verdict(reply), expected, "{codec:?} {text:?}");

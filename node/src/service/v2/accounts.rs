@@ -136,9 +136,8 @@ async fn sign_up<C: Cluster>(
     password: String,
 ) -> Result<Checked, No> {
     let nickname = if nickname.is_empty() { username } else { nickname };
-    for (which, value) in [("user name", username), ("nickname", nickname)] {
-        checks::new_name(which, value)?;
-    }
+    checks::username(username)?;
+    checks::nickname(nickname)?;
     checks::password(&password)?;
     backend.may_sign_up()?;
     let hash = backend.passwords.hash(password).await?;
@@ -159,7 +158,7 @@ async fn log_in<C: Cluster>(
     checks::password(&password)?;
     let mut guess = backend.guess(&username, device).await?;
     let stale = backend.cluster.barrier().await == Freshness::Stale;
-    let account = backend.queries.run(move |reader| reader.account_found(&username)).await?;
+    let account = backend.account_for_login(&username).await?;
     let hash = account.as_ref().map(|account| account.password_hash.clone());
     guess.name = account.as_ref().map(|account| account.name.as_str().into());
     guess.counts = account.is_some() || !stale;

@@ -33,9 +33,14 @@ pub(super) fn known_name(name: &str) -> Result<(), No> {
     Ok(())
 }
 
-/// Checks a new user name or nickname; `which` says what it is.
-pub(super) fn new_name(which: &str, name: &str) -> Result<(), No> {
-    names::check(name).map_err(|reason| No::new(Code::NameRefused, format!("this {which} {reason}")))
+/// Checks a new user name.
+pub(super) fn username(name: &str) -> Result<(), No> {
+    names::check(name).map_err(|reason| No::new(Code::NameRefused, format!("this user name {reason}")))
+}
+
+/// Checks a new nickname.
+pub(super) fn nickname(name: &str) -> Result<(), No> {
+    names::check_nickname(name).map_err(|reason| No::new(Code::NameRefused, format!("this nickname {reason}")))
 }
 
 /// Refuses a password that is not sent as a digest. Stored as it came, it would not fit the digest that other clients
@@ -45,9 +50,12 @@ pub(super) fn password(password: &str) -> Result<(), No> {
 }
 
 pub(super) fn device_name(name: &str) -> Result<&str, No> {
-    if name.len() > DEVICE_NAME_BYTES_MAX || name.chars().any(char::is_control) {
-        let text = format!("a device's name has at most {DEVICE_NAME_BYTES_MAX} bytes and no control characters");
+    if name.len() > DEVICE_NAME_BYTES_MAX {
+        let text = format!("a device's name has at most {DEVICE_NAME_BYTES_MAX} bytes");
         return Err(No::new(Code::NameRefused, text));
+    }
+    if let Some(found) = text::CharAt::find(name, char::is_control) {
+        return Err(No::new(Code::NameRefused, format!("this device name contains a control character: {found}")));
     }
     Ok(name)
 }

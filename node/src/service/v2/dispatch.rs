@@ -142,7 +142,7 @@ pub(super) fn plan<'r>(
             Ok(write(clear.seq, command, None).naming(clear.conversation == 0))
         }
         Request::Nickname(nickname) => {
-            let wrong = checks::new_name("nickname", nickname.nickname).err();
+            let wrong = checks::nickname(nickname.nickname).err();
             Ok(write(nickname.seq, Command::SetNickname { user, nickname: nickname.nickname }, wrong))
         }
         Request::ViewLimit(limit) => {

@@ -1,9 +1,11 @@
 //! People and their accounts.
 
 use rusqlite::Row;
-use wire::names::Pattern;
+use wire::limits::NAME_CHARS_MAX;
+use wire::names::{Pattern, found_by, looks_like};
 
 use super::{QueryError, StateReader};
+use crate::chat::state::Lookup;
 use crate::storage::name_keys;
 use crate::storage::rows::{self, Prepared as _, sql, u64_at};
 
@@ -97,14 +99,23 @@ impl StateReader {
         )?)
     }
 
-    /// Id and exact name of the live account with this name, or else of the only one with this folded name.
+    /// Id and exact name of the live account with this name, or else of the only one with this folded name, or else of
+    /// the only one whose name collides with it.
     pub fn found(&self, username: &str) -> Result<Option<(u64, String)>, QueryError> {
-        let Some(user) = rows::user_found(&self.connection, username)? else { return Ok(None) };
+        // No name is this long, and computing keys for a whole frame would be slow.
+        if username.len() > 4 * NAME_CHARS_MAX {
+            return Ok(None);
+        }
+        let Some(user) = self.user_typed(username, (&found_by(username), &looks_like(username)))? else {
+            return Ok(None);
+        };
         Ok(rows::user(&self.connection, user)?.map(|account| (user, account.name)))
     }
 
     /// Continues a search among the next [`SEARCHED_AT_ONCE`] people.
     pub fn search(&self, mut search: Search) -> Result<Search, QueryError> {
+        let typed = search.pattern.text();
+        let colliding = self.users_colliding(typed, (&found_by(typed), &looks_like(typed)), u64::MAX)?;
         let mut statement = self.connection.prepare_cached(SEARCHED)?;
         let mut rows = statement.query([&search.after])?;
         for _ in 0..SEARCHED_AT_ONCE {
@@ -116,7 +127,7 @@ impl StateReader {
             };
             let name = row.get_ref(1)?.as_str().map_err(rusqlite::Error::from)?;
             name.clone_into(&mut search.after);
-            if name == search.exclude || !fits(&search.pattern, row)? {
+            if name == search.exclude || !(fits(&search.pattern, row)? || colliding.contains(&u64_at(row, 0)?)) {
                 continue;
             }
             if search.total >= search.skip && search.people.len() < search.count {
