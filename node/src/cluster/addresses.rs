@@ -1,8 +1,28 @@
-//! This node's own address, as the other nodes are given it.
+//! This node's own address, as the other nodes are given it, and the last working addresses of the others.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 
+use super::identity::{DataDir, IdentityError};
 use crate::host::is_link_local;
+
+/// File with the last working IP address of each member that is listed by host name.
+pub(super) const REACHED: &str = "reached.json";
+
+impl DataDir {
+    /// Last working IP addresses by node id. They are only hints, so a missing or damaged file counts as empty.
+    pub fn reached(&self) -> BTreeMap<u64, SocketAddr> {
+        self.read_json(REACHED).ok().flatten().unwrap_or_default()
+    }
+
+    /// Replaces the last working IP addresses.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn keep_reached(&self, reached: &BTreeMap<u64, SocketAddr>) -> Result<(), IdentityError> {
+        self.write_json(REACHED, reached)
+    }
+}
 
 /// Addresses of this machine that other machines may reach, IPv4 first. Loopback and link-local addresses are left out.
 pub fn interfaces() -> Vec<IpAddr> {

@@ -39,7 +39,7 @@ const LOST: &str = "lost-";
 const DAMAGE: &str = "damage";
 
 /// Beginnings of the names of all files that belong to an identity. Others in the directory are the operator's.
-const BELONGING: [&str; 15] = [
+const BELONGING: [&str; 16] = [
     "ca.",
     DAMAGE,
     "endorsed",
@@ -53,6 +53,7 @@ const BELONGING: [&str; 15] = [
     "node.key",
     "offered-ca.key",
     "peers.json",
+    super::addresses::REACHED,
     "received.",
     "state.db",
 ];

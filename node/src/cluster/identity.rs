@@ -12,6 +12,7 @@
 //! | `endorsements` | other members' endorsements of this node's key |
 //! | `joining.json` | id of a newcomer that has not been let in yet |
 //! | `peers.json` | addresses of the other members, for a node that has lost its databases |
+//! | `reached.json` | last working IP addresses of members that are listed by host name, see [`super::addresses`] |
 //! | `new/`, `lost-ID/` | a new identity that is not in force yet, and the files of a lost one, see [`super::healing`] |
 //! | `log.db`, `state.db` | the databases, see [`crate::storage`] |
 //! | `log.mark` | the end of the log, by which an older copy of `log.db` is noticed |
@@ -648,7 +649,7 @@ impl DataDir {
         })
     }
 
-    fn read_json<T: for<'a> Deserialize<'a>>(&self, name: &str) -> Result<Option<T>, IdentityError> {
+    pub(super) fn read_json<T: for<'a> Deserialize<'a>>(&self, name: &str) -> Result<Option<T>, IdentityError> {
         match self.read_text(name) {
             Ok(text) => serde_json::from_str(&text).map(Some).map_err(|error| self.damaged(name, error.to_string())),
             Err(IdentityError::File { source, .. }) if source.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -656,7 +657,7 @@ impl DataDir {
         }
     }
 
-    fn write_json<T: Serialize>(&self, name: &str, value: &T) -> Result<(), IdentityError> {
+    pub(super) fn write_json<T: Serialize>(&self, name: &str, value: &T) -> Result<(), IdentityError> {
         let text = serde_json::to_string_pretty(value).expect("plain structs have a JSON form");
         self.write(name, 0o600, text.as_bytes())
     }

@@ -1,10 +1,10 @@
 //! The UDP socket: it accepts connections, and dialling starts from it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::future::Future;
 use std::io;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use quinn::crypto::rustls::{HandshakeData, QuicClientConfig};
 use quinn::{Connection, EndpointConfig, Incoming, RecvStream, VarInt};
@@ -122,13 +122,24 @@ pub enum EndpointError {
 pub struct Peers {
     dialler: Arc<Dialler>,
     peers: Mutex<HashMap<u64, Arc<Peer>>>,
+    /// Last working addresses from before this process started, by node id.
+    reached_before: OnceLock<BTreeMap<u64, SocketAddr>>,
 }
 
 impl Peers {
+    /// Sets the last working addresses of an earlier process. Only the first call counts, and only for peers that are not
+    /// dialled yet.
+    pub fn set_reached_before(&self, reached: BTreeMap<u64, SocketAddr>) {
+        self.reached_before.get_or_init(|| reached);
+    }
+
     /// The peer with this id. Dialling begins with the first call; later ones update the address.
     pub fn get(&self, id: u64, address: &str) -> Arc<Peer> {
         let mut peers = self.lock();
-        let peer = peers.entry(id).or_insert_with(|| Arc::new(Peer::new(self.dialler.clone(), id, address.to_owned())));
+        let peer = peers.entry(id).or_insert_with(|| {
+            let reached = self.reached_before.get().and_then(|reached| reached.get(&id)).copied();
+            Arc::new(Peer::new(self.dialler.clone(), id, address, reached))
+        });
         peer.set_address(address);
         peer.clone()
     }
@@ -281,7 +292,8 @@ pub fn start<H: Handler>(
         handshakes: Arc::default(),
         changed,
     };
-    let peers = Arc::new(Peers { dialler: Arc::new(dialler), peers: Mutex::default() });
+    let peers =
+        Arc::new(Peers { dialler: Arc::new(dialler), peers: Mutex::default(), reached_before: OnceLock::new() });
     tokio::spawn(accept(peers.clone(), handler));
     Ok(peers)
 }

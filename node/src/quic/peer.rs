@@ -108,9 +108,11 @@ struct Stream {
 }
 
 impl Peer {
-    /// Starts dialling the peer.
-    pub(super) fn new(dialler: Arc<Dialler>, id: u64, address: String) -> Self {
-        let places = Arc::new(watch::Sender::new(Places::listed(&address)));
+    /// Starts dialling the peer. `reached` is its last working address from before this process started.
+    pub(super) fn new(dialler: Arc<Dialler>, id: u64, address: &str, reached: Option<SocketAddr>) -> Self {
+        let mut places = Places::listed(address);
+        places.reached = reached;
+        let places = Arc::new(watch::Sender::new(places));
         let (connected, connection) = watch::channel(None);
         let (arrived, line) = (Arc::new(Notify::new()), Arc::new(Line::default()));
         let clock = dialler.clock;

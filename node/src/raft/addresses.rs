@@ -5,7 +5,7 @@
 //! by other means first. These are the source addresses of its own links, the reports of members that reach it, and the
 //! addresses from `--peers`. The list follows once there is a leader.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -101,6 +101,37 @@ pub(super) async fn remember(mut leadership: Leadership, data: Arc<DataDir>) {
             kept = others;
         }
         leadership.changed().await;
+    }
+}
+
+/// Persists the IP address at which each member with a host name was last reached, so that a restart does not depend on
+/// DNS. A stale entry costs one connection attempt, because the peer has to prove its key.
+pub(super) async fn remember_reached(mut leadership: Leadership, data: Arc<DataDir>) {
+    let mut links = leadership.peers().links();
+    let mut kept = data.reached();
+    loop {
+        let members = leadership.members();
+        let named = members.iter().filter(|(member, _)| literal(&member.address).is_none());
+        let reached: BTreeMap<u64, SocketAddr> = named
+            .filter_map(|(member, _)| {
+                let link = leadership.peers().find(member.id).and_then(|peer| peer.link());
+                Some((member.id, link.map(|(at, _)| at).or_else(|| kept.get(&member.id).copied())?))
+            })
+            .collect();
+        // The list of members is empty until Raft has loaded it.
+        if !members.is_empty() && reached != kept {
+            kept.clone_from(&reached);
+            let data = data.clone();
+            // On a slow disk the fsync would delay heartbeats.
+            if let Ok(Err(error)) = tokio::task::spawn_blocking(move || data.keep_reached(&reached)).await {
+                tracing::warn!(%error, "cannot save the IP addresses of the other servers; a restart will need DNS");
+            }
+        }
+        tokio::select! {
+            biased;
+            changed = links.changed() => if changed.is_err() { return },
+            () = leadership.changed() => {}
+        }
     }
 }
 

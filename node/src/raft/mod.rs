@@ -333,6 +333,7 @@ impl Consensus {
             server.clone(),
             acquaintance,
         )?;
+        peers.set_reached_before(data.reached());
         let contact = LeaderContact::new(clock);
         let network =
             Network::new(clock, peers.clone(), identity.node, log.flushes().clone(), introductions.promises().clone());
@@ -402,6 +403,7 @@ impl Consensus {
         alarm.guard("announcing this server's address", announce);
         alarm.guard("reporting addresses", addresses::report(leadership.clone(), own.subscribe()));
         tokio::spawn(addresses::remember(leadership.clone(), data.clone()));
+        tokio::spawn(addresses::remember_reached(leadership.clone(), data.clone()));
         tokio::spawn(addresses::visit(leadership.clone(), given));
         let remover = Remover {
             leadership: leadership.clone(),
