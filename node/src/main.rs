@@ -31,7 +31,13 @@ use zeroize::Zeroizing;
 
 fn main() -> ExitCode {
     arguments::without_core_dumps();
-    match Cli::parse() {
+    let cli = match Cli::try_parse() {
+        Ok(cli) => cli,
+        Err(usage) if usage.use_stderr() => usage.exit(),
+        // clap itself would exit with 0 even if the help or the version cannot be written.
+        Err(help) => return print(&help.to_string()),
+    };
+    match cli {
         Cli { command: None, run } => {
             arguments::hide_join_code();
             match Config::resolve(run) {

@@ -29,7 +29,8 @@ pub fn start(format: LogFormat) {
     match format {
         LogFormat::Pretty => {
             let is_terminal = std::io::IsTerminal::is_terminal(&std::io::stderr());
-            logs.with_ansi(is_terminal).finish().with(changeable(filter)).init();
+            let no_color = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
+            logs.with_ansi(is_terminal && !no_color).finish().with(changeable(filter)).init();
         }
         LogFormat::Json => logs.json().finish().with(changeable(filter)).init(),
     }

@@ -223,4 +223,8 @@ fn what_commands_print_may_be_read_in_part_but_not_lost() {
     let lost = Command::new("sh").args(["-c", &line]).stdout(full()).stderr(Stdio::piped()).output().unwrap();
     assert_eq!(lost.status.code(), Some(1));
     assert!(String::from_utf8_lossy(&lost.stderr).contains("cannot be printed"));
+    for option in ["--help", "--version"] {
+        let status = Command::new(built("node")).arg(option).stdout(full()).stderr(Stdio::null()).status().unwrap();
+        assert_eq!(status.code(), Some(1), "{option}");
+    }
 }
