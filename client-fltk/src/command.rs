@@ -3,6 +3,7 @@
 use std::fmt;
 
 use data_encoding::HEXLOWER;
+use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use wire::v2::item;
 use zeroize::Zeroizing;
@@ -35,13 +36,16 @@ impl fmt::Debug for Password {
 }
 
 /// Number that [`Driver::send`](crate::net::driver::Driver::send) gives to a command, and that its answer carries.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Ticket(pub u64);
 
 /// Command to the driver. Each is answered with one [`Answer`] or one [`Failure`].
-#[derive(Debug, Clone, PartialEq)]
+///
+/// Commands that change the login cannot be serialized, because only the owner of a profile may send them.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Command {
     /// Makes an account and logs in. Answered with [`Answer::Done`].
+    #[serde(skip)]
     SignUp {
         /// User name, unique in the cluster.
         username: String,
@@ -51,6 +55,7 @@ pub enum Command {
         password: Password,
     },
     /// Logs in with a password. Answered with [`Answer::Done`].
+    #[serde(skip)]
     LogIn {
         /// User name of the account.
         username: String,
@@ -59,6 +64,7 @@ pub enum Command {
     },
     /// Logs this device out and deletes everything it holds of the account, the outbox included. Answered with
     /// [`Answer::Done`].
+    #[serde(skip)]
     LogOut,
     /// Sends a message. Answered with [`Answer::Stored`] once the cluster has stored it, however long that takes.
     Send {
@@ -157,6 +163,7 @@ pub enum Command {
     /// Answered with [`Answer::Done`].
     ViewLimit(u64),
     /// Changes the password and logs all other devices out. Answered with [`Answer::Done`].
+    #[serde(skip)]
     ChangePassword {
         /// Password that is valid now.
         old: Password,
@@ -164,6 +171,7 @@ pub enum Command {
         new: Password,
     },
     /// Deletes the account, or only counts the unread messages that this would lose. Answered with [`Answer::Count`].
+    #[serde(skip)]
     DeleteAccount {
         /// Password of the account.
         password: Password,
@@ -175,7 +183,7 @@ pub enum Command {
 }
 
 /// Device that is logged in to this account.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ListedDevice {
     /// Id that the cluster gave to the device.
     pub device: u64,
@@ -202,7 +210,7 @@ impl From<&item::Device<'_>> for ListedDevice {
 }
 
 /// Result of a command that succeeded.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Answer {
     /// The command was done, and there is nothing to add.
     Done,
@@ -242,7 +250,7 @@ pub enum Answer {
 }
 
 /// Reason why a command failed.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum Failure {
     /// The cluster refused the command.
     #[error("{}", .0.text)]
@@ -268,12 +276,19 @@ pub enum Failure {
 }
 
 /// Notification of the driver to the program.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub enum Note {
     /// Everything that this device knows. This is the first note, and the only one of its kind.
     Model(Box<Model>),
     /// Changes for [`Model::apply_all`], in order. Those that are kept on disk are there already.
     Changed(Vec<Delta>),
+    /// A write is in the outbox on disk. Its [`Note::Answer`] comes later.
+    Queued {
+        /// Ticket of the command.
+        ticket: Ticket,
+        /// Key of the write in [`Model::outbox`], as [`Command::Discard`] takes it.
+        key: u64,
+    },
     /// Outcome of a command.
     Answer {
         /// Ticket of the command.

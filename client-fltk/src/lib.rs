@@ -47,6 +47,7 @@
 //!         Note::Model(first) => model = *first,
 //!         Note::Changed(deltas) => model.apply_all(&deltas),
 //!         Note::Answer { ticket, outcome } => println!("{ticket:?}: {outcome:?}"),
+//!         Note::Queued { .. } => {}
 //!         Note::Broken(why) => panic!("{why}"),
 //!     }
 //! }

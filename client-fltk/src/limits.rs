@@ -35,12 +35,16 @@ const _: () = assert!(WRITES_MAX <= wire::limits::OUTCOMES_KEPT, "no open write 
 /// it down.
 pub const OUTBOX_MAX: usize = 10_000;
 
-/// Programs that hand over a message to the profile's user at the same time. No script starts as many side by side.
-pub const HANDED_OVER_MAX: usize = 16;
+/// Programs that are attached to the owner of a profile at once. Further ones wait for their turn.
+pub const ATTACHED_MAX: usize = 16;
 
-/// Bytes of a message that is handed over as JSON. Escaping turns one byte of text into six at most, and the name needs
-/// room too.
-pub const HANDED_OVER_BYTES_MAX: usize = 6 * wire::limits::MESSAGE_TEXT_BYTES_MAX + 16 * FIELD_BYTES_MAX;
+/// Bytes of an attached program's commands that wait to be parsed. JSON turns one byte of text into six at most, and the
+/// name needs room too.
+pub const ATTACHED_COMMAND_BYTES_MAX: usize = 6 * wire::limits::MESSAGE_TEXT_BYTES_MAX + 16 * FIELD_BYTES_MAX;
+
+/// Bytes of notes, beyond the first model, that wait for an attached program before it is disconnected. A stopped
+/// program must neither block the owner nor fill its memory.
+pub const ATTACHED_BACKLOG_BYTES_MAX: usize = 16 << 20;
 
 /// Bytes that one read takes from the socket.
 pub const READ_BYTES: usize = 64 << 10;
@@ -51,6 +55,10 @@ pub const SEND_BUFFER_BYTES_MAX: usize = 256 << 10;
 /// Milliseconds for the look-up of a name, and again for each address until the node has answered the hello. A LAN
 /// needs 10, a bad radio link some hundreds. With several addresses, this is the longest wait for the next one.
 pub const CONNECT_MS_MAX: u64 = 5_000;
+
+/// Milliseconds to wait for DNS before the cached addresses of a name are tried. A working resolver is faster, and a
+/// late answer is cached for the next attempt.
+pub const CACHED_LOOKUP_MS_MAX: u64 = 500;
 
 /// Name look-ups that run at once, abandoned ones included. A silent name server keeps each for tens of seconds, and
 /// new attempts must not add threads without end.

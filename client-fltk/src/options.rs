@@ -14,7 +14,7 @@ pub struct Options {
     /// Client link that the server printed. Needed once; the profile remembers it
     #[arg(long, global = true, value_name = "LINK", env = "SAMIRA_CONNECT")]
     connect: Option<Link>,
-    /// One account and what it holds; two programs at a time need two
+    /// One account and what it holds; two windows at a time need two
     #[arg(long, global = true, value_name = "NAME", default_value = profile::DEFAULT, env = "SAMIRA_PROFILE")]
     profile: String,
     /// Directory of the profile, in place of the user's data directory

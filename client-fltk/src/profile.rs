@@ -6,7 +6,7 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 /// File name of the database in a profile's directory.
-const DATABASE: &str = "profile.db";
+pub const DATABASE: &str = "profile.db";
 
 /// Name of the profile if none is chosen.
 pub const DEFAULT: &str = "default";

@@ -330,6 +330,7 @@ impl Device {
                 self.open -= 1;
                 self.answers.insert(ticket, outcome);
             }
+            Note::Queued { .. } => {}
             Note::Broken(why) => panic!("the driver has ended: {why}"),
         }
     }

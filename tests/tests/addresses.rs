@@ -3,7 +3,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use tests::cluster::{Cluster, Node};
+use tests::cluster::{Cluster, Node, program, run_to_end};
 use tests::legacy_client::Client;
 use tests::machines::{PORT, addresses, at, cluster_on, on, open, printed_line};
 use tests::netns::{Lan, on_separate_machines};
@@ -175,6 +175,44 @@ fn all_addresses_of_a_name_are_tried() {
         wait_until("links by name again", || cluster.nodes.iter().all(reaches_all));
         cluster.settle();
         cluster.stop();
+    });
+}
+
+#[test]
+fn nodes_and_clients_use_the_last_working_addresses_while_dns_is_down() {
+    on_separate_machines("nodes_and_clients_use_the_last_working_addresses_while_dns_is_down", || {
+        let mut lan = Lan::new(4);
+        let hosts = "10.77.0.1 n1.lan\n10.77.0.2 n2.lan\n10.77.0.3 n3.lan\n";
+        lan.machines.iter_mut().for_each(|machine| machine.set_hosts(hosts));
+        let (mut cluster, mut typed) = (Cluster::empty(), Vec::new());
+        for place in 0..3 {
+            let name = format!("n{}", place + 1);
+            let advertise = format!("{name}.lan:5555");
+            let words: Vec<&str> = typed.iter().map(String::as_str).chain(["--advertise", &advertise]).collect();
+            cluster.start_node(on(&cluster, &lan.machines[place], &name, &words), None);
+            typed = printed_line(&cluster.nodes[place]);
+            cluster.nodes[place].typed = Some(vec!["--advertise".to_owned(), advertise]);
+        }
+        cluster.wait_voters(3);
+        wait_until("links by name", || cluster.nodes.iter().all(reaches_all));
+        let profile = tempfile::tempdir().unwrap();
+        let chat = |lan: &Lan, words: &[&str]| {
+            let mut command = program("chat");
+            lan.machines[3].prepare(&mut command);
+            command.env("SAMIRA_PROFILE_DIR", profile.path()).env("SAMIRA_PASSWORD", "secret").args(words);
+            let output = run_to_end(&mut command);
+            assert!(output.status.success(), "{words:?}: {}", String::from_utf8_lossy(&output.stderr));
+        };
+        let pin = tests::device::link(&cluster.nodes[0]).pin.unwrap();
+        chat(&lan, &["--connect", &format!("samira://n1.lan:5555#{pin}"), "signup", "ann"]);
+        chat(&lan, &["send", "ann", "with DNS"]);
+        cluster.stop();
+
+        lan.machines.iter_mut().for_each(|machine| machine.set_hosts(""));
+        cluster.nodes.iter_mut().zip(&lan.machines).for_each(|(node, machine)| node.machine = Some(machine.clone()));
+        // The only node that the client has ever used stays down.
+        cluster.start_together(&[1, 2]);
+        chat(&lan, &["send", "ann", "without DNS", "--timeout", "20s"]);
     });
 }
 

@@ -3,7 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs::{self, File};
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Read};
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 use std::sync::mpsc::{Receiver, channel};
@@ -21,6 +21,7 @@ const REFUSED: i32 = 1;
 const USAGE: i32 = 2;
 const UNREACHABLE: i32 = 3;
 const NOT_LOGGED_IN: i32 = 4;
+const OUTPUT_FAILED: i32 = 5;
 
 /// A person at a terminal, with a profile.
 struct Terminal {
@@ -188,8 +189,8 @@ fn people_and_scripts_talk_through_it() {
     };
     let read = ("hello, bob".to_owned(), Some("read".to_owned()));
     wait_until("the mark of who reads the tail", || delivery(&ann, "bob") == read);
-    // Only one process at a time may use a profile.
-    bob.chat(&["status"]).failed(REFUSED, "another program uses this profile");
+    // The login does not change while another program uses the profile.
+    bob.chat(&["logout"]).failed(REFUSED, "another program uses this profile");
     drop(tail);
 
     // Without a running `tail` the message stays unread until `read` marks it.
@@ -369,12 +370,96 @@ fn a_message_goes_through_the_tail_that_has_the_profile() {
     ann.chat(&["send", "nobody", "x"]).failed(REFUSED, "nobody");
     ann.chat(&["send", "#nobody", "x"]).failed(USAGE, "number");
     cluster.nodes[0].stop();
-    // The outbox belongs to the program that has the profile, and that program keeps the message.
-    ann.chat(&["send", "bob", "later", "--timeout", "500ms"]).failed(UNREACHABLE, "stays in the outbox");
+    wait_until("the tail to notice", || ann.chat(&["status", "--timeout", "500ms"]).code == UNREACHABLE);
+    // A sender takes back its own message, and no other.
+    ann.chat(&["send", "bob", "later", "--queue"]).done();
+    ann.chat(&["send", "bob", "taken back", "--timeout", "2s"]).failed(UNREACHABLE, "not sent");
     cluster.nodes[0].start(None);
     tail.until("later");
     drop(tail);
     assert_eq!(bob.texts("ann"), ["are you there?", "yes, and I stay", "by number", "in the queue", "later"]);
+}
+
+#[test]
+fn commands_run_side_by_side_on_one_profile() {
+    let (_profiles, _cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    bob.chat(&["send", "ann", "one"]).done();
+    let all_at_once = || {
+        thread::scope(|scope| {
+            for words in [&["history", "bob"][..], &["users"], &["status"], &["conversations"], &["send", "bob", "hi"]]
+            {
+                scope.spawn(|| assert!(!ann.chat(words).done().is_empty()));
+            }
+        });
+    };
+    all_at_once();
+    let first = Tail::start(&ann, &["tail", "--json", "--keep-unread"]);
+    bob.chat(&["send", "ann", "two"]).done();
+    first.until("two");
+    all_at_once();
+    assert_eq!(ann.texts("bob"), ["one", "hi", "two", "hi"]);
+    // A second `tail` takes the profile over when the first one ends.
+    let second = Tail::start(&ann, &["tail", "--json", "--keep-unread"]);
+    second.until("two");
+    drop(first);
+    bob.chat(&["send", "ann", "three"]).done();
+    second.until("three");
+    assert_eq!(ann.texts("bob").last().unwrap(), "three");
+}
+
+#[test]
+fn unwritable_output_is_an_error_and_a_closed_pipe_is_not() {
+    let (_profiles, _cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    bob.chat(&["send", "ann", "hello"]).done();
+    let full = || File::options().write(true).open("/dev/full").unwrap();
+    for words in [&["--json", "history", "bob"][..], &["users"], &["tail"], &["--help"]] {
+        let output = ann.command(words).stdout(full()).output().unwrap();
+        assert_eq!(output.status.code(), Some(OUTPUT_FAILED), "{words:?}");
+        assert!(String::from_utf8_lossy(&output.stderr).contains("cannot write to standard output"), "{words:?}");
+    }
+    assert_eq!(ann.chat(&["status", "--json"]).json()[0]["unread"], 1, "nobody has seen the message");
+    assert_eq!(ann.command(&["history", "nobody"]).stderr(full()).status().unwrap().code(), Some(REFUSED));
+    // As in `chat tail | head -1`, with no further message to fail on.
+    let mut tail = Running(ann.command(&["tail", "--json"]).stdout(Stdio::piped()).spawn().unwrap());
+    let lines = BufReader::new(tail.0.stdout.take().unwrap()).lines();
+    assert!(lines.map_while(Result::ok).any(|line| line.contains("hello")));
+    assert!(wait_for("the end of the tail", || tail.0.try_wait().unwrap()).success());
+}
+
+#[test]
+fn a_slow_reader_does_not_keep_the_profile_locked() {
+    let (_profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
+    // More than a pipe holds.
+    for _ in 0..2 {
+        ann.chat(&["send", "ann", &"x".repeat(MESSAGE_TEXT_BYTES_MAX)]).done();
+    }
+    let mut history = Running(ann.command(&["history", "ann"]).stdout(Stdio::piped()).spawn().unwrap());
+    history.0.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    ann.chat(&["send", "ann", "meanwhile"]).done();
+}
+
+#[test]
+fn the_output_of_another_program_can_be_sent() {
+    let (profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
+    let file = profiles.path().join("log");
+    fs::write(&file, "50%\r100%\r\n\x1b[31mfailed\x1b[0m\n").unwrap();
+    let send = |words: &[&str]| Ran::of(ann.command(words).stdin(File::open(&file).unwrap()));
+    send(&["send", "ann", "-"]).failed(REFUSED, "U+000D (carriage return) at position 4; use --strip-controls");
+    send(&["send", "ann", "--strip-controls"]).done();
+    assert_eq!(ann.texts("ann"), ["50%\n100%\nfailed"]);
+}
+
+#[test]
+fn no_color_turns_escape_sequences_off() {
+    let (_profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
+    ann.chat(&["send", "ann", "a note"]).done();
+    for (no_color, term, is_styled) in [("", "xterm", true), ("1", "xterm", false), ("", "dumb", false)] {
+        let (screen, terminal) = tests::terminal::open();
+        let mut command = ann.command(&["history", "ann"]);
+        assert!(command.env("NO_COLOR", no_color).env("TERM", term).stdout(terminal).status().unwrap().success());
+        let line = BufReader::new(screen).lines().nth(1).unwrap().unwrap();
+        assert_eq!(line.contains('\x1b'), is_styled, "{line:?}");
+    }
 }
 
 /// A sender waits for a profile that another program uses without accepting messages.

@@ -24,6 +24,8 @@ pub(super) struct Local {
     deltas: Vec<Delta>,
     /// Answers that leave once `deltas` are on disk.
     answers: Vec<(Ticket, Result<Answer, Failure>)>,
+    /// Tickets and outbox keys of new writes, which are reported once `deltas` are on disk.
+    pub(super) queued: Vec<(Ticket, u64)>,
     /// Error of the disk, after which nothing may leave.
     broken: Option<StoreError>,
     /// Error to show while no node answers: the last one of this round over all addresses, or the last one that came
@@ -40,6 +42,7 @@ impl Local {
             clock,
             deltas: Vec::new(),
             answers: Vec::new(),
+            queued: Vec::new(),
             broken: None,
             trouble: String::new(),
             trouble_is_telling: false,
@@ -83,6 +86,7 @@ impl Local {
             }
             notes.push(Note::Changed(deltas));
         }
+        notes.extend(self.queued.drain(..).map(|(ticket, key)| Note::Queued { ticket, key }));
         notes.extend(self.answers.drain(..).map(|(ticket, outcome)| Note::Answer { ticket, outcome }));
         Ok(notes)
     }

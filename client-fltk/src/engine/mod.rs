@@ -102,6 +102,10 @@ impl Engine {
         &self.local.store
     }
 
+    pub(crate) fn store_mut(&mut self) -> &mut Store {
+        &mut self.local.store
+    }
+
     /// Whether there is a reason to connect, which is an account to log in to.
     pub(crate) fn wants_connection(&self) -> bool {
         self.login.has_account(self.local.store.identity())
@@ -195,9 +199,18 @@ impl Engine {
         std::mem::take(&mut self.wire.out)
     }
 
-    /// Note with the whole model, which a program receives first.
+    /// Note with the whole model, which a program receives first. The model is not `synced` before the next `sync`.
     pub(crate) fn first_note(&self) -> Note {
-        Note::Model(Box::new(self.local.model.clone()))
+        let mut model = Box::new(self.local.model.clone());
+        model.synced = false;
+        Note::Model(model)
+    }
+
+    /// Starts a `sync` if there is a connection, so that a program that has just attached sees every acknowledged write.
+    pub(crate) fn catch_up(&mut self) {
+        if self.wire.is_ready() && !self.sync.is_open {
+            self.sync();
+        }
     }
 
     fn ask(&mut self, request: &Request<'_>, purpose: Purpose) -> bool {

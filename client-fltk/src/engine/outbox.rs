@@ -115,6 +115,7 @@ impl Outbox {
         self.next_key += 1;
         let created_ms = local.clock.unix_ms();
         local.change(Delta::Queued(Outgoing { key, seq: 0, write, created_ms, state: WriteState::Queued }));
+        local.queued.push((ticket, key));
         self.queued.insert(key);
         self.tickets.insert(key, ticket);
     }

@@ -9,6 +9,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use super::{Marks, Message, Spans, Summary, Way};
 use crate::limits::{MEMORY_MESSAGES_MAX, TAIL_MESSAGES};
 
@@ -26,7 +28,7 @@ pub enum Delivery {
 }
 
 /// Conversation as far as this device knows it.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Conversation {
     /// Id that the cluster gave to the conversation.
     pub id: u64,

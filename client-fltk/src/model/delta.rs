@@ -1,5 +1,6 @@
 //! Changes of the model, and how they come from the node's replies and events.
 
+use serde::{Deserialize, Serialize};
 use wire::limits::TYPING_TTL_MS;
 use wire::v2::Event;
 use wire::v2::{item, reply};
@@ -7,7 +8,7 @@ use wire::v2::{item, reply};
 use super::{Account, Link, Marks, Message, Node, Outgoing, Person, Text, WriteState};
 
 /// Way by which a message reached this device.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Way {
     /// In the order of all changes, by `sync` or pushed.
     Stream,
@@ -21,7 +22,7 @@ pub enum Way {
 }
 
 /// State of a conversation, as the node sums it up.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Summary {
     /// Id of the conversation.
     pub conversation: u64,
@@ -58,7 +59,7 @@ impl From<&item::Conversation<'_>> for Summary {
 }
 
 /// One change of the model.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Delta {
     /// Deletes everything of the old account, because another user has logged in or the account is gone.
     Wipe,

@@ -3,10 +3,11 @@
 use std::fmt;
 use std::ops::Deref;
 
+use serde::{Deserialize, Serialize};
 use wire::v2::{item, reply};
 
 /// Text that somebody wrote. Debug output has only its length, so that it reaches no log and no test report.
-#[derive(Clone, PartialEq, Eq, Default)]
+#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Text(pub String);
 
 impl Deref for Text {
@@ -36,7 +37,7 @@ impl fmt::Debug for Text {
 }
 
 /// Account that is logged in on this device.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Account {
     /// User id of the account.
     pub user: u64,
@@ -71,7 +72,7 @@ impl From<&reply::Session<'_>> for Account {
 }
 
 /// Person who has an account, or had one.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Person {
     /// User id of the person.
     pub user: u64,
@@ -107,7 +108,7 @@ fn nickname(nickname: &str, username: &str) -> String {
 }
 
 /// Message of a conversation.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Message {
     /// Number of the message, by which a conversation is ordered.
     pub number: u64,
@@ -142,7 +143,7 @@ impl From<&item::Message<'_>> for Message {
 }
 
 /// Progress of one member in a conversation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Marks {
     /// Number up to which the member has the messages on a device.
     pub delivered: u64,
@@ -160,7 +161,7 @@ impl Marks {
 }
 
 /// Node of the cluster, as clients see it.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Node {
     /// Name that the operator gave to the node.
     pub name: String,

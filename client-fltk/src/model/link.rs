@@ -1,7 +1,9 @@
 //! State of the connection, as programs show it.
 
+use serde::{Deserialize, Serialize};
+
 /// Phase of the connection.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum LinkState {
     /// There is no address to connect to, or no account to log in to.
     #[default]
@@ -31,7 +33,7 @@ pub enum LinkState {
 }
 
 /// Time during which no node answers.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outage {
     /// Beginning of the outage, in milliseconds since 1970.
     pub since_ms: u64,
@@ -40,7 +42,7 @@ pub struct Outage {
 }
 
 /// State of the connection, and the node at its other end.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Link {
     /// Phase of the connection.
     pub state: LinkState,

@@ -43,11 +43,13 @@ pub use link::{Link, LinkState, Outage};
 pub use outgoing::{Outgoing, Refusal, Target, Write, WriteState};
 pub use spans::Spans;
 
+use serde::{Deserialize, Serialize};
+
 use namesakes::{NOTES, Namesakes};
-use wire::names::{Pattern, found_by};
+use wire::names::{Pattern, collide, found_by};
 
 /// Everything this device knows.
-#[derive(Debug, Clone, PartialEq, Default)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 pub struct Model {
     /// Account that is logged in, or was last; `None` before the first login.
     pub account: Option<Account>,
@@ -70,7 +72,9 @@ pub struct Model {
     /// Number of wrong passwords for this account that nodes have reported since the program started.
     pub failed_logins: u64,
     online: BTreeSet<u64>,
+    #[serde(skip)]
     typing: BTreeMap<(u64, u64), u64>,
+    #[serde(skip)]
     namesakes: Namesakes,
 }
 
@@ -124,15 +128,21 @@ impl Model {
     }
 
     /// Finds a person by a typed name. That is the person of exactly that user name, or else the only one here whose
-    /// user name differs in nothing that a search respects.
+    /// user name has the same key, or else the only one whose user name collides with it. Nodes follow the same order.
     #[must_use]
     pub fn person_typed(&self, name: &str) -> Option<&Person> {
-        self.person_named(name).or_else(|| {
-            let key = found_by(name);
-            let people = self.namesakes.of(&key).filter_map(|user| self.people.get(&user));
-            let mut found = people.filter(|person| found_by(&person.username) == key);
-            found.next().filter(|_| found.next().is_none())
-        })
+        self.person_named(name)
+            .or_else(|| {
+                let key = found_by(name);
+                let people = self.namesakes.of(&key).filter_map(|user| self.people.get(&user));
+                let mut found = people.filter(|person| found_by(&person.username) == key);
+                found.next().filter(|_| found.next().is_none())
+            })
+            .or_else(|| {
+                let live = self.people.values().filter(|person| !person.gone && !is_aside(person.user));
+                let mut found = live.filter(|person| collide(name, &person.username));
+                found.next().filter(|_| found.next().is_none())
+            })
     }
 
     /// Whether a search finds this conversation, by its title or a name of another member. Servers search for people by

@@ -1,11 +1,12 @@
 //! Outbox: writes of this device on their way to the cluster.
 
+use serde::{Deserialize, Serialize};
 use wire::v2::Code;
 
 use super::{Delivery, Model, Text};
 
 /// Recipient of a message.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Target {
     /// Conversation that this device knows, by id.
     Conversation(u64),
@@ -22,7 +23,7 @@ pub enum Target {
 }
 
 /// Write that the cluster must apply exactly once.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Write {
     /// Sends a message to a recipient.
     Send {
@@ -60,7 +61,7 @@ impl Write {
 }
 
 /// Reason why a request or a write was refused.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refusal {
     /// Error code, for programs.
     pub code: Code,
@@ -69,7 +70,7 @@ pub struct Refusal {
 }
 
 /// Progress of a write.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WriteState {
     /// The write is on this device's disk and nowhere else. It has no number yet, and can be taken back.
     Queued,
@@ -87,7 +88,7 @@ pub enum WriteState {
 }
 
 /// Write in the outbox, with its progress.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outgoing {
     /// Key of the write on this device. Keys rise in the order in which writes were queued.
     pub key: u64,

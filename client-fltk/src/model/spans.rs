@@ -1,7 +1,9 @@
 //! Sets of message numbers. They show which messages are known, and where a window has to show a gap.
 
+use serde::{Deserialize, Serialize};
+
 /// Set of numbers, kept as ranges with both ends included. The ranges rise and do not touch each other.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Spans {
     ranges: Vec<(u64, u64)>,
 }

@@ -445,6 +445,7 @@ fn people_are_found_however_they_are_typed() {
     }
     assert!(!fits("cafes") && !fits("al") && !fits("l?z"));
     assert_eq!(model.person_typed("ŁUKASZ").map(|person| person.user), Some(BO));
+    assert_eq!(model.person_typed("Łuk\u{251}sz").map(|person| person.user), Some(BO), "a look-alike");
     assert!(model.person_typed("lukasz").is_none(), "an accent tells names apart");
     let mut model = model.clone();
     model.apply(&named(CY, "łukasz", "x"));

@@ -23,15 +23,17 @@ use wire::codec::Codec;
 use wire::session::candidates::Next;
 use wire::time::Millis;
 
-use super::handover::Handover;
 use super::names::{self, Found, LookUp, Lookup, Names};
 use super::scouts::Scouts;
+use super::sharing::Sharing;
 use super::socket::{Socket, SocketError};
 use super::tls;
 use crate::command::{Command, Note, Ticket};
 use crate::engine::{Engine, Options};
 use crate::env::{Clock, random};
-use crate::limits::{COMMANDS_MAX, CONNECT_MS_MAX, GOODBYE_MS_MAX, NOTES_MAX, READ_BYTES, SCOUTS_PER_HOST_MAX};
+use crate::limits::{
+    CACHED_LOOKUP_MS_MAX, COMMANDS_MAX, CONNECT_MS_MAX, GOODBYE_MS_MAX, NOTES_MAX, READ_BYTES, SCOUTS_PER_HOST_MAX,
+};
 use crate::link::{Address, Link, Pin};
 use crate::profile::{Profile, ProfileError};
 use crate::store::{Identity, Store, StoreError};
@@ -50,9 +52,9 @@ pub struct Settings {
     pub plaintext_any: bool,
     /// Name of this device, for the list of the account's devices.
     pub device_name: String,
-    /// Takes messages from other programs of the same user that find the profile in use. Meant for programs that run
+    /// Lets other programs of the same user attach to this driver (see [`super::sharing`]). Meant for programs that run
     /// for long.
-    pub takes_over: bool,
+    pub shares_profile: bool,
 }
 
 impl Default for Settings {
@@ -64,7 +66,7 @@ impl Default for Settings {
             codec: Codec::Samira2,
             plaintext_any: false,
             device_name,
-            takes_over: false,
+            shares_profile: false,
         }
     }
 }
@@ -161,11 +163,12 @@ impl Driver {
             plaintext_any: settings.plaintext_any,
             clock,
         };
+        let names = Names::new(look_up, &store)?;
         let engine = Engine::new(options, store, model, &from_link.addresses)?;
         let poll = Poll::new()?;
-        let directory = settings.directory.as_deref().filter(|_| settings.takes_over);
-        // Everything else works without this socket. Other programs then cannot hand over their messages.
-        let handover = directory.and_then(|directory| Handover::open(directory, poll.registry(), HANDOVER).ok());
+        let directory = settings.directory.as_deref().filter(|_| settings.shares_profile);
+        // Everything else works without this socket. Other programs then wait for the profile.
+        let sharing = directory.and_then(|directory| Sharing::open(directory, poll.registry(), SHARING).ok());
         let shared = Arc::new(Shared { waker: Waker::new(poll.registry(), WAKE)?, stop: AtomicBool::new(false) });
         let (commands, command_queue) = sync_channel(COMMANDS_MAX);
         let (note_queue, notes) = sync_channel(NOTES_MAX);
@@ -177,7 +180,7 @@ impl Driver {
             commands: command_queue,
             notes: Some(note_queue),
             wake: Box::new(wake),
-            names: Names::new(look_up),
+            names,
             phase: Phase::Idle,
             scouts: None,
             retry_at: None,
@@ -186,7 +189,7 @@ impl Driver {
             is_link_old: from_link.is_old,
             is_foreign: false,
             buffer: Vec::with_capacity(READ_BYTES),
-            handover,
+            sharing,
         };
         let thread = thread::Builder::new().name("samira-net".into()).spawn(move || {
             worker.run();
@@ -290,8 +293,8 @@ fn take_link(store: &mut Store, link: Option<Link>, plaintext_any: bool) -> Resu
 const WAKE: Token = Token(0);
 const SOCKET: Token = Token(1);
 const SCOUTS: Token = Token(2);
-/// First token of [`Handover`], which owns all tokens above it too.
-const HANDOVER: Token = Token(3);
+/// First token of [`Sharing`], which owns all tokens above it too.
+const SHARING: Token = Token(3);
 
 /// State of the driver's thread.
 struct Worker {
@@ -317,8 +320,8 @@ struct Worker {
     /// The link turned out to lead to another cluster, so no address is tried any more.
     is_foreign: bool,
     buffer: Vec<u8>,
-    /// Socket for messages of other programs.
-    handover: Option<Handover>,
+    /// Socket for other programs that use the same profile.
+    sharing: Option<Sharing>,
 }
 
 enum Phase {
@@ -331,6 +334,7 @@ enum Phase {
     /// One of the IP addresses of a host is being tried.
     Dialling {
         socket: Socket,
+        target: SocketAddr,
         rest: VecDeque<SocketAddr>,
         deadline: Millis,
     },
@@ -381,8 +385,8 @@ impl Worker {
             }
         }
         for event in events.iter() {
-            if event.token() >= HANDOVER {
-                self.handover.iter_mut().for_each(|handover| handover.ready(self.poll.registry(), event.token()));
+            if event.token() >= SHARING {
+                self.sharing.iter_mut().for_each(|sharing| sharing.ready(self.poll.registry(), event.token()));
             } else if event.token() == SOCKET
                 && let Phase::Dialling { socket, .. } | Phase::Standing { socket, .. } = &mut self.phase
             {
@@ -406,7 +410,12 @@ impl Worker {
     }
 
     fn take_commands(&mut self) {
-        for (ticket, command) in self.handover.iter_mut().flat_map(Handover::take_asked) {
+        if self.sharing.as_ref().is_some_and(Sharing::has_new_program) {
+            self.retry_at = None;
+            self.engine.try_anew();
+            self.engine.catch_up();
+        }
+        for (ticket, command) in self.sharing.iter_mut().flat_map(Sharing::take_commands) {
             self.engine.command(ticket, command);
         }
         for _ in 0..COMMANDS_MAX {
@@ -434,6 +443,11 @@ impl Worker {
         if let Phase::Standing { socket, .. } = &mut self.phase {
             // The next read from the connection returns the same error.
             let _ = socket.flush();
+            if !self.engine.is_greeting() {
+                let wake = self.waker();
+                self.names.prefetch(self.engine.candidates().addresses(), wake);
+                self.names.save(self.engine.store_mut())?;
+            }
         }
         Ok(())
     }
@@ -451,24 +465,34 @@ impl Worker {
                     None => Err(names::SILENT.to_owned()),
                     Some(found) => found.map_err(|error| error.to_string()),
                 };
+                let cached = self.names.cached(self.engine.candidates().current().unwrap_or_default());
+                let found = match found {
+                    Err(why) if cached.is_empty() => Err(why),
+                    Err(_) => Ok(cached),
+                    Ok(mut found) => {
+                        found.extend(cached.first().filter(|ip| !found.contains(ip)));
+                        Ok(found)
+                    }
+                };
                 match found.and_then(|found| self.usable(found)) {
                     Ok(targets) => self.try_next(targets, String::new(), false),
                     Err(why) => self.address_failed(&why, false),
                 }
                 Ok(true)
             }
-            Phase::Dialling { mut socket, rest, deadline } => {
+            Phase::Dialling { mut socket, target, rest, deadline } => {
                 match socket.is_standing() {
                     Ok(true) => {
                         if let Some(pin) = self.link_pin.take() {
                             self.engine.renew_pin(pin);
                         }
+                        self.names.worked(self.engine.candidates().current().unwrap_or_default(), target);
                         self.engine.connected(socket.is_encrypted(), socket.cluster());
                         self.phase = Phase::Standing { socket, deadline };
                         return Ok(true);
                     }
                     Ok(false) if self.clock.monotonic() < deadline => {
-                        self.phase = Phase::Dialling { socket, rest, deadline };
+                        self.phase = Phase::Dialling { socket, target, rest, deadline };
                         return Ok(false);
                     }
                     Ok(false) => self.try_next(rest, "there was no answer in time".to_owned(), false),
@@ -535,7 +559,11 @@ impl Worker {
             let known = self.engine.candidates();
             let others: Vec<_> =
                 known.addresses().filter(|&it| Some(it) != known.current()).map(str::to_owned).collect();
-            let lookups = others.into_iter().filter_map(|it| self.look_up(&it).ok().map(|lookup| (it, lookup)));
+            let lookups = others.into_iter().filter_map(|it| {
+                // The look-up refreshes the cache for the next round.
+                let (lookup, cached) = (self.look_up(&it).ok()?, self.names.cached(&it));
+                Some((it, if cached.is_empty() { lookup } else { Lookup::ready(Ok(cached)) }))
+            });
             Scouts::new(lookups.collect(), now.after(CONNECT_MS_MAX))
         });
         let dial = |found: Found| {
@@ -555,15 +583,12 @@ impl Worker {
         let notes = self.engine.finish()?;
         let any = !notes.is_empty();
         for note in notes {
-            let is_foreign = match (&note, &mut self.handover) {
-                (Note::Answer { ticket, outcome }, Some(handover)) => handover.takes_answer(*ticket, outcome),
-                _ => false,
-            };
-            if !is_foreign {
+            if self.sharing.as_mut().is_none_or(|sharing| sharing.forward(&note)) {
                 self.send_note(note);
             }
         }
-        self.handover.iter_mut().for_each(Handover::tell_kept);
+        // After the notes, so that a new program's model has exactly the changes that it will not be sent.
+        self.sharing.iter_mut().for_each(|sharing| sharing.flush(|| self.engine.first_note()));
         if any {
             (self.wake)();
         }
@@ -614,7 +639,8 @@ impl Worker {
         self.engine.dialling(&text);
         match self.look_up(&text) {
             Ok(lookup) => {
-                let deadline = now.after(CONNECT_MS_MAX);
+                let is_cached = !self.names.cached(&text).is_empty();
+                let deadline = now.after(if is_cached { CACHED_LOOKUP_MS_MAX } else { CONNECT_MS_MAX });
                 self.phase = Phase::LookingUp { lookup, deadline };
             }
             Err(why) => self.address_failed(&why, false),
@@ -627,12 +653,14 @@ impl Worker {
         if !self.engine.may_use(&address) {
             return Err("it is not on this machine, and no pin tells whether it can be trusted".to_owned());
         }
+        Ok(self.names.begin(&address, self.waker()))
+    }
+
+    /// Callback by which a look-up thread wakes the poller.
+    fn waker(&self) -> impl FnOnce() + Send + use<> {
         let shared = self.shared.clone();
-        let wake = move || {
-            // This fails only if the driver has ended, and then the name is not needed.
-            let _ = shared.waker.wake();
-        };
-        self.names.begin(&address, wake).map_err(|error| error.to_string())
+        // This fails only if the driver has ended, and then the name is not needed.
+        move || drop(shared.waker.wake())
     }
 
     /// Selects the IP addresses of a host that may be tried.
@@ -656,7 +684,7 @@ impl Worker {
             match self.open(target, SOCKET) {
                 Ok(socket) => {
                     let deadline = self.clock.monotonic().after(CONNECT_MS_MAX);
-                    self.phase = Phase::Dialling { socket, rest: targets, deadline };
+                    self.phase = Phase::Dialling { socket, target, rest: targets, deadline };
                     return;
                 }
                 Err(error) => why = error,

@@ -1,11 +1,11 @@
 //! Connections to nodes. [`driver`] is the thread that owns everything here. `names` looks up host names, `socket`
-//! moves bytes, and [`tls`] decides which servers are trusted. [`handover`] takes messages from other programs that
+//! moves bytes, and [`tls`] decides which servers are trusted. [`sharing`] serves other programs that
 //! find the profile in use. `scouts` looks for a better node while the present one has no majority.
 
 pub mod driver;
-pub mod handover;
 mod names;
 mod scouts;
+pub mod sharing;
 mod socket;
 #[cfg(test)]
 mod tests;

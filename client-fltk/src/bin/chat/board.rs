@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use client_fltk::command::Command;
 use client_fltk::net::driver::Settings;
-use client_fltk::profile::Profile;
+use client_fltk::profile::DATABASE;
 use client_fltk::store::Store;
 use sha2::{Digest, Sha256};
 use wire::device::Key;
@@ -18,12 +18,16 @@ use crate::client::Client;
 /// Carries out `login` in a profile that is deleted at once, so that only the key holds the new device's token.
 pub(crate) fn add(mut settings: Settings, login: Command, timeout: Duration) -> Result<Key, Stop> {
     if let (None, Some(own)) = (&settings.link, &settings.directory) {
-        settings.link = store(own)?.link().map_err(refused)?;
+        // Read without the lock, which `chat tail` or a window may hold.
+        let own = own.join(DATABASE);
+        if own.exists() {
+            settings.link = store(&own)?.link().map_err(refused)?;
+        }
     }
     let temporary = tempfile::tempdir().map_err(refused)?;
     let directory = temporary.path().join("profile");
-    Client::open(Settings { directory: Some(directory.clone()), ..settings }, timeout)?.ask(login)?;
-    let store = store(&directory)?;
+    Client::open_exclusive(Settings { directory: Some(directory.clone()), ..settings }, timeout)?.ask(login)?;
+    let store = store(&directory.join(DATABASE))?;
     let identity = store.identity();
     let (Some(token), Ok(cluster)) = (identity.token, identity.cluster.as_bytes().try_into()) else {
         return Err(Stop::Refused("no key was made: that takes a majority of the servers, and TLS".to_owned()));
@@ -32,9 +36,8 @@ pub(crate) fn add(mut settings: Settings, login: Command, timeout: Duration) -> 
     Ok(Key { cluster, device: identity.device, token, link })
 }
 
-fn store(directory: &Path) -> Result<Store, Stop> {
-    let profile = Profile::open(directory).map_err(refused)?;
-    Ok(Store::open(&profile.database().map_err(refused)?).map_err(refused)?.0)
+fn store(database: &Path) -> Result<Store, Stop> {
+    Ok(Store::open(database).map_err(refused)?.0)
 }
 
 fn refused(error: impl Error) -> Stop {

@@ -1,6 +1,7 @@
 //! Driver together with its model, for a program that waits for answers.
 
 use std::collections::HashMap;
+use std::thread;
 use std::time::Duration;
 
 use client_fltk::command::{Answer, Command, Failure, Note, Ticket};
@@ -8,39 +9,90 @@ use client_fltk::env::Clock;
 use client_fltk::harmless::for_line;
 use client_fltk::model::{Conversation, Delta, LinkState, Model, Target};
 use client_fltk::net::driver::{Driver, Settings, StartError};
+use client_fltk::net::sharing::Attached;
 use client_fltk::profile::ProfileError;
 use wire::v2::Code;
 
 use crate::Stop;
+use crate::output::warn;
 
 /// Time to wait for a server when the profile holds what was asked for.
 const HELD_PATIENCE: Duration = Duration::from_secs(3);
 
+/// Interval between attempts to open a profile that another short command holds.
+const RETRY_INTERVAL: Duration = Duration::from_millis(25);
+
+/// Wait for the profile after which the user is told about it. Commands that merely overlap stay quiet.
+const REPORT_WAIT_AFTER: Duration = Duration::from_secs(1);
+
+/// Driver of this process, or that of the program that owns the profile.
+enum Backend {
+    Own(Driver),
+    Attached(Attached),
+}
+
 pub(crate) struct Client {
-    driver: Driver,
+    backend: Backend,
     pub(crate) model: Model,
     answers: HashMap<Ticket, Result<Answer, Failure>>,
+    /// Outbox keys of this program's writes. Other programs may write to the same outbox.
+    keys: HashMap<Ticket, u64>,
     pub(crate) timeout: Duration,
 }
 
 impl Client {
-    /// Opens the profile and reads its model.
+    /// Opens the profile, or attaches to the `chat tail` or the window that owns it. If a short command holds it, waits
+    /// up to `timeout`.
     pub(crate) fn open(settings: Settings, timeout: Duration) -> Result<Self, Stop> {
-        let driver = Driver::start(settings, || ()).map_err(|error| stop_of_start(&error))?;
-        Self::with(driver, timeout)
+        let begun = Clock::start();
+        let mut is_reported = false;
+        loop {
+            let directory = match Driver::start(settings.clone(), || ()) {
+                Ok(driver) => {
+                    // The first note needs no server, so it comes at once.
+                    let Some(Note::Model(model)) = driver.wait_note(Duration::from_secs(60)) else {
+                        return Err(Stop::Refused("the profile could not be read in time".to_owned()));
+                    };
+                    return Ok(Self::with(Backend::Own(driver), *model, timeout));
+                }
+                Err(StartError::Profile(ProfileError::InUse(directory))) => directory,
+                Err(error) => return Err(stop_of_start(&error)),
+            };
+            if let Some((attached, model)) = Attached::connect(&directory, timeout.saturating_sub(begun.elapsed())) {
+                return Ok(Self::with(Backend::Attached(attached), model, timeout));
+            }
+            let error = ProfileError::InUse(directory);
+            if begun.elapsed() >= timeout {
+                return Err(Stop::Refused(error.to_string()));
+            }
+            if begun.elapsed() >= REPORT_WAIT_AFTER && !std::mem::replace(&mut is_reported, true) {
+                warn(format_args!("{error}; waiting for it"));
+            }
+            thread::sleep(RETRY_INTERVAL);
+        }
     }
 
-    /// Opens the profile as [`Client::open`] does, but returns the error of the start itself.
-    pub(crate) fn try_open(settings: Settings, timeout: Duration) -> Result<Result<Self, Stop>, StartError> {
-        Driver::start(settings, || ()).map(|driver| Self::with(driver, timeout))
+    /// Opens the profile for a command that changes the login, which must not happen behind another program's back.
+    pub(crate) fn open_exclusive(settings: Settings, timeout: Duration) -> Result<Self, Stop> {
+        let directory = settings.directory.clone().unwrap_or_default();
+        let client = Self::open(settings, timeout)?;
+        if client.is_attached() { Err(Stop::Refused(ProfileError::InUse(directory).to_string())) } else { Ok(client) }
     }
 
-    fn with(driver: Driver, timeout: Duration) -> Result<Self, Stop> {
-        let mut client = Self { driver, model: Model::default(), answers: HashMap::new(), timeout };
-        // The first note needs no server, so it comes at once.
-        let note = client.driver.wait_note(Duration::from_secs(60));
-        client.fold(note.ok_or_else(|| Stop::Refused("the profile could not be read in time".to_owned()))?)?;
-        Ok(client)
+    fn with(backend: Backend, model: Model, timeout: Duration) -> Self {
+        Self { backend, model, answers: HashMap::new(), keys: HashMap::new(), timeout }
+    }
+
+    fn is_attached(&self) -> bool {
+        matches!(self.backend, Backend::Attached(_))
+    }
+
+    /// Waits for the next note; `None` if none comes in time.
+    fn wait_note(&mut self, timeout: Duration) -> Result<Option<Note>, Stop> {
+        match &mut self.backend {
+            Backend::Own(driver) => Ok(driver.wait_note(timeout)),
+            Backend::Attached(attached) => attached.wait_note(timeout).map_err(|_| Stop::Detached),
+        }
     }
 
     /// Applies a note, and returns the changes in it.
@@ -50,27 +102,23 @@ impl Client {
             Note::Changed(deltas) => {
                 self.model.apply_all(&deltas);
                 if deltas.contains(&Delta::SetAside) && self.model.kept().next().is_some() {
-                    eprintln!(
-                        "chat: the servers were restored from an older state. `chat conversations` lists what this device \
-                         had as \"(kept here)\": send again what is missing"
+                    warn(
+                        "the servers were restored from an older state. `chat conversations` lists what this device \
+                         had as \"(kept here)\": send again what is missing",
                     );
                 }
                 return Ok(deltas);
             }
             Note::Answer { ticket, outcome } => _ = self.answers.insert(ticket, outcome),
+            Note::Queued { ticket, key } => _ = self.keys.insert(ticket, key),
             Note::Broken(why) => return Err(Stop::Refused(why)),
         }
         Ok(Vec::new())
     }
 
-    /// Waits for the next changes without a time-out.
-    pub(crate) fn next_changes(&mut self) -> Result<Vec<Delta>, Stop> {
-        loop {
-            // Only a driver with a failed disk ends its notes, and its last note reports that.
-            if let Some(note) = self.driver.wait_note(Duration::from_secs(3600)) {
-                return self.fold(note);
-            }
-        }
+    /// Waits up to `timeout` for the next note, and returns the changes in it.
+    pub(crate) fn next_changes(&mut self, timeout: Duration) -> Result<Vec<Delta>, Stop> {
+        self.wait_note(timeout)?.map_or(Ok(Vec::new()), |note| self.fold(note))
     }
 
     /// Applies notes until `holds` is true. Returns false if that takes longer than the time-out.
@@ -86,7 +134,7 @@ impl Client {
     ) -> Result<bool, Stop> {
         let begun = Clock::start();
         while !holds(self)? {
-            match self.driver.wait_note(patience.saturating_sub(begun.elapsed())) {
+            match self.wait_note(patience.saturating_sub(begun.elapsed()))? {
                 Some(note) => drop(self.fold(note)?),
                 None => return Ok(false),
             }
@@ -105,8 +153,8 @@ impl Client {
         if !online {
             return Err(self.unreachable());
         }
-        if self.model.failed_logins > 0 {
-            eprintln!("chat: {}", failed_logins(self.model.failed_logins));
+        if self.model.failed_logins > 0 && !self.is_attached() {
+            warn(failed_logins(self.model.failed_logins));
         }
         Ok(())
     }
@@ -131,9 +179,9 @@ impl Client {
     /// or not.
     pub(crate) fn connect_or_show_held(&mut self) -> Result<(), Stop> {
         if let Some(why) = self.connect_unless(!self.model.conversations.is_empty())? {
-            eprintln!("chat: {}: this is what was here", for_line(&why));
+            warn(format_args!("{}: this is what was here", for_line(&why)));
         } else if self.model.link.stale {
-            eprintln!("chat: this server reaches no majority, so newer messages may be missing");
+            warn("this server reaches no majority, so newer messages may be missing");
         }
         Ok(())
     }
@@ -163,8 +211,16 @@ impl Client {
         ))
     }
 
-    pub(crate) fn send(&self, command: Command) -> Result<Ticket, Stop> {
-        self.driver.send(command).map_err(|error| Stop::Refused(error.to_string()))
+    pub(crate) fn send(&mut self, command: Command) -> Result<Ticket, Stop> {
+        match &mut self.backend {
+            Backend::Own(driver) => driver.send(command).map_err(|error| Stop::Refused(error.to_string())),
+            Backend::Attached(attached) => attached.send(&command).map_err(|_| Stop::Detached),
+        }
+    }
+
+    /// Outbox key of the write with this ticket, once it is on disk.
+    pub(crate) fn key(&self, ticket: Ticket) -> Option<u64> {
+        self.keys.get(&ticket).copied()
     }
 
     /// Whether the answer to a command has come.
@@ -178,23 +234,19 @@ impl Client {
 
     /// Sends a write and waits until it is stored. Without an answer in time it is taken back, if that is possible.
     pub(crate) fn write(&mut self, command: Command) -> Result<Answer, Stop> {
-        let before: Vec<u64> = self.model.outbox.keys().copied().collect();
         let ticket = self.send(command)?;
         if self.wait(|client| Ok(client.has_answer(ticket)))? {
             return self.answer(ticket);
         }
-        let key = self.model.outbox.keys().copied().find(|key| !before.contains(key));
-        Err(self.give_up(key))
+        Err(self.give_up(ticket))
     }
 
-    /// Takes back the write in the outbox under `key`, which was not stored in time, if it cannot have been sent.
-    pub(crate) fn give_up(&mut self, key: Option<u64>) -> Stop {
-        let unreachable = self.unreachable();
-        let text = unreachable.text().to_owned();
-        let Some(key) = key else { return unreachable };
-        match self.ask(Command::Discard { key }) {
-            Ok(_) => Stop::Unreachable(format!("not sent: {text}")),
-            Err(_) => Stop::Unreachable(format!(
+    /// Takes back the write with this ticket, which was not stored in time, if it cannot have been sent.
+    pub(crate) fn give_up(&mut self, ticket: Ticket) -> Stop {
+        let text = self.unreachable().text().to_owned();
+        match self.key(ticket).map(|key| self.ask(Command::Discard { key })) {
+            Some(Ok(_)) => Stop::Unreachable(format!("not sent: {text}")),
+            None | Some(Err(_)) => Stop::Unreachable(format!(
                 "not known whether it was stored: {text}. It stays in the outbox, and what runs next finds out, without doubling it"
             )),
         }
@@ -270,9 +322,8 @@ impl<'a> Who<'a> {
         }
     }
 
-    /// Recipient for a message, if this program cannot read the profile. The node finds the person, however the name
-    /// was typed.
-    pub(crate) fn target(&self) -> Target {
+    /// Recipient for a message without a known conversation. The node finds the person, however the name was typed.
+    fn target(&self) -> Target {
         match *self {
             Who::Conversation(id) => Target::Conversation(id),
             Who::Person(name) => Target::Username(name.to_owned()),
@@ -281,9 +332,11 @@ impl<'a> Who<'a> {
 }
 
 /// Converts an error of the start into a reason to end the program.
-pub(crate) fn stop_of_start(error: &StartError) -> Stop {
+fn stop_of_start(error: &StartError) -> Stop {
     match error {
-        StartError::Profile(ProfileError::InUse(_)) | StartError::Store(_) => Stop::Refused(error.to_string()),
+        StartError::Profile(ProfileError::Io { .. }) | StartError::Store(_) | StartError::Io(_) => {
+            Stop::Refused(error.to_string())
+        }
         _ => Stop::Usage(error.to_string()),
     }
 }
@@ -296,7 +349,7 @@ fn failed_logins(count: u64) -> String {
     )
 }
 
-pub(crate) fn hint(why: &str) -> String {
+fn hint(why: &str) -> String {
     format!("{why} (chat login NAME, or chat signup NAME)")
 }
 

@@ -1,12 +1,17 @@
 //! `chat`: a client for terminals, scripts and bots, on the same library as the desktop client.
 //!
 //! `main` reads the command line and sets the exit code. `client` waits for the driver, `commands` runs the commands,
-//! and `tail` follows conversations. `show` prints for people, `json` for programs. `secret` reads passwords.
+//! and `tail` follows conversations. `show` prints for people, `json` for programs. `secret` reads passwords,
+//! `input` reads messages, and `output` owns standard output and standard error.
+
+#![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod board;
 mod client;
 mod commands;
+mod input;
 mod json;
+mod output;
 mod secret;
 mod show;
 mod tail;
@@ -15,7 +20,6 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, Subcommand, ValueEnum};
-use client_fltk::harmless;
 use client_fltk::net::driver::Settings;
 use client_fltk::options::Options;
 use wire::codec::Codec;
@@ -29,7 +33,8 @@ use wire::codec::Codec;
 #[command(
     name = "chat",
     version,
-    after_help = "Exit codes: 0 done, 1 refused, 2 wrong usage, 3 no server reached, 4 not logged in",
+    after_help = "Exit codes: 0 done, 1 refused, 2 wrong usage, 3 no server reached, 4 not logged in, \
+                  5 done but the output could not be written",
     disable_help_subcommand = true
 )]
 struct Cli {
@@ -83,9 +88,11 @@ enum ChatCommand {
     Send {
         /// User name, or `#N` for conversation N
         who: String,
-        /// The message; - reads it from standard input, and -- comes before one that begins with a dash
-        #[arg(required = true, num_args = 1..)]
+        /// The message; - or none reads it from standard input, and -- comes before one that begins with a dash
         text: Vec<String>,
+        /// Remove colour codes and other control characters, and turn carriage returns into line feeds
+        #[arg(long)]
+        strip_controls: bool,
         /// Do not wait: leave it in the outbox, and what runs next sends it
         #[arg(long)]
         queue: bool,
@@ -208,8 +215,12 @@ enum Stop {
     Unreachable(String),
     /// Nobody is logged in with this profile.
     NotLoggedIn(String),
+    /// The program that owns the profile has ended while this one was attached to it.
+    Detached,
     /// The reader of standard output has closed it, which is no error.
     OutputClosed,
+    /// Standard output cannot be written. The command itself was done, so a script must not repeat it.
+    OutputFailed(String),
 }
 
 impl Stop {
@@ -217,15 +228,24 @@ impl Stop {
         match self {
             Self::Refused(_) => 1,
             Self::Usage(_) => 2,
-            Self::Unreachable(_) => 3,
+            Self::Unreachable(_) | Self::Detached => 3,
             Self::NotLoggedIn(_) => 4,
+            Self::OutputFailed(_) => 5,
             Self::OutputClosed => 0,
         }
     }
 
     fn text(&self) -> &str {
         match self {
-            Self::Refused(text) | Self::Usage(text) | Self::Unreachable(text) | Self::NotLoggedIn(text) => text,
+            Self::Refused(text)
+            | Self::Usage(text)
+            | Self::Unreachable(text)
+            | Self::NotLoggedIn(text)
+            | Self::OutputFailed(text) => text,
+            Self::Detached => {
+                "the program that owns this profile has ended before the answer came; check `chat outbox` and \
+                 `chat history` before you send a message again"
+            }
             Self::OutputClosed => "",
         }
     }
@@ -233,24 +253,31 @@ impl Stop {
 
 fn main() -> ExitCode {
     client_fltk::env::without_core_dumps();
-    let cli = Cli::parse();
-    let json = cli.json;
-    match run(cli) {
+    let mut out = output::Output::default();
+    let outcome = match Cli::try_parse() {
+        Ok(cli) => {
+            out.json = cli.json;
+            run(cli, &mut out)
+        }
+        Err(usage) if usage.use_stderr() => usage.exit(),
+        // clap itself would exit with 0 even if the help or the version cannot be written.
+        Err(help) => {
+            out.line(help.to_string().trim_end());
+            Ok(())
+        }
+    };
+    // The profile is free again by now, so a slow reader keeps no other command waiting.
+    let flushed = out.flush();
+    match outcome.and(flushed) {
         Ok(()) => ExitCode::SUCCESS,
         Err(stop) => {
-            if !stop.text().is_empty() {
-                if json {
-                    eprintln!("{}", harmless::json(&json::error(stop.code(), stop.text())));
-                } else {
-                    eprintln!("chat: {}", harmless::for_terminal(stop.text()));
-                }
-            }
+            out.error(&stop);
             ExitCode::from(stop.code())
         }
     }
 }
 
-fn run(cli: Cli) -> Result<(), Stop> {
+fn run(cli: Cli, out: &mut output::Output) -> Result<(), Stop> {
     let codec = match cli.codec {
         CodecName::Samira2 => Codec::Samira2,
         CodecName::Json2 => Codec::Json2,
@@ -258,7 +285,7 @@ fn run(cli: Cli) -> Result<(), Stop> {
     let settings = cli.options.into_settings().map_err(|error| Stop::Usage(error.to_string()))?;
     let settings = Settings { codec, ..settings };
     let secrets = secret::Source { stdin: cli.password_stdin };
-    commands::run(cli.command, settings, &secrets, cli.timeout, cli.json)
+    commands::run(cli.command, settings, &secrets, cli.timeout, out)
 }
 
 fn duration(text: &str) -> Result<Duration, String> {

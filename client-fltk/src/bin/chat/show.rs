@@ -1,27 +1,29 @@
 //! Output for people, with local times, names and delivery marks, wrapped to the terminal.
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal};
 use std::ops::Range;
 
 use chrono::{DateTime, Local, NaiveDate};
-use client_fltk::harmless::{self, for_line, for_terminal};
+use client_fltk::harmless::{for_line, for_terminal};
 use client_fltk::model::{Delivery, Message, Model};
-use serde_json::Value;
 use textwrap::WordSeparator;
 use textwrap::core::{Word, display_width};
 use textwrap::wrap_algorithms::wrap_first_fit;
-
-use crate::Stop;
 
 /// Columns of a terminal that does not report its width.
 const WIDTH_DEFAULT: usize = 80;
 /// Columns below which wrapping would not help.
 const WIDTH_MIN: usize = 30;
+/// Escape sequences that begin and end bold text.
+const BOLD: &str = "\u{1b}[1m";
+const PLAIN: &str = "\u{1b}[0m";
 
-/// Prints messages, and the date whenever it changes.
+/// Formats messages, and the date whenever it changes.
 pub(crate) struct Screen {
     /// Columns of the terminal. `None`: the output is no terminal, so messages are not wrapped.
     width: Option<usize>,
+    /// False if `NO_COLOR` or `TERM=dumb` asks for output without escape sequences.
+    is_styled: bool,
     day: Option<NaiveDate>,
 }
 
@@ -31,27 +33,23 @@ impl Screen {
             0 => WIDTH_DEFAULT,
             columns => usize::from(columns).max(WIDTH_MIN),
         };
-        Self { width: io::stdout().is_terminal().then(columns), day: None }
+        let is_styled = std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+            && std::env::var_os("TERM").is_none_or(|term| term != "dumb");
+        Self { width: io::stdout().is_terminal().then(columns), is_styled, day: None }
     }
 
-    /// Prints a message, after its date if that is new. `room` adds the conversation.
-    pub(crate) fn message(
-        &mut self,
-        model: &Model,
-        conversation: u64,
-        message: &Message,
-        room: bool,
-    ) -> Result<(), Stop> {
-        let time = local(message.time_ms);
-        let day = time.map(|time| time.date_naive());
-        if day.is_some() && day != self.day {
-            self.day = day;
-            print(&format!(
-                "-- {} --",
-                time.map_or_else(String::new, |time| time.format("%A, %-d %B %Y").to_string())
-            ))?;
+    /// Formats a message, after its date if that is new. `room` adds the conversation.
+    pub(crate) fn message(&mut self, model: &Model, conversation: u64, message: &Message, room: bool) -> String {
+        let text = message_text(model, conversation, message, room, self.width);
+        // `message_text` has replaced every escape character of other people.
+        let text = if self.is_styled { text } else { text.replace(BOLD, "").replace(PLAIN, "") };
+        match local(message.time_ms) {
+            Some(time) if self.day != Some(time.date_naive()) => {
+                self.day = Some(time.date_naive());
+                format!("-- {} --\n{text}", time.format("%A, %-d %B %Y"))
+            }
+            _ => text,
         }
-        print(&message_text(model, conversation, message, room, self.width))
     }
 }
 
@@ -68,7 +66,7 @@ fn message_text(model: &Model, conversation: u64, message: &Message, room: bool,
     };
     // Code and long words are not wrapped, so a text can go on in the first column, where messages begin. But only `chat`
     // writes in bold.
-    let [bold, plain] = if width.is_some() { ["\u{1b}[1m", "\u{1b}[0m"] } else { [""; 2] };
+    let [bold, plain] = if width.is_some() { [BOLD, PLAIN] } else { [""; 2] };
     let head = format!("{bold}{clock} {:>5} {name}{place}:{plain} ", format!("#{}", message.number));
     let marks = if own { format!(" {}", marks(model.delivery(conversation, message.number))) } else { String::new() };
     wrap(&head, &format!("{}{marks}", for_terminal(&message.text)), width)
@@ -181,17 +179,6 @@ fn kept_whole(paragraph: &str) -> Vec<Range<usize>> {
 pub(crate) fn local(time_ms: u64) -> Option<DateTime<Local>> {
     let time = DateTime::from_timestamp_millis(i64::try_from(time_ms).ok()?)?;
     Some(time.with_timezone(&Local))
-}
-
-/// Prints an object on one line.
-pub(crate) fn print_json(value: &Value) -> Result<(), Stop> {
-    print(&harmless::json(value))
-}
-
-/// Prints a line. If the reader has closed the output, the program ends without an error.
-pub(crate) fn print(line: &str) -> Result<(), Stop> {
-    let mut out = io::stdout().lock();
-    writeln!(out, "{line}").and_then(|()| out.flush()).map_err(|_| Stop::OutputClosed)
 }
 
 #[cfg(test)]

@@ -1,20 +1,25 @@
 //! `chat tail`: prints unread messages, then new ones as they come.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use client_fltk::command::{Answer, Command, Ticket};
 use client_fltk::harmless::for_line;
 use client_fltk::model::{Conversation, Delta, Link, LinkState};
 
 use crate::client::Client;
-use crate::show::{Screen, print, print_json};
+use crate::output::{self, Output, warn};
+use crate::show::Screen;
 use crate::{Stop, json};
 
+/// Longest time that an idle `tail` outlives the reader of its output.
+const CLOSED_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
 /// Follower of one conversation, or of all.
-pub(crate) struct Tail {
-    pub(crate) only: Option<u64>,
-    pub(crate) keep_unread: bool,
-    pub(crate) json: bool,
+struct Tail<'a> {
+    only: Option<u64>,
+    keep_unread: bool,
+    out: &'a mut Output,
     /// Number of the last message shown, by conversation.
     shown: BTreeMap<u64, u64>,
     /// Request for more messages that the node keeps back.
@@ -27,33 +32,47 @@ pub(crate) struct Tail {
     screen: Screen,
 }
 
-impl Tail {
-    pub(crate) fn new(client: &Client, only: Option<u64>, keep_unread: bool, json: bool) -> Self {
-        let me = client.model.me();
-        let shown = client.model.conversations.values().map(|found| (found.id, found.read(me))).collect();
-        Self {
-            only,
-            keep_unread,
-            json,
-            shown,
-            next: None,
-            was_empty: false,
-            online: true,
-            stale: false,
-            screen: Screen::new(),
+/// Follows one conversation or all, until the output is closed or the connection has failed for good.
+pub(crate) fn run(
+    open: impl Fn() -> Result<Client, Stop>,
+    who: Option<&str>,
+    keep_unread: bool,
+    out: &mut Output,
+) -> Result<(), Stop> {
+    let mut client = open()?;
+    client.connect()?;
+    let me = client.model.me();
+    let mut tail = Tail {
+        only: who.map(|who| client.conversation(who).map(|found| found.id)).transpose()?,
+        keep_unread,
+        out,
+        shown: client.model.conversations.values().map(|found| (found.id, found.read(me))).collect(),
+        next: None,
+        was_empty: false,
+        online: true,
+        stale: false,
+        screen: Screen::new(),
+    };
+    loop {
+        match tail.follow(&mut client) {
+            // The profile is free now, or has another owner.
+            Err(Stop::Detached) => (client, tail.next) = (open()?, None),
+            outcome => return outcome,
         }
     }
+}
 
-    /// Prints until the output is closed or the connection has failed for good.
-    pub(crate) fn follow(mut self, client: &mut Client) -> Result<(), Stop> {
+impl Tail<'_> {
+    fn follow(&mut self, client: &mut Client) -> Result<(), Stop> {
         let link = client.model.link.clone();
         self.link(&link)?;
-        loop {
+        while !output::is_closed() {
             self.show_new(client)?;
-            for delta in client.next_changes()? {
+            for delta in client.next_changes(CLOSED_CHECK_INTERVAL)? {
                 self.tell(client, &delta)?;
             }
         }
+        Err(Stop::OutputClosed)
     }
 
     fn is_followed(&self, conversation: u64) -> bool {
@@ -77,10 +96,10 @@ impl Tail {
             if upto > *from {
                 let new = found.messages.range(*from + 1..=upto).map(|(_, message)| message);
                 for message in new.filter(|message| !message.deleted) {
-                    if self.json {
-                        print_json(&json::message(&client.model, found.id, message))?;
+                    if self.out.json {
+                        self.out.object(&json::message(&client.model, found.id, message));
                     } else {
-                        self.screen.message(&client.model, found.id, message, self.only.is_none())?;
+                        self.out.line(&self.screen.message(&client.model, found.id, message, self.only.is_none()));
                     }
                 }
                 *from = upto;
@@ -90,6 +109,8 @@ impl Tail {
                 behind = Some(found.id);
             }
         }
+        // A message counts as read only after it was written.
+        self.out.flush()?;
         if !self.keep_unread {
             for (conversation, upto) in read {
                 client.send(Command::MarkRead { conversation, upto })?;
@@ -109,15 +130,12 @@ impl Tail {
     fn tell(&mut self, client: &Client, delta: &Delta) -> Result<(), Stop> {
         match delta {
             Delta::Deleted { conversation, number } if self.is_followed(*conversation) => {
-                if self.json {
-                    print_json(&json::deleted(*conversation, *number))?;
-                } else {
-                    let title = for_line(&client.model.title(*conversation));
-                    print(&format!("      #{number} with {title} was deleted"))?;
-                }
+                let title = for_line(&client.model.title(*conversation));
+                let text = format!("      #{number} with {title} was deleted");
+                self.out.either(&json::deleted(*conversation, *number), &text);
             }
-            Delta::Mark { conversation, user, marks } if self.json && self.is_followed(*conversation) => {
-                print_json(&json::mark(*conversation, *user, marks.delivered, marks.read))?;
+            Delta::Mark { conversation, user, marks } if self.out.json && self.is_followed(*conversation) => {
+                self.out.object(&json::mark(*conversation, *user, marks.delivered, marks.read));
             }
             Delta::Link(link) => self.link(link)?,
             _ => {}
@@ -129,20 +147,20 @@ impl Tail {
     fn link(&mut self, link: &Link) -> Result<(), Stop> {
         let is_stale = link.stale && link.state == LinkState::Online;
         if is_stale && !self.stale {
-            eprintln!("chat: {}: too few servers reach each other; what is sent waits", for_line(&link.address));
+            warn(format_args!("{}: too few servers reach each other; what is sent waits", for_line(&link.address)));
         } else if self.stale && !link.stale && link.state == LinkState::Online {
-            eprintln!("chat: enough servers reach each other again");
+            warn("enough servers reach each other again");
         }
         self.stale = is_stale;
         match &link.state {
             LinkState::Online if !self.online => {
                 self.online = true;
-                eprintln!("chat: connected again, to {}", for_line(&link.address));
+                warn(format_args!("connected again, to {}", for_line(&link.address)));
             }
             LinkState::Offline { .. } if self.online => {
                 self.online = false;
                 let why = link.why().unwrap_or_default();
-                eprintln!("chat: no server reached ({}); trying again", for_line(why));
+                warn(format_args!("no server reached ({}); trying again", for_line(why)));
             }
             LinkState::LogInNeeded { why } => return Err(Stop::NotLoggedIn(why.clone())),
             LinkState::Stopped { why } => return Err(Stop::Unreachable(why.clone())),

@@ -56,7 +56,7 @@ fn main() -> ExitCode {
     client_fltk::env::without_core_dumps();
     let cli = Cli::parse();
     let settings = match cli.options.into_settings() {
-        Ok(settings) => Settings { takes_over: true, ..settings },
+        Ok(settings) => Settings { shares_profile: true, ..settings },
         Err(error) => {
             eprintln!("error: {error}");
             return ExitCode::from(2);
@@ -229,6 +229,7 @@ impl Program {
                     self.handle(Msg::Answered(of, outcome));
                 }
             }
+            Note::Queued { .. } => {}
             Note::Broken(why) => self.handle(Msg::Broken(why)),
         }
     }

@@ -59,6 +59,7 @@ impl Program {
             Note::Answer { ticket, outcome } => {
                 assert!(self.answers.insert(ticket, outcome).is_none(), "one answer each");
             }
+            Note::Queued { .. } => {}
             Note::Broken(why) => panic!("{why}"),
         }
     }
@@ -396,6 +397,28 @@ fn a_silent_name_server_keeps_neither_other_addresses_nor_the_end_waiting() {
     bo.until("told", |bo| bo.model.link.why().is_some_and(|why| why.contains("the name server does not answer")));
     assert!(!bo.answers.contains_key(&log_in));
     drop(bo);
+}
+
+#[test]
+fn cached_addresses_replace_a_silent_name_server_and_yield_to_a_working_one() {
+    let directory = tempfile::tempdir().unwrap();
+    let first = Node::start();
+    let second = Node::of(first.world.clone());
+    let link = Some("ship.example".parse().unwrap());
+    let settings = Settings { link, plaintext_any: true, ..on_disk(&first, directory.path()) };
+    let start = |look_up: LookUp| Program::of(Driver::start_with(settings.clone(), look_up, || ()).unwrap());
+    let answering = |address: std::net::SocketAddr| -> LookUp { Arc::new(move |_, _| Ok(vec![address])) };
+    let (_never, silence) = std::sync::mpsc::channel::<()>();
+    let silence = std::sync::Mutex::new(silence);
+    let silent: LookUp = Arc::new(move |_, _| Err(std::io::Error::other(silence.lock().unwrap().recv().unwrap_err())));
+    first.world().nodes = vec!["ship.example:5555".to_owned()];
+    start(answering(first.address)).sign_up("al");
+    start(silent.clone()).until("online without DNS", Program::is_online);
+    first.close();
+    start(answering(second.address)).until("online at the new address", Program::is_online);
+    // The answer of a captive portal does not displace the address that worked.
+    start(answering(first.address)).until("online despite a wrong answer", Program::is_online);
+    start(silent).until("online at the new address without DNS", Program::is_online);
 }
 
 #[test]

@@ -135,6 +135,7 @@ impl Device {
                 Some(Note::Model(model)) => self.reopened(person, *model)?,
                 Some(Note::Changed(deltas)) => deltas.iter().try_for_each(|delta| self.changed(person, delta))?,
                 Some(Note::Answer { ticket, outcome }) => self.answered(person.asked.remove(&ticket), outcome)?,
+                Some(Note::Queued { .. }) => {}
                 Some(Note::Broken(why)) => bail!("a client goes on: {why}"),
                 None => (commands, due) = (self.choose(person), world::now() + pause(&mut person.rng)),
             }

@@ -1,0 +1,88 @@
+//! Standard output and standard error.
+//!
+//! Output is collected and written once the command has released the profile. Otherwise `chat users | xargs chat send`
+//! or `chat history ann | less` would hold the profile while the pipe is full.
+
+use std::fmt::Display;
+use std::fs::File;
+use std::io::{self, Write};
+use std::os::fd::AsFd;
+
+use client_fltk::harmless;
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use serde_json::Value;
+
+use crate::{Stop, json};
+
+/// Buffered standard output.
+#[derive(Debug, Default)]
+pub(crate) struct Output {
+    /// Whether `--json` was given.
+    pub(crate) json: bool,
+    pending: String,
+}
+
+impl Output {
+    /// Appends a line.
+    pub(crate) fn line(&mut self, line: &str) {
+        self.pending.push_str(line);
+        self.pending.push('\n');
+    }
+
+    /// Appends an object on one line.
+    pub(crate) fn object(&mut self, value: &Value) {
+        self.line(&harmless::json(value));
+    }
+
+    /// Appends `value` with `--json`, and `text` without.
+    pub(crate) fn either(&mut self, value: &Value, text: &str) {
+        if self.json { self.object(value) } else { self.line(text) }
+    }
+
+    /// Appends the confirmation of a command that has no other result.
+    pub(crate) fn done(&mut self, text: &str) {
+        self.either(&json::done(), text);
+    }
+
+    /// Writes everything that was appended. A closed pipe is [`Stop::OutputClosed`], any other error
+    /// [`Stop::OutputFailed`].
+    pub(crate) fn flush(&mut self) -> Result<(), Stop> {
+        let pending = std::mem::take(&mut self.pending);
+        if pending.is_empty() {
+            return Ok(());
+        }
+        // Through a `File`, because `Stdout` reports success on a descriptor that is not open for writing.
+        let out = io::stdout().as_fd().try_clone_to_owned().map(File::from);
+        out.and_then(|mut out| out.write_all(pending.as_bytes())).map_err(|error| match error.kind() {
+            io::ErrorKind::BrokenPipe => Stop::OutputClosed,
+            _ => Stop::OutputFailed(format!("cannot write to standard output: {error}")),
+        })
+    }
+
+    /// Prints the reason for the exit code on standard error.
+    pub(crate) fn error(&self, stop: &Stop) {
+        match stop.text() {
+            "" => {}
+            text if self.json => to_stderr(&harmless::json(&json::error(stop.code(), text))),
+            text => warn(text),
+        }
+    }
+}
+
+/// Whether the reader of standard output is gone, as in `chat tail | head -1`. Does not wait.
+pub(crate) fn is_closed() -> bool {
+    let stdout = io::stdout();
+    let mut watched = [PollFd::new(&stdout, PollFlags::empty())];
+    poll(&mut watched, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })).is_ok()
+        && watched[0].revents().intersects(PollFlags::ERR | PollFlags::HUP)
+}
+
+/// Prints a diagnostic on standard error.
+pub(crate) fn warn(text: impl Display) {
+    to_stderr(&format!("chat: {}", harmless::for_terminal(&text.to_string())));
+}
+
+fn to_stderr(line: &str) {
+    // `eprintln!` would panic on a full or closed standard error, and so replace the exit code.
+    let _ = io::stderr().write_all(format!("{line}\n").as_bytes());
+}
