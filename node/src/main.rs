@@ -11,8 +11,9 @@
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::fs::File;
-use std::io::Write;
-use std::path::PathBuf;
+use std::io::{self, IsTerminal as _, Write};
+use std::os::fd::AsFd as _;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::Parser;
@@ -21,10 +22,11 @@ use node::config::args::{AccountCommand, AdminCommand, AuthorityCommand, Cli, Me
 use node::config::resolved::{Config, data_dir};
 use node::env::Clock;
 use node::limits::ROTATION_PATIENCE;
-use node::operator::admin::{self, Request, Rotated, Status};
-use node::operator::{doctor, manual, remote, report};
+use node::operator::admin::{self, AskError, Barrier, Request, Rotated, Status};
+use node::operator::{commands, doctor, manual, remote, report};
+use node::rescue::backup::{Input, Options};
 use node::rescue::restore::Rights;
-use node::rescue::{RescueError, backup, recover, restore, schedule, sealed};
+use node::rescue::{RescueError, backup, destination, recover, restore, schedule, sealed};
 use node::{arguments, run, telemetry, terminal};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -50,31 +52,34 @@ fn main() -> ExitCode {
             }
         }
         Cli { command: Some(AdminCommand::Check { run }), .. } => match Config::resolve(*run) {
-            Ok(config) => match config.backups.as_ref().map_or(Ok(()), schedule::check) {
-                Ok(()) => print(&report::config(&config)),
-                Err(error) => fail(&error, 2),
-            },
+            Ok(config) => {
+                match config.backups.as_ref().map_or(Ok(()), |plan| schedule::check(plan, &config.data_dir)) {
+                    Ok(()) => print(&report::config(&config)),
+                    Err(error) => fail(&error, 2),
+                }
+            }
             Err(error) => fail(&error, 2),
         },
-        Cli {
-            command: Some(AdminCommand::Backup { file, node, with_authority: _, passphrase_file, verify, json }),
-            ..
-        } => {
-            let made = secret(passphrase_file).and_then(|passphrase| {
-                let directory = data_dir(node.data_dir);
-                let published = admin::publish_state(&directory);
-                let made = backup::make(&directory, &file, passphrase.as_deref().map(String::as_str), verify)?;
-                if let Err(doubt) = published {
-                    terminal::complain(format_args!("node: {}", report::backup_may_be_old(doubt)));
-                }
-                Ok(made)
-            });
-            done(json, made, |made| report::backup(made, &file, verify))
+        Cli { command: Some(AdminCommand::Init { run }), .. } => match Config::resolve(*run) {
+            Ok(config) => commands::init(&config).map_or_else(|error| fail(&*error, 1), |text| print(&text)),
+            Err(error) => fail(&error, 2),
+        },
+        Cli { command: Some(AdminCommand::Backup { file, node, passphrase_file, force, json, .. }), .. } => {
+            back_up(&data_dir(node.data_dir), &file, passphrase_file, force, json)
+        }
+        Cli { command: Some(AdminCommand::Restore { file, passphrase_file, .. }), .. }
+            if is_dash(&file) && (passphrase_file.as_deref().is_some_and(is_dash) || io::stdin().is_terminal()) =>
+        {
+            terminal::complain(
+                "node: with `-`, standard input must be the backup, and not a terminal or the passphrase",
+            );
+            ExitCode::from(2)
         }
         Cli { command: Some(AdminCommand::Restore { file, check: true, passphrase_file, json, .. }), .. } => {
-            let checked = secret(passphrase_file)
-                .and_then(|passphrase| restore::check(&file, passphrase.as_deref().map(String::as_str)));
-            done(json, checked, |manifest| report::backup(manifest, &file, true))
+            let checked = secret(passphrase_file).and_then(|passphrase| {
+                restore::check(Input::open(&file)?.path(), passphrase.as_deref().map(String::as_str))
+            });
+            done(json, checked, |manifest| report::backup(manifest, &file))
         }
         Cli {
             command: Some(AdminCommand::Restore { file, node, name, passphrase_file, new_authority, json, .. }),
@@ -85,7 +90,7 @@ fn main() -> ExitCode {
                     true => Rights::New,
                     false => Rights::Old(passphrase.as_deref().map(String::as_str)),
                 };
-                restore::restore(&file, &data_dir(node.data_dir), name, rights)
+                restore::restore(Input::open(&file)?.path(), &data_dir(node.data_dir), name, rights)
             });
             done(json, restored, report::restored)
         }
@@ -124,8 +129,11 @@ fn main() -> ExitCode {
         Cli { command: Some(AdminCommand::LogLevel { filter, node, json }), .. } => {
             ask(node, &Request::Log { filter }, json, report::logged)
         }
-        Cli { command: Some(AdminCommand::Reload { node, json }), .. } => {
-            ask(node, &Request::Reload, json, report::reloaded)
+        Cli { command: Some(AdminCommand::Reload { node, yes, json }), .. } => {
+            match commands::reload(&data_dir(node.data_dir), yes) {
+                Ok(answer) => print_for(json, &answer, |answer| report::reloaded(&terminal::kept_to_lines(answer))),
+                Err(error) => fail(&*error, 1),
+            }
         }
         Cli { command: Some(AdminCommand::Status { node, json, .. }), .. } => {
             match admin::ask::<Status>(&data_dir(node.data_dir), &Request::Status) {
@@ -207,6 +215,55 @@ fn rotate(given: Option<PathBuf>, finish: bool, json: bool) -> ExitCode {
     }
 }
 
+/// Whether a path stands for standard input or standard output.
+fn is_dash(path: &Path) -> bool {
+    path == Path::new("-")
+}
+
+/// Makes a backup in `file`, or on standard output.
+fn back_up(data: &Path, file: &Path, passphrase_file: Option<PathBuf>, force: bool, json: bool) -> ExitCode {
+    if is_dash(file) && io::stdout().is_terminal() {
+        terminal::complain("node: a backup is not written to a terminal. Redirect standard output, or name a file");
+        return ExitCode::from(2);
+    }
+    let passphrase = match secret(passphrase_file) {
+        Ok(passphrase) => passphrase,
+        Err(error) => return fail(&error, 1),
+    };
+    // A backup of a stopped server is deliberate. One of a running server that is cut off must not pass for a good one.
+    let (doubt, code) = match admin::ask::<Barrier>(data, &Request::Barrier) {
+        Ok(Barrier { is_current: true }) => (None, 0),
+        Ok(Barrier { is_current: false }) => (Some("this server has no majority, or is behind it"), CANNOT_WRITE),
+        Err(AskError::NotRunning { .. }) => (Some("this server does not run"), 0),
+        Err(_) => (Some("this server did not answer"), CANNOT_WRITE),
+    };
+    let options = Options { passphrase: passphrase.as_deref().map(String::as_str), force, stale: doubt.is_some() };
+    let made = match is_dash(file) {
+        true => match io::stdout().as_fd().try_clone_to_owned() {
+            Ok(output) => backup::stream(data, output.into(), options),
+            Err(error) => return fail(&error, 1),
+        },
+        false => backup::make(data, file, options),
+    };
+    let manifest = match made {
+        Ok(manifest) => manifest,
+        Err(error) => return fail(&error, 1),
+    };
+    let text = if json { terminal::json(&manifest) } else { report::backup(&manifest, file) };
+    if let Some(doubt) = doubt {
+        terminal::complain(format_args!("node: {}", report::backup_may_be_old(doubt)));
+    }
+    if is_dash(file) {
+        terminal::complain(text);
+        return ExitCode::from(code);
+    }
+    if destination::is_on_data_disk(file, data) {
+        terminal::complain(format_args!("node: warning: {}", schedule::ON_DATA_DISK));
+    }
+    let printed = print(&text);
+    if code == 0 { printed } else { ExitCode::from(code) }
+}
+
 /// Reads the passphrase in a file, if one is given.
 fn secret(file: Option<PathBuf>) -> Result<Option<Zeroizing<String>>, RescueError> {
     file.map(|file| sealed::passphrase(&file)).transpose()
@@ -254,7 +311,7 @@ fn serve(config: Config) -> ExitCode {
 /// Name of this program in packages. Another `node` may be there already.
 const PACKAGED: &str = "samira-node";
 
-/// Exit code of `node status` without a majority.
+/// Exit code of `node status` and `node backup` without a majority.
 const CANNOT_WRITE: u8 = 4;
 
 /// Threads that write to a database. The node can answer nothing without any one of them.

@@ -17,6 +17,7 @@ use crate::chat::apply;
 use crate::cluster::begin::{BeginError, Progress, RemovedError, begin};
 use crate::cluster::healing::{self, heal};
 use crate::cluster::identity::{ADMIN_SOCKET, DataDir, Identity, IdentityError};
+use crate::config::listed::cluster_wide;
 use crate::config::resolved::Config;
 use crate::env::{Clock, Entropy};
 use crate::limits::{
@@ -301,6 +302,7 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         peers: config.peers.clone(),
         disk_reserve: config.disk_reserve,
         quota: quota.clone(),
+        settings: cluster_wide(&config, data.record_retention(config.message_days, false)?),
     };
     let consensus = Consensus::start(parts, completed, whispered).await.map_err(|error| match alarm.first() {
         // The error that openraft makes of a failed disk has less detail than the alarm.
@@ -365,10 +367,10 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
     .map_err(RunError::Thread)?;
 
     let (stats, log) = (transport.stats(), config.log);
-    let schedule = config
-        .backups
-        .clone()
-        .map(|plan| Schedule::start(clock, plan, data.path(), &format!("{}-{:016x}", identity.name, identity.node)));
+    let schedule = config.backups.clone().map(|plan| {
+        let name = format!("{}-{:016x}", identity.name, identity.node);
+        Schedule::start(clock, plan, data.path(), &name, blocking_read_barrier(&consensus))
+    });
     let schedule = schedule.transpose().map_err(RunError::Thread)?;
     let running = RunningNode {
         clock,
@@ -485,6 +487,17 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
     // A socket file that stays would be found stale at the next start.
     let _ = std::fs::remove_file(running.data.file(ADMIN_SOCKET));
     end.map(|next| if signals.has_come() { Next::Exit } else { next })
+}
+
+/// [`Consensus::is_current`] for a thread outside of the runtime. It returns false once the runtime has stopped.
+fn blocking_read_barrier(consensus: &Arc<Consensus>) -> impl Fn() -> bool + Send + use<> {
+    let (runtime, consensus) = (tokio::runtime::Handle::current(), Arc::downgrade(consensus));
+    move || {
+        let Some(consensus) = consensus.upgrade() else { return false };
+        let (done, answer) = tokio::sync::oneshot::channel();
+        runtime.spawn(async move { done.send(consensus.is_current().await) });
+        answer.blocking_recv().unwrap_or(false)
+    }
 }
 
 /// Lets another node lead, while this one still serves its clients.

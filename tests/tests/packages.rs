@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 use tests::PATIENCE;
-use tests::cluster::{Cluster, built, program, run_to_end, run_within};
+use tests::cluster::{Cluster, Node, built, program, run_to_end, run_within};
 
 fn succeeds(command: &mut Command) -> String {
     let output = run_to_end(command);
@@ -95,4 +95,28 @@ fn systemd_is_told_when_the_server_is_ready_lives_and_stops() {
     wait_for("WATCHDOG=1");
     cluster.stop();
     wait_for("STOPPING=1");
+}
+
+#[test]
+fn the_packaged_service_never_bootstraps_a_cluster() {
+    let place = tempfile::tempdir().unwrap();
+    let (mut node, config) = (Node::new(place.path(), "packaged"), place.path().join("server.toml"));
+    fs::write(&config, "listen = '127.0.0.1:0'\ncluster_name = 'lab'").unwrap();
+    let unit = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../xtask/dist/samira.service")).unwrap();
+    let start = unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/bin/samira-node ")).unwrap();
+    let start = start.replace("/etc/samira/server.toml", config.to_str().unwrap());
+    let start = start.replace("/var/lib/samira", node.dir.to_str().unwrap());
+    node.typed = Some(start.split(' ').map(String::from).collect());
+    let refused = node.fails(None, 1);
+    assert!(refused.contains("node init") && !node.dir.join("node.json").exists(), "{refused}");
+
+    let init = || run_to_end(program("node").args(["init", "--config"]).arg(&config).arg("--data-dir").arg(&node.dir));
+    assert!(init().status.success());
+    node.start(None);
+    let status = node.admin("status").unwrap();
+    assert_eq!((&status["cluster"], &status["role"]), (&"lab".into(), &"leader".into()));
+    node.stop();
+    assert!(String::from_utf8(init().stderr).unwrap().contains("already holds a server"));
+    fs::remove_dir_all(&node.dir).unwrap();
+    node.fails(None, 1);
 }

@@ -236,14 +236,14 @@ fn a_backup_of_a_server_that_may_be_behind_comes_with_a_warning() {
         let mut command = bare_command();
         command.arg("backup").arg(first.dir.with_extension("backup")).arg("--data-dir").arg(&first.dir);
         let output = run_to_end(&mut command);
-        assert!(output.status.success(), "{output:?}");
-        String::from_utf8(output.stderr).unwrap()
+        let warning = String::from_utf8(output.stderr).unwrap();
+        (output.status.code(), warning.contains("so the backup may lack newer messages"))
     };
-    wait_until("a backup without a warning", || warning().is_empty());
+    wait_until("a backup without a warning", || warning() == (Some(0), false));
     second.kill();
-    wait_until("the missing majority to be named", || warning().contains("waits for others"));
+    assert_eq!(warning(), (Some(4), true), "a nightly job must notice the missing majority");
     first.kill();
-    assert!(warning().contains("does not run, so the backup may lack newer messages"));
+    assert_eq!(warning(), (Some(0), true), "a backup of a stopped server is deliberate");
 }
 
 #[test]
@@ -335,7 +335,7 @@ fn a_server_backs_up_by_itself_and_keeps_the_newest() {
     wait_until("the state of the newest", || {
         let status = server.admin("status").unwrap();
         let newest = status["backups"]["newest"]["file"].as_str();
-        newest.is_some_and(|newest| Path::new(newest) > first) && !status["warnings"].to_string().contains("backup")
+        newest.is_some_and(|newest| Path::new(newest) > first) && status["backups"]["failure"].is_null()
     });
     cluster.stop();
     // The server may have stopped between a new backup and the deletion of the oldest one.

@@ -52,6 +52,18 @@ pub enum BeginError {
         /// The data directory.
         directory: PathBuf,
     },
+    /// The directory holds no member, and the node may not bootstrap a cluster by itself.
+    #[error(
+        "{directory} holds no server, and --bootstrap is false: no cluster was created. If this server had data, check that its \
+         disk is mounted. If the data is lost, join with the line that `node join-code` prints on another server, or use \
+         `node restore` if none is left. For the first server of a new cluster, run `node init` once with the same --config \
+         and --data-dir",
+        directory = .directory.display()
+    )]
+    BootstrapOff {
+        /// The data directory.
+        directory: PathBuf,
+    },
     /// The directory belongs to another cluster than `--expect-cluster` names.
     #[error(
         "{directory} belongs to cluster {found}, and --expect-cluster says {expected}: choose the right directory with \
@@ -246,15 +258,10 @@ pub async fn begin(
         return Ok(identity);
     }
     if config.peers.is_empty() {
-        if data.is_joining()? {
-            return Err(BeginError::HalfJoined { directory: data.path().to_owned() });
+        if !config.bootstrap {
+            return Err(BeginError::BootstrapOff { directory: data.path().to_owned() });
         }
-        if let Some(expected) = expected {
-            return Err(BeginError::WouldFound { expected: expected.clone(), directory: data.path().to_owned() });
-        }
-        let address = config.advertise.clone().unwrap_or_else(|| own_address(listen));
-        let advertise = config.advertise.clone();
-        let identity = data.found(Names { node: &config.name, cluster: &config.cluster_name, address, advertise })?;
+        let identity = bootstrap(config, data, listen)?;
         let (cluster_id, directory) = (identity.cluster_id.clone(), data.path().to_owned());
         tracing::warn!(cluster_id, directory = %directory.display(), "founded a new cluster");
         say(Progress::Founded { cluster_id, directory });
@@ -272,6 +279,24 @@ pub async fn begin(
         code: &read.await.expect("reading does not panic")?,
     };
     join(&newcomer, data, listen, socket, &say).await
+}
+
+/// Bootstraps a new cluster in a data directory that holds no server.
+///
+/// # Errors
+/// The directory is of a server that was joining, the settings name another cluster, or a file cannot be written.
+pub fn bootstrap(config: &Config, data: &DataDir, listen: SocketAddr) -> Result<Identity, BeginError> {
+    if data.is_joining()? {
+        return Err(BeginError::HalfJoined { directory: data.path().to_owned() });
+    }
+    if let Some(expected) = &config.expect_cluster {
+        return Err(BeginError::WouldFound { expected: expected.clone(), directory: data.path().to_owned() });
+    }
+    // A new cluster has no messages that the retention could delete unexpectedly.
+    data.record_retention(config.message_days, true)?;
+    let address = config.advertise.clone().unwrap_or_else(|| own_address(listen));
+    let advertise = config.advertise.clone();
+    Ok(data.found(Names { node: &config.name, cluster: &config.cluster_name, address, advertise })?)
 }
 
 /// A node that wants to join a cluster.

@@ -2,6 +2,7 @@
 //!
 //! * [`identity`]: the data directory, with this node's identity, keys and certificates.
 //! * [`rights`]: keeps other users out of that directory.
+//! * `retention`: the `message-days` that an operator has confirmed.
 //! * [`succession`]: the files of an authority that replaces another.
 //! * [`export`]: the authority's certificate, for programs that know no pins.
 //! * [`addresses`]: this node's own address, as the others are given it.
@@ -15,6 +16,7 @@ pub mod begin;
 pub mod export;
 pub mod healing;
 pub mod identity;
+mod retention;
 pub mod rights;
 pub mod succession;
 

@@ -189,6 +189,15 @@ impl DataDir {
         Ok(true)
     }
 
+    /// Stores the new CA of an unfinished rotation, from a backup. The node certifies itself under it when it starts.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn keep_next_authority(&self, next: &Authority) -> Result<(), IdentityError> {
+        self.write(KeyPlace::Next.ca(), 0o644, certificate_pem(next.certificate()).as_bytes())?;
+        self.write(KeyPlace::Next.key(), 0o600, next.key_pem().as_bytes())
+    }
+
     /// Makes an authority to offer and stores its key. Returns its certificate, DER.
     ///
     /// # Errors

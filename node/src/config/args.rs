@@ -74,6 +74,9 @@ pub enum AdminCommand {
     },
     /// Read the configuration file again, and show what has changed and what needs a restart
     Reload {
+        /// Confirm a --message-days that deletes more than before, without asking
+        #[arg(long)]
+        yes: bool,
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
@@ -113,7 +116,7 @@ pub enum AdminCommand {
     },
     /// Copy everything that the cluster has stored into one file, while the server goes on
     Backup {
-        /// File to write; an old one is replaced when the new one is complete
+        /// File to write, or `-` for standard output. An older backup is replaced when the new one is complete and checked
         #[arg(value_name = "FILE")]
         file: PathBuf,
         /// Data directory of the node.
@@ -125,8 +128,11 @@ pub enum AdminCommand {
         /// File with the passphrase for that key; `-` reads it from standard input
         #[arg(long, value_name = "FILE", requires = "with_authority")]
         passphrase_file: Option<PathBuf>,
-        /// Check the backup in a temporary copy before it replaces an old one
+        /// Replace FILE even if it is a backup of another cluster, or has data or keys that the new one lacks
         #[arg(long)]
+        force: bool,
+        /// Has no effect, because every backup is checked. Existing scripts give it.
+        #[arg(long, hide = true)]
         verify: bool,
         /// Print one JSON object
         #[arg(long)]
@@ -134,7 +140,7 @@ pub enum AdminCommand {
     },
     /// Make a server from a backup, which others can join. All servers of the old cluster must be gone for good
     Restore {
-        /// File that `node backup` has written
+        /// File that `node backup` has written, or `-` for standard input
         #[arg(value_name = "FILE")]
         file: PathBuf,
         /// Empty data directory of the new server.
@@ -176,6 +182,12 @@ pub enum AdminCommand {
         /// Directory for the files
         #[arg(value_name = "DIR")]
         directory: PathBuf,
+    },
+    /// Bootstrap a new cluster in an empty data directory and exit, for a server that runs with `--bootstrap false`
+    Init {
+        /// The settings with which the server will run.
+        #[command(flatten)]
+        run: Box<RunArgs>,
     },
     /// Check the configuration and exit
     Check {
@@ -339,6 +351,10 @@ pub struct RunArgs {
     /// takes no directory of another
     #[arg(long, env = "SAMIRA_EXPECT_CLUSTER", value_name = "ID")]
     pub expect_cluster: Option<String>,
+    /// Whether an empty data directory without --peers becomes a new cluster. With false only `node init` does that, so a
+    /// restart after a loss of data cannot [default: true]
+    #[arg(long, env = "SAMIRA_BOOTSTRAP", value_name = "BOOL")]
+    pub bootstrap: Option<bool>,
     /// Clients that may connect without TLS [default: loopback]
     #[arg(long, env = "SAMIRA_PLAINTEXT", value_enum)]
     pub plaintext: Option<Plaintext>,
@@ -352,11 +368,12 @@ pub struct RunArgs {
     /// by the next one after a server has died; by the address from which it logged in; or not at all [default: failover]
     #[arg(long, env = "SAMIRA_LEGACY_GRPC", value_enum)]
     pub legacy_grpc: Option<LegacyGrpc>,
-    /// Days after which a device that nobody uses has to log in again, 0 for never; the same on every server [default: 90]
+    /// Days after which a device that nobody uses has to log in again, 0 for never. The longest value of all voters
+    /// applies [default: 90]
     #[arg(long, env = "SAMIRA_DEVICE_DAYS", value_name = "DAYS")]
     pub device_days: Option<u32>,
-    /// Days for which messages are kept; older ones are deleted on all servers and devices, 0 for none; the same on every
-    /// server [default: 0]
+    /// Days for which messages are kept; older ones are deleted on all servers and devices, 0 for none. The longest
+    /// value of all voters applies, once `node reload` has confirmed it [default: 0]
     #[arg(long, env = "SAMIRA_MESSAGE_DAYS", value_name = "DAYS")]
     pub message_days: Option<u32>,
     /// Client connections served at once [default: 10000]
@@ -393,7 +410,7 @@ pub struct RunArgs {
     #[arg(long, env = "SAMIRA_BACKUP_EVERY", value_name = "TIME")]
     #[serde(deserialize_with = "written")]
     pub backup_every: Option<Time>,
-    /// How many of them are kept; older ones are deleted [default: 7]
+    /// How many of them are kept; each further one replaces one older backup [default: 7]
     #[arg(long, env = "SAMIRA_BACKUP_KEEP", value_name = "N")]
     pub backup_keep: Option<usize>,
     /// File with a passphrase: the backups then hold the key of the cluster's authority, encrypted, so that client links

@@ -1,9 +1,8 @@
 //! The settings as a list, for `node check` and `node reload`.
 
-use std::time::Duration;
-
 use clap::{CommandFactory as _, ValueEnum};
 use serde::{Deserialize, Serialize};
+use wire::replication::rpc::ClusterSettings;
 
 use super::args::{Cli, LOG_FILTER};
 use super::resolved::{BackupPlan, CodeSource, Config};
@@ -33,12 +32,13 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         peers,
         join_code,
         expect_cluster,
+        bootstrap,
         plaintext,
         serial,
         signup,
         legacy_grpc,
-        unused_max,
-        messages_kept,
+        device_days,
+        message_days,
         max_clients,
         rates: Rates { signups, conversations, writes, requests },
         disk_reserve,
@@ -53,18 +53,15 @@ pub fn settings(config: &Config) -> Vec<Setting> {
     let none = || "none".to_owned();
     let peers = match (peers.is_empty(), expect_cluster) {
         (false, _) => peers.join(","),
-        (true, None) => "none: founds a cluster, if the data directory is empty".to_owned(),
-        (true, Some(_)) => "none: starts only with a data directory that holds a server".to_owned(),
+        (true, None) if *bootstrap => "none: founds a cluster, if the data directory is empty".to_owned(),
+        (true, _) => "none: starts only with a data directory that holds a server".to_owned(),
     };
     let code = match join_code {
         None => none(),
         Some(CodeSource::Given(_)) => "given".to_owned(),
         Some(CodeSource::File(path)) => format!("in {}, read when it is needed", path.display()),
     };
-    let days = |time: &Option<Duration>| match time {
-        None => "0, which means never".to_owned(),
-        Some(time) => (time.as_secs() / (24 * 60 * 60)).to_string(),
-    };
+    let days = |days: &u32| if *days == 0 { "0, which means never".to_owned() } else { days.to_string() };
     let reserve =
         disk_reserve.map_or("256M, or an eighth of a small disk".to_owned(), |size| Size::Bytes(size).to_string());
     let backups = match backups {
@@ -86,12 +83,13 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("peers", peers),
         ("join-code", code),
         ("expect-cluster", expect_cluster.clone().unwrap_or_else(|| "any".to_owned())),
+        ("bootstrap", bootstrap.to_string()),
         ("plaintext", written(plaintext)),
         ("serial", if serial.is_empty() { none() } else { serial.join(",") }),
         ("signup", written(signup)),
         ("legacy-grpc", written(legacy_grpc)),
-        ("device-days", days(unused_max)),
-        ("message-days", days(messages_kept)),
+        ("device-days", days(device_days)),
+        ("message-days", days(message_days)),
         ("max-clients", max_clients.to_string()),
         ("signup-rate", signups.to_string()),
         ("conversation-rate", conversations.to_string()),
@@ -106,6 +104,18 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("log", written(log)),
     ];
     listed.into_iter().map(|(name, value)| Setting { name: name.to_owned(), value }).collect()
+}
+
+/// The settings that should be the same on all nodes. Rates and `plaintext` may differ on purpose, and are left out.
+pub fn cluster_wide(config: &Config, confirmed_message_days: u32) -> ClusterSettings {
+    const COMPARED: [&str; 3] = ["signup", "legacy-grpc", "account-quota"];
+    let compared = settings(config).into_iter().filter(|setting| COMPARED.contains(&setting.name.as_str()));
+    ClusterSettings {
+        message_days: config.message_days,
+        confirmed_message_days,
+        device_days: config.device_days,
+        others: compared.map(|Setting { name, value }| (name, value)).collect(),
+    }
 }
 
 /// Lists the settings of `new` that differ from those of `old`.

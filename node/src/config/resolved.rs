@@ -45,6 +45,8 @@ pub struct Config {
     pub join_code: Option<CodeSource>,
     /// Id of the cluster that this server belongs to, 16 hexadecimal digits. The server founds and joins no other.
     pub expect_cluster: Option<String>,
+    /// Whether to bootstrap a new cluster in an empty data directory, if there are no peers.
+    pub bootstrap: bool,
     /// Clients that may connect without TLS.
     pub plaintext: Plaintext,
     /// Serial lines on which boards are served.
@@ -53,10 +55,10 @@ pub struct Config {
     pub signup: Signup,
     /// Way to recognise callers of the legacy gRPC package that show no token.
     pub legacy_grpc: LegacyGrpc,
-    /// Time after which an unused device has to log in again, `None` for never.
-    pub unused_max: Option<Duration>,
-    /// Age at which messages are deleted, `None` for never.
-    pub messages_kept: Option<Duration>,
+    /// Days after which an unused device has to log in again, 0 for never.
+    pub device_days: u32,
+    /// Days for which messages are kept, 0 for ever.
+    pub message_days: u32,
     /// Client connections served at once, at least 1.
     pub max_clients: usize,
     /// Rates that one account or one address may reach.
@@ -168,8 +170,8 @@ impl Config {
     pub fn taking_over(&self, new: &Config) -> Config {
         Config {
             signup: new.signup,
-            unused_max: new.unused_max,
-            messages_kept: new.messages_kept,
+            device_days: new.device_days,
+            message_days: new.message_days,
             rates: new.rates,
             disk_reserve: new.disk_reserve,
             ..self.clone()
@@ -228,7 +230,6 @@ impl Config {
         if (1..DEVICE_DAYS_MIN).contains(&device_days) {
             return Err(ConfigError::DeviceDays);
         }
-        let days = |days: u32| (days > 0).then(|| Duration::from_secs(u64::from(days) * 24 * 60 * 60));
         Ok(Config {
             name,
             named,
@@ -239,12 +240,13 @@ impl Config {
             peers,
             join_code,
             expect_cluster,
+            bootstrap: args.bootstrap.or(file.bootstrap).unwrap_or(true),
             plaintext: args.plaintext.or(file.plaintext).unwrap_or(Plaintext::Loopback),
             serial: args.serial.or(file.serial).unwrap_or_default(),
             signup: args.signup.or(file.signup).unwrap_or(Signup::Open),
             legacy_grpc: args.legacy_grpc.or(file.legacy_grpc).unwrap_or(LegacyGrpc::Failover),
-            unused_max: days(device_days),
-            messages_kept: days(args.message_days.or(file.message_days).unwrap_or(0)),
+            device_days,
+            message_days: args.message_days.or(file.message_days).unwrap_or(0),
             max_clients,
             rates: Rates {
                 signups: args.signup_rate.or(file.signup_rate).unwrap_or(SIGNUP_RATE),

@@ -2,7 +2,8 @@
 //!
 //! Requests and answers are JSON objects, one per line. Requests are `{"command":"status"}`,
 //! `{"command":"join-code","valid_s":60}`, `{"command":"members"}`, `{"command":"remove-member","member":"n3"}`,
-//! `{"command":"log","filter":"debug"}`, `{"command":"reload"}`, `{"command":"reset-password","account":"ann"}`,
+//! `{"command":"log","filter":"debug"}`, `{"command":"reload"}`, `{"command":"barrier"}`,
+//! `{"command":"reset-password","account":"ann"}`,
 //! `{"command":"delete-account","account":"ann"}` and `{"command":"rotate-authority"}`. An answer is an object of the type that
 //! [`Request`] names, or `{"error":"…"}`.
 //!
@@ -65,7 +66,13 @@ pub enum Request {
         filter: String,
     },
     /// Another look at the configuration. The answer is a [`Reloaded`].
-    Reload,
+    Reload {
+        /// [`Unconfirmed::days`] of an earlier answer, once the operator has confirmed it.
+        #[serde(default)]
+        confirmed_days: Option<u32>,
+    },
+    /// Waits until `state.db` has everything that was acknowledged. The answer is a [`Barrier`].
+    Barrier,
     /// A new password for an account. The answer is a [`PasswordReset`].
     ResetPassword {
         /// User name of the account.
@@ -301,12 +308,34 @@ pub struct Logged {
 }
 
 /// Answer to another look at the configuration: the settings that have changed, with their new values.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reloaded {
     /// Settings that are in force now.
     pub taken_over: Vec<Setting>,
     /// Settings that come into force when the server starts again.
     pub needs_restart: Vec<Setting>,
+    /// Settings that differ between the servers now.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// A retention that the operator has to confirm. With it, no setting was changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unconfirmed: Option<Unconfirmed>,
+}
+
+/// A value of `message-days` that needs a confirmation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Unconfirmed {
+    /// Days for which messages would be kept.
+    pub days: u32,
+    /// Messages from before this time would be deleted now, in milliseconds since 1970, UTC.
+    pub before_ms: u64,
+}
+
+/// Answer to [`Request::Barrier`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Barrier {
+    /// Whether a majority has confirmed in time that `state.db` is up to date.
+    pub is_current: bool,
 }
 
 /// Answer to a new password for an account.
@@ -361,7 +390,9 @@ pub trait Administration: Send + Sync + 'static {
     /// Changes what is logged.
     fn log(&self, filter: &str) -> Result<Logged, String>;
     /// Reads the configuration again, and takes over what can change in a running node.
-    fn reload(&self) -> Result<Reloaded, String>;
+    fn reload(&self, confirmed_days: Option<u32>) -> impl Future<Output = Result<Reloaded, String>> + Send;
+    /// Waits until `state.db` has everything that was acknowledged. Returns false if no majority confirms that.
+    fn is_current(&self) -> impl Future<Output = bool> + Send;
     /// Gives an account a new password, and logs out its devices.
     fn reset_password(&self, account: &str) -> impl Future<Output = Result<PasswordReset, String>> + Send;
     /// Deletes an account.
@@ -445,7 +476,8 @@ async fn answer<A: Administration>(stream: UnixStream, administration: &A) -> io
                 to_line(administration.rotate_authority(finish, replaces).await)
             }
             Ok(Request::Log { filter }) => to_line(administration.log(&filter)),
-            Ok(Request::Reload) => to_line(administration.reload()),
+            Ok(Request::Reload { confirmed_days }) => to_line(administration.reload(confirmed_days).await),
+            Ok(Request::Barrier) => to_line(Ok(Barrier { is_current: administration.is_current().await })),
             Ok(Request::ResetPassword { account }) => to_line(administration.reset_password(&account).await),
             Ok(Request::DeleteAccount { account }) => to_line(administration.delete_account(&account).await),
             Ok(Request::RemoveMember { member }) => to_line(administration.remove(&member).await),
@@ -547,20 +579,6 @@ fn process(pid: &Option<i32>) -> String {
 /// [`AskError`] if no node runs there, if it does not answer, or if it refuses.
 pub fn ask<T: for<'a> Deserialize<'a>>(directory: &Path, request: &Request) -> Result<T, AskError> {
     ask_within(ADMIN_TIMEOUT, directory, request)
-}
-
-/// Makes `state.db` show other processes everything that its node has answered. A node does that for its status.
-///
-/// # Errors
-/// A clause that says why the file may lack messages that the cluster has acknowledged.
-pub fn publish_state(directory: &Path) -> Result<(), &'static str> {
-    match ask_within::<Status>(2 * crate::limits::PUBLISH_PATIENCE, directory, &Request::Status) {
-        Err(AskError::NotRunning { .. }) => Err("this server does not run"),
-        Err(_) => Err("this server did not answer"),
-        Ok(status) if status.warnings.iter().any(|warning| warning == DISK_HANGS) => Err("this server's disk hangs"),
-        Ok(status) if status.waiting_for.is_some() => Err("this server waits for others"),
-        Ok(_) => Ok(()),
-    }
 }
 
 /// Process that has locked a data directory, from the system's list of locks. To try the lock could keep a

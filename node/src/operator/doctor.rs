@@ -6,6 +6,8 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::net::ToSocketAddrs;
 use std::path::Path;
+use std::sync::mpsc;
+use std::thread;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -16,8 +18,10 @@ use super::remote::{self, RemoteError};
 use crate::causes::causes;
 use crate::config::time::Time;
 use crate::env::{Clock, day};
-use crate::limits::{FLUSH_SLOW, FLUSHES_TRIED};
+use crate::limits::{FLUSH_SLOW, FLUSHES_TRIED, REMOTE_TIMEOUT};
 use crate::raft::write_check::WRITE_CHECK_TIMEOUT;
+use crate::rescue::backup;
+use crate::rescue::schedule::BackupStatus;
 use crate::storage::room;
 
 /// One thing that was looked at.
@@ -101,7 +105,8 @@ impl Findings {
             },
         );
         // The troubles of members stand beside those.
-        let beside: Vec<String> = status.members.iter().filter_map(MemberStatus::warning).collect();
+        let mut beside: Vec<String> = status.members.iter().filter_map(MemberStatus::warning).collect();
+        beside.extend(status.backups.as_ref().and_then(BackupStatus::warning));
         for warning in status.warnings.iter().filter(|warning| !beside.contains(warning)) {
             self.add("warning", Err(warning.clone()));
         }
@@ -153,23 +158,11 @@ impl Findings {
     }
 
     fn of_backups(&mut self, status: &Status) {
-        let newest = status.backups.as_ref().and_then(|backups| backups.newest.as_ref());
-        let age = newest.map(|newest| Duration::from_millis(Clock::system().unix_ms().saturating_sub(newest.time_ms)));
-        self.add(
-            "backup",
-            match (&status.backups, age) {
-                (None, _) => {
-                    Ok("this server makes none by itself. If no other server does, start one with --backup-dir".into())
-                }
-                (Some(_), None) => Err("there is none yet".into()),
-                (Some(backups), Some(age)) => {
-                    let unit = [3600, 60, 1].into_iter().find(|unit| age.as_secs() >= 2 * unit).unwrap_or(1);
-                    let text = format!("the newest is {} old", Time(Duration::from_secs(age.as_secs() / unit * unit)));
-                    // One that is late has failed, or the server was down.
-                    if age.as_secs() <= 2 * backups.every_s { Ok(text) } else { Err(text) }
-                }
-            },
-        );
+        let found = match &status.backups {
+            None => Ok("this server makes none by itself. If no other server does, start one with --backup-dir".into()),
+            Some(backups) => backup_health(backups, Clock::system().unix_ms()),
+        };
+        self.add("backup", found);
     }
 
     fn of_disk(&mut self, directory: &Path) {
@@ -234,6 +227,32 @@ fn machine(address: &str) -> String {
         Some(ip) if ip.is_loopback() => "localhost".to_owned(),
         Some(ip) => ip.to_string(),
         None => address.rsplit_once(':').map_or(address, |(host, _)| host).to_owned(),
+    }
+}
+
+/// Describes the scheduled backups at the time `now_ms`. They are healthy if the newest is recent and can be read now.
+fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> {
+    if let Some(warning) = backups.warning() {
+        return Err(warning);
+    }
+    let newest = backups.newest.as_ref().ok_or("there is none yet")?;
+    let file = newest.file.display();
+    if newest.time_ms > now_ms {
+        return Err(format!("{file} is dated in the future, so its age is unknown. Check the clock"));
+    }
+    let age_s = (now_ms - newest.time_ms) / 1000;
+    let unit = [3600, 60, 1].into_iter().find(|unit| age_s >= 2 * unit).unwrap_or(1);
+    let text = format!("the newest is {} old", Time(Duration::from_secs(age_s / unit * unit)));
+    if age_s > backups.every_s.saturating_mul(2) {
+        return Err(format!("{text}. Check the clock, and whether the backup disk hangs"));
+    }
+    // A network share that is gone blocks its reader for ever.
+    let ((done, read), path) = (mpsc::sync_channel(1), newest.file.clone());
+    thread::spawn(move || done.send(backup::manifest(&path).map_err(|error| causes(&error))));
+    match read.recv_timeout(REMOTE_TIMEOUT) {
+        Ok(Ok(_)) => Ok(text),
+        Ok(Err(error)) => Err(format!("{error}. Check that the backup disk is mounted")),
+        Err(_) => Err(format!("reading {file} hangs. Check the backup disk or its file server")),
     }
 }
 

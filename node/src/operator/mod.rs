@@ -1,6 +1,7 @@
 //! The operator's side of a node: requests, answers and printed messages.
 //!
 //! * [`admin`]: the socket in the data directory, its server and its client.
+//! * [`commands`]: commands of several steps, such as those that ask before they delete.
 //! * [`running`]: the answers of a running node, and the greeting after its start.
 //! * [`remote`]: public facts about a server elsewhere.
 //! * [`doctor`]: what an operator can put right, with the remedies.
@@ -11,7 +12,9 @@
 //! * [`report`]: text that the administrative commands print.
 
 pub mod admin;
+pub mod commands;
 mod compaction;
+pub mod confirm;
 pub mod doctor;
 pub mod greeting;
 pub mod manual;

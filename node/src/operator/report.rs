@@ -11,15 +11,16 @@ use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::operator::admin::{
     AccountDeleted, FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode, PasswordReset, QuorumStatus,
-    Reloaded, Rotated, Status,
+    Reloaded, Rotated, Status, Unconfirmed,
 };
 use crate::operator::remote::{PublicMember, PublicStatus};
 use crate::raft::leader::TWO_VOTERS;
 use crate::rescue::RescueError;
 use crate::rescue::backup::Manifest;
+use crate::rescue::destination::is_on_data_disk;
 use crate::rescue::recover::{Held, Recovered};
 use crate::rescue::restore::Restored;
-use crate::rescue::schedule::BackupStatus;
+use crate::rescue::schedule::{BackupStatus, ON_DATA_DISK};
 use crate::service::GuessCounts;
 use crate::service::legacy::timestamp::Timestamp;
 use crate::storage::disk_trouble;
@@ -30,6 +31,12 @@ pub fn failure(error: &(dyn std::error::Error + 'static)) -> String {
     match disk_trouble::remedy(error) {
         Some(disk_trouble::FULL) if error.is::<RescueError>() => {
             format!("{text}; the disk is full: free some space, then run this command again")
+        }
+        // The file may be a backup on a removable disk or a share, for which the advice about servers is wrong.
+        Some(remedy)
+            if remedy != disk_trouble::DAMAGED && matches!(error.downcast_ref(), Some(RescueError::File { .. })) =>
+        {
+            format!("{text}; check that its disk or network share is connected, and look into the system's log")
         }
         Some(remedy) if !text.contains(remedy) => format!("{text}; {remedy}"),
         _ => text,
@@ -279,28 +286,39 @@ pub fn join_code(code: &NewCode) -> String {
     )
 }
 
-/// Output of `node backup`, with the file and whether it was checked.
-pub fn backup(manifest: &Manifest, file: &Path, checked: bool) -> String {
-    let Manifest { cluster, index, bytes, keys, members, .. } = manifest;
+/// Output of `node backup` and `node restore --check`, for a backup in `file`.
+pub fn backup(manifest: &Manifest, file: &Path) -> String {
+    let Manifest { cluster, index, bytes, keys, members, messages, stale, .. } = manifest;
+    let file = if file == Path::new("-") { "The piped backup".to_owned() } else { file.display().to_string() };
+    let messages = messages.map(|count| format!("{count} messages, ")).unwrap_or_default();
+    let stale = if *stale { " No majority confirmed that the server was up to date then." } else { "" };
     let authority = match keys {
         Some(_) => "It holds the key of the cluster's authority, encrypted: keep the passphrase elsewhere.",
         None => "It holds no key of the cluster's authority: after a restoration all clients need a new link.",
     };
     format!(
-        "{} has everything of cluster {cluster} ({}) up to entry {index}, {:.1} MB, copied on {}.{}\n{authority}",
-        file.display(),
+        "{file} has cluster {cluster} ({}) up to entry {index}: {messages}{:.1} MB, copied on {}. It was checked.{stale}\n\
+         {authority}",
         members.join(", "),
         *bytes as f64 / 1e6,
         moment(manifest.time_ms),
-        if checked { " It was checked." } else { "" }
     )
 }
 
-/// Warning of `node backup`, with the reason from [`super::admin::publish_state`].
+/// Warning of `node backup` on a server that may be behind, with the reason.
 pub fn backup_may_be_old(doubt: &str) -> String {
     format!(
         "warning: {doubt}, so the backup may lack newer messages. If the cluster runs, make a backup on a server whose \
          `node status` has no complaint"
+    )
+}
+
+/// Preview of a retention that would delete `old` of `all` messages.
+pub fn retention(Unconfirmed { days, before_ms }: Unconfirmed, old: u64, all: u64) -> String {
+    format!(
+        "message-days {days} permanently deletes {old} of {all} messages, those from before {}, on all servers and devices. \
+         After that it deletes every message that becomes {days} days old. It takes effect as soon as every voter allows it.",
+        moment(before_ms)
     )
 }
 
@@ -379,6 +397,9 @@ pub fn config(config: &Config) -> String {
     for name in unknown_variables() {
         writeln!(text, "WARNING: no setting is called {name}").expect("text grows");
     }
+    if config.backups.as_ref().is_some_and(|plan| is_on_data_disk(&plan.directory, &config.data_dir)) {
+        writeln!(text, "WARNING: {ON_DATA_DISK}").expect("text grows");
+    }
     text
 }
 
@@ -397,14 +418,17 @@ pub fn account_deleted(deleted: &AccountDeleted) -> String {
 
 /// Output of `node reload`.
 pub fn reloaded(reloaded: &Reloaded) -> String {
-    let Reloaded { taken_over, needs_restart } = reloaded;
+    let Reloaded { taken_over, needs_restart, warnings, unconfirmed: _ } = reloaded;
+    let warnings: Vec<_> = warnings.iter().map(|warning| format!("WARNING: {warning}\n")).collect();
     if taken_over.is_empty() && needs_restart.is_empty() {
-        return "The settings are the same as before.".to_owned();
+        return format!("The settings are the same as before.\n{}", warnings.concat());
     }
     let part = |title, settings: &[Setting]| {
         if settings.is_empty() { String::new() } else { format!("{title}\n{}", list(settings)) }
     };
-    part("In force now:", taken_over) + &part("In force after the next start of this server:", needs_restart)
+    part("In force now:", taken_over)
+        + &part("In force after the next start of this server:", needs_restart)
+        + &warnings.concat()
 }
 
 /// Lists settings, one on each line.

@@ -11,7 +11,7 @@ use wire::replication::command::{AuthorityStage, Command, Outcome};
 
 use super::admin::{
     AccountDeleted, Administration, DISK_HANGS, FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode,
-    PasswordReset, Reloaded, Rotated, Status, WriteChecked,
+    PasswordReset, Reloaded, Rotated, Status, Unconfirmed, WriteChecked,
 };
 use super::greeting::{Greeting, client_link};
 use super::metrics::{self, Measured};
@@ -20,14 +20,13 @@ use super::notice::{Notice, say};
 use crate::cluster::addresses::interfaces;
 use crate::cluster::identity::{DataDir, Identity};
 use crate::config::args::LogFormat;
-use crate::config::listed::changed;
+use crate::config::listed::{changed, cluster_wide};
 use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::env::{Clock, Entropy};
 use crate::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX, LINKS_PATIENCE};
 use crate::listen;
 use crate::raft::Consensus;
-use crate::raft::read::Freshness;
 use crate::raft::removal::RemovedMember;
 use crate::raft::rotation::Rotation;
 use crate::rescue::schedule::Schedule;
@@ -118,7 +117,8 @@ impl Administration for RunningNode {
                 .chain(self.consensus.space.warnings(leadership))
                 .chain(self.consensus.introductions.older_releases())
                 .chain(self.two_authorities())
-                .chain(self.schedule.as_ref().and_then(Schedule::warning))
+                .chain(self.consensus.settings.warnings())
+                .chain(self.schedule.as_ref().and_then(|schedule| schedule.status().warning()))
                 .collect(),
             leader_id: leader.map(|id| format!("{id:016x}")),
             quorum: leadership.quorum().into(),
@@ -190,11 +190,33 @@ impl Administration for RunningNode {
         Ok(Logged { filter: filter.to_owned() })
     }
 
-    fn reload(&self) -> Result<Reloaded, String> {
-        let new = Config::read_again().map_err(|error| format!("all settings stay as they are: {error}"))?;
+    async fn is_current(&self) -> bool {
+        self.consensus.is_current().await
+    }
+
+    async fn reload(&self, confirmed_days: Option<u32>) -> Result<Reloaded, String> {
+        let unchanged = |error: &dyn std::fmt::Display| format!("all settings stay as they are: {error}");
+        let new = Config::read_again().map_err(|error| unchanged(&error))?;
+        let (settings, days) = (&self.consensus.settings, new.message_days);
+        // The number is compared, because the file may have changed since the operator was asked.
+        let is_confirmed = confirmed_days == Some(days);
+        if !is_confirmed && settings.needs_confirmation(days) {
+            if !self.consensus.is_current().await {
+                return Err(unchanged(&"without a majority this server cannot tell what message-days would delete"));
+            }
+            let before_ms = self.clock.unix_ms().saturating_sub(u64::from(days) * 24 * 60 * 60 * 1000);
+            return Ok(Reloaded { unconfirmed: Some(Unconfirmed { days, before_ms }), ..Reloaded::default() });
+        }
         let mut config = self.config.lock().unwrap_or_else(PoisonError::into_inner);
         let taken = config.taking_over(&new);
-        let reloaded = Reloaded { taken_over: changed(&config, &taken), needs_restart: changed(&taken, &new) };
+        let confirmed = self.data.record_retention(days, is_confirmed).map_err(|error| unchanged(&error))?;
+        settings.set_own(cluster_wide(&taken, confirmed));
+        let reloaded = Reloaded {
+            taken_over: changed(&config, &taken),
+            needs_restart: changed(&taken, &new),
+            warnings: settings.warnings(),
+            unconfirmed: None,
+        };
         self.managed.set_policy(Policy::from(&taken));
         self.consensus.space.set_reserve(taken.disk_reserve);
         *config = taken;
@@ -377,6 +399,6 @@ impl RunningNode {
 
     /// Whether a leader with a majority answers now, and the state can be read. `false` comes only after the timeout of a read.
     async fn serves(&self) -> bool {
-        self.consensus.reads.barrier().await == Freshness::Linearizable && self.consensus.apply.publish().await
+        self.consensus.is_current().await
     }
 }

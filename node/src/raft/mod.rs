@@ -19,7 +19,7 @@
 //! * [`introductions`], [`comparison`]: detection of nodes that have lost entries, or have another state.
 //! * [`keys`], [`rotation`]: the nodes' keys, and replacement of the authority.
 //! * [`server`], [`incoming`]: answers to other nodes.
-//! * [`addresses`], [`clocks`], [`space`], [`whisper`]: reports between nodes that are not logged.
+//! * [`addresses`], [`clocks`], [`settings`], [`space`], [`whisper`]: reports between nodes that are not logged.
 //! * [`write_check`]: the test write of `node doctor`.
 
 mod addresses;
@@ -48,6 +48,7 @@ mod restored;
 pub mod rotation;
 pub mod runtime;
 mod server;
+pub mod settings;
 pub mod snapshot;
 pub mod space;
 pub mod state_machine;
@@ -69,6 +70,7 @@ use openraft::{Config, SnapshotPolicy};
 use prometheus_client::metrics::histogram::Histogram;
 use tokio::sync::{mpsc, watch};
 use wire::replication::entry::Member;
+use wire::replication::rpc::ClusterSettings;
 
 use self::candidacy::Candidate;
 use self::clocks::Clocks;
@@ -82,10 +84,11 @@ use self::log_adapter::RaftLog;
 use self::membership::MemberAdmission;
 use self::network::Network;
 use self::propose::{Completion, Proposer, ProposerTask};
-use self::read::Reads;
+use self::read::{Freshness, Reads};
 use self::removal::{RemovedMember, Remover};
 use self::rotation::{Rotation, Rotator};
 use self::server::{AnswerParts, PeerServer};
+use self::settings::Settings;
 use self::snapshot::SnapshotBuilder;
 use self::space::Space;
 use self::state_machine::ChatStateMachine;
@@ -180,6 +183,8 @@ pub struct Parts {
     pub disk_reserve: Option<u64>,
     /// Records the accounts that have stored as much text as one account may.
     pub quota: Quota,
+    /// Settings of this node that should be the same on all nodes.
+    pub settings: ClusterSettings,
 }
 
 /// Consensus while it runs.
@@ -192,6 +197,8 @@ pub struct Consensus {
     pub leadership: Leadership,
     /// Differences between the clocks of the members and this node's.
     pub clocks: Clocks,
+    /// Cluster-wide settings of this node and of the other members.
+    pub settings: Settings,
     /// Queue of messages to the other nodes that are never stored.
     pub whispers: Whispers,
     /// Promises that this node and the other members remember of each other.
@@ -277,6 +284,7 @@ impl Consensus {
             peers: given,
             disk_reserve,
             quota,
+            settings,
         } = parts;
         witness::show(Step::Began(identity.node));
         let credentials = data.credentials(&identity)?;
@@ -373,6 +381,7 @@ impl Consensus {
         }
         let space = Space::new(clock, data.path().to_owned(), disk_reserve, alarm.clone());
         let clocks = Clocks::new(leadership.clone(), time.clone());
+        let settings = Settings::new(leadership.clone(), settings);
         let admission = MemberAdmission {
             apply: apply.clone(),
             data: data.clone(),
@@ -415,6 +424,7 @@ impl Consensus {
         };
         server.fill(AnswerParts {
             clocks: clocks.clone(),
+            settings: settings.clone(),
             raft: raft.clone(),
             flushes: log.flushes().clone(),
             leadership: leadership.clone(),
@@ -439,6 +449,7 @@ impl Consensus {
             reads,
             leadership,
             clocks,
+            settings,
             whispers,
             introductions,
             space,
@@ -493,6 +504,12 @@ impl Consensus {
     /// asked for it. The process must end.
     pub async fn removed(&self) -> String {
         self.remover.removed().await
+    }
+
+    /// Waits until `state.db` shows every reader everything that was acknowledged before. Returns false if no majority
+    /// confirms that in time.
+    pub async fn is_current(&self) -> bool {
+        self.reads.barrier().await == Freshness::Linearizable && self.apply.publish().await
     }
 
     /// Whether consensus answers within [`CALL_TIMEOUT`].

@@ -20,6 +20,7 @@ use super::incoming::{self, SnapshotGate};
 use super::leader::Leadership;
 use super::membership::{self, MemberAdmission};
 use super::removal::Remover;
+use super::settings::Settings;
 use super::space::Space;
 use super::types::Raft;
 use super::{key_notes, propose, read, succession, whisper};
@@ -39,6 +40,7 @@ pub(super) struct AnswerParts {
     pub(super) flushes: Flushes,
     pub(super) leadership: Leadership,
     pub(super) clocks: Clocks,
+    pub(super) settings: Settings,
     pub(super) collector: Collector,
     pub(super) admission: MemberAdmission,
     pub(super) remover: Remover,
@@ -121,6 +123,7 @@ impl Handler for PeerServer {
         if let Some(peer) = parts.leadership.peers().find(node) {
             peer.arrived();
             parts.clocks.look_at(node);
+            parts.settings.exchange_in_background(node);
         }
     }
 
@@ -289,6 +292,13 @@ impl AnswerParts {
             PeerRequest::Clock => {
                 let time_ms = self.leadership.clock().unix_ms();
                 PeerReply::Clock { time_ms, stamp_ms: self.clocks.stamp_ms() }
+            }
+            PeerRequest::Settings(theirs) => {
+                // A node that dials its own address must not overwrite its settings with an older copy.
+                if from != self.leadership.node() {
+                    self.settings.record(from, theirs);
+                }
+                PeerReply::Settings(self.settings.own())
             }
             PeerRequest::Addresses { known } => {
                 let plausible = known.into_iter().take(ADDRESSES_MAX).filter(|known| is_host_port(&known.address));

@@ -8,25 +8,34 @@
 //!
 //! SQLite ignores what follows its last page, so its tools can read a backup too. The process that asks for a backup makes
 //! the copy, over a connection of its own. The node need not run.
+//!
+//! A backup is written to a temporary file, read back and checked, and only then renamed. It replaces an existing backup
+//! only if it has everything that the existing one has ([`Manifest::loss`]).
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{FileTypeExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
 use rcgen::{KeyPair, PublicKeyData};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use wire::replication::command::AuthorityStage;
 use zeroize::Zeroizing;
 
+use super::destination::{self, Temporary};
 use super::sealed::Sealed;
 use super::{RescueError, names};
+use crate::causes::causes;
 use crate::cluster::export::{self, Exported};
-use crate::env::{Clock, Entropy};
+use crate::cluster::succession::pin_of;
+use crate::env::{Clock, Entropy, day};
 use crate::host::valid_name;
-use crate::storage::room;
-use crate::storage::state::{self, copy_gently};
+use crate::storage::disk_trouble::{self, DAMAGED};
+use crate::storage::inspect::{Inspector, MessageStamp};
+use crate::storage::state::{CopyError, OpenError, copy_gently};
+use crate::trust::ca::CaError;
 use crate::trust::fingerprint::Pin;
 
 /// Last bytes of every backup, with the version of its form.
@@ -68,11 +77,21 @@ pub struct Manifest {
     pub state_hash: String,
     /// Names of the members.
     pub members: Vec<String>,
+    /// Number of messages. Earlier releases did not record it.
+    #[serde(default)]
+    pub messages: Option<u64>,
+    /// The message that was stored last, by which another history with the same log indexes is recognised.
+    #[serde(default)]
+    pub last_message: Option<MessageStamp>,
+    /// Whether no majority confirmed that the state was up to date.
+    #[serde(default)]
+    pub stale: bool,
     /// Bytes of the state.
     pub bytes: u64,
     /// SHA-256 of these bytes, hexadecimal.
     pub sha256: String,
-    /// Certificate and key of the authority, and the key of the server that made the backup, as PEM and encrypted.
+    /// Certificate and key of the authority, and the key of the server that made the backup, as PEM and encrypted. During
+    /// a CA rotation the certificate and key of the new CA follow.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keys: Option<Sealed>,
 }
@@ -84,31 +103,117 @@ impl Manifest {
         let mut names = self.members.iter().chain(&self.name).chain([&self.cluster]);
         is_id && names.all(|name| valid_name(name))
     }
+
+    /// Reason why deleting this backup would lose something, given a backup of `source` that ends at the log `index`.
+    /// `None` if nothing would be lost. No clock is involved.
+    pub(super) fn loss(&self, source: &Source, index: u64) -> Result<Option<&'static str>, RescueError> {
+        Ok(if self.cluster_id != source.cluster_id {
+            Some("belongs to another cluster. If this server has lost its data, restore that backup")
+        } else if self.index > index {
+            Some("is newer than this server's data")
+        } else if !self.last_message.map_or(Ok(true), |last| source.state.has_message(last))? {
+            Some("has messages that this server lacks, as after a restore or a rollback")
+        } else if self.keys.is_some() && !source.with_keys {
+            Some("holds the CA key, and the new backup would not (--with-authority)")
+        } else {
+            None
+        })
+    }
 }
 
-/// Makes a backup of the node in a data directory, and replaces `file` when it is complete. With a passphrase it holds
-/// the keys of the authority and of this server. With `verify` the backup is checked first, as [`verify`] does.
+/// The node that is backed up, for a comparison with existing backups.
+pub(super) struct Source {
+    cluster_id: String,
+    state: Inspector,
+    with_keys: bool,
+}
+
+impl Source {
+    /// Opens the state in a data directory. `with_keys` says whether its backups hold the keys.
+    pub(super) fn open(data: &Path, with_keys: bool) -> Result<Source, RescueError> {
+        let cluster_id = export::identity(data)?.cluster_id;
+        Ok(Source { cluster_id, state: Inspector::of_state(&data.join("state.db"))?, with_keys })
+    }
+
+    /// Index of the last entry in the state now.
+    pub(super) fn index(&self) -> Result<u64, RescueError> {
+        Ok(self.state.progress()?.applied().map_or(0, |applied| applied.index))
+    }
+}
+
+/// Options of one backup.
+#[derive(Clone, Copy, Default)]
+pub struct Options<'p> {
+    /// With a passphrase the backup holds the keys of the CA and of this server.
+    pub passphrase: Option<&'p str>,
+    /// Whether to replace a backup that has something that the new one lacks.
+    pub force: bool,
+    /// Value of [`Manifest::stale`].
+    pub stale: bool,
+}
+
+/// Makes a backup of the node in the directory `data`, and replaces `file` when it is complete and checked.
 ///
 /// # Errors
-/// [`RescueError`] if there is no node, if its state cannot be read, or if the file cannot be written. An old backup in
-/// its place is then still there.
-pub fn make(directory: &Path, file: &Path, passphrase: Option<&str>, verify: bool) -> Result<Manifest, RescueError> {
-    let identity = export::identity(directory)?;
-    let exported = export::export(directory)?;
-    check_target(file, directory)?;
-    let keys = passphrase.map(|_| keys(directory, &exported)).transpose()?;
-    let part = Part::new(file, "part")?;
-    let state = directory.join("state.db");
-    check_room(&state, parent(file))?;
-    let copy = copy_gently(&state, &part.0)?;
-    if keys.is_some() && export::export(directory)? != exported {
-        return Err(RescueError::Authority(ROTATING));
+/// [`RescueError`] if there is no node, if its state cannot be read, if the file cannot be written, or if replacing it
+/// would lose something. An old backup in its place is then still there.
+pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, RescueError> {
+    let (source, directory) = (Source::open(data, options.passphrase.is_some())?, parent(file));
+    destination::check(directory, data)?;
+    // Checked before the copy, to refuse early, and after it, because another backup may have finished meanwhile.
+    check_replaceable(file, &source, source.index()?, options.force)?;
+    let (part, manifest) = write(data, directory, options)?;
+    check_replaceable(file, &source, manifest.index, options.force)?;
+    fs::rename(&part.path, file).map_err(RescueError::write(file))?;
+    destination::sync_directory(directory).map_err(RescueError::file(directory))?;
+    if let Err(error) = destination::remember_mount(directory, data) {
+        tracing::warn!(%error, "cannot record the mount point of the backup disk");
     }
-    let applied = copy.applied().ok_or(RescueError::Empty { path: state })?;
-    let (bytes, sha256) = digest(&part.0, u64::MAX, |_| Ok(())).map_err(RescueError::file(&part.0))?;
-    let sealed = keys.zip(passphrase).map(|(text, passphrase)| {
-        let sealed = Sealed::new(&text, &sha256, passphrase, Entropy::system());
-        sealed.map_err(|error| RescueError::file(file)(error.into()))
+    Ok(manifest)
+}
+
+/// Makes a backup like [`make`], and writes it to `output`. SQLite cannot write to a pipe, so the data directory holds
+/// a temporary copy.
+///
+/// # Errors
+/// [`RescueError`] if there is no node, if its state cannot be read, or if the copy or `output` cannot be written.
+pub fn stream(data: &Path, mut output: File, options: Options<'_>) -> Result<Manifest, RescueError> {
+    let (part, manifest) = write(data, data, options)?;
+    let mut backup = File::open(&part.path).map_err(RescueError::file(&part.path))?;
+    // Unlinked first, so that nothing is left if the pipeline is killed.
+    drop(part);
+    let mut send = || -> io::Result<()> {
+        io::copy(&mut backup, &mut output)?;
+        if output.metadata()?.is_file() { output.sync_all() } else { Ok(()) }
+    };
+    let incomplete = |error| format!("{error}. The backup there is incomplete");
+    send().map_err(|error| RescueError::unusable(Path::new("standard output"), &incomplete(error)))?;
+    Ok(manifest)
+}
+
+/// Writes a backup to a temporary file in `directory`, and checks it.
+fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Temporary, Manifest), RescueError> {
+    let (identity, exported, state) = (export::identity(data)?, export::export(data)?, data.join("state.db"));
+    let keys = options.passphrase.map(|_| Keys::read(data, &exported)).transpose()?;
+    let mut part = Temporary::for_backup(directory, data, identity.node)?;
+    destination::check_space(&state, directory)?;
+    copy_gently(&state, &part.path).map_err(|error| match error {
+        error if matches!(error, CopyError::Unusable(_)) || disk_trouble::remedy(&error) == Some(DAMAGED) => {
+            error.into()
+        }
+        error => RescueError::write(directory)(error),
+    })?;
+    let unreadable =
+        |error: OpenError| RescueError::Write { path: directory.to_owned(), cause: without_advice(&error) };
+    let copy = Inspector::of_copy(&part.path).map_err(unreadable)?;
+    let progress = copy.progress().map_err(unreadable)?;
+    let applied = progress.applied().ok_or(RescueError::Empty { path: state })?;
+    if let Some(keys) = &keys {
+        keys.check_complete(&copy)?;
+    }
+    let (bytes, sha256) = digest(&part.path, u64::MAX, |_| Ok(()))?;
+    let sealed = keys.zip(options.passphrase).map(|(keys, passphrase)| {
+        Sealed::new(&keys.pem, &sha256, passphrase, Entropy::system()).map_err(RescueError::write(directory))
     });
     let manifest = Manifest {
         time_ms: Clock::system().unix_ms(),
@@ -120,85 +225,142 @@ pub fn make(directory: &Path, file: &Path, passphrase: Option<&str>, verify: boo
         former_pins: identity.former_pins,
         index: applied.index,
         term: applied.term,
-        state_hash: HEXLOWER.encode(&copy.state_hash()),
-        members: names(&copy.membership().nodes),
+        state_hash: HEXLOWER.encode(&progress.state_hash()),
+        members: names(&progress.membership().nodes),
+        messages: Some(copy.messages().map_err(unreadable)?),
+        last_message: copy.last_message().map_err(unreadable)?,
+        stale: options.stale,
         bytes,
         sha256,
         keys: sealed.transpose()?,
     };
-    let finish = || {
+    drop(copy);
+    let mut finish = || -> io::Result<()> {
         let mut text = serde_json::to_vec(&manifest)?;
         text.extend_from_slice(&Sha256::digest(&text));
         text.extend_from_slice(&(text.len() as u64).to_be_bytes());
         text.extend_from_slice(MAGIC);
-        let mut written = OpenOptions::new().append(true).open(&part.0)?;
-        written.write_all(&text)?;
-        written.sync_all()
+        part.file.seek(SeekFrom::Start(bytes))?;
+        part.file.write_all(&text)?;
+        part.file.sync_all()
     };
-    finish().map_err(RescueError::file(&part.0))?;
-    if verify {
-        self::verify(&part.0)?;
-    }
-    let replace = || {
-        fs::rename(&part.0, file)?;
-        File::open(parent(file))?.sync_all()
-    };
-    replace().map_err(RescueError::file(file))?;
-    Ok(manifest)
+    finish().map_err(RescueError::write(directory))?;
+    // The check should read the medium, and not the page cache. This is only advice to the kernel.
+    let _ = rustix::fs::fadvise(&part.file, 0, None, rustix::fs::Advice::DontNeed);
+    verify(&part.path).map_err(RescueError::write(directory))?;
+    Ok((part, manifest))
 }
 
-/// Checks that a backup may take this name: it is free, or that of an older backup.
-fn check_target(file: &Path, directory: &Path) -> Result<(), RescueError> {
-    let place = |path: &Path| path.canonicalize().map_err(RescueError::file(path));
-    if place(parent(file))?.starts_with(place(directory)?) {
-        return Err(unusable(file, "it would be in the server's own data directory, and be lost with it"));
-    }
-    match fs::symlink_metadata(file) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        Err(error) => Err(RescueError::file(file)(error)),
-        Ok(found) if found.is_file() && manifest(file).is_ok() => Ok(()),
-        Ok(_) => {
-            Err(unusable(file, "something is there that is no backup, and it was not replaced: choose another name"))
+/// Checks that a backup of `source` up to the log `index` may take the name `file`. Even with `force` it replaces nothing
+/// but a backup or an empty file.
+fn check_replaceable(file: &Path, source: &Source, index: u64, force: bool) -> Result<(), RescueError> {
+    let existing = match fs::symlink_metadata(file) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        Err(error) => return Err(RescueError::file(file)(error)),
+        Ok(found) if found.is_file() && found.len() == 0 => return Ok(()),
+        Ok(found) => found.is_file().then(|| manifest(file)),
+    };
+    let existing = match existing {
+        Some(Ok(existing)) => existing,
+        None | Some(Err(RescueError::Unusable { .. })) => {
+            let why =
+                "something is there that is no backup, and it was not replaced: choose another name, or `-` for a pipe";
+            return Err(RescueError::unusable(file, why));
         }
-    }
-}
-
-/// Checks that `target` has room for a copy of the database at `state`. On the same disk, the server's reserve stays free.
-fn check_room(state: &Path, target: &Path) -> Result<(), RescueError> {
-    let found = |path: &Path| fs::metadata(path).map_err(RescueError::file(path));
-    let (copied, place) = (found(state)?, found(target)?);
-    // If the free space is unknown, writing will show whether there is enough.
-    let Some(disk) = room::disk(target) else { return Ok(()) };
-    let kept = if place.dev() == copied.dev() { disk.default_reserve() } else { 0 };
-    match (copied.len() + kept).saturating_sub(disk.free) {
-        0 => Ok(()),
-        missing => Err(RescueError::NoRoom { path: target.to_owned(), missing }),
-    }
-}
-
-/// Reason why the authority cannot be in a backup now.
-const ROTATING: &str = "the authority is being replaced: finish that first with `node authority rotate --finish`, or leave out \
-                        --with-authority";
-
-/// The authority's certificate and key and this server's key as PEM, in this order.
-fn keys(directory: &Path, exported: &Exported) -> Result<Zeroizing<String>, RescueError> {
-    if exported.second.is_some() {
-        return Err(RescueError::Authority(ROTATING));
-    }
-    let path = directory.join("ca.key");
-    let key = match fs::read_to_string(&path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            return Err(RescueError::NoVote);
-        }
-        read => Zeroizing::new(read.map_err(RescueError::file(&path))?),
+        Some(Err(error)) => return Err(error),
     };
-    let pair = KeyPair::from_pem(&key).map_err(|error| unusable(&path, &error.to_string()))?;
-    if Pin::of_key(&pair.subject_public_key_info()).to_string() != exported.pin {
-        return Err(RescueError::Authority(ROTATING));
+    let Some(why) = existing.loss(source, index)?.filter(|_| !force) else { return Ok(()) };
+    let Manifest { cluster, cluster_id, time_ms, index, messages, .. } = existing;
+    let messages = messages.map(|count| format!(", with {count} messages")).unwrap_or_default();
+    let existing = format!("cluster {cluster} (id {cluster_id}) from {}, up to entry {index}{messages}", day(time_ms));
+    Err(RescueError::WouldLose { path: file.to_owned(), why, existing })
+}
+
+/// Reason why the keys cannot be in a backup at this moment.
+const KEYS_CHANGING: &str =
+    "this server's CA keys are changing, or it has not received the new one yet: try again in a moment";
+
+/// The private keys for a backup.
+struct Keys {
+    /// Content of [`Manifest::keys`] before encryption.
+    pem: Zeroizing<String>,
+    /// Pins of the CAs whose keys it has.
+    pins: Vec<Pin>,
+}
+
+impl Keys {
+    fn read(data: &Path, exported: &Exported) -> Result<Keys, RescueError> {
+        let read = |name: &str| match fs::read_to_string(data.join(name)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            read => read.map(|text| Some(Zeroizing::new(text))).map_err(RescueError::file(data.join(name))),
+        };
+        // Large enough never to move, which would leave a copy that is not erased.
+        let mut keys = Keys { pem: Zeroizing::new(String::with_capacity(16 << 10)), pins: Vec::new() };
+        keys.add_ca(exported, &read("ca.key")?.ok_or(RescueError::NoVote)?)?;
+        let path = data.join("node.key");
+        keys.pem.push_str(&Zeroizing::new(fs::read_to_string(&path).map_err(RescueError::file(&path))?));
+        // A CA that is only offered is left out. A restored leader offers another one.
+        if let Some(second) = &exported.second {
+            keys.add_ca(second, &read("next-ca.key")?.ok_or(RescueError::Authority(KEYS_CHANGING))?)?;
+        }
+        Ok(keys)
     }
-    let path = directory.join("node.key");
-    let own = Zeroizing::new(fs::read_to_string(&path).map_err(RescueError::file(&path))?);
-    Ok(Zeroizing::new(format!("{}{}{}", exported.certificate, key.as_str(), own.as_str())))
+
+    fn add_ca(&mut self, ca: &Exported, key: &str) -> Result<(), RescueError> {
+        let pair = KeyPair::from_pem(key).map_err(CaError::from)?;
+        let pin = Pin::of_key(&pair.subject_public_key_info());
+        if pin.to_string() != ca.pin {
+            return Err(RescueError::Authority(KEYS_CHANGING));
+        }
+        self.pem.push_str(&ca.certificate);
+        self.pem.push_str(key);
+        self.pins.push(pin);
+        Ok(())
+    }
+
+    /// Checks that the key of every CA in force in `copy` is here. The files follow the log with a delay.
+    fn check_complete(&self, copy: &Inspector) -> Result<(), RescueError> {
+        let known = copy.authorities()?;
+        let mut in_force = known.iter().filter(|ca| ca.stage != AuthorityStage::Offered);
+        let is_complete = in_force.all(|ca| pin_of(ca).is_some_and(|pin| self.pins.contains(&pin)));
+        if is_complete { Ok(()) } else { Err(RescueError::Authority(KEYS_CHANGING)) }
+    }
+}
+
+/// A backup to be read. One that comes from a pipe is kept in a temporary file, because its manifest is at the end.
+#[derive(Debug)]
+pub struct Input {
+    path: PathBuf,
+    spooled: Option<Temporary>,
+}
+
+impl Input {
+    /// Opens the backup at `path`, or on standard input for `-`.
+    ///
+    /// # Errors
+    /// The pipe cannot be read, or the directory for temporary files (`TMPDIR`) cannot be written.
+    pub fn open(path: &Path) -> Result<Input, RescueError> {
+        let mut pipe: Box<dyn Read> = if path == Path::new("-") {
+            Box::new(io::stdin())
+        } else if fs::metadata(path).is_ok_and(|found| found.file_type().is_fifo()) {
+            Box::new(File::open(path).map_err(RescueError::file(path))?)
+        } else {
+            return Ok(Input { path: path.to_owned(), spooled: None });
+        };
+        let directory = std::env::temp_dir();
+        let spooled = Temporary::new(&directory, "samira-piped-backup-")
+            .and_then(|mut spooled| io::copy(&mut pipe, &mut spooled.file).map(|_| spooled));
+        let spooled = spooled.map_err(|error| {
+            let why = format!("copying the piped backup there failed: {error}. TMPDIR chooses another directory");
+            RescueError::unusable(&directory, &why)
+        })?;
+        Ok(Input { path: path.to_owned(), spooled: Some(spooled) })
+    }
+
+    /// Path of a file with the backup, which exists as long as this value.
+    pub fn path(&self) -> &Path {
+        self.spooled.as_ref().map_or(&self.path, |spooled| &spooled.path)
+    }
 }
 
 /// Reads the manifest of a backup.
@@ -226,7 +388,9 @@ pub fn manifest(file: &Path) -> Result<Manifest, RescueError> {
         Ok(manifest.filter(|manifest| manifest.bytes == tail_at - length && manifest.is_harmless()))
     };
     let manifest = read().map_err(RescueError::file(file))?;
-    manifest.ok_or_else(|| unusable(file, "it is no backup of `node backup`, or its end is missing or damaged"))
+    manifest.ok_or_else(|| {
+        RescueError::unusable(file, "it is no backup of `node backup`, or its end is missing or damaged")
+    })
 }
 
 /// The bytes before their SHA-256, if it is right.
@@ -243,36 +407,53 @@ pub(super) fn extract(file: &Path, manifest: &Manifest, state: &Path) -> Result<
     let mut options = OpenOptions::new();
     let opened = options.write(true).create(true).truncate(true).mode(0o600).open(state);
     let mut to = opened.map_err(RescueError::file(state))?;
-    let (_, sha256) = digest(file, manifest.bytes, |piece| to.write_all(piece)).map_err(RescueError::file(state))?;
+    let (_, sha256) = digest(file, manifest.bytes, |piece| to.write_all(piece).map_err(RescueError::file(state)))?;
     to.sync_all().map_err(RescueError::file(state))?;
+    check_state(file, manifest, &sha256, state)
+}
+
+/// Checks all of a backup in place. Nothing is written, so the medium may be read-only or full.
+///
+/// # Errors
+/// [`RescueError`] if the backup cannot be read or is damaged.
+pub fn verify(file: &Path) -> Result<Manifest, RescueError> {
+    let manifest = manifest(file)?;
+    let (_, sha256) = digest(file, manifest.bytes, |_| Ok(()))?;
+    check_state(file, &manifest, &sha256, file)?;
+    Ok(manifest)
+}
+
+/// Checks the database at `state`, which has this `sha256`, against the manifest of the backup `file`.
+fn check_state(file: &Path, manifest: &Manifest, sha256: &str, state: &Path) -> Result<(), RescueError> {
+    let unusable = |why: &str| RescueError::unusable(file, why);
     if sha256 != manifest.sha256 {
-        return Err(unusable(file, "its content has changed since it was made: use another backup"));
+        return Err(unusable("its content has changed since it was made: use another backup"));
     }
-    let copy = state::check(state)?;
+    let copy = Inspector::of_copy(state).and_then(|copy| copy.check());
+    let copy = copy.map_err(|error| unusable(&without_advice(&error)))?;
     let place = copy.applied().map(|applied| (applied.term, applied.index));
     if place != Some((manifest.term, manifest.index)) || HEXLOWER.encode(&copy.state_hash()) != manifest.state_hash {
-        return Err(unusable(file, "its state is another one than its manifest says: use another backup"));
+        return Err(unusable("its state is another one than its manifest says: use another backup"));
     }
     Ok(())
 }
 
-/// Writes a copy of the state in a backup beside it, checks the copy, and deletes it.
-///
-/// # Errors
-/// [`RescueError`] if the backup is damaged, or if there is no room for the copy.
-pub fn verify(file: &Path) -> Result<Manifest, RescueError> {
-    let manifest = manifest(file)?;
-    let copy = Part::new(file, "check")?;
-    extract(file, &manifest, &copy.0)?;
-    Ok(manifest)
+/// Text of an error in a backup's database, without the advice for a server whose own database is damaged.
+fn without_advice(error: &OpenError) -> String {
+    causes(error).replace(&format!("; {DAMAGED}"), "")
 }
 
 /// Passes at most `bytes` of a file to `take`. Returns their number and their SHA-256, hexadecimal.
-fn digest(path: &Path, bytes: u64, mut take: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<(u64, String)> {
-    let mut file = BufReader::new(File::open(path)?.take(bytes));
+fn digest(
+    path: &Path,
+    bytes: u64,
+    mut take: impl FnMut(&[u8]) -> Result<(), RescueError>,
+) -> Result<(u64, String), RescueError> {
+    let unreadable = |error: io::Error| RescueError::unusable(path, &format!("reading it failed: {error}"));
+    let mut file = BufReader::new(File::open(path).map_err(unreadable)?.take(bytes));
     let (mut hash, mut piece, mut count) = (Sha256::new(), vec![0; PIECE_BYTES], 0);
     loop {
-        let read = file.read(&mut piece)?;
+        let read = file.read(&mut piece).map_err(unreadable)?;
         if read == 0 {
             return Ok((count, HEXLOWER.encode(&hash.finalize())));
         }
@@ -282,33 +463,6 @@ fn digest(path: &Path, bytes: u64, mut take: impl FnMut(&[u8]) -> io::Result<()>
     }
 }
 
-fn unusable(path: &Path, why: &str) -> RescueError {
-    RescueError::Unusable { path: path.to_owned(), why: why.to_owned() }
-}
-
 fn parent(file: &Path) -> &Path {
     file.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
-}
-
-/// A temporary file, which is removed when this value is dropped. Its name is the same for all backups in a directory, so
-/// that the next one removes what a killed process has left.
-struct Part(PathBuf);
-
-impl Part {
-    /// Makes an empty file beside `file` that only this user may read.
-    fn new(file: &Path, name: &str) -> Result<Part, RescueError> {
-        let path = parent(file).join(format!(".samira-backup.{name}"));
-        let _ = fs::remove_file(&path);
-        // `create_new` refuses a link that somebody else has put there.
-        let made = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path);
-        made.map_err(RescueError::file(parent(file)))?;
-        Ok(Part(path))
-    }
-}
-
-impl Drop for Part {
-    fn drop(&mut self) {
-        // It is not there any more if it has become the backup.
-        let _ = fs::remove_file(&self.0);
-    }
 }

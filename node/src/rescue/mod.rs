@@ -2,6 +2,7 @@
 //!
 //! * [`backup`]: a file with the whole state, made beside a running node.
 //! * [`schedule`]: backups that a server makes by itself.
+//! * [`destination`]: the directory for backups, on a removable disk or a network share.
 //! * [`sealed`]: keys in such a file, encrypted with a passphrase.
 //! * [`restore`]: a new server with the state of a backup.
 //! * [`recover`]: a survivor that goes on alone.
@@ -15,11 +16,13 @@ use std::{fs, io};
 
 use wire::replication::entry::Member;
 
+use crate::causes::causes;
 use crate::cluster::identity::IdentityError;
 use crate::storage::{log, state};
 use crate::trust::ca::CaError;
 
 pub mod backup;
+pub mod destination;
 pub mod recover;
 pub mod restore;
 pub mod schedule;
@@ -63,6 +66,34 @@ pub enum RescueError {
         /// Fault of the file.
         why: String,
     },
+    /// A backup cannot be written. The cause is text, because the usual advice for a disk is about the data directory.
+    #[error(
+        "cannot write the backup to {path}: {cause}. Earlier backups are unchanged. Check that the destination is connected, \
+         writable for this user and not full. FAT32 holds no file above 4 GB"
+    )]
+    Write {
+        /// Directory or file that was written.
+        path: PathBuf,
+        /// Error of the system or of SQLite.
+        cause: String,
+    },
+    /// The file is a backup with something that the new one would lack.
+    #[error(
+        "{path} was not replaced: it {why}. It is a backup of {existing}. Choose another file name, or give --force to lose it"
+    )]
+    WouldLose {
+        /// Path of the existing backup.
+        path: PathBuf,
+        /// Reason why the new backup cannot take its place.
+        why: &'static str,
+        /// Its cluster, date and content, in words.
+        existing: String,
+    },
+    /// No majority has confirmed that this server's state is up to date.
+    #[error(
+        "this server may lack acknowledged messages, because it has no majority or is behind it: see `node status`"
+    )]
+    Stale,
     /// This node has no state yet.
     #[error("{path} is empty: this server has nothing to back up yet")]
     Empty {
@@ -102,6 +133,15 @@ impl RescueError {
         let path = path.into();
         |source| RescueError::File { path, source }
     }
+
+    fn write<E: std::error::Error>(path: impl Into<PathBuf>) -> impl FnOnce(E) -> RescueError {
+        let path = path.into();
+        |error| RescueError::Write { path, cause: causes(&error) }
+    }
+
+    fn unusable(path: &Path, why: &str) -> RescueError {
+        RescueError::Unusable { path: path.to_owned(), why: why.to_owned() }
+    }
 }
 
 /// Names of members in a list for people.
@@ -111,7 +151,7 @@ fn names(members: &[Member]) -> Vec<String> {
 
 /// Gives the files in a data directory to the directory's owner. An administrator often runs these commands as root, and
 /// the server as somebody else.
-fn give_to_owner(directory: &Path) -> Result<(), RescueError> {
+pub(crate) fn give_to_owner(directory: &Path) -> Result<(), RescueError> {
     let give = || {
         let owner = fs::metadata(directory)?;
         for file in fs::read_dir(directory)? {

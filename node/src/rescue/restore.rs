@@ -86,7 +86,10 @@ pub fn restore(
     backup::extract(file, &manifest, &state_path)?;
     let same_authority = old.is_some();
     let (authority, known) = match old {
-        Some((authority, key)) => (authority, Some((manifest.node, key))),
+        Some((authority, key, next)) => {
+            next.map(|next| data.keep_next_authority(&next)).transpose()?;
+            (authority, Some((manifest.node, key)))
+        }
         None => (Authority::found(&manifest.cluster_id)?, None),
     };
     let address = own_address(([0; 8], PORT_DEFAULT).into());
@@ -137,8 +140,11 @@ impl Drop for Undo<'_> {
     }
 }
 
-/// Decrypts the authority, and the key of the server that made the backup.
-fn unseal(file: &Path, manifest: &Manifest, passphrase: &str) -> Result<(Authority, KeyPair), RescueError> {
+/// The CA, the key of the server that made the backup, and the new CA if a rotation was not finished.
+type Unsealed = (Authority, KeyPair, Option<Authority>);
+
+/// Decrypts the keys in a backup.
+fn unseal(file: &Path, manifest: &Manifest, passphrase: &str) -> Result<Unsealed, RescueError> {
     let sealed = manifest.keys.as_ref();
     let sealed = sealed.ok_or(RescueError::Passphrase("this backup does not hold the cluster's authority"))?;
     let text = sealed.open(&manifest.sha256, passphrase);
@@ -151,5 +157,8 @@ fn unseal(file: &Path, manifest: &Manifest, passphrase: &str) -> Result<(Authori
         Some(Ok(key)) => Ok(key),
         _ => Err(damaged("a key in it is missing or damaged".into())),
     };
-    Ok((Authority::from_parts(certificate, key()?), key()?))
+    let (authority, own) = (Authority::from_parts(certificate, key()?), key()?);
+    let next = CertificateDer::pem_slice_iter(text.as_bytes()).flatten().nth(1);
+    let next = next.map(|certificate| key().map(|key| Authority::from_parts(certificate, key))).transpose()?;
+    Ok((authority, own, next))
 }

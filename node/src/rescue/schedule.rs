@@ -2,8 +2,10 @@
 //!
 //! Each server has a directory of its own below the planned one, with its name and id, so that all servers of a cluster
 //! may use one disk. The time of the newest backup there decides when the next is due, also after a restart.
+//!
+//! Clocks can be wrong, so backups are ordered by their log index. Only a backup that the newest one supersedes is
+//! counted and deleted: never a damaged one, nor one of another history.
 
-use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -11,16 +13,16 @@ use std::{fs, io, thread};
 
 use serde::{Deserialize, Serialize};
 
-use super::backup::{self, Manifest};
+use super::backup::{self, Manifest, Options, Source};
+use super::destination::{self, Temporary};
 use super::{RescueError, sealed};
 use crate::causes::causes;
 use crate::config::resolved::BackupPlan;
-use crate::config::time::Time;
 use crate::env::{Clock, civil};
 use crate::limits::{BACKUP_FIRST_LOOK, BACKUP_NICE, BACKUP_RETRY};
 use crate::storage::make_way;
 
-/// End of a backup's name. The rest is its time, so that names sort by age.
+/// End of a backup's name. The rest is its time.
 const ENDING: &str = "Z.backup";
 
 /// Backups of a running server. Clones share them.
@@ -46,6 +48,22 @@ pub struct BackupStatus {
     pub failure: Option<String>,
     /// Seconds from one backup to the next, as planned.
     pub every_s: u64,
+    /// Whether the newest backup is on the file system of the data directory.
+    #[serde(default)]
+    pub on_data_disk: bool,
+}
+
+/// Warning for backups that would be lost together with the data.
+pub const ON_DATA_DISK: &str = "backups are on the same file system as the data directory, and would be lost with it. Mount the \
+    backup disk, or choose a directory on another disk";
+
+impl BackupStatus {
+    /// A warning for an operator if the last attempt has failed, or if the backups do not protect the data.
+    pub fn warning(&self) -> Option<String> {
+        let Some(failure) = &self.failure else { return self.on_data_disk.then(|| ON_DATA_DISK.to_owned()) };
+        let since = if self.newest.is_some() { "The newest one is older than planned" } else { "There is none yet" };
+        Some(format!("a backup failed: {failure}. {since}; the server keeps trying"))
+    }
 }
 
 /// A backup on disk.
@@ -62,14 +80,24 @@ pub struct MadeBackup {
 impl Schedule {
     /// Starts a thread that makes backups of a node whose data is in the directory `data`. `name` is its directory for them.
     ///
+    /// `is_current` blocks until `state.db` has everything that the cluster has acknowledged, and returns false if no
+    /// majority confirms that.
+    ///
     /// # Errors
     /// The system refused the thread.
-    pub fn start(clock: Clock, plan: BackupPlan, data: &Path, name: &str) -> io::Result<Schedule> {
-        let directory = plan.directory.join(name);
+    pub fn start(
+        clock: Clock,
+        plan: BackupPlan,
+        data: &Path,
+        name: &str,
+        is_current: impl Fn() -> bool + Send + 'static,
+    ) -> io::Result<Schedule> {
+        // `node doctor` looks for the newest file, from another working directory.
+        let directory = std::path::absolute(plan.directory.join(name))?;
         let state = Mutex::new(BackupStatus { every_s: plan.every.as_secs(), ..BackupStatus::default() });
         let schedule = Schedule(Arc::new(Inner { clock, plan, data: data.to_owned(), directory, state }));
         let own = schedule.clone();
-        thread::Builder::new().name("backup".into()).spawn(move || own.run())?;
+        thread::Builder::new().name("backup".into()).spawn(move || own.run(&is_current))?;
         Ok(schedule)
     }
 
@@ -78,42 +106,42 @@ impl Schedule {
         self.lock().clone()
     }
 
-    /// A warning for an operator if the last attempt has failed.
-    pub fn warning(&self) -> Option<String> {
-        let BackupStatus { newest, failure, .. } = self.status();
-        let since = if newest.is_some() { "The newest one is older than planned" } else { "There is none yet" };
-        failure.map(|failure| {
-            format!("a backup failed: {failure}. {since}; it is tried again every {}", Time(self.retry()))
-        })
-    }
-
-    fn retry(&self) -> Duration {
-        BACKUP_RETRY.min(self.0.plan.every)
-    }
-
-    fn run(&self) {
+    fn run(&self, is_current: &dyn Fn() -> bool) {
         make_way(BACKUP_NICE);
-        self.lock().newest = self.0.newest();
-        let mut wait = self.0.until_due();
+        let newest = self.0.superseded(None).ok().and_then(|mut backups| backups.pop());
+        let mut wait = self.0.until_due(newest.as_ref());
+        if let Some(newest) = newest {
+            self.record(newest);
+        }
         loop {
             pause(self.0.clock, wait);
-            wait = match self.0.back_up() {
+            wait = match self.0.back_up(is_current) {
                 Ok(backup) => {
                     tracing::info!(file = %backup.file.display(), bytes = backup.bytes, "backup made");
-                    let mut state = self.lock();
-                    (state.newest, state.failure) = (Some(backup), None);
+                    self.record(backup);
                     self.0.plan.every
                 }
                 // A server that has just joined has no state or no vote yet.
                 Err(RescueError::Empty { .. } | RescueError::NoVote) => BACKUP_FIRST_LOOK,
                 Err(error) => {
                     let failure = causes(&error);
-                    tracing::error!(error = failure, "no backup was made");
-                    self.lock().failure = Some(failure);
-                    self.retry()
+                    let before = self.lock().failure.replace(failure.clone());
+                    if before.as_ref() != Some(&failure) {
+                        tracing::error!(error = failure, "no backup was made");
+                    }
+                    // Waiting for a majority is cheap, and usual for some seconds after a start.
+                    let is_stale = matches!(error, RescueError::Stale);
+                    if is_stale { BACKUP_FIRST_LOOK } else { BACKUP_RETRY.min(self.0.plan.every) }
                 }
             };
         }
+    }
+
+    fn record(&self, newest: MadeBackup) {
+        // Not under the lock, which `node status` needs: a network share may hang.
+        let on_data_disk = destination::is_on_data_disk(&newest.file, &self.0.data);
+        let every_s = self.0.plan.every.as_secs();
+        *self.lock() = BackupStatus { newest: Some(newest), failure: None, every_s, on_data_disk };
     }
 
     fn lock(&self) -> MutexGuard<'_, BackupStatus> {
@@ -121,75 +149,87 @@ impl Schedule {
     }
 }
 
-/// Checks that backups can be made as planned.
+/// Checks that backups of the node in the directory `data` can be made as planned.
 ///
 /// # Errors
-/// The planned directory is missing, or the passphrase cannot be read.
-pub fn check(plan: &BackupPlan) -> Result<(), RescueError> {
-    fs::read_dir(&plan.directory).map_err(|source| match source.kind() {
-        io::ErrorKind::NotFound => RescueError::Unusable {
-            path: plan.directory.clone(),
-            why: "there is no such directory: make it, for the user that runs the server".to_owned(),
-        },
-        _ => RescueError::file(&plan.directory)(source),
-    })?;
+/// The planned directory is missing, unmounted or not writable, or the passphrase cannot be read.
+pub fn check(plan: &BackupPlan, data: &Path) -> Result<(), RescueError> {
+    destination::check(&plan.directory, data)?;
+    Temporary::probe(&plan.directory)?;
     plan.passphrase_file.as_deref().map(sealed::passphrase).transpose().map(drop)
 }
 
 impl Inner {
     /// Time until the next backup is due, by the date of the newest. A date in the future does not count, because a clock
     /// was wrong then.
-    fn until_due(&self) -> Duration {
-        let newest = self.newest().map_or(0, |backup| backup.time_ms);
-        let age = self.clock.unix_ms().checked_sub(newest).map_or(Duration::MAX, Duration::from_millis);
-        self.plan.every.saturating_sub(age)
+    fn until_due(&self, newest: Option<&MadeBackup>) -> Duration {
+        let age = newest.and_then(|newest| self.clock.unix_ms().checked_sub(newest.time_ms));
+        self.plan.every.saturating_sub(age.map_or(Duration::MAX, Duration::from_millis))
     }
 
-    fn back_up(&self) -> Result<MadeBackup, RescueError> {
-        // The disk may not be mounted any more.
-        check(&self.plan)?;
+    fn back_up(&self, is_current: &dyn Fn() -> bool) -> Result<MadeBackup, RescueError> {
+        if !is_current() {
+            return Err(RescueError::Stale);
+        }
+        destination::check(&self.plan.directory, &self.data)?;
+        destination::make_private_directory(&self.directory)?;
         let passphrase = self.plan.passphrase_file.as_deref().map(sealed::passphrase).transpose()?;
-        match fs::DirBuilder::new().mode(0o700).create(&self.directory) {
-            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
-                return Err(RescueError::file(&self.directory)(error));
-            }
-            _ => {}
-        }
-        // Somebody else could put another file in the place of the one that is being written.
-        let made = fs::symlink_metadata(&self.directory).map_err(RescueError::file(&self.directory))?;
-        if !made.is_dir() || made.uid() != rustix::process::geteuid().as_raw() || made.mode() & 0o022 != 0 {
-            let why = "it belongs to somebody else, or others can write there: delete it, or close it with chmod 700";
-            return Err(RescueError::Unusable { path: self.directory.clone(), why: why.to_owned() });
-        }
+        let options = Options { passphrase: passphrase.as_deref().map(String::as_str), ..Options::default() };
         let file = self.directory.join(format!("{}{ENDING}", stamp(self.clock.unix_ms())));
-        let made = backup::make(&self.data, &file, passphrase.as_ref().map(|passphrase| passphrase.as_str()), false)?;
-        for old in self.files().iter().rev().filter(|old| **old != file).skip(self.plan.keep - 1) {
-            if let Err(error) = fs::remove_file(old) {
-                tracing::warn!(%error, file = %old.display(), "an old backup cannot be deleted");
+        let manifest = backup::make(&self.data, &file, options)?;
+        let made = MadeBackup::new(file, &manifest);
+        if let Err(error) = self.prune(&made, manifest.index) {
+            tracing::warn!(error = causes(&error), "an old backup cannot be deleted");
+        }
+        Ok(made)
+    }
+
+    /// Deletes one older backup if there are too many beside `new`, which ends at the log `index`.
+    fn prune(&self, new: &MadeBackup, index: u64) -> Result<(), RescueError> {
+        let mut backups = self.superseded(Some(index))?;
+        backups.retain(|backup| backup.file != new.file);
+        backups.push(new.clone());
+        let times: Vec<u64> = backups.iter().map(|backup| backup.time_ms).collect();
+        let Some(surplus) = surplus(&times, &self.plan) else { return Ok(()) };
+        let file = &backups[surplus].file;
+        fs::remove_file(file).map_err(RescueError::file(file))
+    }
+
+    /// Backups that have nothing that a backup up to the log `index` lacks, or one that is made now. The oldest is first.
+    fn superseded(&self, index: Option<u64>) -> Result<Vec<MadeBackup>, RescueError> {
+        let source = Source::open(&self.data, self.plan.passphrase_file.is_some())?;
+        let index = index.map_or_else(|| source.index(), Ok)?;
+        let mut found = Vec::new();
+        for file in self.files() {
+            if let Ok(manifest) = backup::manifest(&file)
+                && manifest.loss(&source, index)?.is_none()
+            {
+                found.push((manifest.index, MadeBackup::new(file, &manifest)));
             }
         }
-        Ok(MadeBackup::new(file, &made))
+        found.sort_by_key(|(index, backup)| (*index, backup.time_ms));
+        Ok(found.into_iter().map(|(_, backup)| backup).collect())
     }
 
-    /// The newest backup that is complete.
-    fn newest(&self) -> Option<MadeBackup> {
-        self.files().into_iter().rev().find_map(|file| {
-            let manifest = backup::manifest(&file).ok()?;
-            Some(MadeBackup::new(file, &manifest))
-        })
-    }
-
-    /// Backups of this server, the oldest first.
+    /// Files with the name of a scheduled backup.
     fn files(&self) -> Vec<PathBuf> {
         let entries = fs::read_dir(&self.directory).into_iter().flatten().flatten();
         let is_ours = |path: &PathBuf| {
             let name = path.file_name().and_then(|name| name.to_str()).and_then(|name| name.strip_suffix(ENDING));
             name.is_some_and(|time| time.len() == 15 && time.bytes().all(|byte| byte.is_ascii_digit() || byte == b'T'))
         };
-        let mut files: Vec<_> = entries.map(|entry| entry.path()).filter(is_ours).collect();
-        files.sort();
-        files
+        entries.map(|entry| entry.path()).filter(is_ours).collect()
     }
+}
+
+/// Position of the backup to delete, given the times of all backups in log order. It is never the last one.
+///
+/// A new backup replaces at most one other, so that a lower `backup-keep` deletes nothing by itself. Normally that is
+/// the oldest. But a machine without a clock battery makes a backup at every boot, and a series of reboots must not push
+/// out the past week. So a backup that was followed by another one ahead of schedule goes first.
+fn surplus(times_ms: &[u64], plan: &BackupPlan) -> Option<usize> {
+    let is_early = |pair: &[u64]| Duration::from_millis(pair[0].abs_diff(pair[1])) < plan.every / 2;
+    (times_ms.len() > plan.keep).then(|| times_ms.windows(2).position(is_early).unwrap_or(0))
 }
 
 impl MadeBackup {
@@ -213,8 +253,6 @@ fn stamp(ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt as _;
-
     use super::*;
 
     fn inner(directory: &Path) -> Inner {
@@ -229,16 +267,17 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_that_others_may_change_gets_no_backup() {
-        let parent = tempfile::tempdir().unwrap();
-        let (own, link) = (parent.path().join("own"), parent.path().join("link"));
-        std::os::unix::fs::symlink(parent.path(), &link).unwrap();
-        let error = |directory: &Path| inner(directory).back_up().unwrap_err().to_string();
-        assert!(error(&link).contains("belongs to somebody else"));
-        // The directory is made, and then there is no state to back up.
-        assert!(!error(&own).contains("belongs to somebody else"));
-        fs::set_permissions(&own, fs::Permissions::from_mode(0o777)).unwrap();
-        assert!(error(&own).contains("others can write there"));
+    fn pruning_deletes_one_backup_and_survives_reboots_with_a_wrong_clock() {
+        const HOUR: u64 = 3_600_000;
+        let plan = BackupPlan { keep: 3, ..inner(Path::new("/backups/a")).plan };
+        assert_eq!(surplus(&[HOUR, 2 * HOUR, 3 * HOUR], &plan), None);
+        assert_eq!(surplus(&[HOUR, 2 * HOUR, 3 * HOUR, 4 * HOUR], &plan), Some(0));
+        let mut times = vec![100 * HOUR, 101 * HOUR, 102 * HOUR];
+        for after_boot in [30_000, 29_000, 31_000, 28_000, 27_000] {
+            times.push(after_boot);
+            times.remove(surplus(&times, &plan).unwrap());
+        }
+        assert_eq!(times, [101 * HOUR, 102 * HOUR, 27_000]);
     }
 
     #[test]
@@ -249,8 +288,8 @@ mod tests {
         for name in ["20261220T093000Z.backup", "20251220T093000Z.backup", "before-the-move.backup", "notes.txt"] {
             fs::write(directory.path().join(name), "").unwrap();
         }
-        let names: Vec<_> = inner.files().iter().map(|file| file.file_name().unwrap().to_owned()).collect();
+        let mut names: Vec<_> = inner.files().iter().map(|file| file.file_name().unwrap().to_owned()).collect();
+        names.sort();
         assert_eq!(names, ["20251220T093000Z.backup", "20261220T093000Z.backup"]);
-        assert_eq!((inner.newest(), inner.until_due()), (None, Duration::ZERO), "neither is complete");
     }
 }

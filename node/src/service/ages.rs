@@ -1,4 +1,4 @@
-//! Deletion of old messages, if the operators keep messages for a limited time.
+//! Retention: deletion of old messages, as far as the settings of all voters allow it ([`Settings`]).
 //!
 //! The entry has the leader's time, and a message is deleted only if it is old by that time too. So the other nodes look
 //! for old messages, and not the leader: one clock that is wrong deletes nothing. A server that is alone
@@ -11,18 +11,19 @@ use wire::replication::command::{Command, Outcome, RULE_LEVEL_AGES};
 
 use super::backend::{Backend, Cluster};
 use crate::limits::{AGES_LOOK, AGES_LOOK_PAUSE};
+use crate::raft::settings::Settings;
 
-/// Deletes messages that are older than [`Policy::messages_kept`](super::Policy), as long as the node runs. The first
-/// look comes after [`AGES_LOOK`], when the clocks have had time to be set, or when an operator has set another policy.
-pub(super) async fn keep_deleting<C: Cluster>(backend: Backend<C>) {
+/// Deletes messages that are older than [`Settings::message_age_max`], as long as the node runs. The first look comes
+/// after [`AGES_LOOK`], when the clocks have had time to be set, or when an operator has changed the settings.
+pub(super) async fn keep_deleting<C: Cluster>(backend: Backend<C>, settings: Settings) {
     let mut looks = tokio::time::interval_at(backend.clock.now() + AGES_LOOK, AGES_LOOK);
     let mut after = 0;
     loop {
         tokio::select! {
             _ = looks.tick() => {}
-            () = backend.allowances.policy_changed() => {}
+            () = settings.changed() => {}
         }
-        while let Some(kept) = backend.allowances.policy().messages_kept
+        while let Some(kept) = settings.message_age_max().await
             && look(&backend, kept, &mut after).await
         {
             tokio::time::sleep(AGES_LOOK_PAUSE).await;

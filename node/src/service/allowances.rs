@@ -8,7 +8,6 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use tokio::sync::Notify;
 use wire::replication::command::Command;
 
 use crate::config::args::Signup;
@@ -29,24 +28,18 @@ pub struct Policy {
     pub signup_open: bool,
     /// Rates of requests, writes and sign-ups.
     pub rates: Rates,
-    /// Time after which an unused device is logged out; `None` keeps devices logged in for ever.
-    pub unused_max: Option<Duration>,
-    /// Age at which messages are deleted, `None` for never.
-    pub messages_kept: Option<Duration>,
 }
 
 impl From<&Config> for Policy {
     fn from(config: &Config) -> Policy {
-        let Config { rates, unused_max, messages_kept, .. } = *config;
-        Policy { signup_open: config.signup == Signup::Open, rates, unused_max, messages_kept }
+        Policy { signup_open: config.signup == Signup::Open, rates: config.rates }
     }
 }
 
 #[cfg(test)]
 impl Policy {
-    /// Permits everything, and keeps everything.
-    pub(crate) const OPEN: Policy =
-        Policy { signup_open: true, rates: Rates::OFF, unused_max: None, messages_kept: None };
+    /// Open sign-up, and no rate limits.
+    pub(crate) const OPEN: Policy = Policy { signup_open: true, rates: Rates::OFF };
 }
 
 /// All buckets of this node, and its policy. Clones share them.
@@ -54,7 +47,6 @@ impl Policy {
 pub(crate) struct Allowances {
     clock: Clock,
     books: Arc<Mutex<Books>>,
-    policy_changed: Arc<Notify>,
 }
 
 #[derive(Debug)]
@@ -99,7 +91,7 @@ impl Allowances {
             refused_networks: Refused::default(),
             reported: None,
         };
-        Allowances { clock, books: Arc::new(Mutex::new(books)), policy_changed: Arc::default() }
+        Allowances { clock, books: Arc::new(Mutex::new(books)) }
     }
 
     /// The settings in force.
@@ -118,12 +110,6 @@ impl Allowances {
             books.requests = Buckets::new(requests);
         }
         books.policy = policy;
-        self.policy_changed.notify_one();
-    }
-
-    /// Waits until other settings are in force. Only one task may wait.
-    pub(crate) async fn policy_changed(&self) {
-        self.policy_changed.notified().await;
     }
 
     /// Takes one sign-up from the bucket of `network`.

@@ -130,6 +130,7 @@ pub struct Inputs {
 /// Fails when the operating system cannot start the password thread.
 pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
     let leadership = parts.consensus.leadership.clone();
+    let settings = parts.consensus.settings.clone();
     let backend = Backend {
         look_alikes: look_alikes::LookAlikeLogins::default(),
         clock: parts.clock,
@@ -143,8 +144,8 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
         answers: parts.answers,
         origin: Origin::NODE,
     };
-    tokio::spawn(uses::end_unused(backend.clone()));
-    tokio::spawn(ages::keep_deleting(backend.clone()));
+    tokio::spawn(uses::end_unused(backend.clone(), settings.clone()));
+    tokio::spawn(ages::keep_deleting(backend.clone(), settings));
     let legacy_calls = LegacyCalls(legacy::calls::Calls::new(backend.clone()));
     let verifier = Verifier(backend.clone());
     let managed = Managed(backend.clone());

@@ -15,6 +15,7 @@ use wire::replication::command::{Command, Outcome, RULE_LEVEL_ENDS};
 
 use super::backend::{Backend, Cluster};
 use crate::limits::{DEVICES_LOOK, DEVICES_LOOK_PAUSE};
+use crate::raft::settings::Settings;
 
 impl<C: Cluster> Backend<C> {
     /// Records in the background that a device is in use, unless the last record (`seen_ms`) is younger than
@@ -42,13 +43,13 @@ impl<C: Cluster> Backend<C> {
     }
 }
 
-/// Logs out devices that were unused for [`Policy::unused_max`](super::Policy), as long as the node runs. The first look happens after
+/// Logs out devices that were unused for [`Settings::device_idle_max`], as long as the node runs. The first look happens after
 /// [`DEVICES_LOOK`]. Until then people whose servers were off for long can return and find their devices logged in.
-pub(super) async fn end_unused<C: Cluster>(backend: Backend<C>) {
+pub(super) async fn end_unused<C: Cluster>(backend: Backend<C>, settings: Settings) {
     let mut looks = tokio::time::interval_at(backend.clock.now() + DEVICES_LOOK, DEVICES_LOOK);
     loop {
         looks.tick().await;
-        while let Some(unused) = backend.allowances.policy().unused_max
+        while let Some(unused) = settings.device_idle_max().await
             && look(&backend, unused).await
         {
             tokio::time::sleep(DEVICES_LOOK_PAUSE).await;

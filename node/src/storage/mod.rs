@@ -22,6 +22,7 @@ mod device_rows;
 pub mod disk_trouble;
 pub mod entry;
 pub mod hashes;
+pub mod inspect;
 pub mod log;
 mod mark;
 mod name_keys;

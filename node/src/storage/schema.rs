@@ -176,9 +176,14 @@ pub(super) fn prepare_writer(path: &Path, connection: &mut Connection) -> Result
 /// # Errors
 /// [`OpenError`] if the file is damaged, newer or foreign, or cannot be accessed.
 pub(super) fn open_reader(path: &Path) -> Result<Connection, OpenError> {
+    open_reader_at(path, path)
+}
+
+/// As [`open_reader`], where SQLite knows the file at `path` as `name`, which may be a [`uri`].
+pub(super) fn open_reader_at(path: &Path, name: &Path) -> Result<Connection, OpenError> {
     let sqlite = |error| OpenError::from_sqlite(path, error);
-    let connection =
-        Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_ONLY | no_mutex()).map_err(sqlite)?;
+    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI | no_mutex();
+    let connection = Connection::open_with_flags(name, flags).map_err(sqlite)?;
     check_version(path, &connection)?;
     connection
         .execute_batch(&format!(
@@ -189,6 +194,13 @@ pub(super) fn open_reader(path: &Path) -> Result<Connection, OpenError> {
         .map_err(sqlite)?;
     connection.set_prepared_statement_cache_capacity(64);
     Ok(connection)
+}
+
+/// SQLite's URI for a file, with a parameter such as `nolock=1` (<https://sqlite.org/uri.html>).
+pub(super) fn uri(path: &Path, parameter: &str) -> String {
+    let bytes = path.as_os_str().as_encoded_bytes().iter();
+    let escaped: Vec<String> = bytes.map(|byte| format!("%{byte:02X}")).collect();
+    format!("file:{}?{parameter}", escaped.concat())
 }
 
 /// Flag for connections without a lock. Each of them stays on one thread at a time.

@@ -140,11 +140,12 @@ pub fn copy_to(path: &Path, copy: &Path) -> Result<Progress, CopyError> {
 }
 
 /// Does the same as [`copy_to`], but takes at most a tenth of the disk's time, so that a server that is busy with the same
-/// disk hardly notices.
+/// disk hardly notices. It takes no locks on `copy`, which may be on a network share, and leaves the last fsync to the
+/// caller.
 ///
 /// # Errors
 /// As [`copy_to`].
-pub fn copy_gently(path: &Path, copy: &Path) -> Result<Progress, CopyError> {
+pub fn copy_gently(path: &Path, copy: &Path) -> Result<(), CopyError> {
     let io = |source| CopyError::Io { path: copy.to_owned(), source };
     let mut source = schema::open_reader(path).map_err(CopyError::Unusable)?;
     schema::make_private(copy).map_err(io)?;
@@ -160,7 +161,8 @@ pub fn copy_gently(path: &Path, copy: &Path) -> Result<Progress, CopyError> {
         false
     };
     source.progress_handler(COPY_STEPS, Some(rest)).map_err(CopyError::Sqlite)?;
-    copy_over(&source, copy)
+    source.busy_timeout(LOCK_PATIENCE).map_err(CopyError::Sqlite)?;
+    source.execute("VACUUM INTO ?1", [schema::uri(copy, "nolock=1")]).map(drop).map_err(CopyError::Sqlite)
 }
 
 fn copy_over(source: &Connection, copy: &Path) -> Result<Progress, CopyError> {
@@ -200,15 +202,19 @@ fn with_pages_of(
 
 /// Opens a copy and reads its progress, without a check for damage.
 fn open_copy(copy: &Path) -> Result<(Connection, Progress), OpenError> {
-    let sqlite = |error| OpenError::from_sqlite(copy, error);
     let connection = schema::open_reader(copy)?;
-    let damaged = |detail: &str| OpenError::Damaged { path: copy.to_owned(), detail: detail.to_owned() };
-    if schema::check_version(copy, &connection)? == 0 {
+    let progress = read_progress(copy, &connection)?;
+    Ok((connection, progress))
+}
+
+/// Reads the progress of the database at `path` over an open connection.
+pub(super) fn read_progress(path: &Path, connection: &Connection) -> Result<Progress, OpenError> {
+    let damaged = |detail: &str| OpenError::Damaged { path: path.to_owned(), detail: detail.to_owned() };
+    if schema::check_version(path, connection)? == 0 {
         return Err(damaged("it is empty"));
     }
-    let progress = Progress::load(&connection).map_err(sqlite)?;
-    let progress = progress.ok_or_else(|| damaged("it does not say where it stands"))?;
-    Ok((connection, progress))
+    let progress = Progress::load(connection).map_err(|error| OpenError::from_sqlite(path, error))?;
+    progress.ok_or_else(|| damaged("it does not say where it stands"))
 }
 
 /// Checks the whole of a copy, and returns what it contains.
@@ -216,7 +222,12 @@ fn open_copy(copy: &Path) -> Result<(Connection, Progress), OpenError> {
 /// # Errors
 /// [`OpenError`] if the copy is incomplete, has a format that this build does not know, or cannot be read.
 pub fn check(copy: &Path) -> Result<Progress, OpenError> {
-    let (source, progress) = open_copy(copy)?;
+    check_open(copy, &schema::open_reader(copy)?)
+}
+
+/// As [`check`], over an open connection.
+pub(super) fn check_open(copy: &Path, source: &Connection) -> Result<Progress, OpenError> {
+    let progress = read_progress(copy, source)?;
     progress.refuse_unknown_rules(copy)?;
     // The hash of the state does not cover them, and they would run with every write.
     let foreign = "SELECT count(*) FROM sqlite_schema WHERE type IN ('trigger', 'view')";

@@ -9,8 +9,8 @@ use wire::replication::command::{
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{Acquaintances, Authorities, Endorsement, JoinRefusal, JoinReply, JoinRequest};
 use wire::replication::rpc::{
-    AppendOutcome, Datagram, Endorsements, Hello, Life, PeerReply, PeerRequest, Remembered, SnapshotHeader, Vote,
-    Whisper,
+    AppendOutcome, ClusterSettings, Datagram, Endorsements, Hello, Life, PeerReply, PeerRequest, Remembered,
+    SnapshotHeader, Vote, Whisper,
 };
 use wire::replication::{decode, encode};
 
@@ -236,11 +236,17 @@ fn peer_requests() {
         ("peer_request_clock", PeerRequest::Clock),
         ("peer_request_authority_key", PeerRequest::AuthorityKey { pin: ADDRESS }),
         ("peer_request_resign", PeerRequest::Resign),
+        ("peer_request_settings", PeerRequest::Settings(settings())),
         ("peer_request_endorse", PeerRequest::Endorse { request: b"\x30\x82" }),
         ("peer_request_remove", PeerRequest::Remove { node: 0x1122_3344_5566_7788, by: "alpha" }),
     ] {
         golden(name, &request, &mut Vec::new());
     }
+}
+
+fn settings() -> ClusterSettings {
+    let others = vec![("signup".into(), "open".into())];
+    ClusterSettings { message_days: 30, confirmed_message_days: 365, device_days: 90, others }
 }
 
 #[test]
@@ -264,6 +270,7 @@ fn peer_replies() {
         ("peer_reply_removed", PeerReply::Removed { voters: 3 }),
         ("peer_reply_pre_vote", PeerReply::PreVote { granted: true }),
         ("peer_reply_reaches", PeerReply::Reaches { linked: true }),
+        ("peer_reply_settings", PeerReply::Settings(settings())),
         ("peer_reply_endorsed", PeerReply::Endorsed(endorsement())),
         ("peer_reply_clock", PeerReply::Clock { time_ms: 300, stamp_ms: 1_700_000_000_000 }),
     ] {

@@ -174,6 +174,21 @@ pub enum PeerRequest<'a> {
     /// Reports that the sender, which leads, is about to stop. The receiver stands for election at once. The answer is
     /// [`PeerReply::Done`].
     Resign,
+    /// Carries the sender's settings, and asks for the receiver's. The answer is [`PeerReply::Settings`].
+    Settings(ClusterSettings),
+}
+
+/// Settings of one node that should be the same on all nodes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterSettings {
+    /// Days for which messages are kept, 0 for ever.
+    pub message_days: u32,
+    /// Value of `message_days` that an operator has confirmed on this node, 0 if none.
+    pub confirmed_message_days: u32,
+    /// Days after which an unused device is logged out, 0 for never.
+    pub device_days: u32,
+    /// Names and values of the settings that are only compared, as on the command line.
+    pub others: Vec<(String, String)>,
 }
 
 /// Address of a member, as another member reports it.
@@ -329,6 +344,8 @@ pub enum PeerReply {
     },
     /// Answers [`PeerRequest::Endorse`] with a signed statement about the key.
     Endorsed(Endorsement),
+    /// Answers [`PeerRequest::Settings`] with the settings of the answering node.
+    Settings(ClusterSettings),
 }
 
 /// Outcome of an append, in the terms of Raft.

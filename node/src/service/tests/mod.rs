@@ -194,7 +194,7 @@ impl Server {
             has_room: true,
         };
         let cluster = FakeCluster { inner: Arc::new(Mutex::new(inner)) };
-        let policy = Policy { signup_open, rates, ..Policy::OPEN };
+        let policy = Policy { signup_open, rates };
         let mut backend =
             Backend { allowances: Allowances::new(policy, clock), quota, ..backend(&cluster, &path, clock, entropy) };
         if seed.is_some() {

@@ -1,0 +1,89 @@
+//! Read-only questions about a whole state database, for backups and for previews of deletions. They use a connection of
+//! their own, and may scan a whole table.
+
+use std::path::{Path, PathBuf};
+
+use rusqlite::{Connection, OptionalExtension as _};
+use serde::{Deserialize, Serialize};
+
+use super::schema::{self, OpenError};
+use super::state_tx::Progress;
+use super::{roster, state_copy};
+use crate::chat::state::KnownAuthority;
+
+/// Identifies a message across histories. After a restore or a rollback, its id may belong to a message of another time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MessageStamp {
+    /// Id of the message's row. The row stays when the message is deleted.
+    pub id: i64,
+    /// Time of the message, in milliseconds since 1970, UTC.
+    pub time_ms: i64,
+}
+
+/// A state database that is open for reading. Every method fails with [`OpenError`] if it is unreadable or damaged.
+#[derive(Debug)]
+pub struct Inspector {
+    connection: Connection,
+    path: PathBuf,
+}
+
+impl Inspector {
+    /// Opens `state.db`, whose node may be running.
+    pub fn of_state(path: &Path) -> Result<Inspector, OpenError> {
+        Ok(Inspector { connection: schema::open_reader(path)?, path: path.to_owned() })
+    }
+
+    /// Opens a backup, or another copy that nobody changes. This takes no locks and writes nothing, so it works on
+    /// read-only media and on network file systems without locking.
+    pub fn of_copy(path: &Path) -> Result<Inspector, OpenError> {
+        let connection = schema::open_reader_at(path, Path::new(&schema::uri(path, "immutable=1")))?;
+        Ok(Inspector { connection, path: path.to_owned() })
+    }
+
+    /// Last applied entry, members and state hash.
+    pub fn progress(&self) -> Result<Progress, OpenError> {
+        state_copy::read_progress(&self.path, &self.connection)
+    }
+
+    /// Checks every page, and returns the progress.
+    pub fn check(&self) -> Result<Progress, OpenError> {
+        state_copy::check_open(&self.path, &self.connection)
+    }
+
+    /// Number of messages that are not deleted.
+    pub fn messages(&self) -> Result<u64, OpenError> {
+        let count = self.connection.query_row("SELECT count(*) FROM messages WHERE deleted = 0", [], |row| row.get(0));
+        self.result(count.map(i64::unsigned_abs))
+    }
+
+    /// Number of those from before a time in milliseconds since 1970.
+    pub fn messages_before(&self, time_ms: u64) -> Result<u64, OpenError> {
+        // Without `NOT INDEXED` SQLite walks the index of live messages, and reads the table in random order.
+        let query = "SELECT count(*) FROM messages NOT INDEXED WHERE deleted = 0 AND time_ms < ?1";
+        let count = self.connection.query_row(query, [i64::try_from(time_ms).unwrap_or(i64::MAX)], |row| row.get(0));
+        self.result(count.map(i64::unsigned_abs))
+    }
+
+    /// The message that was stored last, deleted or not.
+    pub fn last_message(&self) -> Result<Option<MessageStamp>, OpenError> {
+        let query = "SELECT id, time_ms FROM messages ORDER BY id DESC LIMIT 1";
+        let found =
+            self.connection.query_row(query, [], |row| Ok(MessageStamp { id: row.get(0)?, time_ms: row.get(1)? }));
+        self.result(found.optional())
+    }
+
+    /// Whether this message was ever stored here.
+    pub fn has_message(&self, stamp: MessageStamp) -> Result<bool, OpenError> {
+        let query = "SELECT EXISTS (SELECT 1 FROM messages WHERE id = ?1 AND time_ms = ?2)";
+        self.result(self.connection.query_row(query, [stamp.id, stamp.time_ms], |row| row.get(0)))
+    }
+
+    /// The CAs that the log has named, the oldest first. There are none before the first rotation.
+    pub fn authorities(&self) -> Result<Vec<KnownAuthority>, OpenError> {
+        self.result(roster::authorities(&self.connection))
+    }
+
+    fn result<T>(&self, result: rusqlite::Result<T>) -> Result<T, OpenError> {
+        result.map_err(|error| OpenError::from_sqlite(&self.path, error))
+    }
+}

@@ -1,0 +1,280 @@
+//! Backups never destroy a good backup, and are reported as healthy only when they are. Restores are in `rescue.rs`.
+#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
+
+use std::fs;
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output, Stdio};
+use std::thread;
+
+use serde_json::Value;
+use tests::clock::WrongClock;
+use tests::cluster::{Cluster, Node, bare_command, copy_files, run_to_end};
+use tests::disk::on_small_disks;
+use tests::legacy_client::Client;
+use tests::{wait_for, wait_until};
+use wire::codec::Codec;
+
+/// Runs `node backup FILE` on a data directory. Returns the manifest, or the error message.
+fn backup(directory: &Path, file: &Path, flags: &[&str]) -> Result<Value, String> {
+    json(&run_to_end(bare_command().arg("backup").arg(file).arg("--json").arg("--data-dir").arg(directory).args(flags)))
+}
+
+/// Runs `node restore FILE --check`. Returns the manifest, or the error message.
+fn check(file: &Path) -> Result<Value, String> {
+    json(&run_to_end(bare_command().arg("restore").arg(file).args(["--check", "--json"])))
+}
+
+fn json(output: &Output) -> Result<Value, String> {
+    match output.status.success() {
+        true => Ok(serde_json::from_slice(&output.stdout).unwrap()),
+        false => Err(String::from_utf8_lossy(&output.stderr).into_owned()),
+    }
+}
+
+/// Signs up `name`, who then writes `count` notes.
+fn write_messages(node: &Node, name: &str, count: usize) {
+    let mut client = Client::connect(node.address(), Codec::Json).unwrap();
+    client.signup(name).unwrap();
+    client.login(name).unwrap();
+    let chat = client.start_chat(name, name).unwrap();
+    for _ in 0..count {
+        client.send(&chat, name, "a note").unwrap();
+    }
+}
+
+/// Makes a node write a backup to `directory` every second, and keep two.
+fn schedule(node: &mut Node, directory: &Path) {
+    let flags = ["--backup-dir", directory.to_str().unwrap(), "--backup-every", "1s", "--backup-keep", "2"];
+    node.args.extend(flags.map(String::from));
+}
+
+/// Scheduled backups of all nodes below `directory`, sorted by name.
+fn scheduled(directory: &Path) -> Vec<PathBuf> {
+    let list = |directory: &Path| fs::read_dir(directory).into_iter().flatten().map(|entry| entry.unwrap().path());
+    let mut files: Vec<_> = list(directory).flat_map(|own| list(&own)).collect();
+    files.retain(|file| file.extension().is_some_and(|extension| extension == "backup"));
+    files.sort();
+    files
+}
+
+/// Waits until the last scheduled backup has failed for a reason that contains `text`.
+fn wait_for_failure(node: &Node, text: &str) {
+    wait_until(&format!("a backup to fail with {text:?}"), || {
+        node.admin("status").unwrap()["backups"]["failure"].as_str().is_some_and(|failure| failure.contains(text))
+    });
+}
+
+/// Whether `node doctor` finds the backups fine, and what it says about them.
+fn doctor(node: &Node) -> (bool, String) {
+    let output = run_to_end(bare_command().args(["doctor", "--json", "--data-dir"]).arg(&node.dir));
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let finding = report["findings"].as_array().unwrap().iter().find(|finding| finding["what"] == "backup").unwrap();
+    (finding["fine"] == true, finding["text"].as_str().unwrap().to_owned())
+}
+
+#[test]
+fn a_backup_of_another_cluster_is_replaced_only_with_force() {
+    let (lost, empty) = (Cluster::start(1), Cluster::start(1));
+    write_messages(&lost.nodes[0], "ann", 3);
+    let file = lost.nodes[0].dir.with_extension("backup");
+    let good = backup(&lost.nodes[0].dir, &file, &["--verify"]).unwrap();
+    let refused = backup(&empty.nodes[0].dir, &file, &["--verify"]).unwrap_err();
+    assert!(["another cluster", "with 3 messages", "--force"].iter().all(|text| refused.contains(text)), "{refused}");
+    assert_eq!(check(&file).unwrap(), good);
+    assert_eq!(backup(&empty.nodes[0].dir, &file, &["--force"]).unwrap()["messages"], 0);
+}
+
+#[test]
+fn a_backup_with_data_that_the_node_lacks_is_not_replaced() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let [file, old, secret] = ["backup", "old", "secret"].map(|extension| node.dir.with_extension(extension));
+    node.stop();
+    copy_files(&node.dir, &old);
+    node.start(None);
+    write_messages(node, "ann", 2);
+    let good = backup(&node.dir, &file, &[]).unwrap();
+    assert!(backup(&old, &file, &[]).unwrap_err().contains("is newer"));
+
+    // After a rollback the log index passes that of the backup again, with other messages.
+    node.stop();
+    node.restore(&old);
+    node.start(None);
+    write_messages(node, "bob", 10);
+    assert!(backup(&node.dir, &file, &[]).unwrap_err().contains("has messages that this server lacks"));
+    assert_eq!(check(&file).unwrap(), good);
+
+    fs::write(&secret, "correct horse").unwrap();
+    backup(&node.dir, &file, &["--force", "--with-authority", "--passphrase-file", secret.to_str().unwrap()]).unwrap();
+    assert!(backup(&node.dir, &file, &[]).unwrap_err().contains("holds the CA key"));
+}
+
+#[test]
+fn concurrent_backups_into_one_directory_all_succeed() {
+    let (cluster, place) = (Cluster::start(1), tempfile::tempdir().unwrap());
+    let node = &cluster.nodes[0];
+    write_messages(node, "ann", 3);
+    let files: Vec<_> = (0..8).map(|number| place.path().join(format!("{number}.backup"))).collect();
+    thread::scope(|scope| {
+        for file in &files {
+            scope.spawn(move || {
+                for _ in 0..3 {
+                    let made = backup(&node.dir, file, &["--verify"]).unwrap();
+                    assert_eq!(check(file).unwrap(), made);
+                }
+            });
+        }
+    });
+    // A killed backup leaves its temporary file, which the next backup of the same node removes.
+    let leftover = |node: &str| place.path().join(format!(".samira-backup-{node}-00.part"));
+    let (own, foreign) = (leftover(&node.id()), leftover("0000000000000000"));
+    fs::write(own, "").unwrap();
+    fs::write(&foreign, "").unwrap();
+    backup(&node.dir, &files[0], &[]).unwrap();
+    assert!(foreign.exists());
+    assert_eq!(fs::read_dir(place.path()).unwrap().count(), files.len() + 1);
+}
+
+#[test]
+fn a_node_without_a_majority_makes_no_scheduled_backup() {
+    let place = tempfile::tempdir().unwrap();
+    let cluster = Cluster::start_prepared(2, |node| {
+        if node.name == "n1" {
+            schedule(node, place.path());
+        }
+    });
+    wait_until("a backup", || !scheduled(place.path()).is_empty());
+    cluster.nodes[1].kill();
+    wait_for_failure(&cluster.nodes[0], "majority");
+    let before = scheduled(place.path());
+    let (fine, text) = doctor(&cluster.nodes[0]);
+    assert!(!fine && text.contains("majority"), "{text}");
+    assert_eq!(scheduled(place.path()), before);
+    cluster.nodes[1].start(None);
+    wait_until("backups to resume", || scheduled(place.path()) != before);
+}
+
+#[test]
+fn no_backup_is_written_below_an_unmounted_disk() {
+    on_small_disks("no_backup_is_written_below_an_unmounted_disk", || {
+        let place = tempfile::tempdir().unwrap();
+        let usb = place.path();
+        let run =
+            |program, words: &[&str]| assert!(Command::new(program).args(words).arg(usb).status().unwrap().success());
+        run("mount", &["-t", "tmpfs", "none"]);
+        let cluster = Cluster::start_prepared(1, |node| schedule(node, usb));
+        let node = &cluster.nodes[0];
+        wait_until("a healthy backup", || doctor(node).0);
+        node.stop();
+        run("umount", &[]);
+        node.start(None);
+        wait_for_failure(node, "is not mounted");
+        assert!(!doctor(node).0);
+        assert!(backup(&node.dir, &usb.join("by-hand.backup"), &[]).unwrap_err().contains("is not mounted"));
+        assert_eq!(fs::read_dir(usb).unwrap().count(), 0);
+
+        // Another disk at the same mount point is used, so that operators can swap disks.
+        run("mount", &["-t", "tmpfs", "none"]);
+        wait_until("a backup on the other disk", || !scheduled(usb).is_empty());
+        node.stop();
+        // A write-protected disk takes no backups, and its backups can still be checked.
+        run("mount", &["-o", "remount,ro"]);
+        check(&scheduled(usb)[0]).unwrap();
+        assert_eq!(run_to_end(bare_command().args(["check", "--backup-dir"]).arg(usb)).status.code(), Some(2));
+        run("umount", &[]);
+    });
+}
+
+#[test]
+fn backups_on_the_data_disk_are_not_reported_as_healthy() {
+    let place = tempfile::tempdir().unwrap();
+    let cluster = Cluster::start_prepared(1, |node| schedule(node, place.path()));
+    wait_until("a backup", || cluster.nodes[0].admin("status").unwrap()["backups"]["newest"].is_object());
+    let (fine, text) = doctor(&cluster.nodes[0]);
+    assert!(!fine && text.contains("same file system"), "{text}");
+}
+
+#[test]
+fn a_backup_during_a_ca_rotation_restores_both_cas() {
+    let mut cluster = Cluster::start(1);
+    let directory = cluster.nodes[0].dir.clone();
+    let admin = |words: &[&str], directory: &Path| {
+        json(&run_to_end(bare_command().args(words).args(["--json", "--data-dir"]).arg(directory))).unwrap()
+    };
+    let pin = admin(&["authority", "rotate"], &directory)["pin"].clone();
+    let both = wait_for("the second CA", || {
+        Some(admin(&["authority", "export"], &directory)).filter(|exported| exported["second"].is_object())
+    });
+    let (file, secret) = (directory.with_extension("backup"), directory.with_extension("secret"));
+    fs::write(&secret, "correct horse").unwrap();
+    let (name, secret) = (file.to_str().unwrap(), secret.to_str().unwrap());
+    backup(&directory, &file, &["--with-authority", "--passphrase-file", secret]).unwrap();
+    cluster.nodes.remove(0).kill();
+
+    let restored = cluster.new_node("restored");
+    admin(&["restore", name, "--passphrase-file", secret], &restored.dir);
+    let restored = cluster.start_node(restored, None);
+    wait_until("both CAs to be in force", || admin(&["authority", "export"], &restored.dir) == both);
+    assert_eq!(admin(&["authority", "rotate", "--finish"], &restored.dir)["pin"], pin);
+}
+
+#[test]
+fn pruning_follows_the_log_and_not_the_clock() {
+    let (place, mut clocks) = (tempfile::tempdir().unwrap(), Vec::new());
+    let cluster = Cluster::start_prepared(1, |node| {
+        clocks.push(WrongClock::under(node));
+        schedule(node, place.path());
+    });
+    let early = wait_for("a backup", || scheduled(place.path()).pop());
+    // A file that is no readable backup takes no good backup's place, and is not deleted.
+    let damaged = early.with_file_name("29990101T000000Z.backup");
+    fs::write(&damaged, "cut off").unwrap();
+    clocks[0].begin_in_1970();
+    write_messages(&cluster.nodes[0], "ann", 1);
+    wait_until("only the two latest backups to be left", || {
+        // The status names a backup once the pruning after it is done.
+        let newest = cluster.nodes[0].admin("status").unwrap()["backups"]["newest"]["file"].clone();
+        let files = scheduled(place.path());
+        let is_late = |file: &PathBuf| file.file_name().unwrap().to_str().unwrap().starts_with("1970");
+        matches!(&files[..], [first, second, third] if is_late(first) && is_late(second) && *third == damaged)
+            && newest == files[1].to_str().unwrap()
+    });
+}
+
+#[test]
+fn backup_and_restore_work_through_pipes() {
+    let mut cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    write_messages(node, "ann", 3);
+    let place = tempfile::tempdir().unwrap();
+    let to_stdout = || {
+        let mut command = bare_command();
+        command.current_dir(place.path()).args(["backup", "-", "--data-dir"]).arg(&node.dir);
+        command
+    };
+    let made = to_stdout().output().unwrap();
+    assert!(made.status.success() && made.stdout.starts_with(b"SQLite format 3"), "{made:?}");
+    let full = to_stdout().stdout(fs::File::create("/dev/full").unwrap()).output().unwrap();
+    assert_eq!(full.status.code(), Some(1));
+    cluster.nodes.remove(0).kill();
+
+    let restored = cluster.new_node("restored");
+    let from_stdin = |words: &[&str], bytes: &[u8]| {
+        let mut command = bare_command();
+        command
+            .args(["restore", "--json"])
+            .args(words)
+            .arg("--data-dir")
+            .arg(&restored.dir)
+            .env("TMPDIR", place.path());
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        child.stdin.take().unwrap().write_all(bytes).unwrap();
+        json(&child.wait_with_output().unwrap())
+    };
+    assert!(from_stdin(&["-"], &made.stdout[..made.stdout.len() - 1]).unwrap_err().contains("its end is missing"));
+    assert_eq!(from_stdin(&["/dev/stdin", "--check"], &made.stdout).unwrap()["messages"], 3);
+    from_stdin(&["-"], &made.stdout).unwrap();
+    assert_eq!(fs::read_dir(place.path()).unwrap().count(), 0, "no file named `-`, and no temporary file");
+    Client::logged_in(cluster.start_node(restored, None).address(), Codec::Json, "ann").unwrap();
+}
