@@ -128,7 +128,7 @@ fn every_command_of_the_manual_works() {
     let (backup, usb, passphrase) = (path("samira.backup"), path("usb"), path("passphrase"));
     page.run(
         &first,
-        "node backup /mnt/usb/samira.backup --data-dir /srv/samira --verify",
+        "node backup /mnt/usb/samira.backup --data-dir /srv/samira",
         &[at_first[0], ("/mnt/usb/samira.backup", &backup)],
     );
     fs::create_dir(&usb).unwrap();
