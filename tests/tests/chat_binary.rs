@@ -595,3 +595,13 @@ fn a_message_that_is_too_long_is_called_that() {
         Ran::of(ann.command(&["send", "ann", "-"]).stdin(File::open(&file).unwrap())).failed(REFUSED, "too long");
     }
 }
+
+#[test]
+fn signup_outlasts_the_timeout_while_the_server_answers_busy() {
+    let profiles = tempfile::tempdir().unwrap();
+    let cluster = Cluster::start_prepared(1, |node| node.env.push(("SAMIRA_SIGNUP_RATE".into(), "1,12/m".into())));
+    let link = link(&cluster.nodes[0]).to_string();
+    Terminal::new(&profiles, "ann", &link).chat(&["signup", "ann"]).done();
+    Terminal::new(&profiles, "bob", &link).chat(&["--timeout", "3s", "signup", "bob"]).done();
+    cluster.stop();
+}

@@ -118,7 +118,8 @@ impl Local {
             self.trouble.clear();
             self.trouble_is_telling = false;
         }
-        let link = Link { state, outage, stale: self.model.link.stale && online, ..self.model.link.clone() };
+        let busy = self.model.link.busy && outage.is_some();
+        let link = Link { state, outage, busy, stale: self.model.link.stale && online, ..self.model.link.clone() };
         if link != self.model.link {
             self.change(Delta::Link(link));
         }

@@ -2,8 +2,12 @@
 //!
 //! The device's id and token are in the store's [`Identity`], because a token must never be lost.
 
+use std::collections::BTreeMap;
+
+use wire::limits::RETRY_MS_MAX;
 use wire::names::collide;
 use wire::session::client::Credentials;
+use wire::time::Millis;
 use wire::v2::reply::Session;
 use wire::v2::{Code, request};
 
@@ -28,6 +32,10 @@ pub(super) struct Login {
     kept_password: Option<(String, Password)>,
     /// No majority answered at login, so the session cannot write.
     pub(super) read_only: bool,
+    /// End of the `retry_ms` that each node has asked for, by address. Other nodes may be tried at once.
+    retry_at: BTreeMap<String, Millis>,
+    /// Time at which the login on this connection is sent, if it has to wait.
+    pub(super) due_at: Option<Millis>,
 }
 
 /// Login or sign-up that a command asked for.
@@ -56,7 +64,15 @@ enum Attempt {
 
 impl Login {
     pub(super) fn new(device_name: String) -> Self {
-        Self { device_name, life: random(), wanted: None, kept_password: None, read_only: false }
+        Self {
+            device_name,
+            life: random(),
+            wanted: None,
+            kept_password: None,
+            read_only: false,
+            retry_at: BTreeMap::new(),
+            due_at: None,
+        }
     }
 
     /// Whether there is an account to log in to.
@@ -130,6 +146,18 @@ impl Login {
         is_known && wanted.signup.is_none()
     }
 
+    /// Notes that the node at `address` wants no further login for `retry_ms`.
+    pub(super) fn back_off(&mut self, address: &str, retry_ms: u64, now: Millis) {
+        self.retry_at.retain(|_, at| *at > now);
+        self.retry_at.insert(address.to_owned(), now.after(retry_ms.min(RETRY_MS_MAX)));
+    }
+
+    /// Whether a login at `address` has to wait. If so, [`Login::due_at`] is set.
+    pub(super) fn defer(&mut self, address: &str, now: Millis) -> bool {
+        self.due_at = self.retry_at.get(address).copied().filter(|at| *at > now);
+        self.due_at.is_some()
+    }
+
     /// Handles the loss of the answer to a login.
     pub(super) fn unanswered(&mut self) {
         if let Some(wanted) = &mut self.wanted
@@ -142,6 +170,7 @@ impl Login {
     /// Handles the end of the connection.
     pub(super) fn lost(&mut self) {
         self.read_only = false;
+        self.due_at = None;
         self.unanswered();
     }
 

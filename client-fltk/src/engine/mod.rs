@@ -140,7 +140,7 @@ impl Engine {
         let marks = if self.may_mark() { self.sync.marks_deadline(&self.local.model) } else { None };
         let writes = if self.wire.has_room() { self.outbox.writes.poll_timeout() } else { None };
         let probe = if self.wire.is_ready() { self.sync.probe_at } else { None };
-        [self.wire.client.poll_timeout(), writes, marks, probe].into_iter().flatten().min()
+        [self.wire.client.poll_timeout(), writes, marks, probe, self.login.due_at].into_iter().flatten().min()
     }
 
     fn may_mark(&self) -> bool {
@@ -153,6 +153,9 @@ impl Engine {
     pub(crate) fn tick(&mut self) {
         let now = self.local.now();
         self.wire.client.handle_timeout(now);
+        if self.login.due_at.take_if(|at| now >= *at).is_some() {
+            self.log_in();
+        }
         if self.wire.is_ready() && self.sync.poll_probe(now) {
             self.sync();
         }
@@ -414,6 +417,9 @@ impl Engine {
         if self.wire.state() != State::Greeted || self.wire.hangup.is_some() {
             return;
         }
+        if self.login.defer(self.addresses.candidates.current().unwrap_or_default(), self.local.now()) {
+            return;
+        }
         let (identity, own) = (self.local.store.identity(), self.local.model.account.as_ref());
         if let Some(credentials) = self.login.credentials(identity, own) {
             return self.wire.log_in(credentials, self.local.now());
@@ -462,6 +468,12 @@ impl Engine {
     /// Handles the refusal of a `hello` or a login.
     fn login_refused(&mut self, error: &Error<'_>) {
         let address = self.addresses.candidates.current().unwrap_or_default();
+        if error.code.remedy() == Remedy::Retry {
+            self.login.back_off(address, error.retry_ms, self.local.now());
+        }
+        if error.code == Code::Busy && !self.local.model.link.busy {
+            self.local.change(Delta::Link(Link { busy: true, ..self.local.model.link.clone() }));
+        }
         if error.code == Code::Unavailable && self.login.unconfirmed(address) {
             self.fail_login(Failure::Offline(error.text.to_owned()));
             self.wire.hang_up(error.text);
@@ -580,7 +592,10 @@ impl Engine {
                 }
             }
             (Purpose::Sync, Some(Reply::Changes(changes))) => self.synced(changes),
-            (Purpose::Sync, _) => {
+            (Purpose::Sync, reply) => {
+                if let (Some(Reply::Error(error)), Some(address)) = (reply, self.addresses.candidates.current()) {
+                    self.login.back_off(address, error.retry_ms, self.local.now());
+                }
                 // Nothing is pushed before a `sync` has succeeded, so another node is tried.
                 self.sync.is_open = false;
                 self.wire.hang_up("the node could not tell what has happened");
@@ -589,10 +604,10 @@ impl Engine {
                 self.local.change_all(of_history(conversation, number + 1, 0, messages));
             }
             (Purpose::Marks(marks), reply) => {
-                let is_refused = matches!(reply, Some(Reply::Error(_)));
-                self.sync.marked(is_refused, self.local.now());
+                let retry_ms = if let Some(Reply::Error(error)) = reply { Some(error.retry_ms) } else { None };
+                self.sync.marked(retry_ms, self.local.now());
                 let user = self.local.model.me();
-                for (conversation, marks) in marks.into_iter().filter(|_| !is_refused) {
+                for (conversation, marks) in marks.into_iter().filter(|_| retry_ms.is_none()) {
                     self.local.change(Delta::Mark { conversation, user, marks });
                 }
             }

@@ -1,6 +1,6 @@
 //! Agreement with the node: synchronisation, marks, watched people, and the look for a majority.
 
-use wire::limits::{ITEMS_PER_REQUEST_MAX, WATCHED_MAX};
+use wire::limits::{ITEMS_PER_REQUEST_MAX, RETRY_MS_MAX, WATCHED_MAX};
 use wire::time::Millis;
 use wire::v2::item::{Mark, Node};
 use wire::v2::{Request, request};
@@ -70,11 +70,11 @@ impl Syncing {
         Some((Request::Mark(request::Marks { marks }), Purpose::Marks(due)))
     }
 
-    /// Handles the reply to marks. Refused ones stay due and are sent later.
-    pub(super) fn marked(&mut self, is_refused: bool, now: Millis) {
+    /// Handles the reply to marks. Refused ones, which have a `retry_ms`, stay due and are sent later.
+    pub(super) fn marked(&mut self, retry_ms: Option<u64>, now: Millis) {
         self.marks_asked = false;
-        if is_refused {
-            self.marks_from = now.after(STALE_MS);
+        if let Some(retry_ms) = retry_ms {
+            self.marks_from = now.after(retry_ms.clamp(STALE_MS, RETRY_MS_MAX));
         }
     }
 
@@ -163,10 +163,10 @@ mod tests {
         sync.is_open = false;
         assert!(sync.poll_marks(&model, at(0)).is_some());
         assert!(sync.poll_marks(&model, at(MARKS_MS)).is_none(), "the first are not confirmed");
-        sync.marked(false, at(1));
+        sync.marked(None, at(1));
         assert_eq!(sync.marks_deadline(&model), Some(at(MARKS_MS)));
         assert!(sync.poll_marks(&model, at(MARKS_MS)).is_some());
-        sync.marked(true, at(1000));
+        sync.marked(Some(0), at(1000));
         assert_eq!(sync.marks_deadline(&model), Some(at(1000 + STALE_MS)), "refused marks wait longer");
     }
 

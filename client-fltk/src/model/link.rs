@@ -57,6 +57,8 @@ pub struct Link {
     pub outage: Option<Outage>,
     /// True if no majority answers. What is shown may be old then, and nothing can be written.
     pub stale: bool,
+    /// True if a node has answered a login with `busy` during the present outage. The client keeps retrying.
+    pub busy: bool,
 }
 
 impl Link {

@@ -31,6 +31,9 @@ enum Backend {
     Attached(Attached),
 }
 
+/// Timeouts for which a login is retried while servers answer `busy`: two minutes by default.
+const BUSY_TIMEOUTS_MAX: u32 = 12;
+
 pub(crate) struct Client {
     backend: Backend,
     pub(crate) model: Model,
@@ -259,8 +262,18 @@ impl Client {
     }
 
     pub(crate) fn answer(&mut self, ticket: Ticket) -> Result<Answer, Stop> {
-        if !self.wait(|client| Ok(client.has_answer(ticket)))? {
-            return Err(self.unreachable());
+        let mut timeouts = 0;
+        while !self.wait(|client| Ok(client.has_answer(ticket)))? {
+            timeouts += 1;
+            if !self.model.link.busy {
+                return Err(self.unreachable());
+            }
+            let why = self.model.link.why().unwrap_or("the server is busy");
+            if timeouts == BUSY_TIMEOUTS_MAX {
+                return Err(Stop::Unreachable(format!("gave up after {:?}: {why}", self.timeout * timeouts)));
+            } else if timeouts == 1 {
+                eprintln!("chat: {} (retrying)", for_line(why));
+            }
         }
         match self.take_answer(ticket).expect("it was there") {
             Ok(answer) => Ok(answer),

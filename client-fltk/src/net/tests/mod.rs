@@ -471,6 +471,33 @@ fn a_node_that_has_not_heard_of_a_token_logs_nobody_out() {
     al.until("back", Program::is_online);
 }
 
+#[test]
+fn a_refused_login_is_repeated_only_after_retry_ms() {
+    const RETRY_MS: u64 = 600;
+    let node = Node::start();
+    node.world().busy_ms = RETRY_MS;
+    let clock = Clock::start();
+    let mut al = Program::signed_up(at(&node), "al");
+    assert!(clock.monotonic().as_ms() >= RETRY_MS, "sign-up");
+    al.until("online", Program::is_online);
+
+    node.world().busy_ms = RETRY_MS;
+    let clock = Clock::start();
+    node.cut();
+    al.until("noticed", |al| !al.is_online());
+    al.until("back", Program::is_online);
+    assert!(clock.monotonic().as_ms() >= RETRY_MS, "resume");
+}
+
+#[test]
+fn retry_ms_of_one_node_does_not_delay_a_login_at_another() {
+    let (busy, other) = (Node::start(), Node::start());
+    busy.world().busy_ms = wire::limits::RETRY_MS_MAX;
+    let link = format!("{},{}", busy.address, other.address);
+    let al = Program::signed_up(Settings { link: Some(link.parse().unwrap()), ..Settings::default() }, "al");
+    assert_eq!(al.model.link.address, other.address.to_string());
+}
+
 /// Each further attempt would count as a wrong password.
 #[test]
 fn a_password_that_nobody_can_confirm_is_not_tried_for_ever() {

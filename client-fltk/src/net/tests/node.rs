@@ -38,6 +38,8 @@ pub(crate) struct World {
     pub(crate) refuse_at_door: u32,
     /// Answers as if there were no majority. Known devices can still log in.
     pub(crate) stale: bool,
+    /// Answers the next request to log in with `busy` and this `retry_ms`, unless it is 0.
+    pub(crate) busy_ms: u64,
     /// Gives out no tokens at login.
     pub(crate) no_tokens: bool,
     /// Accepts connections and sends nothing.
@@ -501,6 +503,9 @@ impl World {
                 let welcome = reply::Welcome { samira: 2, cluster, node: "n1", nodes, ..Default::default() };
                 reply_with(stream, Reply::Welcome(welcome));
                 return true;
+            }
+            Request::Signup(_) | Request::Login(_) | Request::Resume(_) if self.busy_ms > 0 => {
+                Reply::Error(Error { code: Code::Busy, text: "busy", retry_ms: std::mem::take(&mut self.busy_ms) })
             }
             Request::Signup(signup) => {
                 self.logins.push("signup");
