@@ -252,6 +252,31 @@ fn a_newcomer_that_claims_the_id_of_a_member_gets_no_certificate() {
 }
 
 #[test]
+fn a_removed_node_that_replays_its_join_code_writes_no_log_entry() {
+    let mut cluster = Cluster::start(1);
+    let join = cluster.nodes[0].invite();
+    cluster.join("n2", &join);
+    cluster.wait_voters(2);
+    let id = u64::from_str_radix(&cluster.nodes[1].id(), 16).unwrap();
+    let key = KeyPair::from_pem(&std::fs::read_to_string(cluster.nodes[1].dir.join("node.key")).unwrap()).unwrap();
+    let member = Member { id, address: cluster.nodes[1].address().to_string(), name: "n2".into() };
+    cluster.nodes[0].ask(&json!({ "command": "remove-member", "member": "n2" })).unwrap();
+    cluster.nodes.remove(1).wait_end();
+    cluster.wait_voters(1);
+    cluster.settle();
+
+    let node = &cluster.nodes[0];
+    let before = node.status().unwrap().last_log;
+    let secret = BASE32_NOPAD_NOCASE.decode(join.code.split_once('-').unwrap().1.as_bytes()).unwrap();
+    let csr = CertificateParams::default().serialize_request(&key).unwrap().der().to_vec();
+    let request = frame(&encode(&JoinRequest { secret, csr, member, named: true }));
+    let reply = decode::<JoinReply>(&say(node.address(), b"samira-join/1", None, &request)[4..]).unwrap();
+    assert!(matches!(reply, JoinReply::Refused(JoinRefusal::Removed)), "{reply:?}");
+    assert_eq!(node.status().unwrap().last_log, before);
+    cluster.stop();
+}
+
+#[test]
 fn an_impostor_hears_nothing_and_changes_nothing() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];

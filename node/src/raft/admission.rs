@@ -38,6 +38,10 @@ impl MemberAdmission {
         let newcomer = &request.member;
         let former = self.former_self(request);
         let again = self.look_at_code(request, former.is_some()).await?;
+        // Apply would refuse this too, but a removed node could then add a log entry with each replay of its code.
+        if self.roster.borrow().removed.contains_key(&newcomer.id) {
+            return Err(JoinRefusal::Removed);
+        }
         let mut replaced = Vec::new();
         for (member, _) in self.leadership.members() {
             let is_former = former == Some(member.id);

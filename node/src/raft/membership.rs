@@ -59,8 +59,8 @@ impl MemberAdmission {
         match self.try_admit(raft, request).await {
             Ok(reply) => reply,
             Err(refusal) => {
-                if refusal == JoinRefusal::CodeUnknown {
-                    // Programs that try codes would otherwise keep the leader busy.
+                if !matches!(refusal, JoinRefusal::Busy { .. }) {
+                    // Anybody can send a request. A flood would otherwise keep the leader busy and fill its log file.
                     tokio::time::sleep(GUESS_REFUSED_AFTER).await;
                 }
                 JoinReply::Refused(refusal)
