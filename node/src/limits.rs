@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 pub use self::{grpc::*, operator::*, priority::*, quotas::*, serial::*};
-use crate::fairness::failures::Patience;
 
 mod grpc;
 mod operator;
@@ -320,50 +319,26 @@ pub const PROPOSAL_PATIENCE: Duration = WRITE_HOLD.saturating_mul(3);
 /// because the change may have been made or be under way.
 pub const MEMBERSHIP_PATIENCE: Duration = WRITE_HOLD;
 
-/// Passwords that wait to be hashed. At about 25 ms each the last one is done after some three seconds, well within the
-/// ten that clients wait.
-pub const PASSWORDS_WAITING_MAX: usize = 128;
+/// Passwords that wait to be hashed, at a few KiB each. [`PASSWORD_WAIT_MAX`] is the usual limit: this one is far
+/// higher, so that a flood from one address cannot refuse others at that address a place in the queue.
+pub const PASSWORDS_WAITING_MAX: usize = 2048;
+
+/// Longest wait for the start of a hash, login throttling included; then the answer is `busy`. It covers 300 hashes of
+/// 25 ms, and is below the ten seconds after which a legacy client gives up.
+pub const PASSWORD_WAIT_MAX: Duration = Duration::from_secs(8);
 
 /// Passwords of one connection that wait to be hashed. Further ones are refused as busy. A client on a socket needs
 /// one, while an HTTP/2 connection may carry the logins of many people.
 pub const PASSWORDS_PER_CONNECTION_MAX: usize = 8;
 
-/// Wrong passwords for one account from one network or device. Somebody who has forgotten the right one tries a
-/// handful. An attacker at the longest pause has 288 tries a day.
-pub const GUESSES_PER_PLACE: Patience = Patience {
-    free: 5,
-    pause_first: Duration::from_secs(1),
-    pause_max: Duration::from_secs(5 * 60),
-    forgiven_after: Duration::from_secs(10 * 60),
-};
-
-/// Wrong passwords for one account from all networks without an earlier login to it. The longest pause is short,
-/// because an owner at a new place waits for it too.
-pub const GUESSES_PER_ACCOUNT: Patience = Patience {
-    free: 20,
-    pause_first: Duration::from_secs(1),
-    pause_max: Duration::from_secs(60),
-    forgiven_after: Duration::from_secs(5 * 60),
-};
-
-/// Wrong passwords from one network for all accounts without an earlier login from there. This is against one password
-/// tried on everybody. A school may sit behind one address, so the first hundred are free and the pauses short.
-pub const GUESSES_PER_NETWORK: Patience = Patience {
-    free: 100,
-    pause_first: Duration::from_secs(1),
-    pause_max: Duration::from_secs(10),
-    forgiven_after: Duration::from_secs(30),
-};
-
-/// Delay of the answer to a guess that is refused without a check. Programs that try again at once on hundreds of
-/// connections would otherwise keep the service busy with 12 000 refusals a second. People do not notice the delay.
+/// Delay of a refusal that costs an unauthenticated client nothing: an invalid token or join code, or a full password
+/// queue. Programs that retry at once would otherwise cause 12 000 refusals a second. People do not notice the delay.
 pub const GUESS_REFUSED_AFTER: Duration = Duration::from_millis(500);
 
 /// Accounts, networks and pairs of them whose wrong passwords are remembered, at some 50 bytes each.
 pub const GUESSED_ACCOUNTS_MAX: usize = 1 << 16;
 
-/// Time for which a node remembers two things: networks from which an account has logged in, and wrong passwords that
-/// its owner has not seen.
+/// Time for which a node remembers wrong passwords that the owner of the account has not been told of.
 pub const LOGINS_REMEMBERED_FOR: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// Pause between two log lines about refused guesses, or about refused requests.

@@ -9,13 +9,11 @@
 //! * [`shares`]: counts of which nobody can take all.
 //! * [`seats`]: places for connections, of which those without a login give way.
 //! * [`rate`]: token buckets, for requests that are harmless unless they go on.
-//! * [`failures`]: pauses that grow with each failure.
 //! * [`recent`]: a bounded table whose values expire.
 //! * [`refused`]: the keys with the most refusals, for the log.
 //!
 //! All of them count by network first and by connection second, because connections are cheap and addresses are not.
 
-pub mod failures;
 pub mod network;
 pub mod rate;
 pub mod recent;

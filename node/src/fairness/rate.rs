@@ -177,6 +177,13 @@ impl<K: Eq + Hash> Buckets<K> {
         self.full_at.insert(key, full_at);
     }
 
+    /// Returns `units` that were taken for something that did not happen.
+    pub fn refund(&mut self, key: &K, units: u32) {
+        if let Some(full_at) = self.full_at.get_mut(key) {
+            *full_at = full_at.checked_sub(self.rate.every * units).unwrap_or(*full_at);
+        }
+    }
+
     /// Time until the bucket of `key` is full.
     fn full_in(&self, key: &K, now: Instant) -> Duration {
         self.full_at.get(key).map_or(Duration::ZERO, |full_at| full_at.saturating_duration_since(now))

@@ -168,6 +168,12 @@ impl<G: Copy + Ord, K: Copy + Ord, T> Turns<G, K, T> {
         self.remove(group, key, at)
     }
 
+    /// Removes and returns the first waiting item of `key` that `fits`, if there is any.
+    pub fn take_of(&mut self, group: G, key: K, fits: impl Fn(&T) -> bool) -> Option<T> {
+        let at = self.groups.get(&group)?.lines.get(&key)?.items.iter().position(fits)?;
+        self.remove(group, key, at)
+    }
+
     fn remove(&mut self, group: G, key: K, at: usize) -> Option<T> {
         let line = self.groups.get_mut(&group)?.lines.get_mut(&key)?;
         let item = line.items.remove(at)?;

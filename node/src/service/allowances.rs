@@ -56,6 +56,8 @@ struct Books {
     conversations: Buckets<u64>,
     writes: Buckets<u64>,
     requests: Buckets<u64>,
+    /// Keys are the device, and whether its token was already replaced.
+    resumes: Buckets<(u64, bool)>,
     /// Conversations that were counted as new. One is opened first and written in later, and both look like a beginning.
     opened: Recent<u64, ()>,
     /// Keys are the user, the conversation, and `true` for the beginning or `false` for the end of typing.
@@ -72,7 +74,7 @@ pub(crate) struct Greedy {
     pub(crate) refused: u64,
     /// Accounts with the most refused requests.
     pub(crate) users: Vec<u64>,
-    /// Networks with the most refused sign-ups.
+    /// Networks with the most refused sign-ups and resumes.
     pub(crate) networks: Vec<Network>,
 }
 
@@ -85,6 +87,7 @@ impl Allowances {
             conversations: Buckets::new(rates.conversations),
             writes: Buckets::new(rates.writes),
             requests: Buckets::new(rates.requests),
+            resumes: Buckets::new(rates.requests),
             opened: Recent::new(OPENED_KEPT_FOR, OPENED_COUNT_MAX),
             typing: Buckets::new(TYPING_RATE),
             refused_users: Refused::default(),
@@ -108,8 +111,16 @@ impl Allowances {
             books.conversations = Buckets::new(conversations);
             books.writes = Buckets::new(writes);
             books.requests = Buckets::new(requests);
+            books.resumes = Buckets::new(requests);
         }
         books.policy = policy;
+    }
+
+    /// Checks whether `network` may create another account now. Only [`Allowances::sign_up`] takes one from the bucket.
+    pub(crate) fn may_sign_up(&self, network: Network) -> Result<(), UsedUp> {
+        self.with(Rated::Signups, |books, now| {
+            books.signups.look(&network, now).inspect_err(|_| books.refused_networks.note(network))
+        })
     }
 
     /// Takes one sign-up from the bucket of `network`.
@@ -120,6 +131,19 @@ impl Allowances {
         self.with(Rated::Signups, |books, now| {
             let taken = books.signups.take(network, 1, now);
             taken.inspect_err(|_| books.refused_networks.note(network))
+        })
+    }
+
+    /// Undoes [`Allowances::sign_up`], because the client has to retry.
+    pub(crate) fn refund_sign_up(&self, network: Network) {
+        self.books().signups.refund(&network, 1);
+    }
+
+    /// Takes the cost of a log entry that a token of `device` causes. Replaced tokens have a bucket of their own, so
+    /// that a thief who resumes all the time cannot keep the reuse from being detected.
+    pub(crate) fn resume(&self, network: Network, device: u64, is_replaced: bool) -> Result<(), UsedUp> {
+        self.with(Rated::Requests, |books, now| {
+            books.resumes.take((device, is_replaced), 1, now).inspect_err(|_| books.refused_networks.note(network))
         })
     }
 

@@ -14,12 +14,11 @@ use super::passwords::{PasswordError, Passwords};
 use crate::bridge::{Answers, Origin};
 use crate::chat::state::Lookup;
 use crate::env::{Clock, Entropy};
-use crate::limits::GUESS_REFUSED_AFTER;
 use crate::raft::propose::{ProposeError, Ticket};
 use crate::raft::read::Freshness;
 use crate::storage::Queries;
 use crate::storage::query::people::{Person, Search};
-use crate::storage::query::{QueryError, StateReader};
+use crate::storage::query::{Account, QueryError, StateReader};
 use crate::storage::usage::Quota;
 
 /// Cluster as the service uses it. Tests put their own implementation in place of consensus.
@@ -137,48 +136,35 @@ impl<C: Cluster> Backend<C> {
         }
     }
 
-    /// Begins a password check for the account `name`. `device` is the device that the client claims, or 0.
+    /// Checks the password of a login, for every dialect. `device` is the device that the client claims, or 0. The value
+    /// is `None` for an unknown name and for a wrong password, which take the same steps.
     ///
     /// # Errors
-    /// [`PasswordError::Paused`] when the account, the network or the device gave too many wrong passwords.
-    pub(super) async fn guess(&self, name: &str, device: u64) -> Result<Guess, PasswordError> {
-        let (target, network) = (AccountHash::of(name), self.origin.network);
-        let stranger = Giver { network, device: 0 };
-        // Only a device of the same account is exempt from the pauses that others cause. The query is worth its time
-        // only during such a pause.
-        let known = device != 0 && self.guesses.has_pause(target, stranger) && self.has_device(name, device).await;
-        let giver = if known { Giver { network, device } } else { stranger };
-        let guess = self.guesses.guess(target, giver);
-        // The pause is checked before any other work, so that a refused guess costs almost nothing.
-        if let Err(pause) = guess.may_be_made() {
-            tokio::time::sleep(GUESS_REFUSED_AFTER).await;
-            // The client hears of the pause only now.
-            return Err(PasswordError::Paused(pause.saturating_sub(GUESS_REFUSED_AFTER)));
-        }
-        Ok(guess)
+    /// The errors of the queries and of [`Passwords::verify`].
+    pub(super) async fn check_login<E: From<QueryError> + From<PasswordError>>(
+        &self,
+        name: &str,
+        password: String,
+        device: u64,
+    ) -> Result<Read<Option<Account>>, E> {
+        let stale = self.cluster.barrier().await == Freshness::Stale;
+        let account = self.account_for_login(name).await?;
+        let known = if device == 0 { None } else { self.queries.run(move |reader| reader.device(device)).await? };
+        let is_own =
+            account.as_ref().zip(known).is_some_and(|(account, known)| known.user == account.id && !known.revoked);
+        // Throttling goes by the typed name, so that it does not depend on whether an account exists.
+        let mut guess = self.guess_on(name, if is_own { device } else { 0 });
+        guess.name = account.as_ref().map(|account| account.name.as_str().into());
+        let hash = account.as_ref().map(|account| account.password_hash.clone());
+        let right = self.passwords.verify(guess, password, hash).await?;
+        Ok(Read { value: account.filter(|_| right), stale })
     }
 
-    /// Begins a password check for somebody who is logged in on `device`. Guesses of others cause no pause here.
+    /// Begins a password check for the account `name`. `device` is one of its devices, or 0.
     pub(super) fn guess_on(&self, name: &str, device: u64) -> Guess {
-        let mut guess = self.guesses.guess(AccountHash::of(name), Giver { network: self.origin.network, device });
+        let mut guess = self.guesses.guess(AccountHash::of(name), Giver { origin: self.origin, device });
         guess.name = Some(name.into());
         guess
-    }
-
-    async fn has_device(&self, name: &str, device: u64) -> bool {
-        let name = name.to_owned();
-        let found = self.queries.run(move |reader| {
-            let Some(known) = reader.device(device)?.filter(|known| !known.revoked) else { return Ok(false) };
-            Ok(reader.found(&name)?.is_some_and(|(user, _)| user == known.user))
-        });
-        // After a failed read the device counts as unknown.
-        found.await.unwrap_or(false)
-    }
-
-    /// Records a login to the account `name` on this device (0: on none). The login settles earlier wrong passwords
-    /// from the same place.
-    pub(super) fn entered(&self, name: &str, device: u64) {
-        self.guesses.entered(AccountHash::of(name), Giver { network: self.origin.network, device });
     }
 
     /// Logs which accounts and networks were refused, at most once a minute. The service calls this every second.
@@ -230,7 +216,7 @@ impl<C: Cluster> Backend<C> {
         Ok(read)
     }
 
-    /// Checks whether an account may be created now.
+    /// Checks whether an account may be created now, before a password is hashed for it.
     ///
     /// # Errors
     /// [`ProposeError::NoRoom`] when a disk is almost full, [`ProposeError::UsedUp`] when the network has signed up too
@@ -239,7 +225,7 @@ impl<C: Cluster> Backend<C> {
         if !self.cluster.has_room() {
             return Err(ProposeError::NoRoom);
         }
-        Ok(self.allowances.sign_up(self.origin.network)?)
+        Ok(self.allowances.may_sign_up(self.origin.network)?)
     }
 
     /// Checks whether `user` may make this write now, in a conversation that exists.

@@ -13,9 +13,11 @@ use wire::replication::command::Command;
 use wire::session::server::Identity;
 use wire::v2::item::Token;
 
-use super::backend::{Backend, Cluster};
+use super::backend::{Backend, Cluster, Read};
 use super::legacy::answer::{Answer, ErrorText};
+use crate::bridge::Origin;
 use crate::chat::state::TokenRole;
+use crate::limits::GUESS_REFUSED_AFTER;
 use crate::raft::read::Freshness;
 use crate::storage::query::{QueryError, StateReader};
 
@@ -106,6 +108,28 @@ impl TokenStatus {
     }
 }
 
+impl<C: Cluster> Backend<C> {
+    /// Checks a token after a read barrier, without a log entry. A stale read that finds neither a valid token nor a
+    /// revocation returns [`TokenStatus::Unknown`], so a lagging node never rejects a valid token for good; no other
+    /// read returns it. [`TokenStatus::Void`] is logged, and returned only after [`GUESS_REFUSED_AFTER`].
+    ///
+    /// # Errors
+    /// [`QueryError`] when the state cannot be read.
+    pub(super) async fn token_status(&self, device: u64, hash: [u8; 32]) -> Result<Read<TokenStatus>, QueryError> {
+        let stale = self.cluster.barrier().await == Freshness::Stale;
+        let status = match self.queries.run(move |reader| TokenStatus::look(reader, device, &hash)).await? {
+            TokenStatus::Unknown if !stale => TokenStatus::Void,
+            TokenStatus::Replaced if stale => TokenStatus::Unknown,
+            status => status,
+        };
+        if status == TokenStatus::Void {
+            self.guesses.note_invalid_token(self.origin.network);
+            tokio::time::sleep(GUESS_REFUSED_AFTER).await;
+        }
+        Ok(Read { value: status, stale })
+    }
+}
+
 /// Reason why a gRPC call is refused before its request is looked at.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Rejection {
@@ -137,17 +161,17 @@ impl From<QueryError> for Rejection {
 ///
 /// # Errors
 /// [`Rejection`] when the token is not valid, or when this node cannot decide now.
-pub(crate) async fn verify<C: Cluster>(backend: &Backend<C>, bearer: Bearer) -> Result<Identity, Rejection> {
+pub(crate) async fn verify<C: Cluster>(
+    backend: &Backend<C>,
+    origin: Origin,
+    bearer: Bearer,
+) -> Result<Identity, Rejection> {
     let hash: [u8; 32] = Sha256::digest(bearer.token.0).into();
-    let look = || backend.queries.run(move |reader| TokenStatus::look(reader, bearer.device, &hash));
-    let mut status = look().await?;
-    if status == TokenStatus::Unknown {
+    let queries = backend.queries.asked_by(origin.network, origin.connection.number());
+    let mut status = queries.run(move |reader| TokenStatus::look(reader, bearer.device, &hash)).await?;
+    if !matches!(status, TokenStatus::Valid { .. }) {
         // Another node may have issued the token a moment ago.
-        let freshness = backend.cluster.barrier().await;
-        status = match look().await? {
-            TokenStatus::Unknown if freshness != Freshness::Stale => TokenStatus::Void,
-            status => status,
-        };
+        status = backend.asked_from(origin).token_status(bearer.device, hash).await?.value;
     }
     match status {
         TokenStatus::Valid { who, seen_ms } => {
@@ -155,6 +179,8 @@ pub(crate) async fn verify<C: Cluster>(backend: &Backend<C>, bearer: Bearer) -> 
             Ok(who)
         }
         TokenStatus::Replaced => {
+            let allowed = backend.allowances.resume(origin.network, bearer.device, true);
+            allowed.map_err(|_| Rejection::NotNow(text::BUSY.into()))?;
             log_out_thief(backend, bearer.device, hash).await;
             Err(Rejection::UsedToken(REPLACED))
         }

@@ -1,21 +1,19 @@
-//! Wrong passwords, and the pauses that follow them.
+//! Login throttling ([ADR 44](../../../docs/adr/0044-login-throttling-delays-and-never-locks-out.md)).
 //!
-//! Three counts are kept: for one account from one place, for one account from everywhere, and for one network over all
-//! accounts. Each count permits a few wrong passwords and then demands pauses that double ([`Failures`]). During a
-//! pause no password is checked, so a guesser learns nothing and costs no hash.
+//! Each user name has one token bucket for wrong passwords ([`WRONG_PASSWORD_RATE`]). While it is empty, attempts wait
+//! for the next check. Nothing is limited by address, and a name without an account is treated like any other.
 //!
-//! Guesses of others do not lock an owner out. A device of the account is a place of its own, and so is a network from
-//! which the account has logged in lately. For these two only the count of the place applies.
+//! Waiting attempts compete for the next check through a short extra delay, see [`Table::handicap`]. A guesser cannot
+//! take every check by being the first to ask.
 //!
-//! The pause is checked right before the password, on the one thread that hashes. Otherwise a thousand guesses at the
-//! same moment would all pass. Names without an account are counted as well, so that no pause reveals which accounts
-//! exist.
+//! The delay is checked again right before the password, on the one thread that hashes. Otherwise a thousand guesses at
+//! the same moment would all pass.
 //!
-//! Nodes send each other wrong passwords and logins as whispers ([`Whisper`]), so that a guesser gains nothing by
-//! moving to another node. Nothing is stored: a node that restarts begins with empty counts.
+//! Nodes gossip wrong passwords ([`Whisper`]), so the rate holds for the whole cluster. Nothing is stored: a node that
+//! restarts begins with full buckets.
 
 use std::fmt;
-use std::net::{IpAddr, Ipv6Addr};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -25,15 +23,29 @@ use wire::limits::NAME_CHARS_MAX;
 use wire::names::found_by;
 use wire::replication::rpc::Whisper;
 
-use crate::env::Clock;
-use crate::fairness::failures::Failures;
+use crate::bridge::{ConnKey, Origin};
+use crate::env::{Clock, Entropy};
 use crate::fairness::network::Network;
+use crate::fairness::rate::{Buckets, Rate};
 use crate::fairness::recent::Recent;
 use crate::fairness::refused::Refused;
-use crate::limits::{
-    GUESSED_ACCOUNTS_MAX, GUESSES_PER_ACCOUNT, GUESSES_PER_NETWORK, GUESSES_PER_PLACE, LOGINS_REMEMBERED_FOR,
-    REFUSALS_REPORT_PAUSE, WHISPERED_GUESSES_MAX,
-};
+use crate::limits::{GUESSED_ACCOUNTS_MAX, LOGINS_REMEMBERED_FOR, REFUSALS_REPORT_PAUSE, WHISPERED_GUESSES_MAX};
+
+/// Wrong passwords for one user name: five at once, then one every 1.5 seconds. A lower rate would slow guessing
+/// further, but the owner of an attacked account waits for the same checks.
+const WRONG_PASSWORD_RATE: Rate = Rate::over(5, 2, 3);
+
+/// Wrong passwords from one network, for any names, above which they are logged. They are not limited.
+const UNLOGGED_RATE: Rate = Rate::over(100, 10, 60);
+
+/// Longest pause between two checks for one user name on one node. Attacks on twenty nodes at once would reach it.
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+
+/// Time for which a wrong password lowers the priority of its source. It ends, so that nobody starves after a typo.
+const PENALTY_TIME: Duration = Duration::from_secs(30);
+
+/// Extra delay for each level of priority. It is well above the jitter of timers.
+const PRIORITY_STEP: Duration = Duration::from_millis(100);
 
 /// Account that a password is given for, as a hash of its name. All spellings of a name give the same target, and the
 /// account need not exist.
@@ -50,29 +62,27 @@ impl AccountHash {
 }
 
 /// Origin of a password, as far as a node can identify it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy)]
 pub(super) struct Giver {
-    pub(super) network: Network,
+    pub(super) origin: Origin,
     /// Device that belongs to the account; 0 if there is none.
     pub(super) device: u64,
 }
 
+/// Source of a recent wrong password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum Place {
-    Network(Network),
-    Device(u64),
-}
-
-impl Giver {
-    fn place(self) -> Place {
-        if self.device == 0 { Place::Network(self.network) } else { Place::Device(self.device) }
-    }
+enum Source {
+    /// Any device of the account. They count as one, because whoever has one of them can list the others.
+    Device(AccountHash),
+    Network(AccountHash, Network),
+    Connection(ConnKey),
 }
 
 /// Counts of wrong passwords for all accounts. Clones share them.
 #[derive(Clone)]
 pub(crate) struct Guesses {
     clock: Clock,
+    entropy: Entropy,
     table: Arc<Mutex<Table>>,
 }
 
@@ -83,7 +93,7 @@ pub struct Counts {
     /// Passwords that were checked and wrong.
     #[serde(rename = "failed_logins")]
     pub wrong: u64,
-    /// Attempts that were refused during a pause, without a check of the password.
+    /// Attempts that waited for a throttled account in vain, and were refused without a check of the password.
     #[serde(rename = "refused_guesses")]
     pub refused: u64,
 }
@@ -96,52 +106,51 @@ pub(super) struct Guess {
     giver: Giver,
     /// Name of the account; `None` if there is no such account.
     pub(super) name: Option<Box<str>>,
-    /// Whether a wrong password is counted. `false` when the account may be missing only because this node has not
-    /// applied it yet.
-    pub(super) counts: bool,
 }
 
 impl Guess {
-    /// Checks for a pause, right before the password is checked: earlier guesses in the queue may have been wrong
-    /// meanwhile.
-    ///
-    /// # Errors
-    /// Returns the time until the next password is checked.
-    pub(super) fn may_be_made(&self) -> Result<(), Duration> {
-        self.guesses.lock().may_be_made(self.target, self.giver, self.guesses.clock.monotonic())
+    /// Time until this attempt may be checked. A wrong password of somebody else may extend it.
+    pub(super) fn delay(&self) -> Duration {
+        self.guesses.lock().delay(self.target, self.giver, self.guesses.clock.monotonic())
+    }
+
+    /// Whether the connection gave a wrong password, for any name, within [`PENALTY_TIME`].
+    pub(super) fn connection_has_failed(&self) -> bool {
+        let source = Source::Connection(self.giver.origin.connection);
+        self.guesses.lock().failed.get(&source, self.guesses.clock.monotonic()).is_some()
     }
 
     /// Counts this attempt as wrong.
     pub(super) fn was_wrong(&self) {
-        if self.counts {
-            self.guesses.lock().wrong(self.target, self.giver, self.name.as_deref(), self.guesses.clock.monotonic());
-        }
+        // Without randomness the order of waiting attempts is predictable, and the rate still holds.
+        let seed = self.guesses.entropy.bytes().map_or(0, u64::from_le_bytes);
+        self.guesses.lock().wrong(self.target, self.giver, self.name.as_deref(), seed, self.guesses.clock.monotonic());
+    }
+
+    /// Counts this attempt as refused without a check.
+    pub(super) fn was_refused(&self) {
+        self.guesses.lock().counts.refused += 1;
     }
 }
 
 impl Guesses {
     /// Begins without any count.
-    pub(super) fn new(clock: Clock) -> Guesses {
-        Guesses { clock, table: Arc::default() }
+    pub(super) fn new(clock: Clock, entropy: Entropy) -> Guesses {
+        Guesses { clock, entropy, table: Arc::default() }
     }
 
     fn lock(&self) -> MutexGuard<'_, Table> {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether `giver` has to wait before another password for `target` is checked.
-    pub(super) fn has_pause(&self, target: AccountHash, giver: Giver) -> bool {
-        !self.lock().pause(target, giver, self.clock.monotonic()).is_zero()
-    }
-
     /// Begins an attempt. Nothing is counted yet.
     pub(super) fn guess(&self, target: AccountHash, giver: Giver) -> Guess {
-        Guess { guesses: self.clone(), target, giver, name: None, counts: true }
+        Guess { guesses: self.clone(), target, giver, name: None }
     }
 
-    /// Records a login, which forgives the wrong passwords from the same place.
-    pub(super) fn entered(&self, target: AccountHash, giver: Giver) {
-        self.lock().entered(target, giver, self.clock.monotonic());
+    /// Records an invalid token for the log.
+    pub(super) fn note_invalid_token(&self, network: Network) {
+        self.lock().invalid_tokens.note(network);
     }
 
     /// Returns how many wrong passwords the owner has not been notified of, and sets the count to 0 on all nodes. The
@@ -165,18 +174,20 @@ impl Guesses {
         self.lock().counts
     }
 
-    /// Logs refused attempts, at most once a minute. The service calls this every second.
+    /// Logs suspicious wrong passwords and invalid tokens, each at most once a minute. The service calls this every
+    /// second.
     ///
     /// The line never contains passwords, and names only of accounts that exist. People sometimes type a password into
     /// the name field.
     pub(super) fn report(&self, now: Instant) {
-        let Some(Report { refused, accounts, networks }) = self.lock().report(now) else { return };
-        tracing::warn!(
-            refused,
-            ?accounts,
-            ?networks,
-            "somebody guesses passwords: attempts were refused without a look at them"
-        );
+        let passwords = self.lock().report(now);
+        if let Some(Report { wrong, accounts, networks }) = passwords {
+            tracing::warn!(wrong, ?accounts, ?networks, "many wrong passwords: somebody may be guessing");
+        }
+        let tokens = self.lock().invalid_tokens.poll_report(now);
+        if let Some((refused, networks)) = tokens {
+            tracing::warn!(refused, ?networks, "invalid tokens were refused");
+        }
     }
 }
 
@@ -192,21 +203,28 @@ fn octets(network: Network) -> [u8; 16] {
     }
 }
 
-fn network_of(octets: [u8; 16]) -> Network {
-    IpAddr::V6(Ipv6Addr::from(octets)).into()
-}
-
 struct Table {
-    places: Failures<(AccountHash, Place)>,
-    accounts: Failures<AccountHash>,
-    networks: Failures<Network>,
-    /// Networks from which accounts have logged in lately.
-    known: Recent<(AccountHash, Network), ()>,
+    /// Wrong passwords on all nodes.
+    buckets: Buckets<AccountHash>,
+    /// Pauses after wrong passwords on this node.
+    pauses: Recent<AccountHash, Option<Pause>>,
+    failed: Recent<Source, ()>,
+    unlogged: Buckets<Network>,
     /// Wrong passwords that the owners have not been notified of.
     missed: Recent<AccountHash, Missed>,
     whispers: Vec<Whisper>,
     counts: Counts,
-    refusals: Refusals,
+    suspicious_accounts: Refused<AccountHash>,
+    suspicious_networks: NetworkLog,
+    invalid_tokens: NetworkLog,
+}
+
+/// Time in which this node checks no password for a user name.
+#[derive(Clone, Copy)]
+struct Pause {
+    until: Instant,
+    /// Random number that orders the attempts of the same priority.
+    seed: u64,
 }
 
 #[derive(Default)]
@@ -219,47 +237,66 @@ struct Missed {
 impl Default for Table {
     fn default() -> Table {
         Table {
-            places: Failures::new(GUESSES_PER_PLACE, GUESSED_ACCOUNTS_MAX),
-            accounts: Failures::new(GUESSES_PER_ACCOUNT, GUESSED_ACCOUNTS_MAX),
-            networks: Failures::new(GUESSES_PER_NETWORK, GUESSED_ACCOUNTS_MAX),
-            known: Recent::new(LOGINS_REMEMBERED_FOR, GUESSED_ACCOUNTS_MAX),
+            buckets: Buckets::new(WRONG_PASSWORD_RATE),
+            pauses: Recent::new(2 * PAUSE_MAX, GUESSED_ACCOUNTS_MAX),
+            failed: Recent::new(PENALTY_TIME, GUESSED_ACCOUNTS_MAX),
+            unlogged: Buckets::new(UNLOGGED_RATE),
             missed: Recent::new(LOGINS_REMEMBERED_FOR, GUESSED_ACCOUNTS_MAX),
             whispers: Vec::new(),
             counts: Counts::default(),
-            refusals: Refusals::default(),
+            suspicious_accounts: Refused::default(),
+            suspicious_networks: NetworkLog::default(),
+            invalid_tokens: NetworkLog::default(),
         }
     }
 }
 
 impl Table {
-    fn is_stranger(&self, target: AccountHash, giver: Giver, now: Instant) -> bool {
-        giver.device == 0 && self.known.get(&(target, giver.network), now).is_none()
+    fn delay(&self, target: AccountHash, giver: Giver, now: Instant) -> Duration {
+        let Some((_, &Some(Pause { until, seed }))) = self.pauses.get(&target, now) else { return Duration::ZERO };
+        (until + self.handicap(target, giver, seed, now)).saturating_duration_since(now)
     }
 
-    fn pause(&self, target: AccountHash, giver: Giver, now: Instant) -> Duration {
-        let here = self.places.pause(&(target, giver.place()), now);
-        if !self.is_stranger(target, giver, now) {
-            return here;
+    /// Extra delay after a pause. A device of the account comes first, then other networks than those of recent wrong
+    /// passwords, then other connections.
+    ///
+    /// Among equals the order is random, with one draw for each connection and pause. With first come, first served and
+    /// a bounded wait, a few guessers could time their requests so that one of them is always the oldest.
+    fn handicap(&self, target: AccountHash, giver: Giver, seed: u64, now: Instant) -> Duration {
+        let has_failed = |source| self.failed.get(&source, now).is_some();
+        if giver.device != 0 && !has_failed(Source::Device(target)) {
+            return Duration::ZERO;
         }
-        let anywhere = self.accounts.pause(&target, now);
-        here.max(anywhere).max(self.networks.pause(&giver.network, now))
+        let Origin { network, connection } = giver.origin;
+        let level = 1
+            + u32::from(has_failed(Source::Network(target, network)))
+            + u32::from(has_failed(Source::Connection(connection)));
+        let mut draw = DefaultHasher::new();
+        (seed, connection).hash(&mut draw);
+        // Half of each step stays free, so that a late timer does not mix up the levels.
+        PRIORITY_STEP * level + PRIORITY_STEP / 2 * u32::from(draw.finish() as u8) / 256
     }
 
-    fn may_be_made(&mut self, target: AccountHash, giver: Giver, now: Instant) -> Result<(), Duration> {
-        let pause = self.pause(target, giver, now);
-        if pause.is_zero() {
-            return Ok(());
-        }
-        self.counts.refused += 1;
-        self.refusals.accounts.note(target);
-        self.refusals.networks.note(giver.network);
-        Err(pause)
-    }
-
-    fn wrong(&mut self, target: AccountHash, giver: Giver, name: Option<&str>, now: Instant) {
+    fn wrong(&mut self, target: AccountHash, giver: Giver, name: Option<&str>, seed: u64, now: Instant) {
+        let Giver { origin: Origin { network, connection }, device } = giver;
         self.counts.wrong += 1;
-        self.count(target, giver, now);
-        self.whisper(Whisper::Guessed { account: target.0, network: octets(giver.network), device: giver.device });
+        self.buckets.owe(target, 1, now);
+        // Only a wrong password on this node starts a pause here; those on other nodes make it longer. If they started
+        // one too, a guesser at a node with slightly earlier checks would starve everybody at this node.
+        let pause = self.buckets.look(&target, now).err();
+        if let Some(pause) = pause {
+            *self.pauses.touch(target, now) = Some(Pause { until: now + pause.min(PAUSE_MAX), seed });
+        }
+        self.failed.touch(Source::Network(target, network), now);
+        self.failed.touch(Source::Connection(connection), now);
+        if device != 0 {
+            self.failed.touch(Source::Device(target), now);
+        }
+        if self.unlogged.take(network, 1, now).is_err() || pause.is_some() {
+            self.suspicious_accounts.note(target);
+            self.suspicious_networks.note(network);
+        }
+        self.whisper(Whisper::Guessed { account: target.0, network: octets(network), device });
         if let Some(name) = name {
             let missed = self.missed.touch(target, now);
             missed.count += 1;
@@ -269,44 +306,17 @@ impl Table {
         }
     }
 
-    fn count(&mut self, target: AccountHash, giver: Giver, now: Instant) {
-        if self.is_stranger(target, giver, now) {
-            self.accounts.add(target, now);
-            self.networks.add(giver.network, now);
-        }
-        self.places.add((target, giver.place()), now);
-    }
-
     fn handle_whispers(&mut self, whispers: &[Whisper], now: Instant) {
         for whisper in whispers {
             match *whisper {
-                Whisper::Guessed { account, network, device } => {
-                    let (target, giver) = (AccountHash(account), Giver { network: network_of(network), device });
-                    self.count(target, giver, now);
-                    self.missed.touch(target, now).count += 1;
-                }
-                Whisper::Entered { account, network, device } => {
-                    self.settle(AccountHash(account), Giver { network: network_of(network), device }, now);
+                Whisper::Guessed { account, .. } => {
+                    self.buckets.owe(AccountHash(account), 1, now);
+                    self.missed.touch(AccountHash(account), now).count += 1;
                 }
                 Whisper::Notified { account } => drop(self.missed.remove(&AccountHash(account))),
                 _ => {}
             }
         }
-    }
-
-    fn entered(&mut self, target: AccountHash, giver: Giver, now: Instant) {
-        let is_news = self.is_stranger(target, Giver { device: 0, ..giver }, now);
-        // A device that reconnects every minute is no news for the other nodes.
-        if self.settle(target, giver, now) || is_news {
-            self.whisper(Whisper::Entered { account: target.0, network: octets(giver.network), device: giver.device });
-        }
-    }
-
-    /// Forgives the wrong passwords from this place, because the owner gave them. Returns whether there were any.
-    fn settle(&mut self, target: AccountHash, giver: Giver, now: Instant) -> bool {
-        self.known.touch((target, giver.network), now);
-        let had_device = self.places.forget(&(target, Place::Device(giver.device)));
-        self.places.forget(&(target, Place::Network(giver.network))) || had_device
     }
 
     fn take_missed(&mut self, target: AccountHash) -> u32 {
@@ -325,29 +335,40 @@ impl Table {
     }
 
     fn report(&mut self, now: Instant) -> Option<Report> {
-        let refused = self.refusals.accounts.count();
-        if refused == 0 || self.refusals.reported.is_some_and(|at| now < at + REFUSALS_REPORT_PAUSE) {
-            return None;
-        }
-        self.refusals.reported = Some(now);
+        let (wrong, networks) = self.suspicious_networks.poll_report(now)?;
         let name = |target| self.missed.get(&target, now).map(|(_, missed)| missed.name.clone());
-        let accounts = self.refusals.accounts.take().into_iter().filter_map(name).filter(|name| !name.is_empty());
-        Some(Report { refused, accounts: accounts.collect(), networks: self.refusals.networks.take() })
+        let accounts = self.suspicious_accounts.take().into_iter().filter_map(name).filter(|name| !name.is_empty());
+        Some(Report { wrong, accounts: accounts.collect(), networks })
     }
 }
 
-/// Refused attempts since the last line in the log.
+/// Events by network since the last line in the log.
 #[derive(Default)]
-struct Refusals {
+struct NetworkLog {
     reported: Option<Instant>,
-    accounts: Refused<AccountHash>,
     networks: Refused<Network>,
+}
+
+impl NetworkLog {
+    fn note(&mut self, network: Network) {
+        self.networks.note(network);
+    }
+
+    /// Takes the number of events and their most frequent networks, if a line is due.
+    fn poll_report(&mut self, now: Instant) -> Option<(u64, Vec<Network>)> {
+        let count = self.networks.count();
+        if count == 0 || self.reported.is_some_and(|at| now < at + REFUSALS_REPORT_PAUSE) {
+            return None;
+        }
+        self.reported = Some(now);
+        Some((count, self.networks.take()))
+    }
 }
 
 /// Content of one line in the log.
 #[derive(Debug, PartialEq, Eq)]
 struct Report {
-    refused: u64,
+    wrong: u64,
     accounts: Vec<Box<str>>,
     networks: Vec<Network>,
 }

@@ -10,7 +10,7 @@ use super::backend::{Backend, Cluster};
 use super::{GuessCounts, Policy, RealCluster};
 use crate::raft::read::Freshness;
 
-/// Bytes of a password that an operator hands out. With the pauses after wrong passwords 50 bits take ages to guess, and
+/// Bytes of a password that an operator hands out. With login throttling 50 bits take ages to guess, and
 /// ten letters can be read out on the telephone.
 const SECRET_BYTES: usize = 7;
 

@@ -18,7 +18,7 @@
 //! * [`uses`]: notes which devices are in use and logs out the others.
 //! * [`managed`]: changes by an operator.
 //! * [`passwords`]: Argon2id on a thread of its own.
-//! * [`guesses`]: counts wrong passwords and demands pauses.
+//! * [`guesses`]: login throttling.
 //! * [`standstill`]: detects that this process was stopped for a while.
 //!
 //! In both dialects the permissions of a client follow from the account that is logged in on its connection.
@@ -137,10 +137,10 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
         entropy: parts.entropy,
         cluster: RealCluster { consensus: parts.consensus, pin: parts.pin },
         queries: parts.queries,
-        passwords: Passwords::start(parts.entropy)?,
+        passwords: Passwords::start(parts.clock, parts.entropy)?,
         allowances: Allowances::new(parts.policy, parts.clock),
         quota: parts.quota,
-        guesses: Guesses::new(parts.clock),
+        guesses: Guesses::new(parts.clock, parts.entropy),
         answers: parts.answers,
         origin: Origin::NODE,
     };

@@ -4,9 +4,12 @@
 //! only by its exact name.
 
 use wire::names::{Keys, found_by, looks_like, search_key};
-use wire::replication::command::{Addressee, Command, NameKeys, Outcome, RULE_LEVEL_COLLISIONS, RULE_LEVEL_KEYED};
+use wire::replication::command::{
+    Addressee, Command, NameKeys, Outcome, RULE_LEVEL_COLLISIONS, RULE_LEVEL_KEYED, Refusal,
+};
 
 use super::backend::{Backend, Cluster};
+use crate::chat::state::Lookup;
 use crate::raft::propose::ProposeError;
 use crate::storage::query::{Account, QueryError};
 
@@ -22,19 +25,33 @@ impl<C: Cluster> Backend<C> {
     }
 
     /// Creates an account. The caller has already checked that the name is allowed.
+    ///
+    /// A name that is known to be taken causes no log entry. Only a request with an outcome in the log counts towards
+    /// the sign-up rate of its network.
     pub(super) async fn register(
         &self,
         username: &str,
         nickname: &str,
         password_hash: &str,
     ) -> Result<Outcome, ProposeError> {
-        if self.cluster.rules() < RULE_LEVEL_KEYED {
-            return self.write(&Command::Signup { username, nickname, password_hash }).await;
+        let keys = Keys::of(username);
+        let (name, Keys { fold, skeleton, .. }) = (username.to_owned(), keys.clone());
+        // No barrier is needed: a name stays taken for weeks after its account is deleted. Names of deleted accounts are
+        // left to apply, because their expiry depends on the leader's clock.
+        let owners = self.queries.run(move |reader| reader.users_colliding(&name, (&fold, &skeleton), u64::MAX)).await;
+        if !owners.map_err(|_| ProposeError::Overloaded)?.is_empty() {
+            return Ok(Outcome::Refused(Refusal::NameTaken));
         }
-        let Keys { fold, skeleton, search } = Keys::of(username);
-        let keys = NameKeys { fold: &fold, skeleton: &skeleton, search: &search };
+        let Keys { fold, skeleton, search } = &keys;
         let nickname_search = &search_key(nickname);
-        self.write(&Command::Register { username, nickname, password_hash, keys, nickname_search }).await
+        let command = if self.cluster.rules() < RULE_LEVEL_KEYED {
+            Command::Signup { username, nickname, password_hash }
+        } else {
+            let keys = NameKeys { fold, skeleton, search };
+            Command::Register { username, nickname, password_hash, keys, nickname_search }
+        };
+        self.allowances.sign_up(self.origin.network)?;
+        self.write(&command).await.inspect_err(|_| self.allowances.refund_sign_up(self.origin.network))
     }
 }
 

@@ -4,7 +4,9 @@
 //! The service hashes on only one thread, so that consensus always has a core of a small machine to itself.
 //!
 //! The queue is bounded. Networks take turns in it, and so do the connections within a network ([`Turns`]). A client
-//! with many hashes therefore waits for its own, and is the first to be refused when the queue is full.
+//! with many hashes therefore waits for its own, and is the first to be refused when the queue is full. Connections
+//! that recently gave a wrong password share a turn of their own, so guessers do not crowd out their neighbours. A job
+//! that has not begun after [`PASSWORD_WAIT_MAX`] is refused.
 //!
 //! An impatient client hangs up and returns with the same password. If the queue served abandoned jobs in their turn,
 //! waiting clients would get no answer and hang up as well, without end. Therefore abandoned jobs come last
@@ -20,14 +22,17 @@ use std::time::Duration;
 use argon2::password_hash::phc::{Output, ParamsString, PasswordHash, Salt};
 use argon2::{Algorithm, Argon2, Block, Params, Version};
 use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep, timeout_at};
 use wire::limits::PASSWORD_DIGITS;
 use zeroize::Zeroizing;
 
 use crate::bridge::{ConnKey, Origin};
-use crate::env::Entropy;
+use crate::env::{Clock, Entropy};
 use crate::fairness::network::Network;
 use crate::fairness::turns::{Bounds, Turns};
-use crate::limits::{PASSWORD_NICE, PASSWORDS_PER_CONNECTION_MAX, PASSWORDS_WAITING_MAX};
+use crate::limits::{
+    GUESS_REFUSED_AFTER, PASSWORD_NICE, PASSWORD_WAIT_MAX, PASSWORDS_PER_CONNECTION_MAX, PASSWORDS_WAITING_MAX,
+};
 use crate::scale::scale;
 use crate::service::guesses::Guess;
 use crate::storage::make_way;
@@ -61,7 +66,7 @@ pub(super) enum PasswordError {
     /// Too many passwords wait already.
     #[error("too many passwords are waiting to be hashed")]
     Busy,
-    /// Too many passwords were wrong. The next one is checked after this time.
+    /// The account was throttled for the whole wait. The next check is possible after this time.
     #[error("too many passwords were wrong")]
     Paused(Duration),
     /// The thread has stopped, a stored hash is damaged, or the operating system has no randomness for a salt.
@@ -73,6 +78,7 @@ type Work = Box<dyn FnOnce(&mut Hasher) + Send>;
 
 /// Password in the queue.
 struct PasswordJob {
+    id: u64,
     work: Work,
     asker: Asker,
 }
@@ -84,18 +90,25 @@ struct Asker {
     origin: Origin,
     /// Reference to a value that is dropped when the client hangs up; `None` if nothing reports that.
     here: Option<Weak<()>>,
+    /// Whether the connection recently gave a wrong password.
+    has_failed: bool,
 }
 
 impl Asker {
-    const NODE: Asker = Asker { origin: Origin::NODE, here: None };
-}
+    const NODE: Asker = Asker { origin: Origin::NODE, here: None, has_failed: false };
 
-impl PasswordJob {
     /// Whether the client has hung up.
     fn is_left(&self) -> bool {
-        self.asker.here.as_ref().is_some_and(|here| here.strong_count() == 0)
+        self.here.as_ref().is_some_and(|here| here.strong_count() == 0)
+    }
+
+    fn group(&self) -> Group {
+        (self.origin.network, self.has_failed)
     }
 }
+
+/// Connections that share a turn: a network, and [`Asker::has_failed`].
+type Group = (Network, bool);
 
 /// Queue in front of the password thread.
 #[derive(Default)]
@@ -105,9 +118,10 @@ struct Queue {
 }
 
 struct QueueState {
-    jobs: Turns<Network, ConnKey, PasswordJob>,
+    jobs: Turns<Group, ConnKey, PasswordJob>,
     /// Jobs whose clients had left when their turn came.
     left: VecDeque<PasswordJob>,
+    last_id: u64,
     closed: bool,
 }
 
@@ -118,29 +132,40 @@ impl Default for QueueState {
             waiting_per_key_max: PASSWORDS_PER_CONNECTION_MAX,
             under_way_per_key_max: 1,
         };
-        QueueState { jobs: Turns::new(bounds), left: VecDeque::new(), closed: false }
+        QueueState { jobs: Turns::new(bounds), left: VecDeque::new(), last_id: 0, closed: false }
     }
 }
 
 impl QueueState {
-    /// Adds a job. When the queue is full, this job or another one is dropped, and the dropped one's client receives
-    /// [`PasswordError::Busy`].
-    fn push(&mut self, job: PasswordJob) {
+    /// Adds a job and returns its id. When the queue is full, this job or another one is dropped, and the dropped one's
+    /// client receives [`PasswordError::Busy`].
+    fn push(&mut self, work: Work, asker: Asker) -> u64 {
         if self.jobs.len() + self.left.len() >= PASSWORDS_WAITING_MAX && self.left.pop_front().is_none() {
-            self.jobs.take_if(PasswordJob::is_left);
+            self.jobs.take_if(|job| job.asker.is_left());
         }
-        let Origin { network, connection } = job.asker.origin;
-        self.jobs.push(network, connection, job);
+        self.last_id += 1;
+        self.jobs.push(asker.group(), asker.origin.connection, PasswordJob { id: self.last_id, work, asker });
+        self.last_id
+    }
+
+    /// Drops a job, unless it has begun.
+    fn cancel(&mut self, id: u64, asker: &Asker) {
+        if self.jobs.take_of(asker.group(), asker.origin.connection, |job| job.id == id).is_none() {
+            self.left.retain(|job| job.id != id);
+        }
     }
 
     fn next(&mut self) -> Option<PasswordJob> {
-        while let Some((network, connection, job)) = self.jobs.begin() {
+        let mut begun = self.jobs.begin();
+        while let Some((group, connection, job)) = begun {
             // The job is reported as done at once: with one thread, no other job begins before it ends.
-            self.jobs.done(network, connection);
-            if !job.is_left() {
+            self.jobs.done(group, connection);
+            if !job.asker.is_left() {
                 return Some(job);
             }
             self.left.push_back(job);
+            // An abandoned job does not use up the turn, or a flood of them would starve the others of its group.
+            begun = self.jobs.begin_where(|other, _, _| other == group).or_else(|| self.jobs.begin());
         }
         self.left.pop_front()
     }
@@ -151,15 +176,15 @@ impl Queue {
         self.state.lock().expect("nobody panics while holding this lock")
     }
 
-    fn push(&self, job: PasswordJob) -> Result<(), PasswordError> {
+    fn push(&self, work: Work, asker: Asker) -> Result<u64, PasswordError> {
         let mut state = self.lock();
         if state.closed {
             return Err(PasswordError::Failed);
         }
-        state.push(job);
+        let id = state.push(work, asker);
         drop(state);
         self.changed.notify_one();
-        Ok(())
+        Ok(id)
     }
 }
 
@@ -176,6 +201,7 @@ impl Drop for Handle {
 /// Handle to the password thread, which ends when the last clone is dropped.
 #[derive(Clone)]
 pub(super) struct Passwords {
+    clock: Clock,
     handle: Arc<Handle>,
     asker: Asker,
 }
@@ -191,16 +217,16 @@ impl Passwords {
     ///
     /// # Errors
     /// The thread cannot be started.
-    pub(super) fn start(entropy: Entropy) -> io::Result<Passwords> {
+    pub(super) fn start(clock: Clock, entropy: Entropy) -> io::Result<Passwords> {
         let queue = Arc::new(Queue::default());
         let served = Arc::clone(&queue);
         thread::Builder::new().name("password".into()).spawn(move || serve(&served, entropy))?;
-        Ok(Passwords { handle: Arc::new(Handle(queue)), asker: Asker::NODE })
+        Ok(Passwords { clock, handle: Arc::new(Handle(queue)), asker: Asker::NODE })
     }
 
     /// Returns a handle for a request from `origin`.
     pub(super) fn asked_from(&self, origin: Origin) -> Passwords {
-        Passwords { handle: Arc::clone(&self.handle), asker: Asker { origin, here: None } }
+        Passwords { clock: self.clock, handle: Arc::clone(&self.handle), asker: Asker { origin, ..Asker::NODE } }
     }
 
     /// Returns a handle for a client that may hang up. Once `here` is dropped, all other jobs come first.
@@ -215,11 +241,12 @@ impl Passwords {
     /// See [`PasswordError`].
     pub(super) async fn hash(&self, password: String) -> Result<String, PasswordError> {
         let password = Zeroizing::new(password);
-        self.run(move |hasher| hasher.hash(&password).ok_or(PasswordError::Failed)).await
+        let work = move |hasher: &mut Hasher| hasher.hash(&password).ok_or(PasswordError::Failed);
+        self.run(&self.asker, self.deadline(), work).await
     }
 
     /// Checks `password` against `hash`. Without a hash (no account has that name) the answer is `false`, after the
-    /// same time.
+    /// same time. While the account is throttled the check waits, for up to [`PASSWORD_WAIT_MAX`].
     ///
     /// # Errors
     /// See [`PasswordError`].
@@ -229,32 +256,57 @@ impl Passwords {
         password: String,
         hash: Option<String>,
     ) -> Result<bool, PasswordError> {
-        let password = Zeroizing::new(password);
-        self.run(move |hasher| {
-            guess.may_be_made().map_err(PasswordError::Paused)?;
-            let fits = hasher.verify(&password, hash.as_deref().unwrap_or(NOBODY)).ok_or(PasswordError::Failed)?;
-            let right = fits && hash.is_some();
-            if !right {
-                guess.was_wrong();
+        let asker = Asker { has_failed: guess.connection_has_failed(), ..self.asker.clone() };
+        let attempt = Arc::new((guess, Zeroizing::new(password), hash));
+        let (guess, deadline) = (&attempt.0, self.deadline());
+        loop {
+            let delay = guess.delay();
+            if delay.is_zero() {
+                let attempt = Arc::clone(&attempt);
+                let work = move |hasher: &mut Hasher| hasher.check(&attempt.0, &attempt.1, attempt.2.as_deref());
+                if let Some(right) = self.run(&asker, deadline, work).await? {
+                    return Ok(right);
+                }
+                continue;
             }
-            Ok(right)
-        })
-        .await
+            // A client that has left gives up too, so that only open connections compete for the next check.
+            if timeout_at(deadline, sleep(delay)).await.is_err() || asker.is_left() {
+                guess.was_refused();
+                return Err(PasswordError::Paused(guess.delay()));
+            }
+        }
     }
 
+    fn deadline(&self) -> Instant {
+        self.clock.now() + PASSWORD_WAIT_MAX
+    }
+
+    /// Runs `work` on the thread, unless `deadline` comes before its start.
     async fn run<T: Send + 'static>(
         &self,
+        asker: &Asker,
+        deadline: Instant,
         work: impl FnOnce(&mut Hasher) -> Result<T, PasswordError> + Send + 'static,
     ) -> Result<T, PasswordError> {
-        let (answer, answered) = oneshot::channel();
+        let (answer, mut answered) = oneshot::channel();
         let work = Box::new(move |hasher: &mut Hasher| {
             // If the requesting task has ended, the work is skipped.
             if !answer.is_closed() {
                 let _ = answer.send(work(hasher));
             }
         });
-        self.handle.0.push(PasswordJob { work, asker: self.asker.clone() })?;
-        // The channel closes without an answer when the job was dropped from the full queue.
+        let queue = &self.handle.0;
+        let id = queue.push(work, asker.clone())?;
+        if let Ok(answer) = timeout_at(deadline, &mut answered).await {
+            // The channel closes without an answer when the job was dropped from the full queue.
+            let Ok(result) = answer else {
+                sleep(GUESS_REFUSED_AFTER).await;
+                return Err(PasswordError::Busy);
+            };
+            return result;
+        }
+        // A hash that has begun is awaited. Under overload every job begins just before its deadline.
+        queue.lock().cancel(id, asker);
         answered.await.unwrap_or(Err(PasswordError::Busy))
     }
 }
@@ -299,6 +351,19 @@ impl Hasher {
         Some(hash.to_string())
     }
 
+    /// Checks and counts one attempt. `None` if another attempt has throttled the account since this one was queued.
+    fn check(&mut self, guess: &Guess, password: &str, hash: Option<&str>) -> Result<Option<bool>, PasswordError> {
+        if !guess.delay().is_zero() {
+            return Ok(None);
+        }
+        let fits = self.verify(password, hash.unwrap_or(NOBODY)).ok_or(PasswordError::Failed)?;
+        let right = fits && hash.is_some();
+        if !right {
+            guess.was_wrong();
+        }
+        Ok(Some(right))
+    }
+
     fn verify(&mut self, password: &str, hash: &str) -> Option<bool> {
         let hash = PasswordHash::new(hash).ok()?;
         if hash.algorithm != Algorithm::Argon2id.ident() || hash.version != Some(Version::V0x13.into()) {
@@ -334,17 +399,15 @@ mod tests {
     use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 
     use super::*;
-    use crate::env::Clock;
-    use crate::limits::GUESSES_PER_PLACE;
     use crate::service::guesses::{AccountHash, Giver, Guesses};
 
     fn block_on<F: Future>(future: F) -> F::Output {
-        tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(future)
+        tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap().block_on(future)
     }
 
     fn guess() -> Guess {
-        Guesses::new(Clock::system())
-            .guess(AccountHash::of("alice"), Giver { network: Network::V4([192, 0, 2, 1]), device: 0 })
+        Guesses::new(Clock::system(), Entropy::system())
+            .guess(AccountHash::of("alice"), Giver { origin: Origin::NODE, device: 0 })
     }
 
     /// Keeps the thread busy until the returned sender is dropped.
@@ -355,14 +418,14 @@ mod tests {
             begun.send(()).unwrap();
             let _ = busy.recv();
         });
-        queue.push(PasswordJob { work, asker: Asker::NODE }).unwrap();
+        queue.push(work, Asker::NODE).unwrap();
         has_begun.recv().unwrap();
         free
     }
 
     #[test]
     fn nothing_of_a_password_stays_in_memory() {
-        let passwords = Passwords::start(Entropy::system()).unwrap();
+        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         let digest = "0123456789abcdef".repeat(4);
         let at = digest.as_ptr().addr() as u64;
         let memory = std::fs::File::open("/proc/self/mem").unwrap();
@@ -378,7 +441,7 @@ mod tests {
 
     #[test]
     fn only_the_right_password_fits_its_hash() {
-        let passwords = Passwords::start(Entropy::system()).unwrap();
+        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         block_on(async {
             let hash = passwords.hash("secret".into()).await.unwrap();
             assert!(hash.starts_with("$argon2id$v=19$m=9216,t=4,p=1$"), "{hash}");
@@ -394,18 +457,19 @@ mod tests {
     /// A client with a connection of its own.
     fn asker(network: u8, line: u64, here: &Arc<()>) -> Asker {
         let network = Network::V4([192, 0, 2, network]);
-        Asker { origin: Origin { network, connection: ConnKey::Channel(line) }, here: Some(Arc::downgrade(here)) }
+        let origin = Origin { network, connection: ConnKey::Channel(line) };
+        Asker { origin, here: Some(Arc::downgrade(here)), has_failed: false }
     }
 
     /// Returns the order in which the thread does jobs that were queued while it was busy.
     fn order(ask: impl FnOnce(&dyn Fn(u64, Asker))) -> Vec<u64> {
-        let passwords = Passwords::start(Entropy::system()).unwrap();
+        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         let queue = &passwords.handle.0;
         let free = kept_busy(queue);
         let (order, done) = std::sync::mpsc::channel();
         ask(&|name, asker| {
             let order = order.clone();
-            queue.push(PasswordJob { work: Box::new(move |_| order.send(name).unwrap()), asker }).unwrap();
+            queue.push(Box::new(move |_| order.send(name).unwrap()), asker).unwrap();
         });
         drop((free, order));
         done.iter().collect()
@@ -449,14 +513,37 @@ mod tests {
     fn a_crowd_from_one_network_waits_for_itself() {
         let here = Arc::new(());
         let order = order(|ask| {
-            for name in 0..400 {
+            for name in 0..4000 {
                 ask(name, asker(1, name, &here));
             }
-            ask(2000, asker(2, 1, &here));
-            ask(2001, asker(2, 2, &here));
+            ask(5000, asker(2, 1, &here));
+            ask(5001, asker(2, 2, &here));
         });
-        assert_eq!(order[..4], [0, 2000, 1, 2001]);
+        assert_eq!(order[..4], [0, 5000, 1, 5001]);
         assert_eq!(order.len(), PASSWORDS_WAITING_MAX);
+    }
+
+    #[test]
+    fn guessers_and_abandoned_jobs_do_not_crowd_out_their_neighbours() {
+        let (here, gone) = (Arc::new(()), Arc::new(()));
+        let order = order(|ask| {
+            for name in 0..300 {
+                ask(name, Asker { has_failed: true, ..asker(1, name, &here) });
+                ask(name + 300, asker(1, name + 300, &gone));
+            }
+            ask(1000, asker(1, 1000, &here));
+            drop(gone);
+        });
+        assert_eq!(order[..3], [0, 1000, 1]);
+    }
+
+    #[test]
+    fn a_job_that_has_not_begun_by_its_deadline_is_dropped() {
+        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        let _free = kept_busy(&passwords.handle.0);
+        let answer = block_on(async { passwords.run(&Asker::NODE, passwords.clock.now(), |_| Ok(())).await });
+        assert_eq!(answer, Err(PasswordError::Busy));
+        assert!(passwords.handle.0.lock().jobs.is_empty());
     }
 
     #[test]
@@ -486,35 +573,31 @@ mod tests {
     }
 
     #[test]
-    fn of_many_wrong_passwords_at_once_few_are_looked_at() {
-        let passwords = Passwords::start(Entropy::system()).unwrap();
-        let hash = Hasher { entropy: Entropy::system(), memory: Vec::new() }.hash("secret").unwrap();
-        let guess = guess();
-        let give = |password: &str| passwords.verify(guess.clone(), password.into(), Some(hash.clone()));
-        block_on(async {
-            let right = tokio::join!(give("secret"), give("secret"), give("secret"), give("secret"));
-            assert_eq!(right, (Ok(true), Ok(true), Ok(true), Ok(true)));
-            let mut looked_at = 0;
-            // Two at a time: the second is queued before the first is known to be wrong.
-            let paused = loop {
-                let (one, other) = tokio::join!(give("guess"), give("another"));
-                looked_at += u32::from(one == Ok(false)) + u32::from(other == Ok(false));
-                if let Err(paused) = one.and(other) {
-                    break paused;
-                }
-            };
-            assert!(matches!(paused, PasswordError::Paused(_)), "{paused}");
-            assert_eq!(looked_at, GUESSES_PER_PLACE.free + 1);
+    fn concurrent_guesses_do_not_overtake_the_throttle() {
+        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        // The clock of the throttle stands still, and clients that have left do not wait for it.
+        let (guesses, passwords) =
+            (Guesses::new(Clock::by_hand(0), Entropy::system()), passwords.while_here(&Arc::new(())));
+        let guess = guesses.guess(AccountHash::of("alice"), Giver { origin: Origin::NODE, device: 0 });
+        let answers = block_on(async {
+            let mut attempts = tokio::task::JoinSet::new();
+            for _ in 0..PASSWORDS_PER_CONNECTION_MAX {
+                let (passwords, guess) = (passwords.clone(), guess.clone());
+                attempts.spawn(async move { passwords.verify(guess, "guess".into(), None).await });
+            }
+            attempts.join_all().await
         });
+        let refused = answers.iter().filter(|answer| matches!(answer, Err(PasswordError::Paused(_)))).count();
+        assert_eq!((guesses.counts().wrong, guesses.counts().refused, refused), (5, 3, 3), "{answers:?}");
     }
 
     #[test]
     fn a_full_queue_is_busy() {
-        let passwords = Passwords::start(Entropy::system()).unwrap();
+        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         let queue = &passwords.handle.0;
         let _free = kept_busy(queue);
         for _ in 0..PASSWORDS_PER_CONNECTION_MAX {
-            queue.push(PasswordJob { work: Box::new(|_| {}), asker: Asker::NODE }).unwrap();
+            queue.push(Box::new(|_| {}), Asker::NODE).unwrap();
         }
         assert_eq!(block_on(passwords.verify(guess(), "x".into(), None)), Err(PasswordError::Busy));
     }

@@ -238,7 +238,7 @@ pub enum Whisper {
         /// Id of the account's device that sent the password; 0 if unknown.
         device: u64,
     },
-    /// Somebody has logged in. Nodes of earlier releases cannot decode a request that contains this.
+    /// Somebody has logged in. Only earlier releases send this, and it is ignored.
     Entered {
         /// Number of the account, as in [`Whisper::Guessed`].
         account: u64,

@@ -116,7 +116,7 @@ codes! {
     WrongPassword = 214 GiveUp,
     /// The request does not fit the state of the connection, like a second hello.
     OutOfPlace = 215 GiveUp,
-    /// Too many passwords were wrong, so this one was not checked. A person may try again after a pause.
+    /// Too many passwords were wrong, so this one was not checked. Only earlier releases send this.
     TooManyGuesses = 216 GiveUp,
     /// The disk of a server is nearly full. Requests that need room are refused until there is more; all others still
     /// work.

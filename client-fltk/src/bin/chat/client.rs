@@ -272,7 +272,7 @@ impl Client {
             if timeouts == BUSY_TIMEOUTS_MAX {
                 return Err(Stop::Unreachable(format!("gave up after {:?}: {why}", self.timeout * timeouts)));
             } else if timeouts == 1 {
-                eprintln!("chat: {} (retrying)", for_line(why));
+                warn(format_args!("{} (retrying)", for_line(why)));
             }
         }
         match self.take_answer(ticket).expect("it was there") {

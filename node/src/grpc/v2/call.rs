@@ -75,7 +75,7 @@ impl Calls {
         if caller.secure() == Security::Plain {
             return Err(refusal(Code::PlaintextRefused, "tokens do not travel in the clear: connect with TLS"));
         }
-        let who = bearer::verify(&self.verifier.0, bearer).await?;
+        let who = bearer::verify(&self.verifier.0, caller.origin(), bearer).await?;
         caller.note_login();
         Ok(who)
     }

@@ -2,19 +2,81 @@ use super::*;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-fn at(network: u8) -> Giver {
-    Giver { network: Network::V4([192, 0, 2, network]), device: 0 }
+fn at(network: u8, connection: u64) -> Giver {
+    let network = Network::V4([192, 0, 2, network]);
+    Giver { origin: Origin { network, connection: ConnKey::Channel(connection) }, device: 0 }
 }
 
-/// Gives wrong passwords until there is a pause. Returns how many were checked, and the pause.
-fn guess(table: &mut Table, target: AccountHash, giver: Giver, now: Instant) -> (u32, Duration) {
-    for count in 0.. {
-        match table.may_be_made(target, giver, now) {
-            Ok(()) => table.wrong(target, giver, Some("alice"), now),
-            Err(pause) => return (count, pause),
+fn alice() -> AccountHash {
+    AccountHash::of("alice")
+}
+
+/// Gives wrong passwords until there is a pause, and returns their number.
+fn exhaust(table: &mut Table, target: AccountHash, giver: Giver, now: Instant) -> u32 {
+    let mut count = 0;
+    while table.delay(target, giver, now).is_zero() {
+        table.wrong(target, giver, (target == alice()).then_some("alice"), 0, now);
+        count += 1;
+    }
+    count
+}
+
+/// Nodes on which guessers attack Alice's account as fast as they can.
+struct Attack {
+    nodes: Vec<Table>,
+    /// Waiting attempts, each with the index of its node.
+    guessers: Vec<(usize, Giver)>,
+    /// Whether a guesser opens a new connection after each wrong password.
+    reconnects: bool,
+    now: Instant,
+    checked: u64,
+}
+
+impl Attack {
+    fn new(nodes: usize, guessers: impl IntoIterator<Item = (usize, Giver)>, reconnects: bool) -> Attack {
+        let (nodes, guessers) = ((0..nodes).map(|_| Table::default()).collect(), guessers.into_iter().collect());
+        let mut attack = Attack { nodes, guessers, reconnects, now: Clock::system().monotonic(), checked: 0 };
+        (0..20).for_each(|_| attack.step());
+        attack
+    }
+
+    /// Index and delay of the guesser whose password is checked next.
+    fn next(&self) -> (usize, Duration) {
+        let delays = self.guessers.iter().map(|&(node, giver)| self.nodes[node].delay(alice(), giver, self.now));
+        delays.enumerate().min_by_key(|&(_, delay)| delay).unwrap()
+    }
+
+    fn step(&mut self) {
+        let (index, delay) = self.next();
+        self.now += delay;
+        self.checked += 1;
+        let (node, giver) = self.guessers[index];
+        self.nodes[node].wrong(alice(), giver, Some("alice"), self.checked, self.now);
+        let whispers = std::mem::take(&mut self.nodes[node].whispers);
+        for (_, other) in self.nodes.iter_mut().enumerate().filter(|(other, _)| *other != node) {
+            other.handle_whispers(&whispers, self.now);
+        }
+        if self.reconnects {
+            self.guessers[index].1.origin.connection = ConnKey::Channel(10_000 + self.checked);
         }
     }
-    unreachable!("somebody may guess for ever")
+
+    /// Time until the owner's password is checked. Guessers win ties.
+    fn wait_of(&mut self, node: usize, owner: Giver) -> Duration {
+        let began = self.now;
+        loop {
+            let delay = self.nodes[node].delay(alice(), owner, self.now);
+            if delay.is_zero() || delay < self.next().1 {
+                return self.now + delay - began;
+            }
+            self.step();
+            assert!(self.now < began + 3600 * SECOND, "the owner starves");
+        }
+    }
+}
+
+fn crowd(count: u64) -> impl Iterator<Item = (usize, Giver)> {
+    (0..count).map(|connection| (0, at(1, connection)))
 }
 
 #[test]
@@ -25,93 +87,82 @@ fn names_are_one_account_however_they_are_typed() {
 }
 
 #[test]
-fn guesses_end_in_pauses_and_others_are_not_held_up() {
-    let (mut table, now) = (Table::default(), Clock::system().monotonic());
-    let (alice, bob) = (AccountHash::of("alice"), AccountHash::of("bob"));
-    assert_eq!(guess(&mut table, alice, at(1), now), (GUESSES_PER_PLACE.free + 1, SECOND));
-    assert_eq!(guess(&mut table, alice, at(1), now + SECOND), (1, 2 * SECOND));
-    assert_eq!(table.may_be_made(bob, at(1), now), Ok(()), "another account, from the same address");
-    assert_eq!(table.may_be_made(alice, at(2), now), Ok(()), "the same account, from another address");
-    assert_eq!(table.counts, Counts { wrong: 7, refused: 2 });
-}
-
-#[test]
-fn an_owner_is_not_kept_out_by_guesses_from_elsewhere() {
-    let (mut table, now) = (Table::default(), Clock::system().monotonic());
-    let alice = AccountHash::of("alice");
-    table.entered(alice, at(100), now);
-    for network in 1..10 {
-        guess(&mut table, alice, at(network), now);
+fn guessing_stays_below_one_attempt_a_second_over_all_nodes_networks_and_devices() {
+    for nodes in [1, 3, 5] {
+        let guessers = (0..50).map(|n| (usize::from(n) % nodes, Giver { device: (n % 2).into(), ..at(n, n.into()) }));
+        let mut attack = Attack::new(nodes, guessers, true);
+        let began = attack.now;
+        (0..200).for_each(|_| attack.step());
+        assert!(attack.now - began > 280 * SECOND, "{nodes} nodes: {:?}", attack.now - began);
     }
-    assert!(table.may_be_made(alice, at(200), now).is_err(), "somebody whom nobody knows");
-    assert_eq!(table.may_be_made(alice, at(100), now), Ok(()), "where she has logged in lately");
-    assert_eq!(
-        table.may_be_made(alice, Giver { device: 7, ..at(1) }, now),
-        Ok(()),
-        "a device of hers, among the guessers"
-    );
 }
 
 #[test]
-fn one_address_does_not_try_all_accounts() {
+fn wrong_passwords_for_other_names_cause_no_delay() {
     let (mut table, now) = (Table::default(), Clock::system().monotonic());
-    let known = AccountHash::of("known");
-    table.entered(known, at(1), now);
-    let mut tried = 0;
-    while table.may_be_made(AccountHash::of(&format!("user{tried}")), at(1), now).is_ok() {
-        table.wrong(AccountHash::of(&format!("user{tried}")), at(1), None, now);
-        tried += 1;
+    for number in 0..1000 {
+        assert_eq!(exhaust(&mut table, AccountHash::of(&format!("user{number}")), at(1, 1), now), 5);
     }
-    assert_eq!(tried, GUESSES_PER_NETWORK.free + 1);
-    assert_eq!(table.may_be_made(known, at(1), now), Ok(()));
-    assert_eq!(table.may_be_made(AccountHash::of("user"), at(2), now), Ok(()));
+    assert_eq!(table.delay(alice(), at(1, 1), now), Duration::ZERO);
 }
 
 #[test]
-fn the_owner_hears_of_wrong_passwords_once() {
-    let (mut table, now) = (Table::default(), Clock::system().monotonic());
-    let alice = AccountHash::of("alice");
-    assert_eq!(guess(&mut table, alice, at(1), now).0, 6);
-    table.entered(alice, at(2), now);
-    assert_eq!((table.take_missed(alice), table.take_missed(alice)), (6, 0));
+fn an_owner_who_differs_from_the_guessers_gets_the_next_check() {
+    let check = |mut attack: Attack, node, owner| assert!(attack.wait_of(node, owner) < 2 * SECOND, "{owner:?}");
+    check(Attack::new(1, crowd(300), true), 0, at(2, 999));
+    check(Attack::new(1, crowd(300), true), 0, Giver { device: 7, ..at(1, 999) });
+    check(Attack::new(2, crowd(300), true), 1, at(1, 999));
+    check(Attack::new(1, crowd(8), false), 0, at(1, 999));
 }
 
 #[test]
-fn moving_to_another_node_gains_nothing() {
+fn an_owner_who_looks_like_the_guessers_has_an_equal_chance() {
+    let mut attack = Attack::new(1, crowd(9), true);
+    let waited: Duration = (1000..1100).map(|connection| attack.wait_of(0, at(1, connection))).sum();
+    assert!(waited / 100 < 20 * SECOND, "one check in ten takes 15 s, not {:?}", waited / 100);
+}
+
+#[test]
+fn a_typo_does_not_starve_the_owner() {
+    let mut attack = Attack::new(1, crowd(1), true);
+    let owner = Giver { device: 7, ..at(1, 999) };
+    attack.nodes[0].wrong(alice(), owner, Some("alice"), 0, attack.now);
+    assert!(attack.wait_of(0, owner) < PENALTY_TIME + 2 * SECOND);
+}
+
+#[test]
+fn guessers_at_other_nodes_do_not_starve_this_one() {
+    let mut attack = Attack::new(3, (0..3).map(|node| (node, at(1, 1))), false);
+    (0..100).for_each(|_| attack.step());
+    for node in 0..3 {
+        assert!(attack.wait_of(node, at(1, 999)) < crate::limits::PASSWORD_WAIT_MAX);
+    }
+}
+
+#[test]
+fn the_owner_hears_of_wrong_passwords_once_on_any_node() {
     let (mut here, mut there, now) = (Table::default(), Table::default(), Clock::system().monotonic());
-    let alice = AccountHash::of("alice");
-    here.entered(alice, at(9), now);
-    let (_, pause) = guess(&mut here, alice, at(1), now);
+    assert_eq!(exhaust(&mut here, alice(), at(1, 1), now), 5);
     there.handle_whispers(&std::mem::take(&mut here.whispers), now);
-    assert_eq!((there.pause(alice, at(1), now), there.pause(alice, at(9), now)), (pause, Duration::ZERO));
-    there.entered(alice, at(9), now);
-    assert_eq!(there.take_missed(alice), 6);
+    assert_eq!(exhaust(&mut there, alice(), at(1, 1), now), 1, "the burst is shared");
+    assert_eq!((there.take_missed(alice()), there.take_missed(alice())), (6, 0));
     here.handle_whispers(&std::mem::take(&mut there.whispers), now);
-    here.entered(alice, at(9), now);
-    assert_eq!((here.take_missed(alice), &*here.whispers), (0, &[][..]), "she was told there, and nothing is new");
+    assert_eq!(here.take_missed(alice()), 0);
 }
 
 #[test]
 fn the_log_has_a_line_a_minute() {
     let (mut table, now) = (Table::default(), Clock::system().monotonic());
     assert_eq!(table.report(now), None);
-    guess(&mut table, AccountHash::of("alice"), at(1), now);
-    guess(&mut table, AccountHash::of("alice"), at(1), now);
+    exhaust(&mut table, alice(), at(1, 1), now);
     // A password that somebody typed into the name field.
-    while table.may_be_made(AccountHash::of("hunter2"), at(1), now).is_ok() {
-        table.wrong(AccountHash::of("hunter2"), at(1), None, now);
-    }
-    let report = Report { refused: 3, accounts: vec!["alice".into()], networks: vec![at(1).network] };
+    exhaust(&mut table, AccountHash::of("hunter2"), at(1, 1), now);
+    let report = Report { wrong: 2, accounts: vec!["alice".into()], networks: vec![at(1, 1).origin.network] };
     assert_eq!(table.report(now), Some(report));
-    guess(&mut table, AccountHash::of("alice"), at(1), now);
-    assert_eq!(table.report(now + SECOND), None);
-    assert_eq!(table.report(now + REFUSALS_REPORT_PAUSE).map(|report| report.refused), Some(1));
-}
-
-#[test]
-fn networks_travel_whole() {
-    for address in ["192.0.2.7", "2001:db8:1:2::1", "::1"] {
-        let network = Network::from(address.parse::<IpAddr>().unwrap());
-        assert_eq!(network_of(octets(network)), network);
+    // One password that is tried on many names.
+    for number in 0..=UNLOGGED_RATE.burst {
+        table.wrong(AccountHash::of(&format!("user{number}")), at(2, 1), None, 0, now);
     }
+    assert_eq!(table.report(now + SECOND), None);
+    assert_eq!(table.report(now + REFUSALS_REPORT_PAUSE).map(|report| report.wrong), Some(1));
 }

@@ -151,7 +151,7 @@ impl<C: Cluster> Callers<C> {
         name: &str,
     ) -> Result<Who, Rejection> {
         if let Some(bearer) = bearer {
-            let Identity { user, device, .. } = bearer::verify(&self.backend, bearer).await?;
+            let Identity { user, device, .. } = bearer::verify(&self.backend, origin, bearer).await?;
             let account =
                 self.backend.queries.run(move |reader| reader.user(user).map(|found| found.map(|u| u.name.clone())));
             let Some(known) = account.await? else { return Err(Rejection::BadToken(bearer::UNKNOWN)) };

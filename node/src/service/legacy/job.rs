@@ -198,7 +198,6 @@ impl<C: Cluster> Backend<C> {
         let result = self.register(&username, &nickname, &hash).await;
         let answer = Answer::of_write(&result);
         let Ok(Outcome::UserCreated { user }) = result else { return Ok(answered(answer)) };
-        self.entered(&username, 0);
         // A session that gets no device now gets one with its next request.
         let by = By::Unconfirmed(password_digest(&hash));
         let who = Who { id: user, name: username.into(), by };
@@ -207,17 +206,8 @@ impl<C: Cluster> Backend<C> {
     }
 
     async fn login(&self, username: String, password: String) -> Finished {
-        let mut guess = self.guess(&username, 0).await?;
-        let stale = self.cluster.barrier().await == Freshness::Stale;
-        let account = self.account_for_login(&username).await?;
-        let hash = account.as_ref().map(|account| account.password_hash.clone());
-        guess.name = account.as_ref().map(|account| account.name.as_str().into());
-        guess.counts = account.is_some() || !stale;
-        let right = self.passwords.verify(guess, password, hash).await?;
-        let Some(account) = account.filter(|_| right) else {
-            return Err(not_found(stale, text::CREDENTIALS_INVALID));
-        };
-        self.entered(&account.name, 0);
+        let Read { value: account, stale } = self.check_login::<Failure>(&username, password, 0).await?;
+        let account = account.ok_or_else(|| not_found(stale, text::CREDENTIALS_INVALID))?;
         // The original client keeps the name as it was typed, and compares it with the sender of each message.
         if account.name != username {
             return Err(refused(text::ExactSpelling(&account.name).to_string()));

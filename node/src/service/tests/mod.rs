@@ -5,6 +5,7 @@ mod ages;
 mod conversation;
 mod floods;
 mod limits;
+mod logins;
 mod order;
 mod pushes;
 mod same_again;
@@ -329,8 +330,8 @@ fn backend(cluster: &FakeCluster, path: &Path, clock: Clock, entropy: Entropy) -
         entropy,
         cluster: cluster.clone(),
         queries: Queries::start(path, 2, Alarm::default()).unwrap(),
-        passwords: Passwords::start(entropy).unwrap(),
-        guesses: Guesses::new(clock),
+        passwords: Passwords::start(clock, entropy).unwrap(),
+        guesses: Guesses::new(clock, entropy),
         answers: crate::bridge::answers(),
         origin: Origin::NODE,
         allowances: Allowances::new(Policy::OPEN, clock),

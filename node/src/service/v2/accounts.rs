@@ -95,7 +95,6 @@ pub(super) async fn enter<C: Cluster>(
     let read = backend.queries.run(move |reader| Ok((reader.profile(user)?, reader.last_seq(device)?))).await;
     let (account, last_seq) = read?;
     let account = account.ok_or_else(|| no_account(stale))?;
-    backend.entered(&account.username, device);
     let failed = backend.guesses.take_missed(AccountHash::of(&account.username));
     let session = Session {
         user,
@@ -156,14 +155,8 @@ async fn log_in<C: Cluster>(
     secure: bool,
 ) -> Result<Entered, No> {
     checks::password(&password)?;
-    let mut guess = backend.guess(&username, device).await?;
-    let stale = backend.cluster.barrier().await == Freshness::Stale;
-    let account = backend.account_for_login(&username).await?;
-    let hash = account.as_ref().map(|account| account.password_hash.clone());
-    guess.name = account.as_ref().map(|account| account.name.as_str().into());
-    guess.counts = account.is_some() || !stale;
-    let right = backend.passwords.verify(guess, password, hash).await?;
-    let Some(account) = account.filter(|_| right) else {
+    let Read { value: account, stale } = backend.check_login::<No>(&username, password, device).await?;
+    let Some(account) = account else {
         if stale {
             return Err(No::unconfirmed("user name and password are right"));
         }
@@ -206,16 +199,17 @@ async fn add_device<C: Cluster>(
 
 async fn resume<C: Cluster>(backend: &Backend<C>, device: u64, token: Option<Token>, life: u64) -> Result<Entered, No> {
     let old_hash = hash(&token.ok_or(No::from(&Refusal::TokenUnknown))?);
-    if backend.cluster.barrier().await == Freshness::Stale {
-        // Without a majority the client keeps its token, because no successor can be stored. A token that is unknown
-        // here may still be valid.
-        return match backend.queries.run(move |reader| TokenStatus::look(reader, device, &old_hash)).await? {
-            TokenStatus::Valid { who, .. } => Ok(Entered { user: who.user, device, token: None, stale: true }),
-            TokenStatus::Void => Err(No::from(&Refusal::TokenUnknown)),
-            // A used token may be a late request of the owner. Only apply can distinguish that from theft.
-            TokenStatus::Replaced | TokenStatus::Unknown => Err(No::unconfirmed("this token is valid")),
-        };
+    // The sender is not authenticated yet, so only a token that the state knows may cause a log entry.
+    let Read { value: status, stale } = backend.token_status(device, old_hash).await?;
+    match status {
+        TokenStatus::Void => return Err(No::from(&Refusal::TokenUnknown)),
+        // Without a majority the client keeps its token, because no successor can be stored.
+        TokenStatus::Valid { who, .. } if stale => return Ok(Entered { user: who.user, device, token: None, stale }),
+        TokenStatus::Unknown => return Err(No::unconfirmed("this token is valid")),
+        // A used token may be a late request of the owner. Only apply can distinguish that from theft.
+        TokenStatus::Valid { .. } | TokenStatus::Replaced => {}
     }
+    backend.allowances.resume(backend.origin.network, device, status == TokenStatus::Replaced)?;
     let (token, new_hash) = new_token(backend.entropy)?;
     let command = if life == 0 || backend.cluster.rules() < RULE_LEVEL_KEYED {
         Command::ResumeDevice { device, old_hash, new_hash }
@@ -234,13 +228,13 @@ async fn resume<C: Cluster>(backend: &Backend<C>, device: u64, token: Option<Tok
 /// Resumes without a successor of the token. The line's key comes from the token, and a board's flash is spared a write.
 async fn resume_on_line<C: Cluster>(backend: &Backend<C>, device: u64, token: Option<Token>) -> Result<Entered, No> {
     let shown = hash(&token.ok_or(No::from(&Refusal::TokenUnknown))?);
-    let stale = backend.cluster.barrier().await == Freshness::Stale;
-    match backend.queries.run(move |reader| TokenStatus::look(reader, device, &shown)).await? {
+    let Read { value: status, stale } = backend.token_status(device, shown).await?;
+    match status {
         TokenStatus::Valid { who, seen_ms } => {
             backend.note_use(device, seen_ms);
             Ok(Entered { user: who.user, device, token: None, stale })
         }
-        TokenStatus::Unknown if stale => Err(No::unconfirmed("this token is valid")),
+        TokenStatus::Unknown => Err(No::unconfirmed("this token is valid")),
         _ => Err(No::from(&Refusal::TokenUnknown)),
     }
 }

@@ -217,11 +217,12 @@ impl From<PasswordError> for No {
     fn from(error: PasswordError) -> No {
         match error {
             PasswordError::Busy => No::later(Code::Busy, "too many logins are waiting", RETRY_LATER_MS),
-            PasswordError::Paused(pause) => {
-                let seconds = pause.as_millis().div_ceil(1000).max(1);
-                let text = format!("too many wrong passwords: try again in {seconds} s");
-                No::later(Code::TooManyGuesses, text, millis(pause))
-            }
+            // The password may be right, so the code is one that makes clients retry.
+            PasswordError::Paused(pause) => No::later(
+                Code::Busy,
+                "too many wrong passwords were given for this user name: try again",
+                millis(pause),
+            ),
             PasswordError::Failed => {
                 No::later(Code::ReadFailed, "passwords cannot be checked here now", RETRY_LATER_MS)
             }
