@@ -6,6 +6,7 @@
 //! * 1: failed; the reason is the last line on standard error
 //! * 2: wrong arguments or configuration
 //! * 3: this server was removed from its cluster, so starting it again is of no use
+//! * 5: this server has fenced itself, because its data directory is stale, duplicated or gone; do not restart it
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
@@ -22,11 +23,11 @@ use node::config::args::{AccountCommand, AdminCommand, AuthorityCommand, Cli, Me
 use node::config::resolved::{Config, data_dir};
 use node::env::Clock;
 use node::limits::ROTATION_PATIENCE;
-use node::operator::admin::{self, AskError, Barrier, Request, Rotated, Status};
-use node::operator::{commands, doctor, manual, remote, report};
+use node::operator::admin::{self, AskError, Barrier, Members, Request, Rotated, Status};
+use node::operator::{commands, confirm, doctor, manual, remote, report};
 use node::rescue::backup::{Input, Options};
 use node::rescue::restore::Rights;
-use node::rescue::{RescueError, backup, destination, recover, restore, schedule, sealed};
+use node::rescue::{RescueError, Takeover, backup, destination, recover, restore, schedule, sealed};
 use node::{arguments, run, telemetry, terminal};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -42,9 +43,13 @@ fn main() -> ExitCode {
     match cli {
         Cli { command: None, run } => {
             arguments::hide_join_code();
+            let yes = run.yes;
             match Config::resolve(run) {
                 Ok(config) => {
-                    let code = serve(config);
+                    let code = match config.trust_data {
+                        true => confirmed(confirm::TRUST_DATA, yes, || serve(config)),
+                        false => serve(config),
+                    };
                     terminal::flush();
                     code
                 }
@@ -82,23 +87,32 @@ fn main() -> ExitCode {
             done(json, checked, |manifest| report::backup(manifest, &file))
         }
         Cli {
-            command: Some(AdminCommand::Restore { file, node, name, passphrase_file, new_authority, json, .. }),
+            command:
+                Some(AdminCommand::Restore { file, node, name, passphrase_file, new_authority, drill, yes, json, .. }),
             ..
         } => {
             let restored = secret(passphrase_file).and_then(|passphrase| {
                 let rights = match new_authority {
                     true => Rights::New,
+                    false if drill => Rights::Drill(passphrase.as_deref().map(String::as_str)),
                     false => Rights::Old(passphrase.as_deref().map(String::as_str)),
                 };
-                restore::restore(Input::open(&file)?.path(), &data_dir(node.data_dir), name, rights)
+                let (input, directory) = (Input::open(&file)?, data_dir(node.data_dir));
+                restore::restore(input.path(), &directory, name, rights, |takeover| approve(takeover, yes))
             });
             done(json, restored, report::restored)
         }
         Cli { command: Some(AdminCommand::Recover { plan: true, node, json, .. }), .. } => {
             done(json, recover::plan(&data_dir(node.data_dir)), report::held)
         }
-        Cli { command: Some(AdminCommand::Recover { node, trust_data, json, .. }), .. } => {
-            done(json, recover::recover(&data_dir(node.data_dir), trust_data), report::recovered)
+        Cli { command: Some(AdminCommand::Recover { node, trust_data, yes, json, .. }), .. } => {
+            let recover = || {
+                let recovered =
+                    recover::recover(&data_dir(node.data_dir), trust_data, |takeover| approve(takeover, yes));
+                done(json, recovered, report::recovered)
+            };
+            // Asked separately, because opening the log with `--trust-data` already resets its mark.
+            if trust_data { confirmed(confirm::TRUST_DATA, yes, recover) } else { recover() }
         }
         Cli { command: Some(AdminCommand::Status { connect: Some(address), json, .. }), .. } => {
             match remote::ask(&address) {
@@ -152,27 +166,55 @@ fn main() -> ExitCode {
             ask(node, &Request::Members, json, report::members)
         }
         Cli {
-            command: Some(AdminCommand::Members { command: MembersCommand::Remove { member, node, json } }), ..
+            command: Some(AdminCommand::Members { command: MembersCommand::Remove { member, yes, node, json } }),
+            ..
         } => {
             let same_server = report::same_server(node.data_dir.as_deref());
-            ask(node, &Request::RemoveMember { member }, json, |removed| report::removed(removed, &same_server))
+            match admin::ask::<Members>(&data_dir(node.data_dir.clone()), &Request::Members) {
+                Ok(members) => {
+                    confirmed(&confirm::member_removal(&member, &terminal::kept_to_lines(&members)), yes, || {
+                        ask(node, &Request::RemoveMember { member }, json, |removed| {
+                            report::removed(removed, &same_server)
+                        })
+                    })
+                }
+                Err(error) => fail(&error, 1),
+            }
         }
         Cli {
             command: Some(AdminCommand::Account { command: AccountCommand::Password { account, node, json } }),
             ..
         } => ask(node, &Request::ResetPassword { account }, json, report::password_reset),
         Cli {
-            command: Some(AdminCommand::Account { command: AccountCommand::Delete { account, node, json } }),
+            command: Some(AdminCommand::Account { command: AccountCommand::Delete { account, yes, node, json } }),
             ..
-        } => ask(node, &Request::DeleteAccount { account }, json, report::account_deleted),
+        } => confirmed(&confirm::account_deletion(&account), yes, || {
+            ask(node, &Request::DeleteAccount { account }, json, report::account_deleted)
+        }),
         Cli {
-            command: Some(AdminCommand::Authority { command: AuthorityCommand::Rotate { finish, node, json } }),
+            command: Some(AdminCommand::Authority { command: AuthorityCommand::Rotate { finish, yes, node, json } }),
             ..
-        } => rotate(node.data_dir, finish, json),
+        } => match finish {
+            true => confirmed(confirm::FINISH_ROTATION, yes, || rotate(node.data_dir, true, json)),
+            false => rotate(node.data_dir, false, json),
+        },
         Cli { command: Some(AdminCommand::Authority { command: AuthorityCommand::Export { node, json } }), .. } => {
             done(json, export(&data_dir(node.data_dir)), report::authority)
         }
     }
+}
+
+/// Runs a destructive command once the operator has confirmed its consequences.
+fn confirmed(consequences: &str, yes: bool, command: impl FnOnce() -> ExitCode) -> ExitCode {
+    match confirm::ask(consequences, yes) {
+        Ok(()) => command(),
+        Err(error) => fail(&error, 1),
+    }
+}
+
+/// Approves a recovery or a restore if the old cluster does not answer and the operator confirms.
+fn approve(takeover: &Takeover, yes: bool) -> Result<(), String> {
+    confirm::takeover(takeover).and_then(|consequences| confirm::ask(&consequences, yes)).map_err(|declined| declined.0)
 }
 
 /// Asks a running node and prints its answer as text or as JSON.
@@ -299,6 +341,7 @@ fn serve(config: Config) -> ExitCode {
             runtime.shutdown_background();
             return ExitCode::SUCCESS;
         }
+        Ok(Err(error)) if error.is_fenced() => fail(&error, FENCED),
         Ok(Err(error)) => fail(&error, if error.is_removal() { 3 } else { 1 }),
         Err(panicked) => fail(&run::RunError::Defect(panicked.to_string()), 1),
     };
@@ -313,6 +356,9 @@ const PACKAGED: &str = "samira-node";
 
 /// Exit code of `node status` and `node backup` without a majority.
 const CANNOT_WRITE: u8 = 4;
+
+/// Exit code of a server that has fenced itself. The systemd unit does not restart it.
+const FENCED: u8 = 5;
 
 /// Threads that write to a database. The node can answer nothing without any one of them.
 const STORAGE_THREADS: [&str; 4] = ["log", "apply", "log-checkpoint", "state-checkpoint"];

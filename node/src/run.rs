@@ -28,11 +28,13 @@ use crate::listen::{self, Bound, ListenError};
 use crate::operator::notice::{Notice, say};
 use crate::operator::running::RunningNode;
 use crate::operator::{admin, monitoring};
+use crate::raft::forks::Fork;
 use crate::raft::{self, Consensus, Failure};
 use crate::rescue::schedule::Schedule;
 use crate::signals::Signals;
 use crate::storage::Queries;
 use crate::storage::disk_trouble::{Alarm, Cause, DAMAGED, Raised};
+use crate::storage::log;
 use crate::storage::state::OpenError;
 use crate::storage::usage::Quota;
 use crate::trust::chains::{Chains, TlsError};
@@ -91,6 +93,22 @@ pub enum RunError {
     /// An operator removed this node from its cluster.
     #[error(transparent)]
     Removed(#[from] RemovedError),
+    /// A recovered or restored server has removed this node, which reaches no majority of its old cluster.
+    #[error(
+        "this server was removed from cluster {cluster} by `node recover` or `node restore` on {} at {}, and reaches no majority \
+         of its old cluster. Nothing was deleted. If the recovery was a mistake, stop that server, then start the old ones again. \
+         Otherwise move {} away, keep it until nobody misses a message, and let this machine join with the line that \
+         `node join-code` prints there",
+        .by.name, .by.address, .directory.display()
+    )]
+    Superseded {
+        /// Name of the cluster.
+        cluster: String,
+        /// The recovered or restored server.
+        by: Fork,
+        /// Data directory of this node.
+        directory: PathBuf,
+    },
     /// The data directory is not the one that this server's promises rest on: it is older, used by another process, or
     /// gone.
     #[error("this server stops: {0}")]
@@ -141,8 +159,20 @@ impl RunError {
     /// Whether this node has no place in its cluster any more: starting it again is of no use.
     pub fn is_removal(&self) -> bool {
         matches!(self, RunError::Removed(_) | RunError::Begin(BeginError::Removed(_)))
+            || matches!(self, RunError::Superseded { .. })
             || matches!(self, RunError::Begin(BeginError::Refused(JoinRefusal::Removed)))
             || matches!(self, RunError::NotHealed { source, .. } if matches!(**source, BeginError::Forgotten { .. }))
+    }
+
+    /// Whether the node has fenced itself, because its data directory is stale, duplicated, gone or of another history.
+    /// Starting it again cannot help, and may lose data.
+    pub fn is_fenced(&self) -> bool {
+        matches!(
+            self,
+            RunError::Fallen(_)
+                | RunError::Begin(BeginError::Identity(IdentityError::Stale { .. }))
+                | RunError::Consensus(raft::StartError::Log(log::OpenError::Older { .. }))
+        )
     }
 
     /// Whether the databases were found missing or damaged at the start.
@@ -410,6 +440,11 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
             })
         }
         by = consensus.removed() => Ok(End::Removed(by)),
+        by = consensus.forks.superseded() => Err(RunError::Superseded {
+            cluster: running.identity.cluster_name.clone(),
+            by,
+            directory: running.data.path().to_owned(),
+        }),
         () = out_of_place(running.data.clone()) => Err(RunError::Fallen(format!(
             "its data directory {} was deleted or moved away while it ran, and what it stores would be gone with it. If it was \
              moved, put it back and start again. If it is lost, start here with the line that `node join-code` prints on \

@@ -12,7 +12,9 @@ use wire::v2::{Code, Event, Reply, Request};
 
 /// Runs `node account`, and returns its answer or its error.
 fn account(node: &Node, words: [&str; 2]) -> Result<Value, String> {
-    let output = run_to_end(program("node").arg("account").args(words).args(["--json", "--data-dir"]).arg(&node.dir));
+    let yes = (words[0] == "delete").then_some("--yes");
+    let output =
+        run_to_end(program("node").arg("account").args(words).args(yes).args(["--json", "--data-dir"]).arg(&node.dir));
     match output.status.success() {
         true => Ok(serde_json::from_slice(&output.stdout).unwrap()),
         false => Err(String::from_utf8(output.stderr).unwrap()),

@@ -223,7 +223,7 @@ fn a_server_and_a_client_that_were_away_for_the_whole_rotation_come_back() {
     let again = rotate_by_command(&cluster.nodes[1], &[]);
     let printed = String::from_utf8_lossy(&again.stderr);
     assert!(again.status.code() == Some(1) && printed.contains("--finish"), "{printed}");
-    let done = rotate_by_command(&cluster.nodes[1], &["--finish", "--json"]);
+    let done = rotate_by_command(&cluster.nodes[1], &["--finish", "--yes", "--json"]);
     let printed: Value = serde_json::from_slice(&done.stdout).unwrap();
     assert_eq!((printed["pin"].as_str(), printed["finished"].as_bool()), (Some(&*new), Some(true)));
 

@@ -156,7 +156,7 @@ fn two_of_three_servers_are_gone_for_good() {
     let began = now();
     cluster.nodes.drain(1..).for_each(|lost| fs::remove_dir_all(lost.dir).unwrap());
     run(&["recover", "--plan"], &cluster.nodes[0].dir);
-    run(&["recover"], &cluster.nodes[0].dir);
+    run(&["recover", "--yes"], &cluster.nodes[0].dir);
     cluster.nodes[0].start(None);
     wait_writable(&cluster.nodes[0], "carol");
     report("two of three servers are gone for good", began);
@@ -178,7 +178,7 @@ fn all_servers_are_gone() {
     lost.kill();
     fs::remove_dir_all(&lost.dir).unwrap();
     let began = now();
-    run(&["restore", file], &lost.dir);
+    run(&["restore", file, "--yes"], &lost.dir);
     cluster.start_node(lost, None);
     assert!(Client::logged_in(cluster.nodes[0].address(), Codec::Json, "ann").is_ok(), "she is in the backup");
     wait_writable(&cluster.nodes[0], "carol");
@@ -256,10 +256,10 @@ fn a_machine_is_stolen() {
     let (stolen, old) = (cluster.nodes.remove(cluster.follower()), pin(&cluster.nodes[0]));
     stolen.kill();
     let began = now();
-    run(&["members", "remove", &stolen.name], &cluster.nodes[0].dir);
+    run(&["members", "remove", &stolen.name, "--yes"], &cluster.nodes[0].dir);
     cluster.wait_voters(2);
     run(&["authority", "rotate"], &cluster.nodes[0].dir);
-    run(&["authority", "rotate", "--finish"], &cluster.nodes[0].dir);
+    run(&["authority", "rotate", "--finish", "--yes"], &cluster.nodes[0].dir);
     assert_ne!(pin(&cluster.nodes[0]), old);
     let status = cluster.nodes[0].ask(&json!({ "command": "members" })).unwrap();
     assert_eq!(status["removed"].as_array().unwrap().len(), 1);

@@ -62,7 +62,7 @@ fn a_node_whose_directory_is_taken_away_stops() {
         fs::rename(&node.dir, &aside).unwrap();
         let status = node.wait_exit();
         let printed = fs::read_to_string(aside.join("node.log")).unwrap();
-        assert_eq!(status.code(), Some(1), "{printed}");
+        assert_eq!(status.code(), Some(5), "{printed}");
         assert!(printed.contains("deleted or moved away while it ran") && printed.contains("put it back"), "{printed}");
         load.wait_for_more(50);
         fs::rename(&aside, &node.dir).unwrap();

@@ -5,10 +5,11 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::Write;
 use std::path::Path;
 
 use tests::cluster::{Node, program, run_to_end};
-use tests::{v2_client, wait_for};
+use tests::{terminal, v2_client, wait_for};
 use wire::codec::Codec;
 
 /// Beginnings of lines that no test can run on every machine. `packages.rs` installs the package and talks to the server
@@ -50,7 +51,10 @@ impl Page {
     /// Runs a command that ends by itself, on the data directory of `node`, and returns its output.
     fn run(&self, node: &Node, command: &str, changes: &[(&str, &str)]) -> String {
         let words = self.words(command, changes);
-        let output = run_to_end(program("node").args(&words[1..]).env("SAMIRA_DATA_DIR", &node.dir));
+        // The operator sits at a terminal, and confirms if asked.
+        let (mut keyboard, stdin) = terminal::open();
+        keyboard.write_all(b"yes\n").unwrap();
+        let output = run_to_end(program("node").args(&words[1..]).env("SAMIRA_DATA_DIR", &node.dir).stdin(stdin));
         assert!(output.status.success(), "{words:?}: {output:?}");
         String::from_utf8(output.stdout).unwrap()
     }
@@ -145,6 +149,20 @@ fn every_command_of_the_manual_works() {
         files.into_iter().find(|file| file.extension().is_some_and(|end| end == "backup"))
     });
     wait_for("a majority", || first.status()?.leader);
+
+    // A drill beside the running cluster.
+    let mut drill = Node::new(place.path(), "drill");
+    let drill_dir = here(&drill);
+    let at_drill = ("/var/tmp/drill", drill_dir.as_str());
+    page.run(
+        &drill,
+        "node restore /mnt/usb/samira.backup --drill --data-dir /var/tmp/drill",
+        &[("/mnt/usb/samira.backup", &backup), at_drill],
+    );
+    drill.set_address(([127, 0, 0, 1], 0).into());
+    page.serve(&mut drill, "node --data-dir /var/tmp/drill --listen 127.0.0.1:5556", &[at_drill, (":5556", ":0")]);
+    drill.stop();
+
     page.run(&first, "node members remove NAME", &[("NAME", "third")]);
     third.wait_exit();
 

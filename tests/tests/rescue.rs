@@ -18,10 +18,11 @@ const REMOVED: i32 = 3;
 
 const PASSPHRASE: &str = "correct horse";
 
-/// Runs an administrative command. Returns its JSON answer, or its message if it fails.
+/// Runs an administrative command, and confirms it. Returns its JSON answer, or its message if it fails.
 fn node(words: &[&str], paths: &[(&str, &Path)]) -> Result<Value, String> {
     let mut command = bare_command();
     command.args(words).arg("--json");
+    command.args(["recover", "restore"].contains(&words[0]).then_some("--yes"));
     for (flag, path) in paths {
         command.arg(flag).arg(path);
     }
@@ -158,14 +159,17 @@ fn replace_by_backup(cluster: &mut Cluster, name: &str) -> Node {
 #[test]
 fn the_server_that_made_the_backup_is_removed_by_the_restored_one() {
     let mut cluster = Cluster::start(3);
-    // The second time the old server is itself a restored one, and a majority alone.
-    for name in ["restored", "restored-again"] {
-        let old = replace_by_backup(&mut cluster, name);
-        let printed = old.fails(None, REMOVED);
-        assert!(printed.contains("restored from its backup"), "{printed}");
-        let recovered = node(&["recover"], &[("--data-dir", &old.dir)]).unwrap();
-        assert_eq!(recovered["same_authority"], false, "two clusters have one pin");
-    }
+    let old = replace_by_backup(&mut cluster, "restored");
+    let printed = old.fails(None, REMOVED);
+    assert!(printed.contains("by `node recover` or `node restore`"), "{printed}");
+    assert!(old.dir.join("ca.key").exists());
+    // The second time the old server is itself a restored one. It is a majority alone, so it serves on.
+    let old = replace_by_backup(&mut cluster, "restored-again");
+    old.start(None);
+    wait_until("both to report the fork", || {
+        [&old, &cluster.nodes[0]].iter().all(|node| !node.status().unwrap().forks.is_empty())
+    });
+    old.stop();
     grow(&mut cluster, 0);
 
     // A restored server that dials itself is not removed.
@@ -288,10 +292,11 @@ fn one_survivor_goes_on_with_everything_it_has() {
     // The others were removed, and hear so from the first.
     let told = cluster.nodes[1].fails(None, REMOVED);
     assert!(told.contains("was removed from cluster"), "{told}");
-    // It may still be recovered instead, if the first was a bad choice. Its key of the authority is gone.
-    let recovered = node(&["recover"], &[("--data-dir", &cluster.nodes[1].dir)]).unwrap();
-    assert_eq!(recovered["same_authority"], false);
+    // It may still be recovered instead, if the first was a bad choice, once that one is stopped.
+    let second = [("--data-dir", cluster.nodes[1].dir.as_path())];
+    assert!(node(&["recover"], &second).unwrap_err().contains("still has a majority"));
     cluster.nodes[0].stop();
+    assert_eq!(node(&["recover"], &second).unwrap()["same_authority"], true);
     cluster.nodes[1].start(None);
     cluster.nodes[1].stop();
     cluster.nodes.truncate(1);

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 
 use rusqlite::{Connection, params};
-use tests::cluster::{Cluster, Node, copy_files};
+use tests::cluster::{Cluster, Node, bare_command, copy_files, run_to_end};
 use tests::legacy_client::Client;
 use tests::oracle::stored_texts;
 use tests::{wait_for, wait_until};
@@ -15,6 +15,9 @@ use wire::replication::command::RULE_LEVEL;
 
 /// Exit code for a failure.
 const FAILED: i32 = 1;
+
+/// Exit code of a server that has fenced itself.
+const FENCED: i32 = 5;
 
 /// Part of the message of a server whose directory is older than its promises.
 const OLDER: &str = "this data directory is older than what this server has promised";
@@ -143,11 +146,13 @@ impl World {
 
 /// Last message of a node that had to end with a failure.
 fn last_words(node: &Node) -> String {
-    assert_eq!(node.wait_end(), FAILED);
+    let code = node.wait_end();
     let printed = node.printed();
     assert!(!printed.contains("panicked at"), "{printed}");
     assert!(!printed.contains("nothing it has promised is lost"), "{printed}");
-    printed[printed.rfind("node: ").expect("it gives a reason")..].to_owned()
+    let reason = &printed[printed.rfind("node: ").expect("it gives a reason")..];
+    assert_eq!(code, if reason.contains("is damaged") { FAILED } else { FENCED }, "{reason}");
+    reason.to_owned()
 }
 
 /// Starts a node that ends by itself, and returns its last words.
@@ -212,6 +217,8 @@ fn an_older_directory_is_taken_when_its_operator_says_that_nothing_newer_is_left
     let printed = starts_in_vain(world.node(restored));
     assert!(printed.contains("--trust-data") && printed.contains("has run since from newer files"), "{printed}");
     world.cluster.nodes[restored].args.push("--trust-data".into());
+    assert!(world.node(restored).fails(None, FAILED).contains("Add --yes"));
+    world.cluster.nodes[restored].args.push("--yes".into());
     world.node(restored).start(None);
     world.goes_on(other, &[leader, other, restored]);
     // The leader had relied on this node and continues. The next start needs no option.
@@ -291,6 +298,37 @@ fn a_cluster_that_starts_together_finds_the_one_that_was_set_back() {
     assert!(printed.contains(OLDER), "{printed}");
     wait_until("the others to serve", || world.node(late).status().is_some_and(|status| status.leader.is_some()));
     world.goes_on(late, &[leader, late]);
+}
+
+#[test]
+fn an_old_copy_stays_fenced_when_the_only_server_that_noticed_is_down() {
+    let mut world = World::new();
+    let newest = tempfile::tempdir().unwrap();
+    let [leader, restored, late] = world.only_the_leader_has_all(|node, old| {
+        copy_files(&node.dir, newest.path());
+        set_back(node, old);
+    });
+    world.spawn(&[leader]);
+    wait_until("the leader to answer", || world.node(leader).status().is_some());
+    world.spawn(&[restored]);
+    let code = world.node(restored).wait_end();
+    world.node(leader).kill();
+    // Together these two would elect a leader that lacks the last fifty messages.
+    world.spawn(&[late, restored]);
+    wait_until("it to end or to have a leader", || {
+        assert_eq!(world.node(late).status().and_then(|status| status.leader), None, "the old copy has voted");
+        !world.node(restored).is_running()
+    });
+    assert!(world.node(restored).fails(None, FENCED).contains("is marked as a stale copy"));
+    let unit = include_str!("../../xtask/dist/samira.service");
+    let not_restarted = unit.lines().find_map(|line| line.strip_prefix("RestartPreventExitStatus=")).unwrap();
+    assert!(not_restarted.split(' ').any(|listed| listed == code.to_string()), "{code}");
+    let recover = run_to_end(bare_command().args(["recover", "--yes", "--data-dir"]).arg(&world.node(restored).dir));
+    assert!(String::from_utf8_lossy(&recover.stderr).contains("is marked as a stale copy"), "{recover:?}");
+    // The newest directory ends the fencing.
+    set_back(world.node(restored), newest.path());
+    world.node(restored).start(None);
+    world.goes_on(late, &[restored, late]);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Found, join, or start again: the three ways to become a running member.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
 
@@ -236,6 +237,11 @@ pub async fn begin(
             data.forget_authority()?;
             return Err(RemovedError::new(&identity, by, data).into());
         }
+        if !config.trust_data {
+            data.refuse_stale(&identity)?;
+        } else if identity.stale.take().is_some() {
+            data.keep(&identity)?;
+        }
         data.finish_succession()?;
         // The code often stays in a service's unit file after the node has joined. One that cannot be read any more is
         // not needed.
@@ -359,6 +365,8 @@ pub(super) async fn join(
                 removed_by: None,
                 recovered: false,
                 restored_ms: None,
+                superseded: BTreeSet::new(),
+                stale: None,
                 former_pins,
                 acquaintances: acquaintances.keys.into_iter().map(|(node, key)| (node, Fingerprint(key))).collect(),
             };

@@ -13,6 +13,7 @@
 //! | `joining.json` | id of a newcomer that has not been let in yet |
 //! | `peers.json` | addresses of the other members, for a node that has lost its databases |
 //! | `reached.json` | last working IP addresses of members that are listed by host name, see [`super::addresses`] |
+//! | `former-members.json` | addresses at which a fork of the cluster may run, see [`super::fencing`] |
 //! | `new/`, `lost-ID/` | a new identity that is not in force yet, and the files of a lost one, see [`super::healing`] |
 //! | `log.db`, `state.db` | the databases, see [`crate::storage`] |
 //! | `log.mark` | the end of the log, by which an older copy of `log.db` is noticed |
@@ -119,6 +120,17 @@ pub enum IdentityError {
         /// Description of the damage, for an operator.
         reason: String,
     },
+    /// Another member has found that the directory is a stale copy.
+    #[error(
+        "{path} is marked as a stale copy, and stays so until the newest directory replaces it or --trust-data is given. \
+         The reason was: {reason}"
+    )]
+    Stale {
+        /// The data directory.
+        path: PathBuf,
+        /// Error with which the node stopped then.
+        reason: String,
+    },
     /// A certificate could not be made.
     #[error(transparent)]
     Ca(#[from] CaError),
@@ -203,6 +215,12 @@ pub struct Identity {
     /// the one that was restored last is the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored_ms: Option<u64>,
+    /// Ids of the members that `node recover` or `node restore` removed here, without the consent of a majority.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub superseded: BTreeSet<u64>,
+    /// Evidence that this directory is a stale copy. While it is set, the node starts only with `--trust-data`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stale: Option<String>,
     /// Keys of the members at the time when this node was let in. It accepts them before it has the cluster's log.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub acquaintances: BTreeMap<u64, Fingerprint>,
@@ -387,6 +405,8 @@ impl DataDir {
             removed_by: None,
             recovered: false,
             restored_ms: None,
+            superseded: BTreeSet::new(),
+            stale: None,
             acquaintances: BTreeMap::new(),
             former_pins: Vec::new(),
         })

@@ -7,6 +7,7 @@
 //! * [`export`]: the authority's certificate, for programs that know no pins.
 //! * [`addresses`]: this node's own address, as the others are given it.
 //! * [`healing`]: joining anew after a loss of data.
+//! * [`fencing`]: the mark of a stale data directory, and the addresses to probe for a fork.
 //! * [`begin`]: the three ways to become a running member, which are to found, to join and to start again.
 
 use wire::replication::entry::Member;
@@ -14,6 +15,7 @@ use wire::replication::entry::Member;
 pub mod addresses;
 pub mod begin;
 pub mod export;
+pub mod fencing;
 pub mod healing;
 pub mod identity;
 mod retention;

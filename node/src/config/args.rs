@@ -158,6 +158,12 @@ pub enum AdminCommand {
         /// Check the backup, and the passphrase if it is given, and restore nothing
         #[arg(long, conflicts_with_all = ["name", "new_authority"])]
         check: bool,
+        /// Practise: restore as a separate cluster, which cannot affect the real servers or their clients
+        #[arg(long, conflicts_with_all = ["check", "new_authority"])]
+        drill: bool,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
         /// Print one JSON object
         #[arg(long)]
         json: bool,
@@ -173,6 +179,9 @@ pub enum AdminCommand {
         /// Accept a data directory that lacks messages which it once had. Only when nothing newer is left
         #[arg(long, conflicts_with = "plan")]
         trust_data: bool,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
         /// Print one JSON object
         #[arg(long)]
         json: bool,
@@ -214,6 +223,9 @@ pub enum MembersCommand {
         /// Name of the server, or its id as `members list` shows it
         #[arg(value_name = "NAME")]
         member: String,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
@@ -243,6 +255,9 @@ pub enum AccountCommand {
         /// User name of the account
         #[arg(value_name = "NAME")]
         account: String,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
@@ -260,6 +275,9 @@ pub enum AuthorityCommand {
         /// End the time of the old one, which is good beside the new one until then
         #[arg(long)]
         finish: bool,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
@@ -428,6 +446,10 @@ pub struct RunArgs {
     #[arg(long)]
     #[serde(skip)]
     pub trust_data: bool,
+    /// Do not ask for confirmation of --trust-data
+    #[arg(long, requires = "trust_data")]
+    #[serde(skip)]
+    pub yes: bool,
     /// Stands for an older release in tests: the newest rule level this server may know.
     #[arg(long, env = "SAMIRA_TEST_RULE_LEVEL", value_name = "LEVEL", hide = true)]
     #[serde(skip)]

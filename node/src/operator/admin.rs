@@ -30,6 +30,7 @@ use crate::limits::{
     ADMIN_TIMEOUT, GONE_AFTER,
 };
 use crate::raft::clocks::is_skewed;
+use crate::raft::forks::Fork;
 use crate::raft::leader::Quorum;
 use crate::rescue::schedule::BackupStatus;
 use crate::service::GuessCounts;
@@ -154,6 +155,9 @@ pub struct Status {
     /// Warnings for an operator about things that still work.
     #[serde(default)]
     pub warnings: Vec<String>,
+    /// Running servers with this cluster's id and a different history. Each also has a warning.
+    #[serde(default)]
+    pub forks: Vec<Fork>,
     /// Id of the leader, hexadecimal. Two members may have one name, but never one id.
     #[serde(default)]
     pub leader_id: Option<String>,

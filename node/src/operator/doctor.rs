@@ -123,6 +123,10 @@ impl Findings {
     /// Checks the ways to a member: UDP by the server's own link, and TCP by a greeting. `is_behind` says that the
     /// member did not apply the test write.
     fn of_member(&mut self, status: &Status, member: &MemberStatus, is_behind: bool) {
+        // A fork has its own warning. The advice below would blame the firewall.
+        if !member.connected && status.forks.iter().any(|fork| fork.id == member.id) {
+            return;
+        }
         let MemberStatus { name, address, .. } = member;
         let port = address.rsplit(':').next().unwrap_or_default();
         let trouble = member.trouble.clone().or_else(|| member.note.clone());

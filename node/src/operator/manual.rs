@@ -11,7 +11,7 @@ use clap_complete::Shell;
 use crate::config::args::Cli;
 
 /// Settings that belong to one start and have no key in the configuration file.
-const OF_ONE_START: [&str; 3] = ["config", "join-code", "trust-data"];
+const OF_ONE_START: [&str; 4] = ["config", "join-code", "trust-data", "yes"];
 
 /// Writes all of it into a directory, for a program of this name.
 ///

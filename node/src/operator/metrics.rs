@@ -70,6 +70,7 @@ fn gauges(registry: &mut Registry, status: &Status, measured: &Measured) {
         "warnings that `node status` shows",
         (status.warnings.len() + usize::from(status.quorum.warning.is_some())) as f64,
     );
+    gauge("samira_forks", "servers that serve a different history of this cluster", status.forks.len() as f64);
     gauge("samira_clients", "client connections", status.clients as f64);
     gauge(
         "samira_buffered_bytes",

@@ -4,6 +4,7 @@
 //! * [`commands`]: commands of several steps, such as those that ask before they delete.
 //! * [`running`]: the answers of a running node, and the greeting after its start.
 //! * [`remote`]: public facts about a server elsewhere.
+//! * [`confirm`]: checks, warnings and the prompt before a command destroys something.
 //! * [`doctor`]: what an operator can put right, with the remedies.
 //! * [`monitoring`], [`metrics`]: pages over HTTP for programs that watch a node.
 //! * [`manual`]: man pages, completions and an example configuration.

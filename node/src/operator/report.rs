@@ -185,7 +185,7 @@ fn warn(text: &mut String, quorum: &QuorumStatus) {
 }
 
 /// A time in milliseconds since 1970 as text, to the second, UTC.
-fn moment(ms: u64) -> String {
+pub(super) fn moment(ms: u64) -> String {
     let shown = Timestamp(ms).to_string();
     let to_the_second = shown.split('.').next().unwrap_or_default();
     format!("{} UTC", to_the_second.replace('T', " "))
@@ -326,6 +326,15 @@ pub fn retention(Unconfirmed { days, before_ms }: Unconfirmed, old: u64, all: u6
 pub fn restored(restored: &Restored) -> String {
     let Restored { backup, same_authority, data_dir, .. } = restored;
     let (cluster, directory) = (&backup.cluster, data_dir.display());
+    if restored.drill {
+        return format!(
+            "The backup of cluster {cluster} from {} is restored for a drill, as a separate cluster with its own id and CA. The \
+             real servers and their clients do not accept it.\n\nStart it on a free port, and log in with the client link that it \
+             prints and a new profile:\n  node --data-dir {directory} --listen 127.0.0.1:5556\nThen stop it and delete the \
+             directory, which holds everybody's messages.",
+            moment(backup.time_ms)
+        );
+    }
     let links = match same_authority {
         true => {
             "Client links from the time of the backup are good, at the addresses of the old servers. If the authority was replaced \
@@ -337,7 +346,9 @@ pub fn restored(restored: &Restored) -> String {
     let maker = backup.name.as_deref().unwrap_or("the server that made the backup");
     let fence = match same_authority {
         true => {
-            format!(" It learns of its removal only if it reaches the restored server at the old address of {maker}.")
+            format!(
+                " It stops only if it has no majority and reaches the restored server at the old address of {maker}."
+            )
         }
         false => String::new(),
     };

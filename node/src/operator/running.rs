@@ -27,6 +27,7 @@ use crate::env::{Clock, Entropy};
 use crate::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX, LINKS_PATIENCE};
 use crate::listen;
 use crate::raft::Consensus;
+use crate::raft::forks::Fork;
 use crate::raft::removal::RemovedMember;
 use crate::raft::rotation::Rotation;
 use crate::rescue::schedule::Schedule;
@@ -75,6 +76,7 @@ impl Administration for RunningNode {
         let troubles = members.iter().filter_map(MemberStatus::warning).collect::<Vec<_>>();
         // The log is read after the state, which is therefore never shown ahead of the log.
         let indexes = self.consensus.indexes().await;
+        let forks = self.consensus.forks.forks();
         Ok(Status {
             name: self.identity.name.clone(),
             role: role.to_owned(),
@@ -113,6 +115,7 @@ impl Administration for RunningNode {
                 .into_iter()
                 .chain(self.clock.trouble())
                 .chain(troubles)
+                .chain(forks.iter().map(Fork::warning))
                 .chain((!is_published).then(|| DISK_HANGS.to_owned()))
                 .chain(self.consensus.space.warnings(leadership))
                 .chain(self.consensus.introductions.older_releases())
@@ -120,6 +123,7 @@ impl Administration for RunningNode {
                 .chain(self.consensus.settings.warnings())
                 .chain(self.schedule.as_ref().and_then(|schedule| schedule.status().warning()))
                 .collect(),
+            forks,
             leader_id: leader.map(|id| format!("{id:016x}")),
             quorum: leadership.quorum().into(),
         })

@@ -24,8 +24,12 @@ pub(super) mod close {
     /// One of the two nodes lacks entries that it has promised to have.
     pub(in crate::quic) const FALLEN: u32 = 4;
     /// Both ends have one key, and this end was restored from a backup. The reason is the time of the restoration:
-    /// milliseconds since 1970, in eight bytes, big-endian.
-    pub(in crate::quic) const RESTORED: u32 = 5;
+    /// milliseconds since 1970, in eight bytes, big-endian. Code 5 meant the same, but earlier releases obey it
+    /// unconditionally and delete their CA key, so it is not sent any more.
+    pub(in crate::quic) const RESTORED: u32 = 6;
+    /// `node recover` or `node restore` at this end has removed the other node. Unlike [`REMOVED`], no majority of the old
+    /// cluster has agreed to that.
+    pub(in crate::quic) const SUPERSEDED: u32 = 7;
 }
 
 impl Unwelcome {

@@ -24,9 +24,12 @@ pub(super) struct Dialler {
     pub(super) clock: Clock,
     pub(super) endpoint: quinn::Endpoint,
     pub(super) client: quinn::ClientConfig,
+    pub(super) fork_client: quinn::ClientConfig,
     pub(super) node: u64,
     pub(super) cluster_id: String,
     pub(super) removed: watch::Sender<Option<String>>,
+    /// Id and address of the recovered or restored node that has last refused this one.
+    pub(super) superseded: watch::Sender<Option<(u64, SocketAddr)>>,
     pub(super) acquaintance: Arc<dyn Acquaintance>,
     pub(super) lives: Arc<Lives>,
     pub(super) arrivals: Arc<Arrivals>,
@@ -96,11 +99,11 @@ impl Dialler {
 
     /// Evaluates the reason for which a server with this node's own key has closed a connection. A server that was
     /// restored later than this one has taken its place.
-    pub(super) fn ended_by_own_key(&self, reason: &ConnectionError) {
+    pub(super) fn ended_by_own_key(&self, at: SocketAddr, reason: &ConnectionError) {
         let ConnectionError::ApplicationClosed(closed) = reason else { return };
         let restored_ms = closed.reason[..].try_into().ok().map(u64::from_be_bytes);
         if closed.error_code == VarInt::from_u32(close::RESTORED) && restored_ms > self.acquaintance.restored_ms() {
-            self.removed.send_replace(Some("the server that was restored from its backup".to_owned()));
+            self.superseded.send_replace(Some((self.node, unmapped(at))));
         }
     }
 
@@ -124,7 +127,7 @@ impl Dialler {
     /// Evaluates the reason for which a connection to the member `id` has ended.
     ///
     /// The member may have closed it because this node was removed, or because another process of this node answers it.
-    pub(super) fn ended(&self, id: u64, reason: &ConnectionError) {
+    pub(super) fn ended(&self, id: u64, at: SocketAddr, reason: &ConnectionError) {
         let ConnectionError::ApplicationClosed(closed) = reason else { return };
         if closed.error_code == VarInt::from_u32(close::CLONE) {
             let first = std::str::from_utf8(&closed.reason).ok().and_then(|address| address.parse().ok());
@@ -134,6 +137,8 @@ impl Dialler {
         } else if closed.error_code == VarInt::from_u32(close::REMOVED) {
             let by = std::str::from_utf8(&closed.reason).ok().filter(|by| valid_name(by)).unwrap_or("another server");
             self.removed.send_replace(Some(by.to_owned()));
+        } else if closed.error_code == VarInt::from_u32(close::SUPERSEDED) {
+            self.superseded.send_replace(Some((id, unmapped(at))));
         }
     }
 }

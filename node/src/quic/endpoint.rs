@@ -20,6 +20,7 @@ use wire::replication::{decode, encode};
 use super::connection::{STARTING, certificate_of, close, transport};
 use super::dial;
 use super::dialler::Dialler;
+use super::fork_probe::{self, ForkProbe, Received};
 use super::frame::{encode_frame, read_frame, read_message, write_frame};
 use super::handshakes::{HandshakeSeat, unless_displaced};
 use super::lives::{Acquaintance, Unwelcome};
@@ -35,7 +36,7 @@ use crate::trust::certificate;
 use crate::trust::chains::{Chains, Credentials, TlsError};
 use crate::trust::fingerprint::Fingerprint;
 use crate::trust::setup;
-use crate::trust::setup::{ALPN_JOIN, ALPN_JOIN_KEYED, ALPN_PEER};
+use crate::trust::setup::{ALPN_FORK, ALPN_JOIN, ALPN_JOIN_KEYED, ALPN_PEER};
 
 /// Decision about a node that has proven the key of its certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,6 +47,8 @@ pub enum Admission {
     NotYet,
     /// The node was removed from the cluster. The name is that of the server on which an operator asked for it.
     Removed(String),
+    /// `node recover` or `node restore` on this node has removed it.
+    Superseded,
     /// The key is not that of a member.
     Stranger,
 }
@@ -73,6 +76,9 @@ pub trait Handler: Send + Sync + 'static {
 
     /// Answers a datagram of an admitted node. A datagram that needs no answer gets `None`.
     fn datagram(&self, from: u64, datagram: Datagram) -> impl Future<Output = Option<Datagram>> + Send;
+
+    /// Answers a probe for a fork; `None` while this node has no leader.
+    fn fork_probe(&self, received: Received) -> Option<ForkProbe>;
 
     /// Answers a newcomer that asks to be let in.
     fn join(&self, from: SocketAddr, request: JoinRequest) -> impl Future<Output = JoinReply> + Send;
@@ -200,14 +206,29 @@ impl Peers {
         Ok(Some(id))
     }
 
-    /// Returns once another member reports that this node was removed. The text is the name of the server on which an
-    /// operator asked for it.
-    pub async fn removed(&self) -> String {
-        let mut removed = self.dialler.removed.subscribe();
-        match removed.wait_for(Option::is_some).await.map(|by| by.clone()) {
-            Ok(Some(by)) => by,
-            _ => std::future::pending().await,
-        }
+    /// Changes each time a member refuses this node as removed. The text is the name of the server on which an operator
+    /// asked for the removal.
+    pub fn removals(&self) -> watch::Receiver<Option<String>> {
+        self.dialler.removed.subscribe()
+    }
+
+    /// Changes each time a recovered or restored node refuses this one, to the id and the address of that node.
+    pub fn supersessions(&self) -> watch::Receiver<Option<(u64, SocketAddr)>> {
+        self.dialler.superseded.subscribe()
+    }
+
+    /// Probes `address` (`HOST:PORT`) for a fork, for at most [`DIAL_TIMEOUT`].
+    ///
+    /// # Errors
+    /// No server of this cluster that has a leader answers there.
+    pub async fn probe_for_fork(&self, address: &str, probe: ForkProbe) -> io::Result<Received> {
+        let dialler = self.dialler.clone();
+        let attempt = move |remote| {
+            let (dialler, probe) = (dialler.clone(), probe.clone());
+            async move { fork_probe::ask(&dialler, remote, &probe).await }
+        };
+        let (received, _) = tokio::time::timeout(DIAL_TIMEOUT, dial::first(&[address.to_owned()], attempt)).await??;
+        Ok(received)
     }
 
     /// Connects to a server that is no member yet.
@@ -277,15 +298,19 @@ pub fn start<H: Handler>(
     server.transport_config(Arc::new(strangers)).max_incoming(HANDSHAKES_MAX);
     let mut client = quinn::ClientConfig::new(Arc::new(setup::peer_client(credentials)?));
     client.transport_config(Arc::new(transport()));
+    let mut fork_client = quinn::ClientConfig::new(Arc::new(setup::fork_client(credentials)?));
+    fork_client.transport_config(Arc::new(transport()));
     socket.set_nonblocking(true)?;
     let changed = Arc::new(watch::Sender::new(()));
     let dialler = Dialler {
         clock,
         endpoint: endpoint(socket, credentials.key.secret_der(), Some(server))?,
         client,
+        fork_client,
         node,
         cluster_id: credentials.cluster_id.clone(),
         removed: watch::Sender::new(None),
+        superseded: watch::Sender::new(None),
         acquaintance,
         lives: Arc::default(),
         arrivals: Arc::new(Arrivals::new(changed.clone())),
@@ -352,6 +377,10 @@ async fn serve<H: Handler>(
         // complete request.
         let visit = serve_newcomer(&connection, protocol == ALPN_JOIN_KEYED, newcomers, &*handler);
         return tokio::time::timeout(JOIN_TIMEOUT, visit).await?;
+    }
+    if protocol == ALPN_FORK {
+        let answer = fork_probe::answer(us, &connection, |received| handler.fork_probe(received));
+        return tokio::time::timeout(DIAL_TIMEOUT, answer).await?;
     }
     debug_assert_eq!(protocol, ALPN_PEER, "TLS lets no other protocol through");
     let proven = certificate_of(&connection).and_then(|it| Some((Fingerprint::of_certificate(&it)?, it)));
@@ -423,6 +452,7 @@ async fn serve<H: Handler>(
 fn turn_away(connection: &Connection, admission: &Admission) {
     match admission {
         Admission::Removed(by) => connection.close(VarInt::from_u32(close::REMOVED), by.as_bytes()),
+        Admission::Superseded => connection.close(VarInt::from_u32(close::SUPERSEDED), b"superseded by a recovery"),
         Admission::NotYet => connection.close(VarInt::from_u32(close::REFUSED), STARTING),
         _ => connection.close(VarInt::from_u32(close::REFUSED), b"not a member of this cluster"),
     }

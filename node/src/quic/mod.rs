@@ -13,15 +13,17 @@
 //! * [`mod@line`], [`congestion`]: measurements of the line to a peer, and the bound on the bytes under way.
 //! * [`lives`]: the process at the other end of each link, and the check for clones.
 //! * [`join_client`], [`probe`]: a newcomer asks to be let in, and the leader dials it before its code is used up.
+//! * [`fork_probe`]: finds servers of this cluster that serve a different history.
 //! * [`frame`]: a `u32` length and that many bytes.
 //!
-//! The content of requests is not known here, with the exception of hello, join and heartbeat.
+//! The content of requests is not known here, with the exception of hello, join, heartbeat and the fork probe.
 
 mod congestion;
 mod connection;
 pub mod dial;
 mod dialler;
 pub mod endpoint;
+pub mod fork_probe;
 pub mod frame;
 mod handshakes;
 pub mod join_client;

@@ -370,7 +370,7 @@ async fn keep_connected(
                     () = close_when_silent(&connection, 6 * connection.rtt()) => ConnectionError::TimedOut,
                 };
                 drop(introduced);
-                dialler.ended(id, &reason);
+                dialler.ended(id, address, &reason);
                 *lost.lock().expect("nobody panics while holding this lock") = dialler.clock.now();
                 connected.send_replace(None);
                 dialler.changed.send_replace(());
@@ -476,7 +476,7 @@ async fn greeted(dialler: &Dialler, id: u64, connection: &Connection) -> io::Res
         // Such a hello is never answered. Only the reason for the refusal is of interest.
         let _ = greet(dialler, dialler.node, connection, Recognition::Stranger).await;
         if let Some(reason) = connection.close_reason() {
-            dialler.ended_by_own_key(&reason);
+            dialler.ended_by_own_key(connection.remote_address(), &reason);
         }
         return Err(io::Error::other("this server itself answers there"));
     }
@@ -490,7 +490,7 @@ async fn greeted(dialler: &Dialler, id: u64, connection: &Connection) -> io::Res
         return greeted;
     }
     if let (Err(_), Some(reason)) = (&greeted, connection.close_reason()) {
-        dialler.ended(id, &reason);
+        dialler.ended(id, connection.remote_address(), &reason);
         if is_starting(&reason) {
             return Err(io::Error::other(NEWCOMER));
         }

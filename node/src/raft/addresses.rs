@@ -222,11 +222,11 @@ pub(super) async fn visit(leadership: Leadership, given: Vec<String>) {
 }
 
 /// Dials the address under which this node was `listed` at its start. A server that was restored from this node's backup
-/// answers there, and this node then ends as a removed one.
+/// answers there, and refuses this node as superseded; see [`super::forks`].
 ///
 /// A node that has moved asks at once, because it may be a majority by itself. Every node asks until it reaches a majority.
 pub(super) async fn visit_own(leadership: Leadership, listed: String, present: String) {
-    // The outcome that matters arrives as a removal.
+    // The outcome that matters arrives as a refusal.
     let visit = || async { drop(leadership.peers().visit(&listed).await) };
     if listed != present {
         visit().await;

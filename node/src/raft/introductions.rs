@@ -140,6 +140,16 @@ impl Introductions {
         &self.0.keys
     }
 
+    /// Whether `life` is this process, or the process of `node` that has last introduced itself over a link.
+    pub fn knows_process(&self, node: u64, life: Life) -> bool {
+        life == self.0.life || self.0.promises.known(node).is_some_and(|known| known.life == life)
+    }
+
+    /// Identity of this process.
+    pub fn life(&self) -> Life {
+        self.0.life
+    }
+
     /// Decision that this node must end.
     pub fn verdict(&self) -> &Verdict {
         &self.0.verdict
@@ -350,7 +360,7 @@ impl Introductions {
         } else {
             format!("its log ends at {}, and {other} holds its acknowledgement of {}", place(&end), place(&promised))
         };
-        self.0.verdict.pass(format!(
+        self.0.verdict.pass_as_stale(format!(
             "this data directory is older than what this server has promised: {found}. Was it restored from a copy? \
              Messages may be missing that people were told are stored. Nothing was changed. Put the newest data directory of \
              {} back; if this is the newest there is, {LOST}",
@@ -373,6 +383,10 @@ impl Acquaintance for Introductions {
     }
 
     fn recognise(&self, node: u64, certificate: &CertificateDer<'_>) -> Recognition {
+        // A removed node may run in a fork. Its view of this node's membership and promises must not count.
+        if node != self.0.node && self.0.keys.is_removed(node) {
+            return Recognition::Impostor;
+        }
         let is_member = self.lock().members.iter().any(|(member, _)| member.id == node);
         self.0.keys.recognise(node, certificate, is_member)
     }
@@ -486,7 +500,7 @@ impl Acquaintance for Introductions {
 
     fn is_clone(&self, reporter: u64, first: SocketAddr) {
         let (name, other) = (&self.0.name, self.name_of(reporter));
-        self.0.verdict.pass(format!(
+        self.0.verdict.pass_as_stale(format!(
             "another server uses this identity now: {other} is connected to {name} at {first}. Was this data directory \
              copied? Two servers must never run from one directory and its copy. Let that one run; for a further server \
              start with an empty data directory and a line that `node join-code` prints"

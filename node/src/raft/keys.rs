@@ -64,6 +64,11 @@ impl Keys {
         pin_in_force(&self.roster.borrow().authorities)
     }
 
+    /// Whether the removal of `node` is complete in the applied state.
+    pub fn is_removed(&self, node: u64) -> bool {
+        self.roster.borrow().outcast(node).is_some()
+    }
+
     /// Newest rule level of any entry that is applied here.
     pub fn applied_rules(&self) -> u16 {
         self.roster.borrow().rule_level

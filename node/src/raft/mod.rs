@@ -17,6 +17,7 @@
 //! * [`candidacy`], [`succession`]: elections, and fast detection of a dead leader.
 //! * [`membership`], [`admission`], [`removal`]: changes of the members.
 //! * [`introductions`], [`comparison`]: detection of nodes that have lost entries, or have another state.
+//! * [`forks`]: detection of a second cluster with this one's identity, after a recovery or a restore.
 //! * [`keys`], [`rotation`]: the nodes' keys, and replacement of the authority.
 //! * [`server`], [`incoming`]: answers to other nodes.
 //! * [`addresses`], [`clocks`], [`settings`], [`space`], [`whisper`]: reports between nodes that are not logged.
@@ -31,6 +32,7 @@ mod comparison;
 mod contact;
 pub mod content;
 pub mod flushes;
+pub mod forks;
 mod incoming;
 pub mod introductions;
 mod key_notes;
@@ -77,6 +79,7 @@ use self::clocks::Clocks;
 use self::collect::Collector;
 use self::comparison::ReceivedHashes;
 use self::contact::LeaderContact;
+use self::forks::ForkDetector;
 use self::introductions::Introductions;
 use self::keys::Keys;
 use self::leader::Leadership;
@@ -203,6 +206,8 @@ pub struct Consensus {
     pub whispers: Whispers,
     /// Promises that this node and the other members remember of each other.
     pub introductions: Introductions,
+    /// Detector of servers that serve a different history of this cluster.
+    pub forks: ForkDetector,
     /// Free space on the voters' disks.
     pub space: Space,
     /// Writer of the state, which readers ask to publish.
@@ -298,6 +303,7 @@ impl Consensus {
         let log = RaftLog::open(store.clone(), identity.node)?;
         storage::check_positions(&state_path, state.applied(), log.purged_index())?;
         log.set_committed(state.applied());
+        log.verdict().persist_in(&data);
         let (roster_changed, roster) = watch::channel(Roster::default());
         state.observe_roster(move |roster| drop(roster_changed.send_replace(roster.clone())));
         let introductions = Introductions::new(
@@ -414,6 +420,9 @@ impl Consensus {
         tokio::spawn(addresses::remember(leadership.clone(), data.clone()));
         tokio::spawn(addresses::remember_reached(leadership.clone(), data.clone()));
         tokio::spawn(addresses::visit(leadership.clone(), given));
+        let forks = ForkDetector::new(leadership.clone(), roster.clone(), data.clone());
+        alarm.guard("probing for forks", forks.clone().keep_probing());
+        alarm.guard("recording forks", forks.clone().record_refusals());
         let remover = Remover {
             leadership: leadership.clone(),
             proposer: proposer.clone(),
@@ -431,6 +440,7 @@ impl Consensus {
             collector,
             admission,
             remover: remover.clone(),
+            forks: forks.clone(),
             candidate,
             snapshots: incoming::SnapshotGate::new(files),
             whispered,
@@ -452,6 +462,7 @@ impl Consensus {
             settings,
             whispers,
             introductions,
+            forks,
             space,
             apply,
             raft,

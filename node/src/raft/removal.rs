@@ -178,7 +178,24 @@ impl Remover {
     pub(super) async fn removed(&self) -> String {
         tokio::select! {
             by = self.shut_out(self.leadership.node()) => by,
-            by = self.leadership.peers().removed() => by,
+            by = self.refused_without_majority() => by,
+        }
+    }
+
+    /// Returns once a member refuses this node as removed while it reaches no majority.
+    ///
+    /// After a real removal every member closes its link, and repeats the refusal at each redial. A single member that
+    /// contradicts a live majority is not obeyed: an earlier release refuses in this way after `node recover`.
+    async fn refused_without_majority(&self) -> String {
+        let mut refusals = self.leadership.peers().removals();
+        loop {
+            let by = refusals.borrow_and_update().clone();
+            if let Some(by) = by.filter(|_| !self.leadership.reaches_majority()) {
+                return by;
+            }
+            if refusals.changed().await.is_err() {
+                return std::future::pending().await;
+            }
         }
     }
 

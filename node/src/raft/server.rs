@@ -16,6 +16,7 @@ use super::clocks::Clocks;
 use super::collect::{Collector, NotCollected};
 use super::comparison::ReceivedHashes;
 use super::flushes::Flushes;
+use super::forks::ForkDetector;
 use super::incoming::{self, SnapshotGate};
 use super::leader::Leadership;
 use super::membership::{self, MemberAdmission};
@@ -27,6 +28,7 @@ use super::{key_notes, propose, read, succession, whisper};
 use crate::host::is_host_port;
 use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, RETRY_PAUSE, STRANGERS_LOG_PAUSE};
 use crate::quic::endpoint::{Admission, Content, Handler};
+use crate::quic::fork_probe::{ForkProbe, Received};
 use crate::quic::lives::{Acquaintance as _, Recognition};
 use crate::storage::roster::Roster;
 use crate::trust::ca;
@@ -44,6 +46,7 @@ pub(super) struct AnswerParts {
     pub(super) collector: Collector,
     pub(super) admission: MemberAdmission,
     pub(super) remover: Remover,
+    pub(super) forks: ForkDetector,
     pub(super) candidate: Candidate,
     pub(super) snapshots: SnapshotGate,
     pub(super) whispered: mpsc::Sender<whisper::Received>,
@@ -75,7 +78,8 @@ impl Handler for PeerServer {
     ) -> Admission {
         let Some(parts) = self.parts.get() else { return Admission::NotYet };
         if let Some(removed) = parts.remover.roster.borrow().outcast(node) {
-            return Admission::Removed(removed.by.clone());
+            let is_superseded = parts.admission.identity.superseded.contains(&node);
+            return if is_superseded { Admission::Superseded } else { Admission::Removed(removed.by.clone()) };
         }
         let (introductions, cluster_id) = (parts.leadership.introductions(), &parts.admission.identity.cluster_id);
         let admitted = match (introductions.recognise(node, &certificate), Fingerprint::of_certificate(&certificate)) {
@@ -83,10 +87,10 @@ impl Handler for PeerServer {
             (Recognition::Stranger, Some(key)) => {
                 let endorsements = endorsements.await.all;
                 let endorsers = introductions.keys().endorsers(node, &key, &endorsements, cluster_id);
-                let (own, name) = (parts.admission.identity.node, &parts.admission.identity.name);
+                let own = parts.admission.identity.node;
                 if endorsers.iter().eq([&own]) && !parts.admission.has_endorsed(node) {
                     // The node joined in a history that is lost here, so no entry has removed it.
-                    return Admission::Removed(name.clone());
+                    return Admission::Superseded;
                 }
                 !endorsers.is_empty()
             }
@@ -157,6 +161,10 @@ impl Handler for PeerServer {
             }
             Datagram::Heartbeat { .. } | Datagram::Acknowledged { .. } => None,
         }
+    }
+
+    fn fork_probe(&self, received: Received) -> Option<ForkProbe> {
+        self.parts.get()?.forks.answer(received)
     }
 
     async fn join(&self, from: SocketAddr, mut request: JoinRequest) -> JoinReply {

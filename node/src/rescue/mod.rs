@@ -14,7 +14,7 @@ use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use wire::replication::entry::Member;
+use wire::replication::entry::{Member, Membership};
 
 use crate::causes::causes;
 use crate::cluster::identity::IdentityError;
@@ -28,6 +28,23 @@ pub mod restore;
 pub mod schedule;
 pub mod sealed;
 mod successor;
+
+/// Facts for the decision whether one server may replace its whole cluster.
+#[derive(Debug, Clone)]
+pub struct Takeover {
+    /// Name of the cluster.
+    pub cluster: String,
+    /// Id of the cluster.
+    pub cluster_id: String,
+    /// Members of the old cluster, as last known.
+    pub membership: Membership,
+    /// Id of the member that is recovered; `None` for a restore.
+    pub survivor: Option<u64>,
+    /// Index of the last entry that is kept.
+    pub index: u64,
+    /// Time after which messages may be missing, in milliseconds since 1970; `None` if there are no messages.
+    pub complete_until_ms: Option<u64>,
+}
 
 /// Reasons why a backup, a restoration or a recovery was not made.
 #[derive(Debug, thiserror::Error)]
@@ -123,6 +140,9 @@ pub enum RescueError {
     /// The passphrase is missing or wrong.
     #[error("{0}")]
     Passphrase(&'static str),
+    /// The takeover was refused or not confirmed, for this reason.
+    #[error("{0}")]
+    Declined(String),
     /// The rules refused an entry that makes this server the only member.
     #[error("the state refuses to begin anew ({0}); that is a defect in this program")]
     Refused(String),

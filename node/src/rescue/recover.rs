@@ -1,7 +1,7 @@
 //! A server that goes on alone after a majority was lost for good.
 //!
-//! It keeps its id, and its authority if it has the key, so client links stay good. Former members that still run, or start again, are told
-//! by it that they were removed.
+//! It keeps its id, and its authority if it has the key, so client links stay good. It refuses the former members, and probes
+//! them for a fork; see [`crate::raft::forks`].
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -9,15 +9,16 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use wire::replication::decode;
-use wire::replication::entry::{LogId, Member};
+use wire::replication::entry::{LogId, Member, Membership};
 
 use super::successor::{self, Successor};
-use super::{RescueError, give_to_owner, names};
+use super::{RescueError, Takeover, give_to_owner, names};
 use crate::cluster::identity::{DataDir, Identity, IdentityError, Names};
 use crate::env::{Clock, Entropy};
 use crate::limits::APPLY_BYTES_MAX;
 use crate::storage;
 use crate::storage::disk_trouble::Alarm;
+use crate::storage::entry::LogPayload;
 use crate::storage::log::{LogStore, Value};
 use crate::storage::snapshot::finish_received;
 use crate::storage::state::StateDb;
@@ -99,6 +100,23 @@ impl Survivor {
         let last = self.log.last().map_err(RescueError::file(self.data.file("log.db")))?;
         Ok(last.map(|entry| entry.log_id).max(self.state.applied()))
     }
+
+    /// Newest membership, which may be in an entry that is not applied yet.
+    fn membership(&self) -> Result<Membership, RescueError> {
+        let mut membership = self.state.membership().1;
+        let mut next = self.state.applied().map_or(0, |applied| applied.index + 1);
+        loop {
+            let read = self.log.read(next..u64::MAX, APPLY_BYTES_MAX);
+            let (entries, _) = read.map_err(RescueError::file(self.data.file("log.db")))?;
+            let Some(last) = entries.last() else { return Ok(membership) };
+            next = last.log_id.index + 1;
+            for entry in entries {
+                if let LogPayload::Membership(newer) = entry.payload {
+                    membership = newer;
+                }
+            }
+        }
+    }
 }
 
 /// Describes what the stopped server in a directory holds. Its files are opened as at a start.
@@ -127,12 +145,32 @@ pub fn plan(directory: &Path) -> Result<Held, RescueError> {
 /// Makes the stopped server in a directory the only member of its cluster.
 ///
 /// The whole log is applied, also entries that no majority may have had: a lost server may have answered a client after
-/// one of them.
+/// one of them. Nothing is changed unless `approve` agrees.
 ///
 /// # Errors
-/// [`RescueError`] if there is no server, if it runs, or if its data is damaged.
-pub fn recover(directory: &Path, trust_data: bool) -> Result<Recovered, RescueError> {
-    let Survivor { data, identity, log, mut state } = Survivor::open(directory, trust_data)?;
+/// [`RescueError`] if there is no server, if it runs, if its data is damaged or stale, or with the error of `approve`.
+pub fn recover(
+    directory: &Path,
+    trust_data: bool,
+    approve: impl FnOnce(&Takeover) -> Result<(), String>,
+) -> Result<Recovered, RescueError> {
+    let survivor = Survivor::open(directory, trust_data)?;
+    if !trust_data {
+        survivor.data.refuse_stale(&survivor.identity)?;
+    }
+    let takeover = Takeover {
+        cluster: survivor.identity.cluster_name.clone(),
+        cluster_id: survivor.identity.cluster_id.clone(),
+        membership: survivor.membership()?,
+        survivor: Some(survivor.identity.node),
+        index: survivor.end()?.map_or(0, |end| end.index),
+        complete_until_ms: survivor.state.newest_message_ms()?,
+    };
+    approve(&takeover).map_err(RescueError::Declined)?;
+    let Survivor { data, mut identity, log, mut state } = survivor;
+    // Stored first: after a crash in between, the former members would be refused as if a majority had removed them.
+    identity.superseded.extend(successor::remember_former(&data, &takeover.membership.nodes, identity.node)?);
+    data.keep(&identity)?;
     data.finish_succession()?;
     loop {
         let next = state.applied().map_or(0, |applied| applied.index + 1);
@@ -167,7 +205,7 @@ pub fn recover(directory: &Path, trust_data: bool) -> Result<Recovered, RescueEr
         data.certify(names, &identity.cluster_id, new, Some((identity.node, data.key_pair("node.key")?)))?;
     }
     let (acquaintances, removed_by) = (BTreeMap::new(), None);
-    data.keep(&Identity { acquaintances, removed_by, former_pins, recovered: true, ..identity.clone() })?;
+    data.keep(&Identity { acquaintances, removed_by, former_pins, recovered: true, stale: None, ..identity.clone() })?;
     give_to_owner(data.path())?;
     Ok(Recovered {
         name: identity.name,

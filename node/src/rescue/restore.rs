@@ -1,8 +1,10 @@
 //! A new server with the state of a backup. It is the only member of its cluster, which others can join.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use data_encoding::HEXLOWER;
 use rcgen::KeyPair;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -11,15 +13,18 @@ use wire::replication::entry::Member;
 
 use super::backup::{self, Manifest};
 use super::successor::{self, Successor};
-use super::{RescueError, give_to_owner};
+use super::{RescueError, Takeover, give_to_owner};
 use crate::cluster::addresses::own_address;
-use crate::cluster::identity::{DataDir, Identity, Names};
+use crate::cluster::identity::{DataDir, Identity, IdentityError, LOCK, Names};
 use crate::config::resolved::{PORT_DEFAULT, default_name};
 use crate::env::{Clock, Entropy};
 use crate::storage::disk_trouble::Alarm;
 use crate::storage::log::LogStore;
-use crate::storage::state::StateDb;
+use crate::storage::state::{StateDb, progress_of};
 use crate::trust::ca::Authority;
+
+/// Name of the state until the restore is confirmed. An operator who presses Ctrl-C at the prompt leaves it behind.
+const STAGED: &str = "restoring.db";
 
 /// Result of a restoration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,6 +34,9 @@ pub struct Restored {
     pub backup: Manifest,
     /// Whether the cluster has its old authority again, so that client links stay good.
     pub same_authority: bool,
+    /// Whether the result is a separate cluster, for a drill.
+    #[serde(default)]
+    pub drill: bool,
     /// Pin of the authority in force now.
     pub new_pin: String,
     /// Data directory of the new server.
@@ -42,24 +50,32 @@ pub enum Rights<'p> {
     Old(Option<&'p str>),
     /// A new one, even if the backup has one.
     New,
+    /// A new one and a new cluster id, so that the result cannot affect the real cluster or its clients. A passphrase is
+    /// only checked.
+    Drill(Option<&'p str>),
 }
 
 /// Makes a server in an empty directory, with the state of a backup. Without a `name` it gets that of the server that made
-/// the backup.
+/// the backup. Except for a drill, `approve` has to agree.
 ///
 /// # Errors
-/// [`RescueError`] if the backup cannot be used, the passphrase is wrong, or the directory is not empty. The directory is
-/// empty again then.
+/// [`RescueError`] if the backup cannot be used, the passphrase is wrong, the directory is not empty, or with the error of
+/// `approve`. The directory is empty again then.
 pub fn restore(
     file: &Path,
     directory: &Path,
     name: Option<String>,
     rights: Rights<'_>,
+    approve: impl FnOnce(&Takeover) -> Result<(), String>,
 ) -> Result<Restored, RescueError> {
     let manifest = backup::manifest(file)?;
     let name = name.or_else(|| manifest.name.clone()).unwrap_or_else(|| default_name(PORT_DEFAULT));
     let old = match (&manifest.keys, rights) {
         (_, Rights::New) | (None, Rights::Old(None)) => None,
+        (_, Rights::Drill(passphrase)) => {
+            passphrase.map(|passphrase| unseal(file, &manifest, passphrase)).transpose()?;
+            None
+        }
         (None, Rights::Old(Some(_))) => {
             return Err(RescueError::Passphrase(
                 "this backup does not hold the cluster's authority: leave out --passphrase-file. The cluster then gets a new \
@@ -74,27 +90,45 @@ pub fn restore(
         }
         (Some(_), Rights::Old(Some(passphrase))) => Some(unseal(file, &manifest, passphrase)?),
     };
-    // The root of a fresh file system has this directory.
-    let is_used = |entry: io::Result<fs::DirEntry>| entry.is_ok_and(|entry| entry.file_name() != "lost+found");
+    // The root of a fresh file system has `lost+found`, and an interrupted restore leaves the other two.
+    let is_used = |entry: io::Result<fs::DirEntry>| {
+        entry.is_ok_and(|entry| ["lost+found", LOCK, STAGED].iter().all(|harmless| entry.file_name() != *harmless))
+    };
     if fs::read_dir(directory).is_ok_and(|mut files| files.any(is_used)) {
         return Err(RescueError::NotEmpty { path: directory.to_owned() });
     }
     let data = DataDir::open(directory, Entropy::system())?;
     let mut undo = Undo(Some(data.path()));
+    let (staged, state_path, log_path) = (data.file(STAGED), data.file("state.db"), data.file("log.db"));
+    backup::extract(file, &manifest, &staged)?;
+    let takeover = Takeover {
+        cluster: manifest.cluster.clone(),
+        cluster_id: manifest.cluster_id.clone(),
+        membership: progress_of(&staged)?.membership().clone(),
+        survivor: None,
+        index: manifest.index,
+        complete_until_ms: Some(manifest.time_ms),
+    };
+    let drill = matches!(rights, Rights::Drill(_));
+    let cluster_id = if drill {
+        HEXLOWER.encode(&Entropy::system().bytes::<8>().map_err(IdentityError::from)?)
+    } else {
+        approve(&takeover).map_err(RescueError::Declined)?;
+        manifest.cluster_id.clone()
+    };
     // Without `node.json` beside it nothing starts with this state.
-    let (state_path, log_path) = (data.file("state.db"), data.file("log.db"));
-    backup::extract(file, &manifest, &state_path)?;
+    fs::rename(&staged, &state_path).map_err(RescueError::file(&state_path))?;
     let same_authority = old.is_some();
     let (authority, known) = match old {
         Some((authority, key, next)) => {
             next.map(|next| data.keep_next_authority(&next)).transpose()?;
             (authority, Some((manifest.node, key)))
         }
-        None => (Authority::found(&manifest.cluster_id)?, None),
+        None => (Authority::found(&cluster_id)?, None),
     };
     let address = own_address(([0; 8], PORT_DEFAULT).into());
     let names = Names { node: &name, cluster: &manifest.cluster, address, advertise: None };
-    let identity = data.certify(names, &manifest.cluster_id, &authority, known)?;
+    let identity = data.certify(names, &cluster_id, &authority, known)?;
     let log = LogStore::open_as(&log_path, Alarm::default(), false, Clock::system(), Entropy::system())?;
     let mut state = StateDb::open(&state_path)?;
     let successor = Successor {
@@ -104,15 +138,20 @@ pub fn restore(
     };
     successor::begin(&mut state, &log, &successor)?;
     data.void_endorsements()?;
-    let mut former_pins = manifest.former_pins.clone();
-    former_pins.extend((!same_authority).then(|| manifest.pin.clone()));
+    let (mut former_pins, mut superseded) = (Vec::new(), BTreeSet::new());
+    if !drill {
+        former_pins.clone_from(&manifest.former_pins);
+        former_pins.extend((!same_authority).then(|| manifest.pin.clone()));
+        superseded = successor::remember_former(&data, &takeover.membership.nodes, identity.node)?;
+    }
     // The clock of a new machine may be wrong, and a restoration is later than its backup in any case.
     let restored_ms = Some(Clock::system().unix_ms().max(manifest.time_ms.saturating_add(1)));
-    data.keep(&Identity { founder: false, begun: true, restored_ms, former_pins, ..identity })?;
+    data.keep(&Identity { founder: false, begun: true, restored_ms, former_pins, superseded, ..identity })?;
     undo.0 = None;
     give_to_owner(data.path())?;
     Ok(Restored {
         same_authority,
+        drill,
         new_pin: data.pin()?.to_string(),
         data_dir: data.path().to_owned(),
         backup: manifest,

@@ -2,7 +2,10 @@
 //!
 //! They follow the last entry in the state, in a new term, and go through the same rules as all others. The first names
 //! the only member. The second removes the former members for good, so that none of them can take part again. It also
-//! skips numbers, because devices may know messages that are lost here.
+//! skips numbers, because devices may know messages that are lost here. The size of the gap is random, so two recoveries
+//! from the same files have different state hashes from the second entry on.
+
+use std::collections::BTreeSet;
 
 use rustls::pki_types::CertificateDer;
 use wire::replication::command::{AuthorityStage, Batch, Command, Outcome, Run, Writer};
@@ -12,6 +15,7 @@ use wire::replication::{decode, encode};
 
 use super::RescueError;
 use crate::chat::apply::rule_level;
+use crate::cluster::identity::DataDir;
 use crate::env::{Clock, Entropy};
 use crate::storage::log::{LogStore, Value};
 use crate::storage::state::StateDb;
@@ -23,6 +27,20 @@ pub(super) struct Successor<'a> {
     pub(super) key: Fingerprint,
     /// Certificate of an authority that replaces all others; `None` if the present one stays.
     pub(super) authority: Option<&'a CertificateDer<'a>>,
+}
+
+/// Stores the addresses of the old cluster's members, which are probed for a fork from now on. Returns the ids of all but
+/// `successor`, for [`Identity::superseded`](crate::cluster::identity::Identity::superseded).
+///
+/// # Errors
+/// [`RescueError`] if the file cannot be written.
+pub(super) fn remember_former(
+    data: &DataDir,
+    members: &[Member],
+    successor: u64,
+) -> Result<BTreeSet<u64>, RescueError> {
+    data.add_former_members(&members.iter().map(|member| member.address.clone()).collect::<Vec<_>>())?;
+    Ok(members.iter().map(|member| member.id).filter(|&id| id != successor).collect())
 }
 
 /// Makes a server the only member. Returns the members that were removed.

@@ -19,6 +19,8 @@ pub const ALPN_JOIN: &[u8] = b"samira-join/1";
 pub const ALPN_JOIN_KEYED: &[u8] = b"samira-join/2";
 /// ALPN of the leader's way back to a newcomer; see [`crate::quic::probe`].
 pub const ALPN_PROBE: &[u8] = b"samira-probe/1";
+/// ALPN of the probe for a fork; see [`crate::quic::fork_probe`].
+pub const ALPN_FORK: &[u8] = b"samira-fork/1";
 /// ALPN of clients that speak the v2 dialect, over TCP.
 pub const ALPN_CLIENT: &[u8] = b"samira/2";
 
@@ -47,7 +49,7 @@ pub fn server(chains: Arc<Chains>) -> Result<QuicServerConfig, TlsError> {
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_client_cert_verifier(Arc::new(Expected::Anybody))
         .with_cert_resolver(chains);
-    config.alpn_protocols = vec![ALPN_PEER.to_vec(), ALPN_JOIN_KEYED.to_vec(), ALPN_JOIN.to_vec()];
+    config.alpn_protocols = vec![ALPN_PEER.to_vec(), ALPN_JOIN_KEYED.to_vec(), ALPN_JOIN.to_vec(), ALPN_FORK.to_vec()];
     Ok(config.try_into()?)
 }
 
@@ -88,6 +90,18 @@ pub fn grpc_server(chains: Arc<Chains>) -> Result<Arc<rustls::ServerConfig>, Tls
 /// # Errors
 /// The credentials do not work.
 pub fn peer_client(credentials: &Credentials) -> Result<QuicClientConfig, TlsError> {
+    node_client(credentials, ALPN_PEER)
+}
+
+/// Settings to probe an address for a fork. The other side is judged after the handshake.
+///
+/// # Errors
+/// The credentials do not work.
+pub fn fork_client(credentials: &Credentials) -> Result<QuicClientConfig, TlsError> {
+    node_client(credentials, ALPN_FORK)
+}
+
+fn node_client(credentials: &Credentials, protocol: &[u8]) -> Result<QuicClientConfig, TlsError> {
     let mut config = rustls::ClientConfig::builder_with_details(provider(), Arc::new(NoClock))
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .dangerous()
@@ -96,7 +110,7 @@ pub fn peer_client(credentials: &Credentials) -> Result<QuicClientConfig, TlsErr
             vec![credentials.certificate.clone(), credentials.ca.clone()],
             credentials.key.clone_key(),
         )?;
-    config.alpn_protocols = vec![ALPN_PEER.to_vec()];
+    config.alpn_protocols = vec![protocol.to_vec()];
     Ok(config.try_into()?)
 }
 

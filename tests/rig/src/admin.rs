@@ -32,6 +32,9 @@ pub struct Status {
     pub clients: u64,
     /// Link with which clients find and trust the cluster.
     pub client_link: String,
+    /// Servers that serve a different history of the cluster.
+    #[serde(default)]
+    pub forks: Vec<Value>,
 }
 
 impl Status {

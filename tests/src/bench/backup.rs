@@ -93,6 +93,8 @@ fn node(what: &str, file: &Path, data: &Path) -> Result<f64> {
     let began = now();
     let mut command: Command = program("node");
     command.arg(what).arg(file).arg("--data-dir").arg(data);
+    // The cluster still runs, so only a drill is allowed.
+    command.args((what == "restore").then_some("--drill"));
     let output = run_within(BACKUP_MAX, &mut command);
     if !output.status.success() {
         bail!("node {what}: {}", String::from_utf8_lossy(&output.stderr));

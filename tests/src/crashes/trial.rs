@@ -50,7 +50,7 @@ fn check_messages(node: &Node, promise: &Promise) -> Result<()> {
         return Ok(());
     }
     // The node cannot know alone which entries are committed. A recovery applies all of them.
-    let output = run_to_end(bare_command().args(["recover", "--data-dir"]).arg(&node.dir));
+    let output = run_to_end(bare_command().args(["recover", "--yes", "--data-dir"]).arg(&node.dir));
     ensure!(output.status.success(), "its log cannot be applied: {}", String::from_utf8_lossy(&output.stderr));
     let texts: Vec<_> = messages(&node.dir).into_iter().map(|message| message.text).collect();
     let (promised, last) = (promise.texts.len(), promise.texts.last());
