@@ -14,6 +14,7 @@ mod checks;
 mod failure;
 mod faults;
 mod plan;
+mod recovery;
 mod runs;
 mod servers;
 mod story;

@@ -27,6 +27,15 @@ pub(crate) struct Plan {
     pub(crate) seed: u64,
     pub(crate) cluster: Cluster,
     pub(crate) faults: Vec<Fault>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) recovery: Option<Recovery>,
+}
+
+/// Wrong uses of `node recover`, with which a run may end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Recovery {
+    BesideMajority,
+    OnTwoSurvivors,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -167,7 +176,8 @@ impl Plan {
         }
         strike_a_change(&mut faults, rng);
         faults.sort_by_key(|fault| fault.at_ms);
-        Plan { seed, cluster, faults }
+        let recovery = (rng.u8(..10) == 0).then(|| pick(rng, &[Recovery::BesideMajority, Recovery::OnTwoSurvivors]));
+        Plan { seed, cluster, faults, recovery }
     }
 
     /// This plan under its own seed and the next ones.
@@ -181,7 +191,8 @@ impl fmt::Display for Plan {
         write!(f, "seed {}, {:?}", self.seed, self.cluster)?;
         self.faults.iter().try_for_each(|Fault { at_ms, lasts_ms, kind, victim }| {
             write!(f, "\n  at {at_ms:4} ms for {lasts_ms:5} ms: {kind:?} of {victim:?}")
-        })
+        })?;
+        self.recovery.map_or(Ok(()), |recovery| write!(f, "\n  at the end: recovery {recovery:?}"))
     }
 }
 

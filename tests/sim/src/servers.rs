@@ -12,8 +12,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use node::cluster::begin::BeginError;
+use node::cluster::identity::IdentityError;
 use node::config::args::RunArgs;
 use node::config::resolved::Config;
+use node::operator::confirm;
+use node::rescue::recover::recover;
 use node::run::{RunError, run_until};
 use node::signals::Signals;
 use rig::admin::{self, Status};
@@ -22,7 +25,7 @@ use wire::replication::join::JoinRefusal;
 use world::{DiskHealth, DiskImage, Machine, Process};
 
 use crate::time::{LOOK, ms};
-use crate::verdict::{fail, lock};
+use crate::verdict::{count, fail, lock};
 use crate::watch;
 
 const PORT: u16 = 5555;
@@ -54,6 +57,7 @@ struct Life {
     /// Error with which the last process has ended.
     error: Option<RunError>,
     down_until: Duration,
+    is_held_down: bool,
     rule_level: u16,
     needs_code: bool,
     join_code: Option<String>,
@@ -105,6 +109,31 @@ impl Server {
     pub(crate) fn keep_down(&self, time: Duration) {
         let mut life = self.life();
         life.down_until = life.down_until.max(world::now() + time);
+    }
+
+    /// Kills the node, and does not start it before [`Server::release`].
+    pub(crate) fn hold_down(&self) {
+        self.life().is_held_down = true;
+        self.process().into_iter().for_each(Process::kill);
+    }
+
+    pub(crate) fn release(&self) {
+        self.life().is_held_down = false;
+    }
+
+    /// Installs the newest release, and runs `node recover --yes`.
+    pub(crate) fn recover(&self) -> Result<()> {
+        self.upgrade();
+        let (answer, answered) = std::sync::mpsc::channel();
+        let process = self.machine.start(move || {
+            let recovered = recover(Path::new(DATA_DIR), false, |takeover| {
+                confirm::takeover(takeover).map(drop).map_err(|declined| declined.0)
+            });
+            drop(answer.send(recovered.map(drop)));
+        });
+        lock(&LEVELS).insert(process, RULE_LEVEL);
+        process.join();
+        answered.try_recv()?.context(self.name.clone())
     }
 
     /// Sends SIGTERM, once to each process.
@@ -180,6 +209,9 @@ impl Server {
                     self.ask_others(|other| other.administer(|directory| admin::join_code(directory, ADMIN_PATIENCE)));
                 self.life().join_code = Some(code);
             }
+            while self.life().is_held_down {
+                sleep(LOOK);
+            }
             let down_for = self.life().down_until.saturating_sub(world::now());
             if !down_for.is_zero() || self.life().needs_code {
                 sleep(down_for);
@@ -190,9 +222,19 @@ impl Server {
             if error.is_removal() && self.life().is_dismissed {
                 return;
             }
+            // A reboot comes before the operator. A bad disk may not have taken the mark.
+            if self.is_told_of_old_disk(&error) && !self.life().had_bad_disk {
+                count("restarts of an old copy", 1);
+                watch::expect_fenced(self.machine);
+                continue;
+            }
             self.follow_advice(&error);
             sleep(RESTART_PAUSE);
         }
+    }
+
+    fn is_told_of_old_disk(&self, error: &RunError) -> bool {
+        self.life().has_old_disk && matches!(error, RunError::Fallen(reason) if reason.contains("is older than"))
     }
 
     fn follow_advice(&self, error: &RunError) {
@@ -200,7 +242,8 @@ impl Server {
         // New rules wait neither for a server that has lost its vote, nor for one that the leader has never met.
         let may_be_outrun = is_dismissed || all().iter().any(|server| server.life().is_latecomer);
         match error {
-            RunError::Fallen(reason) if has_old_disk && reason.contains("is older than") => self.wipe(),
+            _ if self.is_told_of_old_disk(error) => self.wipe(),
+            RunError::Begin(BeginError::Identity(IdentityError::Stale { .. })) if has_old_disk => self.wipe(),
             // The copy of the disk is from before the node used its code.
             RunError::Begin(BeginError::Refused(JoinRefusal::CodeUsed)) if has_old_disk => self.wipe(),
             RunError::Begin(BeginError::Refused(refusal)) if is_passing(refusal) => self.life().needs_code = true,

@@ -19,13 +19,13 @@ use crate::users::device::Device;
 use crate::users::people::{self, PEOPLE, messages};
 use crate::users::{clerk, legacy};
 use crate::verdict::{self, Verdict, count, fail, uphold};
-use crate::{faults, watch};
+use crate::{faults, recovery, watch};
 
 /// Time after the last fault by which everything works again. Each other stage has as long.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Virtual time after which a run has got stuck in a wait without a deadline.
-const RUN_TIME_MAX: Duration = Duration::from_secs(60);
+const RUN_TIME_MAX: Duration = Duration::from_secs(100);
 
 /// Runs plans that have the same cluster, with the log lines that `filter` selects in their traces.
 ///
@@ -54,6 +54,9 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> Verdic
         recover(&devices);
         compare(&devices, rng);
         watch::count_progress();
+        if let Some(kind) = plan.recovery {
+            recovery::misuse(kind, &devices, rng);
+        }
     }))
 }
 
@@ -86,6 +89,9 @@ fn all_vote() -> Result<()> {
     for server in servers.iter().rev() {
         ensure!(!server.is_dismissed(), "{} is not removed yet", server.name);
         let status = server.status()?;
+        if !status.forks.is_empty() {
+            fail(format_args!("only a fork is reported as one: {} has {:?}", server.name, status.forks));
+        }
         let are_voters = status.members.len() == servers.len() && status.members.iter().all(|member| member.voter);
         ensure!(
             are_voters && status.leader.is_some(),

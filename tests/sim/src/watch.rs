@@ -1,6 +1,6 @@
 //! The witness of all nodes. It hands their steps to the checks, and catches a node at a chosen moment.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{LazyLock, Mutex};
@@ -21,6 +21,9 @@ struct Watch {
     /// Id of the node on each machine.
     nodes: BTreeMap<Machine, u64>,
     ambushes: Vec<Ambush>,
+    /// Machines whose node has stopped because its data directory is an old copy.
+    stale: BTreeSet<Machine>,
+    has_ended: bool,
 }
 
 struct Ambush {
@@ -32,6 +35,12 @@ static WATCH: LazyLock<Mutex<Watch>> = LazyLock::new(Mutex::default);
 
 pub(crate) fn step(step: Step<'_>) {
     let (mut watch, machine) = (lock(&WATCH), Machine::current());
+    if watch.has_ended {
+        return;
+    }
+    if watch.stale.contains(&machine) && matches!(step, Step::Began(_)) {
+        fail("a server remembers that its directory is an old copy: this one takes part again");
+    }
     if let Step::Began(node) = step
         && watch.nodes.insert(machine, node).is_some_and(|before| before != node)
     {
@@ -84,7 +93,19 @@ pub(crate) fn leader() -> Option<Machine> {
 
 /// Lets a machine that has lost its data come back as another node.
 pub(crate) fn forget(machine: Machine) {
-    lock(&WATCH).nodes.remove(&machine);
+    let mut watch = lock(&WATCH);
+    watch.nodes.remove(&machine);
+    watch.stale.remove(&machine);
+}
+
+/// Expects that no node begins on this machine any more, until [`forget`].
+pub(crate) fn expect_fenced(machine: Machine) {
+    lock(&WATCH).stale.insert(machine);
+}
+
+/// Ends the checks of consensus, which do not hold across a recovery.
+pub(crate) fn end() {
+    lock(&WATCH).has_ended = true;
 }
 
 pub(crate) fn count_progress() {
