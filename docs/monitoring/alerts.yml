@@ -38,6 +38,12 @@ groups:
         annotations:
           summary: "The disk of a server is nearly full, and no server takes messages"
           action: "Free some space there. `node status` names the server."
+      - alert: SamiraFork
+        expr: samira_forks > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has found a second cluster with the same identity and a different history"
+          action: "`node status` names its servers. Choose one side and stop the other: see Two clusters in the manual."
       - alert: SamiraServerMissing
         expr: samira_voters - samira_voters_reached > 0
         for: 5m
