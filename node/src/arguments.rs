@@ -30,9 +30,11 @@ pub fn hide_join_code() {
 }
 
 /// Starts the program again as the same process, with the same arguments. Returns only if that fails.
+///
+/// `--trust-data` is dropped: it was confirmed for one start, and nobody is there to confirm it again.
 pub fn start_again() -> io::Error {
     supervisor::suspend_watchdog();
-    start_with(std::env::args_os().collect(), None)
+    start_with(std::env::args_os().filter(|word| word != "--trust-data" && word != "--yes").collect(), None)
 }
 
 fn start_with(arguments: Vec<OsString>, code: Option<OsString>) -> io::Error {
