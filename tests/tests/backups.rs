@@ -213,10 +213,10 @@ fn a_backup_during_a_ca_rotation_restores_both_cas() {
     cluster.nodes.remove(0).kill();
 
     let restored = cluster.new_node("restored");
-    admin(&["restore", name, "--passphrase-file", secret], &restored.dir);
+    admin(&["restore", name, "--passphrase-file", secret, "--yes"], &restored.dir);
     let restored = cluster.start_node(restored, None);
     wait_until("both CAs to be in force", || admin(&["authority", "export"], &restored.dir) == both);
-    assert_eq!(admin(&["authority", "rotate", "--finish"], &restored.dir)["pin"], pin);
+    assert_eq!(admin(&["authority", "rotate", "--finish", "--yes"], &restored.dir)["pin"], pin);
 }
 
 #[test]
@@ -263,7 +263,7 @@ fn backup_and_restore_work_through_pipes() {
     let from_stdin = |words: &[&str], bytes: &[u8]| {
         let mut command = bare_command();
         command
-            .args(["restore", "--json"])
+            .args(["restore", "--yes", "--json"])
             .args(words)
             .arg("--data-dir")
             .arg(&restored.dir)
