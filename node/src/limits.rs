@@ -282,7 +282,7 @@ pub const DEVICES_FORGOTTEN_AT_ONCE: usize = 4;
 
 const _: () = assert!(DEVICES_FORGOTTEN_AT_ONCE > 1, "each logout adds one");
 
-/// Fewest change numbers that are skipped when the state is restored from an older directory; twice as many are the
+/// Fewest change numbers that are skipped at once, as every leader does at first; twice as many are the
 /// most. A cluster gives fewer in half a day without a pause. Part of the rules.
 pub const CHANGES_SKIPPED: u64 = 1 << 32;
 

@@ -262,8 +262,10 @@ class Client:
 
     def __init__(self, page, host, port, state=None, version=VERSION, timeout=60.0):
         self.page = page
-        # Device, newest token, cursor, conversations that are behind, next number of a write.
-        self.state = {"device": 0, "token": None, "cursor": 0, "behind": [], "seq": 0} if state is None else state
+        # Device, newest token, cursor, highest change number in any reply, conversations that are behind, next number
+        # of a write.
+        new = {"device": 0, "token": None, "cursor": 0, "seen": 0, "behind": [], "seq": 0}
+        self.state = new if state is None else state
         self.events = collections.deque()
         self._replies = {}
         self._next_id = 1
@@ -297,6 +299,9 @@ class Client:
             code = content.get("code", 0)
             error, remedy = self.page.error(code)
             raise Refused(code, error, remedy, content.get("text", ""), content.get("retry_ms", 0))
+        if name in ("sent", "messages"):
+            ids = [item.get("id", 0) for item in content.get("messages", [content])]
+            self.state["seen"] = max([self.state.get("seen", 0), *ids])
         return name, content
 
     def request(self, name, **keys):
@@ -340,17 +345,20 @@ class Client:
     # ---- what happens ----
 
     def sync(self):
-        """Asks what happened behind the cursor, to the end; returns the parts. From then on events are pushed."""
+        """Asks what happened behind the cursor, to the end; returns the parts. From then on events are pushed.
+
+        A part or an update with `resync` begins another history: keep older messages apart, and tell the user."""
         parts = []
         while True:
-            changes = self.request("sync", cursor=self.state["cursor"], behind=list(self.state["behind"]))
+            changes = self.request("sync", cursor=self.state["cursor"], behind=list(self.state["behind"]),
+                                   stores_behind=True, seen=self.state.get("seen", 0))
             self._keep_changes(changes)
             parts.append(changes)
             if not changes.get("more"):
                 return parts
 
     def next(self, conversation, after):
-        """Fetches unread messages of a conversation that is behind."""
+        """Fetches unread messages of a conversation that is behind. A stale reply always has `more`."""
         reply = self.request("next", conversation=conversation, after=after)
         if not reply.get("more") and conversation in self.state["behind"]:
             self.state["behind"].remove(conversation)
@@ -370,6 +378,7 @@ class Client:
     def _keep_changes(self, changes):
         if changes.get("resync"):
             self.state["behind"].clear()
+            self.state["seen"] = 0
         for summary in changes.get("conversations", []):
             known = summary["conversation"] in self.state["behind"]
             if summary.get("behind") and not known:

@@ -462,6 +462,30 @@ fn no_color_turns_escape_sequences_off() {
     }
 }
 
+#[test]
+fn tail_prints_new_messages_whose_numbers_a_lost_history_has_used() {
+    let (_profiles, cluster, [ann]) = signed_up(1, ["ann"]);
+    let (node, copy) = (&cluster.nodes[0], tempfile::tempdir().unwrap());
+    let connect = || tests::v2_client::Client::logged_in(node.address(), wire::codec::Codec::Json2, "bob").unwrap();
+    let send = |text| {
+        let send = wire::v2::request::Send { username: "ann", text, seq: 1, ..Default::default() };
+        connect().ask(wire::v2::Request::Send(send), |_| Ok(())).unwrap();
+    };
+    let tail = Tail::start(&ann, &["tail", "--json"]);
+    send("in both histories");
+    tail.until("in both histories");
+    node.freeze();
+    copy_files(&node.dir, copy.path());
+    node.thaw();
+    send("lost");
+    assert_eq!(tail.until("lost")["number"], 2);
+    node.kill();
+    node.restore(copy.path());
+    node.start(None);
+    send("new");
+    assert_eq!(tail.until("new")["number"], 2);
+}
+
 /// A sender waits for a profile that another program uses without accepting messages.
 #[test]
 fn a_sender_waits_a_moment_for_the_profile() {

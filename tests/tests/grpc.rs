@@ -405,6 +405,15 @@ fn what_is_behind_stays_behind_over_several_updates() {
         let Pushed::Update(update) = pushed else { panic!("a message that is kept back was told by itself") };
         assert!(update.messages.is_empty() && update.conversations[0].behind);
         assert_eq!(update.conversations[0].unread, 9);
+
+        // A caller that stores only the cursor receives the withheld messages in its next stream.
+        let mut events = bob.events(update.cursor).await;
+        let first = loop {
+            if let Pushed::Update(update) = next(&mut events).await {
+                break update.messages.into_iter().map(|message| message.text).take(2).collect::<Vec<_>>();
+            }
+        };
+        assert_eq!(first, ["unread 6", "unread 7"]);
     });
     cluster.stop();
 }

@@ -5,8 +5,10 @@
 use std::fs;
 use std::path::Path;
 
+use client_fltk::model::{Conversation, LinkState};
 use rusqlite::{Connection, params};
 use tests::cluster::{Cluster, Node, bare_command, copy_files, run_to_end};
+use tests::device::Device;
 use tests::legacy_client::Client;
 use tests::oracle::stored_texts;
 use tests::{wait_for, wait_until};
@@ -532,4 +534,60 @@ fn a_leader_stamps_no_rules_that_a_voter_does_not_know() {
     wait_until("the newer rules to be in force", || level(leader) == Some(u64::from(RULE_LEVEL)));
     client.signup("bob").unwrap();
     cluster.settle();
+}
+
+fn texts(conversation: &Conversation) -> Vec<String> {
+    conversation.messages.values().map(|message| message.text.0.clone()).collect()
+}
+
+/// Both histories follow one snapshot and begin with an election for the same term. The device then returns to the
+/// first one, as when it moves between two forks.
+#[test]
+fn client_notices_a_rollback_of_all_servers_and_keeps_what_it_has_shown() {
+    let (cluster, profile, all) = (Cluster::start(3), tempfile::tempdir().unwrap(), [0, 1, 2]);
+    let mut ann = Device::signed_up(profile.path(), &cluster.nodes[0], "ann");
+    ann.cut();
+    let snapshot = || {
+        cluster.kill_together(&all);
+        let copies = all.map(|_| tempfile::tempdir().unwrap());
+        cluster.nodes.iter().zip(&copies).for_each(|(node, copy)| copy_files(&node.dir, copy.path()));
+        copies
+    };
+    let start_from = |copies: &[tempfile::TempDir; 3]| {
+        cluster.nodes.iter().zip(copies).for_each(|(node, copy)| set_back(node, copy.path()));
+        cluster.start_together(&all);
+        cluster.leader();
+    };
+    let send = |texts: &[&str]| {
+        let mut bob = Client::signed_up(cluster.nodes[0].address(), Codec::Json, "bob").unwrap();
+        let chat = bob.start_chat("bob", "ann").unwrap();
+        texts.iter().for_each(|text| bob.send(&chat, "bob", text).unwrap());
+    };
+    // Returns the texts of the conversation with bob, and those that were kept of other histories.
+    let mut wake = || {
+        ann.resume();
+        ann.wait("an answer", |model| model.synced || matches!(model.link.state, LinkState::LogInNeeded { .. }));
+        if !ann.model.synced {
+            ann.log_in("ann");
+        }
+        ann.wait_synced();
+        let shown = (ann.model.direct("bob").map(texts).unwrap(), ann.model.kept().map(texts).collect::<Vec<_>>());
+        ann.cut();
+        (shown.0.join(" "), shown.1.concat().join(" "))
+    };
+
+    let common = snapshot();
+    start_from(&common);
+    send(&["a1", "a2"]);
+    assert_eq!(wake(), ("a1 a2".into(), String::new()));
+    let first = snapshot();
+
+    start_from(&common);
+    send(&["b1", "b2", "b3", "b4", "b5"]);
+    assert_eq!(wake(), ("b1 b2 b3 b4 b5".into(), "a1 a2".into()));
+
+    cluster.kill_together(&all);
+    start_from(&first);
+    assert_eq!(wake(), ("a1 a2".into(), "a1 a2 b1 b2 b3 b4 b5".into()));
+    cluster.stop();
 }

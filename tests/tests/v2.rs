@@ -182,6 +182,7 @@ fn acquaintance(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec)
         handed.unwrap()
     };
     assert_eq!(next(&mut b, 4), (vec!["five".into(), "six".into()], false, 0));
+    assert_eq!(pushed(&mut b), "update", "the cursor moves past the backlog");
     send(&mut a, chat, "seven");
     assert_eq!(pushed(&mut b), "message 7 seven");
     let history = |client: &mut Client, after, before| {

@@ -214,7 +214,9 @@ pub(super) fn logged_out(code: Code, text: &str) -> &str {
         }
         Code::Revoked if !text.is_empty() => text,
         Code::Revoked => "this device was logged out from elsewhere: log in again",
-        Code::BadToken => "the node does not know this device any more: log in again",
+        Code::BadToken => {
+            "the node does not know this device any more, perhaps because the servers were restored: log in again"
+        }
         Code::BadCredentials => "user name or password are not right any more: log in again",
         _ => "log in again",
     }

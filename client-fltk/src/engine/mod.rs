@@ -138,13 +138,19 @@ impl Engine {
     /// Time at which [`Engine::tick`] is due.
     pub(crate) fn deadline(&self) -> Option<Millis> {
         let marks = if self.may_mark() { self.sync.marks_deadline(&self.local.model) } else { None };
-        let writes = if self.wire.has_room() { self.outbox.writes.poll_timeout() } else { None };
+        let writes = if self.wire.has_room() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
         let probe = if self.wire.is_ready() { self.sync.probe_at } else { None };
         [self.wire.client.poll_timeout(), writes, marks, probe, self.login.due_at].into_iter().flatten().min()
     }
 
+    /// Marks name messages by number, so they wait until the node is known to have the history of this device.
     fn may_mark(&self) -> bool {
-        self.wire.has_room() && !self.login.read_only
+        self.wire.has_room() && !self.login.read_only && self.sync.is_confirmed
+    }
+
+    /// Deletions wait for the same reason. Messages need not, which keeps a failover short.
+    fn may_write(&self) -> bool {
+        !self.login.read_only && (self.sync.is_confirmed || outbox::by_number(&self.local.model).next().is_none())
     }
 
     // ---- a turn ------------------------------------------------------------------------------------------------
@@ -186,7 +192,7 @@ impl Engine {
             self.ask(&request, Purpose::Watch);
         }
         self.asked.pump(&mut self.wire, &self.local.model, now);
-        if !self.wire.is_ready() || self.login.read_only {
+        if !self.wire.is_ready() || !self.may_write() {
             return;
         }
         self.outbox.number(&mut self.local);
@@ -327,7 +333,7 @@ impl Engine {
                 self.addresses.learn(&nodes.nodes, &mut self.local);
                 self.sync.look_for_a_majority(&nodes.nodes, self.local.model.link.stale, self.local.now());
             }
-            Event::Update(changes) => self.note_stale(changes.stale),
+            Event::Update(changes) => self.note_changes(changes),
             _ => {}
         }
         self.local.change_all(of_event(event, self.local.clock.unix_ms()));
@@ -645,12 +651,21 @@ impl Engine {
     // ---- agreement with the node -------------------------------------------------------------------------------
 
     fn sync(&mut self) {
-        let sent = self.ask(&sync::request_for(&self.local.model), Purpose::Sync);
+        let sent = self.ask(&sync::request_for(&self.local.model, self.outbox.acknowledged), Purpose::Sync);
         self.sync.is_open = sent;
     }
 
-    fn synced(&mut self, changes: &Changes<'_>) {
+    /// Handles the flags of a reply to `sync` or of an update, before its content is taken in.
+    fn note_changes(&mut self, changes: &Changes<'_>) {
+        if changes.resync && !changes.stale {
+            self.outbox.history_changed(&mut self.local);
+        }
+        self.sync.is_confirmed |= !changes.stale;
         self.note_stale(changes.stale);
+    }
+
+    fn synced(&mut self, changes: &Changes<'_>) {
+        self.note_changes(changes);
         self.local.change_all(of_changes(changes));
         if changes.more {
             self.sync();
@@ -683,7 +698,7 @@ impl Engine {
         if self.local.model.link.stale != stale {
             self.local.change(Delta::Link(Link { stale, ..self.local.model.link.clone() }));
         }
-        self.sync.set_missing(stale || self.login.read_only, self.local.now());
+        self.sync.set_missing(stale || self.login.read_only || !self.sync.is_confirmed, self.local.now());
     }
 
     fn note_stale_of(&mut self, stale: bool) {

@@ -36,6 +36,8 @@ pub(super) struct Outbox {
     /// Outbox keys of writes without a number, in order.
     queued: BTreeSet<u64>,
     next_key: u64,
+    /// Change number of the last message that was acknowledged in this history; 0 for none since the start.
+    pub(super) acknowledged: u64,
 }
 
 impl Outbox {
@@ -56,8 +58,14 @@ impl Outbox {
         unanswered.sort_unstable();
         let writes = Writes::restored(unanswered);
         let is_whole = writes.is_ok();
-        let mut outbox =
-            Self { writes: writes.unwrap_or_default(), tickets: HashMap::new(), numbers, queued, next_key };
+        let mut outbox = Self {
+            writes: writes.unwrap_or_default(),
+            tickets: HashMap::new(),
+            numbers,
+            queued,
+            next_key,
+            acknowledged: 0,
+        };
         if !is_whole {
             outbox.give_up_unanswered(local);
         }
@@ -85,6 +93,17 @@ impl Outbox {
         self.numbers.clear();
         self.queued.clear();
         self.writes = Writes::new();
+        self.acknowledged = 0;
+    }
+
+    /// Refuses the writes that name messages by number, because the servers have begun another history.
+    pub(super) fn history_changed(&mut self, local: &mut Local) {
+        self.acknowledged = 0;
+        let void: Vec<_> = by_number(&local.model).map(|outgoing| (outgoing.key, outgoing.seq)).collect();
+        for (key, seq) in void {
+            self.queued.remove(&key);
+            self.refused(local, key, seq, Refusal { code: Code::NoSuchConversation, text: GONE.to_owned() });
+        }
     }
 
     /// Ends all numbered writes, because their numbers have no meaning any more. They may or may not have been stored,
@@ -243,6 +262,7 @@ impl Outbox {
             }
             (Some(Reply::Sent(sent)), None) => {
                 let (conversation, number) = (sent.conversation, sent.number);
+                self.acknowledged = self.acknowledged.max(sent.id);
                 self.numbers.remove(&seq);
                 local.change(Delta::WriteState { key, seq, state: WriteState::Stored { conversation, number } });
                 self.answer_write(local, key, Ok(Answer::Stored { conversation, number }));
@@ -325,6 +345,14 @@ impl Outbox {
             local.answer(ticket, outcome);
         }
     }
+}
+
+/// Unanswered writes that name messages by number. In another history they would remove other messages.
+pub(super) fn by_number(model: &Model) -> impl Iterator<Item = &Outgoing> {
+    model.outbox.values().filter(|outgoing| {
+        matches!(outgoing.write, Write::Delete { .. } | Write::Clear { .. })
+            && matches!(outgoing.state, WriteState::Queued | WriteState::Sent)
+    })
 }
 
 /// Converts a command into a write; returns the command if it is none.
@@ -418,6 +446,21 @@ mod tests {
         outbox.number(&mut local);
         outbox.discard(&mut local, Ticket(2), 1);
         assert_eq!(local.take_answers(), [(2, Err(Failure::TooLate))]);
+    }
+
+    #[test]
+    fn deletions_by_number_are_not_sent_into_another_history() {
+        let (mut local, mut outbox) = queued();
+        outbox.queue(&mut local, Ticket(2), Write::Delete { conversation: 1, numbers: vec![4] });
+        outbox.number(&mut local);
+        outbox.queue(&mut local, Ticket(3), Write::Clear { conversation: 1, upto: 4 });
+        outbox.history_changed(&mut local);
+        outbox.number(&mut local);
+        let refused = Err(Failure::Refused(Refusal { code: Code::NoSuchConversation, text: GONE.to_owned() }));
+        assert_eq!(local.take_answers(), [(2, refused.clone()), (3, refused)]);
+        let sent: Vec<_> =
+            std::iter::from_fn(|| outbox.poll_send(&local.model, local.now())).map(|due| due.1).collect();
+        assert_eq!(sent, [Purpose::Write { seq: 1, blank: false }, Purpose::Write { seq: 2, blank: true }]);
     }
 
     #[test]

@@ -7,13 +7,15 @@ use wire::v2::{Request, request};
 
 use super::asked::Purpose;
 use crate::limits::{MARKS_MS, STALE_MS};
-use crate::model::{Model, WriteState};
+use crate::model::{Model, WriteState, is_aside};
 
 /// State of the agreement with the node.
 #[derive(Debug, Default)]
 pub(super) struct Syncing {
     /// A `sync` was sent, and its last reply has not come.
     pub(super) is_open: bool,
+    /// A majority has confirmed a `sync` of this login, so the model and the node have the same history.
+    pub(super) is_confirmed: bool,
     /// Marks were sent, and the node has not confirmed them.
     marks_asked: bool,
     /// Time from which marks may be sent again.
@@ -33,6 +35,7 @@ impl Syncing {
     /// Handles the end of the login.
     pub(super) fn logged_out(&mut self) {
         self.is_open = false;
+        self.is_confirmed = false;
         self.marks_asked = false;
     }
 
@@ -119,10 +122,15 @@ impl Syncing {
     }
 }
 
-/// Builds the request for all that has happened since the model's cursor.
-pub(super) fn request_for(model: &Model) -> Request<'static> {
-    let behind = model.conversations.values().filter(|found| found.is_behind()).map(|found| found.id);
-    Request::Sync(request::Sync { cursor: model.cursor, limit: 0, behind: behind.take(WATCHED_MAX).collect() })
+/// Builds the request for all that has happened since the model's cursor. `acknowledged` is the change number of the
+/// last message that this device has sent.
+pub(super) fn request_for(model: &Model, acknowledged: u64) -> Request<'static> {
+    let conversations = || model.conversations.values().filter(|found| !is_aside(found.id));
+    let behind = conversations().filter(|found| found.is_behind()).map(|found| found.id).take(WATCHED_MAX).collect();
+    let newest =
+        conversations().filter_map(|found| found.newest()).map(|message| message.id).fold(acknowledged, u64::max);
+    let seen = if newest > model.cursor { newest } else { 0 };
+    Request::Sync(request::Sync { cursor: model.cursor, limit: 0, behind, stores_behind: true, seen })
 }
 
 /// Own messages that are stored, but were passed over by the node, by conversation and number. This happens to deleted
@@ -139,7 +147,7 @@ pub(super) fn missed(model: &Model) -> Vec<(u64, u64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Delta, Marks, Person, Summary};
+    use crate::model::{Delta, Marks, Message, Person, Summary, Way};
 
     fn at(ms: u64) -> Millis {
         Millis::from_ms(ms)
@@ -168,6 +176,22 @@ mod tests {
         assert!(sync.poll_marks(&model, at(MARKS_MS)).is_some());
         sync.marked(Some(0), at(1000));
         assert_eq!(sync.marks_deadline(&model), Some(at(1000 + STALE_MS)), "refused marks wait longer");
+    }
+
+    #[test]
+    fn sync_names_the_newest_change_above_the_cursor_of_this_history() {
+        let seen = |model: &Model, acknowledged| match request_for(model, acknowledged) {
+            Request::Sync(sync) => sync.seen,
+            other => panic!("{other:?}"),
+        };
+        let mut model = unread();
+        let message = Message { id: 30, number: 5, sender: 8, ..Message::default() };
+        model.apply(&Delta::Message { conversation: 1, message, way: Way::History });
+        assert_eq!((seen(&model, 0), seen(&model, 31)), (30, 31));
+        model.apply(&Delta::Cursor { cursor: 30, synced: true });
+        assert_eq!(seen(&model, 0), 0);
+        model.apply(&Delta::SetAside);
+        assert_eq!(seen(&model, 0), 0);
     }
 
     #[test]

@@ -9,10 +9,11 @@ use tokio::sync::{mpsc, oneshot};
 use wire::replication::command::{Batch, Outcome, Run, Writer};
 use wire::replication::encode;
 
+use super::gaps::Gaps;
 use super::leader::Leadership;
 use super::office::{Unanswered, in_office};
 use super::types::{Proposal, Raft};
-use crate::env::ClusterTime;
+use crate::env::{ClusterTime, Entropy};
 use crate::limits::{COLLECTED_RUNS_MAX, PROPOSAL_PATIENCE};
 use crate::scale::scale;
 use crate::storage::disk_trouble::Alarm;
@@ -57,9 +58,15 @@ pub(super) struct Collector {
 }
 
 impl Collector {
-    pub(super) fn start(raft: Raft, time: ClusterTime, leadership: Leadership, alarm: &Alarm) -> Self {
+    pub(super) fn start(
+        raft: Raft,
+        time: ClusterTime,
+        entropy: Entropy,
+        leadership: Leadership,
+        alarm: &Alarm,
+    ) -> Self {
         let (runs, queue) = mpsc::channel(COLLECTED_RUNS_MAX);
-        alarm.guard("collecting writes", collect(raft, time, leadership, queue));
+        alarm.guard("collecting writes", collect(raft, time, entropy, leadership, queue));
         Collector { runs }
     }
 
@@ -72,8 +79,14 @@ impl Collector {
     }
 }
 
-async fn collect(raft: Raft, time: ClusterTime, leadership: Leadership, mut queue: mpsc::Receiver<Collected>) {
-    let mut held = None;
+async fn collect(
+    raft: Raft,
+    time: ClusterTime,
+    entropy: Entropy,
+    leadership: Leadership,
+    mut queue: mpsc::Receiver<Collected>,
+) {
+    let (mut held, mut gaps, metrics) = (None, Gaps::new(leadership.clock(), entropy), raft.server_metrics());
     loop {
         let next = match held.take() {
             Some(collected) => Some(collected),
@@ -95,12 +108,16 @@ async fn collect(raft: Raft, time: ClusterTime, leadership: Leadership, mut queu
             bytes += next.run.commands.len();
             batch.push(next);
         }
-        let encoded = encode(&Batch {
-            // The newest rules that all voters know: a voter stops at an entry whose rules it does not know.
-            rule_level: leadership.rule_level(),
-            time_ms: time.now_ms(),
-            runs: batch.iter().map(|collected| collected.run.as_wire()).collect(),
-        });
+        // The newest rules that all voters know: a voter stops at an entry whose rules it does not know.
+        let rule_level = leadership.rule_level();
+        let term = metrics.borrow().vote.leader_id.term;
+        let Ok(gap) = gaps.due(term, rule_level) else {
+            tracing::error!("writes were not proposed, because the system gives no random bytes");
+            continue;
+        };
+        let gap = gap.map(|(writer, commands)| OwnedRun { writer, first_seq: 1, count: 1, commands });
+        let runs = gap.iter().chain(batch.iter().map(|collected| &*collected.run)).map(OwnedRun::as_wire).collect();
+        let encoded = encode(&Batch { rule_level, time_ms: time.now_ms(), runs });
         let write = raft.client_write(Proposal(encoded.into()));
         let answers = match in_office(&raft, PROPOSAL_PATIENCE, write).await {
             Ok(Ok(response)) => Ok(response.data.0),
@@ -118,6 +135,10 @@ async fn collect(raft: Raft, time: ClusterTime, leadership: Leadership, mut queu
         };
         match answers {
             Ok(outcomes) => {
+                if gap.is_some() {
+                    gaps.applied(term);
+                }
+                let outcomes = outcomes.into_iter().skip(usize::from(gap.is_some()));
                 for (collected, outcomes) in batch.into_iter().zip(outcomes) {
                     // The caller may have given up.
                     let _ = collected.done.send(Ok(outcomes));

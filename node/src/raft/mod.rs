@@ -12,6 +12,7 @@
 //! Above openraft:
 //!
 //! * [`propose`], [`collect`]: writes, applied exactly once.
+//! * [`gaps`]: skipped numbers, by which a cursor identifies its history.
 //! * [`read`]: linearizable reads on any node.
 //! * [`leader`], [`office`]: proof of the leader, and an end to every wait on openraft.
 //! * [`candidacy`], [`succession`]: elections, and fast detection of a dead leader.
@@ -33,6 +34,7 @@ mod contact;
 pub mod content;
 pub mod flushes;
 pub mod forks;
+mod gaps;
 mod incoming;
 pub mod introductions;
 mod key_notes;
@@ -46,7 +48,6 @@ mod office;
 pub mod propose;
 pub mod read;
 pub mod removal;
-mod restored;
 pub mod rotation;
 pub mod runtime;
 mod server;
@@ -367,14 +368,9 @@ impl Consensus {
 
         let leadership =
             Leadership::new(identity.node, &raft, peers.clone(), contact.clone(), introductions.clone(), &alarm);
-        let collector = Collector::start(raft.clone(), time.clone(), leadership.clone(), &alarm);
-        let restored = (trust_data || store.is_copy()).then(|| store.life().id);
+        let collector = Collector::start(raft.clone(), time.clone(), entropy, leadership.clone(), &alarm);
         let proposer =
             ProposerTask::start(entropy, leadership.clone(), collector.clone(), store, completions, &alarm).await?;
-        // Started before the first client can write.
-        if let Some(life) = restored {
-            tokio::spawn(restored::skip_numbers(leadership.clone(), proposer.clone(), life));
-        }
         let reads = Reads::start(raft.clone(), leadership.clone(), applied.subscribe(), &alarm);
         if let Some(listed) = listed {
             tokio::spawn(addresses::visit_own(leadership.clone(), listed.address, me.address.clone()));

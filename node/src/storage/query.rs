@@ -90,7 +90,8 @@ pub struct Member {
 /// A message that is not deleted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PageMessage {
-    /// Id of the message in the whole cluster.
+    /// Id of the message in the whole cluster, less the skipped numbers below it. Legacy clients have only 31 bits for
+    /// it, and expect it to rise.
     pub id: u64,
     /// Number of the message in its conversation.
     pub number: u64,
@@ -269,6 +270,13 @@ impl StateReader {
         ))?;
         let (from, before) = (sql(numbers.start), sql(numbers.end.min(i64::MAX as u64)));
         let bounds = params![sql(conversation), from, before, page.messages_max, page.text_chars_max];
+        // The first number after each gap, with the length of all gaps up to there.
+        let gaps = self.find_all(
+            "SELECT next, sum(next - 1 - after) OVER (ORDER BY next) FROM skipped_numbers ORDER BY next",
+            [],
+            |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?)),
+        )?;
+        let skipped_below = |id| gaps[..gaps.partition_point(|&(next, _)| next <= id)].last().map_or(0, |gap| gap.1);
         let mut rows = statement.query(bounds)?;
         let (mut messages, mut bytes) = (Vec::new(), 0);
         while bytes <= page.bytes_max
@@ -276,8 +284,9 @@ impl StateReader {
         {
             let text: String = row.get(4)?;
             bytes += text.len();
+            let id = u64_at(row, 0)?;
             messages.push(PageMessage {
-                id: u64_at(row, 0)?,
+                id: id - skipped_below(id),
                 number: u64_at(row, 1)?,
                 sender: u64_at(row, 2)?,
                 time_ms: u64_at(row, 3)?,

@@ -386,10 +386,10 @@ pub enum Command<'a> {
         /// Milliseconds before the entry's time in which a device must not have been used.
         unused_ms: u64,
     },
-    /// Skips the next ids and change numbers. A server began from an older directory, and a history that is now lost
-    /// may have used them.
+    /// Skips the next ids and change numbers. A history that is now lost may have used them, so every leader begins
+    /// with this command.
     SkipNumbers {
-        /// Id of the process that began so ([`super::rpc::Life`]). Each process skips once.
+        /// Random id of the gap, which also decides its length. Each id skips once.
         life: [u8; 16],
     },
     /// Moves an authority to its next stage. It is refused while another authority has to move first.

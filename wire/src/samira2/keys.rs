@@ -150,6 +150,8 @@ pub const KEYS: &[&str] = &[
     "length",
     "offset",
     "lean",
+    "stores_behind",
+    "seen",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -139,7 +139,7 @@ messages! {
     Messages<'a> {
         /// Messages in the order of the request, without deleted ones.
         messages: List<'a, Message<'a>>,
-        /// Whether there are more messages in that direction.
+        /// Whether there are more messages in that direction. A stale reply cannot rule out newer ones.
         more: bool,
         /// Number of unread messages in the conversation that are not in this reply.
         unread: u64,

@@ -349,6 +349,12 @@ macro_rules! listings {
                 /// Ids of conversations that the device knows to be behind. Of these the reply has new summaries, but no
                 /// messages.
                 behind: List<$list, u64>,
+                /// Whether the device stores which conversations are behind, and names them in every later `sync`.
+                /// Otherwise the cursors of this session stay before the first message that the view limit withholds.
+                stores_behind: bool,
+                /// Highest change number that the device has seen above its cursor, in `sent` or a fetched message; 0
+                /// for none. If it belongs to another history, the reply has `resync`.
+                seen: u64,
             }
 
             /// Content of [`Request::Delete`].

@@ -106,8 +106,8 @@ impl Client {
                 self.model.apply_all(&deltas);
                 if deltas.contains(&Delta::SetAside) && self.model.kept().next().is_some() {
                     warn(
-                        "the servers were restored from an older state. `chat conversations` lists what this device \
-                         had as \"(kept here)\": send again what is missing",
+                        "the servers were restored from an older state, or have split into two clusters. `chat \
+                         conversations` lists what this device had as \"(kept here)\": send again what is missing",
                     );
                 }
                 return Ok(deltas);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use client_fltk::command::{Answer, Command, Ticket};
 use client_fltk::harmless::for_line;
-use client_fltk::model::{Conversation, Delta, Link, LinkState};
+use client_fltk::model::{Conversation, Delta, Link, LinkState, is_aside};
 
 use crate::client::Client;
 use crate::output::{self, Output, warn};
@@ -89,7 +89,7 @@ impl Tail<'_> {
             self.next = None;
         }
         let (mut read, mut behind) = (Vec::new(), None);
-        let is_followed = |found: &&Conversation| self.only.is_none_or(|only| only == found.id);
+        let is_followed = |found: &&Conversation| !is_aside(found.id) && self.only.is_none_or(|only| only == found.id);
         for found in client.model.conversations.values().filter(is_followed) {
             let from = self.shown.entry(found.id).or_insert(0);
             let upto = found.readable();
@@ -137,6 +137,8 @@ impl Tail<'_> {
             Delta::Mark { conversation, user, marks } if self.out.json && self.is_followed(*conversation) => {
                 self.out.object(&json::mark(*conversation, *user, marks.delivered, marks.read));
             }
+            // The new history gives the same numbers to other messages.
+            Delta::SetAside => self.shown.clear(),
             Delta::Link(link) => self.link(link)?,
             _ => {}
         }

@@ -1,12 +1,9 @@
 //! Stream of events: first the changes after the caller's cursor, then new ones as they happen.
 
-use std::collections::BTreeSet;
-
 use proto::v2 as pb;
 use proto::v2::event::Event;
 use tokio::sync::mpsc;
 use tonic::Status;
-use wire::limits::WATCHED_MAX;
 use wire::v2::Code;
 use wire::v2::request::Watch;
 
@@ -32,14 +29,9 @@ pub(super) async fn tell(
     request: pb::EventsRequest,
     to: mpsc::Sender<Result<pb::Event, Status>>,
 ) -> Result<(), Status> {
-    let pb::EventsRequest { cursor, behind, watch } = request;
+    let pb::EventsRequest { cursor, behind, watch, stores_behind, seen } = request;
     let mut watch = Some(watch).filter(|users| !users.is_empty());
-    let mut behind: BTreeSet<u64> = behind.into_iter().collect();
-    call.send(
-        FIRST,
-        "sync",
-        &pb::SyncRequest { cursor, limit: CHANGES_PER_EVENT, behind: behind.iter().copied().collect() },
-    )?;
+    call.send(FIRST, "sync", &pb::SyncRequest { cursor, limit: CHANGES_PER_EVENT, behind, stores_behind, seen })?;
     let (mut id, mut is_checked) = (FIRST, false);
     loop {
         // The caller has taken the event before when there is a place for the next one.
@@ -57,21 +49,11 @@ pub(super) async fn tell(
             return Err(refusal(bye.code, bye.text));
         }
         if let Some(changes) = &frame.changes {
-            // Each further request repeats which conversations are behind, as every v2 client does.
-            if changes.resync {
-                behind.clear();
-            }
-            for found in &changes.conversations {
-                if found.behind {
-                    behind.insert(found.conversation)
-                } else {
-                    behind.remove(&found.conversation)
-                };
-            }
             if changes.more {
                 id += 1;
-                let behind = behind.iter().copied().take(WATCHED_MAX).collect();
-                call.send(id, "sync", &pb::SyncRequest { cursor: changes.cursor, limit: CHANGES_PER_EVENT, behind })?;
+                // The session remembers which conversations are behind.
+                let (cursor, limit) = (changes.cursor, CHANGES_PER_EVENT);
+                call.send(id, "sync", &pb::SyncRequest { cursor, limit, stores_behind, ..Default::default() })?;
             } else if let Some(users) = watch.take() {
                 // The presence follows after all older changes, because it describes the present.
                 call.send(WATCH, "watch", &Watch { users })?;

@@ -3,6 +3,7 @@
 mod account;
 mod ages;
 mod conversation;
+mod cursors;
 mod floods;
 mod limits;
 mod logins;

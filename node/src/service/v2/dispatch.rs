@@ -5,7 +5,7 @@ use wire::limits::{ITEMS_PER_REQUEST_MAX, WATCHED_MAX};
 use wire::replication::command::{Addressee, Chat, Command};
 use wire::session::server::Identity;
 use wire::v2::item::Mark;
-use wire::v2::{Code, Request};
+use wire::v2::{Code, Request, request};
 
 use super::accounts::{AccountJob, Enter};
 use super::asker::Opening;
@@ -25,9 +25,8 @@ pub(super) enum Plan<'r> {
     Write(Numbered<'r>),
     /// Gather marks, which are written together later.
     Mark(&'r [Mark]),
-    /// Read the changes after `cursor`. `behind` lists conversations with unread messages that the client has not
-    /// received yet.
-    Sync { cursor: u64, limit: u64, behind: &'r [u64] },
+    /// Read the changes after a cursor.
+    Sync(&'r request::Sync),
     /// Send the presence of these users from now on.
     Watch(&'r [u64]),
     /// Run a job as a task of its own.
@@ -107,7 +106,7 @@ pub(super) fn plan<'r>(
         Request::Logout(_) => account(AccountJob::LogOut),
         Request::Sync(sync) => {
             checks::list(&sync.behind, WATCHED_MAX)?;
-            Ok(Plan::Sync { cursor: sync.cursor, limit: sync.limit, behind: &sync.behind })
+            Ok(Plan::Sync(sync))
         }
         Request::Unread(_) => Ok(Plan::Job(V2Job::Unread)),
         Request::Conversations(page) => Ok(Plan::Job(V2Job::Conversations(page.clone()))),

@@ -11,6 +11,12 @@
 //!
 //! A conversation is *behind* while not all of its unread messages have been handed over to the device.
 //!
+//! Unless the client stores that fact, its cursor stays before the first withheld message. The id of an event would
+//! move the cursor, so all changes come as updates for that time.
+//!
+//! A stale node may not know the cursor: it lags, or the cursor is of another history. The feed then repeats the read
+//! until that is decided, and pushes nothing before.
+//!
 //! The rows are the only source of truth. Some changes have no event of their own: a new conversation, a nickname, or a
 //! message in a conversation that is behind. For these, and for everything that was missed, the session reads the
 //! changes after its cursor, like a device that was away.
@@ -26,8 +32,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wire::v2::request;
+
 use crate::chat::effect::{Effect, What};
-use crate::storage::query::sync::SyncFrom;
+use crate::storage::query::sync::{SyncFrom, client_cursor};
 
 /// State of a session's feed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,6 +91,12 @@ pub(super) struct From {
     /// Unread messages that the read may hand over; `None` for the user's view limit.
     pub(super) unread_left: Option<u32>,
     pub(super) behind: BTreeSet<u64>,
+    /// Id of the first withheld message, by conversation, as in [`SyncFrom::withheld`].
+    pub(super) withheld: BTreeMap<u64, u64>,
+    /// Change number above the cursor that must be of this history too; 0 for none.
+    pub(super) seen: u64,
+    /// Whether the client stores which conversations are behind, so that its cursor may pass withheld messages.
+    pub(super) stores_behind: bool,
 }
 
 /// Result of a read.
@@ -95,6 +109,8 @@ pub(super) struct Found {
     pub(super) more: bool,
     /// Whether the requested cursor belongs to another history. Everything that the client has stored is void then.
     pub(super) resync: bool,
+    /// Whether the node is stale and does not know the cursor.
+    pub(super) is_undecided: bool,
 }
 
 /// Position of one session in the stream of changes.
@@ -113,6 +129,10 @@ pub(super) struct Feed {
     /// Conversations that are behind, each with a change number up to which it may have messages. New messages wait
     /// until the client has taken the old ones.
     behind: BTreeMap<u64, u64>,
+    /// These three fields are handed to each read, see [`From`].
+    withheld: BTreeMap<u64, u64>,
+    seen: u64,
+    stores_behind: bool,
     /// Whether a read for a push has failed and must be repeated.
     to_retry: bool,
     /// Whether the read under way leaves out messages of a conversation that is not behind any more.
@@ -131,6 +151,9 @@ impl Feed {
             unread_left: None,
             newest: 0,
             behind: BTreeMap::new(),
+            withheld: BTreeMap::new(),
+            seen: 0,
+            stores_behind: false,
             to_retry: false,
             is_overtaken: false,
             limit: 0,
@@ -152,7 +175,15 @@ impl Feed {
             since: self.since,
             unread_left: self.unread_left,
             behind: self.behind.keys().copied().collect(),
+            withheld: self.withheld.clone(),
+            seen: self.seen,
+            stores_behind: self.stores_behind,
         }
+    }
+
+    /// Cursor that the client may store.
+    pub(super) fn client_cursor(&self) -> u64 {
+        client_cursor(self.cursor, &self.withheld)
     }
 
     /// Number of changes that the read for `request` may return; 0 means as many as the node permits.
@@ -160,19 +191,22 @@ impl Feed {
         if request.is_some() { self.limit } else { 0 }
     }
 
-    /// Begins a sync: the client requests up to `limit` changes after `cursor`, and lists the conversations that are
-    /// behind. Returns `false` while another such request is being answered.
-    pub(super) fn ask(&mut self, request: u64, (cursor, limit): (u64, u64), behind: &[u64]) -> bool {
+    /// Begins a sync, or its next part. Returns `false` while another such request is being answered.
+    pub(super) fn ask(&mut self, request: u64, sync: &request::Sync) -> bool {
+        let &request::Sync { cursor, limit, ref behind, stores_behind, seen } = sync;
         if let Phase::Reading { request: Some(_) } = self.phase {
             return false;
         }
         // A client that continues at the same cursor keeps the rest of its view limit, and what earlier parts called behind.
-        if self.phase != Phase::Waiting || self.cursor != cursor {
-            (self.since, self.unread_left) = (0, None);
+        if self.phase != Phase::Waiting || self.client_cursor() != cursor {
+            (self.cursor, self.since, self.unread_left) = (cursor, 0, None);
             self.behind.clear();
+            self.withheld.clear();
         }
         self.begin(Some(request));
-        (self.cursor, self.limit) = (cursor, limit);
+        (self.limit, self.stores_behind) = (limit, stores_behind);
+        // A first sync replaces everything anyway.
+        self.seen = if cursor == 0 { 0 } else { seen };
         for &conversation in behind {
             // A node that lacks changes up to the cursor cannot know that it has handed over everything.
             self.behind.entry(conversation).or_insert(cursor);
@@ -197,7 +231,7 @@ impl Feed {
             return Tell::Nothing;
         }
         match conversation {
-            Some(conversation) if !self.behind.contains_key(&conversation) => {
+            Some(conversation) if self.withheld.is_empty() && !self.behind.contains_key(&conversation) => {
                 self.cursor = effect.id;
                 Tell::Event
             }
@@ -243,8 +277,13 @@ impl Feed {
         if std::mem::take(&mut self.is_overtaken) {
             return Some(Next::Again);
         }
-        let SyncFrom { cursor, since, unread_left, behind, .. } = &found.next;
-        self.cursor = *cursor;
+        if found.is_undecided {
+            self.read();
+            return Some(Next::Read);
+        }
+        let SyncFrom { cursor, since, unread_left, behind, withheld, .. } = &found.next;
+        (self.cursor, self.seen) = (*cursor, 0);
+        self.withheld.clone_from(withheld);
         // Earlier conversations that are missing here were read on another device.
         self.behind.retain(|conversation, _| !found.resync && behind.contains(conversation));
         for &conversation in behind {
@@ -291,6 +330,7 @@ impl Feed {
             Some(&newest) if left > 0 || newest > change => true,
             Some(_) => {
                 self.behind.remove(&conversation);
+                self.withheld.remove(&conversation);
                 self.is_overtaken |= matches!(self.phase, Phase::Reading { .. });
                 false
             }
@@ -315,10 +355,15 @@ mod tests {
 
     fn found(read: ReadNumber, cursor: u64, more: bool, behind: &[u64]) -> Found {
         let behind = behind.iter().copied().collect();
-        Found { read, next: SyncFrom { cursor, first: false, since: 0, unread_left: 3, behind }, more, resync: false }
+        let next = SyncFrom { first: false, behind, ..SyncFrom::cursor(cursor, 3) };
+        Found { read, next, more, resync: false, is_undecided: false }
     }
 
     impl Feed {
+        fn asks(&mut self, request: u64, (cursor, limit): (u64, u64), behind: &[u64]) -> bool {
+            self.ask(request, &request::Sync { cursor, limit, behind: behind.to_vec(), ..Default::default() })
+        }
+
         /// Ends the newest read.
         fn finds(&mut self, request: Option<u64>, cursor: u64, more: bool, behind: &[u64]) -> Option<Next> {
             self.found(request, &found(self.read, cursor, more, behind))
@@ -328,7 +373,7 @@ mod tests {
     /// Creates a feed whose client has received all changes up to `cursor`.
     fn live(cursor: u64, behind: &[u64]) -> Feed {
         let mut feed = Feed::new();
-        assert!(feed.ask(1, (0, 0), behind));
+        assert!(feed.asks(1, (0, 0), behind));
         assert_eq!(feed.finds(Some(1), cursor, false, behind), Some(Next::Nothing));
         feed
     }
@@ -347,22 +392,22 @@ mod tests {
     #[test]
     fn a_sync_in_parts_remembers_what_its_first_part_called_behind() {
         let mut feed = Feed::new();
-        assert!(feed.ask(1, (0, 0), &[]));
+        assert!(feed.asks(1, (0, 0), &[]));
         assert_eq!(feed.finds(Some(1), 4, true, &[9]), Some(Next::Nothing));
-        assert!(feed.ask(2, (4, 0), &[8]));
+        assert!(feed.asks(2, (4, 0), &[8]));
         assert_eq!(feed.from().behind, [8, 9].into());
         assert_eq!(feed.finds(Some(2), 5, false, &[8, 9]), Some(Next::Nothing));
         assert_eq!(feed.applied(&message(6, 9)), Tell::Read, "its older messages were not handed over");
         // Another cursor is another beginning: the device says what it has.
-        assert!(feed.ask(3, (0, 0), &[]));
+        assert!(feed.asks(3, (0, 0), &[]));
         assert_eq!(feed.from().behind, [].into());
     }
 
     #[test]
     fn what_is_applied_during_a_read_is_read_next() {
         let mut feed = Feed::new();
-        assert!(feed.ask(1, (0, 0), &[]));
-        assert!(!feed.ask(2, (0, 0), &[]), "one at a time");
+        assert!(feed.asks(1, (0, 0), &[]));
+        assert!(!feed.asks(2, (0, 0), &[]), "one at a time");
         assert_eq!(feed.applied(&message(8, 9)), Tell::Nothing);
         assert_eq!(feed.finds(Some(1), 7, false, &[]), Some(Next::Read));
         assert_eq!(feed.finds(None, 8, false, &[]), Some(Next::Nothing));
@@ -374,7 +419,7 @@ mod tests {
         let mut feed = live(5, &[]);
         assert_eq!(feed.applied(&person(6)), Tell::Read);
         let overtaken = feed.from().read;
-        assert!(feed.ask(2, (5, 0), &[]));
+        assert!(feed.asks(2, (5, 0), &[]));
         assert_eq!(feed.applied(&message(7, 9)), Tell::Nothing);
         assert_eq!(feed.finds(Some(2), 6, false, &[]), Some(Next::Read));
         assert_eq!(feed.found(None, &found(overtaken, 6, false, &[])), None, "it lacks the message");
@@ -385,24 +430,24 @@ mod tests {
     #[test]
     fn a_read_of_an_earlier_login_is_void() {
         let mut feed = Feed::new();
-        assert!(feed.ask(1, (0, 0), &[]));
+        assert!(feed.asks(1, (0, 0), &[]));
         let earlier = feed.from().read;
         feed.reset();
-        assert!(feed.ask(1, (0, 0), &[]));
+        assert!(feed.asks(1, (0, 0), &[]));
         assert_eq!(feed.found(Some(1), &found(earlier, 6, false, &[])), None);
     }
 
     #[test]
     fn a_client_that_is_told_of_more_asks_when_it_is_ready() {
         let mut feed = Feed::new();
-        assert!(feed.ask(1, (0, 0), &[]));
+        assert!(feed.asks(1, (0, 0), &[]));
         assert_eq!(feed.finds(Some(1), 4, true, &[]), Some(Next::Nothing));
         assert_eq!(feed.applied(&message(9, 9)), Tell::Nothing);
-        assert!(feed.ask(2, (4, 0), &[]));
+        assert!(feed.asks(2, (4, 0), &[]));
         assert_eq!(feed.from().unread_left, Some(3), "it goes on with what was left");
         assert_eq!(feed.finds(Some(1), 9, false, &[]), None, "of another request");
         assert!(!feed.failed(Some(2), feed.read), "the client asks again itself");
-        assert!(feed.ask(3, (0, 0), &[]));
+        assert!(feed.asks(3, (0, 0), &[]));
         assert_eq!(feed.from().unread_left, None, "it begins anew");
     }
 
@@ -426,7 +471,7 @@ mod tests {
         assert!(feed.failed(None, feed.read));
         assert!(feed.retry() && !feed.retry());
         let mut feed = Feed::new();
-        assert!(feed.ask(1, (0, 0), &[]));
+        assert!(feed.asks(1, (0, 0), &[]));
         assert!(!feed.failed(Some(1), feed.read) && !feed.retry());
     }
 
@@ -441,7 +486,7 @@ mod tests {
         assert_eq!(feed.applied(&message(7, 9)), Tell::Event, "it is not behind any more");
         // The same happens when a client requests a sync and unread messages at once.
         let mut feed = Feed::new();
-        assert!(feed.ask(1, (5, 7), &[8, 9]));
+        assert!(feed.asks(1, (5, 7), &[8, 9]));
         assert!(feed.handed_over(8, 6, 1), "this one stays behind");
         assert!(!feed.handed_over(9, 6, 0));
         assert_eq!(feed.finds(Some(1), 6, true, &[8, 9]), Some(Next::Again));
@@ -470,12 +515,12 @@ mod tests {
     #[test]
     fn a_node_that_is_behind_the_cursor_does_not_claim_to_have_handed_over_everything() {
         let mut feed = Feed::new();
-        assert!(feed.ask(1, (100, 0), &[9]));
+        assert!(feed.asks(1, (100, 0), &[9]));
         assert_eq!(feed.finds(Some(1), 100, false, &[9]), Some(Next::Nothing));
         assert!(feed.handed_over(9, 90, 0));
         assert!(!feed.handed_over(9, 100, 0));
         // The cursor of another history says nothing about this one.
-        assert!(feed.ask(2, (100, 0), &[9]));
+        assert!(feed.asks(2, (100, 0), &[9]));
         feed.found(Some(2), &Found { resync: true, ..found(feed.read, 50, false, &[9]) });
         assert!(!feed.handed_over(9, 50, 0));
     }

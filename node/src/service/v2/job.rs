@@ -23,7 +23,7 @@ use crate::service::backend::{Backend, Cluster, Read};
 use crate::storage::query::devices::DeviceInfo;
 use crate::storage::query::people::Search;
 use crate::storage::query::sync::SyncFrom;
-use crate::storage::query::timeline::Span;
+use crate::storage::query::timeline::{Handed, Span};
 use crate::storage::query::{QueryError, StateReader};
 use wire::replication::command::{Command, Outcome, Refusal};
 use wire::v2::{Code, Event, Reply};
@@ -148,23 +148,32 @@ async fn sync<C: Cluster>(backend: &Backend<C>, asker: Asker, from: From, limit:
     let (Asker { form, who, .. }, limit) = (asker, at_most(limit, MESSAGES_PER_REPLY_MAX));
     let read = backend.read(who, move |reader, stale| {
         // The answer is encoded here, on the query thread, because all other clients wait for the main thread.
-        let From { read, cursor, first, since, unread_left, behind } = from;
+        let From { read, cursor, first, since, unread_left, behind, withheld, seen, stores_behind } = from;
         let unread_left = match unread_left {
             Some(left) => left,
             None => view_limit(reader, who)?,
         };
-        let from = SyncFrom { cursor, first, since, unread_left, behind };
-        let chunk = form.most_that_fit(
-            limit,
-            |limit| reader.sync(who.user, &from, limit, stale),
-            |chunk| Some(Reply::Changes(render::changes(chunk, who.device, stale))),
-        )?;
+        let from = SyncFrom { cursor, first, since, unread_left, behind, withheld, seen };
+        let read_chunk = |limit| {
+            let mut chunk = reader.sync(who.user, &from, limit, stale)?;
+            if stores_behind {
+                chunk.next.withheld.clear();
+            }
+            Ok::<_, QueryError>(chunk)
+        };
+        let chunk = form.most_that_fit(limit, read_chunk, |chunk| {
+            Some(Reply::Changes(render::changes(chunk, who.device, stale)))
+        })?;
+        if chunk.is_undecided && asker.id.is_none() {
+            return Ok(Done { asker, frame: None, update: Update::NotSynced(read) });
+        }
         let reply = render::changes(&chunk, who.device, stale);
         let frame = match asker.id {
             Some(id) => answer::reply(form, id, Reply::Changes(reply)),
             None => answer::event(form, Event::Update(reply)),
         };
-        let found = Found { read, next: chunk.next, more: chunk.more, resync: chunk.resync };
+        let found =
+            Found { read, next: chunk.next, more: chunk.more, resync: chunk.resync, is_undecided: chunk.is_undecided };
         Ok(Done { asker, frame: Some(frame), update: Update::Synced(found) })
     });
     Ok(read.await?.value)
@@ -265,7 +274,9 @@ async fn next<C: Cluster>(backend: &Backend<C>, asker: Asker, next: request::Nex
     let handed = handed.ok_or_else(|| no_such_conversation(stale))?;
     let (change, left) = (handed.change, handed.unread);
     let shown = render::MessageRows { messages: handed.messages, device: who.device, stale };
-    Ok(Done { asker, frame: None, update: Update::HandedOver { conversation, change, more: handed.more, left, shown } })
+    // A stale node cannot know that it has the newest message.
+    let more = handed.more || stale;
+    Ok(Done { asker, frame: None, update: Update::HandedOver { conversation, change, more, left, shown } })
 }
 
 async fn history<C: Cluster>(backend: &Backend<C>, asker: Asker, wanted: request::History) -> Result<Done, No> {
@@ -279,7 +290,11 @@ async fn history<C: Cluster>(backend: &Backend<C>, asker: Asker, wanted: request
     let read = backend.read(who, move |reader, stale| {
         let page = asker.form.most_that_fit(
             count,
-            |count| reader.history(who.user, conversation, span, count, view_limit(reader, who)?),
+            |count| {
+                let page = reader.history(who.user, conversation, span, count, view_limit(reader, who)?)?;
+                // A stale node cannot know that it has the newest message.
+                Ok::<_, QueryError>(page.map(|page| Handed { more: page.more || stale && after != 0, ..page }))
+            },
             |page| Some(Reply::Messages(render::page(page.as_ref()?, offset, who.device, stale))),
         )?;
         Ok(page.map(|page| asker.reply(Reply::Messages(render::page(&page, offset, who.device, stale)))))

@@ -221,7 +221,10 @@ impl<C: Cluster> V2<C> {
                 }
             }
             Update::HandedOver { conversation, change, more, left, shown } => {
-                let more = (!is_outdated && session.feed.handed_over(conversation, change, left)) || more;
+                let cursor = session.feed.client_cursor();
+                let more = more || (!is_outdated && session.feed.handed_over(conversation, change, left));
+                // An update tells the client its new cursor, so that its next connection does not repeat the backlog.
+                read_again = session.feed.client_cursor() != cursor && session.feed.missed() == Tell::Read;
                 if let Some(id) = id {
                     frame = Some(answer::reply(session.form, id, Reply::Messages(shown.reply(more, left))));
                 }

@@ -6,7 +6,7 @@ use wire::v2::reply::{Account, Changes, Conversations, Devices, Messages, Users}
 use crate::storage::query::conversations::Summary;
 use crate::storage::query::devices::DeviceInfo;
 use crate::storage::query::people::{self, Profile};
-use crate::storage::query::sync::{Deletion, MovedMarks, SyncChunk};
+use crate::storage::query::sync::{Deletion, MovedMarks, SyncChunk, client_cursor};
 use crate::storage::query::timeline::{Handed, StoredMessage};
 
 /// Converts a conversation. `behind` marks one whose unread messages were not all handed over.
@@ -54,7 +54,7 @@ pub(super) fn changes(chunk: &SyncChunk, device: u64, stale: bool) -> Changes<'_
         people: chunk.people.iter().map(person).collect(),
         // The whole reply has its own `stale` mark.
         account: chunk.account.as_ref().map(|profile| account(profile, false)),
-        cursor: chunk.next.cursor,
+        cursor: client_cursor(chunk.next.cursor, &chunk.next.withheld),
         more: chunk.more,
         resync: chunk.resync,
         stale,

@@ -173,8 +173,8 @@ impl<C: Cluster> V2<C> {
                     self.answer(session, id, &Err(no));
                 }
             }
-            Plan::Sync { cursor, limit, behind } => {
-                if session.feed.ask(id, (cursor, limit), behind) {
+            Plan::Sync(sync) => {
+                if session.feed.ask(id, sync) {
                     self.read(session, Some(id));
                 } else {
                     self.answer(session, id, &Err(No::new(Code::OutOfPlace, "this is being answered already")));

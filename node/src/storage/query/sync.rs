@@ -12,9 +12,10 @@
 //! that number.
 //!
 //! All chunks together hand over a limited number of unread messages. A conversation with more of them is *behind*, and
-//! this sync hands over none of its further messages.
+//! this sync hands over none of its further messages. The cursor for the client stays before them, see
+//! [`client_cursor`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::params;
 use wire::limits::{MESSAGES_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX};
@@ -40,12 +41,24 @@ pub struct SyncFrom {
     pub unread_left: u32,
     /// Conversations that are behind, as the module's documentation explains.
     pub behind: BTreeSet<u64>,
+    /// Id of the first message that was withheld, for each conversation that is behind without the client having named
+    /// it.
+    pub withheld: BTreeMap<u64, u64>,
+    /// Highest change number that the device has seen above its cursor, until a chunk has checked it. Otherwise 0.
+    pub seen: u64,
+}
+
+/// Cursor that is safe to store for a client that has received the changes up to `position`, except the `withheld`
+/// messages. A sync from there returns those messages, and repeats later changes.
+pub fn client_cursor(position: u64, withheld: &BTreeMap<u64, u64>) -> u64 {
+    withheld.values().map(|id| id - 1).fold(position, u64::min)
 }
 
 impl SyncFrom {
     /// Begins a sync after `cursor`. `view_limit` bounds the unread messages in all chunks together.
     pub fn cursor(cursor: u64, view_limit: u32) -> SyncFrom {
-        SyncFrom { cursor, first: cursor == 0, since: 0, unread_left: view_limit, behind: BTreeSet::new() }
+        let (behind, withheld) = Default::default();
+        SyncFrom { cursor, first: cursor == 0, since: 0, unread_left: view_limit, behind, withheld, seen: 0 }
     }
 }
 
@@ -99,6 +112,8 @@ pub struct SyncChunk {
     pub more: bool,
     /// Whether this is the beginning of a first sync, because the cursor belonged to another history.
     pub resync: bool,
+    /// Whether the chunk is empty because a stale state does not know the cursor.
+    pub is_undecided: bool,
 }
 
 /// A row that has changed.
@@ -124,16 +139,20 @@ struct Own {
 impl StateReader {
     /// Changes for `user` after `from`. There are at most `limit`, and no more content than one reply holds.
     ///
-    /// A cursor above the last change number belongs to another history, and a first sync begins. If the state may be
-    /// old (`stale`), the chunk is empty instead, and the cursor stays.
+    /// A cursor that this state has not given out belongs to another history, and a first sync begins. If the state may
+    /// be old (`stale`), the chunk is empty instead, and the cursor stays.
     pub fn sync(&self, user: u64, from: &SyncFrom, limit: usize, stale: bool) -> Result<SyncChunk, QueryError> {
         let last = self.last_change()?;
         let limit = limit.clamp(1, MESSAGES_PER_REPLY_MAX);
-        if stale && from.cursor > last {
-            return Ok(SyncChunk::new(from.clone(), false));
+        let mut resync = false;
+        for number in [from.cursor, from.since, from.seen] {
+            resync = resync || number > last || self.is_skipped(number)?;
         }
-        let resync = from.cursor > last || self.is_skipped(from.cursor)? || self.is_skipped(from.since)?;
-        let mut next = if resync { SyncFrom::cursor(0, from.unread_left) } else { from.clone() };
+        if resync && stale {
+            return Ok(SyncChunk { is_undecided: true, ..SyncChunk::new(from.clone(), false) });
+        }
+        let mut next =
+            if resync { SyncFrom::cursor(0, from.unread_left) } else { SyncFrom { seen: 0, ..from.clone() } };
         let first = std::mem::take(&mut next.first);
         if first {
             next.since = last;
@@ -163,9 +182,8 @@ impl StateReader {
     /// Whether only a lost history can have given this cursor. The last number of a gap is a valid cursor until the
     /// next change.
     fn is_skipped(&self, cursor: u64) -> Result<bool, QueryError> {
-        let mut skipped =
-            self.connection.prepare_cached("SELECT 1 FROM skipped_numbers WHERE after < ?1 AND next - 1 > ?1")?;
-        Ok(skipped.exists([sql(cursor)])?)
+        let query = "SELECT 1 FROM skipped_numbers WHERE after < ?1 AND next - 1 > ?1";
+        Ok(cursor != 0 && self.connection.prepare_cached(query)?.exists([sql(cursor)])?)
     }
 
     /// The rows that have changed after `from`, each with its change number. Of each kind and conversation there are
@@ -333,6 +351,7 @@ impl SyncChunk {
             next,
             more: false,
             resync,
+            is_undecided: false,
         }
     }
 }
@@ -361,6 +380,7 @@ impl Chunk {
                 }
                 if unread && self.out.next.unread_left == 0 {
                     self.out.next.behind.insert(conversation);
+                    self.out.next.withheld.insert(conversation, change);
                     self.out.behind.push(conversation);
                     return self.take_conversation(reader, conversation);
                 }
@@ -401,6 +421,7 @@ impl Chunk {
             } else {
                 // The user has read all of it, perhaps on another device. So the conversation is not behind any more.
                 self.out.next.behind.remove(&conversation);
+                self.out.next.withheld.remove(&conversation);
             }
             let names = summary
                 .members

@@ -108,7 +108,7 @@ pub(crate) fn trouble(link: &Link, now_ms: u64) -> Option<String> {
 }
 
 /// Notice after the servers have begun another history.
-pub(crate) const SET_ASIDE: &str = "The servers have lost part of what was said. What this device held stays readable: conversations marked “kept here”.";
+pub(crate) const SET_ASIDE: &str = "The servers were restored or have split, and may lack messages. What this device held stays readable, marked “kept here”.";
 
 /// Milliseconds that a connection may be gone before the banner appears. An election takes a fraction of that.
 pub(crate) const GRACE_MS: u64 = 1_500;
