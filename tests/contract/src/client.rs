@@ -200,6 +200,12 @@ impl Client {
         Ok(id)
     }
 
+    /// Whether an event has arrived during the wait for a reply, so that [`Client::event`] returns at once.
+    #[must_use]
+    pub fn has_event(&self) -> bool {
+        !self.events.is_empty()
+    }
+
     /// Waits for the next event and passes it to `look`.
     ///
     /// # Errors

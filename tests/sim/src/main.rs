@@ -15,6 +15,7 @@ mod failure;
 mod faults;
 mod plan;
 mod recovery;
+mod rollback;
 mod runs;
 mod servers;
 mod story;

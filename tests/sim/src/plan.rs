@@ -7,7 +7,7 @@ use std::fmt;
 use fastrand::Rng;
 use node::scale::Scale;
 use serde::{Deserialize, Serialize};
-use wire::replication::command::{RULE_LEVEL, RULE_LEVEL_COMPARES, RULE_LEVEL_ENDS};
+use wire::replication::command::{RULE_LEVEL, RULE_LEVEL_COMPARES, RULE_LEVEL_ENDS, RULE_LEVEL_SKIPS};
 
 /// Time within which faults begin, after the cluster is formed.
 const STORM_MS: u64 = 3000;
@@ -27,6 +27,9 @@ pub(crate) struct Plan {
     pub(crate) seed: u64,
     pub(crate) cluster: Cluster,
     pub(crate) faults: Vec<Fault>,
+    /// Whether all servers are rolled back to one snapshot at the end ([`crate::rollback`]).
+    #[serde(default)]
+    pub(crate) rolls_back: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) recovery: Option<Recovery>,
 }
@@ -177,7 +180,9 @@ impl Plan {
         strike_a_change(&mut faults, rng);
         faults.sort_by_key(|fault| fault.at_ms);
         let recovery = (rng.u8(..10) == 0).then(|| pick(rng, &[Recovery::BesideMajority, Recovery::OnTwoSurvivors]));
-        Plan { seed, cluster, faults, recovery }
+        // Older rules cannot skip numbers.
+        let rolls_back = rng.u8(..5) == 0 && cluster.rule_level >= RULE_LEVEL_SKIPS && recovery.is_none();
+        Plan { seed, cluster, faults, rolls_back, recovery }
     }
 
     /// This plan under its own seed and the next ones.
@@ -192,6 +197,7 @@ impl fmt::Display for Plan {
         self.faults.iter().try_for_each(|Fault { at_ms, lasts_ms, kind, victim }| {
             write!(f, "\n  at {at_ms:4} ms for {lasts_ms:5} ms: {kind:?} of {victim:?}")
         })?;
+        f.write_str(if self.rolls_back { "\n  at the end: Rollback of all servers" } else { "" })?;
         self.recovery.map_or(Ok(()), |recovery| write!(f, "\n  at the end: recovery {recovery:?}"))
     }
 }

@@ -11,18 +11,16 @@ use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 use world::{Machine, Sight};
 
+use crate::checks::messages::Place;
 use crate::plan::{Cluster, DEVICES, Plan, pick};
 use crate::servers::{self, Server};
-use crate::time::by;
+use crate::time::{PATIENCE, by};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
 use crate::users::people::{self, PEOPLE, messages};
-use crate::users::{clerk, legacy};
+use crate::users::{bot, clerk, legacy};
 use crate::verdict::{self, Verdict, count, fail, uphold};
-use crate::{faults, recovery, watch};
-
-/// Time after the last fault by which everything works again. Each other stage has as long.
-const PATIENCE: Duration = Duration::from_secs(10);
+use crate::{faults, recovery, rollback, watch};
 
 /// Virtual time after which a run has got stuck in a wait without a deadline.
 const RUN_TIME_MAX: Duration = Duration::from_secs(100);
@@ -52,7 +50,15 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> Verdic
         let rng = &mut Rng::with_seed(plan.seed).fork();
         storm(&plan, &devices, rng);
         recover(&devices);
-        compare(&devices, rng);
+        let stored = compare(&devices, rng);
+        uphold(messages().settle(&stored));
+        count("messages", stored.len());
+        if plan.rolls_back {
+            let shown = rollback::cause(&devices, rng);
+            recover(&devices);
+            compare(&devices, rng);
+            uphold(devices.iter().zip(&shown).try_for_each(|(device, shown)| rollback::is_readable(device, shown)));
+        }
         watch::count_progress();
         if let Some(kind) = plan.recovery {
             recovery::misuse(kind, &devices, rng);
@@ -108,6 +114,7 @@ fn welcome_people(rng: &mut Rng) -> Result<Vec<Arc<Device>>> {
     let servers = servers::all();
     clerk::sign_up(servers[0].address())?;
     legacy::sign_up(servers[0].address())?;
+    bot::sign_up(servers[0].address())?;
     let mut devices: Vec<Arc<Device>> = Vec::new();
     for (name, account) in DEVICES {
         let link = pick(rng, &servers).status()?.client_link.parse()?;
@@ -123,7 +130,8 @@ fn storm(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
     people::set_at_work(true);
     devices.iter().for_each(|device| device.choose_by(rng.fork()));
     let visits = [legacy::visit, clerk::visit_to_write, clerk::visit_to_write, clerk::visit_to_read];
-    for (name, visit) in ["lee", "clerk-1", "clerk-2", "reader"].into_iter().zip(visits) {
+    let visits = visits.into_iter().chain([bot::visit_to_write, bot::visit_to_read]);
+    for (name, visit) in ["lee", "clerk-1", "clerk-2", "reader", "sender", "bot"].into_iter().zip(visits) {
         let mut rng = rng.fork();
         Machine::new(name).start(move || people::visit_servers(&mut rng, visit));
     }
@@ -147,7 +155,8 @@ fn recover(devices: &[Arc<Device>]) {
     by(deadline, "every client is online in time", || devices.iter().try_for_each(|device| device.is_online()));
 }
 
-fn compare(devices: &[Arc<Device>], rng: &mut Rng) {
+/// Compares all clients with the cluster, and returns the texts that the accounts of the devices have there.
+fn compare(devices: &[Arc<Device>], rng: &mut Rng) -> BTreeMap<Place, String> {
     let deadline = world::now() + PATIENCE;
     for device in devices {
         by(deadline, "every command is answered", || {
@@ -166,6 +175,6 @@ fn compare(devices: &[Arc<Device>], rng: &mut Rng) {
         });
         stored.extend(holdings.texts());
     }
-    uphold(messages().settle(&stored));
-    count("messages", stored.len());
+    bot::catch_up(rng);
+    stored
 }

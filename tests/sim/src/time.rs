@@ -10,6 +10,9 @@ use crate::verdict::fail;
 /// Pause between two looks at a condition.
 pub(crate) const LOOK: Duration = ms(100);
 
+/// Time after the last fault by which everything works again. Each other stage has as long.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+
 pub(crate) const fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
 }

@@ -108,6 +108,16 @@ pub(crate) fn end() {
     lock(&WATCH).has_ended = true;
 }
 
+/// Copies the record of all logs and votes, for [`roll_back`].
+pub(crate) fn consensus() -> Consensus {
+    lock(&WATCH).consensus.clone()
+}
+
+/// Replaces the record by a copy from the instant to which all disks were rolled back.
+pub(crate) fn roll_back(consensus: Consensus) {
+    lock(&WATCH).consensus = consensus;
+}
+
 pub(crate) fn count_progress() {
     let watch = lock(&WATCH);
     count("commits", watch.consensus.commits());

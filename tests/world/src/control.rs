@@ -196,7 +196,12 @@ impl Machine {
 
     /// Copies all files in one instant.
     pub fn image(self) -> DiskImage {
-        DiskImage(with(|kernel| kernel.hosts[self.0].disk.copy(kernel.agenda.now)))
+        DiskImage(with(|kernel| kernel.hosts[self.0].disk.copy(Some(kernel.agenda.now))))
+    }
+
+    /// Copies the whole volume in one instant. Unlike those of an image, its files keep their times of birth.
+    pub fn snapshot(self) -> DiskImage {
+        DiskImage(with(|kernel| kernel.hosts[self.0].disk.copy(None)))
     }
 
     /// Cuts the power, and puts in a sound disk with these files.

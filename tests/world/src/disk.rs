@@ -188,12 +188,12 @@ impl Disk {
         }
     }
 
-    /// Flushed copies of all files, which were made at this time.
-    pub(crate) fn copy(&self, born: Duration) -> Disk {
+    /// Flushed copies of all files, which were made at this time. `None` keeps their times of birth.
+    pub(crate) fn copy(&self, born: Option<Duration>) -> Disk {
         let mut copy = Disk { earlier_names: Vec::new(), ..self.clone() };
         for inode in &mut copy.inodes {
             inode.flush();
-            inode.born = born;
+            inode.born = born.unwrap_or(inode.born);
         }
         copy
     }

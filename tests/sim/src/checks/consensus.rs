@@ -13,7 +13,7 @@ use wire::replication::rpc::Vote;
 /// Term and node of a candidate or leader.
 type LeaderId = (u64, u64);
 
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(crate) struct Consensus {
     nodes: BTreeMap<u64, NodeLog>,
     entries: BTreeMap<LogId, Vec<u8>>,
@@ -26,7 +26,7 @@ pub(crate) struct Consensus {
     applied: Vec<(LogId, [u8; 32])>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 struct NodeLog {
     starts: u32,
     written: Writes,
@@ -36,7 +36,7 @@ struct NodeLog {
     last_applied: Option<u64>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 struct Writes {
     entries: BTreeSet<LogId>,
     vote: Option<LeaderId>,

@@ -36,6 +36,8 @@ pub(crate) struct Messages {
     written: Vec<Written>,
     places: BTreeMap<Place, usize>,
     deletions: BTreeMap<Place, Fate>,
+    /// Whether a rollback may give a place to a second message.
+    has_no_places: bool,
 }
 
 impl Messages {
@@ -75,6 +77,9 @@ impl Messages {
 
     /// Takes in that an account has seen a text at this place.
     pub(crate) fn seen(&mut self, account: &str, place: Place, text: &str) -> Result<()> {
+        if self.has_no_places {
+            return Ok(());
+        }
         let index = self.shown_to(account, text)?;
         let message = &mut self.written[index];
         let first = *message.place.get_or_insert(place);
@@ -82,6 +87,11 @@ impl Messages {
         let other = *self.places.entry(place).or_insert(index);
         ensure!(other == index, "a conversation has one order: {other} and {index} are both at {place:?}");
         Ok(())
+    }
+
+    /// Ends the checks of [`Messages::seen`], before a rollback.
+    pub(crate) fn forget_places(&mut self) {
+        self.has_no_places = true;
     }
 
     /// Takes in that somebody has found no message at a place.

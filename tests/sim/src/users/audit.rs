@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use anyhow::{Context, Result, bail, ensure};
-use client_fltk::model::{Message, Model, Summary};
+use client_fltk::model::{Message, Model, Summary, is_aside};
 use contract::client::Client;
 use sha2::{Digest, Sha256};
 use wire::v2::request::{History, Login, Page};
@@ -78,7 +78,7 @@ impl Holdings {
 
     /// Compares a device of the same account: its conversations, marks, unread counts and messages.
     pub(crate) fn compare(&self, shown: &Model) -> Result<()> {
-        for id in shown.conversations.keys() {
+        for id in shown.conversations.keys().filter(|id| !is_aside(**id)) {
             ensure!(
                 self.0.iter().any(|(summary, _)| summary.conversation == *id),
                 "it knows of foreign conversation {id}"

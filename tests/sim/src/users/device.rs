@@ -112,7 +112,8 @@ impl Device {
         self.start(Vec::new());
     }
 
-    fn start(self: &Arc<Self>, commands: Vec<Command>) {
+    /// Starts the program, unless it runs.
+    pub(crate) fn start(self: &Arc<Self>, commands: Vec<Command>) {
         let (mut person, device) = (self.person(), self.clone());
         if person.process.is_none_or(Process::has_ended) {
             person.asked.clear();
@@ -197,6 +198,7 @@ impl Device {
         let was_empty = person.shown.is_empty();
         person.shown.apply(delta);
         match delta {
+            Delta::SetAside if has_counted("fault Rollback") => count("histories set aside", 1),
             Delta::Wipe | Delta::SetAside => ensure!(was_empty, "a client keeps what it has shown: {delta:?}"),
             Delta::Message { conversation, message, .. } if message.deleted => {
                 messages().missed((*conversation, message.number))?
@@ -219,7 +221,7 @@ impl Device {
     fn stays_logged_in(&self, Person { shown, has_old_profile, .. }: &Person) -> Result<()> {
         let is_out = matches!(shown.link.state, LinkState::LogInNeeded { .. } | LinkState::Stopped { .. });
         ensure!(
-            !is_out || *has_old_profile || shown.account.is_none(),
+            !is_out || *has_old_profile || has_counted("fault Rollback") || shown.account.is_none(),
             "nobody is logged out: {} has {:?}",
             self.name,
             shown.link.state
