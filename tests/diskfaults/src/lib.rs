@@ -12,7 +12,7 @@
 //! failure, see [`power`]. It remembers the bytes that every write since the last flush has replaced. When the power
 //! fails, it restores them and kills the process. Only flushed data survives.
 //!
-//! All calls on watched files run one after the other. Files that are mapped into memory are not covered. SQLite maps
+//! All calls on watched files run one after the other, except for the delay of a slow one. Files that are mapped into memory are not covered. SQLite maps
 //! only the index of its write-ahead log, which is useless after a crash.
 #![cfg(target_os = "linux")]
 #![expect(unsafe_code, reason = "functions of the C library cannot be replaced without; each use says why it is sound")]
@@ -83,7 +83,6 @@ fn through(call: &Call<'_>, real: impl FnOnce() -> ssize_t) -> ssize_t {
         return real();
     };
     let mut disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
-    let disk = &mut *disk;
     if let Some(text) = sys::read_file(&settings.rules) {
         disk.rules.read(&text);
     }
@@ -106,7 +105,12 @@ fn through(call: &Call<'_>, real: impl FnOnce() -> ssize_t) -> ssize_t {
             disk.power.cut(keep)
         }
         Action::Slow(ms) => {
-            std::thread::park_timeout(Duration::from_millis(ms));
+            // A real fsync does not block other threads' calls, which the page cache serves.
+            drop(disk);
+            std::thread::sleep(Duration::from_millis(ms));
+            let mut disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
+            // The length may have changed meanwhile.
+            let file = sys::watched(call.fd, &settings.directory).unwrap_or(file);
             disk.carry_out(call, &file, real)
         }
         Action::Tear => {
