@@ -354,6 +354,23 @@ fn what_is_queued_while_nobody_is_there_is_sent_once() {
 
 /// A script can send a message while a person follows the same profile with `tail`.
 #[test]
+fn a_message_refused_for_a_full_disk_stays_in_the_outbox_and_is_sent_later() {
+    let (_profiles, mut cluster, [ann]) = signed_up(1, ["ann"]);
+    let mut restart_with_reserve = |reserve: &str| {
+        let node = &mut cluster.nodes[0];
+        node.stop();
+        node.env = vec![("SAMIRA_DISK_RESERVE".into(), reserve.into())];
+        node.start(None);
+    };
+    restart_with_reserve("1000000G");
+    ann.chat(&["send", "ann", "first"]).failed(REFUSED, "nearly full");
+    assert!(ann.chat(&["outbox"]).done().contains("first"));
+    restart_with_reserve("1M");
+    ann.chat(&["send", "ann", "second"]).done();
+    assert_eq!(ann.texts("ann"), ["first", "second"]);
+}
+
+#[test]
 fn a_message_goes_through_the_tail_that_has_the_profile() {
     let (_profiles, cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     bob.chat(&["send", "ann", "are you there?"]).done();

@@ -140,7 +140,10 @@ impl Engine {
         let marks = if self.may_mark() { self.sync.marks_deadline(&self.local.model) } else { None };
         let writes = if self.wire.has_room() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
         let probe = if self.wire.is_ready() { self.sync.probe_at } else { None };
-        [self.wire.client.poll_timeout(), writes, marks, probe, self.login.due_at].into_iter().flatten().min()
+        [self.wire.client.poll_timeout(), writes, marks, probe, self.login.due_at, self.outbox.retry_at()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Marks name messages by number, so they wait until the node is known to have the history of this device.
@@ -159,6 +162,7 @@ impl Engine {
     pub(crate) fn tick(&mut self) {
         let now = self.local.now();
         self.wire.client.handle_timeout(now);
+        self.outbox.handle_timeout(now);
         if self.login.due_at.take_if(|at| now >= *at).is_some() {
             self.log_in();
         }

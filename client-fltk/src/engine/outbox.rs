@@ -2,6 +2,9 @@
 //!
 //! A write is queued under a key of this device, and gets a number when there is a session with room for it. Number and
 //! content are on disk before its bytes leave. So a write without a number was never sent, and can be taken back.
+//!
+//! A message that is refused for lack of disk space has used up its number. It is queued again and retried under a new
+//! one, unless a later message may have been stored. Then it stays refused, because it would arrive out of order.
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
@@ -25,6 +28,9 @@ use crate::model::{Delta, Model, Outgoing, Refusal, Target, Text, Write, WriteSt
 /// Refusal of writes to a conversation that was set aside.
 pub(super) const GONE: &str = "the servers do not have this conversation any more: it is kept here to be read";
 
+/// Milliseconds between two attempts to send a message while the servers have no disk space. Each costs a log entry.
+const DISK_FULL_RETRY_MS: u64 = 3_000;
+
 /// Writes without a final answer. Their content and progress are in [`Model::outbox`].
 #[derive(Debug)]
 pub(super) struct Outbox {
@@ -38,6 +44,19 @@ pub(super) struct Outbox {
     next_key: u64,
     /// Change number of the last message that was acknowledged in this history; 0 for none since the start.
     pub(super) acknowledged: u64,
+    /// Highest key of a message that may have been stored.
+    sent_key_max: u64,
+    /// Set from a refusal for lack of disk space until a message has another outcome.
+    disk_full: Option<DiskFull>,
+}
+
+/// State of the retries while the servers have no disk space. Messages go one at a time, and other writes pass them.
+#[derive(Debug, Default)]
+struct DiskFull {
+    /// Keys of refused messages that are queued again once all later ones are answered.
+    refused: Vec<u64>,
+    /// Time before which no message is sent.
+    retry_at: Option<Millis>,
 }
 
 impl Outbox {
@@ -58,6 +77,8 @@ impl Outbox {
         unanswered.sort_unstable();
         let writes = Writes::restored(unanswered);
         let is_whole = writes.is_ok();
+        // Messages after an unanswered one may have been stored, and have left the outbox.
+        let sent_key_max = numbers.values().copied().max().unwrap_or(0);
         let mut outbox = Self {
             writes: writes.unwrap_or_default(),
             tickets: HashMap::new(),
@@ -65,6 +86,8 @@ impl Outbox {
             queued,
             next_key,
             acknowledged: 0,
+            sent_key_max,
+            disk_full: None,
         };
         if !is_whole {
             outbox.give_up_unanswered(local);
@@ -92,6 +115,7 @@ impl Outbox {
         }
         self.numbers.clear();
         self.queued.clear();
+        self.disk_full = None;
         self.writes = Writes::new();
         self.acknowledged = 0;
     }
@@ -111,6 +135,7 @@ impl Outbox {
     fn give_up_unanswered(&mut self, local: &mut Local) {
         let mut keys: Vec<_> = self.numbers.drain().map(|(_, key)| key).collect();
         keys.sort_unstable();
+        self.sent_key_max = self.sent_key_max.max(keys.last().copied().unwrap_or(0));
         for key in keys {
             let text = "whether it was stored cannot be found out: look before you send it again";
             self.refused(local, key, 0, Refusal { code: Code::Undecided, text: text.to_owned() });
@@ -194,8 +219,9 @@ impl Outbox {
 
     /// Gives numbers to queued writes, as far as the session allows.
     pub(super) fn number(&mut self, local: &mut Local) {
+        self.queue_again(local);
         while self.writes.unanswered() < WRITES_MAX as u64
-            && let Some(&key) = self.queued.first()
+            && let Some(key) = self.next_queued(&local.model)
         {
             if is_outdated(local, key) {
                 self.queued.remove(&key);
@@ -207,6 +233,54 @@ impl Outbox {
             self.queued.remove(&key);
             self.numbers.insert(seq, key);
             local.change(Delta::WriteState { key, seq, state: WriteState::Sent });
+        }
+    }
+
+    /// Key of the first queued write that may be sent now.
+    fn next_queued(&self, model: &Model) -> Option<u64> {
+        let holds_messages =
+            self.disk_full.as_ref().is_some_and(|full| full.retry_at.is_some() || self.awaits_a_message(model));
+        self.queued.iter().copied().find(|&key| !holds_messages || !is_message(model, key))
+    }
+
+    fn awaits_a_message(&self, model: &Model) -> bool {
+        self.numbers.values().any(|&key| is_message(model, key))
+    }
+
+    /// Queues the messages that were refused for lack of disk space again, if no later one has overtaken them.
+    fn queue_again(&mut self, local: &mut Local) {
+        let is_due = self.disk_full.is_some() && !self.awaits_a_message(&local.model);
+        let Some(full) = self.disk_full.as_mut().filter(|_| is_due) else { return };
+        for key in full.refused.drain(..) {
+            // The user may have discarded it.
+            if key > self.sent_key_max && local.model.outbox.contains_key(&key) {
+                local.change(Delta::WriteState { key, seq: 0, state: WriteState::Queued });
+                self.queued.insert(key);
+            }
+        }
+    }
+
+    /// Records the final outcome of a message.
+    fn note_outcome(&mut self, key: u64, is_disk_full: bool, now: Millis) {
+        if is_disk_full {
+            let full = self.disk_full.get_or_insert_default();
+            full.refused.push(key);
+            full.retry_at = Some(now.after(DISK_FULL_RETRY_MS));
+        } else {
+            self.sent_key_max = self.sent_key_max.max(key);
+            self.disk_full.take_if(|full| full.refused.iter().all(|&refused| refused < key));
+        }
+    }
+
+    /// Time at which [`Outbox::handle_timeout`] is due.
+    pub(super) fn retry_at(&self) -> Option<Millis> {
+        self.disk_full.as_ref()?.retry_at
+    }
+
+    /// Allows the next attempt to send a message after a refusal for lack of disk space, if that is due.
+    pub(super) fn handle_timeout(&mut self, now: Millis) {
+        if let Some(full) = &mut self.disk_full {
+            full.retry_at.take_if(|at| *at <= now);
         }
     }
 
@@ -228,6 +302,10 @@ impl Outbox {
         let fate = self.writes.handle_answer(seq, error.map_or(Ok(()), Err), local.now());
         let final_refusal = error.filter(|error| error.code.remedy() == Remedy::GiveUp);
         let Some(&key) = self.numbers.get(&seq) else { return false };
+        let is_disk_full = !was_blank && final_refusal.is_some_and(|error| error.code == Code::NoRoom);
+        if (was_blank || fate == Fate::Final) && is_message(&local.model, key) {
+            self.note_outcome(key, is_disk_full, local.now());
+        }
         if was_blank {
             self.blank_answered(local, key, seq, reply, final_refusal.map(|error| error.code));
             return false;
@@ -253,7 +331,8 @@ impl Outbox {
                 self.done(local, key, seq, answer);
             }
             (_, Some(error)) => {
-                let refusal = Refusal { code: error.code, text: error.text.to_owned() };
+                let kept = if is_disk_full { ". The message stays in the outbox" } else { "" };
+                let refusal = Refusal { code: error.code, text: format!("{}{kept}", error.text) };
                 let seq_left = if uses_number(error.code) { 0 } else { seq };
                 if seq_left == 0 {
                     self.numbers.remove(&seq);
@@ -355,6 +434,11 @@ pub(super) fn by_number(model: &Model) -> impl Iterator<Item = &Outgoing> {
     })
 }
 
+/// Whether the write under `key` is a message. Only a message leaves the outbox before it is answered.
+fn is_message(model: &Model, key: u64) -> bool {
+    model.outbox.get(&key).is_none_or(|outgoing| outgoing.write.is_send())
+}
+
 /// Converts a command into a write; returns the command if it is none.
 pub(super) fn write_of(command: Command) -> Result<Write, Command> {
     Ok(match command {
@@ -433,6 +517,52 @@ mod tests {
         let write = Write::Send { to: Target::Conversation(1), text: "hello".into() };
         outbox.queue(&mut local, Ticket(1), write);
         (local, outbox)
+    }
+
+    /// Sends two messages, and refuses the first for lack of disk space.
+    fn refused_for_a_full_disk() -> (Local, Outbox) {
+        let (mut local, mut outbox) = queued();
+        outbox.queue(&mut local, Ticket(2), Write::Send { to: Target::Conversation(1), text: "later".into() });
+        outbox.number(&mut local);
+        answer(&mut local, &mut outbox, &disk_full());
+        (local, outbox)
+    }
+
+    fn disk_full() -> Reply<'static> {
+        Reply::Error(wire::v2::reply::Error { code: Code::NoRoom, ..Default::default() })
+    }
+
+    /// Answers the oldest unanswered write.
+    fn answer(local: &mut Local, outbox: &mut Outbox, reply: &Reply<'_>) {
+        while outbox.poll_send(&local.model, local.now()).is_some() {}
+        let seq = *outbox.numbers.keys().min().unwrap();
+        outbox.answered(local, seq, false, Some(reply));
+        outbox.number(local);
+    }
+
+    fn states(local: &Local) -> Vec<WriteState> {
+        local.model.outbox.values().map(|outgoing| outgoing.state.clone()).collect()
+    }
+
+    #[test]
+    fn messages_refused_for_a_full_disk_are_retried_in_order_and_let_other_writes_pass() {
+        use WriteState::{Queued, Sent};
+        let (mut local, mut outbox) = refused_for_a_full_disk();
+        answer(&mut local, &mut outbox, &disk_full());
+        outbox.queue(&mut local, Ticket(3), Write::Delete { conversation: 1, numbers: vec![1] });
+        outbox.number(&mut local);
+        assert_eq!(states(&local), [Queued, Queued, Sent]);
+        outbox.handle_timeout(outbox.retry_at().unwrap());
+        outbox.number(&mut local);
+        assert_eq!(states(&local), [Sent, Queued, Sent]);
+    }
+
+    #[test]
+    fn a_refused_message_is_not_retried_after_a_later_one_was_stored() {
+        let (mut local, mut outbox) = refused_for_a_full_disk();
+        answer(&mut local, &mut outbox, &Reply::Sent(Default::default()));
+        assert!(matches!(states(&local)[0], WriteState::Refused(_)));
+        assert_eq!(outbox.retry_at(), None);
     }
 
     #[test]

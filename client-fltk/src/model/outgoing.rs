@@ -83,7 +83,7 @@ pub enum WriteState {
         /// Number of the message in the conversation.
         number: u64,
     },
-    /// The write will never be applied.
+    /// The write was not applied. Only a message refused for lack of disk space may become `Queued` again.
     Refused(Refusal),
 }
 

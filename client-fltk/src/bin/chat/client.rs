@@ -255,6 +255,11 @@ impl Client {
         }
     }
 
+    /// Whether the answer to a command has come, and is a refusal with this code.
+    pub(crate) fn is_refused_with(&self, ticket: Ticket, code: Code) -> bool {
+        matches!(self.answers.get(&ticket), Some(Err(Failure::Refused(refusal))) if refusal.code == code)
+    }
+
     /// Sends a command and waits for its answer.
     pub(crate) fn ask(&mut self, command: Command) -> Result<Answer, Stop> {
         let ticket = self.send(command)?;

@@ -9,6 +9,7 @@ use client_fltk::link::Link;
 use client_fltk::model::{LinkState, Model, Person, Target, Write, WriteState, is_aside};
 use client_fltk::net::driver::Settings;
 use wire::limits::VIEW_LIMIT_MAX;
+use wire::v2::Code;
 
 use crate::client::Client;
 use crate::output::{Output, warn};
@@ -257,6 +258,7 @@ fn send(mut client: Client, who: &str, text: String, queue: bool, out: &mut Outp
     if !answered {
         return Err(client.give_up(ticket));
     }
+    let is_retried = client.is_refused_with(ticket, Code::NoRoom);
     match client.answer(ticket) {
         Ok(Answer::Stored { conversation, number }) => {
             // The message comes back a moment later. Only then does the profile have it for good.
@@ -270,8 +272,8 @@ fn send(mut client: Client, who: &str, text: String, queue: bool, out: &mut Outp
         }
         Ok(_) => Ok(()),
         Err(stop) => {
-            // The caller learns of the refusal here, so the message does not stay in the outbox.
-            if let Some(key) = client.key(ticket) {
+            // The caller learns of the refusal here, so the message stays in the outbox only if it will be retried.
+            if let Some(key) = client.key(ticket).filter(|_| !is_retried) {
                 let _ = client.ask(Command::Discard { key });
             }
             Err(match (stop, &to) {
