@@ -36,7 +36,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The disk of a server is nearly full, and no server takes messages"
+          summary: "{{ $labels.instance }} stores no messages, because a disk is nearly full"
           action: "Free some space there. `node status` names the server."
       - alert: SamiraFork
         expr: samira_forks > 0

@@ -380,6 +380,14 @@ pub const SUCCESSION_ROUNDS: u32 = 3;
 /// Time after a vote in which a voter neither stands for election nor helps another candidate: its own may win.
 pub const VOTE_PATIENCE: Duration = Duration::from_millis(100);
 
+/// Time that a candidate waits for a vote, which the voter has to fsync first. A late answer does no harm and nothing
+/// else waits for it, so this only frees the stream.
+pub const VOTE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Duration of one fsync at which a leader stops its heartbeats, so that another node takes over. A busy disk needs
+/// less. Twice the latency that a follower reports is added, because an equally slow leader would not help.
+pub const LEADER_FSYNC_TIMEOUT: Duration = Duration::from_secs(3);
+
 /// Time that a link waits for openraft's core to take in earlier answers of a member, before the link passes on a newer
 /// vote. A disk that works writes any entry within this time.
 pub const CORE_PATIENCE: Duration = Duration::from_secs(2);

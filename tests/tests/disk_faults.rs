@@ -9,6 +9,7 @@ use tests::cluster::{Cluster, Node};
 use tests::disk::cluster_on_bad_disks;
 use tests::load::Load;
 use tests::oracle::fold;
+use tests::wait_until;
 
 /// Waits until a node has stopped because of its disk, while the others still accept writes. Returns its last log line.
 fn gives_up(node: &Node, load: &Load) -> String {
@@ -120,6 +121,41 @@ fn a_write_that_fails_is_not_acknowledged() {
             cluster.wait_voters(3);
         }
     }
+    load.end(&cluster);
+}
+
+#[test]
+fn slow_fsyncs_are_reported_and_do_not_prevent_an_election() {
+    let (cluster, disks) = cluster_on_bad_disks(3);
+    let load = Load::start(&cluster, 3);
+    load.wait_for_more(10);
+    let (leader, slow) = (cluster.leader(), cluster.follower());
+    let other = 3 - leader - slow;
+    disks[slow].set("* flush 1+ slow:300");
+    cluster.nodes[leader].kill();
+    cluster.wait_successor(leader);
+    load.wait_for_more(5);
+    let warning = format!("the disk of {} is slow: fsync takes", cluster.nodes[slow].name);
+    wait_until("the other server to name the slow disk", || {
+        cluster.nodes[other].admin("status").unwrap()["warnings"].to_string().contains(&warning)
+    });
+    disks[slow].mend();
+    cluster.nodes[leader].start(None);
+    load.end(&cluster);
+}
+
+#[test]
+fn a_leader_whose_fsync_hangs_is_replaced() {
+    let (cluster, disks) = cluster_on_bad_disks(3);
+    let load = Load::start(&cluster, 3);
+    load.wait_for_more(10);
+    let leader = cluster.leader();
+    disks[leader].set("log.db-wal flush 1 slow:600000");
+    wait_until("another leader", || (0..3).any(|place| place != leader && cluster.nodes[place].leads()));
+    cluster.nodes[leader].kill();
+    disks[leader].mend();
+    cluster.nodes[leader].start(None);
+    load.wait_for_more(10);
     load.end(&cluster);
 }
 

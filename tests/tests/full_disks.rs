@@ -2,7 +2,6 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use anyhow::bail;
 use tests::cluster::{Cluster, Node};
@@ -23,6 +22,11 @@ const RESERVE_BYTES: u64 = 96 << 20;
 
 /// Number of connections that write without end.
 const FLOODERS: usize = 8;
+
+/// Whether the status of a node warns of any nearly full disk.
+fn warned(node: &Node) -> bool {
+    node.admin("status").unwrap()["warnings"].to_string().contains("nearly full")
+}
 
 /// Sends long messages until the disk counts as full, and returns the number of accepted ones.
 fn flood(address: SocketAddr) -> Call<usize> {
@@ -99,12 +103,15 @@ fn one_client_that_fills_the_disks_stops_no_server_and_everything_else_goes_on()
         // The servers delete old log entries that they keep for slow followers. These fill half of the space.
         wait_until("sending to go on by itself", || ann.send(&chat, "ann", "hello").is_ok());
 
-        // Another program fills the disk of one server.
-        let mut ballast = vec![disks[2].fill_up_to(RESERVE_BYTES / 10 * 9)];
+        // Another program fills the disks of a majority.
+        wait_until("every disk to have space", || !cluster.nodes.iter().any(warned));
+        let fill = |free| disks[1..].iter().map(move |disk| disk.fill_up_to(free));
+        let mut ballast: Vec<_> = fill(RESERVE_BYTES / 10 * 9).collect();
         let is_refused = |ann: &mut Client| matches!(ann.send(&chat, "ann", "hello"), Err(CallError::Refused(why)) if why == text::DISK_FULL);
         wait_until("another server to refuse messages", || is_refused(&mut ann));
-        let warned = |node: &Node| node.admin("status").unwrap()["warnings"].to_string().contains("nearly full");
         assert!(cluster.nodes.iter().all(warned));
+        // A server that noticed its low disk before the other one was paused for that time.
+        cluster.settle();
         // Every server still allows reading, marks, deletions, logins and settings.
         assert_eq!(bob.messages(&chat, "bob").unwrap()[0].content, "hello");
         assert_eq!(ann.messages(&chat, "ann").unwrap()[0].read, 1);
@@ -119,7 +126,7 @@ fn one_client_that_fills_the_disks_stops_no_server_and_everything_else_goes_on()
         wait_until("sending to go on with the room of deleted texts", || ann.send(&chat, "ann", "again").is_ok());
 
         // With so little space left there is no room for the logs.
-        ballast.push(disks[2].fill_up_to(RESERVE_BYTES / 3));
+        ballast.extend(fill(RESERVE_BYTES / 3));
         wait_until("another server to refuse messages again", || is_refused(&mut ann));
         drop(ballast);
         wait_until("sending to go on", || ann.send(&chat, "ann", "again").is_ok());
@@ -130,22 +137,38 @@ fn one_client_that_fills_the_disks_stops_no_server_and_everything_else_goes_on()
 }
 
 #[test]
-fn a_server_that_starts_again_with_room_holds_up_no_message() {
+fn a_follower_with_a_low_disk_stops_no_writes_and_catches_up_later() {
     let mut cluster = Cluster::start(3);
     let (leader, low) = (cluster.leader(), cluster.follower());
     let mut ann = Client::signed_up(cluster.nodes[leader].address(), Codec::Json, "ann").unwrap();
     let chat = ann.start_chat("ann", "ann").unwrap();
-    let mut restart_with_reserve = |reserve: &str| {
-        let node = &mut cluster.nodes[low];
+    cluster.settle();
+    let restart_with_reserve = |node: &mut Node, reserve: &str| {
         node.kill();
         node.env = vec![("SAMIRA_DISK_RESERVE".into(), reserve.into())];
         node.start(None);
-        cluster.settle();
     };
-    restart_with_reserve("1000000G");
-    wait_until("the leader to refuse messages", || ann.send(&chat, "ann", "hello").is_err());
-    restart_with_reserve("1M");
-    // The report of the earlier process would be good for at least ten more seconds.
-    rig::wait::wait_for(Duration::from_secs(5), || ann.send(&chat, "ann", "again").ok()).expect("sending goes on");
+    restart_with_reserve(&mut cluster.nodes[low], "1000000G");
+    wait_until("all servers to warn", || cluster.nodes.iter().all(warned));
+    let last_log = |place: usize| cluster.nodes[place].status().unwrap().last_log;
+    let before = last_log(low);
+    (0..20).for_each(|_| ann.send(&chat, "ann", "hello").unwrap());
+    assert_eq!(last_log(low), before);
+    wait_until("the server to say that it is paused", || cluster.nodes[low].printed().contains("takes no new entries"));
+
+    // Without the third server no majority has space. The low one catches up, so that everything else still works.
+    let third = 3 - leader - low;
+    cluster.nodes[third].kill();
+    wait_until(
+        "messages to be refused",
+        || matches!(ann.send(&chat, "ann", "hello"), Err(CallError::Refused(why)) if why == text::DISK_FULL),
+    );
+    ann.messages(&chat, "ann").unwrap();
+    ann.delete_messages(&chat, "ann", &[0]).unwrap();
+
+    restart_with_reserve(&mut cluster.nodes[low], "1M");
+    wait_until("sending to go on", || ann.send(&chat, "ann", "again").is_ok());
+    cluster.nodes[third].start(None);
+    cluster.settle();
     cluster.stop();
 }

@@ -161,7 +161,8 @@ async fn serve(parts: Parts, stopped: watch::Receiver<bool>) -> Result<(), tonic
 /// because reads need no leader.
 async fn report_health(health: HealthReporter, mut leadership: Leadership) {
     loop {
-        let status = if leadership.leader().is_some() { ServingStatus::Serving } else { ServingStatus::NotServing };
+        let status =
+            if leadership.leader_for_clients().is_some() { ServingStatus::Serving } else { ServingStatus::NotServing };
         for service in [LEGACY_SERVICE, V2_SERVICE] {
             health.set_service_status(service, status).await;
         }

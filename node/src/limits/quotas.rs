@@ -60,10 +60,10 @@ pub const DISK_LOOK_MIN: Duration = Duration::from_millis(100);
 /// Longest pause between two looks at the disk.
 pub const DISK_LOOK_MAX: Duration = Duration::from_secs(5);
 
-/// Pause after which a node repeats that its disk is low, for members that have started meanwhile.
+/// Pause after which a node repeats that its disk is low or slow.
 pub const DISK_REPORT_PAUSE: Duration = Duration::from_secs(5);
 
-/// Time after which a report of a low disk is void if it was not repeated. Then that node holds up no writes.
+/// Time after which a report of a low or slow disk is void if it was not repeated.
 pub const DISK_REPORT_VALIDITY: Duration = DISK_REPORT_PAUSE.saturating_mul(3);
 
 /// Log entries kept for followers that lag while the disk is low: some seconds of a quiet cluster.

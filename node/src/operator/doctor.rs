@@ -176,7 +176,9 @@ impl Findings {
                 "space",
                 match disk.free > 2 * disk.default_reserve() {
                     true => Ok(text),
-                    false => Err(format!("{text}: free some, because a nearly full disk stops all messages")),
+                    false => {
+                        Err(format!("{text}: free some, because a server with a nearly full disk stores no messages"))
+                    }
                 },
             );
         }

@@ -79,7 +79,7 @@ fn gauges(registry: &mut Registry, status: &Status, measured: &Measured) {
     );
     gauge(
         "samira_has_room",
-        "0 if a nearly full disk keeps all servers from taking messages",
+        "0 if this server stores no messages, because its own disk or those of a majority are nearly full",
         f64::from(measured.has_room),
     );
     if let Some(Disk { free, bytes }) = measured.disk {

@@ -113,6 +113,7 @@ impl Administration for RunningNode {
             warnings: leadership
                 .slow_links()
                 .into_iter()
+                .chain(leadership.slow_disks())
                 .chain(self.clock.trouble())
                 .chain(troubles)
                 .chain(forks.iter().map(Fork::warning))
@@ -250,7 +251,8 @@ impl Monitored for RunningNode {
         let condition = |name, failure| Condition { name, failure };
         let unled = (!self.serves().await).then(|| leadership.waiting_for());
         let waits = self.consensus.introductions.waits_for();
-        let full = (!self.consensus.space.is_left()).then(|| self.consensus.space.warnings(leadership).join("; "));
+        let full = (!self.consensus.space.is_left() || leadership.is_paused())
+            .then(|| self.consensus.space.warnings(leadership).join("; "));
         let leaving = self.leaving.load(Relaxed).then(|| "this server is stopping".to_owned());
         vec![
             condition("majority", unled),
@@ -266,7 +268,7 @@ impl Monitored for RunningNode {
             flushes: self.consensus.flushes(),
             buffered_bytes: self.stats.buffered_bytes(),
             disk: room::disk(self.data.path()),
-            has_room: self.consensus.space.is_left(),
+            has_room: self.consensus.space.is_left() && !self.consensus.leadership.is_paused(),
         };
         Ok(metrics::text(&self.status().await?, &measured))
     }

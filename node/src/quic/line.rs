@@ -1,4 +1,5 @@
-//! Measurements of the line to a peer: its round trip, how much it carries, and the peer's last vote.
+//! Measurements of the line to a peer: its round trip, how much it carries, the peer's last vote and the state of its
+//! disk.
 //!
 //! They outlive the connections, so that a new connection begins with the knowledge of the last one.
 
@@ -10,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use wire::replication::rpc::Vote;
 
-use crate::limits::{APPEND_BYTES_MAX, APPEND_BYTES_MIN, APPEND_BYTES_START, APPEND_TIME};
+use crate::limits::{APPEND_BYTES_MAX, APPEND_BYTES_MIN, APPEND_BYTES_START, APPEND_TIME, DISK_REPORT_VALIDITY};
 
 /// Measurements of the line to one peer.
 #[derive(Debug)]
@@ -21,6 +22,9 @@ pub struct Line {
     /// Number of the newest sender of entries over this line. Senders with lower numbers have been replaced.
     sender: AtomicU64,
     slow: AtomicBool,
+    /// Fsync latency that the peer has reported as slow, with the arrival of the report.
+    slow_fsync: Mutex<Option<(Duration, Instant)>>,
+    paused: AtomicBool,
 }
 
 /// Vote of a peer, as it last reported it to this node.
@@ -40,6 +44,8 @@ impl Default for Line {
             last_vote: watch::Sender::new(None),
             sender: AtomicU64::new(0),
             slow: AtomicBool::new(false),
+            slow_fsync: Mutex::new(None),
+            paused: AtomicBool::new(false),
         }
     }
 }
@@ -95,6 +101,27 @@ impl Line {
 
     fn lock(&self) -> std::sync::MutexGuard<'_, usize> {
         self.append_bytes.lock().expect("nobody panics while holding this lock")
+    }
+
+    /// Records the fsync latency that the peer has reported at this moment; `None` if its disk is not slow.
+    pub fn note_slow_fsync(&self, latency: Option<Duration>, at: Instant) {
+        *self.slow_fsync.lock().expect("nobody panics while holding this lock") = latency.map(|latency| (latency, at));
+    }
+
+    /// Fsync latency of the peer, if it has reported a slow disk within [`DISK_REPORT_VALIDITY`].
+    pub fn slow_fsync(&self, now: Instant) -> Option<Duration> {
+        let report = *self.slow_fsync.lock().expect("nobody panics while holding this lock");
+        report.filter(|(_, at)| now - *at < DISK_REPORT_VALIDITY).map(|(latency, _)| latency)
+    }
+
+    /// Pauses or resumes replication to the peer.
+    pub fn set_paused(&self, paused: bool) {
+        self.paused.store(paused, Relaxed);
+    }
+
+    /// Whether the peer is sent no entries and no snapshots, because its disk is nearly full.
+    pub fn is_paused(&self) -> bool {
+        self.paused.load(Relaxed)
     }
 
     /// Records the vote that the peer has reported at this moment.

@@ -6,6 +6,10 @@
 //! So a node raises its term only after a pre-vote (Ongaro's thesis, 9.6). A voter refuses if a leader's message has
 //! reached it a moment ago. A leader refuses if a majority has answered it a moment ago. openraft 0.9 has no pre-vote,
 //! and its own election timer is switched off.
+//!
+//! A vote is fsynced before it is sent, which can take longer than any fixed timeout. So a node also refuses while it is
+//! persisting a vote: an election is not restarted while it only waits for a disk. If elections fail for another reason,
+//! the election timeout backs off exponentially.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,6 +24,12 @@ use super::types::{Raft, log_id_out};
 use crate::env::Entropy;
 use crate::limits::{CORE_PATIENCE, ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, RETRY_PAUSE, VOTE_PATIENCE};
 use crate::quic::peer::Lane;
+
+/// Most times that the election timeout doubles after failed elections, to between 3.2 and 4.8 s.
+const BACKOFF_DOUBLINGS_MAX: u32 = 3;
+
+/// Most time by which a slow disk delays a candidacy. It is enough for a node with a fast disk to stand first.
+const SLOW_DISK_DELAY_MAX: Duration = ELECTION_TIMEOUT_MAX;
 
 /// This node as a voter that may stand for election. Clones share everything.
 #[derive(Clone)]
@@ -40,18 +50,28 @@ impl Candidate {
     /// lasted, unless its process is known to be `dead`.
     pub(super) fn would_vote(&self, last_log_id: Option<LogId>, dead: Option<u64>) -> bool {
         let free = match dead {
-            Some(dead) => self.leadership.leader().is_none_or(|leader| leader == dead) && !self.has_just_voted(),
+            Some(dead) => self.leadership.leader().is_none_or(|leader| leader == dead),
             None => {
                 !self.leadership.is_followed_within(ELECTION_TIMEOUT_MAX)
                     && !self.contact.leader_within(ELECTION_TIMEOUT_MAX)
             }
         };
-        free && self.leadership.may_vote(last_log_id) && last_log_id >= self.log_end()
+        free && !self.has_just_voted() && self.leadership.may_vote(last_log_id) && last_log_id >= self.log_end()
     }
 
-    /// Whether this node has voted a moment ago for a candidate that may be about to win.
+    /// Whether this node is persisting a vote, or has voted a moment ago. That candidate may be about to win.
     pub(super) fn has_just_voted(&self) -> bool {
         self.contact.voted_within(VOTE_PATIENCE + self.leadership.round_trip())
+    }
+
+    /// Whether this node has taken no part in electing a successor of `leader` yet. Waits for a vote that is being
+    /// decided, because it may be refused.
+    pub(super) async fn still_follows(&self, leader: u64) -> bool {
+        if !self.has_just_voted() {
+            return true;
+        }
+        let is_decided = self.raft.with_raft_state(|_| ()).await.is_ok();
+        is_decided && self.leadership.leader() == Some(leader) && !self.has_just_voted()
     }
 
     /// Whether a majority of the voters would vote for this node; see [`Candidate::would_vote`].
@@ -81,14 +101,21 @@ impl Candidate {
         true
     }
 
-    /// Stands for election, unless this node may not vote yet. Returns false when openraft has ended.
+    /// Stands for election, unless this node may not vote yet, and returns once its vote is on disk and requested from
+    /// the others. Returns false when openraft has ended.
     pub(super) async fn elect(&self) -> bool {
         if !self.leadership.may_vote(self.log_end()) {
             return true;
         }
-        self.contact.standing();
+        let _voting = self.contact.voting();
         tracing::info!("standing for election");
-        match self.raft.trigger().elect().await {
+        let elected = match self.raft.trigger().elect().await {
+            // openraft's core works in order, so this is answered after the vote is flushed.
+            Ok(()) => self.raft.with_raft_state(|_| ()).await,
+            Err(error) => Err(error),
+        };
+        self.contact.standing();
+        match elected {
             Ok(()) => true,
             Err(error) => {
                 tracing::debug!(%error, "consensus has ended");
@@ -101,7 +128,12 @@ impl Candidate {
     pub(super) async fn stand_when_due(self) {
         let mut leadership = self.leadership.clone();
         let mut patience = patience(self.entropy);
+        // Elections that this task has begun since there was a leader.
+        let mut attempts = 0;
         loop {
+            if leadership.holds_office() || !self.contact.stood_in_vain() {
+                attempts = 0;
+            }
             // A node that is only among the new voters stands too: it may have the longest log.
             let voters = leadership.voters();
             let is_alone = voters.len() == 1;
@@ -109,11 +141,14 @@ impl Candidate {
                 leadership.changed().await;
                 continue;
             }
-            let due = |contact: &LeaderContact| contact.quiet_since(leadership.round_trip()) + patience;
+            let delay = leadership.fsync_latency().slow().unwrap_or_default().min(SLOW_DISK_DELAY_MAX);
+            let timeout = backed_off(patience, attempts) + delay;
+            let due = |contact: &LeaderContact| contact.quiet_since(leadership.round_trip()) + timeout;
             let due_at = due(&self.contact);
             // A single voter has no leader to wait for.
             if !is_alone && leadership.clock().now() < due_at {
-                tokio::time::sleep_until(due_at).await;
+                // A new leader ends the backoff.
+                let _ = tokio::time::timeout_at(due_at, leadership.changed()).await;
                 continue;
             }
             let would_win = self.would_win(None).await;
@@ -122,12 +157,12 @@ impl Candidate {
                 continue;
             }
             if would_win {
-                patience = self::patience(self.entropy);
+                (patience, attempts) = (self::patience(self.entropy), attempts + 1);
                 if !self.elect().await {
                     return;
                 }
                 if is_alone {
-                    // It wins once its vote is on disk. Another election before that would discard the vote.
+                    // Another election before it has counted its own vote would discard that vote.
                     let _ = tokio::time::timeout(CORE_PATIENCE, leadership.elected()).await;
                 }
             } else {
@@ -145,4 +180,25 @@ fn patience(entropy: Entropy) -> Duration {
     let random = entropy.bytes().unwrap_or_default();
     let part = u64::try_from(span * u128::from(u16::from_be_bytes(random)) / u128::from(u16::MAX)).unwrap_or_default();
     ELECTION_TIMEOUT_MAX + Duration::from_millis(part)
+}
+
+/// Election timeout after so many `attempts` in a row. The first retry is not delayed, because a split vote is common.
+fn backed_off(timeout: Duration, attempts: u32) -> Duration {
+    timeout * (1 << attempts.saturating_sub(1).min(BACKOFF_DOUBLINGS_MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::limits::VOTE_TIMEOUT;
+
+    #[test]
+    fn the_election_timeout_doubles_after_the_second_failure_and_is_bounded() {
+        let timeouts = [0, 1, 2, 3, 4, u32::MAX].map(|attempts| backed_off(Duration::from_millis(500), attempts));
+        assert_eq!(timeouts.map(|timeout| timeout.as_millis()), [500, 500, 1000, 2000, 4000, 4000]);
+        assert!(
+            backed_off(2 * ELECTION_TIMEOUT_MAX, u32::MAX) < VOTE_TIMEOUT,
+            "a vote counts while its election lasts"
+        );
+    }
 }

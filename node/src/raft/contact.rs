@@ -24,11 +24,22 @@ struct Times {
     leader: Option<Instant>,
     voted: Option<Instant>,
     stood: Option<Instant>,
+    /// Number of live [`Voting`] guards.
+    voting: usize,
+}
+
+/// Guard that is held while a vote of this node waits for the disk.
+pub(super) struct Voting<'a>(&'a LeaderContact);
+
+impl Drop for Voting<'_> {
+    fn drop(&mut self) {
+        self.0.lock().voting -= 1;
+    }
 }
 
 impl LeaderContact {
     pub(super) fn new(clock: Clock) -> Self {
-        let times = Times { began: clock.now(), leader: None, voted: None, stood: None };
+        let times = Times { began: clock.now(), leader: None, voted: None, stood: None, voting: 0 };
         LeaderContact { clock, times: Arc::new(Mutex::new(times)), revived: Arc::default() }
     }
 
@@ -56,6 +67,12 @@ impl LeaderContact {
         self.lock().leader
     }
 
+    /// Records that this node is deciding and persisting a vote, for itself or for another.
+    pub(super) fn voting(&self) -> Voting<'_> {
+        self.lock().voting += 1;
+        Voting(self)
+    }
+
     /// Records that this node has voted for another.
     pub(super) fn voted(&self) {
         self.lock().voted = Some(self.clock.now());
@@ -79,8 +96,16 @@ impl LeaderContact {
         self.lock().leader.is_some_and(|contact| self.clock.now() - contact < time)
     }
 
+    /// Whether this node is persisting a vote, or has voted for another within the last `time`.
     pub(super) fn voted_within(&self, time: Duration) -> bool {
-        self.lock().voted.is_some_and(|voted| self.clock.now() - voted < time)
+        let times = *self.lock();
+        times.voting > 0 || times.voted.is_some_and(|voted| self.clock.now() - voted < time)
+    }
+
+    /// Whether this node has stood for election since the last message of a leader.
+    pub(super) fn stood_in_vain(&self) -> bool {
+        let times = *self.lock();
+        times.stood > times.leader
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, Times> {

@@ -116,6 +116,16 @@ impl Flushes {
         self.wait(|state| state.done >= begun).await
     }
 
+    /// Like [`Flushes::all`], but does not wait for entries after `index`. Unlike [`Flushes::upto`] it also returns if
+    /// the log does not reach `index`.
+    ///
+    /// # Errors
+    /// The log has failed, and the entries will never be on disk.
+    pub async fn all_upto(&self, index: Option<u64>) -> io::Result<()> {
+        let begun = self.state.borrow().begun;
+        self.wait(|state| state.done >= begun || index.is_none_or(|index| state.end > index)).await
+    }
+
     async fn wait(&self, enough: impl Fn(&FlushState) -> bool) -> io::Result<()> {
         let mut changes = self.state.subscribe();
         let state = changes.wait_for(|state| state.failed || enough(state)).await.expect("we hold the sender");
@@ -159,6 +169,7 @@ mod tests {
         flushes.finish(first, Ok(6));
         assert!(now(flushes.upto(5)).is_some_and(|it| it.is_ok()));
         assert!(now(flushes.all()).is_none(), "the second is under way");
+        assert!(now(flushes.all_upto(Some(5))).is_some() && now(flushes.all_upto(Some(6))).is_none());
         flushes.finish(second, Ok(8));
         assert!(now(flushes.all()).is_some_and(|it| it.is_ok()));
     }

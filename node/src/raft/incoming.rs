@@ -12,8 +12,10 @@ use wire::replication::rpc::{AppendOutcome, Datagram, PeerReply, SnapshotHeader,
 use super::content::SnapshotContent;
 use super::flushes::Flushes;
 use super::introductions::Introductions;
+use super::log_adapter::RaftLog;
 use super::snapshot::meta_in;
 use super::types::{Raft, entry_in, log_id_in, log_id_out, vote_in, vote_out};
+use crate::limits::HEARTBEAT;
 use crate::quic::endpoint::Content;
 use crate::storage::entry::LogEntry;
 use crate::storage::snapshot::{Announced, ReceiveError, SnapshotFile, StateFiles};
@@ -34,14 +36,25 @@ pub(super) async fn vote(raft: &Raft, vote: WireVote, last_log_id: Option<LogId>
 ///
 /// The request names no previous entry. That is safe, because openraft commits only entries that it has matched with
 /// this leader's log.
-pub(super) async fn heartbeat(raft: &Raft, vote: WireVote, leader_commit: Option<LogId>) -> Option<Datagram> {
+///
+/// openraft's core waits for the disk when it stores a vote or truncates the log. The heartbeat is then acknowledged
+/// without it, unless `log` has a later vote. Otherwise both sides would take a slow fsync for a lost link.
+pub(super) async fn heartbeat(
+    raft: &Raft,
+    log: &RaftLog,
+    vote: WireVote,
+    leader_commit: Option<LogId>,
+) -> Option<Datagram> {
     let request = AppendEntriesRequest {
         vote: vote_in(vote),
         prev_log_id: None,
         leader_commit: leader_commit.map(log_id_in),
         entries: Vec::new(),
     };
-    match raft.append_entries(request).await {
+    let Ok(answer) = tokio::time::timeout(HEARTBEAT / 4, raft.append_entries(request)).await else {
+        return (!log.knows_later_than(vote)).then_some(Datagram::Acknowledged { vote });
+    };
+    match answer {
         Ok(AppendEntriesResponse::HigherVote(newer)) => Some(Datagram::Acknowledged { vote: vote_out(&newer) }),
         Ok(_) => Some(Datagram::Acknowledged { vote }),
         // openraft has ended, and this process is about to.
@@ -58,6 +71,7 @@ pub(super) async fn append(
     leader_commit: Option<LogId>,
     entries: Vec<Entry<'_>>,
 ) -> PeerReply {
+    let is_empty = entries.is_empty();
     let request = AppendEntriesRequest {
         vote: vote_in(vote),
         prev_log_id: prev_log_id.map(log_id_in),
@@ -65,7 +79,12 @@ pub(super) async fn append(
         entries: entries.into_iter().map(|entry| entry_in(LogEntry::from_wire(entry))).collect(),
     };
     let answer = raft.append_entries(request).await;
-    if let Err(error) = flushes.all().await {
+    // An empty append acknowledges nothing after `prev_log_id`. Reads depend on it, and must not wait for later writes.
+    let flushed = match is_empty {
+        true => flushes.all_upto(prev_log_id.map(|prev| prev.index)).await,
+        false => flushes.all().await,
+    };
+    if let Err(error) = flushed {
         return PeerReply::Failed { reason: error.to_string() };
     }
     match answer {

@@ -32,6 +32,7 @@ use crate::limits::{HEARTBEAT, LEADER_SILENCE, ROUND_TRIP_MAX};
 use crate::quic::endpoint::Peers;
 use crate::quic::peer::Lane;
 use crate::storage::disk_trouble::Alarm;
+use crate::storage::latency::FsyncLatency;
 
 /// View of the cluster from this node. Clones share it.
 #[derive(Debug, Clone)]
@@ -46,6 +47,9 @@ pub struct Leadership {
     won: Arc<Mutex<Option<(Vote, Instant)>>>,
     /// Number of [`Resignation`]s in force.
     resignations: Arc<AtomicUsize>,
+    latency: FsyncLatency,
+    /// Whether the leader withholds entries from this node; see [`super::space`].
+    paused: Arc<watch::Sender<bool>>,
 }
 
 /// Makes a node count as one without an office until it is dropped, so that writes and reads wait for the next leader.
@@ -82,6 +86,7 @@ impl Leadership {
         peers: Arc<Peers>,
         contact: LeaderContact,
         introductions: Introductions,
+        latency: FsyncLatency,
         alarm: &Alarm,
     ) -> Self {
         let (changed, changes) = watch::channel(0);
@@ -95,6 +100,8 @@ impl Leadership {
             introductions,
             won: Arc::default(),
             resignations: Arc::default(),
+            latency,
+            paused: Arc::default(),
         };
         alarm.guard("watching who leads", leadership.clone().observe(changed));
         leadership
@@ -103,6 +110,7 @@ impl Leadership {
     /// Counts every change, also those that come with time alone.
     async fn observe(self, changed: watch::Sender<u64>) {
         let mut metrics = self.metrics.clone();
+        let mut paused = self.paused.subscribe();
         let mut shown = self.leader();
         loop {
             let expiry = match (shown, self.proof()) {
@@ -124,6 +132,7 @@ impl Leadership {
                     // openraft has ended, and the process is about to.
                     Err(_) => return,
                 },
+                Ok(()) = paused.changed() => true,
                 () = self.contact.revived() => false,
                 () = expired => false,
             };
@@ -210,6 +219,45 @@ impl Leadership {
             Proof::Missing => false,
         };
         proven.then_some(leader)
+    }
+
+    /// The leader as clients are told it. A paused node names none, so that they move to a node with current data.
+    pub fn leader_for_clients(&self) -> Option<u64> {
+        self.leader().filter(|_| !self.is_paused())
+    }
+
+    /// Whether this node receives no entries, because its disk is nearly full and the others can commit without it.
+    pub fn is_paused(&self) -> bool {
+        *self.paused.borrow() && !self.holds_office()
+    }
+
+    pub(super) fn set_paused(&self, paused: bool) {
+        self.paused.send_if_modified(|was| std::mem::replace(was, paused) != paused);
+    }
+
+    /// Recent fsync latency of this node.
+    pub(super) fn fsync_latency(&self) -> &FsyncLatency {
+        &self.latency
+    }
+
+    /// Warnings for an operator about this node and reachable members whose fsync is slow.
+    pub fn slow_disks(&self) -> Vec<String> {
+        let warning = |member: Member| {
+            let latency = match member.id == self.node {
+                true => self.latency.slow()?,
+                false => {
+                    let peer = self.peers.find(member.id).filter(|peer| peer.is_connected())?;
+                    peer.line().slow_fsync(self.clock().now())?
+                }
+            };
+            Some(format!(
+                "the disk of {} is slow: fsync takes {} ms, which delays writes and elections. Check for other I/O on \
+                 that disk, or replace it",
+                member.name,
+                latency.as_millis()
+            ))
+        };
+        self.members().into_iter().filter_map(|(member, _)| warning(member)).collect()
     }
 
     /// Newest proof that the leader named by openraft still leads.
@@ -431,8 +479,12 @@ impl Leadership {
             true => String::new(),
             false => format!(", except {troubled}, which is of no use before what the warning about it says is done"),
         };
-        if members.is_empty() {
+        let slow_disks = self.slow_disks().join("; ");
+        if members.is_empty() || self.is_paused() {
             missing
+        } else if self.reaches_majority() && !slow_disks.is_empty() {
+            // A link is accepted only after an fsync, so missing ones say nothing about the network here.
+            format!("{missing}; {slow_disks}")
         } else if !self.reaches_majority() && is_hopeless {
             format!(
                 "{missing}. To start {troubled} is of no use before what the warnings say is done. If that cannot be done, stop this \
@@ -462,11 +514,13 @@ impl Leadership {
         let Quorum { voters: all, needed, reached: here, away, .. } = self.quorum();
         if let Some(trouble) = self.introductions.trouble(self.node) {
             trouble
+        } else if self.is_paused() {
+            "this server's disk is nearly full, so it takes no new entries; the other servers are up to date".to_owned()
         } else if all == 0 {
             "this server has not heard from its cluster yet".to_owned()
         } else if here < needed {
             format!("{here} of {all} servers can be reached, {needed} are needed; not reached: {}", away.join(", "))
-        } else if !self.reached_by_majority() {
+        } else if !self.reached_by_majority() && self.slow_disks().is_empty() {
             let me = members.iter().find(|(member, _)| member.id == self.node).map(|(member, _)| &member.address);
             let at = me.map_or("the address that they know", String::as_str);
             format!("this server reaches {here} of {all} servers, but too few of them reach it at {at}, UDP and TCP")

@@ -424,7 +424,13 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError<u64>> {
-        self.tail().vote = Some(*vote);
+        let before = self.tail().vote.replace(*vote);
+        if before.is_some_and(|before| before.leader_id == vote.leader_id) {
+            // The vote is on disk already, and has now won. That need not survive a restart, and openraft's core would
+            // wait for the fsync: a new leader would be silent for that time, and could be replaced before its first
+            // heartbeat.
+            return Ok(());
+        }
         let bytes = encode(&vote_out(vote));
         self.stored(|done| self.store.put(Value::Vote, bytes, done))
             .await
@@ -551,9 +557,14 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
     ///
     /// openraft purges only below the last snapshot. A snapshot here is the part of `state.db` that a checkpoint has
     /// made durable (see [`super::snapshot`]), so a restart needs none of these entries.
+    ///
+    /// openraft's core sends no heartbeats while it waits here. So this waits for the disk only if the end of the log
+    /// moves, after a received snapshot: the leader then counts that end as acknowledged.
     async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError<u64>> {
+        let moves_the_end;
         {
             let mut tail = self.tail();
+            moves_the_end = tail.last < Some(log_id);
             tail.purged = Some(log_id);
             tail.start = log_id.index + 1;
             tail.drops += 1;
@@ -564,6 +575,11 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
             tail.flushed = tail.flushed.max(log_id.index + 1);
         }
         let purged = encode(&log_id_out(&log_id));
+        if !moves_the_end {
+            // A failure raises the alarm, which stops the node.
+            self.store.purge(log_id.index, purged, Box::new(drop));
+            return Ok(());
+        }
         self.stored(|done| self.store.purge(log_id.index, purged, done))
             .await
             .map_err(failed(ErrorVerb::Delete, ErrorSubject::Logs))
@@ -683,16 +699,13 @@ mod tests {
         // The log thread waits in this callback, so the entries stay on disk.
         let (go_on, wait) = std::sync::mpsc::channel::<()>();
         log.store.put(Value::Epoch, Vec::new(), Box::new(move |_| assert!(wait.recv().is_err())));
-        let mut purging = log.clone();
-        let purge = tokio::spawn(async move { purging.purge(id(9)).await });
-        while log.purged_index() != Some(9) {
-            tokio::task::yield_now().await;
-        }
+        log.purge(id(9)).await.unwrap();
         assert_eq!(indexes(&log.limited_get_log_entries(3, 15).await.unwrap()), [0; 0]);
         assert_eq!(indexes(&log.try_get_log_entries(3..12).await.unwrap()), [10, 11]);
         assert_eq!(alarm.reason(), None);
         drop(go_on);
-        purge.await.unwrap().unwrap();
+        log.stored(|done| log.store.put(Value::Epoch, Vec::new(), done)).await.unwrap();
+        assert_eq!(log.store.first_index().unwrap(), Some(10));
         assert_eq!(indexes(&log.try_get_log_entries(3..12).await.unwrap()), [10, 11]);
     }
 

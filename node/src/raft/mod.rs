@@ -350,8 +350,14 @@ impl Consensus {
         )?;
         peers.set_reached_before(data.reached());
         let contact = LeaderContact::new(clock);
-        let network =
-            Network::new(clock, peers.clone(), identity.node, log.flushes().clone(), introductions.promises().clone());
+        let network = Network::new(
+            clock,
+            peers.clone(),
+            identity.node,
+            log.flushes().clone(),
+            store.latency().clone(),
+            introductions.promises().clone(),
+        );
         let raft_error = |error: &dyn std::fmt::Display| StartError::Raft(error.to_string());
         let config = Arc::new(config().validate().map_err(|error| raft_error(&error))?);
         let raft = Raft::new(identity.node, config, network.clone(), log.clone(), machine)
@@ -366,8 +372,15 @@ impl Consensus {
         }
         data.begun(&identity)?;
 
-        let leadership =
-            Leadership::new(identity.node, &raft, peers.clone(), contact.clone(), introductions.clone(), &alarm);
+        let leadership = Leadership::new(
+            identity.node,
+            &raft,
+            peers.clone(),
+            contact.clone(),
+            introductions.clone(),
+            store.latency().clone(),
+            &alarm,
+        );
         let collector = Collector::start(raft.clone(), time.clone(), entropy, leadership.clone(), &alarm);
         let proposer =
             ProposerTask::start(entropy, leadership.clone(), collector.clone(), store, completions, &alarm).await?;
@@ -431,7 +444,7 @@ impl Consensus {
             clocks: clocks.clone(),
             settings: settings.clone(),
             raft: raft.clone(),
-            flushes: log.flushes().clone(),
+            log: log.clone(),
             leadership: leadership.clone(),
             collector,
             admission,

@@ -1,7 +1,7 @@
 //! openraft's network over [`crate::quic`], for leaders and candidates.
 //!
-//! A [`Link`] ends every wait by itself ([`super::runtime`] explains why), after a time that suits the line. Votes and
-//! appends without entries get some round trips. Appends with entries and snapshots go on as long as data moves.
+//! A [`Link`] ends every wait by itself ([`super::runtime`] explains why), after a time that suits the line. Appends
+//! without entries get some round trips. Appends with entries and snapshots go on as long as data moves.
 //!
 //! While a call takes longer than a heartbeat, the follower receives heartbeats as datagrams ahead of the data. So it
 //! does not take a busy leader for a lost one. `docs/adr/0018-heartbeats-go-past-the-data.md` has the reasons.
@@ -33,13 +33,15 @@ use super::snapshot::header_out;
 use super::types::{Peer as Node, Raft, TypeConfig, Vote, entry_out, log_id_in, log_id_out, vote_in, vote_out};
 use crate::env::Clock;
 use crate::limits::{
-    APPEND_STALL, CALL_BACKSTOP, CORE_PATIENCE, ELECTION_TIMEOUT_MIN, HEARTBEAT, LONG_ROUND_TRIP, NOTICE_HOLD,
-    RAFT_BACKOFF, ROUND_TRIP_MAX, SNAPSHOT_PAUSE_MAX, SNAPSHOT_PAUSE_MIN, SNAPSHOT_STALL, SNAPSHOT_TIME_MAX,
+    APPEND_STALL, CALL_BACKSTOP, CORE_PATIENCE, ELECTION_TIMEOUT_MIN, HEARTBEAT, LEADER_FSYNC_TIMEOUT, LONG_ROUND_TRIP,
+    NOTICE_HOLD, RAFT_BACKOFF, ROUND_TRIP_MAX, SNAPSHOT_PAUSE_MAX, SNAPSHOT_PAUSE_MIN, SNAPSHOT_STALL,
+    SNAPSHOT_TIME_MAX, VOTE_TIMEOUT,
 };
 use crate::quic::endpoint::Peers;
 use crate::quic::line::LastVote;
 use crate::quic::peer::{CallError, Lane, Peer};
 use crate::storage::entry::LogEntry;
+use crate::storage::latency::FsyncLatency;
 use crate::storage::peer_promises::Promises;
 use crate::witness::{self, Step};
 
@@ -65,6 +67,7 @@ pub struct Network {
     peers: Arc<Peers>,
     node: u64,
     flushes: Flushes,
+    latency: FsyncLatency,
     promises: Promises,
     core: Arc<OnceLock<Core>>,
     links: Arc<AtomicU64>,
@@ -72,8 +75,15 @@ pub struct Network {
 
 impl Network {
     /// Begins for this node, with the links to its peers.
-    pub fn new(clock: Clock, peers: Arc<Peers>, node: u64, flushes: Flushes, promises: Promises) -> Self {
-        Network { clock, peers, node, flushes, promises, core: Arc::default(), links: Arc::default() }
+    pub fn new(
+        clock: Clock,
+        peers: Arc<Peers>,
+        node: u64,
+        flushes: Flushes,
+        latency: FsyncLatency,
+        promises: Promises,
+    ) -> Self {
+        Network { clock, peers, node, flushes, latency, promises, core: Arc::default(), links: Arc::default() }
     }
 
     /// Sets the openraft that uses this network. openraft needs the network first.
@@ -92,6 +102,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             peer: self.peers.get(target, &node.address),
             node: self.node,
             flushes: self.flushes.clone(),
+            latency: self.latency.clone(),
             promises: self.promises.clone(),
             core: self.core.clone(),
             number: self.links.fetch_add(1, Relaxed) + 1,
@@ -109,6 +120,7 @@ pub struct Link {
     peer: Arc<Peer>,
     node: u64,
     flushes: Flushes,
+    latency: FsyncLatency,
     promises: Promises,
     core: Arc<OnceLock<Core>>,
     /// Number of this link. Later links have higher numbers.
@@ -175,6 +187,25 @@ impl Link {
     fn higher_vote(&self, vote: &Vote) -> Option<Vote> {
         let seen = vote_in(self.peer.line().last_vote()?.vote);
         (seen > *vote).then_some(seen)
+    }
+
+    /// Fsync latency of the peer if its disk is slow, and zero otherwise.
+    fn peer_fsync(&self) -> Duration {
+        self.peer.line().slow_fsync(self.clock.now()).unwrap_or_default()
+    }
+
+    /// Sends a heartbeat in place of data to a peer whose disk is nearly full ([`super::space`]). Returns the peer's
+    /// newer vote, if it has one.
+    ///
+    /// # Errors
+    /// [`Unreachable`] otherwise. openraft then retries after [`RAFT_BACKOFF`], and purges its log as for a dead peer.
+    async fn heartbeat_while_paused(&self, vote: &Vote, leader_commit: Option<WireLogId>) -> Result<Vote, Unreachable> {
+        if let Some(higher) = self.higher_vote(vote) {
+            self.settle().await;
+            return Ok(higher);
+        }
+        self.peer.send_datagram(&Datagram::Heartbeat { vote: vote_out(vote), leader_commit });
+        Err(Unreachable::new(&io::Error::other("replication is paused, because the peer's disk is nearly full")))
     }
 
     /// Waits for the answer to a leader's call. After each [`HEARTBEAT`] without an answer, the peer is sent a
@@ -305,7 +336,7 @@ impl Link {
             (Lane::Heartbeat, Patience::Until(begin + ELECTION_TIMEOUT_MIN + 3 * round_trip))
         } else {
             line.send_as(self.number);
-            (Lane::Append, Patience::WhileMoving(APPEND_STALL + 3 * round_trip))
+            (Lane::Append, Patience::WhileMoving(APPEND_STALL + 3 * round_trip + 2 * self.peer_fsync()))
         };
         if bytes * 2 > line.append_bytes() {
             // This append will take a while. A heartbeat that is sent later would not arrive sooner.
@@ -327,7 +358,8 @@ impl Link {
             other => return Err(Ended::Call(CallError::Lost(unexpected(&other)))),
         };
         if !entries.is_empty() {
-            line.took(bytes, self.clock.now() - begin);
+            // Smaller appends do not make a disk faster. An append may wait for an earlier fsync and for its own.
+            line.took(bytes, (self.clock.now() - begin).saturating_sub(2 * self.peer_fsync()));
         }
         let vote = match outcome {
             AppendOutcome::HigherVote(vote) => vote,
@@ -368,17 +400,26 @@ fn unexpected(reply: &PeerReply) -> io::Error {
 impl RaftNetwork<TypeConfig> for Link {
     async fn append_entries(
         &mut self,
-        rpc: AppendEntriesRequest<TypeConfig>,
+        mut rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, RpcError> {
-        if let Some(commit) = &rpc.leader_commit {
+        if let Some(commit) = rpc.leader_commit {
             // openraft counts this node's copy as soon as the log thread has received it. The peer applies an entry
             // when it learns that it is committed, so this copy has to be on disk first. It nearly always is, because
-            // the followers' flushes came later. A leader with a hanging disk becomes silent here, and another node
-            // takes over.
-            let flushed = tokio::time::timeout(HEARTBEAT, self.flushes.upto(commit.index)).await;
-            let flushed = flushed.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-            flushed.map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
+            // the followers' flushes came later.
+            match tokio::time::timeout(HEARTBEAT, self.flushes.upto(commit.index)).await {
+                Ok(flushed) => flushed.map_err(|error| RPCError::Network(NetworkError::new(&error)))?,
+                // A leader with a hanging disk becomes silent here, and another node takes over.
+                Err(_) if self.latency.busy_for() > LEADER_FSYNC_TIMEOUT + 2 * self.peer_fsync() => {
+                    return Err(self.error(Ended::TimedOut, RPCTypes::AppendEntries, &option));
+                }
+                // The append still serves as a heartbeat, and a later one reports the commit.
+                Err(_) => rpc.leader_commit = None,
+            }
+        }
+        if !rpc.entries.is_empty() && self.peer.line().is_paused() {
+            let higher = self.heartbeat_while_paused(&rpc.vote, rpc.leader_commit.as_ref().map(log_id_out)).await;
+            return higher.map(AppendEntriesResponse::HigherVote).map_err(RPCError::Unreachable);
         }
         let is_news = self.notices.is_news(rpc.leader_commit.as_ref().map(log_id_out));
         if is_news && rpc.entries.is_empty() && self.is_overtaken(&rpc).await {
@@ -407,8 +448,10 @@ impl RaftNetwork<TypeConfig> for Link {
         let request =
             PeerRequest::Vote { vote: vote_out(&rpc.vote), last_log_id: rpc.last_log_id.as_ref().map(log_id_out) };
         witness::show(Step::Voted(vote_out(&rpc.vote)));
-        let timeout = ELECTION_TIMEOUT_MIN + 2 * self.peer.round_trip();
-        match self.peer.call(Lane::Vote, &request, timeout).await {
+        // Without a link the request is dropped soon. Otherwise it would reach a node that returns much later.
+        let link = tokio::time::timeout(ELECTION_TIMEOUT_MIN + 2 * self.peer.round_trip(), self.peer.wait_connected());
+        link.await.map_err(|_| self.error(Ended::Call(CallError::Unreachable), RPCTypes::Vote, &option))?;
+        match self.peer.call(Lane::Vote, &request, VOTE_TIMEOUT).await {
             Ok(PeerReply::Vote { vote, granted, last_log_id }) => {
                 Ok(VoteResponse::new(vote_in(vote), last_log_id.map(log_id_in), granted))
             }
@@ -427,6 +470,10 @@ impl RaftNetwork<TypeConfig> for Link {
         let failed = |error: &(dyn std::error::Error + 'static)| {
             StreamingError::Network(NetworkError::from(AnyError::error(error.to_string())))
         };
+        if self.peer.line().is_paused() {
+            let higher = self.heartbeat_while_paused(&vote, None).await;
+            return higher.map(SnapshotResponse::new).map_err(StreamingError::Unreachable);
+        }
         let (pause, refused) = (self.snapshot_pause, AtomicBool::new(false));
         let transfer = async {
             let file = tokio::task::spawn_blocking(move || snapshot.snapshot.into_file())

@@ -61,7 +61,7 @@ pub enum ProposeError {
     /// The writer has exceeded a rate. Nothing was queued.
     #[error(transparent)]
     UsedUp(#[from] UsedUp),
-    /// A server's disk is nearly full, and this write would make its databases grow. Nothing was queued.
+    /// No majority has free disk space, and this write would make the databases grow. Nothing was queued.
     #[error("the disk of a server is nearly full")]
     NoRoom,
     /// The sender has stored as much text as one account may. Nothing was queued.

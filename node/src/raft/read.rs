@@ -68,6 +68,13 @@ async fn serve(reads: Reads, raft: Raft, leadership: Leadership, applied: watch:
     loop {
         reads.arrived.notified().await;
         let readers = std::mem::take(&mut *reads.waiting.lock().expect("nobody panics while holding this lock"));
+        if leadership.is_paused() {
+            // Even if the state is current now, the reader would miss all later changes. The delay is that of a node
+            // without a majority, and keeps callers that retry from spinning.
+            tokio::time::sleep(STALE_AGAIN_AFTER).await;
+            release(readers, Freshness::Stale);
+            continue;
+        }
         // All of them arrived before the question is asked, so one answer serves all, and the longest deadline counts.
         // The question takes two round trips, to the leader and from there to a quorum. Twice that time is allowed.
         let travel = 4 * leadership.round_trip();

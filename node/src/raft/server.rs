@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::{Mutex, OnceLock};
+use std::time::Duration;
 
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -15,10 +16,10 @@ use super::candidacy::Candidate;
 use super::clocks::Clocks;
 use super::collect::{Collector, NotCollected};
 use super::comparison::ReceivedHashes;
-use super::flushes::Flushes;
 use super::forks::ForkDetector;
 use super::incoming::{self, SnapshotGate};
 use super::leader::Leadership;
+use super::log_adapter::RaftLog;
 use super::membership::{self, MemberAdmission};
 use super::removal::Remover;
 use super::settings::Settings;
@@ -39,7 +40,7 @@ use rustls::pki_types::CertificateDer;
 /// Parts of this node that answers need.
 pub(super) struct AnswerParts {
     pub(super) raft: Raft,
-    pub(super) flushes: Flushes,
+    pub(super) log: RaftLog,
     pub(super) leadership: Leadership,
     pub(super) clocks: Clocks,
     pub(super) settings: Settings,
@@ -157,7 +158,7 @@ impl Handler for PeerServer {
                 if parts.leadership.introductions().is_contradicted(vote, None, leader_commit) {
                     return None;
                 }
-                incoming::heartbeat(&parts.raft, vote, leader_commit).await
+                incoming::heartbeat(&parts.raft, &parts.log, vote, leader_commit).await
             }
             Datagram::Heartbeat { .. } | Datagram::Acknowledged { .. } => None,
         }
@@ -223,6 +224,7 @@ impl AnswerParts {
                 reason: "it has not heard from every voter since its start, or has lost something".into(),
             },
             PeerRequest::Vote { vote, last_log_id } => {
+                let _voting = self.candidate.contact.voting();
                 let reply = incoming::vote(&self.raft, vote, last_log_id).await;
                 if matches!(reply, PeerReply::Vote { granted: true, .. }) {
                     witness::show(Step::Voted(vote));
@@ -241,7 +243,7 @@ impl AnswerParts {
                     return PeerReply::Failed { reason: "the entries contradict what is committed here".into() };
                 }
                 let reply =
-                    incoming::append(&self.raft, &self.flushes, vote, prev_log_id, leader_commit, entries).await;
+                    incoming::append(&self.raft, self.log.flushes(), vote, prev_log_id, leader_commit, entries).await;
                 if matches!(reply, PeerReply::Append(AppendOutcome::Success)) {
                     introductions.caught_up(vote.term, leader_commit);
                     if let Some(commit) = leader_commit.filter(|_| vote.node == from) {
@@ -294,6 +296,13 @@ impl AnswerParts {
             }
             PeerRequest::DiskLow { low } => {
                 self.space.note(from, low, &self.leadership);
+                PeerReply::Done
+            }
+            PeerRequest::DiskSlow { fsync_ms } => {
+                if let Some(peer) = self.leadership.peers().find(from) {
+                    let latency = fsync_ms.map(|ms| Duration::from_millis(ms.into()));
+                    peer.line().note_slow_fsync(latency, self.leadership.clock().now());
+                }
                 PeerReply::Done
             }
             PeerRequest::Reaches { node } => PeerReply::Reaches { linked: self.leadership.reaches(node) },

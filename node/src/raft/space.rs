@@ -1,12 +1,17 @@
 //! Free space on the voters' disks. A full disk ends its server, and a flood of writes fills all disks at the same
 //! time.
 //!
-//! Each node measures its own disk, more often when less is left, and notifies the others while the disk is low. As
-//! long as the disk of any voter is low, no node accepts writes that make the databases grow. A node with a low disk
-//! also drops the part of its log that is kept only for followers that are behind. [ADR
-//! 26](../../../docs/adr/0026-floods-and-full-disks.md) lists the writes that are still accepted.
+//! Each node measures its own disk, more often when less is left, and reports a low or slow disk to the others.
+//!
+//! * While the reachable voters with space are a majority, a voter with a low disk is *paused*: the leader sends it only
+//!   heartbeats, and it catches up when it has space again. A leader with a low disk transfers its leadership.
+//! * Otherwise writes that make the databases grow are refused, and no voter is paused. So deletions and logins still
+//!   commit; [ADR 26](../../../docs/adr/0026-floods-and-full-disks.md) lists them.
+//!
+//! The leader decides whom it pauses, because only it knows whether it reaches a majority without that node. A node
+//! with a low disk also drops the part of its log that is kept only for followers that are behind.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,16 +19,17 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 use tokio::time::Instant;
-use wire::replication::rpc::{Life, PeerRequest};
+use wire::replication::rpc::PeerRequest;
 
 use super::leader::Leadership;
+use super::succession::step_aside;
 use super::types::Raft;
 use crate::env::Clock;
 use crate::limits::{
     CALL_TIMEOUT, DISK_FILLED_PER_S_MAX, DISK_LOOK_MAX, DISK_LOOK_MIN, DISK_REPORT_PAUSE, DISK_REPORT_VALIDITY,
-    LOG_KEPT_ENTRIES_LOW,
+    LEADER_FSYNC_TIMEOUT, LOG_KEPT_ENTRIES_LOW,
 };
-use crate::quic::peer::Lane;
+use crate::quic::peer::{Lane, Peer};
 use crate::storage::disk_trouble::Alarm;
 use crate::storage::room::{self, Disk};
 
@@ -37,8 +43,8 @@ struct Inner {
     directory: PathBuf,
     /// Passes the state of this disk on to the threads of the databases.
     alarm: Alarm,
-    /// Whether the disk of any voter is low.
-    low: AtomicBool,
+    /// Whether writes that need space are refused.
+    refuses: AtomicBool,
     disks: Mutex<Disks>,
     /// Notified when another node's disk has changed its state.
     reported: Notify,
@@ -50,8 +56,52 @@ struct Disks {
     reserve: Option<u64>,
     /// Free bytes of this node's disk, while it is low.
     here: Option<u64>,
-    /// Nodes with a low disk, each with the time of its last report and the process that made it.
-    others: BTreeMap<u64, (Instant, Option<Life>)>,
+    /// Nodes with a low disk, each with the time of its last report.
+    others: BTreeMap<u64, Instant>,
+}
+
+/// The last reports of this node about its disk.
+#[derive(Debug, Default)]
+struct Reports {
+    low: bool,
+    slow: bool,
+    /// For each peer, the number of the link that carried them, and their time.
+    sent: BTreeMap<u64, (usize, Instant)>,
+}
+
+impl Reports {
+    /// Reports the state of this disk when it has changed, over each new link, and periodically while it is bad. An
+    /// earlier release answers that it does not know a request.
+    fn send(&mut self, leadership: &Leadership, low: bool) {
+        let (now, fsync) = (leadership.clock().now(), leadership.fsync_latency().slow());
+        let fsync_ms = fsync.map(|latency| u32::try_from(latency.as_millis()).unwrap_or(u32::MAX));
+        let before = std::mem::replace(self, Reports { low, slow: fsync.is_some(), sent: BTreeMap::new() });
+        let has_changed = (before.low, before.slow) != (low, self.slow);
+        match (before.slow, fsync_ms) {
+            (false, Some(fsync_ms)) => tracing::warn!(fsync_ms, "the disk is slow, which delays writes and elections"),
+            (true, None) => tracing::info!("the disk is not slow any more"),
+            _ => {}
+        }
+        for (member, _) in leadership.members() {
+            let Some(peer) = leadership.peers().find(member.id) else { continue };
+            let Some((_, link)) = peer.link() else { continue };
+            let is_current = |&(sent_over, at): &(usize, Instant)| {
+                !has_changed && sent_over == link && (!(low || self.slow) || now - at < DISK_REPORT_PAUSE)
+            };
+            let sent = before.sent.get(&member.id).copied().filter(is_current).unwrap_or_else(|| {
+                tokio::spawn(report(peer, low, fsync_ms));
+                (link, now)
+            });
+            self.sent.insert(member.id, sent);
+        }
+    }
+}
+
+async fn report(peer: Arc<Peer>, low: bool, fsync_ms: Option<u32>) {
+    for request in [PeerRequest::DiskLow { low }, PeerRequest::DiskSlow { fsync_ms }] {
+        // A report of a bad disk is repeated, and expires otherwise. So a lost one has no lasting effect.
+        let _ = peer.call(Lane::Control, &request, CALL_TIMEOUT).await;
+    }
 }
 
 /// Whether a disk is low. It stays low until a quarter more than the reserve is free, so that single messages do not
@@ -80,7 +130,7 @@ impl Space {
             clock,
             directory,
             alarm,
-            low: AtomicBool::new(false),
+            refuses: AtomicBool::new(false),
             disks: Mutex::new(Disks { reserve, ..Disks::default() }),
             reported: Notify::new(),
         }))
@@ -94,47 +144,54 @@ impl Space {
 
     /// Whether the databases may grow.
     pub fn is_left(&self) -> bool {
-        !self.0.low.load(Ordering::Relaxed)
+        !self.0.refuses.load(Ordering::Relaxed)
     }
 
     /// Records whether the disk of another node is low.
     pub(super) fn note(&self, node: u64, low: bool, leadership: &Leadership) {
-        let report = (self.0.clock.now(), life_of(node, leadership));
-        let mut disks = self.lock();
         let changed = match low {
-            true => disks.others.insert(node, report).is_none(),
-            false => disks.others.remove(&node).is_some(),
+            true => self.lock().others.insert(node, self.0.clock.now()).is_none(),
+            false => self.lock().others.remove(&node).is_some(),
         };
         if changed {
+            self.weigh(leadership);
             self.0.reported.notify_one();
         }
     }
 
-    /// Warnings for an operator: the servers with a low disk, and what to do.
+    /// Warnings for an operator: the servers with a low disk, the consequence, and what to do.
     pub fn warnings(&self, leadership: &Leadership) -> Vec<String> {
-        let members = leadership.members();
+        let reached = leadership.members().into_iter().filter(|(member, _)| leadership.reaches(member.id));
+        let reached: Vec<_> = reached.map(|(member, _)| member).collect();
         let disks = self.lock();
-        let here = disks.here.map(|free| self.warning(free));
-        let names = members.into_iter().filter(|(member, _)| disks.others.contains_key(&member.id));
-        let others = names.map(|(member, _)| {
-            format!("the disk of {} is nearly full, so no server takes messages: free some space there", member.name)
-        });
+        let here = disks.here.map(|free| self.own_warning(free));
+        let others = reached.iter().filter(|member| disks.others.contains_key(&member.id));
+        let others = others.map(|member| format!("the disk of {} is nearly full{}", member.name, self.consequence()));
         here.into_iter().chain(others).collect()
     }
 
-    fn warning(&self, free: u64) -> String {
-        format!(
-            "the disk of {} is nearly full ({} MiB are free), so no server of the cluster takes messages or new accounts: free some \
-             space; people who delete old messages help too. It goes on by itself",
-            self.0.directory.display(),
-            free >> 20
-        )
+    fn own_warning(&self, free: u64) -> String {
+        let (directory, free_mib) = (self.0.directory.display(), free >> 20);
+        format!("the disk of {directory} is nearly full ({free_mib} MiB are free){}", self.consequence())
+    }
+
+    fn consequence(&self) -> &'static str {
+        match self.is_left() {
+            true => {
+                ", so that server takes no new entries while the others go on. Free some space there, and it catches up"
+            }
+            false => {
+                ", and no majority of the servers has space, so messages and new accounts are refused. Free some space \
+                 there, or start the servers that are down; deleting old messages helps too"
+            }
+        }
     }
 
     /// Measures the disk, notifies the others and shortens the log, until consensus ends.
     pub(super) async fn keep_looking(self, raft: Raft, leadership: Leadership) {
-        let clock = self.0.clock;
-        let mut sent_at: Option<Instant> = None;
+        let (mut reports, mut links) = (Reports::default(), leadership.peers().links());
+        let mut transferred_at: Option<Instant> = None;
+        let mut logged = None;
         loop {
             // If the free space cannot be measured, a failed write will show that the disk is full.
             let disk = room::disk(&self.0.directory).unwrap_or(Disk { free: u64::MAX, bytes: u64::MAX });
@@ -144,57 +201,74 @@ impl Space {
             let low = is_low(was_low, left, reserve);
             self.lock().here = low.then_some(free);
             self.0.alarm.set_disk_low(low);
-            if low != was_low {
+            links.mark_unchanged();
+            reports.send(&leadership, low);
+            let is_dispensable = self.weigh(&leadership);
+            let state = low.then(|| self.is_left());
+            if std::mem::replace(&mut logged, state) != state {
                 match low {
-                    true => tracing::warn!("{}", self.warning(free)),
+                    true => tracing::warn!("{}", self.own_warning(free)),
                     false => tracing::info!(free_mib = free >> 20, "the disk has room again"),
                 }
             }
-            if low != was_low || low && sent_at.is_none_or(|at| clock.now() - at >= DISK_REPORT_PAUSE) {
-                sent_at = Some(clock.now());
-                report(&leadership, low);
-            }
-            self.weigh(&leadership);
             if low {
                 shorten_log(&raft, !was_low).await;
             }
-            // Nothing wakes this task when the report of another node becomes void.
-            let pause = if self.is_left() { until_next_look(left, reserve) } else { DISK_LOOK_MIN };
-            let _ = tokio::time::timeout(pause, self.0.reported.notified()).await;
+            // Writes wait during a transfer, so one that has failed is not repeated at once.
+            let may_transfer = transferred_at.is_none_or(|at| self.0.clock.now() - at >= DISK_REPORT_PAUSE);
+            if is_dispensable && may_transfer && leadership.leader() == Some(leadership.node()) {
+                step_aside(&raft, &leadership).await;
+                transferred_at = Some(self.0.clock.now());
+            }
+            // Nothing wakes this task when a report expires, or when the members or the leader change.
+            let is_any_low = low || self.lock().others.keys().any(|&node| leadership.reaches(node));
+            let pause = if is_any_low { DISK_LOOK_MIN } else { until_next_look(left, reserve) };
+            tokio::select! {
+                () = tokio::time::sleep(pause) => {}
+                () = self.0.reported.notified() => {}
+                Ok(()) = links.changed() => {}
+            }
         }
     }
 
-    /// Decides whether the databases may grow. Forgets reports that are too old, and those of an earlier process, which
-    /// the next one does not know of and so would not take back.
-    fn weigh(&self, leadership: &Leadership) {
+    /// Decides whether the databases may grow, and which voters are paused. Returns whether this node is among them.
+    fn weigh(&self, leadership: &Leadership) -> bool {
         let (members, now) = (leadership.members(), self.0.clock.now());
-        let lives: BTreeMap<_, _> =
-            members.iter().map(|(member, _)| (member.id, life_of(member.id, leadership))).collect();
-        let mut disks = self.lock();
-        disks.others.retain(|node, (at, life)| now - *at < DISK_REPORT_VALIDITY && lives.get(node) == Some(life));
-        let voter = |node: &u64| members.iter().any(|(member, voter)| *voter && member.id == *node);
-        let low = disks.here.is_some() || disks.others.keys().any(voter);
-        self.0.low.store(low, Ordering::Relaxed);
+        let voters: BTreeSet<u64> = leadership.voters().into_iter().collect();
+        let reached: BTreeSet<u64> = voters.iter().copied().filter(|&voter| leadership.reaches(voter)).collect();
+        let low: BTreeSet<u64> = {
+            let mut disks = self.lock();
+            disks.others.retain(|node, at| {
+                // A node that returns with a low disk must not receive its backlog before its next report arrives.
+                if voters.contains(node) && !reached.contains(node) {
+                    *at = now;
+                }
+                now - *at < DISK_REPORT_VALIDITY
+            });
+            disks.others.keys().copied().chain(disks.here.map(|_| leadership.node())).collect()
+        };
+        // A voter whose disk hangs answers heartbeats, but cannot replace the low one.
+        let hangs = |voter: &u64| {
+            let latency = leadership.peers().find(*voter).and_then(|peer| peer.line().slow_fsync(now));
+            latency.is_some_and(|latency| latency > LEADER_FSYNC_TIMEOUT)
+        };
+        let with_space = reached.difference(&low).copied().filter(|voter| !hangs(voter)).collect();
+        let has_space = leadership.is_majority(&with_space);
+        // Without any majority the reason to give is that servers are missing.
+        let refuses = !has_space && !reached.is_disjoint(&low) && leadership.is_majority(&reached);
+        self.0.refuses.store(refuses, Ordering::Relaxed);
+        let is_paused = |node: u64| has_space && low.contains(&node) && voters.contains(&node);
+        for (member, _) in &members {
+            if let Some(peer) = leadership.peers().find(member.id) {
+                peer.line().set_paused(is_paused(member.id));
+            }
+        }
+        leadership.set_paused(is_paused(leadership.node()));
+        is_paused(leadership.node())
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, Disks> {
         self.0.disks.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// Latest process of a member.
-fn life_of(node: u64, leadership: &Leadership) -> Option<Life> {
-    leadership.introductions().promises().known(node).map(|known| known.life)
-}
-
-/// Notifies every linked node of the state of this disk. An earlier release answers that it does not know the request.
-fn report(leadership: &Leadership, low: bool) {
-    for (member, _) in leadership.members() {
-        let Some(peer) = leadership.peers().find(member.id).filter(|peer| peer.is_connected()) else { continue };
-        tokio::spawn(async move {
-            // A lost report is repeated after [`DISK_REPORT_PAUSE`].
-            let _ = peer.call(Lane::Control, &PeerRequest::DiskLow { low }, CALL_TIMEOUT).await;
-        });
     }
 }
 

@@ -177,9 +177,9 @@ pub(super) async fn resign(raft: &Raft, leadership: &Leadership) {
     }
 }
 
-/// Gives up the office of a leader that is being removed, so that its successor changes the members.
+/// Gives up the office of a leader that keeps running: its disk is nearly full, or it is being removed.
 ///
-/// Otherwise the entry that takes its vote could be in its log alone. After a crash it could not stand for election any
+/// A removal is left to the successor, or the entry that takes this node's vote could be in its log alone. After a crash it could not stand for election any
 /// more, and would refuse its vote to all shorter logs.
 pub(super) async fn step_aside(raft: &Raft, leadership: &Leadership) {
     let _resignation = leadership.resign();
@@ -225,7 +225,7 @@ async fn succeed(candidate: &Candidate, dead: u64) {
     let survivors: Vec<u64> =
         members.iter().filter(|(member, voter)| *voter && member.id != dead).map(|(member, _)| member.id).collect();
     let Some(turn) = survivors.iter().position(|&id| id == leadership.node()) else { return };
-    if !candidate.has_just_voted() && !candidate.elect().await {
+    if candidate.still_follows(dead).await && !candidate.elect().await {
         return;
     }
     let steps = u32::try_from(survivors.len() + turn).unwrap_or(u32::MAX);

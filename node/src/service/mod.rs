@@ -220,7 +220,7 @@ impl Cluster for RealCluster {
     }
 
     fn nodes(&self) -> Vec<NodeAddress> {
-        let leader = self.consensus.leadership.leader();
+        let leader = self.consensus.leadership.leader_for_clients();
         let members = self.consensus.leadership.members().into_iter();
         members
             .map(|(member, _)| NodeAddress {

@@ -30,6 +30,7 @@ use wire::replication::{decode, encode};
 use super::checkpoints::Checkpoints;
 use super::disk_trouble::{Alarm, DAMAGED, Damage, is_foreign_content, is_other_shape};
 use super::entry::LogEntry;
+use super::latency::FsyncLatency;
 use super::mark::{FileId, Mark};
 use super::peer_promises::Promises;
 use super::rows::Prepared as _;
@@ -191,6 +192,7 @@ pub struct LogStore {
     path: PathBuf,
     alarm: Alarm,
     flushes: Histogram,
+    latency: FsyncLatency,
 }
 
 const FORMAT: i64 = 2;
@@ -261,7 +263,7 @@ impl LogStore {
         let (jobs, queue) = sync_channel(LOG_JOBS_MAX);
         let checkpoints = Checkpoints::start("log-checkpoint", "log.db", &mut writer, checkpointer, alarm.clone());
         let checkpoints = checkpoints.map_err(OpenError::Thread)?;
-        let flushes = times();
+        let (flushes, latency) = (times(), FsyncLatency::new(clock));
         // The threads are detached. They end with the last handle, and everything that was answered by then is on disk.
         let writer = Writer {
             clock,
@@ -276,15 +278,21 @@ impl LogStore {
             sweep: Sweep::new(),
             alarm: alarm.clone(),
             flushes: flushes.clone(),
+            latency: latency.clone(),
         };
         std::thread::Builder::new().name("log".into()).spawn(move || writer.run(&queue)).map_err(OpenError::Thread)?;
         let (reader, path) = (Arc::new(Mutex::new(reader)), path.to_owned());
-        Ok(LogStore { jobs, committed, reader, promises, life, is_copy, path, alarm, flushes })
+        Ok(LogStore { jobs, committed, reader, promises, life, is_copy, path, alarm, flushes, latency })
     }
 
     /// Times of the flushes to disk.
     pub fn flushes(&self) -> &Histogram {
         &self.flushes
+    }
+
+    /// Recent fsync latency.
+    pub fn latency(&self) -> &FsyncLatency {
+        &self.latency
     }
 
     /// The promises of the other members, as this node remembers them.
@@ -597,11 +605,12 @@ struct Writer {
     sweep: Sweep,
     alarm: Alarm,
     flushes: Histogram,
+    latency: FsyncLatency,
 }
 
 impl Writer {
     fn run(mut self, queue: &Receiver<LogJob>) {
-        let mut jobs = Vec::new();
+        let (mut jobs, latency) = (Vec::new(), self.latency.clone());
         loop {
             let wait = self.sweep.wait(self.clock.monotonic());
             match queue.recv_timeout(wait.map_or(HINTS_PAUSE, |wait| wait.min(HINTS_PAUSE))) {
@@ -611,7 +620,7 @@ impl Writer {
                 }
                 Err(RecvTimeoutError::Timeout) => {
                     if self.sweep.wait(self.clock.monotonic()).is_some_and(|wait| wait.is_zero()) {
-                        self.sweep_up();
+                        latency.while_busy(|| self.sweep_up());
                     }
                     // No job is under way, so the promises of the others can be written now.
                     match self.promises.take_changed() {
@@ -625,11 +634,13 @@ impl Writer {
             jobs.extend(queue.try_iter().take(LOG_JOBS_MAX));
             let began = self.clock.monotonic();
             if self.alarm.reason().is_none()
-                && let Err(error) = self.flush(&jobs)
+                && let Err(error) = latency.while_busy(|| self.flush(&jobs))
             {
                 self.alarm.raise("cannot write log.db", &error);
             }
-            self.flushes.observe((self.clock.monotonic() - began).as_secs_f64());
+            let took = self.clock.monotonic() - began;
+            self.flushes.observe(took.as_secs_f64());
+            latency.record(took);
             // The alarm is checked again after the flush, because nothing may be promised once any part of the storage
             // has failed.
             let failed = self.alarm.reason();
@@ -637,7 +648,7 @@ impl Writer {
                 (job.done)(failed.as_deref().map_or(Ok(()), |reason| Err(io::Error::other(reason))));
             }
             if failed.is_none()
-                && let Err(error) = self.checkpoints.tend(&self.connection)
+                && let Err(error) = latency.while_busy(|| self.checkpoints.tend(&self.connection))
             {
                 self.alarm.raise("cannot write log.db", &error);
             }

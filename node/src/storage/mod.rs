@@ -23,6 +23,7 @@ pub mod disk_trouble;
 pub mod entry;
 pub mod hashes;
 pub mod inspect;
+pub mod latency;
 pub mod log;
 mod mark;
 mod name_keys;

@@ -237,6 +237,7 @@ fn peer_requests() {
         ("peer_request_authority_key", PeerRequest::AuthorityKey { pin: ADDRESS }),
         ("peer_request_resign", PeerRequest::Resign),
         ("peer_request_settings", PeerRequest::Settings(settings())),
+        ("peer_request_disk_slow", PeerRequest::DiskSlow { fsync_ms: Some(250) }),
         ("peer_request_endorse", PeerRequest::Endorse { request: b"\x30\x82" }),
         ("peer_request_remove", PeerRequest::Remove { node: 0x1122_3344_5566_7788, by: "alpha" }),
     ] {

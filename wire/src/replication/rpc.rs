@@ -176,6 +176,11 @@ pub enum PeerRequest<'a> {
     Resign,
     /// Carries the sender's settings, and asks for the receiver's. The answer is [`PeerReply::Settings`].
     Settings(ClusterSettings),
+    /// Reports that fsync is slow on the sender's disk, or fast again. The answer is [`PeerReply::Done`].
+    DiskSlow {
+        /// Present fsync latency in milliseconds; `None` if the disk is not slow any more.
+        fsync_ms: Option<u32>,
+    },
 }
 
 /// Settings of one node that should be the same on all nodes.

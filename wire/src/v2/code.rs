@@ -118,8 +118,8 @@ codes! {
     OutOfPlace = 215 GiveUp,
     /// Too many passwords were wrong, so this one was not checked. Only earlier releases send this.
     TooManyGuesses = 216 GiveUp,
-    /// The disk of a server is nearly full. Requests that need room are refused until there is more; all others still
-    /// work.
+    /// No majority of the servers has free disk space. Requests that need space are refused until there is more; all
+    /// others still work.
     NoRoom = 217 GiveUp,
     /// The messages of this account take up all the room that one account may use. Deleting some makes room.
     QuotaReached = 218 GiveUp,
