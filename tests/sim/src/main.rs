@@ -4,7 +4,7 @@
 //! them. docs/faults.md has the faults and the promises, and ADR 34 the reasons. Reading order:
 //!
 //! * [`plan`]: a seed becomes a cluster, its bounds and its faults.
-//! * [`story`]: one run in order. [`servers`], [`users`] and [`faults`] act in it.
+//! * [`story`]: one run in order. [`servers`], [`users`], [`faults`] and [`persistent`] act in it.
 //! * [`watch`], [`checks`], [`verdict`]: the nodes' steps, the promises, and the result.
 //! * [`runs`], [`failure`]: many runs, and what becomes of one that fails.
 
@@ -13,6 +13,7 @@
 mod checks;
 mod failure;
 mod faults;
+mod persistent;
 mod plan;
 mod recovery;
 mod rollback;
@@ -150,6 +151,7 @@ fn read_plan(file: &Path) -> Result<Plan> {
     ensure!((1..=5).contains(&plan.cluster.nodes), "a cluster has 1 to 5 nodes");
     let is_short = plan.faults.iter().all(|fault| fault.at_ms.saturating_add(fault.lasts_ms) <= FAULTS_MS_MAX);
     ensure!(is_short, "every fault has to be over after {FAULTS_MS_MAX} ms");
+    ensure!(plan.persistent.is_none() || plan.faults.is_empty(), "a plan with persistent faults can have no others");
     Ok(plan)
 }
 

@@ -18,6 +18,9 @@ const OUTLASTS_A_LINK_MS: u64 = node::limits::LINK_IDLE_TIMEOUT.as_millis() as u
 /// Seeds in a row that have the same cluster. Forming one takes two fifths of a run, so they share that work.
 pub(crate) const SEEDS_PER_CLUSTER: usize = 20;
 
+/// Seeds among those of a cluster that have persistent faults. Such a run takes several times as long as the others.
+const PERSISTENT_SEEDS: u64 = 2;
+
 /// Devices with the client library, each with its account.
 pub(crate) const DEVICES: [(&str, &str); 3] = [("ann-desk", "ann"), ("ann-hand", "ann"), ("bob-desk", "bob")];
 
@@ -30,6 +33,9 @@ pub(crate) struct Plan {
     /// Whether all servers are rolled back to one snapshot at the end ([`crate::rollback`]).
     #[serde(default)]
     pub(crate) rolls_back: bool,
+    /// Faults under which the cluster must make progress. A plan with these has no others, which could stop a majority.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) persistent: Option<Persistent>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) recovery: Option<Recovery>,
 }
@@ -160,6 +166,27 @@ impl Plan {
     pub(crate) fn draw(seed: u64, nodes: Option<usize>) -> Plan {
         let rng = &mut Rng::with_seed(!seed);
         let cluster = Cluster::draw(seed / SEEDS_PER_CLUSTER as u64, nodes);
+        if seed % (SEEDS_PER_CLUSTER as u64) < PERSISTENT_SEEDS {
+            // Under small bounds a slow disk could not keep up with what people write, and would chase snapshots for ever.
+            let Scale { run_commands_max, batch_bytes_max, outcomes_kept, log_kept_entries, checkpoint_bytes, .. } =
+                Scale::USUAL;
+            let scale = Scale {
+                run_commands_max,
+                batch_bytes_max,
+                outcomes_kept,
+                log_kept_entries,
+                checkpoint_bytes,
+                ..cluster.scale
+            };
+            let persistent = Some(Persistent::draw(rng, cluster.nodes));
+            return Plan {
+                seed,
+                cluster: Cluster { scale, ..cluster },
+                faults: Vec::new(),
+                recovery: None,
+                persistent,
+            };
+        }
         // A run has few kinds, so that each of them comes often and meets itself (Groce et al., "Swarm testing", 2012).
         let menu: Vec<Kind> = (0..rng.usize(2..=6)).map(|_| pick(rng, PASSING)).collect();
         let mut kinds: Vec<Kind> = (0..rng.usize(3..=9)).map(|_| pick(rng, &menu)).collect();
@@ -182,7 +209,7 @@ impl Plan {
         let recovery = (rng.u8(..10) == 0).then(|| pick(rng, &[Recovery::BesideMajority, Recovery::OnTwoSurvivors]));
         // Older rules cannot skip numbers.
         let rolls_back = rng.u8(..5) == 0 && cluster.rule_level >= RULE_LEVEL_SKIPS && recovery.is_none();
-        Plan { seed, cluster, faults, rolls_back, recovery }
+        Plan { seed, cluster, faults, rolls_back, recovery, persistent: None }
     }
 
     /// This plan under its own seed and the next ones.
@@ -194,6 +221,7 @@ impl Plan {
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "seed {}, {:?}", self.seed, self.cluster)?;
+        self.persistent.iter().try_for_each(|persistent| write!(f, "\n  {persistent:?}"))?;
         self.faults.iter().try_for_each(|Fault { at_ms, lasts_ms, kind, victim }| {
             write!(f, "\n  at {at_ms:4} ms for {lasts_ms:5} ms: {kind:?} of {victim:?}")
         })?;
@@ -238,6 +266,67 @@ impl Fault {
         let next = Victim::Next(pick(rng, MOMENTS));
         let victim = pick(rng, &[Victim::Any, Victim::Leader, next]);
         Fault { at_ms: rng.u64(..STORM_MS), lasts_ms: rng.u64(..longest_ms), kind, victim }
+    }
+}
+
+/// Faults that last until the liveness checks have passed.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Persistent {
+    /// Servers on which every fsync takes `fsync_ms`.
+    pub(crate) slow_disk: Option<Target>,
+    pub(crate) fsync_ms: u64,
+    /// One-way delay of all links between servers.
+    pub(crate) link_delay_ms: u64,
+    /// Server whose disk is nearly full.
+    pub(crate) low_disk: Option<Target>,
+    pub(crate) is_follower_down: bool,
+    /// Crash that forces an election. Without one the leader must not change, unless its disk is nearly full.
+    pub(crate) crash: Option<Crash>,
+    /// Time in which every running server must acknowledge a write, counted from the crash if there is one.
+    pub(crate) write_within_ms: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Target {
+    Leader,
+    Follower,
+    All,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Crash {
+    /// SIGKILL, which the others notice at once. The leader stays down.
+    KillLeader,
+    /// Only the election timeout reveals this one. The leader stays down.
+    CutLeaderPower,
+    /// All servers are killed and start again.
+    ColdStart,
+}
+
+impl Persistent {
+    /// Draws faults that leave a majority of `nodes` servers running.
+    fn draw(rng: &mut Rng, nodes: usize) -> Persistent {
+        let mut faults = Persistent::default();
+        let mut spare = (nodes - 1) / 2;
+        let crash = pick(rng, &[None, Some(Crash::KillLeader), Some(Crash::CutLeaderPower), Some(Crash::ColdStart)]);
+        match crash {
+            Some(Crash::KillLeader | Crash::CutLeaderPower) if spare == 0 => {}
+            Some(Crash::KillLeader | Crash::CutLeaderPower) => (faults.crash, spare) = (crash, spare - 1),
+            None | Some(Crash::ColdStart) => faults.crash = crash,
+        }
+        faults.is_follower_down = spare > 0 && rng.u8(..3) == 0;
+        if nodes >= 3 && rng.u8(..3) == 0 {
+            faults.low_disk = Some(pick(rng, &[Target::Leader, Target::Follower, Target::Follower]));
+        } else if rng.u8(..5) != 0 {
+            faults.slow_disk = Some(pick(rng, &[Target::Leader, Target::Follower, Target::All]));
+            faults.fsync_ms = pick(rng, &[100, 250, 250, 500, 1000]);
+        }
+        faults.link_delay_ms = pick(rng, &[0, 0, 0, 30, 150]);
+        // A start takes some twenty fsyncs. The kept plans check the tighter bounds of a failover.
+        let fsyncs = if faults.crash == Some(Crash::ColdStart) { 60 } else { 25 };
+        faults.write_within_ms = 8000 + fsyncs * faults.fsync_ms + 40 * faults.link_delay_ms;
+        faults
     }
 }
 

@@ -136,6 +136,14 @@ impl Server {
         answered.try_recv()?.context(self.name.clone())
     }
 
+    /// Warnings in the node's status.
+    pub(crate) fn warnings(&self) -> Result<Vec<String>> {
+        let request = serde_json::json!({ "command": "status" });
+        // The status waits for a write to the state, which a slow disk delays.
+        let mut status = self.administer(move |directory| admin::ask(directory, &request, 5 * ADMIN_PATIENCE))?;
+        Ok(serde_json::from_value(status["warnings"].take())?)
+    }
+
     /// Sends SIGTERM, once to each process.
     pub(crate) fn stop(&self) {
         let signal = self.life().signal.take();

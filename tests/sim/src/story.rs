@@ -1,7 +1,7 @@
 //! One run in order: a cluster forms, people come, faults strike, the cluster recovers, and everything is compared.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
@@ -18,12 +18,24 @@ use crate::time::{PATIENCE, by};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
 use crate::users::people::{self, PEOPLE, messages};
+<<<<<<< HEAD
 use crate::users::{bot, clerk, legacy};
 use crate::verdict::{self, Verdict, count, fail, uphold};
 use crate::{faults, recovery, rollback, watch};
+=======
+use crate::users::{clerk, legacy};
+use crate::verdict::{self, Verdict, count, fail, lock, uphold};
+use crate::{faults, recovery, watch};
+
+/// Time after the last fault by which everything works again. Each other stage has as long.
+const PATIENCE: Duration = Duration::from_secs(10);
+>>>>>>> a726de1 (sim: check liveness while persistent faults last)
 
 /// Virtual time after which a run has got stuck in a wait without a deadline.
 const RUN_TIME_MAX: Duration = Duration::from_secs(100);
+
+/// Time that the persistent faults of the plan add to [`RUN_TIME_MAX`].
+static EXTRA_TIME: Mutex<Duration> = Mutex::new(Duration::ZERO);
 
 /// Runs plans that have the same cluster, with the log lines that `filter` selects in their traces.
 ///
@@ -42,6 +54,7 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> Verdic
     verdict::conclude(world::run(cluster.seed, observer, move || {
         thread::spawn(|| {
             thread::sleep(RUN_TIME_MAX);
+            thread::sleep(*lock(&EXTRA_TIME));
             fail("every wait has an end: the faults or the last checks are still under way")
         });
         form(cluster);
@@ -134,6 +147,10 @@ fn storm(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
     for (name, visit) in ["lee", "clerk-1", "clerk-2", "reader", "sender", "bot"].into_iter().zip(visits) {
         let mut rng = rng.fork();
         Machine::new(name).start(move || people::visit_servers(&mut rng, visit));
+    }
+    if let Some(persistent) = plan.persistent {
+        *lock(&EXTRA_TIME) = persistent.time_max();
+        persistent.run(devices);
     }
     thread::scope(|scope| {
         for &fault in &plan.faults {

@@ -18,6 +18,8 @@ pub(crate) const BLOCK_BYTES: usize = 4096;
 /// Condition of a machine's disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DiskHealth {
+    /// Shortest time of a flush.
+    pub flush_min: Duration,
     /// Longest time of a flush. The time of each is drawn.
     pub flush: Duration,
     /// Bytes by which the files can still grow.
@@ -28,7 +30,8 @@ pub struct DiskHealth {
 
 impl DiskHealth {
     /// A fast disk with much room.
-    pub const SOUND: DiskHealth = DiskHealth { flush: Duration::from_millis(3), free_bytes: 64 << 30, fails: false };
+    pub const SOUND: DiskHealth =
+        DiskHealth { flush_min: Duration::ZERO, flush: Duration::from_millis(3), free_bytes: 64 << 30, fails: false };
 }
 
 #[derive(Debug, Clone, Default)]

@@ -208,7 +208,9 @@ impl Device {
             }
             Delta::Deleted { conversation, number } => messages().missed((*conversation, *number))?,
             Delta::Queued(outgoing) => note_fate(&person.shown, outgoing.key)?,
-            Delta::WriteState { key, state: WriteState::Refused(_), .. } => note_fate(&person.shown, *key)?,
+            Delta::WriteState { key, state: WriteState::Refused(_) | WriteState::Queued, .. } => {
+                note_fate(&person.shown, *key)?
+            }
             Delta::Link(link) => {
                 world::log(format_args!("{:?} {}{}", link.state, link.node, if link.stale { " stale" } else { "" }));
                 self.stays_logged_in(person)?;

@@ -35,7 +35,7 @@ pub(crate) fn set_at_work(are_at_work: bool) {
     ARE_AT_WORK.store(are_at_work, Relaxed);
 }
 
-pub(super) fn are_at_work() -> bool {
+pub(crate) fn are_at_work() -> bool {
     ARE_AT_WORK.load(Relaxed)
 }
 
@@ -61,7 +61,7 @@ pub(crate) fn visit_servers(rng: &mut Rng, visit: fn(SocketAddr, &mut Rng) -> Re
     }
 }
 
-pub(super) fn dial(address: SocketAddr) -> std::io::Result<TcpStream> {
+pub(crate) fn dial(address: SocketAddr) -> std::io::Result<TcpStream> {
     TcpStream::connect_timeout(&address, CONNECT_PATIENCE)
 }
 

@@ -67,8 +67,8 @@ calls! {
         of_file(fd, |kernel, inode| kernel.disk().resize(inode, length).map(|()| 0));
     fn fdatasync(fd: i32) -> i32, if is_ours(fd) => Ok(fsync(fd));
     fn fsync(fd: i32) -> i32, if is_ours(fd) => {
-        let longest = with(|kernel| kernel.disk().health.flush);
-        sleep(with(|kernel| kernel.agenda.up_to(longest)));
+        let DiskHealth { flush_min, flush, .. } = with(|kernel| kernel.disk().health);
+        sleep(flush_min + with(|kernel| kernel.agenda.up_to(flush.saturating_sub(flush_min))));
         let (observer, path) = of_file(fd, |kernel, inode| {
             kernel.disk().flush(inode)?;
             Ok((kernel.flushed.clone(), kernel.file(fd)?.path.clone()))
