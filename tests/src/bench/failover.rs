@@ -20,6 +20,7 @@ use anyhow::{Result, anyhow};
 
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender};
 use crate::cluster::Cluster;
+use crate::disk::BadDisk;
 use crate::legacy_client::{Call, Client};
 use crate::{now, wait_until};
 
@@ -49,9 +50,19 @@ pub enum Fault {
 /// Causes `trials` faults in a row, and returns the longest time without a write for each, in milliseconds. Between two
 /// trials all nodes are back and vote.
 ///
+/// Unless `fsync` is zero, every fsync on `disks` takes that much longer from before the fault until writes have resumed.
+///
 /// # Errors
 /// When the cluster does not serve clients.
-pub fn run(protocol: Protocol, cluster: &Cluster, fault: Fault, trials: usize) -> Result<Vec<f64>> {
+pub fn run(
+    protocol: Protocol,
+    cluster: &Cluster,
+    fault: Fault,
+    trials: usize,
+    (disks, fsync): (&[BadDisk], Duration),
+) -> Result<Vec<f64>> {
+    // A worker that gives up before a write can be flushed would never see an acknowledgement.
+    let attempt = ATTEMPT + 8 * fsync;
     let addresses: Vec<_> = cluster.nodes.iter().map(|node| node.address()).collect();
     let mut founder = Client::connect(addresses[0], protocol.codec()).map_err(|error| anyhow!("{error}"))?;
     for name in (0..WORKERS).map(sender).chain((0..CONVERSATIONS).map(receiver)) {
@@ -63,13 +74,17 @@ pub fn run(protocol: Protocol, cluster: &Cluster, fault: Fault, trials: usize) -
     thread::scope(|scope| {
         for place in 0..WORKERS {
             let (load, addresses) = (&load, &addresses);
-            scope.spawn(move || Worker::new(protocol, place, addresses).work(load));
+            scope.spawn(move || Worker::new(protocol, place, addresses, attempt).work(load));
         }
         // The workers end whenever this scope is left, even by a panic.
         let _stop = Stop(&load.stop);
         (0..trials)
             .map(|_| {
                 load.run_for(AROUND);
+                if !fsync.is_zero() {
+                    disks.iter().for_each(|disk| disk.set(&format!("* flush 1+ slow:{}", fsync.as_millis())));
+                    load.run_for(AROUND);
+                }
                 let leader = &cluster.nodes[cluster.leader()];
                 let began = now();
                 match fault {
@@ -80,6 +95,7 @@ pub fn run(protocol: Protocol, cluster: &Cluster, fault: Fault, trials: usize) -
                 load.wait_for_more(began);
                 load.run_for(AROUND);
                 let gap = load.longest_gap(began);
+                disks.iter().for_each(BadDisk::mend);
                 match fault {
                     Fault::Kill | Fault::Stop => drop(leader.start(None)),
                     Fault::Freeze => leader.thaw(),
@@ -137,13 +153,15 @@ struct Worker<'a> {
     protocol: Protocol,
     place: usize,
     addresses: &'a [SocketAddr],
+    /// Longest wait for one answer.
+    attempt: Duration,
     /// Connection to each node, with the id of the conversation.
     seats: Vec<Option<(Client, String)>>,
 }
 
 impl<'a> Worker<'a> {
-    fn new(protocol: Protocol, place: usize, addresses: &'a [SocketAddr]) -> Self {
-        let mut worker = Self { protocol, place, addresses, seats: Vec::new() };
+    fn new(protocol: Protocol, place: usize, addresses: &'a [SocketAddr], attempt: Duration) -> Self {
+        let mut worker = Self { protocol, place, addresses, attempt, seats: Vec::new() };
         // Hashing passwords takes long when all workers log in at once, so a connection may be made only later.
         worker.seats = (0..addresses.len()).map(|node| worker.sit_down(node).ok()).collect();
         worker
@@ -151,7 +169,7 @@ impl<'a> Worker<'a> {
 
     fn sit_down(&self, node: usize) -> Call<(Client, String)> {
         let me = sender(self.place);
-        let mut client = Client::connect_within(self.addresses[node], self.protocol.codec(), ATTEMPT)?;
+        let mut client = Client::connect_within(self.addresses[node], self.protocol.codec(), self.attempt)?;
         client.login(&me)?;
         let chat = client.start_chat(&me, &receiver(self.place % CONVERSATIONS))?;
         Ok((client, chat))

@@ -25,6 +25,7 @@ use tests::bench::links;
 use tests::bench::rolling;
 use tests::bench::{Protocol, TEXT_BYTES};
 use tests::cluster::Cluster;
+use tests::disk::cluster_on_bad_disks;
 use tests::siege::people;
 
 #[derive(Parser)]
@@ -199,6 +200,9 @@ struct FailoverArgs {
     /// How often the leader is killed, and how often it is frozen
     #[arg(long, default_value_t = 20)]
     trials: usize,
+    /// Delay every fsync on all nodes by this many milliseconds
+    #[arg(long, value_name = "MS", default_value_t = 0)]
+    fsync_ms: u64,
 }
 
 #[derive(Clone, Copy)]
@@ -254,7 +258,7 @@ fn main() -> ExitCode {
         Bench::Compare(args) => compare::run(&args),
         Bench::Codec(args) => codec(&args),
         Bench::Cluster(args) => cluster(&args),
-        Bench::Failover(args) => failover(&args.common, args.trials)
+        Bench::Failover(args) => failover(&args.common, args.trials, Duration::from_millis(args.fsync_ms))
             .and_then(|failover| report("failover", &args.common, Vec::new(), failover)),
         Bench::Latency(args) => latency(&args),
         Bench::Connections(args) => connections(&args),
@@ -548,11 +552,11 @@ fn cluster(args: &ClusterArgs) -> Result<()> {
         rows.push(row);
         cluster.stop();
     }
-    let gaps = if args.trials > 0 { failover(common, args.trials)? } else { Gaps::default() };
+    let gaps = if args.trials > 0 { failover(common, args.trials, Duration::ZERO)? } else { Gaps::default() };
     report("cluster", common, rows, gaps)
 }
 
-fn failover(common: &Common, trials: usize) -> Result<Gaps> {
+fn failover(common: &Common, trials: usize, fsync: Duration) -> Result<Gaps> {
     // The length of an election does not depend on the clients' protocol.
     let spoken = common.protocol.0;
     let protocol = if spoken.is_legacy() && spoken != Protocol::Grpc { spoken } else { Protocol::Json1 };
@@ -563,8 +567,10 @@ fn failover(common: &Common, trials: usize) -> Result<Gaps> {
         protocol.name()
     );
     let measure = |name: &str, fault| -> Result<Vec<f64>> {
-        let cluster = Cluster::start(usize::from(common.nodes));
-        let gaps = failover::run(protocol, &cluster, fault, trials)?;
+        let nodes = usize::from(common.nodes);
+        let (cluster, disks) =
+            if fsync.is_zero() { (Cluster::start(nodes), Vec::new()) } else { cluster_on_bad_disks(nodes) };
+        let gaps = failover::run(protocol, &cluster, fault, trials, (&disks, fsync))?;
         let mut sorted = gaps.clone();
         sorted.sort_by(f64::total_cmp);
         if let (Some(median), Some(longest)) = (sorted.get(sorted.len() / 2), sorted.last()) {
