@@ -66,8 +66,9 @@ pub(super) struct Arrivals {
 
 #[derive(Debug)]
 struct Arrival {
-    /// The connection while it stands: the address of its other end may change.
-    link: Option<Connection>,
+    /// The connections that stand, oldest first. A short visit must not hide the member's lasting link. The address of
+    /// a connection's other end may change.
+    links: Vec<Connection>,
     from: SocketAddr,
 }
 
@@ -81,10 +82,11 @@ impl Arrivals {
     pub(super) fn arrive(self: &Arc<Self>, node: u64, link: &Connection) -> Arrived {
         let mut links = self.lock();
         if links.len() >= ARRIVALS_MAX {
-            links.retain(|_, arrival| arrival.link.is_some());
+            links.retain(|_, arrival| !arrival.links.is_empty());
         }
         if links.len() < ARRIVALS_MAX || links.contains_key(&node) {
-            links.insert(node, Arrival { link: Some(link.clone()), from: unmapped(link.remote_address()) });
+            let from = unmapped(link.remote_address());
+            links.entry(node).or_insert(Arrival { links: Vec::new(), from }).links.push(link.clone());
         }
         drop(links);
         self.changed.send_replace(());
@@ -93,13 +95,13 @@ impl Arrivals {
 
     /// Source address of this member's present or last link.
     pub(super) fn from(&self, node: u64) -> Option<SocketAddr> {
-        let (link, from) = self.lock().get(&node).map(|arrival| (arrival.link.clone(), arrival.from))?;
+        let (link, from) = self.lock().get(&node).map(|arrival| (arrival.links.last().cloned(), arrival.from))?;
         Some(link.map_or(from, |link| unmapped(link.remote_address())))
     }
 
     /// Whether this member has a link to this node now.
     pub(super) fn is_here(&self, node: u64) -> bool {
-        self.lock().get(&node).is_some_and(|arrival| arrival.link.is_some())
+        self.lock().get(&node).is_some_and(|arrival| !arrival.links.is_empty())
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<u64, Arrival>> {
@@ -117,11 +119,15 @@ pub(super) struct Arrived {
 
 impl Drop for Arrived {
     fn drop(&mut self) {
-        let ended = |arrival: &mut Arrival| arrival.link.take_if(|link| link.stable_id() == self.link);
+        let ended = |arrival: &mut Arrival| {
+            let place = arrival.links.iter().position(|link| link.stable_id() == self.link)?;
+            let link = arrival.links.remove(place);
+            // An older link may have come from an address that the member has left.
+            (place == arrival.links.len()).then_some(link)
+        };
         let link = self.all.lock().get_mut(&self.node).and_then(ended);
         if let Some(from) = link.map(|link| unmapped(link.remote_address()))
             && let Some(arrival) = self.all.lock().get_mut(&self.node)
-            && arrival.link.is_none()
         {
             arrival.from = from;
         }
