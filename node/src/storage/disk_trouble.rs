@@ -139,6 +139,8 @@ pub struct Alarm {
     first: Arc<watch::Sender<Option<Raised>>>,
     /// Whether the disk is nearly full.
     disk_low: Arc<AtomicBool>,
+    /// Whether fsync is slow.
+    disk_slow: Arc<AtomicBool>,
 }
 
 /// A failure after which a node must not go on.
@@ -163,7 +165,7 @@ pub enum Cause {
 
 impl Default for Alarm {
     fn default() -> Self {
-        Alarm { first: Arc::new(watch::Sender::new(None)), disk_low: Arc::default() }
+        Alarm { first: Arc::new(watch::Sender::new(None)), disk_low: Arc::default(), disk_slow: Arc::default() }
     }
 }
 
@@ -213,6 +215,16 @@ impl Alarm {
     /// Sets whether the disk is nearly full. The node goes on then, but gives free pages back faster.
     pub fn set_disk_low(&self, low: bool) {
         self.disk_low.store(low, Ordering::Relaxed);
+    }
+
+    /// Sets whether fsync is slow. Secure erase is then postponed, because its fsyncs block writes.
+    pub(super) fn set_disk_slow(&self, slow: bool) {
+        self.disk_slow.store(slow, Ordering::Relaxed);
+    }
+
+    /// Whether fsync was slow at the last write to the log.
+    pub(super) fn is_disk_slow(&self) -> bool {
+        self.disk_slow.load(Ordering::Relaxed)
     }
 
     /// Whether the disk is nearly full.

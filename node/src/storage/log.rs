@@ -641,6 +641,7 @@ impl Writer {
             let took = self.clock.monotonic() - began;
             self.flushes.observe(took.as_secs_f64());
             latency.record(took);
+            self.alarm.set_disk_slow(latency.slow().is_some());
             // The alarm is checked again after the flush, because nothing may be promised once any part of the storage
             // has failed.
             let failed = self.alarm.reason();
@@ -659,7 +660,7 @@ impl Writer {
         if self.alarm.reason().is_some() {
             // Nothing is written any more, so no step is due. Jobs are still answered.
             self.sweep = Sweep::idle();
-        } else if let Err(error) = self.sweep.step(&self.connection, self.alarm.is_disk_low()) {
+        } else if let Err(error) = self.sweep.step(&self.connection, &self.alarm) {
             self.alarm.raise("cannot write log.db", &error);
         }
     }

@@ -228,7 +228,7 @@ impl StateDb {
         let transaction = Transaction::begin(&mut self.connection)?;
         self.watchers.usage.write_all(&transaction)?;
         transaction.commit()?;
-        Ok(self.sweep.step(&self.connection, alarm.is_disk_low())?)
+        Ok(self.sweep.step(&self.connection, alarm)?)
     }
 
     /// Makes everything applied durable, and returns the last applied entry.

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use rusqlite::Connection;
 
+use super::disk_trouble::Alarm;
 use crate::limits::{SWEEP_PAGES, SWEEP_PAUSE, SWEEP_PAUSE_LOW, SWEEP_SKIPS_MAX};
 
 /// State of the sweep of one writing thread.
@@ -56,14 +57,17 @@ impl Sweep {
         Some(self.next.get_or_insert(now + pause).saturating_duration_since(now))
     }
 
-    /// Does the next step over the writing connection, outside a transaction. `hurries` is set while the disk is nearly
-    /// full. Then no step is left out, and the next one follows soon.
+    /// Does the next step over the writing connection, outside a transaction. While the disk is nearly full, no step is
+    /// left out, and the next one follows soon.
     ///
     /// # Errors
     /// The error of SQLite.
-    pub(super) fn step(&mut self, connection: &Connection, hurries: bool) -> rusqlite::Result<()> {
+    pub(super) fn step(&mut self, connection: &Connection, alarm: &Alarm) -> rusqlite::Result<()> {
+        let hurries = alarm.is_disk_low();
         (self.pause, self.next) = (Some(if hurries { SWEEP_PAUSE_LOW } else { SWEEP_PAUSE }), None);
-        if std::mem::take(&mut self.busy) && self.skipped < SWEEP_SKIPS_MAX && !hurries {
+        // On a slow disk a second without work is only the wait for the next entry, and a step takes three fsyncs.
+        let is_busy = std::mem::take(&mut self.busy) || alarm.is_disk_slow();
+        if is_busy && self.skipped < SWEEP_SKIPS_MAX && !hurries {
             self.skipped += 1;
             return Ok(());
         }
