@@ -622,6 +622,11 @@ impl Writer {
                     if self.sweep.wait(self.clock.monotonic()).is_some_and(|wait| wait.is_zero()) {
                         latency.while_busy(|| self.sweep_up());
                     }
+                    // On a slow disk the next entry is likely to come during an extra fsync, and would wait for it.
+                    let since_hints = self.clock.monotonic().duration_since(self.hinted);
+                    if latency.slow().is_some_and(|fsync| since_hints < HINTS_PAUSE + 3 * fsync) {
+                        continue;
+                    }
                     // No job is under way, so the promises of the others can be written now.
                     match self.promises.take_changed() {
                         Some(bytes) => jobs
