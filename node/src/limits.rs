@@ -269,7 +269,7 @@ pub const SNAPSHOT_TIME_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 /// row. With one more token, the oldest counts as used. Part of the rules.
 pub const PENDING_TOKENS_MAX: usize = 4;
 
-/// Used tokens remembered per device. A used token that comes back proves that the token was copied. Part of the rules.
+/// Used tokens remembered per device by their hash. Older ones are recognised by their family. Part of the rules.
 pub const RETIRED_TOKENS_MAX: usize = 8;
 
 /// Devices of a user that are logged out and still known. A client that returns with one receives the reason that it
@@ -637,9 +637,9 @@ pub const ACCEPTS_PER_TURN: usize = 256;
 /// TLS handshakes that go on in one turn of the poll loop. Others wait for the next turn, and all other connections are
 /// served before it.
 ///
-/// One handshake costs the poll thread 0.2 ms on a busy machine with two cores (p90 0.3 ms). The key exchange and the
-/// signature take nearly all of that time. So a crowd that arrives at once makes a turn 4 ms longer.
-pub const HANDSHAKES_PER_TURN: usize = 16;
+/// One handshake costs the poll thread 0.2 ms with a P-256 key, and several times as much with the P-384 key of an earlier
+/// release. A reply to somebody who is logged in waits for at most this many.
+pub const HANDSHAKES_PER_TURN: usize = 4;
 
 /// Connections that will be refused, and whose codec must be known first so that they can read the refusal. Further
 /// ones are closed at once.

@@ -35,8 +35,6 @@ pub struct Scale {
     pub silence_ms_max: u64,
     /// Cost of a new Argon2id hash: memory in KiB, passes, and lanes.
     pub password_cost: (u32, u32, u32),
-    /// Whether new keys have 256 bits in place of 384, with which a handshake costs a tenth.
-    pub has_short_keys: bool,
 }
 
 static SCALE: OnceLock<Scale> = OnceLock::new();
@@ -62,7 +60,6 @@ impl Scale {
         silence_ms_max: SILENCE_MS_MAX,
         // One of OWASP's settings, with little memory for small machines.
         password_cost: (9 << 10, 4, 1),
-        has_short_keys: false,
     };
 
     /// Makes these the bounds of this process. Only the simulator does that.

@@ -70,6 +70,11 @@ fn somebody_who_types_without_end_cuts_nobody_off() {
 }
 
 #[test]
+fn a_client_hello_flood_is_rate_limited_and_locks_nobody_out() {
+    withstand("client-hellos");
+}
+
+#[test]
 fn handshakes_without_end_keep_no_server_out() {
     withstand("handshakes");
 }

@@ -202,6 +202,21 @@ fn the_wrong_pin_ends_before_anything_is_said() {
 }
 
 #[test]
+fn keys_are_p256_and_our_client_gets_x25519() {
+    /// Length of a P-256 SubjectPublicKeyInfo without its header. P-384 has 118 bytes.
+    const P256_KEY_BYTES: usize = 89;
+    let mut cluster = Cluster::empty();
+    let node = cluster.add_node();
+    let (mut client, _) = client_fltk::net::tls::connect(pin(node).parse().unwrap(), None).unwrap();
+    client.complete_io(&mut TcpStream::connect(node.address()).unwrap()).unwrap();
+    for certificate in client.peer_certificates().unwrap() {
+        assert_eq!(anchor_from_trusted_cert(certificate).unwrap().subject_public_key_info.len(), P256_KEY_BYTES);
+    }
+    assert_eq!(client.negotiated_key_exchange_group().unwrap().name(), rustls::NamedGroup::X25519);
+    node.stop();
+}
+
+#[test]
 fn the_certificate_carries_the_name_of_the_cluster() {
     let mut cluster = Cluster::empty();
     let node = cluster.add_node();

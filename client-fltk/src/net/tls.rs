@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::CryptoProvider;
-use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
+use rustls::crypto::ring::kx_group::X25519;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, SignatureScheme};
 use webpki::{EndEntityCert, KeyUsage, anchor_from_trusted_cert, spki_for_anchor};
@@ -32,14 +32,11 @@ const LOOKED_AT: UnixTime = UnixTime::since_unix_epoch(Duration::from_secs(1_767
 /// Cluster id in the server's certificate. It is set when the certificate has been accepted.
 pub type Seen = Arc<OnceLock<String>>;
 
-/// Cryptography for all handshakes. X25519 comes first, because the key of the group that rustls prefers takes a slow machine
-/// several times as long.
+/// Cryptography for all handshakes. X25519 is the only key exchange, and every server has it. A rustls server ranks the
+/// groups itself, and would spend a round trip on asking for a slower one that both sides know.
 #[expect(deprecated, reason = "ring has no post-quantum keys; docs/dependencies.md says why it stays")]
 fn provider() -> Arc<CryptoProvider> {
-    Arc::new(CryptoProvider {
-        kx_groups: vec![X25519, SECP256R1, SECP384R1],
-        ..rustls::crypto::ring::default_provider()
-    })
+    Arc::new(CryptoProvider { kx_groups: vec![X25519], ..rustls::crypto::ring::default_provider() })
 }
 
 /// Prepares a TLS connection. The cluster's id will be in the returned [`Seen`]; `cluster` is the id to expect, if it

@@ -23,6 +23,7 @@ use wire::codec::Codec;
 use wire::samira2::PREFACE;
 
 use super::end::Why;
+use super::handshake_queue::{HandshakeQueue, Ticket};
 use super::listener::{Admission, Standing, Visitor};
 use super::outbox::Outbox;
 use super::phase::{Phase, Unused};
@@ -50,6 +51,8 @@ pub(super) struct Io<'a> {
     pub(super) serves_http2: bool,
     /// Number of TLS handshakes that may still continue in this pass of the loop.
     pub(super) handshakes_left: &'a mut usize,
+    /// Connections that wait to begin their TLS handshake.
+    pub(super) handshakes: &'a mut HandshakeQueue,
 }
 
 /// State of an open connection after its turn.
@@ -76,6 +79,19 @@ enum Receiving {
     Reset,
 }
 
+/// Permission to begin a TLS handshake.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Permit {
+    /// No whole ClientHello has arrived.
+    NotRequested,
+    /// The ClientHello waits in the queue. Nothing more is read meanwhile.
+    Queued(Ticket),
+    /// The ClientHello is answered in the next turn.
+    Granted,
+    /// The handshake has begun.
+    Used,
+}
+
 /// Records of the poll loop about one connection.
 #[derive(Debug, Default)]
 pub(super) struct Noted {
@@ -96,6 +112,9 @@ pub(super) struct Connection {
     socket: TcpStream,
     receiving: Receiving,
     writable: bool,
+    /// Whether the poller has reported the end of the client's input, which may not be read yet.
+    read_closed: bool,
+    permit: Permit,
     tls: Option<Box<Tls>>,
     outbox: Outbox,
     /// Whether the service knows the connection, and must be notified when it is closed.
@@ -114,6 +133,8 @@ impl Connection {
             socket,
             receiving: Receiving::Waiting,
             writable: true,
+            read_closed: false,
+            permit: Permit::NotRequested,
             tls: None,
             outbox: Outbox::default(),
             announced: false,
@@ -163,12 +184,27 @@ impl Connection {
     pub(super) fn handle_readiness(&mut self, event: &Readiness) -> bool {
         let readable = event.is_readable() || event.is_read_closed();
         self.writable |= event.is_writable();
+        self.read_closed |= event.is_read_closed();
         if event.is_error() || event.is_write_closed() {
             self.receiving = Receiving::Reset;
         } else if readable && self.receiving == Receiving::Waiting {
             self.receiving = Receiving::Ready;
         }
         readable || self.receiving == Receiving::Reset || !self.outbox.is_empty()
+    }
+
+    /// Position in the queue of TLS handshakes, while the connection waits there.
+    pub(super) fn handshake_ticket(&self) -> Option<Ticket> {
+        if let Permit::Queued(ticket) = self.permit { Some(ticket) } else { None }
+    }
+
+    /// Lets the queued TLS handshake begin in the next turn. The client has until `until` for its first whole frame,
+    /// because the wait was not its fault.
+    pub(super) fn grant_handshake(&mut self, until: Instant) {
+        self.permit = Permit::Granted;
+        if let Phase::Sniffing { deadline, .. } = &mut self.phase {
+            *deadline = until;
+        }
     }
 
     /// Records whether an account is logged in on the connection. Returns `true` if this has changed.
@@ -289,6 +325,9 @@ impl Connection {
         }
         let had_ended = self.receiving == Receiving::Ended;
         self.flush(io.now)?;
+        if self.permit == Permit::Granted {
+            self.hand_on(&[], io)?;
+        }
         let more = self.read(scratch, io)?;
         self.flush(io.now)?;
         let has_ended = self.receiving == Receiving::Ended;
@@ -304,6 +343,10 @@ impl Connection {
             }
             Phase::Lingering { .. } if has_ended => return Err(Why::Finished),
             Phase::Sniffing { .. } | Phase::Watching if has_ended => return Err(Why::EndOfInput),
+            // This client cannot finish its handshake, so it must not use up the rate of its network.
+            Phase::Sniffing { .. } if self.read_closed && self.handshake_ticket().is_some() => {
+                return Err(Why::EndOfInput);
+            }
             // A client that has ended its sending side still receives its replies.
             Phase::Open(open) if has_ended && open.exchange.unanswered == 0 && self.outbox.is_empty() => {
                 return Err(Why::EndOfInput);
@@ -326,10 +369,11 @@ impl Connection {
         }
         let mut budget = READ_BYTES_PER_TURN;
         let mut more = loop {
-            if !self.phase.reads(self.outbox.bytes()) || self.receiving != Receiving::Ready {
+            let is_queued = self.handshake_ticket().is_some();
+            if is_queued || !self.phase.reads(self.outbox.bytes()) || self.receiving != Receiving::Ready {
                 break false;
             }
-            // A connection without any input may be about to begin a handshake.
+            // After a HelloRetryRequest the second ClientHello is the expensive one, and it does not pass the queue.
             let must_wait = *io.handshakes_left == 0 && matches!(self.phase, Phase::Sniffing { .. });
             if budget == 0 || must_wait {
                 break true;
@@ -404,9 +448,15 @@ impl Connection {
             Sniffed::NeedMore => self.phase.keep_first(first),
             // The first message of the handshake shows whether the client wants HTTP/2.
             Sniffed::Tls => match wants_http2(&first, &io.tls.alpn_protocols) {
-                Some(true) if io.serves_http2 => self.leave(first, Security::Tls, io)?,
                 None if first.len() <= TLS_RECORD_BYTES_MAX => self.phase.keep_first(first),
+                // Handshakes for gRPC run on another thread, but wait here like all others.
+                _ if self.permit != Permit::Granted => {
+                    self.permit = Permit::Queued(io.handshakes.push(self.peer.ip().into(), self.id.slot));
+                    self.phase.keep_first(first);
+                }
+                Some(true) if io.serves_http2 => self.leave(first, Security::Tls, io)?,
                 _ => {
+                    self.permit = Permit::Used;
                     self.tls = Some(Tls::new(io.tls.clone()).map_err(|error| {
                         tracing::error!(%error, "no TLS for clients");
                         Why::Tls

@@ -20,6 +20,7 @@
 
 mod connection;
 mod end;
+mod handshake_queue;
 mod listener;
 mod outbox;
 mod phase;

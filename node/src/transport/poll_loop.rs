@@ -7,8 +7,9 @@
 //! 3. accept new connections;
 //! 4. give each connection with work its turn, within a byte budget. Those without a login come last, and only some of
 //!    them, so that a crowd of strangers keeps nobody waiting;
-//! 5. close connections whose deadline has passed;
-//! 6. send the input to the service.
+//! 5. begin a few of the TLS handshakes that wait in the [`HandshakeQueue`];
+//! 6. close connections whose deadline has passed;
+//! 7. send the input to the service.
 //!
 //! Connections with unfinished work stay in their queue, and the next pass does not wait then. Sending blocks
 //! while the service is too slow. Nothing is read meanwhile, so TCP slows the clients down.
@@ -28,6 +29,7 @@ use tokio::sync::mpsc;
 
 use super::connection::{Connection, Io, Pumped};
 use super::end::Why;
+use super::handshake_queue::HandshakeQueue;
 use super::listener::{Admission, AfterError, Visitor, after_accept_error};
 use super::table::Table;
 use super::{Config, PollShared};
@@ -72,6 +74,7 @@ pub(super) struct PollLoop {
     scratch: Box<[u8]>,
     /// Number of TLS handshakes that may still continue in this pass.
     handshakes_left: usize,
+    handshakes: HandshakeQueue,
     /// Heap bytes that all connections hold.
     buffered_bytes: usize,
     /// Time of the next search for clients that do not read; `None` while little memory is held.
@@ -121,6 +124,7 @@ impl PollLoop {
             deadlines: BTreeSet::new(),
             scratch: vec![0; READ_BYTES_PER_TURN + TLS_RECORD_BYTES_MAX].into_boxed_slice(),
             handshakes_left: 0,
+            handshakes: HandshakeQueue::new(),
             buffered_bytes: 0,
             relief_at: None,
             turn: Turn::default(),
@@ -171,6 +175,11 @@ impl PollLoop {
                 return Ok(Flow::Stop);
             }
         }
+        // Requests that were just read must not wait for the handshakes.
+        if !self.hand_over() {
+            return Ok(Flow::Stop);
+        }
+        self.begin_handshakes(now);
         self.expire(now);
         self.relieve(now);
         if self.stop_at.is_some_and(|at| at <= now) {
@@ -187,9 +196,19 @@ impl PollLoop {
         if !self.ready.is_empty() || !self.strangers.is_empty() || may_accept {
             return Some(Duration::ZERO);
         }
-        let deadlines = self.deadlines.first().map(|&(at, _)| at);
-        let next = [deadlines, self.accept_after, self.stop_at, self.relief_at].into_iter().flatten().min()?;
-        Some(next.saturating_duration_since(self.config.clock.monotonic()))
+        let (deadlines, now) = (self.deadlines.first().map(|&(at, _)| at), self.config.clock.monotonic());
+        let handshake = self.handshakes.delay(now).map(|delay| now + delay);
+        let next = [deadlines, handshake, self.accept_after, self.stop_at, self.relief_at];
+        Some(next.into_iter().flatten().min()?.saturating_duration_since(now))
+    }
+
+    fn begin_handshakes(&mut self, now: Instant) {
+        for _ in 0..self.handshakes_left {
+            let Some(slot) = self.handshakes.pop(now) else { return };
+            let Some(connection) = self.table.at(slot) else { continue };
+            connection.grant_handshake(now + self.config.handshake_timeout);
+            self.pump(slot, now);
+        }
     }
 
     fn note_readiness(&mut self) {
@@ -294,6 +313,11 @@ impl PollLoop {
     fn serve(&mut self, slot: u32, now: Instant) {
         let Some(connection) = self.table.at(slot) else { return };
         connection.noted.scheduled = false;
+        self.pump(slot, now);
+    }
+
+    fn pump(&mut self, slot: u32, now: Instant) {
+        let Some(connection) = self.table.at(slot) else { return };
         let mut io = Io {
             now,
             turn: &mut self.turn,
@@ -301,6 +325,7 @@ impl PollLoop {
             tls: &self.config.tls,
             serves_http2: self.config.http2.is_some(),
             handshakes_left: &mut self.handshakes_left,
+            handshakes: &mut self.handshakes,
         };
         match connection.pump(&mut self.scratch, &mut io) {
             Ok(Pumped::Idle) => self.after_change(slot),
@@ -421,6 +446,9 @@ impl PollLoop {
         let _ = self.poll.registry().deregister(connection.socket());
         if let Some(at) = connection.noted.deadline {
             self.deadlines.remove(&(at, slot));
+        }
+        if let Some(ticket) = connection.handshake_ticket() {
+            self.handshakes.remove(connection.peer().ip().into(), ticket);
         }
         self.buffered_bytes -= connection.noted.bytes;
         Some(connection)

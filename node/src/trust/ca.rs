@@ -12,7 +12,6 @@ use rcgen::{
 };
 use rustls::pki_types::{CertificateDer, CertificateSigningRequestDer};
 
-use crate::scale::scale;
 use crate::trust::certificate::{cluster_name, node_name, pinned_name};
 use crate::trust::fingerprint::{Fingerprint, Pin};
 
@@ -78,13 +77,15 @@ impl Authority {
     }
 }
 
-/// Makes a key for an authority or a node.
+/// Makes a P-256 key for an authority or a node.
+///
+/// The curve is named, because rcgen's default is P-384, whose signatures cost several times as much. Keys of that curve
+/// from earlier releases stay valid.
 ///
 /// # Errors
 /// The random source failed.
 pub fn new_key() -> Result<KeyPair, CaError> {
-    let curve = if scale().has_short_keys { &rcgen::PKCS_ECDSA_P256_SHA256 } else { &rcgen::PKCS_ECDSA_P384_SHA384 };
-    Ok(KeyPair::generate_for(curve)?)
+    Ok(KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?)
 }
 
 /// Makes a certificate request (PKCS #10, DER) for `key`.

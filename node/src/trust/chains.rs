@@ -3,14 +3,13 @@
 use std::sync::{Arc, RwLock};
 
 use rustls::crypto::CryptoProvider;
-use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
+use rustls::crypto::ring::kx_group::{SECP256R1, X25519};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use tokio::sync::watch;
 
 use super::fingerprint::{Fingerprint, Pin};
-use crate::scale::scale;
 
 /// A node's proof of its identity under one authority.
 #[derive(Debug)]
@@ -52,12 +51,17 @@ impl TlsError {
     }
 }
 
-/// Cryptography (ring) for all handshakes. A client's first key is of X25519, which is cheap. But a server of rustls
-/// chooses by a ranking of its own, and asks for one of P-384 if both sides know that group.
+/// Cryptography (ring) between nodes, with X25519 as the only key exchange. A rustls server ranks the groups itself,
+/// and would spend a round trip on asking for another one that both sides know.
 #[expect(deprecated, reason = "ring has no post-quantum keys; docs/dependencies.md says why it stays")]
 pub(crate) fn provider() -> Arc<CryptoProvider> {
-    let kx_groups = if scale().has_short_keys { vec![X25519] } else { vec![X25519, SECP256R1, SECP384R1] };
-    Arc::new(CryptoProvider { kx_groups, ..rustls::crypto::ring::default_provider() })
+    Arc::new(CryptoProvider { kx_groups: vec![X25519], ..rustls::crypto::ring::default_provider() })
+}
+
+/// Cryptography towards clients. It adds P-256, the only group that some gRPC and embedded TLS libraries offer. P-384 is
+/// left out, because an attacker would choose it for its cost.
+pub(super) fn provider_for_clients() -> Arc<CryptoProvider> {
+    Arc::new(CryptoProvider { kx_groups: vec![X25519, SECP256R1], ..Arc::unwrap_or_clone(provider()) })
 }
 
 /// Certificates that this node shows, one for each authority in force, the oldest first.

@@ -7,7 +7,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::time_provider::TimeProvider;
 
 use super::certificate::LOOKED_AT;
-use super::chains::{Chains, Credentials, TlsError, provider};
+use super::chains::{Chains, Credentials, TlsError, provider, provider_for_clients};
 use super::fingerprint::Pin;
 use super::verifier::Expected;
 
@@ -65,7 +65,7 @@ pub fn server(chains: Arc<Chains>) -> Result<QuicServerConfig, TlsError> {
 /// # Errors
 /// The cryptography of this build cannot do TLS 1.3.
 pub fn client_server(chains: Arc<Chains>) -> Result<Arc<rustls::ServerConfig>, TlsError> {
-    let mut config = rustls::ServerConfig::builder_with_details(provider(), Arc::new(NoClock))
+    let mut config = rustls::ServerConfig::builder_with_details(provider_for_clients(), Arc::new(NoClock))
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_no_client_auth()
         .with_cert_resolver(chains);

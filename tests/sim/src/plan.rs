@@ -356,6 +356,5 @@ fn small_scale(rng: &mut Rng) -> Scale {
         outcomes_kept: run_commands_max * rng.usize(1..3),
         silence_ms_max: pick(rng, &[2000, 5000, Scale::USUAL.silence_ms_max]),
         password_cost: (8, 1, 1),
-        has_short_keys: true,
     }
 }

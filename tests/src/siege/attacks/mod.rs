@@ -1,6 +1,7 @@
 //! The attacks, one file for each kind.
 
 mod chatter;
+mod client_hellos;
 mod closed_window;
 mod half_calls;
 pub mod handshakes;
@@ -48,6 +49,7 @@ pub const ALL: &[Attack] = &[
     chatter::SIGN_UPS,
     chatter::CONVERSATIONS,
     chatter::MESSAGES,
+    client_hellos::ATTACK,
     handshakes::ATTACK,
     joins::IDLE,
     joins::WRONG_CODES,
