@@ -11,9 +11,10 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{ClientConfig, ConfigBuilder, DigitallySignedStruct, SignatureScheme};
-use wire::replication::command::{Command, Run, Writer};
-use wire::replication::encode;
-use wire::replication::rpc::{Datagram, Hello, Life, PeerRequest, Vote};
+use wire::replication::command::{Command, Outcome, RULE_LEVEL, Run, Writer};
+use wire::replication::join::Endorsement;
+use wire::replication::rpc::{Datagram, Endorsements, Hello, Life, PeerReply, PeerRequest, Vote};
+use wire::replication::{decode, encode};
 
 use crate::cluster::Node;
 use crate::{PATIENCE, runtime};
@@ -220,16 +221,79 @@ pub fn frame(content: &[u8]) -> Vec<u8> {
     [&length.to_be_bytes(), content].concat()
 }
 
-/// An attacker with the private key of a cluster's authority.
+/// A link that a node has accepted from an attacker, and that stays open until it is dropped.
+pub struct PeerLink {
+    connection: quinn::Connection,
+    runtime: tokio::runtime::Runtime,
+}
+
+impl PeerLink {
+    /// Connects as the node `id`, and shows the certificate as an endorsement by its issuer. `None` if that is refused.
+    ///
+    /// # Panics
+    /// When the node neither answers nor closes the connection in time.
+    pub fn open(to: SocketAddr, impostor: &Impostor, id: u64) -> Option<Self> {
+        let runtime = runtime();
+        let connection = runtime.block_on(async {
+            let endpoint = Endpoint::client((Ipv4Addr::LOCALHOST, 0).into()).expect("a port");
+            let config = quic(b"samira-peer/1", Some(impostor));
+            endpoint.connect_with(config, to, "join.samira").expect("an address").await.ok()
+        })?;
+        let life = Life { incarnation: 999, id: [9; 16] };
+        let hello = Hello { node: id, rule_level: RULE_LEVEL, life, end: None, remembered: None, trusted: true };
+        let endorsement = Endorsement { by: impostor.ca.to_vec(), certificate: impostor.certificate.to_vec() };
+        let greeting = [frame(&encode(&hello)), frame(&encode(&Endorsements { all: vec![endorsement] }))].concat();
+        let link = PeerLink { connection, runtime };
+        link.exchange(&greeting).map(|_| link)
+    }
+
+    /// Sends a request. `None` if the node has closed the link.
+    ///
+    /// # Panics
+    /// As [`PeerLink::open`].
+    pub fn ask(&self, request: &PeerRequest<'_>) -> Option<PeerReply> {
+        decode(&self.exchange(&frame(&encode(request)))?).ok()
+    }
+
+    /// Forwards a command as the first one of `writer`. `None` if the node does not propose it.
+    ///
+    /// # Panics
+    /// As [`PeerLink::open`].
+    pub fn forward(&self, writer: Writer, command: &Command<'_>) -> Option<Outcome> {
+        let commands = postcard::to_allocvec(command).expect("commands have a form");
+        let run = Run { writer, first_seq: 1, count: 1, commands: &commands };
+        match self.ask(&PeerRequest::Forward { runs: vec![run] })? {
+            PeerReply::Forwarded { mut outcomes } => outcomes.pop()?.pop(),
+            _ => None,
+        }
+    }
+
+    /// Sends bytes on a new stream, and returns the content of the first frame that comes back.
+    fn exchange(&self, bytes: &[u8]) -> Option<Vec<u8>> {
+        let answer = async {
+            let (mut send, mut recv) = self.connection.open_bi().await.ok()?;
+            send.write_all(bytes).await.ok()?;
+            let mut length = [0; 4];
+            recv.read_exact(&mut length).await.ok()?;
+            let mut content = vec![0; u32::from_be_bytes(length) as usize];
+            recv.read_exact(&mut content).await.ok().map(|()| content)
+        };
+        self.runtime.block_on(async { tokio::time::timeout(PATIENCE, answer).await }).expect("an answer or an end")
+    }
+}
+
+/// An attacker with a copy of a voter's disk, which holds the private keys of that node and of the cluster's authority.
 pub struct Thief {
     /// Certificate of the authority.
     pub ca: CertificateDer<'static>,
     key: KeyPair,
+    node_certificate: CertificateDer<'static>,
+    node_key: KeyPair,
     cluster_id: String,
 }
 
 impl Thief {
-    /// Copies the key from the data directory of a running voter.
+    /// Copies the keys from the data directory of a running voter.
     ///
     /// # Panics
     /// When the directory holds no key.
@@ -239,14 +303,33 @@ impl Thief {
         Thief {
             ca: CertificateDer::from_pem_slice(file("ca.crt").as_bytes()).expect("a certificate"),
             key: KeyPair::from_pem(&file("ca.key")).expect("a key"),
+            node_certificate: CertificateDer::from_pem_slice(file("node.crt").as_bytes()).expect("a certificate"),
+            node_key: KeyPair::from_pem(&file("node.key")).expect("a key"),
             cluster_id: status["cluster_id"].as_str().expect("an id").to_owned(),
         }
     }
 
     /// A certificate for the node with this id, signed by the stolen authority. It also serves against clients.
     pub fn as_node(&self, id: u64) -> Impostor {
-        let names = [format!("{}.samira", self.cluster_id), format!("n{id:016x}.{}.samira", self.cluster_id)];
-        Impostor::signed(self.ca.clone(), &self.key, &names)
+        Impostor::signed(self.ca.clone(), &self.key, &self.names(id))
+    }
+
+    /// A certificate for the node with this id, signed by the stolen node. It is also an endorsement of its key.
+    pub fn endorse(&self, id: u64) -> Impostor {
+        Impostor::signed(self.node_certificate.clone(), &self.node_key, &self.names(id))
+    }
+
+    /// The certificate and key of the stolen node itself.
+    ///
+    /// # Panics
+    /// When the key is damaged.
+    pub fn as_stolen_node(&self) -> Impostor {
+        let key = PrivateKeyDer::from_pem_slice(self.node_key.serialize_pem().as_bytes()).expect("a key");
+        Impostor { ca: self.ca.clone(), certificate: self.node_certificate.clone(), key }
+    }
+
+    fn names(&self, id: u64) -> [String; 2] {
+        [format!("{}.samira", self.cluster_id), format!("n{id:016x}.{}.samira", self.cluster_id)]
     }
 
     /// Sends `victim` every request that members may make, as the node `claimed`. Returns the names of those that were

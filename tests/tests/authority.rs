@@ -12,9 +12,11 @@ use rustls::pki_types::pem::PemObject;
 use serde_json::{Value, json};
 use tests::cluster::{Cluster, Node, built, run_to_end};
 use tests::device::{Device, link};
-use tests::impostor::{Impostor, Thief, server_config};
+use tests::impostor::{Impostor, PeerLink, Thief, server_config};
 use tests::load::Load;
 use tests::wait_until;
+use wire::replication::command::{Command as Write, Outcome, Refusal, Writer};
+use wire::replication::rpc::{PeerReply, PeerRequest};
 
 /// Sends one request of the command `node authority rotate`.
 fn rotate(node: &Node, finish: bool) -> Result<Value, String> {
@@ -247,5 +249,56 @@ fn a_server_and_a_client_that_were_away_for_the_whole_rotation_come_back() {
     ann.cut();
     ann.resume();
     note_down(&mut ann, "ann", "without the link");
+    cluster.stop();
+}
+
+#[test]
+fn an_invented_node_id_cannot_write_and_loses_its_link_with_its_endorser() {
+    const INVENTED: u64 = 7;
+    let cluster = Cluster::start(3);
+    let (leader, stolen) = (&cluster.nodes[cluster.leader()], &cluster.nodes[cluster.follower()]);
+    let invented = Thief::copying(stolen).endorse(INVENTED);
+    stolen.stop();
+
+    // The link is accepted, because a node that was away must listen to a leader that it does not know.
+    let link = PeerLink::open(leader.address(), &invented, INVENTED).unwrap();
+    let signup = Write::Signup { username: "eve", nickname: "eve", password_hash: "hash" };
+    assert_eq!(link.forward(Writer { device: INVENTED, epoch: 1 }, &signup), None);
+    let remove = PeerRequest::Remove { node: u64::from_str_radix(&leader.id(), 16).unwrap(), by: "thief" };
+    for request in [PeerRequest::ReadIndex, remove] {
+        assert!(matches!(link.ask(&request), Some(PeerReply::NotLeader { .. })), "{request:?}");
+    }
+
+    leader.ask(&json!({ "command": "remove-member", "member": stolen.name })).unwrap();
+    wait_until("the open link to be closed", || link.ask(&PeerRequest::Clock).is_none());
+    for node in cluster.running() {
+        wait_until("new links to be refused", || PeerLink::open(node.address(), &invented, INVENTED).is_none());
+    }
+    cluster.stop();
+}
+
+#[test]
+fn a_member_cannot_forward_membership_commands_or_write_as_another_node() {
+    let cluster = Cluster::start(3);
+    let (leader, stolen) = (&cluster.nodes[cluster.leader()], &cluster.nodes[cluster.follower()]);
+    let [leader_id, stolen_id] = [leader, stolen].map(|node| u64::from_str_radix(&node.id(), 16).unwrap());
+    let thief = Thief::copying(stolen);
+    stolen.stop();
+
+    let link = PeerLink::open(leader.address(), &thief.as_stolen_node(), stolen_id).unwrap();
+    let mut writers = (1 << 62 | 1 << 61..).map(|epoch| Writer { device: stolen_id, epoch });
+    let mut forward = |command: &Write<'_>| link.forward(writers.next().unwrap(), command);
+    let add_code = Write::AddJoinCode { hash: [1; 32], expires_ms: 1 << 62 };
+    assert_eq!(forward(&add_code), Some(Outcome::Done), "the thief is a member");
+    for command in [
+        Write::SetNodeKey { node: 7, key: [7; 32] },
+        Write::ConsumeJoinCode { hash: [1; 32], node: 7 },
+        Write::RemoveNode { node: leader_id, name: "n", by: "thief" },
+    ] {
+        assert_eq!(forward(&command), Some(Outcome::Refused(Refusal::Malformed)), "{command:?}");
+    }
+    // With the highest epoch, all later writes of the leader would be refused for good.
+    assert_eq!(link.forward(Writer { device: leader_id, epoch: u64::MAX >> 1 }, &add_code), None);
+    leader.invite();
     cluster.stop();
 }

@@ -1,6 +1,6 @@
 //! The UDP socket: it accepts connections, and dialling starts from it.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::future::Future;
 use std::io;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
@@ -27,6 +27,8 @@ use super::lives::{Acquaintance, Unwelcome};
 use super::peer::{self, Peer};
 use super::places::Arrivals;
 use crate::env::Clock;
+use crate::fairness::network::Network;
+use crate::fairness::rate::{Buckets, Rate};
 use crate::host::{is_link_local, unmapped};
 use crate::limits::{
     DIAL_TIMEOUT, ENDORSEMENTS_TIMEOUT, FAREWELL, HANDSHAKES_MAX, JOIN_CONNECTIONS_MAX, JOIN_TIMEOUT,
@@ -34,15 +36,21 @@ use crate::limits::{
 };
 use crate::trust::certificate;
 use crate::trust::chains::{Chains, Credentials, TlsError};
-use crate::trust::fingerprint::Fingerprint;
 use crate::trust::setup;
 use crate::trust::setup::{ALPN_FORK, ALPN_JOIN, ALPN_JOIN_KEYED, ALPN_PEER};
+
+/// QUIC handshakes from one network in which no member is. They run on the thread of Raft, and the bound on concurrent
+/// ones does not stop an attacker who finishes each at once. A node that joins needs a handful.
+const PEER_HANDSHAKE_RATE: Rate = Rate::per_second(200, 100);
 
 /// Decision about a node that has proven the key of its certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Admission {
-    /// The node is a member, and its requests are answered.
-    Admitted,
+    /// The node gets a link.
+    Admitted {
+        /// Members whose endorsements stand in for a node that is not known here; empty for a known one.
+        endorsers: BTreeSet<u64>,
+    },
     /// This node is still starting and cannot judge yet.
     NotYet,
     /// The node was removed from the cluster. The name is that of the server on which an operator asked for it.
@@ -64,8 +72,14 @@ pub trait Handler: Send + Sync + 'static {
         endorsements: impl Future<Output = Endorsements> + Send,
     ) -> impl Future<Output = Admission> + Send;
 
-    /// Returns once this node is no longer admitted, with the new decision.
-    fn shut_out(&self, node: u64, key: Fingerprint) -> impl Future<Output = Admission> + Send;
+    /// Returns once a node that was admitted with this certificate and these endorsers would not be any more, with the
+    /// new decision.
+    fn shut_out(
+        &self,
+        node: u64,
+        certificate: CertificateDer<'static>,
+        endorsers: BTreeSet<u64>,
+    ) -> impl Future<Output = Admission> + Send;
 
     /// Called when an admitted node has connected.
     fn arrived(&self, node: u64);
@@ -325,7 +339,7 @@ pub fn start<H: Handler>(
 
 async fn accept<H: Handler>(peers: Arc<Peers>, handler: Arc<H>) {
     let newcomers = Arc::new(Semaphore::new(JOIN_CONNECTIONS_MAX));
-    let handshakes = &peers.dialler.handshakes;
+    let (handshakes, mut rates) = (&peers.dialler.handshakes, Buckets::new(PEER_HANDSHAKE_RATE));
     while let Some(incoming) = peers.dialler.endpoint.accept().await {
         let remote = unmapped(incoming.remote_address());
         let is_member = peers.is_of_member(remote.ip());
@@ -338,7 +352,9 @@ async fn accept<H: Handler>(peers: Arc<Peers>, handler: Arc<H>) {
             let _ = incoming.retry();
             continue;
         }
-        let Some((seat, displaced)) = handshakes.take(remote.ip(), is_member) else {
+        let now = peers.dialler.clock.monotonic();
+        let mut is_within_rate = || is_member || rates.take(Network::from(remote.ip()), 1, now).is_ok();
+        let Some((seat, displaced)) = handshakes.take(remote.ip(), is_member).filter(|_| is_within_rate()) else {
             incoming.refuse();
             continue;
         };
@@ -383,8 +399,7 @@ async fn serve<H: Handler>(
         return tokio::time::timeout(DIAL_TIMEOUT, answer).await?;
     }
     debug_assert_eq!(protocol, ALPN_PEER, "TLS lets no other protocol through");
-    let proven = certificate_of(&connection).and_then(|it| Some((Fingerprint::of_certificate(&it)?, it)));
-    let Some((key, certificate)) = proven else {
+    let Some(certificate) = certificate_of(&connection) else {
         turn_away(&connection, &Admission::Stranger);
         return Ok(());
     };
@@ -401,14 +416,14 @@ async fn serve<H: Handler>(
         let read = tokio::time::timeout(ENDORSEMENTS_TIMEOUT, read_message(&mut more, JOIN_FRAME_BYTES_MAX)).await;
         read.ok().and_then(Result::ok).flatten().unwrap_or_default()
     };
-    let admission = handler.admits(hello.node, certificate, endorsements).await;
+    let admission = handler.admits(hello.node, certificate.clone(), endorsements).await;
     drop(more);
-    if admission != Admission::Admitted {
+    let Admission::Admitted { endorsers } = admission else {
         let (node, remote) = (format_args!("{:016x}", hello.node), unmapped(connection.remote_address()));
         tracing::debug!(node, %remote, ?admission, "turned away");
         turn_away(&connection, &admission);
         return Ok(());
-    }
+    };
     drop(seat);
     connection.set_max_concurrent_bi_streams(VarInt::from_u32(PEER_STREAMS_MAX));
     connection.set_receive_window(VarInt::MAX);
@@ -430,15 +445,16 @@ async fn serve<H: Handler>(
     let _arrived = us.arrivals.arrive(hello.node, &connection);
     handler.arrived(hello.node);
     tokio::spawn(answer_datagrams(handler.clone(), connection.clone(), hello.node));
-    let mut shut_out = std::pin::pin!(handler.shut_out(hello.node, key));
+    let mut shut_out = std::pin::pin!(handler.shut_out(hello.node, certificate, endorsers));
     loop {
         let (send, recv) = tokio::select! {
-            stream = connection.accept_bi() => stream?,
+            biased;
             reason = &mut shut_out => {
                 // Closing ends its streams too: none of its requests is answered from here on.
                 turn_away(&connection, &reason);
                 return Ok(());
             }
+            stream = connection.accept_bi() => stream?,
         };
         let handler = handler.clone();
         tokio::spawn(async move {

@@ -31,10 +31,6 @@ impl OwnedRun {
     pub(super) fn as_wire(&self) -> Run<'_> {
         Run { writer: self.writer, first_seq: self.first_seq, count: self.count, commands: &self.commands }
     }
-
-    pub(super) fn from_wire(run: &Run<'_>) -> Self {
-        OwnedRun { writer: run.writer, first_seq: run.first_seq, count: run.count, commands: run.commands.to_vec() }
-    }
 }
 
 /// Reasons why a run has no outcomes.

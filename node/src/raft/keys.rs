@@ -3,7 +3,7 @@
 //! Every voter holds the private key of the cluster's authority, and so does the disk of a removed one. Whoever has it
 //! can make a certificate for any id, so a certificate alone opens no link. The log notes the key of each node when it
 //! is let in ([`SetNodeKey`](wire::replication::command::Command::SetNodeKey)). A node with another key, or with an id
-//! that was never let in, is refused.
+//! that was never let in, is refused. So is one whose key is noted but that is no member.
 //!
 //! Two kinds of replicas lack a part of this knowledge. A newcomer has no log yet, and receives the keys of the members
 //! with its welcome. A replica that was away may not know the present leader. So members endorse each other's keys, and
@@ -100,7 +100,8 @@ impl Keys {
     ) -> BTreeSet<u64> {
         let known = |endorsement| {
             let (by, proven) = endorser(endorsement, (node, key), cluster_id)?;
-            (self.of(by) == Some(proven) && !self.roster.borrow().removed.contains_key(&by)).then_some(by)
+            let is_removed = self.roster.borrow().removed.contains_key(&by);
+            (self.of(by) == Some(proven) && self.is_listed(by) && !is_removed).then_some(by)
         };
         endorsements.iter().take(ENDORSEMENTS_MAX).filter_map(known).collect()
     }
@@ -123,6 +124,15 @@ impl Keys {
         noted.or_else(|| self.acquaintances.get(&node).copied())
     }
 
+    /// Whether a node is a member, as far as this node has applied or was told when it joined. A noted key alone does not
+    /// show that: a join may have stopped halfway, and earlier releases noted any key that a peer forwarded. A removed
+    /// node does not count, or its thief could answer at its old address and tell others that they were removed.
+    fn is_listed(&self, node: u64) -> bool {
+        let roster = self.roster.borrow();
+        let is_acquaintance = self.acquaintances.contains_key(&node) && !roster.removed.contains_key(&node);
+        node == self.own.0 || roster.members.contains(&node) || is_acquaintance
+    }
+
     /// Judges a node by the certificate whose key it has proven. `is_member` says whether the newest list of members
     /// names the node.
     ///
@@ -130,7 +140,11 @@ impl Keys {
     pub fn recognise(&self, node: u64, certificate: &CertificateDer<'_>, is_member: bool) -> Recognition {
         let key = Fingerprint::of_certificate(certificate);
         if let Some(known) = self.of(node) {
-            return if key == Some(known) { Recognition::Known } else { Recognition::Impostor };
+            return match key == Some(known) {
+                true if is_member || self.is_listed(node) => Recognition::Known,
+                true => Recognition::Stranger,
+                false => Recognition::Impostor,
+            };
         }
         let roster = self.roster.borrow();
         let keyless = roster.keys.is_empty() && self.acquaintances.is_empty();
@@ -152,7 +166,9 @@ mod tests {
     use rcgen::KeyPair;
 
     use super::*;
+    use crate::chat::state::RemovedNode;
     use crate::trust::ca::{self, Authority};
+    use crate::trust::endorsement::endorse;
 
     /// Certificates of some nodes, and of the authority that issued them.
     struct Certified {
@@ -197,6 +213,32 @@ mod tests {
         // The issuer counts only where no key is known.
         let other = Certified::new();
         assert_eq!(known.recognise(3, &other.nodes[3], false), Recognition::Impostor);
+    }
+
+    #[test]
+    fn a_noted_key_without_a_member_opens_no_link_and_endorses_nobody() {
+        let authority = Authority::found("c").unwrap();
+        let (key, other) = (ca::new_key().unwrap(), ca::request(&ca::new_key().unwrap()).unwrap());
+        let certificate = authority.sign(&ca::request(&key).unwrap(), 7, "c").unwrap();
+        let noted = Fingerprint::of_certificate(&certificate).unwrap();
+        let endorsements = [endorse(certificate.clone(), key, (8, &other), "c").unwrap()];
+        for (members, expected) in [(&[1, 7][..], Recognition::Known), (&[1][..], Recognition::Stranger)] {
+            let (members, keys) = (members.iter().copied().collect(), [(7, noted.0)].into());
+            let (_, roster) = watch::channel(Roster { members, keys, ..Roster::default() });
+            let keys = Keys::new((1, Fingerprint([1; 32])), authority.certificate().clone(), roster, BTreeMap::new());
+            assert_eq!(keys.recognise(7, &certificate, false), expected);
+            let endorsers = keys.endorsers(8, &ca::key_of_request(&other).unwrap(), &endorsements, "c");
+            assert_eq!(endorsers.contains(&7), expected == Recognition::Known);
+        }
+    }
+
+    #[test]
+    fn a_removed_node_is_not_believed() {
+        let all = Certified::new();
+        let removed = [(2, RemovedNode { name: "b".into(), by: "a".into(), time_ms: 0 })].into();
+        let (_, roster) = watch::channel(Roster { keys: [(2, all.key(2).0)].into(), removed, ..Roster::default() });
+        let keys = Keys::new((9, all.key(9)), all.ca.clone(), roster, [(2, all.key(2))].into());
+        assert_eq!(keys.recognise(2, &all.nodes[2], false), Recognition::Stranger);
     }
 
     #[test]

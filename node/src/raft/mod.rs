@@ -11,7 +11,7 @@
 //!
 //! Above openraft:
 //!
-//! * [`propose`], [`collect`]: writes, applied exactly once.
+//! * [`propose`], [`collect`], [`authorization`]: writes, applied exactly once, and the leader's checks of them.
 //! * [`gaps`]: skipped numbers, by which a cursor identifies its history.
 //! * [`read`]: linearizable reads on any node.
 //! * [`leader`], [`office`]: proof of the leader, and an end to every wait on openraft.
@@ -26,6 +26,7 @@
 
 mod addresses;
 mod admission;
+mod authorization;
 mod candidacy;
 pub mod clocks;
 mod collect;

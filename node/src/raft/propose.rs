@@ -18,7 +18,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::Instant;
 use wire::limits::RUN_BYTES_MAX;
-use wire::replication::command::{Command, Outcome, Refusal, Run, Writer};
+use wire::replication::command::{Command, Outcome, Refusal, Writer};
 
 use super::collect::{Collector, NotCollected, OwnedRun};
 use super::introductions::Introductions;
@@ -430,10 +430,10 @@ impl ProposerTask {
 ///
 /// # Errors
 /// [`NotCollected::Refused`] means that none of them was proposed.
-pub(super) async fn forwarded(collector: &Collector, runs: Vec<Run<'_>>) -> Result<Vec<Vec<Outcome>>, NotCollected> {
+pub(super) async fn forwarded(collector: &Collector, runs: Vec<OwnedRun>) -> Result<Vec<Vec<Outcome>>, NotCollected> {
     let mut outcomes = Vec::with_capacity(runs.len());
     for run in runs {
-        match collector.collect(Arc::new(OwnedRun::from_wire(&run))).await {
+        match collector.collect(Arc::new(run)).await {
             Ok(settled) => outcomes.push(settled),
             Err(NotCollected::Refused) if outcomes.is_empty() => return Err(NotCollected::Refused),
             Err(_) => return Err(NotCollected::Unknown),

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use tokio::sync::{Mutex, watch};
-use wire::replication::command::{Command, Outcome};
+use wire::replication::command::{Command, Outcome, Refusal};
 use wire::replication::entry::Member;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
@@ -137,6 +137,8 @@ impl Remover {
             }
             match self.proposer.propose(&Command::RemoveNode { node, name: &member.name, by }).await {
                 Ok(Outcome::Done) => {}
+                // This node was deposed meanwhile, and the new leader takes no forwarded removal. It is asked next.
+                Ok(Outcome::Refused(Refusal::Malformed)) => return None,
                 Ok(other) => return Some(Err(format!("unexpected outcome {other:?}"))),
                 Err(error) => return Some(Err(error.to_string())),
             }

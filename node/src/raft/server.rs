@@ -1,5 +1,6 @@
 //! Answers to the requests of other nodes. `docs/consensus.md` has a table of them.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
@@ -12,6 +13,7 @@ use wire::replication::join::{Acquaintances, Authorities, JoinRefusal, JoinReply
 use wire::replication::rpc::{AppendOutcome, Datagram, Endorsements, PeerReply, PeerRequest, Vote};
 use wire::replication::{decode, encode};
 
+use super::authorization::authorize;
 use super::candidacy::Candidate;
 use super::clocks::Clocks;
 use super::collect::{Collector, NotCollected};
@@ -31,7 +33,6 @@ use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, RETRY_PAUSE, STRANGERS_LOG_PAUSE
 use crate::quic::endpoint::{Admission, Content, Handler};
 use crate::quic::fork_probe::{ForkProbe, Received};
 use crate::quic::lives::{Acquaintance as _, Recognition};
-use crate::storage::roster::Roster;
 use crate::trust::ca;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 use crate::witness::{self, Step};
@@ -83,8 +84,8 @@ impl Handler for PeerServer {
             return if is_superseded { Admission::Superseded } else { Admission::Removed(removed.by.clone()) };
         }
         let (introductions, cluster_id) = (parts.leadership.introductions(), &parts.admission.identity.cluster_id);
-        let admitted = match (introductions.recognise(node, &certificate), Fingerprint::of_certificate(&certificate)) {
-            (Recognition::Known, _) => true,
+        match (introductions.recognise(node, &certificate), Fingerprint::of_certificate(&certificate)) {
+            (Recognition::Known, _) => return Admission::Admitted { endorsers: BTreeSet::new() },
             (Recognition::Stranger, Some(key)) => {
                 let endorsements = endorsements.await.all;
                 let endorsers = introductions.keys().endorsers(node, &key, &endorsements, cluster_id);
@@ -93,12 +94,11 @@ impl Handler for PeerServer {
                     // The node joined in a history that is lost here, so no entry has removed it.
                     return Admission::Superseded;
                 }
-                !endorsers.is_empty()
+                if !endorsers.is_empty() {
+                    return Admission::Admitted { endorsers };
+                }
             }
-            _ => false,
-        };
-        if admitted {
-            return Admission::Admitted;
+            _ => {}
         }
         let now = parts.leadership.clock().now();
         let mut logged = self.logged.lock().expect("nobody panics while holding this lock");
@@ -113,13 +113,26 @@ impl Handler for PeerServer {
         Admission::Stranger
     }
 
-    async fn shut_out(&self, node: u64, key: Fingerprint) -> Admission {
+    async fn shut_out(&self, node: u64, certificate: CertificateDer<'static>, endorsers: BTreeSet<u64>) -> Admission {
         let Some(parts) = self.parts.get() else { return std::future::pending().await };
         let mut roster = parts.remover.roster.clone();
-        let differs = |roster: &Roster| roster.keys.get(&node).is_some_and(|known| *known != key.0);
-        tokio::select! {
-            by = parts.remover.shut_out(node) => Admission::Removed(by),
-            Ok(_) = roster.wait_for(differs) => Admission::Stranger,
+        loop {
+            let is_endorsed = {
+                let roster = roster.borrow_and_update();
+                if let Some(removed) = roster.outcast(node) {
+                    return Admission::Removed(removed.by.clone());
+                }
+                endorsers.iter().any(|by| !roster.removed.contains_key(by))
+            };
+            match parts.leadership.introductions().recognise(node, &certificate) {
+                Recognition::Known => {}
+                Recognition::Stranger if is_endorsed => {}
+                Recognition::Stranger | Recognition::Impostor => return Admission::Stranger,
+            }
+            if roster.changed().await.is_err() {
+                // The apply thread has ended, and the process is about to.
+                return std::future::pending().await;
+            }
         }
     }
 
@@ -212,11 +225,13 @@ impl Handler for PeerServer {
 impl AnswerParts {
     async fn answer(&self, from: u64, request: PeerRequest<'_>, content: Content<'_>) -> PeerReply {
         match request {
+            // A link proves no membership, because an endorsement opens one too. The leader knows all members, and leads
+            // nobody else.
             PeerRequest::Forward { .. }
             | PeerRequest::ReadIndex
             | PeerRequest::Join { .. }
             | PeerRequest::Remove { .. }
-                if !self.leads() =>
+                if !self.leads() || !self.is_member(from) =>
             {
                 self.not_leader()
             }
@@ -257,11 +272,16 @@ impl AnswerParts {
                 let introductions = self.leadership.introductions();
                 incoming::snapshot(&self.raft, &self.snapshots, introductions, vote, header, content).await
             }
-            PeerRequest::Forward { runs } => match propose::forwarded(&self.collector, runs).await {
-                Ok(outcomes) => PeerReply::Forwarded { outcomes },
-                Err(NotCollected::Refused) => PeerReply::Overloaded,
-                Err(NotCollected::Unknown) => PeerReply::Failed { reason: "the outcome is not known".into() },
-            },
+            PeerRequest::Forward { runs } => {
+                let Some(runs) = runs.iter().map(|run| authorize(from, run)).collect() else {
+                    return PeerReply::Failed { reason: "a node may forward only its own writes".into() };
+                };
+                match propose::forwarded(&self.collector, runs).await {
+                    Ok(outcomes) => PeerReply::Forwarded { outcomes },
+                    Err(NotCollected::Refused) => PeerReply::Overloaded,
+                    Err(NotCollected::Unknown) => PeerReply::Failed { reason: "the outcome is not known".into() },
+                }
+            }
             PeerRequest::ReadIndex => match read::read_index(&self.raft).await {
                 Some(index) => PeerReply::ReadIndex { index },
                 None => self.not_leader(),
@@ -275,6 +295,9 @@ impl AnswerParts {
                     // The member may not reach the leader itself. The announcement is passed on only once, so it does
                     // not circulate.
                     return if member.id == from { self.pass_on(member).await } else { self.not_leader() };
+                }
+                if !self.is_member(from) {
+                    return self.not_leader();
                 }
                 match membership::update_member(&self.raft, member).await {
                     Ok(()) => PeerReply::Done,
@@ -378,6 +401,10 @@ impl AnswerParts {
 
     fn leads(&self) -> bool {
         self.leadership.leader() == Some(self.leadership.node())
+    }
+
+    fn is_member(&self, node: u64) -> bool {
+        self.leadership.members().iter().any(|(member, _)| member.id == node)
     }
 
     fn not_leader(&self) -> PeerReply {
