@@ -162,7 +162,8 @@ pub enum Command {
     /// Changes how many unread messages the node hands over at a time, from 1 to [`wire::limits::VIEW_LIMIT_MAX`].
     /// Answered with [`Answer::Done`].
     ViewLimit(u64),
-    /// Changes the password and logs all other devices out. Answered with [`Answer::Done`].
+    /// Changes the password, which logs all devices out. This one then logs in again with the new password, as a new
+    /// device. Answered with [`Answer::Done`] after that.
     #[serde(skip)]
     ChangePassword {
         /// Password that is valid now.

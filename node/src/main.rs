@@ -23,7 +23,7 @@ use node::config::args::{AccountCommand, AdminCommand, AuthorityCommand, Cli, Me
 use node::config::resolved::{Config, data_dir};
 use node::env::Clock;
 use node::limits::ROTATION_PATIENCE;
-use node::operator::admin::{self, AskError, Barrier, Members, Request, Rotated, Status};
+use node::operator::admin::{self, AskError, Barrier, LoggedOut, Members, Request, Rotated, Status};
 use node::operator::{commands, confirm, doctor, manual, remote, report};
 use node::rescue::backup::{Input, Options};
 use node::rescue::restore::Rights;
@@ -192,6 +192,9 @@ fn main() -> ExitCode {
             ask(node, &Request::DeleteAccount { account }, json, report::account_deleted)
         }),
         Cli {
+            command: Some(AdminCommand::Account { command: AccountCommand::LogoutAll { yes, node, json } }), ..
+        } => log_out_all(node, yes, json),
+        Cli {
             command: Some(AdminCommand::Authority { command: AuthorityCommand::Rotate { finish, yes, node, json } }),
             ..
         } => match finish {
@@ -224,6 +227,16 @@ where
 {
     match admin::ask::<T>(&data_dir(node.data_dir), request) {
         Ok(answer) => print_for(json, &answer, |answer| text(&terminal::kept_to_lines(answer))),
+        Err(error) => fail(&error, 1),
+    }
+}
+
+/// Logs out all devices, once the operator has confirmed it.
+fn log_out_all(node: RunningNode, yes: bool, json: bool) -> ExitCode {
+    let counted = admin::ask::<LoggedOut>(&data_dir(node.data_dir.clone()), &Request::LogoutAll { confirm: false });
+    match counted.map(|counted| confirm::ask(&report::logout_warning(counted.devices), yes)) {
+        Ok(Ok(())) => ask(node, &Request::LogoutAll { confirm: true }, json, report::logged_out),
+        Ok(Err(declined)) => fail(&declined, 1),
         Err(error) => fail(&error, 1),
     }
 }

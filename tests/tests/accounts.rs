@@ -5,13 +5,14 @@ use data_encoding::HEXLOWER;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use tests::cluster::{Cluster, Node, program, run_to_end};
+use tests::legacy_client;
 use tests::v2_client::{self, Client};
 use wire::codec::Codec;
 use wire::v2::request::Login;
 use wire::v2::{Code, Event, Reply, Request};
 
 /// Runs `node account`, and returns its answer or its error.
-fn account(node: &Node, words: [&str; 2]) -> Result<Value, String> {
+fn account(node: &Node, words: &[&str]) -> Result<Value, String> {
     let yes = (words[0] == "delete").then_some("--yes");
     let output =
         run_to_end(program("node").arg("account").args(words).args(yes).args(["--json", "--data-dir"]).arg(&node.dir));
@@ -38,7 +39,7 @@ fn an_operator_gives_somebody_a_new_password_and_deletes_an_account() {
     let cluster = Cluster::start(3);
     let [here, there] = [&cluster.nodes[0], &cluster.nodes[1]];
     let mut ann = Client::logged_in(there.address(), Codec::Samira2, "ann").unwrap();
-    let answer = account(here, ["password", "Ann"]).unwrap();
+    let answer = account(here, &["password", "Ann"]).unwrap();
     assert_eq!(answer["account"], "ann");
     let typed = answer["password"].as_str().unwrap();
     let ended = ann.event(|event| match event {
@@ -50,13 +51,36 @@ fn an_operator_gives_somebody_a_new_password_and_deletes_an_account() {
     assert_eq!(log_in(there, "ann", &HEXLOWER.encode(&Sha256::digest(typed))), None);
     assert!(!cluster.nodes.iter().any(|node| node.printed().contains(typed)), "a password is in a log");
 
-    assert_eq!(account(here, ["delete", "ann"]).unwrap()["account"], "ann");
+    assert_eq!(account(here, &["delete", "ann"]).unwrap()["account"], "ann");
     assert_eq!(log_in(there, "ann", &HEXLOWER.encode(&Sha256::digest(typed))), Some(Code::BadCredentials));
-    let error = account(here, ["delete", "ann"]).unwrap_err();
+    let error = account(here, &["delete", "ann"]).unwrap_err();
     assert!(error.contains("nobody has the user name ann"), "{error}");
 
     there.kill();
     cluster.nodes[2].kill();
-    let error = account(here, ["password", "bob"]).unwrap_err();
+    let error = account(here, &["password", "bob"]).unwrap_err();
     assert!(error.contains("majority"), "{error}");
+}
+
+#[test]
+fn logout_all_ends_every_session_after_confirmation() {
+    let cluster = Cluster::start(2);
+    let [here, there] = [&cluster.nodes[0], &cluster.nodes[1]];
+    let mut clients = [(here, "ann"), (there, "bob")]
+        .map(|(node, name)| Client::logged_in(node.address(), Codec::Samira2, name).unwrap());
+    let mut legacy = legacy_client::Client::logged_in(there.address(), Codec::Json, "ann").unwrap();
+
+    let refusal = account(there, &["logout-all"]).unwrap_err();
+    assert!(refusal.contains("3 devices") && refusal.contains("--yes"), "{refusal}");
+    legacy.chats("ann").unwrap();
+
+    assert_eq!(account(there, &["logout-all", "--yes"]).unwrap()["devices"], 3);
+    for client in &mut clients {
+        let bye = |event: Event<'_>| Ok(if let Event::Bye(bye) = event { Some(bye.text.to_owned()) } else { None });
+        let reason = std::iter::repeat_with(|| client.event(bye).unwrap()).flatten().next().unwrap();
+        assert!(reason.contains("administrator"), "{reason}");
+    }
+    assert!(legacy.chats("ann").is_err());
+    assert_eq!(log_in(here, "ann", &v2_client::password("ann")), None);
+    cluster.stop();
 }

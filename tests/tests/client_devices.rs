@@ -5,7 +5,7 @@
 use std::path::Path;
 use std::thread;
 
-use client_fltk::command::{Answer, Command, Failure, Ticket};
+use client_fltk::command::{Answer, Command, Failure, Password, Ticket};
 use client_fltk::model::aside::ASIDE;
 use client_fltk::model::{Conversation, Delta, LinkState, Model, Target, WriteState};
 use client_fltk::store::Store;
@@ -528,5 +528,37 @@ fn a_device_that_was_away_for_ten_thousand_messages_gets_each_of_them_once() {
         reading - writing,
         read - reading
     );
+    cluster.stop();
+}
+
+#[test]
+fn a_password_change_logs_out_a_copy_of_the_profile_but_not_its_owner() {
+    let cluster = Cluster::start(1);
+    let (node, profiles) = (&cluster.nodes[0], tempfile::tempdir().unwrap());
+    let [original, copy] = ["ann", "copy"].map(|name| profiles.path().join(name));
+    let mut ann = Device::signed_up(&original, node, "ann");
+    ann.cut();
+    std::fs::create_dir(&copy).unwrap();
+    for file in std::fs::read_dir(&original).unwrap().map(Result::unwrap) {
+        if file.file_name().to_string_lossy().starts_with("profile.db") {
+            std::fs::copy(file.path(), copy.join(file.file_name())).unwrap();
+        }
+    }
+    ann.resume();
+    let mut thief = Device::start(&copy, link(node));
+    thief.ask_until_reached(&Command::Devices);
+
+    // The message is queued while the change is under way, and must not get lost with the old device.
+    let change = ann.send(Command::ChangePassword { old: Password::of("ann"), new: Password::of("new") });
+    let note = |text: &str| Command::Send { to: Target::Username("ann".into()), text: text.to_owned().into() };
+    assert!(matches!(ann.ask(note("during")), Ok(Answer::Stored { .. })));
+    wait_until("the change to be answered", || {
+        ann.turn();
+        ann.answer(change).inspect(|answer| assert_eq!(*answer, Ok(Answer::Done))).is_some()
+    });
+    thief.wait("the copy to be logged out", |model| matches!(model.link.state, LinkState::LogInNeeded { .. }));
+    ann.cut();
+    ann.resume();
+    assert!(matches!(ann.ask_until_reached(&note("after a restart")), Answer::Stored { .. }));
     cluster.stop();
 }

@@ -195,6 +195,8 @@ fn every_call_on_one_node_and_its_effect_on_another() {
         alice.calls.change_password(alice.with(right)).await.unwrap();
         let log_in = pb::LogInRequest { username: "alice".into(), password: password("alice"), ..Default::default() };
         assert_eq!(code(alice.calls.log_in(log_in).await), Code::Unauthenticated);
+        assert_eq!(code(alice.calls.get_account(alice.with(pb::GetAccountRequest {})).await), Code::Unauthenticated);
+        let mut alice = Caller::log_in_with(leader, "alice", password("new")).await;
 
         // Bob deletes his account, and Alice logs out.
         let ask = pb::DeleteAccountRequest { password: password("bob"), confirm: false };

@@ -19,7 +19,7 @@ use wire::codec::Codec;
 use wire::legacy::text;
 use wire::limits::TOKEN_BYTES;
 use wire::v2::item::Token;
-use wire::v2::request::{Login, Password, Resume};
+use wire::v2::request::{DeleteAccount, Login, Resume};
 use wire::v2::{Code, Reply, Request};
 
 /// Address from which the accounts were made. No attacker uses it.
@@ -95,7 +95,7 @@ fn one_node() -> Cluster {
 }
 
 #[test]
-fn password_changes_of_one_connection_keep_nobody_out() {
+fn password_checks_of_one_connection_keep_nobody_out() {
     const OPEN: usize = 400;
     let cluster = one_node();
     let node = &cluster.nodes[0];
@@ -103,7 +103,8 @@ fn password_changes_of_one_connection_keep_nobody_out() {
     let attack = |attack: &Attack| {
         let mut mallory = v2_client::Client::logged_in(node.address(), Codec::Samira2, "mallory").unwrap();
         let password = password("mallory");
-        let request = || Request::Password(Password { password: &password, new_password: &password });
+        // This checks the password and changes nothing. A password change would end the connection.
+        let request = || Request::DeleteAccount(DeleteAccount { password: &password, confirm: false });
         for _ in 0..OPEN {
             mallory.send(request()).unwrap();
         }

@@ -2,6 +2,8 @@
 //! machine with a user gives no access to the account.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
+use std::net::SocketAddr;
+
 use proto::legacy::{DeleteUserRequest, GetChatsRequest, SendMessageRequest};
 use proto::v2 as pb;
 use proto::v2::chat_client::ChatClient;
@@ -73,7 +75,11 @@ fn a_new_password_ends_the_sessions_of_every_dialect_on_every_node() {
             assert_eq!(chats(&mut client, "alice").await.unwrap_err().code(), Code::Unauthenticated);
         }
     });
-    // The account still exists, and so does the session that changed the password.
+    // The account still exists, and only the new password opens it.
+    assert_eq!(bye(&mut owner), v2::Code::Revoked);
+    let (mut owner, new) = (Client::connect(addresses[0], Codec::Samira2).unwrap(), password("another"));
+    let login = request::Login { username: "alice", password: &new, ..Default::default() };
+    owner.ask(v2::Request::Login(login), |reply| Ok(entered(&reply))).unwrap();
     assert_eq!(devices(&mut owner).len(), 1);
     cluster.settle();
     cluster.stop();
@@ -159,16 +165,11 @@ fn an_original_client_goes_on_elsewhere_when_its_server_has_died() {
 fn a_used_token_gives_a_thief_away_over_grpc_too() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
-    let mut owner = Client::connect(address, Codec::Samira2).unwrap();
-    let secret = password("alice");
-    let signup = request::Signup { username: "alice", password: &secret, ..Default::default() };
-    let (device, first) = owner.ask(v2::Request::Signup(signup), |reply| Ok(entered(&reply))).unwrap();
+    let (_owner, device, first) = sign_up_alice(address);
     // The first token becomes invalid only when its successor has been used.
     let mut newest = first;
     for _ in 0..2 {
-        let mut again = Client::connect(address, Codec::Samira2).unwrap();
-        let resume = request::Resume { device, token: Some(newest), life: 0 };
-        newest = again.ask(v2::Request::Resume(resume), |reply| Ok(entered(&reply).1)).unwrap();
+        newest = resume(address, device, newest).unwrap().1;
     }
     run(async {
         let mut calls = ChatClient::new(channel(address).await);
@@ -182,6 +183,85 @@ fn a_used_token_gives_a_thief_away_over_grpc_too() {
         assert_eq!(calls.get_account(with(newest)).await.err().unwrap().code(), Code::Unauthenticated);
     });
     cluster.stop();
+}
+
+#[test]
+fn a_copied_token_and_its_open_connection_end_with_a_password_change() {
+    let cluster = Cluster::start(2);
+    let (here, there) = (cluster.nodes[0].address(), cluster.nodes[1].address());
+    let (mut owner, device, copied) = sign_up_alice(here);
+    let (mut thief, newest) = resume(there, device, copied).unwrap();
+
+    change_password(&mut owner, "alice");
+    let read = thief.ask(v2::Request::Account(request::Nothing {}), |reply| Ok(matches!(reply, Reply::Profile(_))));
+    assert!(!read.unwrap_or(false), "the thief's connection still reads");
+    for token in [copied, newest] {
+        assert_eq!(resume(there, device, token).err(), Some(v2::Code::BadToken));
+    }
+    cluster.stop();
+}
+
+#[test]
+fn token_reuse_is_detected_after_any_number_of_resumes() {
+    let cluster = Cluster::start(1);
+    let address = cluster.nodes[0].address();
+    for over_grpc in [false, true] {
+        let (device, copied) = if over_grpc {
+            let (mut owner, secret) = (Client::connect(address, Codec::Samira2).unwrap(), password("alice"));
+            let login = request::Login { username: "alice", password: &secret, ..Default::default() };
+            owner.ask(v2::Request::Login(login), |reply| Ok(entered(&reply))).unwrap()
+        } else {
+            let (_, device, token) = sign_up_alice(address);
+            (device, token)
+        };
+        let (mut thief, mut newest) = resume(address, device, copied).unwrap();
+        for _ in 0..20 {
+            (thief, newest) = resume(address, device, newest).unwrap();
+        }
+        // Somebody who never had a token of the device cannot log it out.
+        assert_eq!(resume(address, device, v2::item::Token([7; 24])).err(), Some(v2::Code::BadToken));
+        if over_grpc {
+            let text = format!("{device:x}.{}", data_encoding::HEXLOWER.encode(&copied.0));
+            run(async {
+                let mut calls = ChatClient::new(channel(address).await);
+                let status =
+                    calls.get_account(grpc::with(&text, pb::GetAccountRequest::default())).await.err().unwrap();
+                assert!(status.message().contains("may have copied it"), "{status}");
+            });
+        } else {
+            assert_eq!(resume(address, device, copied).err(), Some(v2::Code::TokenReused));
+        }
+        assert_eq!(bye(&mut thief), v2::Code::Revoked);
+    }
+    cluster.stop();
+}
+
+fn sign_up_alice(address: SocketAddr) -> (Client, u64, v2::item::Token) {
+    let (mut client, secret) = (Client::connect(address, Codec::Samira2).unwrap(), password("alice"));
+    let signup = request::Signup { username: "alice", password: &secret, ..Default::default() };
+    let (device, token) = client.ask(v2::Request::Signup(signup), |reply| Ok(entered(&reply))).unwrap();
+    (client, device, token)
+}
+
+/// Resumes on a new connection. Returns it with the next token, or the code of the refusal.
+fn resume(address: SocketAddr, device: u64, token: v2::item::Token) -> Result<(Client, v2::item::Token), v2::Code> {
+    let mut client = Client::connect(address, Codec::Samira2).unwrap();
+    let resume = v2::Request::Resume(request::Resume { device, token: Some(token), life: 0 });
+    let next = client.ask(resume, |reply| match reply {
+        Reply::Error(error) => Ok(Err(error.code)),
+        session => Ok(Ok(entered(&session).1)),
+    });
+    next.unwrap().map(|token| (client, token))
+}
+
+/// Waits for the event that ends the connection, and returns its code.
+fn bye(client: &mut Client) -> v2::Code {
+    loop {
+        let code = client.event(|event| Ok(if let v2::Event::Bye(bye) = event { Some(bye.code) } else { None }));
+        if let Some(code) = code.unwrap() {
+            return code;
+        }
+    }
 }
 
 fn entered(reply: &Reply<'_>) -> (u64, v2::item::Token) {

@@ -376,7 +376,7 @@ fn devices_are_listed_and_logged_out_from_elsewhere() {
     done(&mut first, Request::Revoke(Revoke { device }));
     assert_eq!(pushed(&mut phone), "bye Revoked");
 
-    // A new password logs out all other devices.
+    // A new password logs out all devices.
     let mut phone = Client::connect(address(1), Codec::Samira2).unwrap();
     enter(&mut phone, login.clone()).unwrap();
     sync(&mut phone, 0);
@@ -385,10 +385,12 @@ fn devices_are_listed_and_logged_out_from_elsewhere() {
     assert_eq!(pushed(&mut phone), "bye Revoked");
     let mut phone = Client::connect(address(1), Codec::Samira2).unwrap();
     assert_eq!(refusal(&mut phone, login), Code::BadCredentials);
+    let mut first = Client::connect(address(0), Codec::Samira2).unwrap();
+    let login = Request::Login(Login { username: "ann", password: &new, ..Login::default() });
+    enter(&mut first, login.clone()).unwrap();
     // After a logout another login is possible on the same connection.
     done(&mut first, Request::Logout(Nothing {}));
     assert_eq!(refusal(&mut first, Request::Account(Nothing {})), Code::NotLoggedIn);
-    let login = Request::Login(Login { username: "ann", password: &new, ..Login::default() });
     enter(&mut first, login).unwrap();
 }
 

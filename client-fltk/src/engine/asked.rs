@@ -8,7 +8,7 @@ use wire::v2::{Reply, Request, reply, request};
 
 use super::local::Local;
 use super::wire::Wire;
-use crate::command::{Answer, Command, Failure, ListedDevice, Ticket};
+use crate::command::{Answer, Command, Failure, ListedDevice, Password, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, PENDING_MAX};
 use crate::model::delta::{of_history, of_next};
 use crate::model::{Delta, LinkState, Marks, Message, Model, Person, Refusal, Summary, Target};
@@ -64,6 +64,21 @@ impl Asked {
 
     pub(super) fn is_open(&self, purpose: &Purpose) -> bool {
         self.open.values().any(|open| open == purpose)
+    }
+
+    /// Whether a password change waits for its reply.
+    pub(super) fn is_changing_password(&self) -> bool {
+        self.open.values().any(|purpose| matches!(purpose, Purpose::Command(_, Command::ChangePassword { .. })))
+    }
+
+    /// Removes a password change that waits for its reply, and returns its ticket and the new password.
+    pub(super) fn take_password_change(&mut self) -> Option<(Ticket, Password)> {
+        let (tag, change) = self.open.iter().find_map(|(tag, purpose)| match purpose {
+            Purpose::Command(ticket, Command::ChangePassword { new, .. }) => Some((*tag, (*ticket, new.clone()))),
+            _ => None,
+        })?;
+        self.open.remove(&tag);
+        Some(change)
     }
 
     pub(super) fn awaits_echo(&self) -> bool {

@@ -80,6 +80,11 @@ impl Login {
         self.wanted.is_some() || self.kept_password.is_some() || (identity.device != 0 && identity.token.is_some())
     }
 
+    /// Whether a login with a password is pending.
+    pub(super) fn is_wanted(&self) -> bool {
+        self.wanted.is_some()
+    }
+
     /// Notes a login that the user asks for, or a sign-up with a nickname.
     pub(super) fn want(&mut self, ticket: Ticket, username: String, password: Password, signup: Option<String>) {
         self.wanted = Some(Wanted { ticket, username, password, signup, attempt: Attempt::None, unconfirmed_at: None });

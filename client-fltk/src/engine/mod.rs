@@ -54,6 +54,8 @@ pub(crate) struct Engine {
     outbox: Outbox,
     /// Whether the node has ended the connection because it stops.
     is_sent_away: bool,
+    /// Address to dial again at once, because the end of the present connection is no failure of its node.
+    redial: Option<String>,
 }
 
 /// Settings that an engine starts with.
@@ -76,6 +78,7 @@ impl Engine {
             addresses,
             wire: Wire::new(options.codec),
             is_sent_away: false,
+            redial: None,
             login: Login::new(options.device_name),
             asked: Asked::default(),
             sync: Syncing::default(),
@@ -199,7 +202,10 @@ impl Engine {
         if !self.wire.is_ready() || !self.may_write() {
             return;
         }
-        self.outbox.number(&mut self.local);
+        // A password change ends this device, and nobody could find out afterwards what became of its open writes.
+        if !self.asked.is_changing_password() && !self.login.is_wanted() {
+            self.outbox.number(&mut self.local);
+        }
         while self.wire.has_room()
             && let Some((request, purpose)) = self.outbox.poll_send(&self.local.model, now)
         {
@@ -289,6 +295,9 @@ impl Engine {
             candidates.sent_away(now);
         } else {
             candidates.failed(now);
+        }
+        if let Some(address) = self.redial.take() {
+            candidates.prefer(&address);
         }
         if !self.wants_connection() && !matches!(self.local.model.link.state, LinkState::LogInNeeded { .. }) {
             self.need_account();
@@ -509,10 +518,27 @@ impl Engine {
         if code == Code::NotLoggedIn {
             return self.log_in();
         }
+        // The logout that our own password change causes may arrive before its reply, or after it.
+        if let Some((ticket, password)) = self.asked.take_password_change() {
+            return self.log_in_after_password_change(ticket, password);
+        }
+        if self.login.is_wanted() {
+            return;
+        }
         self.login.forget_password();
         if self.local.set_identity(Identity { token: None, ..self.local.store.identity().clone() }) {
             self.need_login(login::logged_out(code, text));
         }
+    }
+
+    /// Reconnects and logs in with the new password, because the change has logged out this device too. That login
+    /// answers `ticket`.
+    fn log_in_after_password_change(&mut self, ticket: Ticket, password: Password) {
+        let username = self.local.model.account.as_ref().map(|account| account.username.clone()).unwrap_or_default();
+        self.login.forget_password();
+        self.login.want(ticket, username, password, None);
+        self.redial = self.addresses.candidates.current().map(str::to_owned);
+        self.wire.hang_up("the password was changed");
     }
 
     /// Deletes everything this profile holds of the account, and ends the connection.
@@ -639,6 +665,9 @@ impl Engine {
             // The engine logs in again by itself and then repeats the command.
             (_, Some(Reply::Error(error))) if error.code == Code::NotLoggedIn => {
                 return self.asked.waiting.push_back((ticket, command));
+            }
+            (Command::ChangePassword { new, .. }, Some(Reply::Done(_))) => {
+                return self.log_in_after_password_change(ticket, new.clone());
             }
             (Command::LogOut, _) => self.leave("logged out"),
             (Command::DeleteAccount { confirm: true, .. }, Some(Reply::Lost(_))) => {

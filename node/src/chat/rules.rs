@@ -63,11 +63,15 @@ pub fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>) -> Res
             devices::login(state, at, user, (device, name), token_hash.as_ref())
         }
         Command::ResumeDevice { device, ref old_hash, ref new_hash } => {
-            devices::resume(state, at, device, (old_hash, new_hash), None)
+            devices::resume(state, at, device, (old_hash, new_hash), None, None)
         }
         Command::ResumeInLife { device, ref old_hash, ref new_hash, ref life_hash } => {
-            devices::resume(state, at, device, (old_hash, new_hash), Some(life_hash))
+            devices::resume(state, at, device, (old_hash, new_hash), Some(life_hash), None)
         }
+        Command::ResumeInFamily { device, ref old_hash, ref new_hash, ref life_hash, ref family_hash } => {
+            devices::resume(state, at, device, (old_hash, new_hash), life_hash.as_ref(), Some(family_hash))
+        }
+        Command::LogOutAll => log_out_all(state, at),
         Command::RevokeDevice { user, device } => devices::revoke(state, at, user, device),
         Command::SetPassword { user, password_hash, keep_device } => {
             set_password(state, at, user, password_hash, keep_device)
@@ -90,7 +94,7 @@ pub fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>) -> Res
         Command::DevicesSeen { ref devices } => sessions::seen(state, at, devices),
         Command::EndUnused { ref devices, unused_ms } => sessions::end_unused(state, at, devices, unused_ms),
         Command::SetNodeKey { node, ref key } => nodes::set_key(state, node, key),
-        Command::SetAuthority { certificate, stage } => nodes::set_authority(state, certificate, stage),
+        Command::SetAuthority { certificate, stage } => nodes::set_authority(state, at, certificate, stage),
         Command::DeleteOld { ref messages, age_ms } => messages::delete_old(state, at, messages, age_ms),
     };
     match done {
@@ -150,6 +154,14 @@ fn set_password<S: State>(state: &mut S, at: Context, user: u64, password_hash: 
     state.write(&Change::PasswordSet { id: user, password_hash })?;
     devices::revoke_all(state, at, user, Some(keep), Revocation::PasswordChanged)?;
     addresses::free_all(state, user)?;
+    Ok(Outcome::Done)
+}
+
+fn log_out_all<S: State>(state: &mut S, at: Context) -> Ruling<S> {
+    for user in state.logged_in_users()? {
+        devices::revoke_all(state, at, user, None, Revocation::Operator)?;
+        addresses::free_all(state, user)?;
+    }
     Ok(Outcome::Done)
 }
 

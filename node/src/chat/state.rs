@@ -73,7 +73,7 @@ pub struct Device {
 pub enum Revocation {
     /// The user requested it, on this device or another one.
     Asked,
-    /// The password was changed on another device.
+    /// The password was changed.
     PasswordChanged,
     /// The account was deleted.
     AccountDeleted,
@@ -83,6 +83,8 @@ pub enum Revocation {
     TokenReused,
     /// Nobody had used the device for a long time.
     Unused,
+    /// An operator logged out all devices.
+    Operator,
 }
 
 /// Role of a device's token. The documentation of `rules/devices.rs` explains the roles.
@@ -96,6 +98,8 @@ pub enum TokenRole {
     Retired,
     /// No token, but the id of the client's process that received the newest token.
     Life,
+    /// No token, but the digest of the prefix that the device's tokens share.
+    Family,
 }
 
 /// A token of a device.
@@ -239,6 +243,9 @@ pub trait Rows: Lookup + Sized {
 
     /// Ids of the devices on which a user is logged in, the longest silent one first.
     fn live_devices(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
+
+    /// Ids of the users who have a device that is logged in, or a login that is bound to an address, rising.
+    fn logged_in_users(&self) -> Result<Vec<u64>, Self::Error>;
 
     /// Id of the user's device with this name that stands for legacy clients, if it is not logged out.
     fn legacy_device(&self, user: u64, name: &str) -> Result<Option<u64>, Self::Error>;
@@ -613,6 +620,10 @@ pub enum Change<'a> {
         /// Stage that the authority has reached.
         stage: AuthorityStage,
     },
+    /// All join codes are deleted, whenever they expire.
+    JoinCodesCleared,
+    /// The keys of nodes that are neither members nor removed are deleted.
+    OrphanKeysDropped,
 }
 
 /// Whether a change has no number.

@@ -102,7 +102,7 @@ pub enum AdminCommand {
         #[command(subcommand)]
         command: MembersCommand,
     },
-    /// Give somebody a new password, or delete an account
+    /// Give somebody a new password, delete an account, or log out all devices
     Account {
         /// Command for the account.
         #[command(subcommand)]
@@ -255,6 +255,18 @@ pub enum AccountCommand {
         /// User name of the account
         #[arg(value_name = "NAME")]
         account: String,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+        /// Print one JSON object
+        #[arg(long)]
+        json: bool,
+    },
+    /// Log out every device of every account, for example after a server was stolen
+    LogoutAll {
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,

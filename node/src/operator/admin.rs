@@ -3,7 +3,7 @@
 //! Requests and answers are JSON objects, one per line. Requests are `{"command":"status"}`,
 //! `{"command":"join-code","valid_s":60}`, `{"command":"members"}`, `{"command":"remove-member","member":"n3"}`,
 //! `{"command":"log","filter":"debug"}`, `{"command":"reload"}`, `{"command":"barrier"}`,
-//! `{"command":"reset-password","account":"ann"}`,
+//! `{"command":"reset-password","account":"ann"}`, `{"command":"logout-all","confirm":true}`,
 //! `{"command":"delete-account","account":"ann"}` and `{"command":"rotate-authority"}`. An answer is an object of the type that
 //! [`Request`] names, or `{"error":"…"}`.
 //!
@@ -83,6 +83,12 @@ pub enum Request {
     DeleteAccount {
         /// User name of the account.
         account: String,
+    },
+    /// Logout of every device of every account. The answer is a [`LoggedOut`].
+    LogoutAll {
+        /// Whether to log them out. Otherwise they are only counted.
+        #[serde(default)]
+        confirm: bool,
     },
     /// Removal of a member for good. The answer is a [`MemberRemoved`].
     RemoveMember {
@@ -358,6 +364,13 @@ pub struct AccountDeleted {
     pub account: String,
 }
 
+/// Answer to the logout of all devices.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LoggedOut {
+    /// Number of devices that were logged in when the request arrived.
+    pub devices: u64,
+}
+
 /// A new join code.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewCode {
@@ -401,6 +414,8 @@ pub trait Administration: Send + Sync + 'static {
     fn reset_password(&self, account: &str) -> impl Future<Output = Result<PasswordReset, String>> + Send;
     /// Deletes an account.
     fn delete_account(&self, account: &str) -> impl Future<Output = Result<AccountDeleted, String>> + Send;
+    /// Counts the devices of all accounts, and logs them out if `confirm` is set.
+    fn log_out_all(&self, confirm: bool) -> impl Future<Output = Result<LoggedOut, String>> + Send;
     /// Removes a member for good. `member` is its name or its id.
     fn remove(&self, member: &str) -> impl Future<Output = Result<MemberRemoved, String>> + Send;
 }
@@ -484,6 +499,7 @@ async fn answer<A: Administration>(stream: UnixStream, administration: &A) -> io
             Ok(Request::Barrier) => to_line(Ok(Barrier { is_current: administration.is_current().await })),
             Ok(Request::ResetPassword { account }) => to_line(administration.reset_password(&account).await),
             Ok(Request::DeleteAccount { account }) => to_line(administration.delete_account(&account).await),
+            Ok(Request::LogoutAll { confirm }) => to_line(administration.log_out_all(confirm).await),
             Ok(Request::RemoveMember { member }) => to_line(administration.remove(&member).await),
             Err(error) => to_line::<()>(Err(format!("not a request: {error}"))),
         };

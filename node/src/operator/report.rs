@@ -10,8 +10,8 @@ use crate::config::listed::{Setting, settings, unknown_variables};
 use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::operator::admin::{
-    AccountDeleted, FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode, PasswordReset, QuorumStatus,
-    Reloaded, Rotated, Status, Unconfirmed,
+    AccountDeleted, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus, Members, NewCode, PasswordReset,
+    QuorumStatus, Reloaded, Rotated, Status, Unconfirmed,
 };
 use crate::operator::remote::{PublicMember, PublicStatus};
 use crate::raft::leader::TWO_VOTERS;
@@ -246,7 +246,8 @@ pub fn removed(removed: &MemberRemoved, same_server: &str) -> String {
          messages up to now are there in both cases. Whoever gets that disk can read them, and with the key can pose as a server \
          to clients on your network.\n\
          If somebody else may have that disk, or a copy of it, make its key worthless{where_to}. Clients and servers stay connected:\n  \
-         node authority rotate{same_server}"
+         node authority rotate{same_server}\n\
+         After that, follow the remaining steps under \"A stolen machine\" in the manual, which end with `node account logout-all`."
     )
     .expect("text grows");
     if *voters == 2 {
@@ -425,6 +426,19 @@ pub fn password_reset(reset: &PasswordReset) -> String {
 /// Output of `node account delete`.
 pub fn account_deleted(deleted: &AccountDeleted) -> String {
     format!("The account {} is deleted. Its messages stay in the conversations of others.", deleted.account)
+}
+
+/// Consequences of `node account logout-all`, shown before the operator confirms.
+pub fn logout_warning(devices: u64) -> String {
+    format!(
+        "This logs out all {devices} devices of all accounts. Everybody must enter their password again, and every \
+         microcontroller needs a new key. No message is deleted."
+    )
+}
+
+/// Output of `node account logout-all`.
+pub fn logged_out(logged_out: &LoggedOut) -> String {
+    format!("Logged out {} devices. Ask everybody to log in and to change their password.", logged_out.devices)
 }
 
 /// Output of `node reload`.

@@ -10,8 +10,8 @@ use std::time::Duration;
 use wire::replication::command::{AuthorityStage, Command, Outcome};
 
 use super::admin::{
-    AccountDeleted, Administration, DISK_HANGS, FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode,
-    PasswordReset, Reloaded, Rotated, Status, Unconfirmed, WriteChecked,
+    AccountDeleted, Administration, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus, Members,
+    NewCode, PasswordReset, Reloaded, Rotated, Status, Unconfirmed, WriteChecked,
 };
 use super::greeting::{Greeting, client_link};
 use super::metrics::{self, Measured};
@@ -236,6 +236,10 @@ impl Administration for RunningNode {
 
     async fn delete_account(&self, account: &str) -> Result<AccountDeleted, String> {
         Ok(AccountDeleted { account: self.managed.0.delete_account_of(account).await? })
+    }
+
+    async fn log_out_all(&self, confirm: bool) -> Result<LoggedOut, String> {
+        Ok(LoggedOut { devices: self.managed.0.log_out_all(confirm).await? })
     }
 
     async fn remove(&self, member: &str) -> Result<MemberRemoved, String> {

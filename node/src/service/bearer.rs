@@ -9,7 +9,7 @@ use std::str::FromStr;
 use sha2::{Digest, Sha256};
 use wire::legacy::text;
 use wire::limits::TOKEN_BYTES;
-use wire::replication::command::Command;
+use wire::replication::command::{Command, RULE_LEVEL_EVICTION, RULE_LEVEL_KEYED};
 use wire::session::server::Identity;
 use wire::v2::item::Token;
 
@@ -71,6 +71,40 @@ impl FromStr for Bearer {
     }
 }
 
+/// Leading bytes that a successor inherits from its predecessor. Guessing these 64 bits could only log a device out. The
+/// other 128 bits are new in every token.
+pub(super) const FAMILY_BYTES: usize = 8;
+
+/// Hash under which the state keeps a token.
+pub(super) fn token_hash(token: &Token) -> [u8; 32] {
+    Sha256::digest(token.0).into()
+}
+
+/// Hash under which the state keeps the family of a token. The hashed text is longer than a token, so no token has the
+/// same hash.
+fn family_hash(device: u64, token: &Token) -> [u8; 32] {
+    let digest = Sha256::new().chain_update(b"samira token family").chain_update(device.to_be_bytes());
+    digest.chain_update(&token.0[..FAMILY_BYTES]).finalize().into()
+}
+
+/// Command that replaces the token `old` by the one with `new_hash`, in the newest form that rule level `rules` knows.
+pub(super) fn resume_command(
+    rules: u16,
+    device: u64,
+    old: &Token,
+    new_hash: [u8; 32],
+    life_hash: Option<[u8; 32]>,
+) -> Command<'static> {
+    let old_hash = token_hash(old);
+    match life_hash {
+        _ if rules >= RULE_LEVEL_EVICTION => {
+            Command::ResumeInFamily { device, old_hash, new_hash, life_hash, family_hash: family_hash(device, old) }
+        }
+        Some(life_hash) if rules >= RULE_LEVEL_KEYED => Command::ResumeInLife { device, old_hash, new_hash, life_hash },
+        _ => Command::ResumeDevice { device, old_hash, new_hash },
+    }
+}
+
 /// Judgement of a token that a client has sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum TokenStatus {
@@ -83,8 +117,8 @@ pub(super) enum TokenStatus {
     },
     /// The token is not valid and never will be again.
     Void,
-    /// The token was valid until its successor was used. Two programs hold tokens of this device, so one of them is a
-    /// copy.
+    /// The token belongs to the device but is not valid. Two programs hold tokens of this device, so one of them is a
+    /// copy. Without a majority that proves nothing, because the token may be a successor that is missing here.
     Replaced,
     /// This node does not know the token. Without a majority that proves nothing, because newer entries may be missing
     /// here.
@@ -94,11 +128,14 @@ pub(super) enum TokenStatus {
 impl TokenStatus {
     /// Judges a token by this node's state. A revocation found here is final; an unknown token may still arrive with a
     /// later entry.
-    pub(super) fn look(reader: &StateReader, device: u64, hash: &[u8; 32]) -> Result<TokenStatus, QueryError> {
-        let role = reader.token_role(device, hash)?;
+    pub(super) fn look(reader: &StateReader, device: u64, token: &Token) -> Result<TokenStatus, QueryError> {
+        let role = match reader.token_role(device, &token_hash(token))? {
+            None => reader.token_role(device, &family_hash(device, token))?,
+            role => role,
+        };
         Ok(match (role, reader.device(device)?) {
             (_, Some(known)) if known.revoked => TokenStatus::Void,
-            (Some(TokenRole::Retired), Some(_)) => TokenStatus::Replaced,
+            (Some(TokenRole::Retired | TokenRole::Family), Some(_)) => TokenStatus::Replaced,
             (Some(TokenRole::Current | TokenRole::Pending), Some(known)) => TokenStatus::Valid {
                 who: Identity { user: known.user, device, read_only: false },
                 seen_ms: known.seen_ms,
@@ -115,9 +152,9 @@ impl<C: Cluster> Backend<C> {
     ///
     /// # Errors
     /// [`QueryError`] when the state cannot be read.
-    pub(super) async fn token_status(&self, device: u64, hash: [u8; 32]) -> Result<Read<TokenStatus>, QueryError> {
+    pub(super) async fn token_status(&self, device: u64, token: Token) -> Result<Read<TokenStatus>, QueryError> {
         let stale = self.cluster.barrier().await == Freshness::Stale;
-        let status = match self.queries.run(move |reader| TokenStatus::look(reader, device, &hash)).await? {
+        let status = match self.queries.run(move |reader| TokenStatus::look(reader, device, &token)).await? {
             TokenStatus::Unknown if !stale => TokenStatus::Void,
             TokenStatus::Replaced if stale => TokenStatus::Unknown,
             status => status,
@@ -166,12 +203,11 @@ pub(crate) async fn verify<C: Cluster>(
     origin: Origin,
     bearer: Bearer,
 ) -> Result<Identity, Rejection> {
-    let hash: [u8; 32] = Sha256::digest(bearer.token.0).into();
     let queries = backend.queries.asked_by(origin.network, origin.connection.number());
-    let mut status = queries.run(move |reader| TokenStatus::look(reader, bearer.device, &hash)).await?;
+    let mut status = queries.run(move |reader| TokenStatus::look(reader, bearer.device, &bearer.token)).await?;
     if !matches!(status, TokenStatus::Valid { .. }) {
         // Another node may have issued the token a moment ago.
-        status = backend.asked_from(origin).token_status(bearer.device, hash).await?.value;
+        status = backend.asked_from(origin).token_status(bearer.device, bearer.token).await?.value;
     }
     match status {
         TokenStatus::Valid { who, seen_ms } => {
@@ -181,7 +217,7 @@ pub(crate) async fn verify<C: Cluster>(
         TokenStatus::Replaced => {
             let allowed = backend.allowances.resume(origin.network, bearer.device, true);
             allowed.map_err(|_| Rejection::NotNow(text::BUSY.into()))?;
-            log_out_thief(backend, bearer.device, hash).await;
+            log_out_thief(backend, bearer).await;
             Err(Rejection::UsedToken(REPLACED))
         }
         TokenStatus::Void => Err(Rejection::BadToken(UNKNOWN)),
@@ -191,10 +227,10 @@ pub(crate) async fn verify<C: Cluster>(
 
 /// Proposes to resume the session with a used token, which makes apply log the device out. If the write fails, nothing
 /// is repeated: the token either comes again or is no longer in use.
-async fn log_out_thief<C: Cluster>(backend: &Backend<C>, device: u64, old_hash: [u8; 32]) {
+async fn log_out_thief<C: Cluster>(backend: &Backend<C>, Bearer { device, token }: Bearer) {
     // The command needs a successor, but apply never issues it for a used token.
-    let new_hash = Sha256::digest(old_hash).into();
-    let logged_out = backend.write(&Command::ResumeDevice { device, old_hash, new_hash }).await;
+    let new_hash = Sha256::digest(token_hash(&token)).into();
+    let logged_out = backend.write(&resume_command(backend.cluster.rules(), device, &token, new_hash, None)).await;
     tracing::warn!(device = format_args!("{device:x}"), ?logged_out, "a used token was shown");
 }
 

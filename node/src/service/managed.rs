@@ -62,11 +62,30 @@ impl<C: Cluster> Backend<C> {
         Ok(name)
     }
 
-    /// Id and exact name of the account that an operator has named.
-    async fn managed(&self, name: &str) -> Result<(u64, String), String> {
+    /// Counts the devices that are logged in, over all accounts. With `confirm` they are logged out.
+    ///
+    /// # Errors
+    /// A sentence for the operator.
+    pub(crate) async fn log_out_all(&self, confirm: bool) -> Result<u64, String> {
+        self.require_majority().await?;
+        let devices = self.queries.run(|reader| reader.logged_in_devices()).await.map_err(|error| error.to_string())?;
+        if confirm {
+            self.manage(&Command::LogOutAll).await?;
+            tracing::warn!(devices, "an operator has logged out all devices");
+        }
+        Ok(devices)
+    }
+
+    async fn require_majority(&self) -> Result<(), String> {
         if self.cluster.barrier().await == Freshness::Stale {
             return Err("accounts cannot be changed without a majority of the servers: see `node status`".to_owned());
         }
+        Ok(())
+    }
+
+    /// Id and exact name of the account that an operator has named.
+    async fn managed(&self, name: &str) -> Result<(u64, String), String> {
+        self.require_majority().await?;
         let wanted = name.to_owned();
         let found = self.queries.run(move |reader| reader.found(&wanted)).await.map_err(|error| error.to_string())?;
         match found {

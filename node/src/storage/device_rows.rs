@@ -13,6 +13,7 @@ pub(super) const fn role_to_sql(role: TokenRole) -> i64 {
         TokenRole::Pending => 1,
         TokenRole::Retired => 2,
         TokenRole::Life => 3,
+        TokenRole::Family => 4,
     }
 }
 
@@ -22,6 +23,7 @@ pub(super) fn role_from_sql(column: usize, role: i64) -> rusqlite::Result<TokenR
         1 => Ok(TokenRole::Pending),
         2 => Ok(TokenRole::Retired),
         3 => Ok(TokenRole::Life),
+        4 => Ok(TokenRole::Family),
         other => {
             let error = format!("{other} is no role of a token");
             Err(rusqlite::Error::FromSqlConversionFailure(column, Type::Integer, error.into()))
@@ -58,6 +60,15 @@ pub(super) fn live_devices(connection: &Connection, user: u64) -> rusqlite::Resu
     connection.find_all(
         "SELECT id FROM devices WHERE user = ?1 AND revoked_ms IS NULL ORDER BY seen_ms, id",
         [sql(user)],
+        |row| u64_at(row, 0),
+    )
+}
+
+/// Ids of the users who have a device that is logged in, or a login that is bound to an address, rising.
+pub(super) fn logged_in_users(connection: &Connection) -> rusqlite::Result<Vec<u64>> {
+    connection.find_all(
+        "SELECT user FROM devices WHERE revoked_ms IS NULL UNION SELECT user FROM bound_addresses ORDER BY user",
+        [],
         |row| u64_at(row, 0),
     )
 }

@@ -84,3 +84,14 @@ pub(super) fn set_authority(
         params![certificate, stage as i64],
     )
 }
+
+/// Deletes the keys of nodes that are neither members nor removed.
+pub(super) fn drop_orphan_keys(connection: &Connection, membership: &Membership) -> rusqlite::Result<()> {
+    let not_removed = "SELECT node FROM node_keys WHERE node NOT IN (SELECT node FROM removed_nodes)";
+    for node in connection.find_all(not_removed, [], |row| rows::u64_at(row, 0))? {
+        if membership.nodes.iter().all(|member| member.id != node) {
+            connection.write("DELETE FROM node_keys WHERE node = ?1", [rows::sql(node)])?;
+        }
+    }
+    Ok(())
+}

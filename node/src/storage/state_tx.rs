@@ -325,6 +325,10 @@ impl Rows for Tx<'_> {
         device_rows::live_devices(self.connection, user)
     }
 
+    fn logged_in_users(&self) -> rusqlite::Result<Vec<u64>> {
+        device_rows::logged_in_users(self.connection)
+    }
+
     fn legacy_device(&self, user: u64, name: &str) -> rusqlite::Result<Option<u64>> {
         device_rows::legacy_device(self.connection, user, name)
     }
@@ -576,6 +580,11 @@ impl Rows for Tx<'_> {
             }
             Change::AuthoritySet { certificate, stage } => {
                 roster::set_authority(db, certificate, stage)?;
+                self.nodes = true;
+            }
+            Change::JoinCodesCleared => db.write("DELETE FROM join_codes", [])?,
+            Change::OrphanKeysDropped => {
+                roster::drop_orphan_keys(db, &self.progress.membership)?;
                 self.nodes = true;
             }
             Change::NodeKeySet { node, key } => {

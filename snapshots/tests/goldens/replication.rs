@@ -75,6 +75,17 @@ fn commands() {
         ("command_add_device", Command::AddDevice { user: 1, device: DEVICE, name: "desk", token_hash: Some(HASH) }),
         ("command_login_device", Command::LoginDevice { user: 1, device: DEVICE, token_hash: None, name: "desk" }),
         ("command_resume_device", Command::ResumeDevice { device: DEVICE, old_hash: HASH, new_hash: [0xcd; 32] }),
+        (
+            "command_resume_in_family",
+            Command::ResumeInFamily {
+                device: DEVICE,
+                old_hash: HASH,
+                new_hash: [0xcd; 32],
+                life_hash: None,
+                family_hash: [0xef; 32],
+            },
+        ),
+        ("command_log_out_all", Command::LogOutAll),
         ("command_revoke_device", Command::RevokeDevice { user: 1, device: DEVICE }),
         (
             "command_set_password",

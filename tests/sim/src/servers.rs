@@ -105,6 +105,12 @@ impl Server {
         self.administer(|directory| admin::status(directory, ADMIN_PATIENCE))
     }
 
+    /// Runs `node account logout-all --yes` on this machine.
+    pub(crate) fn log_out_all(&self) -> Result<()> {
+        let request = serde_json::json!({ "command": "logout-all", "confirm": true });
+        self.administer(move |directory| admin::ask(directory, &request, ADMIN_PATIENCE)).map(drop)
+    }
+
     /// Does not start the node within this time, should it end.
     pub(crate) fn keep_down(&self, time: Duration) {
         let mut life = self.life();

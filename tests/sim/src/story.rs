@@ -9,6 +9,7 @@ use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
+use wire::replication::command::RULE_LEVEL_EVICTION;
 use world::{Machine, Sight};
 
 use crate::checks::messages::Place;
@@ -75,6 +76,8 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> Verdic
         watch::count_progress();
         if let Some(kind) = plan.recovery {
             recovery::misuse(kind, &devices, rng);
+        } else if cluster.rule_level >= RULE_LEVEL_EVICTION {
+            log_out_all(rng);
         }
     }))
 }
@@ -194,4 +197,14 @@ fn compare(devices: &[Arc<Device>], rng: &mut Rng) -> BTreeMap<Place, String> {
     }
     bot::catch_up(rng);
     stored
+}
+
+/// Logs out all devices at one server. From its answer on, no session at any server may be served.
+fn log_out_all(rng: &mut Rng) {
+    let (deadline, servers) = (world::now() + PATIENCE, servers::all());
+    let log_in = |address| by(deadline, "people can log in", || clerk::log_in(address));
+    let sessions: Vec<_> = servers.iter().map(|server| log_in(server.address())).collect();
+    count("logout-all", 1);
+    by(deadline, "all devices can be logged out", || pick(rng, &servers).log_out_all());
+    sessions.into_iter().for_each(clerk::assert_logged_out);
 }

@@ -29,11 +29,15 @@ use serde::{Deserialize, Serialize};
 /// * Level 11 lets [`Command::BindAddress`] take a right back.
 /// * Level 12 refuses another write under a number that its device has used ([`Refusal::NumberTaken`]).
 /// * Level 13 finds an account by any name that collides with its own ([`Addressee::Typed`]), and changes which names
-///   collide.
+///   collide. It detects the reuse of a token of any age ([`Command::ResumeInFamily`]), and logs out all devices
+///   ([`Command::LogOutAll`]). The end of a CA rotation deletes every join code, and the keys that belong to no member.
 pub const RULE_LEVEL: u16 = 13;
 
 /// First rule level at which a name finds the account with which it collides.
 pub const RULE_LEVEL_COLLISIONS: u16 = 13;
+
+/// First rule level with token families, and with the commands that evict the thief of a server's disk.
+pub const RULE_LEVEL_EVICTION: u16 = 13;
 
 /// First rule level at which a repeated write of a device is compared with the one that was applied.
 pub const RULE_LEVEL_COMPARES: u16 = 12;
@@ -250,13 +254,13 @@ pub enum Command<'a> {
         /// Id of the device.
         device: u64,
     },
-    /// Sets the password, and logs out all other devices.
+    /// Sets the password, and logs out the user's devices.
     SetPassword {
         /// Id of the user.
         user: u64,
         /// Password hash: Argon2id in PHC text form.
         password_hash: &'a str,
-        /// Id of the device that stays logged in.
+        /// Id of a device that stays logged in, or 0. Only earlier releases name one.
         keep_device: u64,
     },
     /// Sets the nickname, at rule levels where names have no keys.
@@ -407,6 +411,22 @@ pub enum Command<'a> {
         /// Milliseconds before the entry's time at which a message must have been sent.
         age_ms: u64,
     },
+    /// Logs in with a token like [`Command::ResumeInLife`], and records the token's family. Any other token of that
+    /// family counts as reused, however long ago it was replaced.
+    ResumeInFamily {
+        /// Id of the device.
+        device: u64,
+        /// SHA-256 of the token that the client sent.
+        old_hash: [u8; 32],
+        /// SHA-256 of the token's successor.
+        new_hash: [u8; 32],
+        /// Digest of the device id and the life; `None` if the client sent no life.
+        life_hash: Option<[u8; 32]>,
+        /// Digest of the device id and the prefix that the token shares with its successors.
+        family_hash: [u8; 32],
+    },
+    /// Logs out every device of every account, and ends all logins that are bound to an address.
+    LogOutAll,
 }
 
 /// Stages of an authority. At most two authorities exist: the one in force and its successor.
@@ -495,6 +515,7 @@ impl Command<'_> {
             Command::SkipNumbers { .. } => RULE_LEVEL_SKIPS,
             Command::SetAuthority { .. } => RULE_LEVEL_AUTHORITIES,
             Command::DeleteOld { .. } => RULE_LEVEL_AGES,
+            Command::ResumeInFamily { .. } | Command::LogOutAll => RULE_LEVEL_EVICTION,
             _ => 3,
         }
     }
@@ -531,6 +552,8 @@ impl Command<'_> {
             | Command::ResumeDevice { .. }
             | Command::Register { .. }
             | Command::ResumeInLife { .. }
+            | Command::ResumeInFamily { .. }
+            | Command::LogOutAll
             | Command::AsDevice { .. }
             | Command::WithPassword { .. }
             | Command::DevicesSeen { .. }

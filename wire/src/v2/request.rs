@@ -133,7 +133,7 @@ requests! {
     nickname: Nickname(Nickname<'a>) => done, LoggedIn open NumberedWrite, SetNickname;
     /// Changes how many unread messages one request hands over.
     view_limit: ViewLimit(ViewLimit) => done, LoggedIn open NumberedWrite, SetViewLimit;
-    /// Changes the password. All other devices are logged out.
+    /// Changes the password. All devices are logged out, this one too, because its token may have been copied.
     password: Password(Password<'a>) => done, LoggedIn secret Write, ChangePassword;
     /// Lists the devices that are logged in.
     devices: Devices(Skip) => devices, LoggedIn open None, ListDevices;

@@ -8,6 +8,10 @@
 //! proves that two parties hold the device's tokens: the owner and somebody else. Nobody can tell them apart, so the
 //! device is logged out.
 //!
+//! Only the last few retired tokens are stored. But a successor shares a secret prefix with its predecessor, and the
+//! digest of that prefix is stored as the token *family*. So a token of the family that is not valid is known to be
+//! retired, whatever its age. The stored ones are still needed for tokens from before there were families.
+//!
 //! There is one exception, for a request that was delayed on its way while its sender went on. It carries the *life* of
 //! the program that received the newest token. A life is a number that a program draws at its start and never writes to
 //! disk. Such a request is only refused.
@@ -153,18 +157,23 @@ pub(super) fn resume<S: State>(
     device: u64,
     (old_hash, new_hash): (&[u8; 32], &[u8; 32]),
     life: Option<&[u8; 32]>,
+    family: Option<&[u8; 32]>,
 ) -> Ruling<S> {
     let user = match state.device(device)? {
         Some(found) if found.live => found.user,
         Some(_) => return Err(No::Refused(Refusal::DeviceGone)),
         None => return Err(No::Refused(Refusal::TokenUnknown)),
     };
-    let (lives, mut tokens): (Vec<_>, Vec<_>) =
+    let (lives, rest): (Vec<_>, Vec<_>) =
         state.tokens(device)?.into_iter().partition(|token| token.role == TokenRole::Life);
-    let Some(shown) = tokens.iter().find(|token| token.hash == *old_hash).copied() else {
-        return Err(No::Refused(Refusal::TokenUnknown));
+    let (families, mut tokens): (Vec<_>, Vec<_>) = rest.into_iter().partition(|token| token.role == TokenRole::Family);
+    let is_known_family = families.iter().any(|known| Some(&known.hash) == family);
+    let shown = match tokens.iter().find(|token| token.hash == *old_hash) {
+        Some(token) => token.role,
+        None if is_known_family => TokenRole::Retired,
+        None => return Err(No::Refused(Refusal::TokenUnknown)),
     };
-    if shown.role == TokenRole::Retired {
+    if shown == TokenRole::Retired {
         if life.is_some_and(|life| lives.iter().any(|known| known.hash == *life)) {
             return Err(No::Refused(Refusal::Overtaken));
         }
@@ -179,7 +188,7 @@ pub(super) fn resume<S: State>(
         (token.role, token.rank) = (role, rank);
         state.write(&Change::TokenSet { device, hash: &token.hash, role, rank })
     };
-    if shown.role == TokenRole::Pending {
+    if shown == TokenRole::Pending {
         for token in &mut tokens {
             if token.hash == *old_hash {
                 set(state, token, TokenRole::Current)?;
@@ -207,6 +216,10 @@ pub(super) fn resume<S: State>(
     }
     if let Some(hash) = life {
         state.write(&Change::TokenSet { device, hash, role: TokenRole::Life, rank: 0 })?;
+    }
+    if let Some(hash) = family.filter(|_| !is_known_family) {
+        // Successors inherit the family, so a device has one, or one for each token that was valid at the upgrade.
+        state.write(&Change::TokenSet { device, hash, role: TokenRole::Family, rank: 0 })?;
     }
     state.write(&Change::DeviceSeen { id: device, name: None, time_ms: at.time_ms })?;
     Ok(Outcome::Resumed { user })

@@ -1,7 +1,7 @@
 //! Nodes, their keys, and the authority that certifies them.
 
 use wire::limits::{AUTHORITY_BYTES_MAX, SERVER_NAME_BYTES_MAX};
-use wire::replication::command::{AuthorityStage, Outcome, Refusal};
+use wire::replication::command::{AuthorityStage, Outcome, RULE_LEVEL_EVICTION, Refusal};
 
 use super::{Context, No, Ruling};
 use crate::chat::state::{Change, Rows, State};
@@ -28,21 +28,26 @@ pub(super) fn set_key<S: State>(state: &mut S, node: u64, key: &[u8; 32]) -> Rul
     Ok(Outcome::Done)
 }
 
-pub(super) fn set_authority<S: State>(state: &mut S, certificate: &[u8], stage: AuthorityStage) -> Ruling<S> {
+pub(super) fn set_authority<S: State>(
+    state: &mut S,
+    at: Context,
+    certificate: &[u8],
+    stage: AuthorityStage,
+) -> Ruling<S> {
     if certificate.is_empty() || certificate.len() > AUTHORITY_BYTES_MAX {
         return Err(No::Refused(Refusal::Malformed));
     }
     let known = state.authorities()?;
-    let at = known.iter().find(|known| known.certificate == certificate).map(|known| known.stage);
-    if at == Some(stage) {
+    let reached = known.iter().find(|known| known.certificate == certificate).map(|known| known.stage);
+    if reached == Some(stage) {
         return Ok(Outcome::Done);
     }
     let is_its_turn = match stage {
         // The first authority is stored only when another is about to replace it.
-        AuthorityStage::Sole => at == Some(AuthorityStage::Adopted) || known.is_empty(),
-        AuthorityStage::Adopted => at == Some(AuthorityStage::Offered),
+        AuthorityStage::Sole => reached == Some(AuthorityStage::Adopted) || known.is_empty(),
+        AuthorityStage::Adopted => reached == Some(AuthorityStage::Offered),
         AuthorityStage::Offered => {
-            at.is_none() && !known.is_empty() && known.iter().all(|known| known.stage != AuthorityStage::Adopted)
+            reached.is_none() && !known.is_empty() && known.iter().all(|known| known.stage != AuthorityStage::Adopted)
         }
     };
     if !is_its_turn {
@@ -51,7 +56,13 @@ pub(super) fn set_authority<S: State>(state: &mut S, certificate: &[u8], stage: 
     if stage == AuthorityStage::Sole && !known.is_empty() {
         // Some codes may carry the pin of the old authority. Whoever has its key could pose as a server to newcomers
         // with such codes, and then use the codes.
-        state.write(&Change::CodesForgotten { expired_before_ms: u64::MAX })?;
+        if at.rule_level >= RULE_LEVEL_EVICTION {
+            // The thief of a disk may also have added codes that never expire, and keys for invented node ids.
+            state.write(&Change::JoinCodesCleared)?;
+            state.write(&Change::OrphanKeysDropped)?;
+        } else {
+            state.write(&Change::CodesForgotten { expired_before_ms: u64::MAX })?;
+        }
     }
     state.write(&Change::AuthoritySet { certificate, stage })?;
     Ok(Outcome::Done)

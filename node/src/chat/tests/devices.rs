@@ -339,6 +339,39 @@ fn tokens_are_remembered_in_bounds() {
 }
 
 #[test]
+fn reuse_of_a_forgotten_token_is_detected_by_its_family() {
+    let (_directory, mut m, reader) = on_disk();
+    let in_family = |m: &mut Machine, old: u8, new: u8, life: u8, family: u8| {
+        let (old_hash, new_hash, life_hash, family_hash) = (hash(old), hash(new), Some(hash(life)), hash(family));
+        m.apply(Command::ResumeInFamily { device: PHONE, old_hash, new_hash, life_hash, family_hash })
+    };
+    let (thief, owner, family) = (100, 101, 200);
+    for token in 0..50 {
+        assert_eq!(in_family(&mut m, token, token + 1, thief, family), RESUMED);
+    }
+    assert_eq!(reader.token_role(PHONE, &hash(0)).unwrap(), None);
+    assert_eq!(in_family(&mut m, 99, 98, owner, 201), refused(Refusal::TokenUnknown), "an invented token");
+    assert_eq!(resume(&mut m, family, 98), refused(Refusal::TokenUnknown), "a family is no token");
+    assert_eq!(in_family(&mut m, 0, 98, thief, family), refused(Refusal::Overtaken), "a late request");
+    assert_eq!(in_family(&mut m, 0, 98, owner, family), refused(Refusal::TokenReused));
+    assert!(reader.device(PHONE).unwrap().unwrap().revoked);
+}
+
+#[test]
+fn log_out_all_ends_every_device_token_and_bound_address() {
+    let (_directory, mut m, reader) = on_disk();
+    m.apply(Command::EnterLegacy { user: ALICE, device: 10, name: "legacy" });
+    // Bob has no device.
+    m.apply(Command::BindAddress { user: BOB, address: [1; 16], for_ms: 1 << 40 });
+    assert_eq!(reader.logged_in_devices().unwrap(), 2);
+    assert_eq!(m.apply(Command::LogOutAll), Outcome::Done);
+    assert_eq!(reader.logged_in_devices().unwrap(), 0);
+    assert_eq!(reader.bound_until(BOB, &[1; 16]).unwrap(), None);
+    assert_eq!(resume(&mut m, 0, 1), refused(Refusal::DeviceGone));
+    assert_eq!(by(&mut m, PHONE, 1, &to_bob("x")), refused(Refusal::DeviceGone));
+}
+
+#[test]
 fn devices_are_logged_out_by_their_owner_and_by_a_new_password() {
     let (_directory, mut m, reader) = on_disk();
     for device in [10, 11, 12] {

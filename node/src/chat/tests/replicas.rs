@@ -37,6 +37,8 @@ enum Draw {
     AddDevice(u64, u64, Option<u8>),
     LoginDevice(u64, u64, Option<u8>),
     ResumeDevice(u64, u8, u8, Option<u8>),
+    ResumeInFamily(u64, u8, u8, u8),
+    LogOutAll,
     RevokeDevice(u64, u64),
     SetPassword(u64, u64),
     SetNickname(u64, String),
@@ -102,6 +104,14 @@ impl Draw {
             Draw::ResumeDevice(device, old, new, None) => {
                 Command::ResumeDevice { device: *device, old_hash: [*old; 32], new_hash: [*new; 32] }
             }
+            Draw::ResumeInFamily(device, old, new, family) => Command::ResumeInFamily {
+                device: *device,
+                old_hash: [*old; 32],
+                new_hash: [*new; 32],
+                life_hash: None,
+                family_hash: [200 + *family; 32],
+            },
+            Draw::LogOutAll => Command::LogOutAll,
             Draw::RevokeDevice(user, device) => Command::RevokeDevice { user: *user, device: *device },
             Draw::SetPassword(user, keep_device) => {
                 Command::SetPassword { user: *user, password_hash: "new", keep_device: *keep_device }
@@ -191,6 +201,9 @@ fn plain() -> impl Strategy<Value = Draw> {
         1 => (ids(), ids(), token()).prop_map(|(user, device, token)| Draw::LoginDevice(user, device, token)),
         3 => (ids(), 0..9u8, 0..9u8, proptest::option::of(0..3u8))
             .prop_map(|(device, old, new, life)| Draw::ResumeDevice(device, old, new, life)),
+        2 => (ids(), 0..9u8, 0..9u8, 0..2u8)
+            .prop_map(|(device, old, new, family)| Draw::ResumeInFamily(device, old, new, family)),
+        1 => Just(Draw::LogOutAll),
         1 => (ids(), ids()).prop_map(|(user, device)| Draw::RevokeDevice(user, device)),
         1 => (ids(), ids()).prop_map(|(user, keep)| Draw::SetPassword(user, keep)),
         1 => (ids(), names()).prop_map(|(user, nickname)| Draw::SetNickname(user, nickname)),

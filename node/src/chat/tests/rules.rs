@@ -264,6 +264,31 @@ fn an_authority_is_replaced_step_by_step_and_an_offer_may_be_replaced_itself() {
 }
 
 #[test]
+fn finished_ca_rotation_deletes_all_join_codes_and_keys_without_a_member() {
+    use wire::replication::entry::{Member, Membership, Payload};
+
+    let mut m = Machine::new();
+    let member = Member { id: 1, name: "a".into(), address: "a:1".into() };
+    m.payload(Payload::Membership(Membership { configs: vec![vec![1]], nodes: vec![member] })).unwrap();
+    for node in [1, 2, 7] {
+        m.apply(Command::SetNodeKey { node, key: [1; 32] });
+    }
+    m.apply(Command::RemoveNode { node: 2, name: "b", by: "a" });
+    let codes = [([1; 32], u64::MAX), ([2; 32], u64::MAX >> 1)];
+    for (hash, expires_ms) in codes {
+        m.apply(Command::AddJoinCode { hash, expires_ms });
+    }
+    use AuthorityStage::{Adopted, Offered, Sole};
+    for (certificate, stage) in [(b"a", Sole), (b"b", Offered), (b"b", Adopted), (b"b", Sole)] {
+        assert_eq!(m.apply(Command::SetAuthority { certificate, stage }), Outcome::Done);
+    }
+    assert_eq!(Vec::from_iter(m.db.roster().keys.keys().copied()), [1, 2]);
+    for (hash, _) in codes {
+        assert_eq!(m.apply(Command::ConsumeJoinCode { hash, node: 8 }), refused(Refusal::CodeUnknown));
+    }
+}
+
+#[test]
 fn a_node_is_known_by_the_first_key_that_is_noted_for_it() {
     let mut m = Machine::new();
     let set = |node, key| Command::SetNodeKey { node, key: [key; 32] };

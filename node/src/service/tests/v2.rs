@@ -299,7 +299,9 @@ fn whoever_is_logged_out_is_told_why() {
             let change = json!({"password": PASSWORD, "new_password": PASSWORD});
             assert!(server.request(alice.client, "password", change).await["done"].is_object());
             check(&mut server, phone.client, "the password was changed").await;
+            check(&mut server, alice.client, "the password was changed").await;
 
+            let alice = server.log_in(codec, "alice").await;
             let phone = server.log_in(codec, "alice").await;
             for _ in 2..DEVICES_PER_USER_MAX {
                 server.log_in(codec, "alice").await;

@@ -1,7 +1,7 @@
 //! Accounts and devices: sign-up, login, resumption with a token, passwords, deletion.
 
 use sha2::{Digest, Sha256};
-use wire::replication::command::{Command, Outcome, RULE_LEVEL_KEYED, Refusal};
+use wire::replication::command::{Command, Outcome, Refusal};
 use wire::session::server::Identity;
 use wire::v2::item::Token;
 use wire::v2::reply::{Lost, Session};
@@ -11,11 +11,11 @@ use super::answer;
 use super::asker::{Asker, Done, Update};
 use super::refusal::No;
 use super::{checks, render};
-use crate::chat::state::Lookup;
+use crate::chat::state::{Lookup, Revocation};
 use crate::env::Entropy;
 use crate::raft::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Read};
-use crate::service::bearer::TokenStatus;
+use crate::service::bearer::{FAMILY_BYTES, TokenStatus, resume_command, token_hash};
 use crate::service::entitled::{new_device_id, password_digest};
 use crate::service::guesses::AccountHash;
 
@@ -198,9 +198,9 @@ async fn add_device<C: Cluster>(
 }
 
 async fn resume<C: Cluster>(backend: &Backend<C>, device: u64, token: Option<Token>, life: u64) -> Result<Entered, No> {
-    let old_hash = hash(&token.ok_or(No::from(&Refusal::TokenUnknown))?);
+    let old = token.ok_or(No::from(&Refusal::TokenUnknown))?;
     // The sender is not authenticated yet, so only a token that the state knows may cause a log entry.
-    let Read { value: status, stale } = backend.token_status(device, old_hash).await?;
+    let Read { value: status, stale } = backend.token_status(device, old).await?;
     match status {
         TokenStatus::Void => return Err(No::from(&Refusal::TokenUnknown)),
         // Without a majority the client keeps its token, because no successor can be stored.
@@ -210,12 +210,10 @@ async fn resume<C: Cluster>(backend: &Backend<C>, device: u64, token: Option<Tok
         TokenStatus::Valid { .. } | TokenStatus::Replaced => {}
     }
     backend.allowances.resume(backend.origin.network, device, status == TokenStatus::Replaced)?;
-    let (token, new_hash) = new_token(backend.entropy)?;
-    let command = if life == 0 || backend.cluster.rules() < RULE_LEVEL_KEYED {
-        Command::ResumeDevice { device, old_hash, new_hash }
-    } else {
-        Command::ResumeInLife { device, old_hash, new_hash, life_hash: life_hash(device, life) }
-    };
+    let mut token = new_token(backend.entropy)?;
+    token.0[..FAMILY_BYTES].copy_from_slice(&old.0[..FAMILY_BYTES]);
+    let life = (life != 0).then(|| life_hash(device, life));
+    let command = resume_command(backend.cluster.rules(), device, &old, token_hash(&token), life);
     match backend.write(&command).await? {
         Outcome::Resumed { user } => Ok(Entered { user, device, token: Some(token), stale: false }),
         // The answer is the same as for a wrong token, so it does not reveal that the device existed.
@@ -227,7 +225,7 @@ async fn resume<C: Cluster>(backend: &Backend<C>, device: u64, token: Option<Tok
 
 /// Resumes without a successor of the token. The line's key comes from the token, and a board's flash is spared a write.
 async fn resume_on_line<C: Cluster>(backend: &Backend<C>, device: u64, token: Option<Token>) -> Result<Entered, No> {
-    let shown = hash(&token.ok_or(No::from(&Refusal::TokenUnknown))?);
+    let shown = token.ok_or(No::from(&Refusal::TokenUnknown))?;
     let Read { value: status, stale } = backend.token_status(device, shown).await?;
     match status {
         TokenStatus::Valid { who, seen_ms } => {
@@ -275,9 +273,12 @@ pub(super) async fn run<C: Cluster>(backend: &Backend<C>, job: AccountJob, asker
             checks::password(&new)?;
             let checked = prove(backend, who, old, true).await?;
             let hash = backend.passwords.hash(new).await?;
-            let command = Command::SetPassword { user, password_hash: &hash, keep_device: device };
+            // This device is logged out too. Whoever has copied its token is the same device to the cluster, and only
+            // the new password tells the two apart.
+            let command = Command::SetPassword { user, password_hash: &hash, keep_device: 0 };
             written_with(&backend.write_with(user, checked, &command).await?)?;
-            Ok(asker.reply(answer::done()))
+            let update = Update::Revoked(Box::new(No::revoked(Revocation::PasswordChanged)));
+            Ok(Done { update, ..asker.reply(answer::done()) })
         }
         AccountJob::Delete { password, confirm } => {
             let checked = prove(backend, who, password, confirm).await?;
@@ -343,18 +344,12 @@ fn written(outcome: &Outcome) -> Result<(), No> {
 
 /// Creates a token and its stored hash if the connection is `secure`, and nothing otherwise.
 fn token_where(secure: bool, entropy: Entropy) -> Result<(Option<Token>, Option<[u8; 32]>), No> {
-    Ok(if secure { new_token(entropy).map(|(token, hash)| (Some(token), Some(hash)))? } else { (None, None) })
+    let token = secure.then(|| new_token(entropy)).transpose()?;
+    Ok((token, token.as_ref().map(token_hash)))
 }
 
-/// Creates a random token, and the hash that is stored of it.
-fn new_token(entropy: Entropy) -> Result<(Token, [u8; 32]), No> {
-    let token = Token(entropy.bytes().map_err(no_randomness)?);
-    let hash = hash(&token);
-    Ok((token, hash))
-}
-
-fn hash(token: &Token) -> [u8; 32] {
-    Sha256::digest(token.0).into()
+fn new_token(entropy: Entropy) -> Result<Token, No> {
+    Ok(Token(entropy.bytes().map_err(no_randomness)?))
 }
 
 fn no_randomness(error: getrandom::Error) -> No {

@@ -78,7 +78,7 @@ pub(super) enum Update {
     Nothing,
     LoggedIn(Identity),
     LoggedOut,
-    /// Work of the session itself has found the device logged out, and no reply tells the client.
+    /// The device is logged out, and no reply tells the client. The connection ends with this reason.
     Revoked(Box<No>),
     /// The account is deleted, and the connection ends after the reply.
     AccountDeleted,

@@ -57,6 +57,7 @@ impl No {
                      a new one"
                 )),
                 Revocation::Unused => "nobody had used this device for long: log in".into(),
+                Revocation::Operator => "an administrator has logged out all devices: log in again".into(),
                 Revocation::TokenReused => {
                     "an old token of this device was used again, and somebody may have copied it: log in".into()
                 }
@@ -111,7 +112,7 @@ impl From<&Refusal> for No {
             ),
             Refusal::DeviceGone => (
                 Code::Revoked,
-                "this device was logged out: by its user, by a new password, or to make room for a newer device".into(),
+                "this device was logged out: by its user, an administrator or a new password, or to make room for a newer device".into(),
             ),
             Refusal::PasswordChanged => (Code::BadCredentials, "the password was changed a moment ago".into()),
             Refusal::TokenUnknown => (Code::BadToken, "this token is not valid any more: log in".into()),

@@ -43,6 +43,12 @@ impl StateReader {
         )?)
     }
 
+    /// Number of devices that are logged in, over all accounts.
+    pub fn logged_in_devices(&self) -> Result<u64, QueryError> {
+        let count = self.find_one("SELECT count(*) FROM devices WHERE revoked_ms IS NULL", [], |row| u64_at(row, 0))?;
+        Ok(count.unwrap_or(0))
+    }
+
     /// The device that stands for a user's legacy clients at one address, if it is not logged out. The address is in
     /// its name.
     pub fn legacy_device(&self, user: u64, name: &str) -> Result<Option<DeviceInfo>, QueryError> {

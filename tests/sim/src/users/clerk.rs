@@ -51,7 +51,16 @@ pub(crate) fn visit_to_read(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     Ok(())
 }
 
-fn log_in(address: SocketAddr) -> Result<Client> {
+/// Fails the run if a session that was logged out still gets an answer that a majority has confirmed.
+pub(crate) fn assert_logged_out(mut client: Client) {
+    let is_served = |reply: Reply<'_>| Ok(matches!(reply, Reply::Profile(account) if !account.stale));
+    // An error means that the node has closed the connection.
+    if client.ask(Request::Account(Nothing {}), is_served).unwrap_or(false) {
+        fail("no session survives logout-all: a clerk still reads");
+    }
+}
+
+pub(crate) fn log_in(address: SocketAddr) -> Result<Client> {
     let mut client = greet(address)?;
     client.log_in(ACCOUNT)?;
     Ok(client)

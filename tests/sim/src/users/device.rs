@@ -223,7 +223,11 @@ impl Device {
     fn stays_logged_in(&self, Person { shown, has_old_profile, .. }: &Person) -> Result<()> {
         let is_out = matches!(shown.link.state, LinkState::LogInNeeded { .. } | LinkState::Stopped { .. });
         ensure!(
-            !is_out || *has_old_profile || has_counted("fault Rollback") || shown.account.is_none(),
+            !is_out
+                || *has_old_profile
+                || has_counted("fault Rollback")
+                || shown.account.is_none()
+                || has_counted("logout-all"),
             "nobody is logged out: {} has {:?}",
             self.name,
             shown.link.state

@@ -7,6 +7,7 @@ use wire::v2::request::{Login, Password};
 
 use super::{Attack, Storm};
 use crate::siege::attack::Siege;
+use crate::siege::bounds::LOOK;
 use crate::siege::bystander::TRAVELLER;
 use crate::siege::clients::{ATTACKER, greet};
 use crate::siege::flood::{Answers, flood, together};
@@ -43,13 +44,20 @@ const PEOPLE: usize = 1_000;
 const CODEC: Codec = Codec::Samira2;
 
 fn prepare_changes(siege: &Siege<'_>) -> Result<Storm> {
-    let client = siege.attacker(CODEC, "undecided")?;
+    drop(siege.attacker(CODEC, "undecided")?);
     Ok(Box::new(|siege| {
-        let same = password("undecided");
-        flood(siege, client, CODEC, OPEN, &mut |_, say| {
-            say(Request::Password(Password { password: &same, new_password: &same }));
-        })
-        .to_string()
+        let (same, mut answers) = (password("undecided"), Answers::default());
+        // Each change that succeeds ends the connection.
+        while !siege.is_over() {
+            let Ok(client) = siege.attacker(CODEC, "undecided") else {
+                siege.pause(LOOK);
+                continue;
+            };
+            answers = answers.and(flood(siege, client, CODEC, OPEN, &mut |_, say| {
+                say(Request::Password(Password { password: &same, new_password: &same }));
+            }));
+        }
+        answers.to_string()
     }))
 }
 
