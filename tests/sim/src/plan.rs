@@ -183,6 +183,7 @@ impl Plan {
                 seed,
                 cluster: Cluster { scale, ..cluster },
                 faults: Vec::new(),
+                rolls_back: false,
                 recovery: None,
                 persistent,
             };

@@ -19,18 +19,9 @@ use crate::time::{PATIENCE, by};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
 use crate::users::people::{self, PEOPLE, messages};
-<<<<<<< HEAD
 use crate::users::{bot, clerk, legacy};
-use crate::verdict::{self, Verdict, count, fail, uphold};
-use crate::{faults, recovery, rollback, watch};
-=======
-use crate::users::{clerk, legacy};
 use crate::verdict::{self, Verdict, count, fail, lock, uphold};
-use crate::{faults, recovery, watch};
-
-/// Time after the last fault by which everything works again. Each other stage has as long.
-const PATIENCE: Duration = Duration::from_secs(10);
->>>>>>> a726de1 (sim: check liveness while persistent faults last)
+use crate::{faults, recovery, rollback, watch};
 
 /// Virtual time after which a run has got stuck in a wait without a deadline.
 const RUN_TIME_MAX: Duration = Duration::from_secs(100);

@@ -108,7 +108,6 @@ pub(crate) fn end() {
     lock(&WATCH).has_ended = true;
 }
 
-<<<<<<< HEAD
 /// Copies the record of all logs and votes, for [`roll_back`].
 pub(crate) fn consensus() -> Consensus {
     lock(&WATCH).consensus.clone()
@@ -117,11 +116,11 @@ pub(crate) fn consensus() -> Consensus {
 /// Replaces the record by a copy from the instant to which all disks were rolled back.
 pub(crate) fn roll_back(consensus: Consensus) {
     lock(&WATCH).consensus = consensus;
-=======
+}
+
 /// Number of leaders so far.
 pub(crate) fn elections() -> usize {
     lock(&WATCH).consensus.elections()
->>>>>>> a726de1 (sim: check liveness while persistent faults last)
 }
 
 pub(crate) fn count_progress() {
