@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use wire::limits::NAME_CHARS_MAX;
-use wire::names::found_by;
+use wire::names::{found_by, plain_punctuation};
 use wire::replication::rpc::Whisper;
 
 use crate::bridge::{ConnKey, Origin};
@@ -55,7 +55,11 @@ pub(super) struct AccountHash(u64);
 impl AccountHash {
     pub(super) fn of(name: &str) -> AccountHash {
         // No account has a longer name, so all of these may share one target.
-        let name = if name.len() > 4 * NAME_CHARS_MAX { String::new() } else { found_by(name) };
+        let name = if name.len() > 4 * NAME_CHARS_MAX {
+            String::new()
+        } else {
+            found_by(name).chars().map(plain_punctuation).collect()
+        };
         let [a, b, c, d, e, f, g, h, ..] = <[u8; 32]>::from(Sha256::digest(name));
         AccountHash(u64::from_be_bytes([a, b, c, d, e, f, g, h]))
     }

@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 use crate::fairness::recent::Recent;
 
 /// Logins to one account under look-alike spellings that a node checks before [`LOOK_ALIKE_WINDOW`] has to pass. That is
-/// enough for a user who mistypes the password, and adds less than 0.1 guesses a second.
+/// enough for a user who mistypes the password, and keeps five nodes together below one guess a second.
 const LOOK_ALIKE_LOGINS_MAX: u32 = 5;
 
 /// Time after the last counted attempt at which the count starts again.
-const LOOK_ALIKE_WINDOW: Duration = Duration::from_secs(60);
+const LOOK_ALIKE_WINDOW: Duration = Duration::from_secs(90);
 
 /// Accounts that are counted at once; more than a node can hash passwords for in [`LOOK_ALIKE_WINDOW`].
 const LOOK_ALIKE_ACCOUNTS_MAX: usize = 65_536;
@@ -18,7 +18,7 @@ const LOOK_ALIKE_ACCOUNTS_MAX: usize = 65_536;
 /// Recent login attempts under look-alike spellings, by account id. Clones share the counts.
 ///
 /// Login throttling counts by the typed name, so that it does not reveal which accounts exist. But a name has countless
-/// look-alikes, and each would get its own allowance.
+/// look-alikes, and each would get its own rate limit.
 #[derive(Debug, Clone)]
 pub(super) struct LookAlikeLogins(Arc<Mutex<Recent<u64, u32>>>);
 

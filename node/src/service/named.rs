@@ -9,18 +9,21 @@ use wire::replication::command::{
 };
 
 use super::backend::{Backend, Cluster};
+use super::guesses::AccountHash;
 use crate::chat::state::Lookup;
 use crate::raft::propose::ProposeError;
 use crate::storage::query::{Account, QueryError};
 
 impl<C: Cluster> Backend<C> {
     /// Finds the account whose password a login as `typed` is checked against. Beyond its rate limit a
-    /// look-alike spelling is treated as an unknown name; the exact one keeps working.
+    /// look-alike spelling is treated as an unknown name; the exact one keeps working, in any case and with any kind of
+    /// apostrophe or hyphen.
     pub(super) async fn account_for_login(&self, typed: &str) -> Result<Option<Account>, QueryError> {
         let wanted = typed.to_owned();
         let account = self.queries.run(move |reader| reader.account_found(&wanted)).await?;
         Ok(account.filter(|account| {
-            found_by(&account.name) == found_by(typed) || self.look_alikes.admit(account.id, self.clock.monotonic())
+            AccountHash::of(&account.name) == AccountHash::of(typed)
+                || self.look_alikes.admit(account.id, self.clock.monotonic())
         }))
     }
 

@@ -15,7 +15,8 @@ const APOSTROPHES: [char; 6] = ['\'', '\u{2019}', '\u{2018}', '\u{2bc}', '\u{2bb
 const HYPHENS: [char; 4] = ['-', '\u{2010}', '\u{2013}', '\u{2212}'];
 
 /// Replaces a typographic apostrophe or hyphen by the ASCII one.
-pub(super) fn plain_punctuation(c: char) -> char {
+#[must_use]
+pub fn plain_punctuation(c: char) -> char {
     match c {
         _ if APOSTROPHES.contains(&c) => '\'',
         _ if HYPHENS.contains(&c) => '-',
