@@ -162,19 +162,22 @@ impl ForkDetector {
         }
     }
 
-    /// Probes the former members, and sends their addresses to each present member once.
+    /// Probes the former members, stores their addresses, and sends them to each present member once.
     pub(super) async fn keep_probing(self) {
         let mut changes = self.former.subscribe();
         let (mut informed, mut probes) = (BTreeSet::new(), JoinSet::new());
+        let mut stored = changes.borrow().clone();
         if changes.wait_for(|former| !former.is_empty()).await.is_err() {
             return;
         }
         loop {
             informed.extend(std::iter::from_fn(|| probes.try_join_next()).flatten().flatten());
-            if changes.has_changed().unwrap_or(false) {
+            let former = changes.borrow().clone();
+            if former != stored {
                 informed.clear();
+                stored.clone_from(&former);
+                self.store_former(former.clone()).await;
             }
-            let former = changes.borrow_and_update().clone();
             if let Some(probe) = self.own_probe(former.clone()) {
                 let members = self.leadership.members();
                 let is_linked = |address: &String| {
@@ -207,8 +210,10 @@ impl ForkDetector {
     pub(super) fn answer(&self, Received { node, certificate, address, probe }: Received) -> Option<ForkProbe> {
         let reply = self.own_probe(Vec::new())?;
         let introductions = self.leadership.introductions();
-        // Anybody can send a probe. It counts only with a known key, or with a certificate of this cluster's CA.
-        if introductions.keys().recognise(node, &certificate, true) == Recognition::Known {
+        // Anybody can send a probe. It counts only with a known key, or with a certificate of this cluster's CA. The key
+        // of a removed node may be stolen; nodes that a recovery has removed are found by this node's own probes.
+        let is_removed = self.roster.borrow().removed.contains_key(&node);
+        if !is_removed && introductions.keys().recognise(node, &certificate, true) == Recognition::Known {
             if introductions.knows_process(node, probe.life) {
                 self.add_former(&probe.former_members);
             } else {
@@ -232,9 +237,13 @@ impl ForkDetector {
     }
 
     fn add_former(&self, addresses: &[String]) {
-        if self.former.send_if_modified(|former| add_addresses(former, addresses))
-            && let Err(error) = self.data.add_former_members(addresses)
-        {
+        self.former.send_if_modified(|former| add_addresses(former, addresses));
+    }
+
+    async fn store_former(&self, addresses: Vec<String>) {
+        let data = self.data.clone();
+        // On a slow disk the fsync would delay heartbeats.
+        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || data.add_former_members(&addresses)).await {
             tracing::warn!(%error, "cannot store the addresses of former members");
         }
     }
