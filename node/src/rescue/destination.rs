@@ -55,6 +55,9 @@ pub(super) fn check(directory: &Path, data: &Path) -> Result<(), RescueError> {
 /// Records the mount point of `directory` for [`check`], if it is on a disk of its own.
 pub(super) fn remember_mount(directory: &Path, data: &Path) -> io::Result<()> {
     let Some(point) = mount_point(&directory.canonicalize()?) else { return Ok(()) };
+    // Under systemd the directory itself is a bind mount, which a command in a shell does not see.
+    let device = |path: &Path| fs::metadata(path).ok().map(|metadata| metadata.dev());
+    let point = point.ancestors().take_while(|above| device(above) == device(&point)).last().unwrap_or(&point);
     let list = data.join(MOUNTS);
     let is_known = fs::read_to_string(&list).is_ok_and(|text| text.lines().any(|line| Path::new(line) == point));
     if is_known || point.parent().is_none() || is_on_data_disk(directory, data) {

@@ -154,6 +154,9 @@ pub fn recover(
     trust_data: bool,
     approve: impl FnOnce(&Takeover) -> Result<(), String>,
 ) -> Result<Recovered, RescueError> {
+    // Opening a trusted log resets its mark. A declined recovery must leave that guard against an old log in place.
+    let mark_path = directory.join("log.mark");
+    let mark = std::fs::read(&mark_path).ok().filter(|_| trust_data);
     let survivor = Survivor::open(directory, trust_data)?;
     if !trust_data {
         survivor.data.refuse_stale(&survivor.identity)?;
@@ -166,7 +169,10 @@ pub fn recover(
         index: survivor.end()?.map_or(0, |end| end.index),
         complete_until_ms: survivor.state.newest_message_ms()?,
     };
-    approve(&takeover).map_err(RescueError::Declined)?;
+    if let Err(reason) = approve(&takeover) {
+        mark.map(|mark| std::fs::write(&mark_path, mark)).transpose().map_err(RescueError::file(&mark_path))?;
+        return Err(RescueError::Declined(reason));
+    }
     let Survivor { data, mut identity, log, mut state } = survivor;
     // Stored first: after a crash in between, the former members would be refused as if a majority had removed them.
     identity.superseded.extend(successor::remember_former(&data, &takeover.membership.nodes, identity.node)?);
