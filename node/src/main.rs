@@ -234,9 +234,10 @@ where
 /// Logs out all devices, once the operator has confirmed it.
 fn log_out_all(node: RunningNode, yes: bool, json: bool) -> ExitCode {
     let counted = admin::ask::<LoggedOut>(&data_dir(node.data_dir.clone()), &Request::LogoutAll { confirm: false });
-    match counted.map(|counted| confirm::ask(&report::logout_warning(counted.devices), yes)) {
-        Ok(Ok(())) => ask(node, &Request::LogoutAll { confirm: true }, json, report::logged_out),
-        Ok(Err(declined)) => fail(&declined, 1),
+    match counted {
+        Ok(counted) => confirmed(&report::logout_warning(counted.devices), yes, || {
+            ask(node, &Request::LogoutAll { confirm: true }, json, report::logged_out)
+        }),
         Err(error) => fail(&error, 1),
     }
 }

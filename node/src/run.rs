@@ -105,7 +105,7 @@ pub enum RunError {
         /// Name of the cluster.
         cluster: String,
         /// The recovered or restored server.
-        by: Fork,
+        by: Box<Fork>,
         /// Data directory of this node.
         directory: PathBuf,
     },
@@ -442,7 +442,7 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         by = consensus.removed() => Ok(End::Removed(by)),
         by = consensus.forks.superseded() => Err(RunError::Superseded {
             cluster: running.identity.cluster_name.clone(),
-            by,
+            by: Box::new(by),
             directory: running.data.path().to_owned(),
         }),
         () = out_of_place(running.data.clone()) => Err(RunError::Fallen(format!(

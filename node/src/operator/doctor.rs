@@ -254,7 +254,7 @@ fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> 
     }
     // A network share that is gone blocks its reader for ever.
     let ((done, read), path) = (mpsc::sync_channel(1), newest.file.clone());
-    thread::spawn(move || done.send(backup::manifest(&path).map_err(|error| causes(&error))));
+    thread::spawn(move || done.send(backup::manifest(&path).map_err(|error| causes(&error))).is_ok());
     match read.recv_timeout(REMOTE_TIMEOUT) {
         Ok(Ok(_)) => Ok(text),
         Ok(Err(error)) => Err(format!("{error}. Check that the backup disk is mounted")),

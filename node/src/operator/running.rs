@@ -253,7 +253,7 @@ impl Monitored for RunningNode {
     async fn readiness(&self) -> Vec<Condition> {
         let leadership = &self.consensus.leadership;
         let condition = |name, failure| Condition { name, failure };
-        let unled = (!self.serves().await).then(|| leadership.waiting_for());
+        let unled = (!self.consensus.is_current().await).then(|| leadership.waiting_for());
         let waits = self.consensus.introductions.waits_for();
         let full = (!self.consensus.space.is_left() || leadership.is_paused())
             .then(|| self.consensus.space.warnings(leadership).join("; "));
@@ -308,7 +308,7 @@ impl RunningNode {
     pub async fn greet(self: Arc<Self>, listen: SocketAddr) {
         let leadership = &self.consensus.leadership;
         // A restarted node remembers the leader from before. Only an answered read shows that there is a leader now.
-        let led = self.serves().await;
+        let led = self.consensus.is_current().await;
         self.say(&Notice::Ready {
             name: self.identity.name.clone(),
             address: listen,
@@ -398,17 +398,12 @@ impl RunningNode {
     /// Prints the missing servers whenever they change, until a majority answers.
     async fn report_until_led(&self) {
         let mut printed = self.consensus.leadership.waiting_for();
-        while !self.serves().await {
+        while !self.consensus.is_current().await {
             let missing = self.consensus.leadership.waiting_for();
             if missing != printed {
                 self.say(&Notice::Waiting { missing: missing.clone() });
                 printed = missing;
             }
         }
-    }
-
-    /// Whether a leader with a majority answers now, and the state can be read. `false` comes only after the timeout of a read.
-    async fn serves(&self) -> bool {
-        self.consensus.is_current().await
     }
 }

@@ -8,7 +8,6 @@ use std::time::Duration;
 use wire::replication::command::Command;
 
 use super::Consensus;
-use super::read::Freshness;
 
 /// Time in which every member must have applied the write. It allows for fsyncs of a second, and for the interval of the
 /// members' reports.
@@ -27,7 +26,7 @@ impl Consensus {
         let deadline = self.leadership.clock().now() + WRITE_CHECK_TIMEOUT;
         let write = async {
             self.proposer.propose(&Command::Void).await.ok()?;
-            let is_applied = self.reads.barrier().await == Freshness::Linearizable && self.apply.publish().await;
+            let is_applied = self.is_current().await;
             self.hashes.places().last().map(|&(index, _)| index).filter(|_| is_applied)
         };
         let Ok(Some(index)) = tokio::time::timeout_at(deadline, write).await else {
