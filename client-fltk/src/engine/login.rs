@@ -215,7 +215,7 @@ pub(super) fn nobody(model: &Model) -> String {
 pub(super) fn logged_out(code: Code, text: &str) -> &str {
     match code {
         Code::TokenReused => {
-            "an old token of this device was used elsewhere, so it was logged out everywhere: log in again, and change the password if that was not you"
+            "an old token of this device was used elsewhere, or the servers were restored from a backup: log in again, and change the password unless they were"
         }
         Code::Revoked if !text.is_empty() => text,
         Code::Revoked => "this device was logged out from elsewhere: log in again",

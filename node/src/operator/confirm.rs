@@ -111,7 +111,7 @@ fn judge(takeover: &Takeover, answers: &[Option<PublicStatus>]) -> Result<String
     let available: BTreeSet<u64> = alive.iter().map(|(member, _)| member.id).chain(*survivor).collect();
     let is_majority = |voters: &Vec<u64>| voters.iter().filter(|id| available.contains(*id)).count() > voters.len() / 2;
     let instead = match survivor {
-        Some(_) => "Start this server normally, or let its machine join anew",
+        Some(_) => "Start this server normally, or let its machine rejoin",
         None => "To test the backup, add --drill. To replace one server, use `node join-code`",
     };
     if alive.iter().any(|(_, status)| status.has_leader())

@@ -136,7 +136,7 @@ pub(crate) fn run(
             let old = secrets.known("Password: ", "SAMIRA_PASSWORD")?;
             let new = secrets.new_one("SAMIRA_NEW_PASSWORD")?;
             client.ask(Command::ChangePassword { old, new })?;
-            out.done("changed; all other devices were logged out");
+            out.done("changed; all other devices were logged out, and this one has a new login");
         }
         ChatCommand::Account { command: AccountCommand::Delete { yes } } => {
             let mut client = exclusive()?;

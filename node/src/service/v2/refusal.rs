@@ -112,7 +112,7 @@ impl From<&Refusal> for No {
             ),
             Refusal::DeviceGone => (
                 Code::Revoked,
-                "this device was logged out: by its user, an administrator or a new password, or to make room for a newer device".into(),
+                "this device was logged out: by its user, an administrator or a new password, or because the account has too many devices".into(),
             ),
             Refusal::PasswordChanged => (Code::BadCredentials, "the password was changed a moment ago".into()),
             Refusal::TokenUnknown => (Code::BadToken, "this token is not valid any more: log in".into()),
