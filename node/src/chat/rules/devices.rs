@@ -168,13 +168,15 @@ pub(super) fn resume<S: State>(
         state.tokens(device)?.into_iter().partition(|token| token.role == TokenRole::Life);
     let (families, mut tokens): (Vec<_>, Vec<_>) = rest.into_iter().partition(|token| token.role == TokenRole::Family);
     let is_known_family = families.iter().any(|known| Some(&known.hash) == family);
+    let is_same_process = life.is_some_and(|life| lives.iter().any(|known| known.hash == *life));
     let shown = match tokens.iter().find(|token| token.hash == *old_hash) {
         Some(token) => token.role,
-        None if is_known_family => TokenRole::Retired,
+        // After a rollback or a restore the owner's token is newer than this state. Retrying it would never succeed.
+        None if is_known_family && !is_same_process => TokenRole::Retired,
         None => return Err(No::Refused(Refusal::TokenUnknown)),
     };
     if shown == TokenRole::Retired {
-        if life.is_some_and(|life| lives.iter().any(|known| known.hash == *life)) {
+        if is_same_process {
             return Err(No::Refused(Refusal::Overtaken));
         }
         log_out(state, at, user, device, Revocation::TokenReused)?;

@@ -352,7 +352,7 @@ fn reuse_of_a_forgotten_token_is_detected_by_its_family() {
     assert_eq!(reader.token_role(PHONE, &hash(0)).unwrap(), None);
     assert_eq!(in_family(&mut m, 99, 98, owner, 201), refused(Refusal::TokenUnknown), "an invented token");
     assert_eq!(resume(&mut m, family, 98), refused(Refusal::TokenUnknown), "a family is no token");
-    assert_eq!(in_family(&mut m, 0, 98, thief, family), refused(Refusal::Overtaken), "a late request");
+    assert_eq!(in_family(&mut m, 0, 98, thief, family), refused(Refusal::TokenUnknown), "late, or after a rollback");
     assert_eq!(in_family(&mut m, 0, 98, owner, family), refused(Refusal::TokenReused));
     assert!(reader.device(PHONE).unwrap().unwrap().revoked);
 }
