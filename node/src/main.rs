@@ -23,7 +23,7 @@ use node::config::args::{AccountCommand, AdminCommand, AuthorityCommand, Cli, Me
 use node::config::resolved::{Config, data_dir};
 use node::env::Clock;
 use node::limits::ROTATION_PATIENCE;
-use node::operator::admin::{self, AskError, Barrier, LoggedOut, Members, Request, Rotated, Status};
+use node::operator::admin::{self, AskError, Barrier, LoggedOut, Request, Rotated, Status};
 use node::operator::{commands, confirm, doctor, manual, remote, report};
 use node::rescue::backup::{Input, Options};
 use node::rescue::restore::Rights;
@@ -170,9 +170,9 @@ fn main() -> ExitCode {
             ..
         } => {
             let same_server = report::same_server(node.data_dir.as_deref());
-            match admin::ask::<Members>(&data_dir(node.data_dir.clone()), &Request::Members) {
-                Ok(members) => {
-                    confirmed(&confirm::member_removal(&member, &terminal::kept_to_lines(&members)), yes, || {
+            match admin::ask::<Status>(&data_dir(node.data_dir.clone()), &Request::Status) {
+                Ok(status) => {
+                    confirmed(&confirm::member_removal(&member, &terminal::kept_to_lines(&status)), yes, || {
                         ask(node, &Request::RemoveMember { member }, json, |removed| {
                             report::removed(removed, &same_server)
                         })

@@ -3,6 +3,7 @@
 
 use std::fs;
 use std::io::Write as _;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::thread;
@@ -111,6 +112,22 @@ fn a_backup_with_data_that_the_node_lacks_is_not_replaced() {
 }
 
 #[test]
+fn a_backup_is_not_replaced_after_most_messages_were_deleted() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let file = node.dir.with_extension("backup");
+    write_messages(node, "ann", 3);
+    let good = backup(&node.dir, &file, &[]).unwrap();
+    let mut client = Client::connect(node.address(), Codec::Json).unwrap();
+    client.login("ann").unwrap();
+    let chat = client.start_chat("ann", "ann").unwrap();
+    client.messages(&chat, "ann").unwrap();
+    client.delete_messages(&chat, "ann", &[0, 1]).unwrap();
+    assert!(backup(&node.dir, &file, &[]).unwrap_err().contains("more than twice as many messages"));
+    assert_eq!(check(&file).unwrap(), good);
+}
+
+#[test]
 fn concurrent_backups_into_one_directory_all_succeed() {
     let (cluster, place) = (Cluster::start(1), tempfile::tempdir().unwrap());
     let node = &cluster.nodes[0];
@@ -166,6 +183,12 @@ fn no_backup_is_written_below_an_unmounted_disk() {
         let cluster = Cluster::start_prepared(1, |node| schedule(node, usb));
         let node = &cluster.nodes[0];
         wait_until("a healthy backup", || doctor(node).0);
+        wait_until("a damaged backup to be reported", || {
+            for file in scheduled(usb).iter().filter_map(|file| fs::File::options().write(true).open(file).ok()) {
+                file.write_all_at(b"bit rot", 9000).unwrap();
+            }
+            doctor(node).1.contains("its content has changed")
+        });
         node.stop();
         run("umount", &[]);
         node.start(None);

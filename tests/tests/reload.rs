@@ -102,6 +102,8 @@ fn one_node_with_a_short_retention_deletes_nothing_that_the_others_keep() {
     assert_eq!(kept(follower, &chat).len(), 2);
     down.start(None);
     wait_until("the difference to be reported", || warnings(down).contains("message-days differs"));
+    let removal = run_to_end(program("node").args(["members", "remove", &down.name, "--data-dir"]).arg(&down.dir));
+    assert!(String::from_utf8_lossy(&removal.stderr).contains("DELETES OLDER MESSAGES"), "{removal:?}");
     reload(down, "message_days = 3", &["--yes"]).unwrap();
     wait_until("the shorter retention to apply", || kept(follower, &chat) == ["today"]);
 }

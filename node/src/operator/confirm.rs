@@ -6,7 +6,7 @@ use std::thread;
 
 use wire::replication::entry::Member;
 
-use super::admin::Members;
+use super::admin::Status;
 use super::remote::{self, PublicStatus};
 use super::report::moment;
 use crate::rescue::Takeover;
@@ -63,9 +63,9 @@ pub fn account_deletion(account: &str) -> String {
 }
 
 /// Consequences of `node members remove`. `who` is a name or an id.
-pub fn member_removal(who: &str, members: &Members) -> String {
+pub fn member_removal(who: &str, status: &Status) -> String {
     let (named, others): (Vec<_>, Vec<_>) =
-        members.members.iter().partition(|member| member.name == who || member.id == who);
+        status.members.iter().partition(|member| member.name == who || member.id == who);
     let server = match named[..] {
         [one] => {
             let state = if one.connected { "running" } else { "not reached" };
@@ -74,10 +74,16 @@ pub fn member_removal(who: &str, members: &Members) -> String {
         _ => who.to_owned(),
     };
     let left: Vec<&str> = others.iter().filter(|member| member.voter).map(|member| member.name.as_str()).collect();
+    let retention = status.warnings.iter().find(|warning| warning.starts_with("message-days differs")).map(|warning| {
+        format!(
+            "\nWARNING: {warning}. Without this server a shorter value may apply, which DELETES OLDER MESSAGES on all servers."
+        )
+    });
     format!(
         "This removes {server} from the cluster for good. It deletes its copy of the CA key and stops, and can come back only \
-         with an empty data directory. Voters left: {}.",
-        if left.is_empty() { "none".to_owned() } else { left.join(", ") }
+         with an empty data directory. Voters left: {}.{}",
+        if left.is_empty() { "none".to_owned() } else { left.join(", ") },
+        retention.unwrap_or_default()
     )
 }
 

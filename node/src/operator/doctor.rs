@@ -236,7 +236,7 @@ fn machine(address: &str) -> String {
     }
 }
 
-/// Describes the scheduled backups at the time `now_ms`. They are healthy if the newest is recent and can be read now.
+/// Describes the scheduled backups at the time `now_ms`. They are healthy if the newest is recent and intact.
 fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> {
     if let Some(warning) = backups.warning() {
         return Err(warning);
@@ -256,7 +256,7 @@ fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> 
     let ((done, read), path) = (mpsc::sync_channel(1), newest.file.clone());
     thread::spawn(move || done.send(backup::manifest(&path).map_err(|error| causes(&error))).is_ok());
     match read.recv_timeout(REMOTE_TIMEOUT) {
-        Ok(Ok(_)) => Ok(text),
+        Ok(Ok(_)) => backup::verify(&newest.file).map(|_| text).map_err(|error| causes(&error)),
         Ok(Err(error)) => Err(format!("{error}. Check that the backup disk is mounted")),
         Err(_) => Err(format!("reading {file} hangs. Check the backup disk or its file server")),
     }

@@ -113,6 +113,8 @@ impl Manifest {
             Some("is newer than this server's data")
         } else if !self.last_message.map_or(Ok(true), |last| source.state.has_message(last))? {
             Some("has messages that this server lacks, as after a restore or a rollback")
+        } else if self.messages.unwrap_or(0) > 2 * source.state.messages()? {
+            Some("has more than twice as many messages as this server. Check that they were deleted on purpose")
         } else if self.keys.is_some() && !source.with_keys {
             Some("holds the CA key, and the new backup would not (--with-authority)")
         } else {
