@@ -392,12 +392,15 @@ impl Leadership {
     }
 
     /// Round trip to the nearest majority of the voters: the shortest time in which they can decide anything.
+    ///
+    /// Voters without a link count as the farthest. They decide nothing, and their round trip may never have been measured.
     pub fn round_trip(&self) -> Duration {
-        let time = |voter: &u64| self.peers.find(*voter).map_or(Duration::ZERO, |peer| peer.round_trip());
-        let mut times: Vec<Duration> = self.deciding().iter().map(time).collect();
+        let time = |voter: u64| self.peers.find(voter).map_or(Duration::ZERO, |peer| peer.round_trip());
+        let mut times: Vec<(bool, Duration)> =
+            self.deciding().into_iter().map(|voter| (!self.reaches(voter), time(voter))).collect();
         times.sort_unstable();
         // This node is the first in the list, with zero.
-        times.get(times.len() / 2).copied().unwrap_or_default()
+        times.iter().take(times.len() / 2 + 1).map(|&(_, time)| time).max().unwrap_or_default()
     }
 
     /// Warnings for an operator about links with a round trip above [`ROUND_TRIP_MAX`].
