@@ -63,6 +63,9 @@ pub const DISK_LOOK_MAX: Duration = Duration::from_secs(5);
 /// Pause after which a node repeats that its disk is low or slow.
 pub const DISK_REPORT_PAUSE: Duration = Duration::from_secs(5);
 
+/// Pause after which a node repeats that the state of its disk has changed, for [`DISK_REPORT_VALIDITY`].
+pub const DISK_CHANGE_REPORT_PAUSE: Duration = Duration::from_secs(1);
+
 /// Time after which a report of a low or slow disk is void if it was not repeated.
 pub const DISK_REPORT_VALIDITY: Duration = DISK_REPORT_PAUSE.saturating_mul(3);
 

@@ -26,8 +26,8 @@ use super::succession::step_aside;
 use super::types::Raft;
 use crate::env::Clock;
 use crate::limits::{
-    CALL_TIMEOUT, DISK_FILLED_PER_S_MAX, DISK_LOOK_MAX, DISK_LOOK_MIN, DISK_REPORT_PAUSE, DISK_REPORT_VALIDITY,
-    LEADER_FSYNC_TIMEOUT, LOG_KEPT_ENTRIES_LOW,
+    CALL_TIMEOUT, DISK_CHANGE_REPORT_PAUSE, DISK_FILLED_PER_S_MAX, DISK_LOOK_MAX, DISK_LOOK_MIN, DISK_REPORT_PAUSE,
+    DISK_REPORT_VALIDITY, LEADER_FSYNC_TIMEOUT, LOG_KEPT_ENTRIES_LOW,
 };
 use crate::quic::peer::{Lane, Peer};
 use crate::storage::disk_trouble::Alarm;
@@ -65,18 +65,34 @@ struct Disks {
 struct Reports {
     low: bool,
     slow: bool,
+    /// Time at which `low` or `slow` last changed.
+    changed_at: Option<Instant>,
     /// For each peer, the number of the link that carried them, and their time.
     sent: BTreeMap<u64, (usize, Instant)>,
 }
 
 impl Reports {
-    /// Reports the state of this disk when it has changed, over each new link, and periodically while it is bad. An
-    /// earlier release answers that it does not know a request.
+    /// Pause after which the present state is reported again, if it is.
+    ///
+    /// A change is repeated for as long as an earlier report is valid. Calls may be lost or overtake each other, and an
+    /// outdated report of a low disk would keep this node paused.
+    fn repeat_after(&self, now: Instant) -> Option<Duration> {
+        if self.changed_at.is_some_and(|at| now - at < DISK_REPORT_VALIDITY) {
+            return Some(DISK_CHANGE_REPORT_PAUSE);
+        }
+        (self.low || self.slow).then_some(DISK_REPORT_PAUSE)
+    }
+
+    /// Reports the state of this disk when it has changed, over each new link, and as [`Self::repeat_after`]
+    /// says. An earlier release answers that it does not know a request.
     fn send(&mut self, leadership: &Leadership, low: bool) {
         let (now, fsync) = (leadership.clock().now(), leadership.fsync_latency().slow());
         let fsync_ms = fsync.map(|latency| u32::try_from(latency.as_millis()).unwrap_or(u32::MAX));
-        let before = std::mem::replace(self, Reports { low, slow: fsync.is_some(), sent: BTreeMap::new() });
-        let has_changed = (before.low, before.slow) != (low, self.slow);
+        let slow = fsync.is_some();
+        let has_changed = (self.low, self.slow) != (low, slow);
+        let changed_at = if has_changed { Some(now) } else { self.changed_at };
+        let before = std::mem::replace(self, Reports { low, slow, changed_at, sent: BTreeMap::new() });
+        let repeat_after = self.repeat_after(now);
         match (before.slow, fsync_ms) {
             (false, Some(fsync_ms)) => tracing::warn!(fsync_ms, "the disk is slow, which delays writes and elections"),
             (true, None) => tracing::info!("the disk is not slow any more"),
@@ -86,7 +102,7 @@ impl Reports {
             let Some(peer) = leadership.peers().find(member.id) else { continue };
             let Some((_, link)) = peer.link() else { continue };
             let is_current = |&(sent_over, at): &(usize, Instant)| {
-                !has_changed && sent_over == link && (!(low || self.slow) || now - at < DISK_REPORT_PAUSE)
+                !has_changed && sent_over == link && repeat_after.is_none_or(|pause| now - at < pause)
             };
             let sent = before.sent.get(&member.id).copied().filter(is_current).unwrap_or_else(|| {
                 tokio::spawn(report(peer, low, fsync_ms));
@@ -99,7 +115,7 @@ impl Reports {
 
 async fn report(peer: Arc<Peer>, low: bool, fsync_ms: Option<u32>) {
     for request in [PeerRequest::DiskLow { low }, PeerRequest::DiskSlow { fsync_ms }] {
-        // A report of a bad disk is repeated, and expires otherwise. So a lost one has no lasting effect.
+        // Reports are repeated, so a lost one has no lasting effect.
         let _ = peer.call(Lane::Control, &request, CALL_TIMEOUT).await;
     }
 }
@@ -223,6 +239,7 @@ impl Space {
             // Nothing wakes this task when a report expires, or when the members or the leader change.
             let is_any_low = low || self.lock().others.keys().any(|&node| leadership.reaches(node));
             let pause = if is_any_low { DISK_LOOK_MIN } else { until_next_look(left, reserve) };
+            let pause = reports.repeat_after(self.0.clock.now()).map_or(pause, |repeat| repeat.min(pause));
             tokio::select! {
                 () = tokio::time::sleep(pause) => {}
                 () = self.0.reported.notified() => {}
