@@ -204,7 +204,15 @@ fn a_first_byte_that_is_nobodys_is_closed_without_a_word() {
     let mut target = Target::start();
     let known = |first| matches!(Codec::sniff(first), Some(Codec::Json | Codec::Samira1)) || first == WATCH_PREFACE;
     for first in (0..=u8::MAX).filter(|first| !known(*first)) {
-        let answered = exchange(target.stranger(), &[&[first][..], b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"].concat());
+        let (mut stream, bytes) = (target.stranger(), [&[first][..], b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"].concat());
+        let answered = if first == TLS {
+            // The stream stays open, because a queued handshake is dropped when its client stops sending.
+            stream.write_all(&bytes).unwrap();
+            stream.peek(&mut [0]).unwrap();
+            exchange(stream, b"")
+        } else {
+            exchange(stream, &bytes)
+        };
         // A TLS client gets an alert: fatal, 50 (decode error).
         let expected: &[u8] = if first == TLS { &[21, 3, 3, 0, 2, 2, 50] } else { b"" };
         assert_eq!(answered, expected, "{first:#04x}");
