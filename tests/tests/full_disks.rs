@@ -2,6 +2,8 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::ScopedJoinHandle;
 
 use anyhow::bail;
 use tests::cluster::{Cluster, Node};
@@ -28,19 +30,20 @@ fn warned(node: &Node) -> bool {
     node.admin("status").unwrap()["warnings"].to_string().contains("nearly full")
 }
 
-/// Sends long messages until the disk counts as full, and returns the number of accepted ones.
-fn flood(address: SocketAddr) -> Call<usize> {
+/// Sends long messages until the disk counts as full or `stop` is set, and returns the number of accepted ones.
+fn flood(address: SocketAddr, stop: &AtomicBool) -> Call<usize> {
     let mut client = Client::logged_in(address, Codec::Samira1, "flooder")?;
     let chat = client.start_chat("flooder", "flooder")?;
     let text = "x".repeat(60_000);
     let mut taken = 0;
-    loop {
+    while !stop.load(Ordering::Relaxed) {
         match client.send(&chat, "flooder", &text) {
             Ok(()) => taken += 1,
-            Err(CallError::Refused(why)) if why == text::DISK_FULL => return Ok(taken),
+            Err(CallError::Refused(why)) if why == text::DISK_FULL => break,
             Err(error) => return Err(error),
         }
     }
+    Ok(taken)
 }
 
 /// Deletes everything that the flooder has sent, with a client of the v2 dialect.
@@ -89,10 +92,18 @@ fn one_client_that_fills_the_disks_stops_no_server_and_everything_else_goes_on()
         let chat = ann.start_chat("ann", "bob").unwrap();
         ann.send(&chat, "ann", "hello").unwrap();
 
+        let stop = &AtomicBool::new(false);
         let flood_all = || -> usize {
             std::thread::scope(|scope| {
                 let all: Vec<_> =
-                    addresses.iter().cycle().take(FLOODERS).map(|&at| scope.spawn(move || flood(at))).collect();
+                    addresses.iter().cycle().take(FLOODERS).map(|&at| scope.spawn(move || flood(at, stop))).collect();
+                // A flooder that waits for a new leader can miss the short time of refusals. It must not go on to fill
+                // the space of the purged log with messages, because only a deletion frees that again.
+                let has_purged = |node: &Node| node.printed().contains("has room again");
+                wait_until("the flood to fill a disk", || {
+                    all.iter().any(ScopedJoinHandle::is_finished) || cluster.nodes.iter().any(has_purged)
+                });
+                stop.store(true, Ordering::Relaxed);
                 all.into_iter().map(|flood| flood.join().unwrap().unwrap()).sum()
             })
         };
