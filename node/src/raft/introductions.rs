@@ -237,6 +237,13 @@ impl Introductions {
         self.0.is_copy && self.0.log.end() < doubts.farthest
     }
 
+    /// Whether this is a copy that must not follow `leader`, because another member has entries of a later term.
+    ///
+    /// The copy may have voted in that term and forgotten it. Its acknowledgement would give a deposed leader a majority.
+    pub fn is_deposed(&self, leader: Vote) -> bool {
+        self.0.is_copy && self.lock().farthest.is_some_and(|end| end.term > leader.term)
+    }
+
     /// Whether an append shows that the leader's log lacks entries that are committed here. This node must then end.
     pub fn is_contradicted(&self, leader: Vote, prev: Option<LogId>, commit: Option<LogId>) -> bool {
         let log = &self.0.log;
@@ -566,6 +573,16 @@ mod tests {
         let replaced = Some(LogId { term: 3, node: 3, index: 9 });
         assert!(!node.is_contradicted(leader(3, 3), replaced, None));
         assert!(node.is_contradicted(leader(5, 3), replaced, None));
+    }
+
+    #[tokio::test]
+    async fn a_copy_does_not_follow_a_leader_older_than_a_log_that_it_has_heard_of() {
+        let directory = tempfile::tempdir().unwrap();
+        let node = copied(directory.path(), Clock::system()).await;
+        let leader = |term| Vote { term, node: 3, committed: true };
+        assert!(!node.is_deposed(leader(2)));
+        assert!(node.note(&hello(2, Some(LogId { term: 4, node: 2, index: 9 }))).await);
+        assert!(node.is_deposed(leader(2)) && !node.is_deposed(leader(4)));
     }
 
     #[tokio::test]

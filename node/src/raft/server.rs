@@ -166,6 +166,7 @@ impl Handler for PeerServer {
             return None;
         }
         match datagram {
+            Datagram::Heartbeat { vote, .. } if parts.leadership.introductions().is_deposed(vote) => None,
             Datagram::Heartbeat { vote, leader_commit } if vote.node == from => {
                 parts.note_leader(vote);
                 if parts.leadership.introductions().is_contradicted(vote, None, leader_commit) {
@@ -249,6 +250,11 @@ impl AnswerParts {
             }
             PeerRequest::PreVote { last_log_id, dead } => {
                 PeerReply::PreVote { granted: self.candidate.would_vote(last_log_id, dead) }
+            }
+            PeerRequest::Append { vote, .. } | PeerRequest::Snapshot { vote, .. }
+                if self.leadership.introductions().is_deposed(vote) =>
+            {
+                PeerReply::Failed { reason: "another member has entries of a later term".into() }
             }
             PeerRequest::Append { vote, prev_log_id, leader_commit, entries } => {
                 // Recorded on arrival, because the answer waits for the disk, which may be slow.
