@@ -190,8 +190,8 @@ fn wrong_guesses_on_300_connections_keep_nobody_out() {
             assert!(why.to_string().contains(text::BUSY) && begun.elapsed() < BESIDE_ATTACKERS_MAX, "{why}");
             thread::park_timeout(Duration::from_millis(100));
         }
+        wait_until("a line in the log", || node.printed().contains("somebody may be guessing"));
     });
-    wait_until("a line in the log", || node.printed().contains("somebody may be guessing"));
     node.stop();
 }
 
