@@ -196,6 +196,16 @@ impl Device {
     fn changed(&self, person: &mut Person, delta: &Delta) -> Result<()> {
         tracing::debug!(?delta);
         let was_empty = person.shown.is_empty();
+        // The simulator keeps fewer outcomes than a client has writes in flight, which a real node never does. A refusal
+        // for a full disk can then be forgotten, and its retry is answered with `already_done`.
+        if let Delta::Dropped { key } = delta
+            && let Some(outgoing) = person.shown.outbox.get(key)
+            && let (Write::Send { text, .. }, WriteState::Sent) = (&outgoing.write, &outgoing.state)
+            && has_counted("fault FullDisk")
+            && node::scale::scale().outcomes_kept < wire::limits::OUTCOMES_KEPT
+        {
+            messages().set_fate(text, Fate::Unknown)?;
+        }
         person.shown.apply(delta);
         match delta {
             Delta::SetAside if has_counted("fault Rollback") => count("histories set aside", 1),
