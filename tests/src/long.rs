@@ -78,7 +78,8 @@ pub fn make(cluster: &Cluster, profile: &Path, with: &str) -> Result<()> {
             let sender = if number % 3 == 0 { me } else { peer };
             let time_ms = now_ms - (MESSAGES - number) * 20_000;
             let text = Text(words(number));
-            let message = Message { number, id: number, sender, time_ms, text, ..Message::default() };
+            // An id above the cursor would show the cluster that this device has another history.
+            let message = Message { number, id: 1, sender, time_ms, text, ..Message::default() };
             Delta::Message { conversation, message, way: Way::Stream }
         }));
         model.apply_all(&deltas);
