@@ -454,7 +454,7 @@ pub const JOIN_PAUSE: Duration = Duration::from_secs(1);
 
 /// Client connections served at once, unless the operator sets another number: a school, with room.
 ///
-/// An idle connection costs a good kilobyte here, four and a half with TLS (`tests/tests/tls.rs` measures it), and a
+/// An idle connection costs a good kilobyte here, four and a half with TLS (`tests/tests/security/tls.rs` measures it), and a
 /// few in the kernel.
 pub const MAX_CLIENTS_DEFAULT: usize = 10_000;
 

@@ -1,4 +1,4 @@
-//! The node of these tests under the checks that the real one passes too (`tests/tests/contract.rs`).
+//! The node of these tests under the checks that the real one passes too (`tests/tests/clients/contract.rs`).
 
 use std::error::Error;
 

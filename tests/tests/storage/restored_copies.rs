@@ -322,7 +322,7 @@ fn an_old_copy_stays_fenced_when_the_only_server_that_noticed_is_down() {
         !world.node(restored).is_running()
     });
     assert!(world.node(restored).fails(None, FENCED).contains("is marked as a stale copy"));
-    let unit = include_str!("../../xtask/dist/samira.service");
+    let unit = include_str!("../../../xtask/dist/samira.service");
     let not_restarted = unit.lines().find_map(|line| line.strip_prefix("RestartPreventExitStatus=")).unwrap();
     assert!(not_restarted.split(' ').any(|listed| listed == code.to_string()), "{code}");
     let recover = run_to_end(bare_command().args(["recover", "--yes", "--data-dir"]).arg(&world.node(restored).dir));

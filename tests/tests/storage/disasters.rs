@@ -16,7 +16,7 @@ use tests::load::Load;
 use tests::{now, proxy, wait_until};
 use wire::codec::Codec;
 
-const MANUAL: &str = include_str!("../../docs/operating.md");
+const MANUAL: &str = include_str!("../../../docs/operating.md");
 
 /// Events of the table, each with its test.
 const EVENTS: [&str; 11] = [

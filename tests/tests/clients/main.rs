@@ -1,0 +1,21 @@
+//! Every client and protocol against real nodes.
+
+mod chat_binary;
+mod client_devices;
+mod client_failover;
+mod contract;
+mod desktop;
+mod firmware;
+mod grpc;
+mod grpc_python;
+mod grpc_writes;
+mod legacy_long_use;
+mod names;
+mod python_client;
+mod serial;
+mod small_frames;
+mod spoken;
+mod talk;
+mod texts;
+mod v2;
+mod window;
