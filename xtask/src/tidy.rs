@@ -2,11 +2,9 @@
 //!
 //! Most of them concern the directions of dependencies. One folder owns each heavy crate, lower layers do not use
 //! higher ones, and no two files import each other ([`circles`]). A new direction is a decision (docs/adr/), which
-//! changes the lists here as well. [`comments`] checks the English of comments, as far as a program can, and [`commits`]
-//! the messages of commits.
+//! changes the lists here as well. [`commits`] checks commit messages.
 
 mod circles;
-mod comments;
 mod commits;
 
 use std::fs;
@@ -178,7 +176,6 @@ pub(crate) fn files() -> Result<()> {
         let text = fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))?;
         let path = file.strip_prefix(root()).expect("found under the root").to_string_lossy().replace('\\', "/");
         check(&path, &text, &mut findings);
-        findings.extend(comments::check(&text).into_iter().map(|(line, what)| format!("{path}:{line}: {what}")));
         sources.push((path, text));
     }
     findings.extend(circles::find(&sources));

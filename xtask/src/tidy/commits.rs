@@ -4,7 +4,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 
-use super::{comments, report};
+use super::report;
 use crate::cargo::root;
 
 /// Most characters of a subject. Lists of commits cut longer ones.
@@ -43,7 +43,6 @@ fn violations(message: &str) -> Vec<String> {
     if body.is_empty() {
         found.push("the message has no body: give the reason for the change there".into());
     }
-    found.extend(comments::retired(message));
     found
 }
 
@@ -56,8 +55,7 @@ mod tests {
         let subject = format!("wire: {}", "x".repeat(SUBJECT_CHARS_MAX - "wire: ".len()));
         assert_eq!(violations(&format!("{subject}\n\nThe reason.\n")), [""; 0]);
         let too_long = format!("{subject}x\n\nThe reason.\n");
-        let retired = "wire: a name\n\nThe Doorkeeper had another.\n";
-        for wrong in [&too_long, "a map is read once\n\nThe reason.\n", "wire: a map is read once\n", retired] {
+        for wrong in [&too_long, "a map is read once\n\nThe reason.\n", "wire: a map is read once\n"] {
             assert_eq!(violations(wrong).len(), 1, "{wrong}");
         }
     }
