@@ -90,6 +90,9 @@ struct Attempt {
     turn: Option<Turn>,
 }
 
+/// Bits of a message id that the legacy protocol carries. Ids exceed them after the first change of leader (ADR 45).
+const LEGACY_ID_MASK: i64 = 0x7fff_ffff;
+
 /// Attempts to delete one message.
 #[derive(Debug, Clone, Default)]
 struct Deletion {
@@ -104,7 +107,7 @@ struct Deletion {
 #[derive(Debug, Default)]
 pub struct Ledger {
     attempts: Mutex<HashMap<String, Attempt>>,
-    /// Deletions by message id.
+    /// Deletions by the message id that a legacy client sees.
     deletions: Mutex<BTreeMap<i64, Deletion>>,
 }
 
@@ -303,7 +306,7 @@ impl Replica {
     /// Checks the deletions, and gives deleted messages their texts back, so that the later checks find them.
     fn check_deletions(&mut self, name: &str, deletions: &BTreeMap<i64, Deletion>) {
         for row in &mut self.messages {
-            let deletion = deletions.get(&row.id);
+            let deletion = deletions.get(&(row.id & LEGACY_ID_MASK));
             if row.deleted {
                 let possible = deletion.is_some_and(|deletion| deletion.possible > 0);
                 assert!(possible, "{name}: message {} was deleted, which nobody may have done", row.id);

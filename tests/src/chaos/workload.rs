@@ -8,7 +8,7 @@
 //! one's list is the number of messages from the first. This count is compared with the acknowledged messages, on one
 //! node after the other, because reads must be linearizable.
 
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -42,6 +42,10 @@ const SEAT_PAUSE: Duration = Duration::from_millis(20);
 
 /// Silence of a page after which the node may take it for closed. The node waits for five seconds.
 const PAGE_SILENCE: Duration = Duration::from_secs(4);
+
+/// Distance up to which two legacy message ids show their order. Each leader skips a random number of ids (ADR 45), and
+/// the legacy protocol carries only the low 31 bits, so ids of different terms cannot be compared.
+const COMPARABLE_IDS: i64 = 4096;
 
 /// Most messages that are deleted at once.
 const DELETED_MAX: usize = 3;
@@ -230,8 +234,8 @@ struct Writer {
 struct WriterSeat {
     client: Client,
     chat: String,
-    /// Texts shown on the page, by message id.
-    shown: BTreeMap<i64, String>,
+    /// Ids and texts of the messages on the page, oldest first.
+    shown: VecDeque<(i64, String)>,
     /// Length of the list that the page last received.
     count: usize,
     /// Instant of the page's last request.
@@ -260,7 +264,7 @@ impl Writer {
             let seat = shared.seat(&mut turn, |address| {
                 let mut client = Client::logged_in(address, self.codec, &self.me).ok()?;
                 let chat = client.start_chat(&self.me, &self.peer).ok()?;
-                Some(WriterSeat { client, chat, shown: BTreeMap::new(), count: 0, asked: now(), unsure: false })
+                Some(WriterSeat { client, chat, shown: VecDeque::new(), count: 0, asked: now(), unsure: false })
             });
             let Some(mut seat) = seat else { return };
             for _ in 0..100 + self.rng.below(400) {
@@ -385,8 +389,15 @@ impl Writer {
             seat.count = messages.len();
             return Ok(messages);
         }
-        let newest = messages.iter().map(|message| message.id).max().unwrap_or(0);
-        let gone = seat.shown.range(newest + 1..).find(|(id, _)| !self.shared.ledger.may_be_deleted(**id));
+        // Placeholders have the id 0.
+        let ids: Vec<_> = messages.iter().map(|message| message.id).filter(|&id| id != 0).collect();
+        let newest = ids.last().copied().unwrap_or(0);
+        let after_newest = match seat.shown.iter().rposition(|&(id, _)| id == newest) {
+            Some(place) => place + 1,
+            None if ids.is_empty() => 0,
+            None => seat.shown.len(),
+        };
+        let gone = seat.shown.range(after_newest..).find(|(id, _)| !self.shared.ledger.may_be_deleted(*id));
         // A list that begins anew has all unread messages. Some may have been shown already, if their mark as read was
         // not stored.
         if let Some((id, text)) = gone.filter(|_| messages.len() >= seat.count) {
@@ -398,16 +409,16 @@ impl Writer {
                 seat.count
             ));
         }
-        // Placeholders have the id 0.
-        if !messages.iter().filter(|message| message.id != 0).is_sorted_by_key(|message| message.id) {
+        if ids.windows(2).any(|pair| (0..COMPARABLE_IDS).contains(&(pair[0] - pair[1]))) {
             self.shared.violations.report(format!("{} was shown a list out of order", self.me));
         }
         let new = messages.get(seat.count..).unwrap_or_default();
-        seat.shown.extend(new.iter().map(|message| (message.id, message.content.clone())));
+        seat.shown
+            .extend(new.iter().filter(|message| message.id != 0).map(|message| (message.id, message.content.clone())));
         seat.count = messages.len();
         // Only the newest messages can be missing.
         while seat.shown.len() > 100 {
-            seat.shown.pop_first();
+            seat.shown.pop_front();
         }
         Ok(messages)
     }
