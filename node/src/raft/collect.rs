@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use tokio::sync::{mpsc, oneshot};
-use wire::replication::command::{Batch, Outcome, Run, Writer};
+use wire::replication::command::{Batch, Command, Outcome, RULE_LEVEL, Run, Writer};
 use wire::replication::encode;
 
 use super::gaps::Gaps;
@@ -30,6 +30,23 @@ pub(super) struct OwnedRun {
 impl OwnedRun {
     pub(super) fn as_wire(&self) -> Run<'_> {
         Run { writer: self.writer, first_seq: self.first_seq, count: self.count, commands: &self.commands }
+    }
+
+    /// Lowest rule level at which an entry can hold all commands of this run.
+    fn rule_level(&self) -> u16 {
+        let (mut rest, mut level) = (&self.commands[..], 0);
+        while let Ok((command, behind)) = postcard::take_from_bytes::<Command<'_>>(rest) {
+            level = level.max(command.rule_level());
+            if let Command::ByDevice { command, .. }
+            | Command::AsDevice { command, .. }
+            | Command::WithPassword { command, .. } = command
+                && let Ok(inner) = postcard::from_bytes::<Command<'_>>(command)
+            {
+                level = level.max(inner.rule_level());
+            }
+            rest = behind;
+        }
+        level
     }
 }
 
@@ -106,6 +123,17 @@ async fn collect(
         }
         // The newest rules that all voters know: a voter stops at an entry whose rules it does not know.
         let rule_level = leadership.rule_level();
+        if rule_level < RULE_LEVEL {
+            // During an upgrade a follower may learn before the leader that every voter has the new release. Apply would
+            // refuse its new commands for good, so it has to send them again.
+            for early in batch.extract_if(.., |collected| collected.run.rule_level() > rule_level) {
+                // The caller may have given up.
+                let _ = early.done.send(Err(NotCollected::Refused));
+            }
+            if batch.is_empty() {
+                continue;
+            }
+        }
         let term = metrics.borrow().vote.leader_id.term;
         let Ok(gap) = gaps.due(term, rule_level) else {
             tracing::error!("writes were not proposed, because the system gives no random bytes");
