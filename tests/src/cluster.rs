@@ -33,59 +33,32 @@ const LOG_TAIL_LINES: usize = 60;
 /// Time limit for an answer of the administration socket. Some answers wait until an entry is committed.
 const ADMIN_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Environment variable with a directory of programs, for example of another release. They are tested instead of those
+/// Environment variable that names a directory of programs, for example of another release, to test instead of those
 /// built here.
 const PROGRAMS: &str = "SAMIRA_TEST_PROGRAMS";
 
-/// Path of a program of this workspace. The program is built first if it is missing or stale.
+/// Path of a program of this workspace. `cargo xtask test` builds all of them before it runs a test.
 ///
 /// # Panics
-/// When the build fails.
-pub fn built(name: &'static str) -> PathBuf {
+/// When the program has not been built.
+pub fn built(name: &str) -> PathBuf {
     if let Some(program) = std::env::var_os(PROGRAMS).map(|dir| Path::new(&dir).join(name)).filter(|it| it.exists()) {
         return program;
     }
-    static BUILT: Mutex<BTreeMap<&str, PathBuf>> = Mutex::new(BTreeMap::new());
-    // The lock is held during the build, so that two tests never build the same program.
-    let mut built = BUILT.lock().unwrap_or_else(PoisonError::into_inner);
-    // `--workspace` gives the dependencies the same features as in a build of everything. Otherwise many would be built
-    // twice.
-    built.entry(name).or_insert_with(|| build(&["--workspace", "--bin", name]).join(name)).clone()
+    // A test lies in <target>/<profile>/deps/, a program of this crate one directory above.
+    let running = std::env::current_exe().expect("a running program has a path");
+    let profile = running.ancestors().skip(1).find(|dir| !dir.ends_with("deps"));
+    let program = profile.expect("cargo puts programs into <target>/<profile>").join(name);
+    assert!(program.exists(), "{} is missing: run the tests with `cargo xtask test [FILTER]`", program.display());
+    program
 }
 
-/// Path of a library that programs load with `LD_PRELOAD`, built first if it is missing or stale.
+/// Path of a library of this workspace that programs load with `LD_PRELOAD`.
 ///
 /// # Panics
-/// When the build fails.
-pub fn built_library(name: &'static str) -> PathBuf {
-    static BUILT: Mutex<BTreeMap<&str, PathBuf>> = Mutex::new(BTreeMap::new());
-    let mut built = BUILT.lock().unwrap_or_else(PoisonError::into_inner);
-    built.entry(name).or_insert_with(|| build(&["--package", name]).join(format!("lib{name}.so"))).clone()
-}
-
-/// Runs `cargo build` with the arguments `what`, and returns the directory of the results.
-fn build(what: &[&str]) -> PathBuf {
-    // A test lies in <target>/<profile>/deps/, a program of this crate one directory above.
-    let program = std::env::current_exe().expect("a running program has a path");
-    let mut ancestors = program.ancestors().skip(1).skip_while(|dir| dir.ends_with("deps"));
-    let profile = ancestors.next().expect("cargo puts programs into <target>/<profile>");
-    let target = profile.parent().expect("a profile lies in a target directory");
-    let mut build = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    build.args(["build", "--quiet"]).args(what).arg("--target-dir").arg(target);
-    build.current_dir(env!("CARGO_MANIFEST_DIR"));
-    if profile.ends_with("release") {
-        build.arg("--release");
-    }
-    // Cargo sets these variables for the package of this program. Some build scripts watch them and would run again.
-    for (name, _) in std::env::vars_os() {
-        let of_a_package = ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_BIN_"];
-        if name.to_str().is_some_and(|name| of_a_package.iter().any(|prefix| name.starts_with(prefix))) {
-            build.env_remove(name);
-        }
-    }
-    let status = build.status().expect("cargo runs");
-    assert!(status.success(), "{what:?} does not build");
-    profile.to_owned()
+/// When the library has not been built.
+pub fn built_library(name: &str) -> PathBuf {
+    built(&format!("lib{name}.so"))
 }
 
 /// Settings that lift the limits on the rate of writes, so that tests and benches write as fast as the cluster allows.
@@ -123,7 +96,7 @@ pub struct Node {
 /// passed on.
 ///
 /// # Panics
-/// When the program does not build.
+/// When the program has not been built.
 pub fn program(name: &'static str) -> Command {
     let mut command = Command::new(built(name));
     for (key, _) in std::env::vars_os() {
@@ -138,7 +111,7 @@ pub fn program(name: &'static str) -> Command {
 /// A command for the node's program, without arguments. The node ends with the test.
 ///
 /// # Panics
-/// When the program does not build.
+/// When the program has not been built.
 pub fn bare_command() -> Command {
     let mut command = program("node");
     die_with_parent(&mut command);

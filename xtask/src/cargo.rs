@@ -17,7 +17,11 @@ pub(crate) fn root() -> &'static Path {
 
 /// A command for the cargo that runs xtask, in the root of the workspace.
 pub(crate) fn cargo() -> Command {
-    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    in_workspace(Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into())))
+}
+
+/// Prepares cargo, or a tool that calls it, to run in the root of the workspace.
+pub(crate) fn in_workspace(mut command: Command) -> Command {
     command.current_dir(root());
     // Cargo sets these variables for the package xtask. Some build scripts watch them, and would run again whenever
     // cargo is called in the other way.
@@ -87,7 +91,7 @@ pub(crate) struct Handed {
     pub(crate) args: Vec<OsString>,
 }
 
-/// Builds the server and another program, and runs that program with these arguments.
+/// Builds a tool of the crate `tests` and the programs and libraries that it starts, and runs it with these arguments.
 ///
 /// # Errors
 /// When a build fails, or the program ends with an error.
@@ -96,7 +100,11 @@ pub(crate) fn hand_over<A: AsRef<OsStr>>(
     release: bool,
     args: impl IntoIterator<Item = A>,
 ) -> Result<()> {
+    let mut needed = cargo();
+    needed.args(["build", "--package", "diskfaults", "--package", "clockfaults"]).args(release.then_some("--release"));
+    run("cargo build", &mut needed)?;
     build_binary("node", release)?;
+    build_binary("chat", release)?;
     run(program, Command::new(build_binary(program, release)?).args(args))
 }
 
@@ -106,7 +114,7 @@ fn executable(messages: &str, binary: &str) -> Option<PathBuf> {
 }
 
 /// Paths of all programs in cargo's messages, which are one JSON object per line.
-pub(crate) fn executables(messages: &str) -> Vec<PathBuf> {
+fn executables(messages: &str) -> Vec<PathBuf> {
     let messages = messages.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
     messages.filter_map(|message| Some(PathBuf::from(message["executable"].as_str()?))).collect()
 }

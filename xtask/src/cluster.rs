@@ -59,6 +59,9 @@ pub(crate) struct Args {
     /// Build with optimisation
     #[arg(long)]
     release: bool,
+    /// Run this server program instead of building one
+    #[arg(long, value_name = "PATH", conflicts_with = "release")]
+    program: Option<PathBuf>,
 }
 
 /// A line that the user typed, or the request to stop.
@@ -86,7 +89,10 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     }
     (0..count).try_for_each(|i| check_port(args.base_port + i, count))?;
 
-    let binary = cargo::build_binary("node", args.release)?;
+    let binary = match &args.program {
+        Some(program) => std::path::absolute(program)?,
+        None => cargo::build_binary("node", args.release)?,
+    };
     let mut cluster = Cluster {
         nodes: (1..=count).map(|i| Node::new(&binary, &data_dir, i, args.base_port + i - 1)).collect(),
         input,

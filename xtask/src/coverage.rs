@@ -1,28 +1,37 @@
-//! `cargo xtask coverage`: runs the tests with counters, and reports the lines they have run.
+//! `cargo xtask coverage`: line coverage by cargo-llvm-cov, including the programs that the end-to-end tests start.
 
-use anyhow::Result;
+use std::process::Command;
 
-use crate::counters::{Coverage, directory, html, report};
-use crate::set_up::set_up;
-use crate::test::tests;
+use anyhow::{Context, Result, ensure};
 
-#[derive(clap::Args)]
-pub(crate) struct Args {
-    /// Report on the last run instead of running the tests again
-    #[arg(long)]
-    last: bool,
-}
+use crate::cargo::in_workspace;
+use crate::set_up::{set_up, tool};
+use crate::steps::step;
+use crate::test;
 
-pub(crate) fn run(args: &Args) -> Result<()> {
-    if !args.last {
-        set_up()?;
-        let coverage = Coverage::begin()?;
-        let counts = tests(Some(&coverage))?;
-        coverage.end()?;
-        println!("\n{counts}");
-    }
-    let figure = report()?;
-    html()?;
-    println!("{figure}\n{}", directory().join("html").join("index.html").display());
-    Ok(())
+const CARGO_LLVM_COV: &str = "0.9.4";
+
+/// Files that are no part of the product.
+const IGNORED: &str = "(^|/)(tests|xtask|snapshots)/|/tests.rs$";
+
+pub(crate) fn run(args: &test::Args) -> Result<()> {
+    set_up()?;
+    let program = tool("cargo-llvm-cov", CARGO_LLVM_COV, &["llvm-cov", "--version"])?;
+    let llvm_cov = |args: &[&str]| {
+        let mut command = in_workspace(Command::new(&program));
+        // The default of one profile per process would take tens of gigabytes.
+        command.arg("llvm-cov").args(args).env("LLVM_PROFILE_FILE_NAME", "samira-%4m.profraw");
+        command
+    };
+    let shown = llvm_cov(&["show-env"]).output().context("cannot run cargo-llvm-cov")?;
+    ensure!(shown.status.success(), "cargo llvm-cov show-env: {}", String::from_utf8_lossy(&shown.stderr));
+    let lines = str::from_utf8(&shown.stdout)?.lines().filter_map(|line| line.split_once('='));
+    let env: Vec<_> = lines.map(|(name, value)| (name, value.trim_matches('\''))).collect();
+
+    step("remove old results", llvm_cov(&["clean", "--workspace"]).envs(env.iter().copied()))?;
+    test::nextest(args, &env)?;
+    // A process that a test kills while it writes its profile damages that file.
+    let report = ["report", "--failure-mode", "all", "--ignore-filename-regex", IGNORED];
+    step("coverage", llvm_cov(&report).envs(env.iter().copied()))?;
+    step("coverage by line", llvm_cov(&report).arg("--html").envs(env.iter().copied()))
 }

@@ -8,11 +8,11 @@ mod cargo;
 mod chaos;
 mod client;
 mod cluster;
-mod counters;
 mod coverage;
 mod dist;
 mod firmware;
 mod fuzz;
+mod lint;
 mod mutants;
 mod processor;
 mod set_up;
@@ -65,23 +65,24 @@ enum Task {
     Miri,
     /// Make packages with static programs, a systemd unit, man pages and completions
     Dist(dist::Args),
-    /// Set up what a fresh machine needs, then run every check and test
+    /// Set up what a fresh machine needs, then run the tests and the simulator
     Test(test::Args),
-    /// Run the tests and show which lines of wire and node they reach
-    Coverage(coverage::Args),
+    /// Run rustfmt, tidy, clippy, rustdoc, cargo-deny and the checks for microcontrollers
+    Lint,
+    /// Run the tests and report which lines they reach
+    Coverage(test::Args),
     /// Check the directions of dependencies and the habits of this repository
     Tidy(tidy::Args),
 }
 
 fn main() -> ExitCode {
-    let result = match counters::wrapped_rustc() {
-        Some(compiled) => compiled,
-        None => command().map(|()| ExitCode::SUCCESS),
-    };
-    result.unwrap_or_else(|error| {
-        eprintln!("error: {error:#}");
-        ExitCode::FAILURE
-    })
+    match command() {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            ExitCode::FAILURE
+        }
+    }
 }
 
 fn command() -> Result<()> {
@@ -107,6 +108,7 @@ fn command() -> Result<()> {
         Some(Task::Miri) => firmware::miri(),
         Some(Task::Dist(args)) => dist::run_dist(&args),
         Some(Task::Test(args)) => test::run(&args),
+        Some(Task::Lint) => lint::run(),
         Some(Task::Coverage(args)) => coverage::run(&args),
         Some(Task::Tidy(args)) => tidy::run(&args),
     }

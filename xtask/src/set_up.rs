@@ -1,7 +1,6 @@
 //! Programs and packages that the tests need, and their installation.
 
-use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result};
@@ -13,9 +12,6 @@ use crate::system::{BOARDS, DESKTOP, MACHINES, PYTHON, SCREEN, SPEECH};
 /// The microcontroller that `wire` is built for: a Cortex-M4F, without an operating system.
 pub(crate) const BARE_METAL: &str = "thumbv7em-none-eabihf";
 
-/// Version of the program that checks golden files. It has to match the library `insta`.
-const CARGO_INSTA: &str = "1.49.0";
-
 /// Packages that the tests with clients in Python import.
 const PYTHON_PACKAGES: [&str; 4] =
     ["grpcio==1.85.3", "grpcio-tools==1.85.1", "grpcio-health-checking==1.85.1", "grpcio-reflection==1.85.1"];
@@ -24,13 +20,10 @@ const PYTHON_PACKAGES: [&str; 4] =
 const PYTHON_VERSIONS: &str = "import sys, importlib.metadata as there\n\
     print(*(f'{name}=={there.version(name)}' for name in (want.split('==')[0] for want in sys.argv[1:])))";
 
-/// Installs everything that is missing, and returns the search path with the tools.
-pub(crate) fn set_up() -> Result<OsString> {
+/// Installs the system packages and Rust targets that the tests need.
+pub(crate) fn set_up() -> Result<()> {
     heading("set-up");
     boards()?;
-    for component in ["rustfmt", "clippy", "llvm-tools"] {
-        rustup_add("component", component, |installed| installed.starts_with(component))?;
-    }
     DESKTOP.require()?;
     // If one of these is missing, the tests that need it are left out and print that.
     for needs in [&SCREEN, &SPEECH, &MACHINES] {
@@ -41,10 +34,7 @@ pub(crate) fn set_up() -> Result<OsString> {
     if let Err(missing) = python() {
         println!("   the tests with clients in Python are left out: {missing:#}");
     }
-    let mut tools = tool("cargo-insta", CARGO_INSTA, &["--version"])?;
-    tools.pop();
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    Ok(std::env::join_paths(std::iter::once(tools).chain(std::env::split_paths(&path)))?)
+    Ok(())
 }
 
 /// Installs the targets, tools and emulator for microcontrollers.
@@ -56,12 +46,19 @@ pub(crate) fn boards() -> Result<()> {
     BOARDS.require()
 }
 
-/// Installs a tool with cargo, unless this version is there, and returns its path. `ask` makes it print its version.
+/// Returns the path of a cargo tool. One on the search path is used if it is at least this version; otherwise this version
+/// is installed below `target/tools`. `ask` holds the arguments that make the tool print its version.
 pub(crate) fn tool(name: &str, version: &str, ask: &[&str]) -> Result<PathBuf> {
+    let is_usable = |program: &Path| {
+        let answer = Command::new(program).args(ask).output().map(|output| output.stdout).unwrap_or_default();
+        version_in(&String::from_utf8_lossy(&answer)) >= version_in(version)
+    };
+    if is_usable(Path::new(name)) {
+        return Ok(name.into());
+    }
     let tools = root().join("target").join("tools");
     let program = tools.join("bin").join(name);
-    let answer = Command::new(&program).args(ask).output();
-    if !answer.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).trim().ends_with(version)) {
+    if !is_usable(&program) {
         let mut install = cargo();
         install.args(["install", name, "--locked", "--force", "--version"]).arg(format!("={version}"));
         // Without optimisation the tool is built faster, and it runs only a few times.
@@ -69,6 +66,11 @@ pub(crate) fn tool(name: &str, version: &str, ask: &[&str]) -> Result<PathBuf> {
         step(&format!("{name} {version}"), &mut install)?;
     }
     Ok(program)
+}
+
+/// The first word of the form `1.2.3` in a text, as numbers.
+fn version_in(text: &str) -> Option<Vec<u32>> {
+    text.split_whitespace().find_map(|word| word.split('.').map(|part| part.parse().ok()).collect())
 }
 
 /// Makes the Python environment in the directory where the tests look for it, unless it exists already.

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -14,7 +14,6 @@ use wire::codec::Codec;
 use wire::limits::DEPTH_MAX;
 
 use crate::cargo::root;
-use crate::counters::tool;
 use crate::set_up::{BARE_METAL, boards};
 
 /// Growth in percent that needs no new table. Another compiler changes about as much.
@@ -155,7 +154,8 @@ fn symbols(program: &Path) -> Result<String> {
 }
 
 fn output(name: &str, arguments: &[&str], program: &Path) -> Result<String> {
-    let output = tool(name)?.args(arguments).arg(program).output().with_context(|| format!("cannot run {name}"))?;
+    let output =
+        llvm_tool(name)?.args(arguments).arg(program).output().with_context(|| format!("cannot run {name}"))?;
     ensure!(output.status.success(), "{name} failed on {}", program.display());
     Ok(String::from_utf8(output.stdout)?)
 }
@@ -192,6 +192,12 @@ fn script() -> Result<Vec<u8>> {
         Codec::Samira2.encode_frame_to_vec(&frame, &mut bytes)?;
     }
     Ok(bytes)
+}
+
+/// A command for one of the LLVM tools that rustup installs beside the compiler.
+fn llvm_tool(name: &str) -> Result<Command> {
+    let output = Command::new("rustc").args(["--print", "target-libdir"]).output().context("cannot run rustc")?;
+    Ok(Command::new(Path::new(str::from_utf8(&output.stdout)?.trim()).with_file_name("bin").join(name)))
 }
 
 #[cfg(test)]

@@ -34,12 +34,12 @@ pub fn output() -> PathBuf {
     root().join("target/firmware")
 }
 
-/// A command of cargo for the crate in `directory`, without the flags and counters of the build around it.
+/// A command of cargo for the crate in `directory`, without the flags and coverage instrumentation of the outer build.
 #[must_use]
 pub fn cargo(directory: &Path) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(directory).env("CARGO_TARGET_DIR", output());
-    command.env_remove("RUSTC_WORKSPACE_WRAPPER").env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
+    command.env_remove("RUSTC_WRAPPER").env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
     command
 }
 

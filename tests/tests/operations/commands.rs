@@ -146,7 +146,7 @@ fn every_developer_command_of_the_readme_works() {
     // This test may itself be run by that command, so only its help is printed.
     let test = row("test");
     let help = place.command(&test[0]).arg("--help").output().unwrap();
-    assert!(help.status.success() && String::from_utf8_lossy(&help.stdout).contains("--quick"));
+    assert!(help.status.success() && String::from_utf8_lossy(&help.stdout).contains("FILTER"));
 
     // `cargo xtask bench` runs this program after it has built it with optimisation.
     let bench = row("benchmark");

@@ -13,6 +13,13 @@ use tests::{PATIENCE, now, wait_for, wait_until};
 
 const NODES: u16 = 3;
 
+/// `cargo xtask cluster` with the server that is built already.
+fn xtask_cluster() -> Command {
+    let mut command = Command::new(built("xtask"));
+    command.args(["cluster", "--program"]).arg(built("node"));
+    command
+}
+
 /// A running `cargo xtask cluster`, with the lines it has printed.
 struct Xtask {
     child: Child,
@@ -24,8 +31,8 @@ struct Xtask {
 
 impl Xtask {
     fn start(data_dir: &std::path::Path, base_port: u16) -> Self {
-        let mut command = Command::new(built("xtask"));
-        command.args(["cluster", "--nodes", &NODES.to_string(), "--base-port", &base_port.to_string(), "--data-dir"]);
+        let mut command = xtask_cluster();
+        command.args(["--nodes", &NODES.to_string(), "--base-port", &base_port.to_string(), "--data-dir"]);
         command.arg(data_dir).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = command.spawn().expect("xtask runs");
         let input = child.stdin.take().expect("stdin was asked for");
@@ -147,8 +154,8 @@ fn a_taken_port_is_explained() {
     let base_port = free_ports(29_000);
     let _taken = TcpListener::bind(("127.0.0.1", base_port + 1)).expect("it was free");
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let mut command = Command::new(built("xtask"));
-    command.args(["cluster", "--base-port", &base_port.to_string(), "--data-dir"]).arg(dir.path());
+    let mut command = xtask_cluster();
+    command.args(["--base-port", &base_port.to_string(), "--data-dir"]).arg(dir.path());
     let output = command.stdin(Stdio::null()).output().expect("xtask runs");
     let printed = String::from_utf8_lossy(&output.stderr);
     assert!(!output.status.success(), "{printed}");

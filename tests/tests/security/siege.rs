@@ -3,7 +3,6 @@
 //! These tests do not check times, because the machine runs other tests as well.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use tests::cluster::Cluster;
@@ -15,12 +14,8 @@ use tests::{PATIENCE, now, wait_until};
 /// Length of each attack.
 const LENGTH: Duration = Duration::from_secs(3);
 
-/// Held during an attack, so that attacks do not disturb each other.
-static TURN: Mutex<()> = Mutex::new(());
-
 /// Runs an attack. It must not cut off or refuse anybody else, use much memory, or end a node.
 fn withstand(name: &str) {
-    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     let attack = attacks::ALL.iter().find(|attack| attack.name == name).expect("it is in the list");
     let row = siege::run(attack, LENGTH).unwrap();
     println!("{row}\n{}", row.did);
