@@ -182,6 +182,23 @@ fn the_server_that_made_the_backup_is_removed_by_the_restored_one() {
 }
 
 #[test]
+fn a_server_removed_by_a_recovery_keeps_its_ca_key_after_a_later_restore() {
+    let mut cluster = Cluster::start(3);
+    cluster.settle();
+    wait_until("the last server to get the CA key", || cluster.nodes[2].dir.join("ca.key").exists());
+    cluster.kill_together(&[0, 1, 2]);
+    let old = cluster.nodes.remove(2);
+    cluster.nodes.truncate(1);
+    node(&["recover"], &[("--data-dir", &cluster.nodes[0].dir)]).unwrap();
+    cluster.nodes[0].start(None);
+    replace_by_backup(&mut cluster, "restored");
+    let printed = old.fails(None, REMOVED);
+    assert!(printed.contains("by `node recover` or `node restore`"), "{printed}");
+    assert!(old.dir.join("ca.key").exists());
+    cluster.stop();
+}
+
+#[test]
 fn without_its_authority_a_restored_cluster_gets_a_new_one() {
     let mut cluster = Cluster::start(1);
     People::move_in(&cluster).say("hello");

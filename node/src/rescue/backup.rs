@@ -12,6 +12,7 @@
 //! A backup is written to a temporary file, read back and checked, and only then renamed. It replaces an existing backup
 //! only if it has everything that the existing one has ([`Manifest::loss`]).
 
+use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::{FileTypeExt, OpenOptionsExt};
@@ -69,6 +70,10 @@ pub struct Manifest {
     /// Pins of earlier authorities, which old join codes have.
     #[serde(default)]
     pub former_pins: Vec<String>,
+    /// [`Identity::superseded`](crate::cluster::identity::Identity::superseded) of the server that made the backup.
+    /// Earlier releases did not record it.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub superseded: BTreeSet<u64>,
     /// Index of the last entry in the state.
     pub index: u64,
     /// Term of that entry.
@@ -225,6 +230,7 @@ fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Tempora
         cluster: exported.cluster,
         pin: exported.pin,
         former_pins: identity.former_pins,
+        superseded: identity.superseded,
         index: applied.index,
         term: applied.term,
         state_hash: HEXLOWER.encode(&progress.state_hash()),

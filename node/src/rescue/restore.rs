@@ -143,6 +143,7 @@ pub fn restore(
         former_pins.clone_from(&manifest.former_pins);
         former_pins.extend((!same_authority).then(|| manifest.pin.clone()));
         superseded = successor::remember_former(&data, &takeover.membership.nodes, identity.node)?;
+        superseded.extend(&manifest.superseded);
     }
     // The clock of a new machine may be wrong, and a restoration is later than its backup in any case.
     let restored_ms = Some(Clock::system().unix_ms().max(manifest.time_ms.saturating_add(1)));
