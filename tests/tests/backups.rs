@@ -112,6 +112,25 @@ fn a_backup_with_data_that_the_node_lacks_is_not_replaced() {
 }
 
 #[test]
+fn a_backup_under_another_passphrase_is_replaced_only_with_force() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let [file, secret] = ["backup", "secret"].map(|extension| node.dir.with_extension(extension));
+    let with_passphrase = |passphrase: &str, force: bool| {
+        fs::write(&secret, passphrase).unwrap();
+        let mut flags = vec!["--with-authority", "--passphrase-file", secret.to_str().unwrap()];
+        flags.extend(force.then_some("--force"));
+        backup(&node.dir, &file, &flags)
+    };
+    let good = with_passphrase("correct horse", false).unwrap();
+    let refused = with_passphrase("incorrect horse", false).unwrap_err();
+    assert!(refused.contains("another passphrase") && refused.contains("--force"), "{refused}");
+    assert_eq!(check(&file).unwrap(), good);
+    with_passphrase("battery staple", true).unwrap();
+    with_passphrase("battery staple", false).unwrap();
+}
+
+#[test]
 fn a_backup_is_not_replaced_after_most_messages_were_deleted() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];

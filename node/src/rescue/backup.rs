@@ -168,9 +168,9 @@ pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, 
     let (source, directory) = (Source::open(data, options.passphrase.is_some())?, parent(file));
     destination::check(directory, data)?;
     // Checked before the copy, to refuse early, and after it, because another backup may have finished meanwhile.
-    check_replaceable(file, &source, source.index()?, options.force)?;
+    check_replaceable(file, &source, source.index()?, options)?;
     let (part, manifest) = write(data, directory, options)?;
-    check_replaceable(file, &source, manifest.index, options.force)?;
+    check_replaceable(file, &source, manifest.index, options)?;
     fs::rename(&part.path, file).map_err(RescueError::write(file))?;
     destination::sync_directory(directory).map_err(RescueError::file(directory))?;
     if let Err(error) = destination::remember_mount(directory, data) {
@@ -261,7 +261,7 @@ fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Tempora
 
 /// Checks that a backup of `source` up to the log `index` may take the name `file`. Even with `force` it replaces nothing
 /// but a backup or an empty file.
-fn check_replaceable(file: &Path, source: &Source, index: u64, force: bool) -> Result<(), RescueError> {
+fn check_replaceable(file: &Path, source: &Source, index: u64, options: Options<'_>) -> Result<(), RescueError> {
     let existing = match fs::symlink_metadata(file) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(RescueError::file(file)(error)),
@@ -277,7 +277,15 @@ fn check_replaceable(file: &Path, source: &Source, index: u64, force: bool) -> R
         }
         Some(Err(error)) => return Err(error),
     };
-    let Some(why) = existing.loss(source, index)?.filter(|_| !force) else { return Ok(()) };
+    if options.force {
+        return Ok(());
+    }
+    // Not part of `Manifest::loss`, because pruning would then run Argon2id for every scheduled backup that is kept.
+    let other_passphrase = || {
+        let opened = existing.keys.as_ref()?.open(&existing.sha256, options.passphrase?);
+        opened.is_none().then_some("holds the CA key under another passphrase. Check --passphrase-file")
+    };
+    let Some(why) = existing.loss(source, index)?.or_else(other_passphrase) else { return Ok(()) };
     let Manifest { cluster, cluster_id, time_ms, index, messages, .. } = existing;
     let messages = messages.map(|count| format!(", with {count} messages")).unwrap_or_default();
     let existing = format!("cluster {cluster} (id {cluster_id}) from {}, up to entry {index}{messages}", day(time_ms));
