@@ -3,6 +3,7 @@
 //! While a voter runs a release without these keys, writes go out without them. An account that was created so is found
 //! only by its exact name.
 
+use wire::limits::NAME_REST_MS;
 use wire::names::{Keys, found_by, looks_like, search_key};
 use wire::replication::command::{
     Addressee, Command, NameKeys, Outcome, RULE_LEVEL_COLLISIONS, RULE_LEVEL_KEYED, Refusal,
@@ -39,9 +40,10 @@ impl<C: Cluster> Backend<C> {
     ) -> Result<Outcome, ProposeError> {
         let keys = Keys::of(username);
         let (name, Keys { fold, skeleton, .. }) = (username.to_owned(), keys.clone());
-        // No barrier is needed: a name stays taken for weeks after its account is deleted. Names of deleted accounts are
-        // left to apply, because their expiry depends on the leader's clock.
-        let owners = self.queries.run(move |reader| reader.users_colliding(&name, (&fold, &skeleton), u64::MAX)).await;
+        // No barrier is needed: a name stays taken for weeks after its account is deleted. Apply uses the leader's
+        // clock, so a node whose clock is behind refuses such a name for that much longer.
+        let since_ms = self.clock.unix_ms().saturating_sub(NAME_REST_MS);
+        let owners = self.queries.run(move |reader| reader.users_colliding(&name, (&fold, &skeleton), since_ms)).await;
         if !owners.map_err(|_| ProposeError::Overloaded)?.is_empty() {
             return Ok(Outcome::Refused(Refusal::NameTaken));
         }

@@ -91,6 +91,22 @@ fn a_refused_signup_costs_neither_allowance_nor_a_log_entry() {
 }
 
 #[test]
+fn a_signup_under_the_name_of_a_deleted_account_does_not_reach_the_log() {
+    run(async {
+        // With a seed the clock of the service agrees with the times in the log.
+        let mut server = Server::start_from(Some(1), true, Rates::OFF, Quota::default()).await;
+        let alice = server.sign_up(Codec::Json2, "alice").await;
+        let deletion = json!({"password": PASSWORD, "confirm": true});
+        assert!(server.request(alice.client, "delete_account", deletion).await["lost"].is_object());
+        let (v2, legacy) = (server.greet(Codec::Json2).await, server.connect(Codec::Json).await);
+        let before = server.proposals();
+        assert_eq!(code(&server.request(v2, "signup", credentials("ALICE", PASSWORD)).await), 204);
+        assert_eq!(server.ask(legacy, legacy_signup("alice")).await, refused(wire::legacy::text::USERNAME_TAKEN));
+        assert_eq!(server.proposals(), before);
+    });
+}
+
+#[test]
 fn wrong_passwords_for_other_names_do_not_affect_a_login() {
     run(async {
         let mut server = Server::start().await;
