@@ -311,7 +311,8 @@ fn one_survivor_goes_on_with_everything_it_has() {
     assert!(told.contains("was removed from cluster"), "{told}");
     // It may still be recovered instead, if the first was a bad choice, once that one is stopped.
     let second = [("--data-dir", cluster.nodes[1].dir.as_path())];
-    assert!(node(&["recover"], &second).unwrap_err().contains("still has a majority"));
+    let refused = node(&["recover"], &second).unwrap_err();
+    assert!(refused.contains("still has a majority") && refused.contains("not a member there"), "{refused}");
     cluster.nodes[0].stop();
     assert_eq!(node(&["recover"], &second).unwrap()["same_authority"], true);
     cluster.nodes[1].start(None);

@@ -116,7 +116,17 @@ fn judge(takeover: &Takeover, answers: &[Option<PublicStatus>]) -> Result<String
     // A survivor counts, because starting it would complete the majority without any loss.
     let available: BTreeSet<u64> = alive.iter().map(|(member, _)| member.id).chain(*survivor).collect();
     let is_majority = |voters: &Vec<u64>| voters.iter().filter(|id| available.contains(*id)).count() > voters.len() / 2;
+    let own = membership.nodes.iter().find(|member| Some(member.id) == *survivor);
+    let is_removed = own.is_some_and(|own| {
+        let lists_it =
+            |status: &PublicStatus| status.members.iter().any(|it| it.name == own.name || it.address == own.address);
+        alive.iter().any(|&(_, status)| status.has_leader() && !lists_it(status))
+    });
     let instead = match survivor {
+        Some(_) if is_removed => {
+            "This server is not a member there, as after `node recover` on another one. Move its data directory \
+             away, and let it join with a new `node join-code`"
+        }
         Some(_) => "Start this server normally, or let its machine rejoin",
         None => "To test the backup, add --drill. To replace one server, use `node join-code`",
     };
@@ -191,6 +201,15 @@ mod tests {
             assert!(check(servers, Some(1)).is_ok(), "recover beside {servers}");
         }
         assert!(check("-ff", None).is_err() && check("--L", None).is_err() && check("--f", None).is_ok());
+    }
+
+    #[test]
+    fn a_survivor_that_is_no_longer_a_member_is_told_to_join_again() {
+        // Every answer lists only the address of server 1.
+        let Declined(member) = check("-L-", Some(1)).unwrap_err();
+        assert!(member.contains("Start this server normally"), "{member}");
+        let Declined(removed) = check("L--", Some(2)).unwrap_err();
+        assert!(removed.contains("`node join-code`") && !removed.contains("normally"), "{removed}");
     }
 
     #[test]
