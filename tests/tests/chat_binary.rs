@@ -564,7 +564,7 @@ fn what_the_servers_have_lost_is_listed_and_read_as_kept_here() {
     ann.chat(&["send", &number, "?"]).failed(REFUSED, "kept here");
     ann.chat(&["logout"]).failed(REFUSED, "on this device alone");
     let wrong = Ran::of(ann.command(&["login", "ann"]).env("SAMIRA_PASSWORD", "another password"));
-    wrong.failed(REFUSED, "restored from an older backup");
+    wrong.failed(REFUSED, "use the new one. If the servers were restored from an older backup");
     // The messages are listed without a server as well.
     server.stop();
     assert_eq!(ann.texts(&number), ["before the copy", "after the copy"]);

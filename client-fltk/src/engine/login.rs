@@ -219,8 +219,9 @@ pub(super) fn logged_out(code: Code, text: &str) -> &str {
         }
         Code::Revoked if !text.is_empty() => text,
         Code::Revoked => "this device was logged out from elsewhere: log in again",
+        // The node gives no reason for an invalid token, because its sender is not authenticated.
         Code::BadToken => {
-            "the node does not know this device any more, perhaps because the servers were restored: log in again"
+            "this device was logged out, for example by a password change or a restore of the servers: log in again"
         }
         Code::BadCredentials => "user name or password are not right any more: log in again",
         _ => "log in again",
@@ -253,6 +254,11 @@ mod tests {
         assert!(matches!(login.credentials(&Identity::default(), None), Some(Credentials::Login(_))));
         login.forget_password();
         assert!(login.credentials(&Identity::default(), None).is_none());
+    }
+
+    #[test]
+    fn an_invalid_token_is_not_blamed_on_a_restore_alone() {
+        assert!(logged_out(Code::BadToken, "").contains("password change"));
     }
 
     #[test]

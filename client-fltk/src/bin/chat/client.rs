@@ -285,8 +285,9 @@ impl Client {
             Err(Failure::Refused(refusal)) if refusal.code == Code::BadCredentials && !self.model.is_empty() => {
                 let name = self.model.account.as_ref().map_or("its owner", |account| &account.username);
                 Err(Stop::Refused(format!(
-                    "{}. If the servers were restored from an older backup, they may not know {name} any more: then sign up again \
-                     with another profile (chat --profile NEW --connect LINK signup {name}). This one stays readable",
+                    "{}. If the password was changed or reset, use the new one. If the servers were restored from an \
+                     older backup, they may not know {name} any more: then sign up again with another profile \
+                     (chat --profile NEW --connect LINK signup {name}). This one stays readable",
                     refusal.text
                 )))
             }
