@@ -23,7 +23,7 @@ use node::config::args::{AccountCommand, AdminCommand, AuthorityCommand, Cli, Me
 use node::config::resolved::{Config, data_dir};
 use node::env::Clock;
 use node::limits::ROTATION_PATIENCE;
-use node::operator::admin::{self, AskError, Barrier, LoggedOut, Request, Rotated, Status};
+use node::operator::admin::{self, AccountFound, AskError, Barrier, LoggedOut, Request, Rotated, Status};
 use node::operator::{commands, confirm, doctor, manual, remote, report};
 use node::rescue::backup::{Input, Options};
 use node::rescue::restore::Rights;
@@ -188,9 +188,7 @@ fn main() -> ExitCode {
         Cli {
             command: Some(AdminCommand::Account { command: AccountCommand::Delete { account, yes, node, json } }),
             ..
-        } => confirmed(&confirm::account_deletion(&account), yes, || {
-            ask(node, &Request::DeleteAccount { account }, json, report::account_deleted)
-        }),
+        } => delete_account(node, account, yes, json),
         Cli {
             command: Some(AdminCommand::Account { command: AccountCommand::LogoutAll { yes, node, json } }), ..
         } => log_out_all(node, yes, json),
@@ -227,6 +225,16 @@ where
 {
     match admin::ask::<T>(&data_dir(node.data_dir), request) {
         Ok(answer) => print_for(json, &answer, |answer| text(&terminal::kept_to_lines(answer))),
+        Err(error) => fail(&error, 1),
+    }
+}
+
+/// Deletes an account, if it exists and the operator confirms.
+fn delete_account(node: RunningNode, account: String, yes: bool, json: bool) -> ExitCode {
+    match admin::ask::<AccountFound>(&data_dir(node.data_dir.clone()), &Request::FindAccount { account }) {
+        Ok(found) => confirmed(&confirm::account_deletion(&terminal::kept_to_lines(&found).account), yes, || {
+            ask(node, &Request::DeleteAccount { account: found.account }, json, report::account_deleted)
+        }),
         Err(error) => fail(&error, 1),
     }
 }

@@ -54,7 +54,7 @@ fn an_operator_gives_somebody_a_new_password_and_deletes_an_account() {
     assert_eq!(account(here, &["delete", "ann"]).unwrap()["account"], "ann");
     assert_eq!(log_in(there, "ann", &HEXLOWER.encode(&Sha256::digest(typed))), Some(Code::BadCredentials));
     let error = account(here, &["delete", "ann"]).unwrap_err();
-    assert!(error.contains("nobody has the user name ann"), "{error}");
+    assert!(error.contains("nobody has the user name ann") && !error.contains("This deletes"), "{error}");
 
     there.kill();
     cluster.nodes[2].kill();

@@ -4,8 +4,8 @@
 //! `{"command":"join-code","valid_s":60}`, `{"command":"members"}`, `{"command":"remove-member","member":"n3"}`,
 //! `{"command":"log","filter":"debug"}`, `{"command":"reload"}`, `{"command":"barrier"}`,
 //! `{"command":"reset-password","account":"ann"}`, `{"command":"logout-all","confirm":true}`,
-//! `{"command":"delete-account","account":"ann"}` and `{"command":"rotate-authority"}`. An answer is an object of the type that
-//! [`Request`] names, or `{"error":"…"}`.
+//! `{"command":"find-account","account":"ann"}`, `{"command":"delete-account","account":"ann"}` and
+//! `{"command":"rotate-authority"}`. An answer is an object of the type that [`Request`] names, or `{"error":"…"}`.
 //!
 //! This module has both sides: the server in a running node, and the client in commands such as `node status`.
 
@@ -76,6 +76,11 @@ pub enum Request {
     Barrier,
     /// A new password for an account. The answer is a [`PasswordReset`].
     ResetPassword {
+        /// User name of the account.
+        account: String,
+    },
+    /// Lookup of an account, which changes nothing. The answer is an [`AccountFound`].
+    FindAccount {
         /// User name of the account.
         account: String,
     },
@@ -357,6 +362,13 @@ pub struct PasswordReset {
     pub password: String,
 }
 
+/// Answer to the lookup of an account.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccountFound {
+    /// Exact user name of the account.
+    pub account: String,
+}
+
 /// Answer to the deletion of an account.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccountDeleted {
@@ -412,6 +424,8 @@ pub trait Administration: Send + Sync + 'static {
     fn is_current(&self) -> impl Future<Output = bool> + Send;
     /// Gives an account a new password, and logs out its devices.
     fn reset_password(&self, account: &str) -> impl Future<Output = Result<PasswordReset, String>> + Send;
+    /// Finds the account that [`Administration::delete_account`] would delete.
+    fn find_account(&self, account: &str) -> impl Future<Output = Result<AccountFound, String>> + Send;
     /// Deletes an account.
     fn delete_account(&self, account: &str) -> impl Future<Output = Result<AccountDeleted, String>> + Send;
     /// Counts the devices of all accounts, and logs them out if `confirm` is set.
@@ -498,6 +512,7 @@ async fn answer<A: Administration>(stream: UnixStream, administration: &A) -> io
             Ok(Request::Reload { confirmed_days }) => to_line(administration.reload(confirmed_days).await),
             Ok(Request::Barrier) => to_line(Ok(Barrier { is_current: administration.is_current().await })),
             Ok(Request::ResetPassword { account }) => to_line(administration.reset_password(&account).await),
+            Ok(Request::FindAccount { account }) => to_line(administration.find_account(&account).await),
             Ok(Request::DeleteAccount { account }) => to_line(administration.delete_account(&account).await),
             Ok(Request::LogoutAll { confirm }) => to_line(administration.log_out_all(confirm).await),
             Ok(Request::RemoveMember { member }) => to_line(administration.remove(&member).await),

@@ -10,8 +10,8 @@ use std::time::Duration;
 use wire::replication::command::{AuthorityStage, Command, Outcome};
 
 use super::admin::{
-    AccountDeleted, Administration, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus, Members,
-    NewCode, PasswordReset, Reloaded, Rotated, Status, Unconfirmed, WriteChecked,
+    AccountDeleted, AccountFound, Administration, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved,
+    MemberStatus, Members, NewCode, PasswordReset, Reloaded, Rotated, Status, Unconfirmed, WriteChecked,
 };
 use super::greeting::{Greeting, client_link};
 use super::metrics::{self, Measured};
@@ -232,6 +232,11 @@ impl Administration for RunningNode {
     async fn reset_password(&self, account: &str) -> Result<PasswordReset, String> {
         let (account, password) = self.managed.0.reset_password(account).await?;
         Ok(PasswordReset { account, password: password.to_string() })
+    }
+
+    async fn find_account(&self, account: &str) -> Result<AccountFound, String> {
+        let (_, account) = self.managed.0.managed(account).await?;
+        Ok(AccountFound { account })
     }
 
     async fn delete_account(&self, account: &str) -> Result<AccountDeleted, String> {

@@ -84,7 +84,10 @@ impl<C: Cluster> Backend<C> {
     }
 
     /// Id and exact name of the account that an operator has named.
-    async fn managed(&self, name: &str) -> Result<(u64, String), String> {
+    ///
+    /// # Errors
+    /// A sentence for the operator.
+    pub(crate) async fn managed(&self, name: &str) -> Result<(u64, String), String> {
         self.require_majority().await?;
         let wanted = name.to_owned();
         let found = self.queries.run(move |reader| reader.found(&wanted)).await.map_err(|error| error.to_string())?;
