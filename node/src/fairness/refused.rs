@@ -2,6 +2,9 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::time::Instant;
+
+use crate::limits::REFUSALS_REPORT_PAUSE;
 
 /// Keys whose refusals are counted separately between two log lines.
 const NOTED_MAX: usize = 256;
@@ -44,9 +47,36 @@ impl<K: Ord> Refused<K> {
     }
 }
 
+/// Limits a log line about refusals to one per [`REFUSALS_REPORT_PAUSE`].
+#[derive(Debug, Default)]
+pub struct ReportTimer {
+    reported: Option<Instant>,
+}
+
+impl ReportTimer {
+    /// Returns whether a line about `count` refusals is due, and restarts the interval if so.
+    pub fn poll(&mut self, count: u64, now: Instant) -> bool {
+        let is_due = count > 0 && self.reported.is_none_or(|at| now >= at + REFUSALS_REPORT_PAUSE);
+        if is_due {
+            self.reported = Some(now);
+        }
+        is_due
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::env::Clock;
+
+    #[test]
+    fn only_a_report_restarts_the_interval() {
+        let (mut timer, now) = (ReportTimer::default(), Clock::system().monotonic());
+        assert!(!timer.poll(0, now));
+        assert!(timer.poll(1, now));
+        assert!(!timer.poll(1, now + REFUSALS_REPORT_PAUSE / 2));
+        assert!(timer.poll(1, now + REFUSALS_REPORT_PAUSE));
+    }
 
     #[test]
     fn the_most_refused_are_named_and_the_others_counted() {

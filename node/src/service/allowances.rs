@@ -16,10 +16,8 @@ use crate::env::Clock;
 use crate::fairness::network::Network;
 use crate::fairness::rate::{Buckets, Rated, Rates, UsedUp};
 use crate::fairness::recent::Recent;
-use crate::fairness::refused::Refused;
-use crate::limits::{
-    OPENED_COUNT_MAX, OPENED_KEPT_FOR, REFUSALS_REPORT_PAUSE, RETRY_AT_RATE_MIN, TEXT_BYTES_PER_WRITE, TYPING_RATE,
-};
+use crate::fairness::refused::{Refused, ReportTimer};
+use crate::limits::{OPENED_COUNT_MAX, OPENED_KEPT_FOR, RETRY_AT_RATE_MIN, TEXT_BYTES_PER_WRITE, TYPING_RATE};
 
 /// Settings of the service that `node reload` changes while the node runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,7 +62,7 @@ struct Books {
     typing: Buckets<(u64, u64, bool)>,
     refused_users: Refused<u64>,
     refused_networks: Refused<Network>,
-    reported: Option<Instant>,
+    report_timer: ReportTimer,
 }
 
 /// Accounts and networks that exceeded a rate, for one line in the log.
@@ -92,7 +90,7 @@ impl Allowances {
             typing: Buckets::new(TYPING_RATE),
             refused_users: Refused::default(),
             refused_networks: Refused::default(),
-            reported: None,
+            report_timer: ReportTimer::default(),
         };
         Allowances { clock, books: Arc::new(Mutex::new(books)) }
     }
@@ -193,10 +191,9 @@ impl Allowances {
     pub(crate) fn report(&self, now: Instant) -> Option<Greedy> {
         let mut books = self.books();
         let refused = books.refused_users.count() + books.refused_networks.count();
-        if refused == 0 || books.reported.is_some_and(|at| now < at + REFUSALS_REPORT_PAUSE) {
+        if !books.report_timer.poll(refused, now) {
             return None;
         }
-        books.reported = Some(now);
         Some(Greedy { refused, users: books.refused_users.take(), networks: books.refused_networks.take() })
     }
 
@@ -226,6 +223,7 @@ mod tests {
 
     use super::*;
     use crate::fairness::rate::Rate;
+    use crate::limits::REFUSALS_REPORT_PAUSE;
 
     fn at(rates: Rates) -> Allowances {
         Allowances::new(Policy { rates, ..Policy::OPEN }, Clock::system())

@@ -28,8 +28,8 @@ use crate::env::{Clock, Entropy};
 use crate::fairness::network::Network;
 use crate::fairness::rate::{Buckets, Rate};
 use crate::fairness::recent::Recent;
-use crate::fairness::refused::Refused;
-use crate::limits::{GUESSED_ACCOUNTS_MAX, LOGINS_REMEMBERED_FOR, REFUSALS_REPORT_PAUSE, WHISPERED_GUESSES_MAX};
+use crate::fairness::refused::{Refused, ReportTimer};
+use crate::limits::{GUESSED_ACCOUNTS_MAX, LOGINS_REMEMBERED_FOR, WHISPERED_GUESSES_MAX};
 
 /// Wrong passwords for one user name: five at once, then one every 1.5 seconds. A lower rate would slow guessing
 /// further, but the owner of an attacked account waits for the same checks.
@@ -349,7 +349,7 @@ impl Table {
 /// Events by network since the last line in the log.
 #[derive(Default)]
 struct NetworkLog {
-    reported: Option<Instant>,
+    report_timer: ReportTimer,
     networks: Refused<Network>,
 }
 
@@ -361,11 +361,7 @@ impl NetworkLog {
     /// Takes the number of events and their most frequent networks, if a line is due.
     fn poll_report(&mut self, now: Instant) -> Option<(u64, Vec<Network>)> {
         let count = self.networks.count();
-        if count == 0 || self.reported.is_some_and(|at| now < at + REFUSALS_REPORT_PAUSE) {
-            return None;
-        }
-        self.reported = Some(now);
-        Some((count, self.networks.take()))
+        self.report_timer.poll(count, now).then(|| (count, self.networks.take()))
     }
 }
 

@@ -1,4 +1,5 @@
 use super::*;
+use crate::limits::REFUSALS_REPORT_PAUSE;
 
 const SECOND: Duration = Duration::from_secs(1);
 
