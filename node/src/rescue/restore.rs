@@ -19,8 +19,9 @@ use crate::cluster::identity::{DataDir, Identity, IdentityError, LOCK, Names};
 use crate::config::resolved::{PORT_DEFAULT, default_name};
 use crate::env::{Clock, Entropy};
 use crate::storage::disk_trouble::Alarm;
+use crate::storage::inspect::Inspector;
 use crate::storage::log::LogStore;
-use crate::storage::state::{StateDb, progress_of};
+use crate::storage::state::StateDb;
 use crate::trust::ca::Authority;
 
 /// Name of the state until the restore is confirmed. An operator who presses Ctrl-C at the prompt leaves it behind.
@@ -104,7 +105,7 @@ pub fn restore(
     let takeover = Takeover {
         cluster: manifest.cluster.clone(),
         cluster_id: manifest.cluster_id.clone(),
-        membership: progress_of(&staged)?.membership().clone(),
+        membership: Inspector::of_copy(&staged)?.progress()?.membership().clone(),
         survivor: None,
         index: manifest.index,
         complete_until_ms: Some(manifest.time_ms),

@@ -31,7 +31,7 @@ use crate::chat::effect::{Applied, Effects, Listener};
 use crate::witness::{self, Step};
 
 pub use super::schema::OpenError;
-pub use super::state_copy::{Checkpointer, CopyError, check, copy_gently, copy_to, progress_of};
+pub use super::state_copy::{Checkpointer, CopyError, check, copy_gently, copy_to};
 pub use crate::chat::apply::AppliedEntry;
 
 /// Errors of applying entries. The state is then as it was before the transaction, and the node must stop.

@@ -217,14 +217,6 @@ pub(super) fn read_progress(path: &Path, connection: &Connection) -> Result<Prog
     progress.ok_or_else(|| damaged("it does not say where it stands"))
 }
 
-/// Returns what a copy contains, without a check for damage.
-///
-/// # Errors
-/// [`OpenError`] if the copy is empty, has a format that this build does not know, or cannot be read.
-pub fn progress_of(copy: &Path) -> Result<Progress, OpenError> {
-    open_copy(copy).map(|(_, progress)| progress)
-}
-
 /// Checks the whole of a copy, and returns what it contains.
 ///
 /// # Errors
