@@ -9,6 +9,7 @@ use wire::replication::entry::Member;
 use super::admin::Status;
 use super::remote::{self, PublicStatus};
 use super::report::moment;
+use crate::raft::settings::is_retention_difference;
 use crate::rescue::Takeover;
 use crate::terminal;
 
@@ -74,7 +75,7 @@ pub fn member_removal(who: &str, status: &Status) -> String {
         _ => who.to_owned(),
     };
     let left: Vec<&str> = others.iter().filter(|member| member.voter).map(|member| member.name.as_str()).collect();
-    let retention = status.warnings.iter().find(|warning| warning.starts_with("message-days differs")).map(|warning| {
+    let retention = status.warnings.iter().find(|warning| is_retention_difference(warning)).map(|warning| {
         format!(
             "\nWARNING: {warning}. Without this server a shorter value may apply, which DELETES OLDER MESSAGES on all servers."
         )

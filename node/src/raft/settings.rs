@@ -192,6 +192,11 @@ fn differences(members: &[(String, ClusterSettings)]) -> Vec<String> {
         .collect()
 }
 
+/// Whether a warning in the status says that the members have different values of `message-days`.
+pub fn is_retention_difference(warning: &str) -> bool {
+    warning.starts_with("message-days differs")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -214,6 +219,14 @@ mod tests {
         check(&[(3, 365), (3, 365), (3, 0)], 365);
         check(&[(3, 365)], 365);
         check(&[(3, 0)], 0);
+    }
+
+    #[test]
+    fn only_the_warning_about_message_days_is_a_retention_difference() {
+        let other = ClusterSettings { device_days: 7, ..settings(3, 0) };
+        let found = differences(&[("a".to_owned(), settings(30, 0)), ("b".to_owned(), other)]);
+        let recognised: Vec<bool> = found.iter().map(|warning| is_retention_difference(warning)).collect();
+        assert_eq!(recognised, [false, true], "{found:?}");
     }
 
     #[test]
