@@ -5,9 +5,9 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// Rows of the table in `docs/client.md`, with its columns name, beside, is and why.
+/// Rows of the table in `docs/user/names.md`, with its columns name, beside, is and why.
 fn table() -> Vec<[String; 4]> {
-    let page = include_str!("../../../docs/client.md");
+    let page = include_str!("../../../docs/user/names.md");
     let rows = page.lines().skip_while(|line| *line != "| name | beside | is | why |").skip(2);
     rows.take_while(|line| line.starts_with("| "))
         .map(|line| {
