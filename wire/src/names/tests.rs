@@ -39,11 +39,11 @@ fn verdict(name: &str, beside: &str) -> (&'static str, String) {
         return ("refused", error.to_string());
     }
     let why = if found_by(name) == found_by(beside) {
-        "is found by the same key"
+        "has the same key"
     } else if collide(name, beside) {
         "looks the same"
     } else {
-        return ("taken", String::new());
+        return ("accepted", String::new());
     };
     ("refused", why.to_string())
 }
@@ -54,7 +54,7 @@ fn the_table_of_names_holds() {
     assert!(rows.len() >= 60, "{} rows", rows.len());
     let wrong = rows.iter().filter_map(|[name, beside, is, why]| {
         let (expected, reason) = verdict(name, beside);
-        let holds = expected == is && (expected == "taken" || reason.starts_with(why.as_str()));
+        let holds = expected == is && (expected == "accepted" || reason.starts_with(why.as_str()));
         (!holds).then(|| std::format!("{name:?} beside {beside:?}: {is}, {why}; it is {expected}, {reason}"))
     });
     let wrong: Vec<_> = wrong.collect();
