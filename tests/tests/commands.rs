@@ -1,5 +1,5 @@
-//! Commands that README.md gives as replacements for those of the original system. Each is read from the file and run.
-//! Only ports, the address to listen on and the time of a measurement are changed.
+//! Runs the commands in the migration table of docs/user/original-clients.md. Only the ports, the listen address and
+//! the benchmark duration are changed.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
@@ -18,26 +18,29 @@ use tests::legacy_page::Original;
 use tests::{Running, terminal, wait_for};
 use wire::codec::Codec;
 
-/// Heading of the table in README.md.
+/// Header row of the migration table.
 const HEADING: &str = "| to | the original | Samira |";
+
+/// The page from the end of [`HEADING`] onwards.
+fn table() -> String {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/user/original-clients.md");
+    fs::read_to_string(path).unwrap().split_once(HEADING).unwrap().1.to_owned()
+}
 
 /// Texts in backticks in the last column of a row.
 fn row(what: &str) -> Vec<String> {
-    let readme = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../README.md")).unwrap();
-    let (_, table) = readme.split_once(HEADING).unwrap();
+    let table = table();
     let line = table.lines().find(|line| line.starts_with(&format!("| {what} |")));
-    let line = line.unwrap_or_else(|| panic!("README.md has no row {what:?}"));
+    let line = line.unwrap_or_else(|| panic!("the migration table has no row {what:?}"));
     let ours = line.trim_end_matches('|').rsplit('|').next().unwrap();
     ours.split('`').skip(1).step_by(2).map(ToOwned::to_owned).collect()
 }
 
 fn rows() -> usize {
-    let readme = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../README.md")).unwrap();
-    let (_, table) = readme.split_once(HEADING).unwrap();
-    table.lines().skip(2).take_while(|line| line.starts_with('|')).count()
+    table().lines().skip(2).take_while(|line| line.starts_with('|')).count()
 }
 
-/// Replacements for the values in README.md: a directory, the ports 5555 and 5556, and the join code.
+/// Replacements for the values in the table: a directory, the ports 5555 and 5556, and the join code.
 struct Place {
     dir: tempfile::TempDir,
     ports: [u16; 2],
@@ -63,7 +66,7 @@ impl Place {
         ports.replace("0.0.0.0", "127.0.0.1").replace("CODE", &self.code)
     }
 
-    /// Converts a line of README.md to a command.
+    /// Converts a line of the table to a command.
     fn command(&self, line: &str) -> Command {
         let line = self.here(line);
         let words: Vec<&str> = line.split_whitespace().collect();
@@ -107,7 +110,7 @@ impl Server {
 }
 
 #[test]
-fn every_server_command_of_the_readme_works() {
+fn every_server_command_in_the_migration_table_works() {
     let mut place = Place::new();
     let first = place.serve(&row("start the first server")[0]);
     let second = place.serve(&row("add a replica")[0]);
@@ -141,7 +144,7 @@ fn every_server_command_of_the_readme_works() {
 }
 
 #[test]
-fn every_developer_command_of_the_readme_works() {
+fn every_developer_command_in_the_migration_table_works() {
     let place = Place::new();
     // This test may itself be run by that command, so only its help is printed.
     let test = row("test");
