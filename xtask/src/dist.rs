@@ -187,11 +187,10 @@ fn lay_out_server(programs: &Path, tree: &Path, processor: Processor) -> Result<
     }
     fs::remove_dir(&manual)?;
     fs::copy(root().join("xtask/dist/samira.service"), tree.join("usr/lib/systemd/system/samira.service"))?;
-    for file in ["README.md", "CHANGELOG.md", "LICENSE-APACHE", "LICENSE-MIT", "docs/operating.md"] {
-        let name = Path::new(file).file_name().context("a file has a name")?;
-        fs::copy(root().join(file), tree.join("usr/share/doc/samira").join(name))?;
-    }
-    Ok(())
+    // The whole docs directory is installed, so that the links between its pages work.
+    let documents = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE-APACHE", "LICENSE-MIT", "docs"];
+    let sources = documents.map(|name| root().join(name));
+    run("cp", Command::new("cp").arg("-R").args(sources).arg(tree.join("usr/share/doc/samira")))
 }
 
 /// All libraries in the server, with their versions and licences, in the format of CycloneDX.
