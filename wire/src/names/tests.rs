@@ -5,9 +5,9 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// Rows of the table in `docs/client.md`, with its columns name, beside, is and why.
+/// Rows of the table in `docs/user/names.md`, with its columns name, beside, is and why.
 fn table() -> Vec<[String; 4]> {
-    let page = include_str!("../../../docs/client.md");
+    let page = include_str!("../../../docs/user/names.md");
     let rows = page.lines().skip_while(|line| *line != "| name | beside | is | why |").skip(2);
     rows.take_while(|line| line.starts_with("| "))
         .map(|line| {
@@ -39,11 +39,11 @@ fn verdict(name: &str, beside: &str) -> (&'static str, String) {
         return ("refused", error.to_string());
     }
     let why = if found_by(name) == found_by(beside) {
-        "is found by the same key"
+        "has the same key"
     } else if collide(name, beside) {
         "looks the same"
     } else {
-        return ("taken", String::new());
+        return ("accepted", String::new());
     };
     ("refused", why.to_string())
 }
@@ -54,7 +54,7 @@ fn the_table_of_names_holds() {
     assert!(rows.len() >= 60, "{} rows", rows.len());
     let wrong = rows.iter().filter_map(|[name, beside, is, why]| {
         let (expected, reason) = verdict(name, beside);
-        let holds = expected == is && (expected == "taken" || reason.starts_with(why.as_str()));
+        let holds = expected == is && (expected == "accepted" || reason.starts_with(why.as_str()));
         (!holds).then(|| std::format!("{name:?} beside {beside:?}: {is}, {why}; it is {expected}, {reason}"))
     });
     let wrong: Vec<_> = wrong.collect();
