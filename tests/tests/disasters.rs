@@ -1,5 +1,5 @@
-//! The table of disasters in `docs/operating.md`. Each row is a test that does what the table says, under load, and prints
-//! how long people could not write.
+//! One test for each row of the failure table in `docs/operations/troubleshooting.md`. Each applies the documented
+//! remedy under load and prints how long writes were unavailable.
 
 use std::fs;
 use std::path::Path;
@@ -16,7 +16,7 @@ use tests::load::Load;
 use tests::{now, proxy, wait_until};
 use wire::codec::Codec;
 
-const MANUAL: &str = include_str!("../../docs/operating.md");
+const MANUAL: &str = include_str!("../../docs/operations/troubleshooting.md");
 
 /// Events of the table, each with its test.
 const EVENTS: [&str; 11] = [
@@ -25,11 +25,11 @@ const EVENTS: [&str; 11] = [
     "the databases of a server are lost or damaged",
     "a disk is full",
     "a disk is slow",
-    "two of three servers are gone for good",
+    "two of three servers are permanently lost",
     "all servers are gone",
-    "all servers get other addresses",
+    "all servers change address",
     "a clock is wrong",
-    "the network is cut in two",
+    "the network is partitioned",
     "a machine is stolen",
 ];
 
@@ -60,7 +60,7 @@ fn anywhere() -> std::net::SocketAddr {
 
 #[test]
 fn the_manual_has_these_events() {
-    let (_, table) = MANUAL.split_once("| event | what happens by itself | what to do |\n|---|---|---|\n").unwrap();
+    let (_, table) = MANUAL.split_once("| Event | What happens | What to do |\n|---|---|---|\n").unwrap();
     let rows = table.lines().take_while(|line| line.starts_with("| "));
     let events: Vec<&str> = rows.map(|row| row.split(" | ").next().unwrap().trim_start_matches("| ")).collect();
     assert_eq!(events, EVENTS);
@@ -159,7 +159,7 @@ fn two_of_three_servers_are_gone_for_good() {
     run(&["recover", "--yes"], &cluster.nodes[0].dir);
     cluster.nodes[0].start(None);
     wait_writable(&cluster.nodes[0], "carol");
-    report("two of three servers are gone for good", began);
+    report("two of three servers are permanently lost", began);
     cluster.add_node();
     cluster.add_node();
     cluster.wait_voters(3);
@@ -198,7 +198,7 @@ fn all_servers_get_other_addresses() {
     cluster.start_together(&[1, 2]);
     cluster.wait_voters(3);
     wait_writable(&cluster.nodes[0], "ann");
-    report("all servers get other addresses", began);
+    report("all servers change address", began);
     cluster.settle();
     cluster.stop();
 }
@@ -238,7 +238,7 @@ fn the_network_is_cut_in_two() {
     }
     let began = now();
     wait_writable(&cluster.nodes[(alone + 1) % 3], "ann");
-    report("the network is cut in two", began);
+    report("the network is partitioned", began);
     // A client of the server that is alone reaches the others too, and moves there.
     stranded.ask(Command::ViewLimit(3)).unwrap();
     println!("a client of the server that was cut off can write after {:?}", began.elapsed());

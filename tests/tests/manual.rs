@@ -1,5 +1,5 @@
-//! Commands in docs/operating.md, in the order of the page. Each line is read from the page and run. Only directories,
-//! addresses, names and codes are changed.
+//! Runs every command in the indented code blocks of `docs/operations/`. Only directories, addresses, names and codes
+//! are substituted.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::cell::RefCell;
@@ -17,7 +17,7 @@ use wire::codec::Codec;
 const ELSEWHERE: [&str; 8] =
     ["apt ", "systemctl ", "samira-node ", "[Service]", "LoadCredential=", "Environment=", "cargo ", "install "];
 
-/// The commands of the page.
+/// All pages of the manual, concatenated, and the commands that have been run.
 struct Page {
     text: String,
     run: RefCell<BTreeSet<String>>,
@@ -25,8 +25,10 @@ struct Page {
 
 impl Page {
     fn read() -> Page {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/operating.md");
-        Page { text: fs::read_to_string(path).unwrap(), run: RefCell::default() }
+        let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/operations");
+        let pages = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
+        let pages = pages.filter(|path| path.extension().is_some_and(|extension| extension == "md"));
+        Page { text: pages.map(|path| fs::read_to_string(path).unwrap()).collect(), run: RefCell::default() }
     }
 
     /// Lines of all blocks, without comments.
@@ -39,7 +41,7 @@ impl Page {
     /// command in a block, or within a sentence.
     fn words(&self, command: &str, changes: &[(&str, &str)]) -> Vec<String> {
         let is_there = self.blocks().any(|line| line == command) || self.text.contains(&format!("`{command}`"));
-        assert!(is_there, "the page does not have {command:?} any more");
+        assert!(is_there, "docs/operations no longer has {command:?}");
         self.run.borrow_mut().insert(command.to_owned());
         let changed = changes.iter().fold(command.to_owned(), |line, (from, to)| {
             assert!(line.contains(from), "{line:?} has no {from:?}");
@@ -193,5 +195,5 @@ fn every_command_of_the_manual_works() {
         .blocks()
         .filter(|line| !run.contains(*line) && !ELSEWHERE.iter().any(|begin| line.starts_with(begin)))
         .collect();
-    assert_eq!(forgotten, Vec::<&str>::new(), "the page has commands that nobody tries");
+    assert_eq!(forgotten, Vec::<&str>::new(), "docs/operations has untested commands");
 }

@@ -99,7 +99,7 @@ fn the_manual_and_the_files_for_prometheus_name_what_there_is() {
     let there: BTreeSet<&str> =
         metrics.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next()).collect();
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-    let manual = fs::read_to_string(docs.join("operating.md")).unwrap();
+    let manual = fs::read_to_string(docs.join("operations/monitoring.md")).unwrap();
     assert_eq!(names(&manual), there);
     for file in ["alerts.yml", "dashboard.json"] {
         let text = fs::read_to_string(docs.join("monitoring").join(file)).unwrap();

@@ -187,9 +187,20 @@ fn lay_out_server(programs: &Path, tree: &Path, processor: Processor) -> Result<
     }
     fs::remove_dir(&manual)?;
     fs::copy(root().join("xtask/dist/samira.service"), tree.join("usr/lib/systemd/system/samira.service"))?;
-    for file in ["README.md", "CHANGELOG.md", "LICENSE-APACHE", "LICENSE-MIT", "docs/operating.md"] {
-        let name = Path::new(file).file_name().context("a file has a name")?;
-        fs::copy(root().join(file), tree.join("usr/share/doc/samira").join(name))?;
+    copy_documentation(&tree.join("usr/share/doc/samira"))
+}
+
+/// Copies the operator's documentation. It keeps the repository's paths, which links and error messages use.
+fn copy_documentation(to: &Path) -> Result<()> {
+    for directory in ["docs/operations", "docs/monitoring"] {
+        make_directories(to, &[directory])?;
+        for entry in fs::read_dir(root().join(directory))? {
+            let entry = entry?;
+            fs::copy(entry.path(), to.join(directory).join(entry.file_name()))?;
+        }
+    }
+    for file in ["README.md", "CHANGELOG.md", "LICENSE-APACHE", "LICENSE-MIT", "docs/security.md"] {
+        fs::copy(root().join(file), to.join(file))?;
     }
     Ok(())
 }

@@ -1,5 +1,4 @@
-//! Measurements of a node in the text format of OpenMetrics, which Prometheus reads. `docs/operating.md` has a table of
-//! them.
+//! Prometheus metrics in the OpenMetrics text format. `docs/operations/monitoring.md` lists them.
 
 use std::fs;
 use std::sync::atomic::AtomicU64;

@@ -247,7 +247,8 @@ pub fn removed(removed: &MemberRemoved, same_server: &str) -> String {
          to clients on your network.\n\
          If somebody else may have that disk, or a copy of it, make its key worthless{where_to}. Clients and servers stay connected:\n  \
          node authority rotate{same_server}\n\
-         After that, follow the remaining steps under \"A stolen machine\" in the manual, which end with `node account logout-all`."
+         After that, follow the remaining steps under \"A stolen machine\" in \
+         docs/operations/disaster-recovery.md, which end with `node account logout-all`."
     )
     .expect("text grows");
     if *voters == 2 {

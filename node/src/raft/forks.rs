@@ -58,7 +58,8 @@ impl Fork {
         format!(
             "FORK: {} at {} serves a different history of this cluster, because `node recover` or `node restore` was run \
              while other servers survived. Users of one side do not see the messages of the other. Choose the side to keep, \
-             stop the servers of the other side and keep their data directories; see \"Two clusters\" in the manual",
+             stop the servers of the other side and keep their data directories; see \"Resolve a fork\" in \
+             docs/operations/disaster-recovery.md",
             self.name, self.address
         )
     }
