@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug};
 use std::net::SocketAddr;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicU16, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::sync::{Arc, Mutex};
 
 use tokio::sync::oneshot;
@@ -60,6 +60,8 @@ struct Inner {
     is_copy: bool,
     state: Mutex<Doubts>,
     rules_in_force: AtomicU16,
+    /// Whether there is a voter whose release this node does not know.
+    has_unmet_voter: AtomicBool,
     keys: Keys,
 }
 
@@ -127,6 +129,7 @@ impl Introductions {
             is_copy,
             state: Mutex::new(doubts),
             rules_in_force: AtomicU16::new(rule_level()),
+            has_unmet_voter: AtomicBool::new(false),
         }))
     }
 
@@ -177,12 +180,18 @@ impl Introductions {
     /// The rules in force: those that every voter can apply, as of the last change of members or hellos, but never
     /// older ones than the state has seen.
     pub fn rules_in_force(&self) -> u16 {
-        self.0.rules_in_force.load(Ordering::Relaxed).max(self.0.keys.applied_rules())
+        match self.0.keys.applied_rules() {
+            // The leader may know that the unmet voter runs an older release, and then accepts nothing newer.
+            applied @ 1.. if self.0.has_unmet_voter.load(Ordering::Relaxed) => applied,
+            applied => self.0.rules_in_force.load(Ordering::Relaxed).max(applied),
+        }
     }
 
     fn weigh_rules(&self) {
         let voters: Vec<u64> =
             self.lock().members.iter().filter(|(_, voter)| *voter).map(|(member, _)| member.id).collect();
+        let is_unmet = |&voter: &u64| voter != self.0.node && self.0.promises.known(voter).is_none();
+        self.0.has_unmet_voter.store(voters.iter().any(is_unmet), Ordering::Relaxed);
         let level = self.rule_level(voters);
         if self.0.rules_in_force.swap(level, Ordering::Relaxed) != level {
             tracing::info!(level, newest = rule_level(), "rules that every voter knows");
