@@ -178,7 +178,7 @@ fn lay_out_server(programs: &Path, tree: &Path, processor: Processor) -> Result<
         let name = from.file_name().and_then(|name| name.to_str()).context("a name is text")?;
         let to = match name.rsplit('.').next() {
             Some("1") => format!("usr/share/man/man1/{name}"),
-            Some("toml") => format!("etc/samira/{name}"),
+            Some("toml") => "etc/samira/server.toml".to_owned(),
             Some("bash") => "usr/share/bash-completion/completions/samira-node".to_owned(),
             Some("fish") => format!("usr/share/fish/vendor_completions.d/{name}"),
             _ => format!("usr/share/zsh/vendor-completions/{name}"),

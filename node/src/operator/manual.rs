@@ -24,7 +24,7 @@ pub fn write(directory: &Path, program: &'static str) -> io::Result<()> {
     for shell in [Shell::Bash, Shell::Fish, Shell::Zsh] {
         clap_complete::generate_to(shell, &mut command, program, directory)?;
     }
-    fs::write(directory.join("server.toml"), example())
+    fs::write(directory.join("server.example.toml"), example())
 }
 
 /// A configuration file with all settings as comments.
@@ -62,7 +62,8 @@ mod tests {
     fn everything_is_written_for_the_name_of_the_program() {
         let directory = tempfile::tempdir().unwrap();
         write(directory.path(), "samira-node").unwrap();
-        for file in ["samira-node.1", "samira-node-backup.1", "samira-node.bash", "_samira-node", "server.toml"] {
+        for file in ["samira-node.1", "samira-node-backup.1", "samira-node.bash", "_samira-node", "server.example.toml"]
+        {
             assert!(directory.path().join(file).exists(), "{file}");
         }
     }
