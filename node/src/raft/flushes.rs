@@ -9,7 +9,7 @@
 //!
 //! A vote is flushed after all earlier entries, because the log thread works in order. After a restart a leader does
 //! not go on leading in the same term (`RaftLog::read_vote`).
-//! `docs/adr/0008-the-leader-flushes-while-its-followers-do.md` shows why that is enough.
+//! `docs/adr/0008-parallel-leader-fsync.md` shows why that is enough.
 
 use std::io;
 use std::sync::Arc;

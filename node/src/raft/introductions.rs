@@ -4,7 +4,7 @@
 //! was replaced by an older copy has forgotten promises. So each side's hello names its process, the end of its log,
 //! and the other side's promises as it remembers them. A node that lacks entries, or whose identity another process has
 //! used, ends with the [`Verdict`] before it answers any request over that link.
-//! `docs/adr/0017-members-remember-each-others-promises.md` lists the cases that are noticed and those that cannot be.
+//! `docs/adr/0017-rollback-and-clone-detection.md` lists the cases that are noticed and those that cannot be.
 //!
 //! The damage of a wrong vote is done before it shows. So a node that has just started waits before it votes or stands
 //! for election. The wait ends when every other voter has sent its hello, or after [`INTRODUCTION_PATIENCE`].

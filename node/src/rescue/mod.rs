@@ -8,7 +8,7 @@
 //! * [`recover`]: a survivor that goes on alone.
 //! * [`successor`]: the entries by which either becomes the only member of its cluster.
 //!
-//! `docs/adr/0031-a-cluster-begins-anew-with-two-entries.md` has the reasons.
+//! `docs/adr/0031-disaster-recovery-and-restore.md` has the reasons.
 
 use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};

@@ -3,7 +3,7 @@
 //!
 //! A bucket holds as much as one person does in a busy hour. The bucket refills faster than any person works, so only a
 //! program that runs for seconds finds it empty. Each refusal includes the time after which to try again. Reasons and
-//! figures are in [ADR 26](../../../docs/adr/0026-floods-and-full-disks.md). Each node counts for itself.
+//! figures are in [ADR 26](../../../docs/adr/0026-rate-limits-disk-reserve-and-quotas.md). Each node counts for itself.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};

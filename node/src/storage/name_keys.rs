@@ -2,7 +2,7 @@
 //!
 //! Commands bring the keys. Rows from before names had keys get them when the database is upgraded, on each node by
 //! itself. All nodes of a cluster take that step with one release, whose Unicode tables are pinned
-//! (`docs/adr/0023-a-name-carries-its-keys-through-the-log.md`).
+//! (`docs/adr/0023-unicode-name-keys.md`).
 
 use rusqlite::{Connection, params};
 use wire::names::{Keys, Pattern, differ_by_capital_i_and_l, punctuation_variants, search_key};

@@ -244,7 +244,7 @@ pub(super) fn check_structure(path: &Path, connection: &Connection) -> Result<()
 /// Rewrites a database if more than half of it is free, as it is after very many deletions.
 ///
 /// To return pages in steps, the database would need an index of all pages, which costs each write a little
-/// (`docs/adr/0020-a-received-copy-is-kept-until-it-is-the-state.md`).
+/// (`docs/adr/0020-crash-safe-snapshot-install.md`).
 pub(super) fn give_back(path: &Path, connection: &Connection) {
     let Some(pages) = Pages::within(connection).filter(|pages| pages.are_mostly_free()) else { return };
     let written = vacuum(path, connection).and_then(|()| super::wal::begin_anew(connection));

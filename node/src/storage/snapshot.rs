@@ -6,7 +6,7 @@
 //!
 //! After the renaming a crash at any point loses nothing, because the next start installs the copy
 //! ([`finish_received`]). The file is deleted when the state holds its content durably. See
-//! `docs/adr/0020-a-received-copy-is-kept-until-it-is-the-state.md`.
+//! `docs/adr/0020-crash-safe-snapshot-install.md`.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};

@@ -6,7 +6,7 @@
 //! *Folding* gives a name three keys (see [`Keys`]): one finds the name, one stands for its looks, and one is for
 //! searches. A key depends on the Unicode tables of a build. Therefore the node that proposes a name computes its keys,
 //! and the log carries them. The state compares the stored keys
-//! (`docs/adr/0023-a-name-carries-its-keys-through-the-log.md`).
+//! (`docs/adr/0023-unicode-name-keys.md`).
 //!
 //! Two names *collide* if they cannot both be user names (see [`collide`]). A typed name finds the account with which
 //! it collides, so a name that is refused as taken always leads to its owner.

@@ -8,7 +8,7 @@
 //! loopback, a login is therefore committed together with the process that accepted it.
 //!
 //! Once that process is gone, a connection from the same address may continue the login on another node. While the
-//! process lives, no other connection can (`docs/adr/0030-a-session-ends-with-its-device.md`). When the client closes its
+//! process lives, no other connection can (`docs/adr/0030-session-revocation.md`). When the client closes its
 //! last connection with the login, another commit ends it.
 //!
 //! In each case the login acts as the device that stands for the user's legacy clients at that address, and ends with

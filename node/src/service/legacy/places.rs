@@ -14,7 +14,7 @@
 //! * After such a replacement a place may mean two messages, that of the row or that of the list. A deletion of such a
 //!   place is refused.
 //!
-//! Reasons and rejected designs are in docs/adr/0007-what-a-polling-page-is-sent.md.
+//! Reasons and rejected designs are in docs/adr/0007-legacy-message-polling.md.
 
 use crate::limits::PAGE_ROWS_MAX;
 

@@ -17,7 +17,7 @@
 //! * [`refusal`]: reasons for which a request fails, in words.
 //!
 //! Writes go to the cluster in the order in which a connection sends them, each under its device's own sequence number;
-//! see [ADR 4](../../../../docs/adr/0004-writes-exactly-once.md).
+//! see [ADR 4](../../../../docs/adr/0004-idempotent-writes.md).
 
 mod accounts;
 mod answer;
