@@ -4,7 +4,7 @@
 //! without entries get some round trips. Appends with entries and snapshots go on as long as data moves.
 //!
 //! While a call takes longer than a heartbeat, the follower receives heartbeats as datagrams ahead of the data. So it
-//! does not take a busy leader for a lost one. `docs/adr/0018-datagram-heartbeats-and-adaptive-timeouts.md` has the reasons.
+//! does not take a busy leader for a lost one. docs/adr/0018 has the reasons.
 
 use std::fmt;
 use std::future::Future;
