@@ -1,4 +1,4 @@
-//! Commands that a program sends to the driver, and the notes that it receives.
+//! The driver's API: the commands that an application sends, and the events that it receives.
 
 use std::fmt;
 
@@ -10,8 +10,7 @@ use zeroize::Zeroizing;
 
 use crate::model::{Delta, Message, Model, Person, Refusal, Target, Text};
 
-/// Lowercase hexadecimal SHA-256 of a password, the form in which passwords travel. Debug output does not show it, and
-/// its memory is overwritten when it is dropped.
+/// Lowercase hex SHA-256 of a password, as sent on the wire. Redacted in debug output and zeroized on drop.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Password(Zeroizing<String>);
 
@@ -35,7 +34,7 @@ impl fmt::Debug for Password {
     }
 }
 
-/// Number that [`Driver::send`](crate::net::driver::Driver::send) gives to a command, and that its answer carries.
+/// Request id returned by [`Driver::send`](crate::net::driver::Driver::send) and repeated in the answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Ticket(pub u64);
 
@@ -44,7 +43,7 @@ pub struct Ticket(pub u64);
 /// Commands that change the login cannot be serialized, because only the owner of a profile may send them.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Command {
-    /// Makes an account and logs in. Answered with [`Answer::Done`].
+    /// Creates an account and logs in. Answered with [`Answer::Done`].
     #[serde(skip)]
     SignUp {
         /// User name, unique in the cluster.
@@ -73,8 +72,8 @@ pub enum Command {
         /// Text of the message, at most [`wire::limits::MESSAGE_TEXT_BYTES_MAX`] bytes.
         text: Text,
     },
-    /// Takes back a message that waits in the outbox or was refused. Answered with [`Answer::Done`], or with
-    /// [`Failure::TooLate`] if it may have been sent.
+    /// Cancels a queued or refused message. Answered with [`Answer::Done`], or with [`Failure::TooLate`] if it may have
+    /// been sent.
     Discard {
         /// Key of the message ([`Outgoing::key`](crate::model::Outgoing::key)).
         key: u64,
@@ -86,23 +85,22 @@ pub enum Command {
         /// Numbers of the messages, at most [`wire::limits::ITEMS_PER_REQUEST_MAX`].
         numbers: Vec<u64>,
     },
-    /// Empties the user's own view of a conversation. Answered with [`Answer::Done`].
+    /// Clears the user's own view of a conversation. Answered with [`Answer::Done`].
     Clear {
         /// Id of the conversation.
         conversation: u64,
         /// Number of the last message to clear.
         upto: u64,
     },
-    /// Marks messages as read. The model changes at once, and the node receives the mark soon after. Answered with
-    /// [`Answer::Done`] at once.
+    /// Marks messages as read. The model changes immediately, and the read receipt is sent soon after. Answered with
+    /// [`Answer::Done`] immediately.
     MarkRead {
         /// Id of the conversation.
         conversation: u64,
         /// Number of the last message that was read.
         upto: u64,
     },
-    /// Reports that the user types, or has stopped. Without a connection the report is dropped. Answered with
-    /// [`Answer::Done`] at once.
+    /// Sends a typing notification, or drops it while disconnected. Answered with [`Answer::Done`] immediately.
     Typing {
         /// Id of the conversation.
         conversation: u64,
@@ -110,17 +108,16 @@ pub enum Command {
         on: bool,
     },
     /// Sets the users whose presence the nodes report, by id, on this connection and later ones. Ids beyond
-    /// [`wire::limits::WATCHED_MAX`] are ignored. Answered with [`Answer::Done`] at once.
+    /// [`wire::limits::WATCHED_MAX`] are ignored. Answered with [`Answer::Done`] immediately.
     Watch(Vec<u64>),
-    /// Stores a text that was begun and not sent; an empty text deletes it. Answered with [`Answer::Done`] once it is
-    /// on disk.
+    /// Saves a draft; an empty text deletes it. Answered with [`Answer::Done`] once it is on disk.
     Draft {
         /// Id of the conversation.
         conversation: u64,
         /// Text of the draft.
         text: Text,
     },
-    /// Fetches the next unread messages that the node keeps back. Answered with [`Answer::Messages`].
+    /// Fetches the next unread messages from the backlog. Answered with [`Answer::Messages`].
     Next {
         /// Id of the conversation.
         conversation: u64,
@@ -130,10 +127,9 @@ pub enum Command {
     History {
         /// Id of the conversation.
         conversation: u64,
-        /// Number above the newest message to fetch; 0 fetches from the newest one on, even if the node keeps unread
-        /// messages back.
+        /// Exclusive upper bound on message numbers; 0 starts at the newest message, even if there is a backlog.
         before: u64,
-        /// Messages to fetch at most.
+        /// Maximum number of messages.
         limit: u64,
     },
     /// Searches for people. Answered with [`Answer::People`].
@@ -142,10 +138,10 @@ pub enum Command {
         pattern: String,
         /// Number of matches to skip.
         skip: u64,
-        /// Matches to return at most; 0 leaves the number to the node.
+        /// Maximum number of matches; 0 uses the node's default.
         limit: u64,
     },
-    /// Finds or makes the direct conversation with a person. Answered with [`Answer::Opened`].
+    /// Finds or creates the direct conversation with a person. Answered with [`Answer::Opened`].
     OpenConversation {
         /// User name of the person; the user's own name opens the notebook.
         username: String,
@@ -159,16 +155,16 @@ pub enum Command {
     },
     /// Changes the nickname. Answered with [`Answer::Done`].
     Nickname(String),
-    /// Changes how many unread messages the node hands over at a time, from 1 to [`wire::limits::VIEW_LIMIT_MAX`].
-    /// Answered with [`Answer::Done`].
+    /// Sets the view limit (unread messages delivered at a time), from 1 to [`wire::limits::VIEW_LIMIT_MAX`]. Answered
+    /// with [`Answer::Done`].
     ViewLimit(u64),
     /// Changes the password, which logs all devices out. This one then logs in again with the new password, as a new
     /// device. Answered with [`Answer::Done`] after that.
     #[serde(skip)]
     ChangePassword {
-        /// Password that is valid now.
+        /// Current password.
         old: Password,
-        /// Password that replaces it.
+        /// New password.
         new: Password,
     },
     /// Deletes the account, or only counts the unread messages that this would lose. Answered with [`Answer::Count`].
@@ -179,7 +175,7 @@ pub enum Command {
         /// True deletes the account; false only counts.
         confirm: bool,
     },
-    /// Connects now instead of after the current wait. Answered with [`Answer::Done`] at once.
+    /// Skips the reconnect backoff. Answered with [`Answer::Done`] immediately.
     ConnectNow,
 }
 
@@ -190,9 +186,9 @@ pub struct ListedDevice {
     pub device: u64,
     /// Name that the device sent at its login.
     pub name: String,
-    /// Time of the first login, in milliseconds since 1970.
+    /// Time of the first login, in Unix milliseconds.
     pub created_ms: u64,
-    /// Time of the last login or `resume`, in milliseconds since 1970.
+    /// Time of the last login or `resume`, in Unix milliseconds.
     pub seen_ms: u64,
     /// True for the device that asked.
     pub own: bool,
@@ -213,7 +209,7 @@ impl From<&item::Device<'_>> for ListedDevice {
 /// Result of a command that succeeded.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Answer {
-    /// The command was done, and there is nothing to add.
+    /// The command succeeded and has no result.
     Done,
     /// The cluster has stored the message.
     Stored {
@@ -224,7 +220,7 @@ pub enum Answer {
     },
     /// Number of messages that were deleted, or that are lost with the account.
     Count(u64),
-    /// Id of the conversation that was found or made.
+    /// Id of the conversation that was found or created.
     Opened(u64),
     /// Messages that were fetched, in the order that the command names. The model holds them too.
     Messages {
@@ -250,7 +246,7 @@ pub enum Answer {
     Devices(Vec<ListedDevice>),
 }
 
-/// Reason why a command failed.
+/// Why a command failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum Failure {
     /// The cluster refused the command.
@@ -262,28 +258,28 @@ pub enum Failure {
     /// Nobody is logged in; the text gives the reason.
     #[error("{0}")]
     LogInNeeded(String),
-    /// The connection was lost before the answer came, so the command may or may not have been done.
-    #[error("the connection was lost before the answer came: it may have been done")]
+    /// The connection was lost before the reply, so the outcome is unknown.
+    #[error("the connection was lost before the reply; the outcome is unknown")]
     Unknown,
-    /// The message may have been sent already, so it cannot be taken back.
-    #[error("it is on its way and cannot be taken back; once it is stored, delete it")]
+    /// The message may have been sent already, so it cannot be cancelled.
+    #[error("it may have been sent and cannot be cancelled; delete it once it is stored")]
     TooLate,
     /// This device refused the command; the text gives the reason.
     #[error("{0}")]
     NotNow(String),
-    /// A queue is full, and the command was dropped. It may be repeated later.
+    /// Backpressure: a queue is full, and the command was dropped. It may be retried later.
     #[error("{0}")]
     Busy(String),
 }
 
-/// Notification of the driver to the program.
+/// Event from the driver to the application.
 #[derive(Debug, Serialize, Deserialize)]
-pub enum Note {
-    /// Everything that this device knows. This is the first note, and the only one of its kind.
+pub enum Event {
+    /// The full model. Sent exactly once, as the first event.
     Model(Box<Model>),
-    /// Changes for [`Model::apply_all`], in order. Those that are kept on disk are there already.
+    /// Changes for [`Model::apply_all`], in order. Persistent ones are already on disk.
     Changed(Vec<Delta>),
-    /// A write is in the outbox on disk. Its [`Note::Answer`] comes later.
+    /// A write is in the outbox on disk. Its [`Event::Answer`] comes later.
     Queued {
         /// Ticket of the command.
         ticket: Ticket,
@@ -297,7 +293,7 @@ pub enum Note {
         /// Result of the command, or the reason why it failed.
         outcome: Result<Answer, Failure>,
     },
-    /// The disk has failed, and the driver has ended because it could not keep any promise. The text names the error.
+    /// The driver has stopped after a storage error, which the text describes.
     Broken(String),
 }
 
@@ -308,7 +304,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_of_a_password_stays_in_memory() {
+    fn password_is_zeroized_on_drop() {
         let password = Password::of("secret");
         let (at, digest) = (password.0.as_ptr().addr() as u64, password.0.as_bytes().to_vec());
         let memory = std::fs::File::open("/proc/self/mem").unwrap();
@@ -322,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_travels_as_its_digest_and_is_never_shown() {
+    fn password_is_hashed_and_redacted() {
         let password = Password::of("pässword");
         assert_eq!(password.wire(), "3478267b5612791b40988906b3a7897eb6ab501e04b95ed32f99d0afdf669d9c");
         assert_eq!(format!("{password:?}"), "Password(..)");

@@ -12,13 +12,12 @@ pub struct Clock {
     start: Duration,
 }
 
-/// Clock that also runs while the machine sleeps. A laptop that wakes up notices at once, not minutes later, that its
-/// old connection is dead.
+/// Clock that keeps running during system suspend, so a laptop detects a dead connection as soon as it resumes.
 #[cfg(target_os = "linux")]
-const STEADY: ClockId = ClockId::Boottime;
+const MONOTONIC_CLOCK: ClockId = ClockId::Boottime;
 /// Clock that never goes back.
 #[cfg(not(target_os = "linux"))]
-const STEADY: ClockId = ClockId::Monotonic;
+const MONOTONIC_CLOCK: ClockId = ClockId::Monotonic;
 
 impl Clock {
     /// Starts a clock whose monotonic time begins now.
@@ -40,7 +39,7 @@ impl Clock {
     }
 
     /// Milliseconds since 1970, UTC. They are for display, and nothing is ordered by them.
-    #[expect(clippy::disallowed_methods, reason = "this is the one place")]
+    #[expect(clippy::disallowed_methods, reason = "the only call site")]
     #[must_use]
     pub fn unix_ms(self) -> u64 {
         let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -49,21 +48,21 @@ impl Clock {
 }
 
 fn steady() -> Duration {
-    let now = clock_gettime(STEADY);
+    let now = clock_gettime(MONOTONIC_CLOCK);
     Duration::new(now.tv_sec.unsigned_abs(), u32::try_from(now.tv_nsec).unwrap_or_default())
 }
 
 /// Prevents core dumps, because the memory may hold a password. Every program calls this first.
-pub fn without_core_dumps() {
+pub fn disable_core_dumps() {
     let maximum = getrlimit(Resource::Core).maximum;
-    // A limit of 0 prevents core files, but the system still pipes the dump to a collector. A limit of 1 prevents both.
+    // A limit of 0 prevents core files, but the kernel still pipes the dump to a handler. A limit of 1 prevents both.
     let current = Some(maximum.map_or(1, |maximum| maximum.min(1)));
     // A process may always lower its own limit.
     let _ = setrlimit(Resource::Core, Rlimit { current, maximum });
 }
 
-/// Random number from the system. 0 means that the system has none to give, which only makes waits less spread.
-#[expect(clippy::disallowed_methods, reason = "this is the one place")]
+/// Random number from the OS, or 0 if that fails, which only removes the backoff jitter.
+#[expect(clippy::disallowed_methods, reason = "the only call site")]
 #[must_use]
 pub fn random() -> u64 {
     getrandom::u64().unwrap_or_default()
@@ -75,7 +74,7 @@ mod tests {
 
     /// `unshare --time --monotonic 1000` runs the test as on a machine that has slept: there the two clocks differ.
     #[test]
-    fn the_clock_counts_the_time_in_which_the_machine_slept() {
+    fn clock_includes_suspend_time() {
         let now = clock_gettime(ClockId::Boottime);
         let now = Duration::new(now.tv_sec.unsigned_abs(), 0);
         assert!(steady().abs_diff(now) < Duration::from_secs(60));

@@ -1,19 +1,18 @@
-//! Text of other people, made safe for a terminal, a screen or a clipboard.
+//! Sanitizes untrusted text for a terminal, a GUI or the clipboard.
 //!
-//! Servers refuse control characters in new messages, but old messages may hold some. So all text is cleaned before it
-//! is shown, whoever wrote it. A character that is not shown is replaced by U+FFFD; if it were left out, two words
-//! could be read as one.
+//! Servers reject control characters in new messages, but old messages may contain some, so all text is sanitized
+//! before display. Unsafe characters are replaced by U+FFFD rather than dropped, which could join two words.
 
 use std::borrow::Cow;
 
 use wire::text::{is_control, json_for_terminal};
 pub use wire::text::{is_direction, is_separator};
 
-/// Character in place of one that is not shown.
+/// Replacement for unsafe characters.
 pub const REPLACEMENT: char = '\u{fffd}';
 
-/// Cleans text for a clipboard or a toolkit. Control characters are replaced, and lines end with line feeds alone. The
-/// result has no NUL, at which C code would end it.
+/// Sanitizes text for the clipboard or a GUI toolkit: replaces control characters and converts CRLF to LF. The result
+/// has no NUL, which would truncate a C string.
 #[must_use]
 pub fn plain(text: &str) -> Cow<'_, str> {
     if !text.contains(is_control) {
@@ -23,8 +22,7 @@ pub fn plain(text: &str) -> Cow<'_, str> {
     Cow::Owned(text.chars().map(|c| if is_control(c) { REPLACEMENT } else { c }).collect())
 }
 
-/// Cleans text for a terminal, as [`plain`] does, so that no character moves its neighbours. Tabs become spaces;
-/// characters that turn text or separate lines are replaced.
+/// Like [`plain`], but also converts tabs to spaces and replaces bidirectional controls and line separators.
 #[must_use]
 pub fn for_terminal(text: &str) -> String {
     let shown = |c: char| match c {
@@ -35,7 +33,7 @@ pub fn for_terminal(text: &str) -> String {
     plain(text).chars().map(shown).collect()
 }
 
-/// Cleans a name or title for use within a line, as [`for_terminal`] does, and replaces line feeds too.
+/// Like [`for_terminal`], but also replaces line feeds. For names and titles.
 #[must_use]
 pub fn for_line(text: &str) -> String {
     for_terminal(text).replace('\n', "\u{fffd}")
@@ -52,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_clipboard_is_given_has_no_controls() {
+    fn plain_replaces_control_characters() {
         let cases = [
             ("a\0b", "a\u{fffd}b"),
             ("\u{1b}[31mred\u{7f}\u{9b}", "\u{fffd}[31mred\u{fffd}\u{fffd}"),
@@ -65,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn a_terminal_is_not_steered_and_lines_are_not_turned() {
+    fn terminal_text_has_no_escapes_or_bidi_controls() {
         let turned = "a\u{61c}b\u{200e}c\u{2028}d\u{2029}e\u{202e}f\u{2066}g\u{85}h\u{9b}i\u{0}";
         assert_eq!(
             for_terminal(turned),
@@ -76,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn json_says_the_same_with_escapes() {
+    fn json_escapes_unsafe_characters_losslessly() {
         let text = "a\u{61c}\u{2028}\u{2029}\u{85}\u{9b}\u{7f}\u{202e}\0\né\u{1f600}";
         let line = json(&serde_json::json!({ "text": text }));
         assert!(!line.contains(|c: char| c.is_control() || is_direction(c) || is_separator(c)), "{line}");

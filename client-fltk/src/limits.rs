@@ -1,4 +1,4 @@
-//! Bounds of the client, each with its unit and its reason. Bounds of the protocol are in [`wire::limits`].
+//! Client limits and timeouts, each with its unit and reason. Protocol limits are in [`wire::limits`].
 
 use wire::limits::PIPELINE_MAX;
 
@@ -11,78 +11,73 @@ pub const ADDRESSES_MAX: usize = 64;
 /// Bytes of a host name; DNS allows no more.
 pub const HOST_BYTES_MAX: usize = 253;
 
-/// Commands that wait for the driver. When the queue is full, the caller receives `Busy` at once. People cannot click
-/// this fast, and a program that sends in bulk should wait for answers.
+/// Capacity of the command queue. When it is full, the caller gets `Busy` immediately. People cannot click this fast,
+/// and a bulk sender should wait for answers.
 pub const COMMANDS_MAX: usize = 1024;
 
-/// Notes that wait for the program. When the queue is full, the driver stops reading from the node until the program
-/// takes some.
-pub const NOTES_MAX: usize = 1024;
+/// Capacity of the event queue. When it is full, the driver applies backpressure: it stops reading from the node.
+pub const EVENTS_MAX: usize = 1024;
 
-/// Changes in one note; a longer batch is split into several notes.
-pub const DELTAS_PER_NOTE_MAX: usize = 1024;
+/// Changes in one event; a longer batch is split into several events.
+pub const DELTAS_PER_EVENT_MAX: usize = 1024;
 
-/// Requests of this client that are open at once. Nodes allow far more, so their bound is never met.
+/// Maximum in-flight requests. Nodes allow far more, so their limit is never hit.
 pub const PENDING_MAX: usize = 256;
 
-/// Writes that are sent and not answered. A node remembers the replies to as many writes, and repeats them after a lost
-/// connection.
+/// Maximum in-flight writes. A node remembers the replies to this many writes, and repeats them after a reconnect.
 pub const WRITES_MAX: usize = 128;
 
 const _: () = assert!(WRITES_MAX <= wire::limits::OUTCOMES_KEPT, "no open write has lost its reply");
 
-/// Writes that wait in the outbox. Only a program writes this many without a connection, and it receives `Busy` to slow
-/// it down.
+/// Maximum queued writes. Only a script writes this many while offline, and it gets `Busy` as backpressure.
 pub const OUTBOX_MAX: usize = 10_000;
 
-/// Programs that are attached to the owner of a profile at once. Further ones wait for their turn.
+/// Maximum programs attached to a profile's owner. Further ones wait.
 pub const ATTACHED_MAX: usize = 16;
 
-/// Bytes of an attached program's commands that wait to be parsed. JSON turns one byte of text into six at most, and the
-/// name needs room too.
+/// Maximum unparsed command bytes from an attached program. JSON expands a byte of text to at most six, and the name
+/// needs space too.
 pub const ATTACHED_COMMAND_BYTES_MAX: usize = 6 * wire::limits::MESSAGE_TEXT_BYTES_MAX + 16 * FIELD_BYTES_MAX;
 
-/// Bytes of notes, beyond the first model, that wait for an attached program before it is disconnected. A stopped
+/// Bytes of events, beyond the first model, that wait for an attached program before it is disconnected. A stopped
 /// program must neither block the owner nor fill its memory.
 pub const ATTACHED_BACKLOG_BYTES_MAX: usize = 16 << 20;
 
 /// Bytes that one read takes from the socket.
 pub const READ_BYTES: usize = 64 << 10;
 
-/// Bytes waiting to be sent at which further requests are held back. There is room for a few frames of any legal size.
+/// Send buffer size at which further requests are held back. Fits a few frames of any legal size.
 pub const SEND_BUFFER_BYTES_MAX: usize = 256 << 10;
 
-/// Milliseconds for the look-up of a name, and again for each address until the node has answered the hello. A LAN
-/// needs 10, a bad radio link some hundreds. With several addresses, this is the longest wait for the next one.
+/// Timeout for a DNS lookup, and again for each address until the node has answered the hello. A LAN needs 10 ms, a bad
+/// radio link some hundreds. With several addresses, this is the longest wait before the next one is tried.
 pub const CONNECT_MS_MAX: u64 = 5_000;
 
 /// Milliseconds to wait for DNS before the cached addresses of a name are tried. A working resolver is faster, and a
 /// late answer is cached for the next attempt.
 pub const CACHED_LOOKUP_MS_MAX: u64 = 500;
 
-/// Name look-ups that run at once, abandoned ones included. A silent name server keeps each for tens of seconds, and
-/// new attempts must not add threads without end.
+/// Maximum concurrent DNS lookups, including abandoned ones. An unresponsive DNS server blocks each for tens of
+/// seconds, and retries must not add threads without bound.
 pub const LOOKUPS_MAX: usize = 4;
 
-/// Milliseconds that a node may be silent before its connection is given up. A ping goes out after half of them. The
-/// user learns within ten seconds that the connection is dead, and a link that loses packets has time to repeat them.
-pub const PATIENCE_MS: u64 = 8_000;
+/// Failure detector: the connection is closed after this much silence, and a ping is sent after half of it. The user
+/// learns of a dead connection within ten seconds, and a lossy link has time to retransmit.
+pub const SILENCE_TIMEOUT_MS: u64 = 8_000;
 
-/// Milliseconds between two checks whether a majority has returned. The request is small, and people wait for the
-/// result.
-pub const STALE_MS: u64 = 2_000;
+/// Interval between probes for a majority. The request is small, and the user is waiting for the result.
+pub const MAJORITY_PROBE_MS: u64 = 2_000;
 
-/// IP addresses of one host that are asked for a majority at once. A machine has one or two of each family.
-pub const SCOUTS_PER_HOST_MAX: usize = 4;
+/// Maximum IP addresses per host in a failover probe. A machine has one or two of each family.
+pub const PROBES_PER_HOST_MAX: usize = 4;
 
-/// Milliseconds for which marks are gathered before they are sent. Nodes gather them for as long (section 17 of
-/// docs/wire.md).
-pub const MARKS_MS: u64 = 250;
+/// Time for which receipts are batched. Nodes batch them for as long (section 17 of docs/wire.md).
+pub const RECEIPT_BATCH_MS: u64 = 250;
 
-/// Milliseconds that a driver may take at its end to send what is left.
-pub const GOODBYE_MS_MAX: u64 = 500;
+/// Time that a driver may spend at shutdown to send pending data.
+pub const SHUTDOWN_MS_MAX: u64 = 500;
 
-/// Bytes of a name or pattern in a command. Nodes refuse shorter ones already; this bound keeps a frame within its own.
+/// Maximum length of a name or pattern in a command. Nodes have lower limits; this one only bounds the frame size.
 pub const FIELD_BYTES_MAX: usize = 1024;
 
 /// Newest messages of a conversation that always stay in memory, and that [`crate::model::Model::hash`] covers.
@@ -91,9 +86,8 @@ pub const TAIL_MESSAGES: usize = 200;
 /// Messages of a conversation in memory at which old read ones are dropped. They stay on disk.
 pub const MEMORY_MESSAGES_MAX: usize = 4 * TAIL_MESSAGES;
 
-/// Milliseconds that SQLite waits for another process that locks the profile's database. Backup programs do that for
-/// moments.
+/// SQLite busy timeout. Backup programs lock the profile's database briefly.
 pub const BUSY_MS: u64 = 2_000;
 
 const _: () = assert!(PENDING_MAX < PIPELINE_MAX, "the node's own bound is never met");
-const _: () = assert!(WRITES_MAX < PENDING_MAX, "other requests find room beside the writes");
+const _: () = assert!(WRITES_MAX < PENDING_MAX, "writes leave capacity for other requests");

@@ -17,8 +17,8 @@ pub const PORT_DEFAULT: u16 = 5555;
 
 const SCHEME: &str = "samira://";
 
-/// First 16 bytes of the SHA-256 of the public key (SubjectPublicKeyInfo, DER) of the cluster's authority. Nodes derive
-/// the same pin, which is written as 26 letters and digits of base32.
+/// First 16 bytes of the SHA-256 of the public key (SubjectPublicKeyInfo, DER) of the cluster's CA. Nodes derive the
+/// same pin, which is written as 26 letters and digits of base32.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Pin(pub [u8; 16]);
 
@@ -121,12 +121,12 @@ fn is_ipv6(host: &str) -> bool {
     address.parse::<std::net::Ipv6Addr>().is_ok()
 }
 
-/// Addresses of a cluster and, where it is known, the pin of its authority.
+/// Addresses of a cluster and, where it is known, the pin of its CA.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Link {
     /// Addresses to try, none of them twice. Parsing ensures at least one and at most [`ADDRESSES_MAX`].
     pub addresses: Vec<Address>,
-    /// Pin that the authority of the servers must have; `None` if the link names none.
+    /// Pin that the CA of the servers must have; `None` if the link names none.
     pub pin: Option<Pin>,
 }
 
@@ -175,26 +175,26 @@ impl FromStr for Link {
     }
 }
 
-/// Reason why a text is no client link.
+/// Why a text is no client link.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LinkError {
     /// The text names no address.
-    #[error("no address in it: paste the client link that the server printed (samira://HOST:PORT#PIN)")]
+    #[error("the link has no address: paste the client link that the server printed (samira://HOST:PORT#PIN)")]
     Empty,
     /// The scheme is not `samira://`.
-    #[error("{0}:// is nothing this program speaks: a client link begins with samira://")]
+    #[error("unsupported scheme {0}://: a client link begins with samira://")]
     Scheme(String),
     /// The host is malformed or too long.
-    #[error("`{0}` is no address: HOST:PORT, HOST or [IPV6]:PORT is expected")]
+    #[error("invalid address `{0}`: expected HOST:PORT, HOST or [IPV6]:PORT")]
     Address(String),
     /// The port is no number from 1 to 65535.
-    #[error("`{0}` is no port: a number from 1 to 65535 is expected")]
+    #[error("invalid port `{0}`: expected a number from 1 to 65535")]
     Port(String),
     /// The pin is not 26 letters and digits of base32.
-    #[error("what follows # is no pin: 26 letters and digits (a-z, 2-7) are expected; copy the whole link")]
+    #[error("invalid pin after #: expected 26 letters and digits (a-z, 2-7); copy the whole link")]
     Pin,
     /// The text names more than [`ADDRESSES_MAX`] addresses.
-    #[error("too many addresses: one that works is enough, the others are learned (at most {ADDRESSES_MAX})")]
+    #[error("too many addresses: one is enough, the others are discovered (at most {ADDRESSES_MAX})")]
     TooMany,
 }
 
@@ -205,7 +205,7 @@ mod tests {
     const PIN: &str = "abcdefghijklmnopqrstuvwxya";
 
     #[test]
-    fn links_and_what_is_understood() {
+    fn valid_links_round_trip() {
         let check = |text: &str, expected: &str| {
             let link: Link = text.parse().unwrap_or_else(|error| panic!("{text}: {error}"));
             assert_eq!(link.to_string(), expected, "{text}");
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_link_says_why() {
+    fn invalid_links_give_specific_errors() {
         let check = |text: &str, expected: LinkError| assert_eq!(text.parse::<Link>(), Err(expected), "{text}");
         check("", LinkError::Empty);
         check("samira://", LinkError::Empty);
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn this_machine_is_known_without_asking() {
+    fn detects_loopback_without_dns() {
         let check = |text: &str, expected| {
             assert_eq!(text.parse::<Address>().map(|address| address.is_loopback()), Ok(expected), "{text}");
         };

@@ -11,25 +11,25 @@ use crate::profile::{self, ProfileError};
 /// Shared options, to be flattened into the command line of a program.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// Client link that the server printed. Needed once; the profile remembers it
+    /// Client link printed by the server. Needed only once; the profile remembers it
     #[arg(long, global = true, value_name = "LINK", env = "SAMIRA_CONNECT")]
     connect: Option<Link>,
-    /// One account and what it holds; two windows at a time need two
+    /// Profile to use. Each account, and each open window, needs its own
     #[arg(long, global = true, value_name = "NAME", default_value = profile::DEFAULT, env = "SAMIRA_PROFILE")]
     profile: String,
-    /// Directory of the profile, in place of the user's data directory
+    /// Profile directory, instead of the default under the user's data directory
     #[arg(long, global = true, value_name = "DIR", env = "SAMIRA_PROFILE_DIR")]
     data_dir: Option<PathBuf>,
-    /// Servers that may be used without TLS; on the way from others anybody can read along
+    /// Which servers may be used without TLS. Remote plaintext connections are open to eavesdropping
     #[arg(long, global = true, value_name = "WHICH", default_value = "loopback", env = "SAMIRA_PLAINTEXT")]
     plaintext: Plaintext,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Plaintext {
-    /// Those on this machine
+    /// Only servers on this machine
     Loopback,
-    /// Any: the server must have been started with the same
+    /// Any server; it must run with the same setting
     Any,
 }
 

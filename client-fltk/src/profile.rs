@@ -11,14 +11,14 @@ pub const DATABASE: &str = "profile.db";
 /// Name of the profile if none is chosen.
 pub const DEFAULT: &str = "default";
 
-/// Reason why a profile cannot be used.
+/// Why a profile cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ProfileError {
     /// Neither `XDG_DATA_HOME` nor `HOME` is set, so the user has no data directory.
-    #[error("neither HOME nor XDG_DATA_HOME is set: say where to keep the data with --data-dir")]
+    #[error("neither HOME nor XDG_DATA_HOME is set: specify a directory with --data-dir")]
     NoHome,
     /// The profile's name is not usable as the name of a directory.
-    #[error("`{0}` cannot be a profile: letters, digits, `-`, `_` and `.` are expected, not beginning with `.`")]
+    #[error("`{0}` cannot be a profile: use letters, digits, `-`, `_` and `.`, and do not begin with `.`")]
     Name(String),
     /// Another process uses the profile.
     #[error("another program uses this profile already ({0}): close it, or choose another with --profile")]
@@ -26,7 +26,7 @@ pub enum ProfileError {
     /// A file operation failed.
     #[error("cannot use {path}: {source}")]
     Io {
-        /// File or directory that could not be made or opened.
+        /// File or directory that could not be created or opened.
         path: PathBuf,
         /// Error that the system returned.
         source: io::Error,
@@ -60,10 +60,11 @@ pub struct Profile {
 }
 
 impl Profile {
-    /// Locks a profile's directory. A missing one is made, accessible to its owner alone.
+    /// Locks a profile's directory. A missing one is created, accessible to its owner alone.
     ///
     /// # Errors
-    /// [`ProfileError::InUse`] if another process has locked it, [`ProfileError::Io`] if it cannot be made or locked.
+    /// [`ProfileError::InUse`] if another process has locked it, [`ProfileError::Io`] if it cannot be created or
+    /// locked.
     pub fn open(directory: &Path) -> Result<Self, ProfileError> {
         let failed = |path: &Path| {
             let path = path.to_owned();
@@ -76,7 +77,7 @@ impl Profile {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(failed(directory)(error)),
             _ => {}
         }
-        close_to_others(directory);
+        restrict_permissions(directory);
         let lock_path = directory.join("lock");
         let lock = OpenOptions::new()
             .create(true)
@@ -93,16 +94,16 @@ impl Profile {
         Ok(Self { directory: directory.to_owned(), lock })
     }
 
-    /// Path of the database, which only its owner may read and write. A missing file is made.
+    /// Path of the database, which only its owner may read and write. A missing file is created.
     ///
     /// # Errors
-    /// [`ProfileError::Io`] if the file cannot be made or its rights cannot be set.
+    /// [`ProfileError::Io`] if the file cannot be created or its permissions cannot be set.
     pub fn database(&self) -> Result<PathBuf, ProfileError> {
         let path = self.directory.join(DATABASE);
         let failed = |source| ProfileError::Io { path: path.clone(), source };
         let file =
             OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(&path).map_err(failed)?;
-        // SQLite gives its write-ahead log the same rights as this file.
+        // SQLite gives its write-ahead log the same permissions as this file.
         file.set_permissions(fs::Permissions::from_mode(0o600)).map_err(failed)?;
         Ok(path)
     }
@@ -116,15 +117,15 @@ impl Profile {
 
 impl Drop for Profile {
     fn drop(&mut self) {
-        // A process that is being started has copies of all open files until its program runs. Closing this one would
-        // leave the directory locked until then.
+        // A forked child shares all open files until it calls `exec`. Merely closing this one would leave the directory
+        // locked until then.
         let _ = self.lock.unlock();
     }
 }
 
-/// Closes an existing directory to other users if it is empty or holds a profile. Others may need any other directory;
-/// the profile's files are private in any case.
-fn close_to_others(directory: &Path) {
+/// Removes group and other permissions from an existing directory if it is empty or holds a profile. Any other
+/// directory may be shared, and the profile's files are private anyway.
+fn restrict_permissions(directory: &Path) {
     let is_ours =
         directory.join(DATABASE).exists() || fs::read_dir(directory).is_ok_and(|mut held| held.next().is_none());
     if let Ok(found) = fs::metadata(directory)
@@ -140,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn where_profiles_live() {
+    fn profile_directory_follows_xdg() {
         let path = |text: &str| Some(PathBuf::from(text));
         let check = |profile, data, home, expected: &str| {
             assert_eq!(below(profile, data, home).map_err(|error| error.to_string()), Ok(expected.into()));
@@ -155,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn one_process_at_a_time_and_nobody_else_may_look() {
+    fn profile_is_locked_and_private() {
         let root = tempfile::tempdir().unwrap();
         let directory = root.path().join("deep/er");
         let profile = Profile::open(&directory).unwrap();
@@ -168,7 +169,7 @@ mod tests {
         drop(profile);
         assert!(Profile::open(&directory).is_ok());
         drop(copy);
-        // An existing directory has the rights that `mkdir` gives.
+        // An existing directory has the permissions that `mkdir` gives.
         let open = |directory: &Path| fs::set_permissions(directory, fs::Permissions::from_mode(0o755)).unwrap();
         open(&directory);
         assert!(Profile::open(&directory).is_ok());

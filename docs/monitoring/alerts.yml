@@ -32,7 +32,7 @@ groups:
           summary: "{{ $labels.instance }} has no leader"
           action: "Run `node status` to see why."
       - alert: SamiraNoRoom
-        expr: samira_has_room == 0
+        expr: samira_has_free_space == 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -59,7 +59,7 @@ groups:
           summary: "The disk of {{ $labels.instance }} is predicted to fill within a week"
           action: "Free some space, or move the data directory to a larger disk."
       - alert: SamiraSlowDisk
-        expr: histogram_quantile(0.99, rate(samira_log_flush_seconds_bucket[10m])) > 0.2
+        expr: histogram_quantile(0.99, rate(samira_log_fsync_seconds_bucket[10m])) > 0.2
         for: 10m
         labels: { severity: warning }
         annotations:

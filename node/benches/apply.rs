@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use node::storage::state::StateDb;
-use wire::replication::command::{Batch, Chat, Command, RULE_LEVEL, Run, Writer};
+use wire::replication::command::{Batch, CLUSTER_VERSION, Chat, Command, Run, Writer};
 use wire::replication::encode;
 use wire::replication::entry::{Entry, LogId, Payload};
 
@@ -25,7 +25,7 @@ impl Bench {
         let bytes: Vec<u8> =
             commands.iter().flat_map(|command| postcard::to_allocvec(command).expect("encodes")).collect();
         let run = Run { writer: WRITER, first_seq: self.seq, count: commands.len() as u32, commands: &bytes };
-        let batch = encode(&Batch { rule_level: RULE_LEVEL, time_ms: self.index, runs: vec![run] });
+        let batch = encode(&Batch { cluster_version: CLUSTER_VERSION, time_ms: self.index, runs: vec![run] });
         let log_id = LogId { term: 1, node: 1, index: self.index };
         let begin = now();
         self.db.apply([Entry { log_id, payload: Payload::Batch(&batch) }]).expect("applies");

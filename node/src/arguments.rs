@@ -1,5 +1,4 @@
-//! Protection of secrets from other users of this machine: arguments are public, and a crash may leave a copy of the
-//! memory.
+//! Keeps secrets from other local users: hides the join code from the process list, and disables core dumps.
 
 use std::ffi::OsString;
 use std::io;
@@ -10,7 +9,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::{supervisor, terminal};
 
-/// Option with a join code. As long as a server runs, everybody can read its options in the list of processes.
+/// The join code flag. Any local user can read a running server's arguments in the process list.
 const OPTION: &str = "--join-code";
 
 /// Environment variable for the same code. Only this user and root can read the environment of a process.
@@ -18,18 +17,17 @@ const VARIABLE: &str = "SAMIRA_JOIN_CODE";
 
 /// Moves a join code from the arguments into the environment.
 ///
-/// A process cannot change what `ps` shows of it. So the program starts again as the same process, with the code in
-/// [`VARIABLE`]; then this function finds no code and returns. If that fails, a warning on standard error names the
-/// remedy.
+/// A process cannot change what `ps` shows for it, so the program re-executes itself with the code in [`VARIABLE`];
+/// this function then finds no code and returns. If the exec fails, it prints a warning with the remedy.
 pub fn hide_join_code() {
     let Some((arguments, code)) = without_code(std::env::args_os()) else { return };
     let error = start_with(arguments, Some(code));
-    terminal::complain(format_args!(
+    terminal::print_error(format_args!(
         "node: users of this machine can read the join code with `ps` until it is used ({error}); --join-code-file keeps it from them"
     ));
 }
 
-/// Starts the program again as the same process, with the same arguments. Returns only if that fails.
+/// Re-executes the program with the same arguments. Returns only if that fails.
 ///
 /// `--trust-data` is dropped: it was confirmed for one start, and nobody is there to confirm it again.
 pub fn start_again() -> io::Error {
@@ -71,9 +69,9 @@ fn without_code(arguments: impl Iterator<Item = OsString>) -> Option<(Vec<OsStri
     code.map(|code| (others, code))
 }
 
-/// Keeps a crash from leaving a copy of the memory, which holds keys and passwords.
+/// Disables core dumps, because the memory holds keys and passwords.
 ///
-/// An operator can still get a copy: `prlimit --pid PID --core=unlimited`, then SIGQUIT.
+/// An operator can still get one: `prlimit --pid PID --core=unlimited`, then SIGQUIT.
 pub fn without_core_dumps() {
     let maximum = getrlimit(Resource::Core).maximum;
     // With 0 the system writes no file, but still hands the memory to a collector such as `systemd-coredump`. With 1 it
@@ -88,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_code_is_taken_out_and_all_else_stays() {
+    fn removes_only_the_join_code_from_the_arguments() {
         let check = |given: &[&str], expected: Option<(&[&str], &str)>| {
             let expected = expected.map(|(others, code)| (others.iter().map(OsString::from).collect(), code.into()));
             assert_eq!(without_code(given.iter().map(OsString::from)), expected, "{given:?}");

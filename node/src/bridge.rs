@@ -1,7 +1,7 @@
-//! Border between the poll thread (mio) and the async threads (tokio), which meet nowhere else.
+//! Channels between the poll thread (mio) and the async threads (tokio), which communicate nowhere else.
 //!
-//! *Turns* go to the service: everything that one turn of the poll loop has read, in one allocation. Batches of replies
-//! and events go back to the transport, with one wake-up for each batch.
+//! A [`Turn`] carries everything that one iteration of the poll loop has read to the service, in one allocation.
+//! Batches of replies and events go back to the transport, with one wake-up per batch.
 
 use std::collections::{HashMap, HashSet};
 use std::convert::Infallible;
@@ -18,13 +18,13 @@ use wire::{DecodeError, codec::Codec};
 
 use crate::fairness::network::Network;
 use crate::fairness::reservation::{Reservations, Reserved};
-use crate::fairness::shares::Counts;
+use crate::fairness::shares::QuotaCounts;
 use crate::fairness::turns;
 use crate::limits::{
     ANSWERS_BYTES_MAX, ANSWERS_PER_CONNECTION_MAX, ANSWERS_WAITING_MAX, GRPC_EVENTS_WAITING_BYTES_MAX,
     OUTBOX_PUSH_BYTES_MAX, PUSHED_BYTES_MAX,
 };
-use crate::seating::HeldSeats;
+use crate::seating::HeldSlots;
 
 pub use crate::origin::{ConnId, ConnKey, Origin};
 
@@ -35,30 +35,30 @@ pub struct Turn {
     pub bytes: Vec<u8>,
     /// Events of this turn, in the order in which they happened.
     pub events: Vec<Event>,
-    /// Memory of answers that closed connections have not taken. It is freed after the events, because until then the
-    /// next one to get it could be a request of another closed connection.
+    /// Memory reserved for replies that closed connections never read. It is released after the events; otherwise it
+    /// could be granted to a request of another closed connection.
     pub untaken: Vec<AnswerMemory>,
 }
 
-/// Memory for answers to reads, shared by all clients of all dialects.
+/// Memory budget for read replies, shared by all clients of all dialects.
 pub type Answers = Reservations<Network, ConnKey>;
 
-/// Memory of one answer, held until its client has taken it.
+/// Reservation for one reply, held until the reply is written to the client.
 pub type AnswerMemory = Box<Reserved<Network, ConnKey>>;
 
-/// Creates the memory for answers, with the bounds of [`crate::limits`].
+/// Creates the memory budget for read replies, with the bounds of [`crate::limits`].
 pub fn answers() -> Answers {
     Answers::new(crate::fairness::reservation::Bounds {
         bytes_max: ANSWERS_BYTES_MAX,
-        turns: turns::Bounds {
+        queue: turns::Bounds {
             waiting_max: ANSWERS_WAITING_MAX,
             waiting_per_key_max: ANSWERS_WAITING_MAX,
-            under_way_per_key_max: ANSWERS_PER_CONNECTION_MAX,
+            in_flight_per_key_max: ANSWERS_PER_CONNECTION_MAX,
         },
     })
 }
 
-/// Protection of a connection against people who can read along on the network.
+/// How a connection is protected against eavesdropping.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Security {
     /// TLS, whatever the address of the client.
@@ -99,11 +99,12 @@ pub enum Event {
         /// Whether the call stays open and receives events.
         listens: bool,
     },
-    /// A device has proved its key on a serial line. Its frames are SAMIRA/2, and its replies travel like those of a call.
-    LineOpened {
+    /// A device has authenticated on a serial link. Its frames are SAMIRA/2, and its replies are routed like those of a
+    /// call.
+    SerialOpened {
         /// Id of the connection.
         conn: ConnId,
-        /// Network of the line.
+        /// Network of the serial link.
         origin: Origin,
         /// Id of the only device that may log in.
         device: u64,
@@ -115,7 +116,7 @@ pub enum Event {
         /// Range of the frame in [`Turn::bytes`].
         range: Range<usize>,
     },
-    /// The received bytes are no frame. Nothing more is read from the connection; the service answers and closes it.
+    /// The received bytes are not a valid frame. Reading stops; the service replies and closes the connection.
     Malformed {
         /// Id of the connection.
         conn: ConnId,
@@ -157,8 +158,8 @@ pub struct HandedOver {
     pub secure: Security,
     /// Code and text of a refusal; `None` if the connection is served.
     pub refused: Option<(Code, &'static str)>,
-    /// Seats of the connection, returned when this value is dropped.
-    pub seats: HeldSeats,
+    /// Connection slots, released when this value is dropped.
+    pub slots: HeldSlots,
 }
 
 /// Channel on which the poll thread hands over HTTP/2 connections.
@@ -171,9 +172,8 @@ pub enum OutgoingKind {
     Reply,
     /// Event that no frame has requested. A client that leaves too many of them unread is closed.
     Push,
-    /// Event that is worthless a moment later, such as typing. A client that lags does not receive it and misses
-    /// nothing.
-    Passing,
+    /// Ephemeral event, such as typing. It is dropped for a client that lags.
+    Ephemeral,
 }
 
 /// One message to a client, with changes of its connection.
@@ -187,7 +187,7 @@ pub struct Outgoing {
     pub kind: OutgoingKind,
     /// Whether the connection is closed once the bytes are written.
     pub close: bool,
-    /// New bound on silence: the connection is closed when nothing arrives for this long. `None` changes nothing.
+    /// New idle timeout: the connection is closed when nothing arrives for this long. `None` changes nothing.
     pub silence_max: Option<Duration>,
     /// Codec of a v2 client, which from now on receives the reason when its connection is closed. `None` changes
     /// nothing.
@@ -196,7 +196,7 @@ pub struct Outgoing {
     pub held: Option<AnswerMemory>,
     /// Whether an account is logged in on the connection from now on. `None` changes nothing.
     pub logged_in: Option<bool>,
-    /// Whether nothing is read from the connection for a moment, see [`Outgoing::slowing`].
+    /// Whether to throttle reads from the connection, see [`Outgoing::slowing`].
     pub slows: bool,
 }
 
@@ -231,9 +231,9 @@ impl Outgoing {
         self
     }
 
-    /// Creates an event that is worthless a moment later.
-    pub fn passing(conn: ConnId, bytes: Vec<u8>) -> Self {
-        Self { kind: OutgoingKind::Passing, ..Self::reply(conn, bytes) }
+    /// Creates an ephemeral event.
+    pub fn ephemeral(conn: ConnId, bytes: Vec<u8>) -> Self {
+        Self { kind: OutgoingKind::Ephemeral, ..Self::reply(conn, bytes) }
     }
 
     /// Closes the connection after this message if `close` is true.
@@ -242,9 +242,9 @@ impl Outgoing {
         Self { close, ..self }
     }
 
-    /// Closes the connection whenever the client is silent for `silence_max` after this message.
+    /// Sets the connection's idle timeout to `silence_max`, starting with this message.
     #[must_use]
-    pub fn bounding_silence(self, silence_max: Duration) -> Self {
+    pub fn with_idle_timeout(self, silence_max: Duration) -> Self {
         Self { silence_max: Some(silence_max), ..self }
     }
 
@@ -254,14 +254,14 @@ impl Outgoing {
         Self { dialect: Some(codec), ..self }
     }
 
-    /// Records whether an account is logged in on the connection. Such a connection keeps its seat when others need
-    /// one.
+    /// Records whether an account is logged in on the connection. A logged-in connection keeps its slot when others
+    /// need one.
     #[must_use]
     pub fn noting_login(self, logged_in: bool) -> Self {
         Self { logged_in: Some(logged_in), ..self }
     }
 
-    /// Makes the transport read nothing from the connection for [`REFUSED_PAUSE`](crate::limits::REFUSED_PAUSE) if
+    /// Makes the transport read nothing from the connection for [`REFUSED_BACKOFF`](crate::limits::REFUSED_BACKOFF) if
     /// `too_often` is true. A program that repeats refused requests at once would otherwise keep the node busy.
     #[must_use]
     pub fn slowing(self, too_often: bool) -> Self {
@@ -280,7 +280,7 @@ impl Outgoing {
 /// [`crate::limits::PIPELINE_FRAMES_MAX`] unanswered frames.
 ///
 /// All pushes together may take [`PUSHED_BYTES_MAX`]. A connection whose push does not fit is closed, and its client
-/// requests the missed changes after reconnecting. Messages of [`OutgoingKind::Passing`] may fill half of that and are
+/// requests the missed changes after reconnecting. Messages of [`OutgoingKind::Ephemeral`] may fill half of that and are
 /// dropped beyond it.
 #[derive(Clone)]
 pub struct Replies {
@@ -305,7 +305,7 @@ pub(crate) struct Queue {
 
 impl Queue {
     fn add(&mut self, mut batch: Vec<Outgoing>) {
-        batch.retain(|outgoing| outgoing.kind == OutgoingKind::Reply || self.has_room(outgoing));
+        batch.retain(|outgoing| outgoing.kind == OutgoingKind::Reply || self.try_reserve(outgoing));
         if self.outgoing.is_empty() {
             self.outgoing = batch;
         } else {
@@ -313,8 +313,8 @@ impl Queue {
         }
     }
 
-    fn has_room(&mut self, push: &Outgoing) -> bool {
-        if push.kind == OutgoingKind::Passing && self.pushed_bytes + push.cost() > PUSHED_BYTES_MAX / 2 {
+    fn try_reserve(&mut self, push: &Outgoing) -> bool {
+        if push.kind == OutgoingKind::Ephemeral && self.pushed_bytes + push.cost() > PUSHED_BYTES_MAX / 2 {
             return false;
         }
         // After a lost push no later one may arrive, because the client would not notice the gap.
@@ -358,7 +358,7 @@ impl Replies {
     /// Wakes the poll thread. A failure is logged.
     pub(crate) fn wake(&self) {
         if let Err(error) = self.shared.waker.wake() {
-            tracing::error!(%error, "the poll thread cannot be woken");
+            tracing::error!(%error, "cannot wake the poll thread");
         }
     }
 
@@ -378,7 +378,7 @@ pub struct CallReplies {
 struct Calls {
     by_conn: HashMap<ConnId, Waiting>,
     /// Bytes of events that wait for all calls together, shared by networks.
-    bytes: Counts<Network>,
+    bytes: QuotaCounts<Network>,
 }
 
 #[derive(Debug)]
@@ -397,8 +397,8 @@ impl Waiting {
         self.frames.capacity() <= self.frames.max_capacity() / 2
     }
 
-    /// Counts the bytes of an event, here and among those of `all` calls. Returns false if there is no room for them.
-    fn reserve(&mut self, length: usize, all: &mut Counts<Network>) -> bool {
+    /// Counts the bytes of an event against this call and against `all` calls. Returns false if they do not fit.
+    fn reserve(&mut self, length: usize, all: &mut QuotaCounts<Network>) -> bool {
         let bytes = self.bytes + length;
         let fits = bytes <= OUTBOX_PUSH_BYTES_MAX && all.change(self.network, self.bytes, bytes);
         if fits {
@@ -427,17 +427,17 @@ impl Calls {
 
 impl Default for CallReplies {
     fn default() -> Self {
-        let calls = Calls { by_conn: HashMap::new(), bytes: Counts::new(GRPC_EVENTS_WAITING_BYTES_MAX) };
+        let calls = Calls { by_conn: HashMap::new(), bytes: QuotaCounts::new(GRPC_EVENTS_WAITING_BYTES_MAX) };
         CallReplies { calls: Arc::new(Mutex::new(calls)) }
     }
 }
 
 impl CallReplies {
-    /// Opens the queue of a call from `network`, which receives events only if it `listens`. Both channels close when the
-    /// call must end: the service has closed it, or it has left more than `room` frames or [`OUTBOX_PUSH_BYTES_MAX`]
-    /// unread, or its network has left too much unread.
-    pub fn expect(&self, conn: ConnId, network: Network, listens: bool, room: usize) -> CallFrames {
-        let (frames, receiver) = mpsc::channel(room);
+    /// Opens the queue of a call from `network`, which receives events only if it `listens`. Both channels close when
+    /// the call must end: the service has closed it, it has left more than `capacity` frames or
+    /// [`OUTBOX_PUSH_BYTES_MAX`] unread, or its network has left too much unread.
+    pub fn expect(&self, conn: ConnId, network: Network, listens: bool, capacity: usize) -> CallFrames {
+        let (frames, receiver) = mpsc::channel(capacity);
         let (open, closed) = oneshot::channel();
         self.table().by_conn.insert(conn, Waiting { frames, _open: open, network, listens, bytes: 0 });
         CallFrames { frames: receiver, closed }
@@ -455,15 +455,15 @@ impl CallReplies {
         let Calls { by_conn, bytes: all } = &mut *calls;
         let Some(waiting) = by_conn.get_mut(&conn) else { return };
         let length = outgoing.bytes.len();
-        let has_room = match outgoing.kind {
+        let fits = match outgoing.kind {
             // The memory of replies was reserved before.
             OutgoingKind::Reply => true,
             _ if !waiting.listens => return,
             OutgoingKind::Push => waiting.reserve(length, all),
-            OutgoingKind::Passing if waiting.lags() || !waiting.reserve(length, all) => return,
-            OutgoingKind::Passing => true,
+            OutgoingKind::Ephemeral if waiting.lags() || !waiting.reserve(length, all) => return,
+            OutgoingKind::Ephemeral => true,
         };
-        if !has_room || waiting.frames.try_send(outgoing).is_err() || close {
+        if !fits || waiting.frames.try_send(outgoing).is_err() || close {
             calls.remove(conn);
         }
     }

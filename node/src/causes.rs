@@ -1,4 +1,4 @@
-//! An error and its causes in one line.
+//! Formats an error and its chain of causes on one line.
 
 /// Joins the texts of an error and its causes with `: `. A cause that the text already contains is left out.
 pub fn causes(error: &dyn std::error::Error) -> String {

@@ -1,8 +1,8 @@
-//! Time and randomness as handles.
+//! Injectable clock and random source.
 //!
-//! A process makes one [`Clock`] and one [`Entropy`] at its start and gives them to every room. Nothing else reads the
-//! time or draws random bytes, so a test can choose both. Keys, TLS and QUIC are the exception: their crates ask the
-//! system themselves.
+//! A process creates one [`Clock`] and one [`Entropy`] at start-up and passes them to every module. Nothing else reads
+//! the time or draws random bytes, so a test can control both. Keys, TLS and QUIC are the exception: their crates use
+//! the system directly.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,20 +11,20 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 /// Milliseconds from 1970 to the beginning of 2026, when this program was written. A clock that shows less is wrong.
 const WRITTEN_MS: u64 = 1_767_225_600_000;
 
-/// Handle to the machine's clocks, or to a clock that a test sets by hand.
+/// Handle to the system clocks, or to a manual clock for tests.
 #[derive(Debug, Clone, Copy)]
 pub struct Clock {
-    by_hand: Option<&'static ByHand>,
+    manual: Option<&'static ManualClock>,
 }
 
 #[derive(Debug)]
-struct ByHand {
+struct ManualClock {
     start: Instant,
     start_unix_ms: u64,
     passed_ms: AtomicU64,
 }
 
-impl ByHand {
+impl ManualClock {
     fn passed_ms(&self) -> u64 {
         self.passed_ms.load(Relaxed)
     }
@@ -33,32 +33,31 @@ impl ByHand {
 impl Clock {
     /// The clocks of this machine.
     pub const fn system() -> Self {
-        Clock { by_hand: None }
+        Clock { manual: None }
     }
 
-    /// A clock for tests, which stands still until [`Clock::advance`]. Copies share it, on all threads. Its few bytes
-    /// are never freed, so that a handle can be copied.
-    pub fn by_hand(unix_ms: u64) -> Self {
+    /// A manual clock for tests, which moves only on [`Clock::advance`]. Copies share it across threads. Its few bytes
+    /// are leaked so that the handle can be `Copy`.
+    pub fn manual(unix_ms: u64) -> Self {
         let start = Clock::system().now().into_std();
-        let by_hand = ByHand { start, start_unix_ms: unix_ms, passed_ms: AtomicU64::new(0) };
-        Clock { by_hand: Some(Box::leak(Box::new(by_hand))) }
+        let manual = ManualClock { start, start_unix_ms: unix_ms, passed_ms: AtomicU64::new(0) };
+        Clock { manual: Some(Box::leak(Box::new(manual))) }
     }
 
-    /// Moves a clock that was made by hand. The clocks of the machine go on by themselves.
+    /// Advances a manual clock. Has no effect on the system clock.
     pub fn advance(self, time: Duration) {
-        if let Some(by_hand) = self.by_hand {
-            by_hand.passed_ms.fetch_add(u64::try_from(time.as_millis()).unwrap_or(u64::MAX), Relaxed);
+        if let Some(manual) = self.manual {
+            manual.passed_ms.fetch_add(u64::try_from(time.as_millis()).unwrap_or(u64::MAX), Relaxed);
         }
     }
 
-    /// Time that never goes back, for deadlines of threads and of whatever asks for the time again.
+    /// Monotonic time, for deadlines of threads and of code that polls the time.
     #[expect(clippy::disallowed_methods, reason = "this is the one place")]
     pub fn monotonic(self) -> Instant {
-        self.by_hand.map_or_else(Instant::now, |by_hand| by_hand.start + Duration::from_millis(by_hand.passed_ms()))
+        self.manual.map_or_else(Instant::now, |manual| manual.start + Duration::from_millis(manual.passed_ms()))
     }
 
-    /// Time of tokio's timers, for code that waits for them. In a paused runtime it stands still with them, also for a
-    /// clock that was made by hand.
+    /// Time of tokio's timers, for code that waits on them. It stops with a paused runtime, even for a manual clock.
     #[expect(clippy::disallowed_methods, reason = "this is the one place")]
     pub fn now(self) -> tokio::time::Instant {
         tokio::time::Instant::now()
@@ -67,15 +66,15 @@ impl Clock {
     /// Milliseconds since 1970, UTC. For timestamps and expiry only; nothing is ordered by this time.
     #[expect(clippy::disallowed_methods, reason = "this is the one place")]
     pub fn unix_ms(self) -> u64 {
-        if let Some(by_hand) = self.by_hand {
-            return by_hand.start_unix_ms + by_hand.passed_ms();
+        if let Some(manual) = self.manual {
+            return manual.start_unix_ms + manual.passed_ms();
         }
         let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
     }
 
     /// A warning for the operator if this machine's clock is certainly wrong, `None` if it may be right.
-    pub fn trouble(self) -> Option<String> {
+    pub fn warning(self) -> Option<String> {
         let now = self.unix_ms();
         (now < WRITTEN_MS).then(|| {
             format!(
@@ -87,17 +86,17 @@ impl Clock {
     }
 }
 
-/// Handle to the random bytes of the system, or to those that follow from the seed of a test.
+/// Handle to the system's random source, or to a seeded generator for tests.
 #[derive(Debug, Clone, Copy)]
 pub struct Entropy(Option<&'static AtomicU64>);
 
 impl Entropy {
-    /// The random source of the system, the only one for a node that serves people.
+    /// The system's random source, the only one used in production.
     pub const fn system() -> Self {
         Entropy(None)
     }
 
-    /// Bytes for tests, which anybody can predict. Copies draw from one sequence, which is never freed.
+    /// Predictable bytes for tests. Copies draw from one sequence, whose state is leaked.
     pub fn seeded(seed: u64) -> Self {
         Entropy(Some(Box::leak(Box::new(AtomicU64::new(seed)))))
     }
@@ -131,10 +130,10 @@ fn split_mix(state: &AtomicU64) -> u64 {
     mixed ^ mixed >> 31
 }
 
-/// The time of day in a cluster: this machine's time, unless that is certainly wrong.
+/// Cluster wall-clock time: this machine's time, unless that is certainly wrong.
 ///
-/// A machine with a wrong clock goes on from the newest time that it has seen in the cluster. So the times of messages
-/// do not go back when that machine becomes the leader.
+/// A machine with a wrong clock continues from the newest time that it has seen in the cluster, so message timestamps
+/// do not go backwards when it becomes leader.
 #[derive(Debug, Clone)]
 pub struct ClusterTime {
     clock: Clock,
@@ -148,7 +147,7 @@ impl ClusterTime {
         ClusterTime { clock, newest: Arc::default() }
     }
 
-    /// Notes a time that was seen in the cluster, in milliseconds since 1970. An older one than before changes nothing.
+    /// Records a time seen in the cluster, in milliseconds since 1970. Older times are ignored.
     pub fn observe(&self, ms: u64) {
         let mut newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
         if newest.is_none_or(|(newest, _)| ms > newest) {
@@ -173,7 +172,7 @@ impl ClusterTime {
     }
 }
 
-/// A moment in milliseconds since 1970 as text, like `2026-01-01 00:01 UTC`.
+/// Formats milliseconds since 1970, like `2026-01-01 00:01 UTC`.
 pub(crate) fn day(ms: u64) -> String {
     let (year, month, day) = civil(ms / 86_400_000);
     let minutes = ms / 60_000 % (24 * 60);
@@ -201,8 +200,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_by_hand_moves_for_all_its_copies() {
-        let clock = Clock::by_hand(7);
+    fn manual_clock_is_shared_by_its_copies() {
+        let clock = Clock::manual(7);
         let (copy, start) = (clock, clock.monotonic());
         assert_eq!((copy.monotonic(), copy.unix_ms()), (start, 7));
         clock.advance(Duration::from_secs(2));
@@ -210,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_seed_gives_the_same_bytes_again() {
+    fn seeded_entropy_is_deterministic() {
         let draw = |entropy: Entropy| (entropy.bytes::<12>().unwrap(), entropy.bytes::<8>().unwrap());
         assert_eq!(draw(Entropy::seeded(0)), draw(Entropy::seeded(0)));
         assert_ne!(draw(Entropy::seeded(0)), draw(Entropy::seeded(1)));
@@ -219,8 +218,8 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_is_certainly_wrong_does_not_turn_the_time_back() {
-        let clock = Clock::by_hand(0);
+    fn wrong_clock_does_not_move_cluster_time_backwards() {
+        let clock = Clock::manual(0);
         let (time, now) = (ClusterTime::new(clock), clock.monotonic());
         assert_eq!(time.at(5, now), 5, "nothing better is known");
         let stamped = WRITTEN_MS + 1000;
@@ -232,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn moments_are_spelled_as_dates() {
+    fn formats_timestamps_as_dates() {
         assert_eq!(day(0), "1970-01-01 00:00 UTC");
         assert_eq!(day(WRITTEN_MS + 83_000), "2026-01-01 00:01 UTC");
     }

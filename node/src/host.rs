@@ -1,4 +1,4 @@
-//! Hosts, addresses and names as text, and as other people are shown them.
+//! Validation and normalisation of host addresses and server names.
 
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
@@ -6,8 +6,8 @@ use wire::limits::ADDRESS_BYTES_MAX;
 
 /// Whether `value` is `HOST:PORT` with a port that can be dialled, in at most [`ADDRESS_BYTES_MAX`] bytes.
 ///
-/// Other people are shown the address. So it has nothing but letters, digits and a few signs, and no terminal takes it
-/// for a command. Clients accept no other addresses.
+/// The address is displayed to other users, so only letters, digits and a few punctuation marks are allowed, which
+/// rules out terminal escape sequences. Clients accept no other addresses.
 pub fn is_host_port(value: &str) -> bool {
     let fits = |c: char| c.is_alphanumeric() || matches!(c, '-' | '.' | '_' | ':' | '%' | '[' | ']');
     value.len() <= ADDRESS_BYTES_MAX
@@ -50,9 +50,7 @@ pub fn literal(address: &str) -> Option<SocketAddr> {
     address.parse().ok().map(unmapped)
 }
 
-/// An IPv4 address that the system shows mapped into IPv6, as plain IPv4. All others stay as they are.
-///
-/// The system maps them where one socket serves both families.
+/// Converts an IPv4-mapped IPv6 address, as dual-stack sockets report them, to plain IPv4. Others are unchanged.
 pub fn unmapped(address: SocketAddr) -> SocketAddr {
     match address {
         SocketAddr::V6(v6) => v6.ip().to_ipv4_mapped().map_or(address, |ip| (ip, v6.port()).into()),
@@ -65,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mapped_addresses_are_unmapped_and_others_stay_whole() {
+    fn unmaps_only_ipv4_mapped_addresses() {
         for (shown, meant) in [
             ("[::ffff:10.0.0.1]:3", "10.0.0.1:3"),
             ("10.0.0.1:3", "10.0.0.1:3"),

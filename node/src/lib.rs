@@ -5,19 +5,20 @@
 //!
 //! Reading order:
 //!
-//! * [`run`]: a node's life in order, from data directory to clean stop.
+//! * [`run`]: a node's lifecycle, from opening the data directory to graceful shutdown.
 //! * [`transport`], [`bridge`], [`service`]: a client's bytes become requests, requests become commands and queries.
-//! * [`fairness`], [`seating`]: how clients and networks share what is scarce, and which connection gives way.
-//! * [`grpc`], [`serial`]: the same way for clients that speak gRPC, and for boards on serial lines.
-//! * [`chat`], [`storage`]: the rules, and the databases that keep their state.
-//! * [`raft`], [`quic`], [`cluster`]: how several nodes agree, talk to each other, and become members.
-//! * [`rescue`]: backups, and the ways out of a lost majority.
-//! * [`trust`]: keys, certificates and pins, for links and for clients.
-//! * [`operator`], [`config`], [`telemetry`], `times`, [`terminal`], [`signals`], [`supervisor`], [`arguments`]: the operator's side.
-//! * [`listen`], [`host`], [`origin`], [`causes`]: sockets, addresses as text, the origin of a request, an error in one
-//!   line.
-//! * [`limits`], [`env`](mod@env): every bound and time with its reason; the only clock.
-//! * [`scale`], [`witness`]: bounds that tests make small; steps of consensus that the simulator checks.
+//! * [`fairness`], [`seating`]: rate limits, fair queues, per-subnet quotas and the connection limit.
+//! * [`grpc`], [`serial`]: the same path for gRPC clients and for boards on serial links.
+//! * [`chat`], [`storage`]: the replicated state machine, and the SQLite databases behind it.
+//! * [`raft`], [`quic`], [`cluster`]: consensus, peer links, and bootstrapping or joining a cluster.
+//! * [`rescue`]: backups and disaster recovery.
+//! * [`trust`]: keys, certificates and pins, for peer links and for clients.
+//! * [`operator`], [`config`], [`telemetry`], `times`: admin commands, configuration, logs and metrics.
+//! * [`terminal`], [`signals`], [`supervisor`], [`arguments`]: standard streams, signals, systemd and re-execution.
+//! * [`listen`], [`host`], [`origin`], [`causes`]: listening sockets, address validation, request origins, error
+//!   chains.
+//! * [`limits`], [`env`](mod@env): limits and timeouts with their rationale; the clock and the random source.
+//! * [`scale`], [`witness`]: tunables that tests shrink; trace hooks for the simulator.
 //!
 //! Its threads, and the queues between them, are in docs/ARCHITECTURE.md.
 

@@ -1,4 +1,4 @@
-//! Bounds and times of the server, each with its reason. Those of the protocol are in [`wire::limits`].
+//! Server limits and timeouts, each with its rationale. Protocol limits are in [`wire::limits`].
 
 use std::time::Duration;
 
@@ -13,76 +13,75 @@ mod serial;
 /// Time that a read waits for a quorum. After it the read is answered from local state and marked stale.
 pub const STALE_AFTER: Duration = Duration::from_secs(2);
 
-/// Time that a read waits while the last question to a quorum went unanswered. People who poll a minority once a second
-/// must not wait two seconds each time.
+/// Replaces [`STALE_AFTER`] while the last quorum check went unanswered, so that clients that poll a minority once a
+/// second do not wait two seconds each time.
 pub const STALE_AGAIN_AFTER: Duration = Duration::from_millis(150);
 
 /// Time that a write is held while no leader can be reached. After it the write is refused.
 pub const WRITE_HOLD: Duration = Duration::from_secs(10);
 
-/// Jobs that wait for the log thread, and so the most that one flush takes together. Raft has a handful under way.
+/// Maximum queued jobs of the log thread, and so the most that one fsync covers. Raft has only a few in flight.
 pub const LOG_JOBS_MAX: usize = 256;
 
-/// Flushes of the log of which one also writes the committed index, which costs one page more. An older index costs
-/// only time: entries are applied again if the state was lost with the machine.
-pub const FLUSHES_PER_COMMITTED: u32 = 64;
+/// Persist the commit index once every N fsyncs, at the cost of one more page. A stale index costs only time: entries
+/// are applied again if the state was lost with the machine.
+pub const FSYNCS_PER_COMMIT_INDEX: u32 = 64;
 
-/// Longest time between two writes of the committed index and of the other members' promises, while they change. A
-/// crash forgets no more of them than that.
-pub const HINTS_PAUSE: Duration = Duration::from_secs(1);
+/// Maximum interval between writes of the commit index and the other members' acknowledged indexes, while they change.
+/// A crash loses at most this much of them.
+pub const HINTS_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Time after which a new process votes although some voters have not reported what they remember of it. Voters that
-/// run are connected within a fraction of this time. Those that do not run must not hold up an election.
-pub const INTRODUCTION_PATIENCE: Duration = Duration::from_secs(1);
+/// Time after which a new incarnation votes even if some voters have not reported what they remember of it. Running
+/// voters connect within a fraction of this time, and stopped ones must not delay an election.
+pub const ROLLBACK_GUARD_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Time for which operators are warned of a second process of a server after its last attempt to connect. A copy that runs
-/// tries again every second.
+/// How long operators are warned of a cloned server after its last connection attempt. A running clone retries every
+/// second.
 pub const CLONE_REPORTED_FOR: Duration = Duration::from_secs(60);
 
-/// Time for an earlier process of a server to show that it still runs, when another process introduces itself under the
-/// same identity. On slow links it is three round trips, if that is longer.
-pub const PROBE_PATIENCE: Duration = Duration::from_millis(300);
+/// Time for the previous incarnation of a server to show that it is still running when another process connects with
+/// the same identity. On slow links it is three round trips, if that is longer.
+pub const CLONE_PROBE_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// Pause between two looks whether the earlier process has answered.
-pub const PROBE_PAUSE: Duration = Duration::from_millis(5);
+/// Polling interval while waiting for the previous incarnation to answer.
+pub const CLONE_PROBE_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Time for which a server that must end still answers introductions, so that the others learn the reason.
-pub const FAREWELL: Duration = Duration::from_millis(150);
+/// How long a server keeps answering peer handshakes after a fatal error, so that its peers learn the reason.
+pub const FATAL_EXIT_DELAY: Duration = Duration::from_millis(150);
 
-/// Time for which a server that stops repeats that its links are closed. QUIC would take up to nine round trips, and a
-/// pause of the process counts as one.
-pub const LINKS_CLOSE_PATIENCE: Duration = Duration::from_millis(500);
+/// How long a stopping server keeps retransmitting the close of its links. QUIC would take up to nine round trips, and
+/// a process stall counts as a round trip.
+pub const LINKS_CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Distance in entries at which every replica keeps the hash of its state.
+/// Every replica records its state hash once per this many entries.
 pub const STATE_COMPARED_ENTRIES: u64 = 256;
 
 /// Hashes that a replica keeps. Replicas that lag by some thousands of entries still find one in common.
 pub const STATE_HASHES_KEPT: usize = 16;
 
-/// Pause between two comparisons of the replicas, which send each other less than a kilobyte.
-pub const COMPARISON_PAUSE: Duration = Duration::from_secs(1);
+/// Interval between divergence checks, in which replicas exchange less than a kilobyte.
+pub const DIVERGENCE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Pause after which a replica without changes repeats its hashes, for members that have started meanwhile.
-pub const COMPARISON_REPEAT: Duration = Duration::from_secs(5);
+/// Interval at which a replica resends unchanged hashes, for members that have started since.
+pub const DIVERGENCE_RESEND_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Time for all members to send their hashes when two replicas differ and no majority shows which one is right.
-pub const COMPARISON_PATIENCE: Duration = Duration::from_secs(7);
+pub const DIVERGENCE_TIMEOUT: Duration = Duration::from_secs(7);
 
-/// Bytes of pages in a write-ahead log at which they are moved into the database. This is seldom enough to cost little,
-/// and small enough to take milliseconds.
+/// WAL size that triggers a checkpoint: rare enough to cost little, and small enough to take milliseconds.
 pub const CHECKPOINT_BYTES: u32 = 4 << 20;
 
-/// Free pages that are cut off a database in one step. For `log.db` that is a megabyte, which takes some milliseconds.
-pub const SWEEP_PAGES: u32 = 256;
+/// Free pages released by one incremental vacuum step. For `log.db` that is a megabyte, which takes a few milliseconds.
+pub const VACUUM_PAGES: u32 = 256;
 
-/// Pause before each such step. A step is left out if the thread had other work in the pause.
-pub const SWEEP_PAUSE: Duration = Duration::from_secs(1);
+/// Interval between vacuum steps. A step is skipped if the thread had other work during the interval.
+pub const VACUUM_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Pause before each such step while the disk is nearly full.
-pub const SWEEP_PAUSE_LOW: Duration = Duration::from_millis(20);
+/// Interval between vacuum steps while the disk is nearly full.
+pub const VACUUM_INTERVAL_DISK_LOW: Duration = Duration::from_millis(20);
 
-/// Steps that may be left out in a row. The next one is done anyway, so one in four minutes at least.
-pub const SWEEP_SKIPS_MAX: u32 = 240;
+/// Maximum consecutive skipped vacuum steps, so that at least one runs every four minutes.
+pub const VACUUM_SKIPS_MAX: u32 = 240;
 
 /// Free bytes in `state.db` above which a start rewrites it, if they are over half of the file.
 pub const STATE_FREE_BYTES_MAX: u64 = 16 << 20;
@@ -94,28 +93,28 @@ pub const STATE_CHECK_BYTES_MAX: u64 = 64 << 20;
 /// and little beside the 40 MB that a node may occupy.
 pub const LOG_CACHE_BYTES: usize = 6 << 20;
 
-/// Bytes of entries that wait for the apply thread with their content. The content of further ones is read from the log
-/// again when their turn comes.
+/// Maximum bytes of entries queued in memory for the apply thread. Further entries are re-read from the log when
+/// needed.
 pub const APPLY_BYTES_MAX: usize = 8 << 20;
 
-/// Bytes of entries that the log thread has received and not flushed, at which consensus waits. One append of the
-/// largest size is never held up.
+/// Bytes of entries received by the log thread but not yet fsynced at which Raft gets backpressure. A single append of
+/// maximum size is never blocked.
 pub const LOG_QUEUE_BYTES_MAX: usize = 8 << 20;
 
-/// Bytes of entries in one append to a follower over the widest line, and so in one read of the log.
+/// Maximum bytes of entries in one append to a follower, and so in one read of the log.
 pub const APPEND_BYTES_MAX: usize = 2 << 20;
 
-/// Bytes of entries in the first append over an unknown line. They take a second on a line of one megabit.
+/// Bytes of entries in the first append over a link of unknown bandwidth: one second at 1 Mbit/s.
 pub const APPEND_BYTES_START: usize = 128 << 10;
 
-/// Bytes of entries that an append may have over the narrowest line.
+/// Lower bound of the adaptive append size, for the slowest links.
 pub const APPEND_BYTES_MIN: usize = 4 << 10;
 
-/// Time that an append should take beside the round trip; the size of the next one follows from it. It is long enough
-/// to use a line, and short enough that an entry behind it waits for little.
+/// Target duration of an append, excluding the round trip, from which the next one is sized. Long enough to fill a
+/// link, short enough that an entry queued behind it waits little.
 pub const APPEND_TIME: Duration = Duration::from_millis(250);
 
-/// Time without progress, beside three round trips, after which an append is given up and sent again in smaller pieces.
+/// Time without progress, plus three round trips, after which an append is abandoned and resent in smaller pieces.
 pub const APPEND_STALL: Duration = Duration::from_secs(3);
 
 /// Longest time that openraft waits for a peer. The link ends every known wait earlier.
@@ -131,13 +130,13 @@ pub const ROUND_TRIP_MAX: Duration = Duration::from_millis(1500);
 /// the next entry would wait for a second round trip, a multiple of what a disk takes.
 pub const LONG_ROUND_TRIP: Duration = Duration::from_millis(25);
 
-/// Time for which the notice of a commit waits for an entry to travel with. It is the shortest that tokio's timers know,
-/// and enough for a writer on a LAN to receive its answer and send the next message.
-pub const NOTICE_HOLD: Duration = Duration::from_millis(1);
+/// How long a commit notification waits to piggyback on an entry. This is tokio's timer resolution, and enough for a
+/// writer on a LAN to receive its reply and send the next message.
+pub const COMMIT_NOTIFICATION_DELAY: Duration = Duration::from_millis(1);
 
-/// Most notices that pass between two that are held in vain. So few messages wait that no percentile up to
-/// the 99th shows them, and a stream of messages is noticed within half a second.
-pub const NOTICES_UNHELD_MAX: u32 = 256;
+/// Maximum backoff, in commit notifications, after delaying one did not help. Too few messages are delayed to show at
+/// p99, and a stream of messages is still detected within half a second.
+pub const COMMIT_NOTIFICATION_BACKOFF_MAX: u32 = 256;
 
 /// Bytes of datagrams that may wait on a link in each direction: dozens of heartbeats. The oldest are dropped first.
 pub const DATAGRAMS_BYTES_MAX: usize = 4 << 10;
@@ -151,173 +150,176 @@ const _: () = assert!(
 /// short enough that a replaced peer is dialled again soon. Missing heartbeats show the death of a leader earlier.
 pub const LINK_IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Pause after which an idle link sends a packet, so that [`LINK_IDLE_TIMEOUT`] means that the peer is gone.
+/// Keep-alive interval of an idle link, so that [`LINK_IDLE_TIMEOUT`] means that the peer is gone.
 pub const LINK_KEEP_ALIVE: Duration = Duration::from_secs(1);
 
 /// Time for one attempt to connect to a peer: some round trips of a second each.
 pub const DIAL_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// Pause before another attempt begins beside one that has no answer yet. An attempt repeats its packets ever more
-/// slowly, and a peer that has come back should not have to wait for the next one.
+/// Delay before another attempt starts alongside an unanswered one. An attempt retransmits with growing backoff, which
+/// a peer that has come back should not have to wait for.
 pub const DIAL_AGAIN: Duration = Duration::from_secs(2);
 
 /// Attempts to connect to one peer at the same time: one for each [`DIAL_AGAIN`] of a [`DIAL_TIMEOUT`].
 pub const DIALS_MAX: usize = 4;
 
-/// Pause after the first failed attempt. It doubles with each further one, up to [`DIAL_PAUSE_MAX`].
-pub const DIAL_PAUSE_MIN: Duration = Duration::from_millis(50);
+/// Backoff after the first failed attempt. It doubles with each failure, up to [`DIAL_BACKOFF_MAX`].
+pub const DIAL_BACKOFF_MIN: Duration = Duration::from_millis(50);
 
-/// Longest pause between attempts. A peer that has returned is found within this time.
-pub const DIAL_PAUSE_MAX: Duration = Duration::from_millis(500);
+/// Maximum backoff between attempts. A peer that has returned is found within this time.
+pub const DIAL_BACKOFF_MAX: Duration = Duration::from_millis(500);
 
-/// Pause before the next address of a name or a member is tried, unless the one before has failed already. It is longer
-/// than a LAN takes to answer, and too short to be noticed.
+/// Delay before the next address of a host name or member is tried, unless the previous one has already failed. Longer
+/// than a LAN round trip, and too short to notice.
 pub const DIAL_STAGGER: Duration = Duration::from_millis(250);
 
 /// Addresses that one attempt tries: several names with several addresses each.
 pub const DIAL_TARGETS_MAX: usize = 16;
 
-/// Look-ups of names at the same time. One may hang as long as the system's resolver does, and it holds one of four
-/// threads that other work needs too.
+/// Maximum concurrent DNS lookups. Each can hang for as long as the system resolver does, and holds one of four shared
+/// blocking threads.
 pub const RESOLVES_MAX: usize = 2;
 
 /// Members whose last address is remembered, including those that have just joined or been removed.
 pub const ARRIVALS_MAX: usize = 256;
 
-/// Longest pause between two checks that this machine still has the address that the others know.
+/// Maximum interval between checks that this machine still has the address that its peers know.
 pub const ADDRESS_CHECK: Duration = Duration::from_secs(10);
 
-/// Pause before the addresses of `--peers` are tried while a member is not reached. Most members are where they were.
-pub const VISIT_PAUSE_MIN: Duration = Duration::from_millis(500);
+/// Initial backoff before dialling the `--peers` addresses while a member is unreachable. Most members have not moved.
+pub const SEED_DIAL_BACKOFF_MIN: Duration = Duration::from_millis(500);
 
-/// Longest pause between two such rounds. Each costs a server a handshake, and a member may be gone for days.
-pub const VISIT_PAUSE_MAX: Duration = Duration::from_secs(16);
+/// Maximum backoff between such rounds. Each costs a server a handshake, and a member may be gone for days.
+pub const SEED_DIAL_BACKOFF_MAX: Duration = Duration::from_secs(16);
 
-/// Links whose other side has not proved its identity yet. A cluster has a handful of nodes. Beyond this number the
-/// oldest link of the address with most of them ends.
+/// Maximum unauthenticated peer links. A cluster has only a few nodes. Beyond this, the oldest link of the address with
+/// the most links is closed.
 pub const HANDSHAKES_MAX: usize = 64;
 
 /// Such links from one address, enough for a machine with a whole cluster on it, each server with several attempts. In
 /// a flood of 600 a second each link still has 25 milliseconds, five times what a handshake takes on a LAN.
 pub const HANDSHAKES_PER_NETWORK_MAX: usize = 16;
 
-/// Addresses at which a server has answered this node lately, mostly newcomers. Few join at the same time.
+/// Addresses at which a server has recently answered this node, mostly joining nodes. Few join at the same time.
 pub const ANSWERED_MAX: usize = 16;
 
-/// Bytes under way from a peer that has not proved its identity yet: two requests to join.
-pub const STRANGER_WINDOW_BYTES: u32 = 32 << 10;
+/// Flow-control window of an unauthenticated peer: two join requests.
+pub const UNAUTHENTICATED_WINDOW_BYTES: u32 = 32 << 10;
 
-const _: () = assert!(STRANGER_WINDOW_BYTES as usize >= 2 * wire::limits::JOIN_FRAME_BYTES_MAX, "it has to fit");
+const _: () = assert!(
+    UNAUTHENTICATED_WINDOW_BYTES as usize >= 2 * wire::limits::JOIN_FRAME_BYTES_MAX,
+    "two join requests must fit"
+);
 
 /// Streams that another node may have open on its link: one per lane, and some whose calls were given up.
 pub const PEER_STREAMS_MAX: u32 = 64;
 
-/// Requests of newcomers that are handled at once. Further ones wait for their turn.
+/// Maximum join requests handled at once. Further ones are queued.
 pub const JOIN_CONNECTIONS_MAX: usize = 4;
 
-/// Time for the whole admission of a newcomer, long enough for a commit during an election.
+/// Timeout of a whole join, long enough for a commit during an election.
 pub const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Time for a newcomer's handshake: four times [`ROUND_TRIP_MAX`]. QUIC's own timeout grows with every late answer.
+/// Handshake timeout of a joining node: four times [`ROUND_TRIP_MAX`]. QUIC's own timeout grows with every late answer.
 pub const JOIN_DIAL_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// Time for an attempt to reach a newcomer, and again for its answer. Twice that and a commit must fit into half of
-/// [`JOIN_TIMEOUT`]. After that half, the server that received the request gives up on the leader.
+/// Timeout for dialling a joining node, and again for its answer. Twice this plus a commit must fit into half of
+/// [`JOIN_TIMEOUT`], after which the server that received the request stops waiting for the leader.
 pub const PROBE_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Time for a newcomer's own attempt to reach the leader, while the leader waits: two round trips of a second.
+/// Timeout for a joining node to dial the leader while the leader waits: two round trips of a second.
 pub const PROBE_BACK_TIMEOUT: Duration = Duration::from_millis(2500);
 
 const _: () = assert!(
     PROBE_TIMEOUT.as_millis() * 2 + 1000 <= JOIN_TIMEOUT.as_millis() / 2
         && PROBE_BACK_TIMEOUT.as_millis() < PROBE_TIMEOUT.as_millis(),
-    "a newcomer that is not reached must hear so"
+    "an unreachable joining node must get an error before it times out"
 );
 
 /// Difference between the clocks of two servers above which an operator is warned.
 pub const CLOCK_SKEW_MAX: Duration = Duration::from_secs(2);
 
-/// Pause between two comparisons of the clocks while an operator looks at the status.
-pub const CLOCK_LOOK_PAUSE: Duration = Duration::from_secs(5);
+/// Interval between clock skew checks while an operator is watching the status.
+pub const CLOCK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Time without a link after which a newcomer may take the place of a member. A restart takes less.
+/// Time without a link after which a joining node may replace a member. A restart takes less.
 pub const GONE_AFTER: Duration = Duration::from_secs(3);
 
-/// Pause of openraft after a peer was unreachable. The peer is dialled again in the background meanwhile.
+/// Backoff of openraft after a peer was unreachable. The peer is redialled in the background meanwhile.
 pub const RAFT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// Bytes left free on a disk beside a received copy of the state, because the log grows meanwhile.
-pub const ROOM_KEPT_BYTES: u64 = 16 << 20;
+/// Disk space that must stay free after receiving a snapshot, because the log grows meanwhile.
+pub const SNAPSHOT_RESERVE_BYTES: u64 = 16 << 20;
 
-/// Pause before the state is copied again for a follower that did not take the last copy. It doubles up to
-/// [`SNAPSHOT_PAUSE_MAX`] while the follower reports that it cannot.
-pub const SNAPSHOT_PAUSE_MIN: Duration = Duration::from_secs(1);
+/// Backoff before another snapshot is built for a follower that rejected the last one. It doubles up to
+/// [`SNAPSHOT_BACKOFF_MAX`] while the follower reports that it cannot accept one.
+pub const SNAPSHOT_BACKOFF_MIN: Duration = Duration::from_secs(1);
 
-/// Longest such pause. A copy costs a pass over the whole state, and only a person can make space on a disk.
-pub const SNAPSHOT_PAUSE_MAX: Duration = Duration::from_secs(16);
+/// Maximum snapshot backoff. A snapshot costs a pass over the whole state, and only an operator can free disk space.
+pub const SNAPSHOT_BACKOFF_MAX: Duration = Duration::from_secs(16);
 
-/// Time without progress after which a snapshot is given up. The receiver is silent while it checks and installs the
-/// copy, which takes seconds for a gigabyte.
+/// Time without progress after which a snapshot transfer is abandoned. The receiver is silent while it verifies and
+/// installs the snapshot, which takes seconds per gigabyte.
 pub const SNAPSHOT_STALL: Duration = Duration::from_secs(60);
 
-/// Longest transfer of a snapshot: ten gigabytes over a line of one megabit.
+/// Maximum duration of a snapshot transfer: ten gigabytes at 1 Mbit/s.
 pub const SNAPSHOT_TIME_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
-// ---- part of the rules: another value needs another rule level ---------------------------------------------
+// ---- replicated: changing a value needs a new cluster version ----------------------------------------------
 
-/// Tokens of a device that may be valid beside each other before one of them is used. As many replies may get lost in a
-/// row. With one more token, the oldest counts as used. Part of the rules.
+/// Maximum tokens of a device that are valid but not yet used, so this many replies in a row may be lost. With one
+/// more, the oldest counts as used. Tied to the cluster version.
 pub const PENDING_TOKENS_MAX: usize = 4;
 
-/// Used tokens remembered per device by their hash. Older ones are recognised by their family. Part of the rules.
+/// Used tokens remembered per device by hash. Older ones are recognised by their family. Tied to the cluster version.
 pub const RETIRED_TOKENS_MAX: usize = 8;
 
-/// Devices of a user that are logged out and still known. A client that returns with one receives the reason that it
-/// was logged out, and not that the device is unknown. Part of the rules.
+/// Revoked devices remembered per user. A client that returns with one is told why it was logged out, not that the
+/// device is unknown. Tied to the cluster version.
 pub const REVOKED_DEVICES_KEPT: usize = 32;
 
-/// Devices that are forgotten when one is logged out. More than one, so that accounts of earlier releases shrink. Part
-/// of the rules.
+/// Revoked devices pruned per logout. More than one, so that accounts from earlier releases shrink. Tied to the cluster
+/// version.
 pub const DEVICES_FORGOTTEN_AT_ONCE: usize = 4;
 
 const _: () = assert!(DEVICES_FORGOTTEN_AT_ONCE > 1, "each logout adds one");
 
-/// Fewest change numbers that are skipped at once, as every leader does at first; twice as many are the
-/// most. A cluster gives fewer in half a day without a pause. Part of the rules.
+/// Minimum change numbers skipped at once, as every new leader does; the maximum is twice this. A cluster assigns fewer
+/// in half a day of continuous writes. Tied to the cluster version.
 pub const CHANGES_SKIPPED: u64 = 1 << 32;
 
-/// Fewest ids of accounts and conversations that are skipped in the same case. Nobody creates so many between two
-/// copies, and the ids stay short. Part of the rules.
+/// Minimum account and conversation ids skipped in the same case. Nobody creates this many between two backups, and the
+/// ids stay short. Tied to the cluster version.
 pub const IDS_SKIPPED: u64 = 1 << 20;
 
 // ---- consensus, passwords and sessions ---------------------------------------------------------------------
 
-/// Jobs that wait for the apply thread. openraft has one under way at a time.
+/// Maximum queued jobs of the apply thread. openraft has one in flight at a time.
 pub const APPLY_JOBS_MAX: usize = 16;
 
-/// Time for which applied entries share a transaction, unless somebody reads. Under full load they change half of the
-/// writer's cache in this time. A longer one saves few more pages, and the next entry waits for its commit.
-pub const UNPUBLISHED_FOR: Duration = Duration::from_millis(50);
+/// How long applied entries share one SQLite transaction, unless a read needs them. At full load they dirty half of the
+/// writer's cache in this time. A longer delay saves few more pages, and the next entry waits for the commit.
+pub const APPLY_COMMIT_DELAY: Duration = Duration::from_millis(50);
 
-/// Time that a reader waits for that commit. It flushes once at most, when the write-ahead log starts over.
-pub const PUBLISH_PATIENCE: Duration = Duration::from_secs(2);
+/// How long a reader waits for that commit, which fsyncs at most once, when the WAL restarts.
+pub const COMMIT_WAIT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Writes of this node's clients that wait for their turn. Further ones are refused as busy.
+/// Maximum queued writes from this node's clients. Further ones are refused as busy.
 pub const PROPOSALS_MAX: usize = 16 << 10;
 
 /// Runs that these writes may fill. So their bytes are at most this many times [`wire::limits::RUN_BYTES_MAX`].
 pub const PROPOSED_RUNS_MAX: usize = 64;
 
-/// Runs that wait at the leader. Each node has at most one under way; the others were given up by their nodes.
-pub const COLLECTED_RUNS_MAX: usize = 64;
+/// Maximum runs queued in the leader's batcher. Each node has at most one in flight; the others were abandoned.
+pub const BATCHER_RUNS_MAX: usize = 64;
 
-/// Time that a leader waits for openraft's answer to an entry before it goes on with the next one. Nobody waits so long
-/// for the writes in the entry. So a slow link only makes the others wait for their turn.
-pub const PROPOSAL_PATIENCE: Duration = WRITE_HOLD.saturating_mul(3);
+/// How long a leader waits for openraft's answer to an entry before it proposes the next. No client waits this long for
+/// its write, so a slow link only makes other writes queue.
+pub const PROPOSAL_TIMEOUT: Duration = WRITE_HOLD.saturating_mul(3);
 
-/// Time that a leader waits for one change of the members, which takes two entries. After it the leader looks again,
-/// because the change may have been made or be under way.
-pub const MEMBERSHIP_PATIENCE: Duration = WRITE_HOLD;
+/// Timeout of one membership change, which takes two entries. Afterwards the leader checks again, because the change
+/// may have completed or still be in progress.
+pub const MEMBERSHIP_CHANGE_TIMEOUT: Duration = WRITE_HOLD;
 
 /// Passwords that wait to be hashed, at a few KiB each. [`PASSWORD_WAIT_MAX`] is the usual limit: this one is far
 /// higher, so that a flood from one address cannot refuse others at that address a place in the queue.
@@ -333,52 +335,52 @@ pub const PASSWORDS_PER_CONNECTION_MAX: usize = 8;
 
 /// Delay of a refusal that costs an unauthenticated client nothing: an invalid token or join code, or a full password
 /// queue. Programs that retry at once would otherwise cause 12 000 refusals a second. People do not notice the delay.
-pub const GUESS_REFUSED_AFTER: Duration = Duration::from_millis(500);
+pub const AUTH_FAILURE_DELAY: Duration = Duration::from_millis(500);
 
-/// Accounts, networks and pairs of them whose wrong passwords are remembered, at some 50 bytes each.
-pub const GUESSED_ACCOUNTS_MAX: usize = 1 << 16;
+/// Maximum accounts, networks and pairs of them tracked for login throttling, at about 50 bytes each.
+pub const LOGIN_THROTTLE_ENTRIES_MAX: usize = 1 << 16;
 
 /// Time for which a node remembers wrong passwords that the owner of the account has not been told of.
 pub const LOGINS_REMEMBERED_FOR: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
-/// Pause between two log lines about refused guesses, or about refused requests.
-pub const REFUSALS_REPORT_PAUSE: Duration = Duration::from_secs(60);
+/// Minimum interval between log lines about throttled logins, or about refused requests.
+pub const REFUSALS_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Wrong passwords and logins that wait to be reported to the other nodes. Far fewer are checked in a second.
-pub const WHISPERED_GUESSES_MAX: usize = 1024;
+/// Maximum failed and successful logins queued for gossip to other nodes. Far fewer are checked per second.
+pub const GOSSIPED_LOGIN_ATTEMPTS_MAX: usize = 1024;
 
-/// Pause before a node looks for a leader again, if nothing changes earlier.
-pub const RETRY_PAUSE: Duration = Duration::from_millis(50);
+/// Delay before a node looks for a leader again, unless something changes earlier.
+pub const LEADER_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Nodes that watch this one over TCP. A cluster has a handful of them.
+/// Maximum failure detector TCP connections from other nodes. A cluster has only a few nodes.
 pub const WATCHERS_MAX: usize = 64;
 
-/// Time for a TCP connection to a peer, either to watch the peer or to see whether it is really gone.
+/// Connect timeout of the failure detector, both to watch a peer and to confirm that it is gone.
 pub const WATCH_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Pause before a peer that cannot be watched is tried again. A node that has just come back may soon lead. Until it is
-/// watched, only the timeouts notice its death.
-pub const WATCH_PAUSE: Duration = Duration::from_millis(100);
+/// Interval at which the failure detector redials a peer. A node that has just come back may soon be leader, and until
+/// it is watched only timeouts detect its failure.
+pub const WATCH_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Time that a leader waits for its successor before it stops, some ten elections long.
-pub const RESIGN_PATIENCE: Duration = Duration::from_secs(1);
+/// How long a stopping leader waits for the leader transfer: about ten elections.
+pub const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Attempts of a leader that is being removed to find a successor. Writes wait during each, so after them it changes the
-/// members itself.
-pub const HAND_OVERS_MAX: u32 = 3;
+/// Leader transfer attempts by a leader that is being removed. Writes wait during each, so afterwards it changes the
+/// membership itself.
+pub const LEADER_TRANSFERS_MAX: u32 = 3;
 
-/// Unit of the pause between elections after the death of a leader, longer than one election takes.
+/// Unit of the backoff between elections after a leader has failed, longer than one election takes.
 ///
-/// All survivors stand for election at once. If none wins, each tries again after as many units as there are survivors
-/// in all and before it.
-pub const SUCCESSION_STEP: Duration = Duration::from_millis(30);
+/// All survivors campaign at once. If none wins, each waits one unit per survivor, plus one per survivor ordered before
+/// it, and tries again.
+pub const FAST_ELECTION_STEP: Duration = Duration::from_millis(30);
 
-/// Rounds of such candidacies, each twice as long as the one before. After them the ordinary timeouts decide; with
-/// three nodes that is half a second later.
-pub const SUCCESSION_ROUNDS: u32 = 3;
+/// Rounds of such elections, each twice as long as the previous one. Afterwards the normal election timeouts apply;
+/// with three nodes that is half a second later.
+pub const FAST_ELECTION_ROUNDS: u32 = 3;
 
-/// Time after a vote in which a voter neither stands for election nor helps another candidate: its own may win.
-pub const VOTE_PATIENCE: Duration = Duration::from_millis(100);
+/// Time after voting during which a voter neither campaigns nor supports another candidate, because its own may win.
+pub const VOTE_GRACE_PERIOD: Duration = Duration::from_millis(100);
 
 /// Time that a candidate waits for a vote, which the voter has to fsync first. A late answer does no harm and nothing
 /// else waits for it, so this only frees the stream.
@@ -390,19 +392,19 @@ pub const LEADER_FSYNC_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Time that a link waits for openraft's core to take in earlier answers of a member, before the link passes on a newer
 /// vote. A disk that works writes any entry within this time.
-pub const CORE_PATIENCE: Duration = Duration::from_secs(2);
+pub const RAFT_CORE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Interval of heartbeats, whatever the line and whatever else is sent over it.
+/// Heartbeat interval, regardless of the link and of other traffic on it.
 pub const HEARTBEAT: Duration = Duration::from_millis(100);
 
 /// Shortest random part of the time after which a silent leader is replaced. A follower waits for
 /// [`ELECTION_TIMEOUT_MAX`] and this part, then stands for election.
 pub const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(200);
 
-/// Upper bound of that random part. It is also the time for which followers protect a leader after a message from it.
+/// Upper bound of that random part. Also the leader lease that followers honour after each message from the leader.
 pub const ELECTION_TIMEOUT_MAX: Duration = Duration::from_millis(400);
 
-/// Longest time without a message after which a voter takes the leader for gone and stands for election.
+/// Longest silence after which a voter considers the leader failed and campaigns.
 pub const LEADER_SILENCE: Duration = ELECTION_TIMEOUT_MAX.saturating_mul(2);
 
 /// Log entries between two durable checkpoints of the state. The log is purged up to a checkpoint, except for
@@ -415,93 +417,92 @@ pub const LOG_KEPT_ENTRIES: u64 = 8192;
 /// Entries that a learner may lack and still count as caught up: a fraction of a second under load.
 pub const CATCH_UP_ENTRIES: u64 = 128;
 
-/// Pause between two looks at learners and other slow matters of membership.
-pub const MEMBERSHIP_PAUSE: Duration = Duration::from_millis(250);
+/// Interval between checks of learners and other membership housekeeping.
+pub const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Time that an operator waits for the removal of a member, which takes an election and two changes of the members.
-pub const REMOVAL_PATIENCE: Duration = Duration::from_secs(10);
+pub const REMOVAL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Time for one small question to a peer, some of which need a commit first: five round trips of a second, and room.
+/// Timeout of a small RPC to a peer, which may need a commit first: five round trips of a second, plus a margin.
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// Time after which a leader makes another authority because no voter has the key of the offered one. It is enough for
-/// some questions to each voter, and for a restart of the one with the key.
-pub const OFFER_PATIENCE: Duration = Duration::from_secs(5);
+/// Time after which a leader generates another CA because no voter has the key of the offered one. Enough for a few
+/// requests to each voter, and for a restart of the one with the key.
+pub const CA_OFFER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Longest time that one request to replace the authority waits before it reports progress. Also the time in which one
-/// server is asked for its key.
-pub const ROTATION_LOOK: Duration = Duration::from_secs(1);
+/// How long one CA rotation request waits before it reports progress. Also the timeout for asking one server for its
+/// key.
+pub const CA_ROTATION_POLL_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Time that an operator waits for a new authority to be in force. It is longer than a lost server still counts as
-/// reached. The cluster goes on without the operator.
-pub const ROTATION_PATIENCE: Duration = Duration::from_secs(60);
+/// How long `node ca rotate` waits for the new CA to become active. Longer than a lost server still counts as
+/// reachable. The rotation continues without the command.
+pub const CA_ROTATION_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Time for the endorsements that follow the hello of an unknown node. They come right after the hello, and over a bad
-/// line some round trips later. Earlier releases send none, and wait for [`DIAL_TIMEOUT`].
-pub const ENDORSEMENTS_TIMEOUT: Duration = Duration::from_secs(4);
+/// Timeout for the cross-signatures that follow the hello of an unknown node, immediately or, on a bad link, a few
+/// round trips later. Earlier releases send none, and wait for [`DIAL_TIMEOUT`].
+pub const CROSS_SIGNATURES_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Pause before a member that did not endorse this node is asked again. The member may not know this node yet.
-pub const ENDORSEMENT_PAUSE: Duration = Duration::from_secs(5);
+/// Delay before asking a member for its cross-signature again. The member may not know this node yet.
+pub const CROSS_SIGNATURE_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Pause between two log lines about nodes that were turned away. Such nodes try again twice a second.
-pub const STRANGERS_LOG_PAUSE: Duration = Duration::from_secs(60);
+/// Minimum interval between log lines about rejected nodes, which retry twice a second.
+pub const REJECTED_PEERS_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Bytes that are read of a file with a join code. The code is one line.
 pub const JOIN_CODE_FILE_BYTES_MAX: u64 = 4096;
 
-/// Pause between two rounds of requests to join.
-pub const JOIN_PAUSE: Duration = Duration::from_secs(1);
+/// Interval between rounds of join requests.
+pub const JOIN_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Client connections served at once, unless the operator sets another number: a school, with room.
+/// Default limit of client connections: a school, plus a margin.
 ///
 /// An idle connection costs a good kilobyte here, four and a half with TLS (`tests/tests/security/tls.rs` measures it), and a
 /// few in the kernel.
 pub const MAX_CLIENTS_DEFAULT: usize = 10_000;
 
-/// Pause between two writes of one session's marks. Nobody notices a check mark that comes a quarter of a second later.
-pub const MARKS_PAUSE: Duration = Duration::from_millis(250);
+/// Minimum interval between writes of one session's receipts. Nobody notices a check mark that is 250 ms late.
+pub const RECEIPTS_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Pause before a failed read of changes is tried again.
-pub const FEED_RETRY_PAUSE: Duration = Duration::from_millis(200);
+/// Delay before a failed read of changes is retried.
+pub const FEED_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Milliseconds that a client is asked to wait before it tries a write again on a session that may only read.
+/// Retry-after hint, in milliseconds, for a write on a read-only session.
 pub const RECHECK_HINT_MS: u64 = 1000;
 
-/// Devices remembered for having repeated a message while there was no room. A forgotten one only sends it once more.
-pub const REPEATING_DEVICES_MAX: usize = 4096;
+/// Devices remembered for having retried a message while the disk was full. A forgotten one only sends it once more.
+pub const RETRYING_DEVICES_MAX: usize = 4096;
 
-/// Time for the check whether such a session may write again.
-pub const RECHECK_PATIENCE: Duration = Duration::from_secs(5);
+/// Timeout for checking whether a read-only session may write again.
+pub const RECHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time after which a process that has not run counts as stalled. Any client waits longer for an answer, and a busy
 /// machine keeps no thread waiting so long.
-pub const STANDSTILL_MIN: Duration = Duration::from_secs(3);
+pub const PROCESS_STALL_MIN: Duration = Duration::from_secs(3);
 
-/// Pause between two checks that the data directory is still in place.
-pub const DIRECTORY_LOOK: Duration = Duration::from_secs(2);
+/// Interval between checks that the data directory is still in place.
+pub const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Pause between two checks whether the process was stalled.
-pub const STANDSTILL_LOOK: Duration = Duration::from_secs(1);
+/// Interval between checks for a process stall.
+pub const PROCESS_STALL_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Time within which somebody who comes back was never offline for others. A client that moves to another node takes a
-/// fraction of it.
+/// A user who reconnects within this time is never shown as offline. Failover to another node takes a fraction of it.
 pub const ABSENCE_GRACE: Duration = Duration::from_secs(4);
 
-/// Pause between two complete reports of who is online, so that a node that was not reached catches up.
+/// Interval between full presence reports, so that a node that was unreachable catches up.
 pub const PRESENCE_REFRESH: Duration = Duration::from_secs(15);
 
-/// Pause between two looks at devices: a node notes those that are connected, and finds those that nobody uses. The
-/// unit of both is a day, which has two looks.
-pub const DEVICES_LOOK: Duration = Duration::from_secs(12 * 60 * 60);
+/// Interval of the device expiry job, which records connected devices and finds unused ones. Both are counted in days,
+/// so it runs twice a day.
+pub const DEVICE_EXPIRY_INTERVAL: Duration = Duration::from_secs(12 * 60 * 60);
 
-/// Pause between two batches of unused devices that are logged out, so that other writes go on.
-pub const DEVICES_LOOK_PAUSE: Duration = Duration::from_secs(1);
+/// Delay between batches of expired devices, so that other writes proceed.
+pub const DEVICE_EXPIRY_BATCH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Pause between two looks for messages that are older than operators want to keep any. Their age is given in days.
-pub const AGES_LOOK: Duration = Duration::from_secs(60 * 60);
+/// Interval of the message retention job. The retention period is given in days.
+pub const RETENTION_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
-/// Pause between two batches of old messages that are deleted, so that other writes go on: some 1000 messages a second.
-pub const AGES_LOOK_PAUSE: Duration = Duration::from_millis(500);
+/// Delay between batches of retention deletes, so that other writes proceed: about 1000 messages a second.
+pub const RETENTION_BATCH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Default for the days after which an unused device is logged out. A summer without school is shorter.
 pub const DEVICE_DAYS_DEFAULT: u32 = 90;
@@ -512,11 +513,11 @@ pub const DEVICE_DAYS_MIN: u32 = 7;
 /// Time after which a report of who is online is forgotten if it was not repeated. Two repetitions may be lost.
 pub const PRESENCE_TTL: Duration = Duration::from_secs(50);
 
-/// Batches of presence and typing that may wait, in either direction. Further ones are dropped: they soon expire.
-pub const WHISPERS_MAX: usize = 64;
+/// Maximum queued gossip batches (presence and typing) in each direction. Further ones are dropped: they expire soon.
+pub const GOSSIP_BATCHES_MAX: usize = 64;
 
-/// Time for sending one batch of presence and typing to a peer.
-pub const WHISPER_TIMEOUT: Duration = Duration::from_secs(1);
+/// Timeout for sending one gossip batch to a peer.
+pub const GOSSIP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Transactions whose effects may wait for the service. After more, sessions read changes from the database.
 pub const EFFECTS_MAX: usize = 256;
@@ -529,60 +530,59 @@ pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time for a v2 connection to log in. Clients connect with a token, or after somebody has typed a password.
 pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Divisor of all seats that gives the share of one network. When all seats are taken, people of one network keep their
-/// share against others. A school behind one address needs many seats, and no network gets all.
+/// One network's share is the connection limit divided by this. When all slots are taken, a network's logged-in users
+/// keep that share. A school behind one address needs many slots, but no network gets all.
 pub const NETWORK_SHARE: usize = 2;
 
-/// Bytes that the system holds for a client that has not received them yet; Linux doubles the number. Otherwise it would
-/// take some megabytes of answers that a client never reads, and others would wait while they are made. A client that is
-/// 200 ms away still receives a megabyte a second.
+/// Kernel send buffer per client; Linux doubles it. Without a limit the kernel would accept megabytes of replies that a
+/// client never reads, and others would wait while they are built. A client 200 ms away still gets 1 MB/s.
 pub const CLIENT_SEND_BUFFER_BYTES: usize = 128 << 10;
 
-/// Silence after which the system asks a client whether it is still there.
+/// Idle time before the first TCP keep-alive probe.
 pub const CLIENT_KEEP_ALIVE: Duration = Duration::from_secs(30);
 
-/// Pause between two such questions.
-pub const CLIENT_KEEP_ALIVE_AGAIN: Duration = Duration::from_secs(10);
+/// Interval between TCP keep-alive probes.
+pub const CLIENT_KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Time after which a client has vanished that confirms neither questions nor data. Its seat is free then.
-pub const CLIENT_VANISHED_AFTER: Duration = Duration::from_secs(60);
+/// Time after which a client that acknowledges neither probes nor data is dead, and its connection slot is freed.
+pub const CLIENT_DEAD_AFTER: Duration = Duration::from_secs(60);
 
 const _: () = assert!(
-    CLIENT_KEEP_ALIVE.as_secs() + CLIENT_KEEP_ALIVE_AGAIN.as_secs() < CLIENT_VANISHED_AFTER.as_secs(),
-    "one lost packet must not cost a seat"
+    CLIENT_KEEP_ALIVE.as_secs() + CLIENT_KEEP_ALIVE_INTERVAL.as_secs() < CLIENT_DEAD_AFTER.as_secs(),
+    "one lost packet must not close a connection"
 );
 
-/// Time for a frame that has begun to become whole, [`wire::limits::FRAME_MS_MAX`].
+/// Timeout for completing a partial frame, [`wire::limits::FRAME_MS_MAX`].
 pub const FRAME_TIMEOUT: Duration = Duration::from_millis(wire::limits::FRAME_MS_MAX);
 
-/// Time after which a client is disconnected that takes nothing of what waits for it.
+/// Time after which a client that reads none of its pending output is disconnected.
 pub const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Time for which bytes of a client are discarded after the server has shut its side of the connection. Closing with
 /// unread bytes would reset the connection, and could destroy the last reply on its way.
 pub const LINGER: Duration = Duration::from_secs(1);
 
-/// Time for a client to take the reason for its disconnection, and all that waits before it. Some seconds are enough
-/// for a megabyte on a slow line, and the seat and its memory are soon free again.
-pub const BYE_PATIENCE: Duration = Duration::from_secs(5);
+/// Time for a client to read its disconnect reason and everything queued before it. A few seconds suffice for a
+/// megabyte on a slow link, and the slot and its memory are freed soon.
+pub const BYE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Pause before accepting again after the process or the system ran out of file descriptors or memory.
-pub const ACCEPT_PAUSE: Duration = Duration::from_millis(500);
+/// Backoff before accepting again after the process or the system ran out of file descriptors or memory.
+pub const ACCEPT_BACKOFF: Duration = Duration::from_millis(500);
 
-/// Frames of one connection that may wait for their replies. At this number reading from the connection stops.
+/// Maximum unanswered frames per connection. At this number reading from it stops (backpressure).
 pub const PIPELINE_FRAMES_MAX: usize = 1024;
 
-/// Waiting frames at which reading goes on, so that it stops and starts in runs.
+/// Unanswered frames at which reading resumes. The hysteresis makes reading stop and start in batches.
 pub const PIPELINE_FRAMES_RESUME: usize = PIPELINE_FRAMES_MAX / 2;
 
-/// Time without reading that each refusal costs a client that has to try again later. A program that repeats 48 000 long
-/// requests a second would otherwise use up a processor, and now sends 200. A client that waits does not notice.
-pub const REFUSED_PAUSE: Duration = Duration::from_millis(5);
+/// Read backoff per retryable refusal. A program that retries 48 000 long requests a second would otherwise use a whole
+/// CPU; this limits it to 200. A client that backs off itself does not notice.
+pub const REFUSED_BACKOFF: Duration = Duration::from_millis(5);
 
-/// Longest time without reading, for a client that had many requests open when it was refused.
-pub const REFUSED_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// Maximum read backoff, for a client that had many requests outstanding when it was refused.
+pub const REFUSED_BACKOFF_MAX: Duration = Duration::from_secs(1);
 
-/// Bytes waiting for one client at which reading from it stops.
+/// Outbox size at which reading from the client stops (backpressure).
 pub const OUTBOX_BYTES_PAUSE: usize = 256 << 10;
 
 /// Bytes that may wait for one client, enough for the replies to a full pipeline. With more it is disconnected.
@@ -592,9 +592,8 @@ pub const OUTBOX_BYTES_MAX: usize = 4 << 20;
 /// The longest push fits behind a paused outbox.
 pub const OUTBOX_PUSH_BYTES_MAX: usize = 1 << 20;
 
-/// Bytes waiting for one client at which it is no longer notified of typing. Behind so much older data, the notice
-/// would come too late.
-pub const OUTBOX_PASSING_BYTES_MAX: usize = 16 << 10;
+/// Outbox size at which typing events are dropped. Behind so much older data they would arrive too late.
+pub const OUTBOX_EPHEMERAL_BYTES_MAX: usize = 16 << 10;
 
 /// Bytes of pushes to all clients that may wait for the poll thread, which takes all of them at once.
 pub const PUSHED_BYTES_MAX: usize = 16 << 20;
@@ -606,8 +605,7 @@ pub const TLS_RECORD_BYTES_MAX: usize = 5 + (16 << 10) + 2048;
 /// Replies joined into one write. Linux takes at most 1024 pieces, and more than some dozens gain nothing.
 pub const WRITE_PIECES_MAX: usize = 64;
 
-/// Bytes read from one connection before the next one has its turn. The shared read buffer has this size, and room for
-/// the beginning of a TLS record.
+/// Bytes read from one connection per turn. The shared read buffer has this size, plus space for a partial TLS record.
 pub const READ_BYTES_PER_TURN: usize = 64 << 10;
 
 /// Frames of one connection that the service gets in one turn. A request takes some 5 µs of the service's thread. With
@@ -621,14 +619,14 @@ pub const TURN_EVENTS_MAX: usize = 256;
 /// Bytes of frames at which a turn is handed to the service although more connections are ready.
 pub const TURN_BYTES_MAX: usize = 1 << 20;
 
-/// Open files that clients cannot use up: databases, snapshots, sockets to peers and administrators, and room to spare.
+/// File descriptors that clients cannot use up: databases, snapshots, peer and admin sockets, and a margin.
 pub const FILES_RESERVED: usize = 128;
 
-/// Connections without a login that have their turn in one pass of the poll loop. At some 10 µs each they make a pass
-/// 3 ms longer, and a message of somebody who is logged in waits for one pass.
-pub const STRANGERS_PER_TURN: usize = 256;
+/// Unauthenticated connections served per turn of the poll loop. At about 10 µs each they add 3 ms to a turn, and a
+/// logged-in user's message waits for one turn.
+pub const UNAUTHENTICATED_PER_TURN: usize = 256;
 
-/// Connections that may wait to be accepted. The system may allow fewer (`net.core.somaxconn`).
+/// Listen backlog. The system may allow less (`net.core.somaxconn`).
 pub const ACCEPT_QUEUE: i32 = 4096;
 
 /// Connections accepted before those already open have their turn.
@@ -652,24 +650,24 @@ pub const BUFFERED_BYTES_MAX: usize = 48 << 20;
 /// Bytes over all clients that are left after such disconnections, so that the next ones are not due at once.
 pub const BUFFERED_BYTES_RESUME: usize = 36 << 20;
 
-/// Bytes over all clients at which a client that takes nothing is disconnected after [`STALL_TIMEOUT_TIGHT`].
+/// Total buffered bytes at which a client that reads nothing is disconnected after [`STALL_TIMEOUT_TIGHT`].
 pub const BUFFERED_BYTES_TIGHT: usize = 8 << 20;
 
-/// Value of [`STALL_TIMEOUT`] while memory is short. A client on a slow line comes back and continues from its cursor.
+/// Replaces [`STALL_TIMEOUT`] under memory pressure. A client on a slow link reconnects and resumes from its cursor.
 pub const STALL_TIMEOUT_TIGHT: Duration = Duration::from_secs(3);
 
-/// Pause between two looks for such clients.
-pub const RELIEF_PAUSE: Duration = Duration::from_millis(500);
+/// Interval between scans for such clients.
+pub const MEMORY_PRESSURE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Bytes of answers to clients of all dialects that are in the making or on their way. No answer is begun before there
-/// is room for it; [`crate::fairness::reservation`] shares the room out.
+/// Memory budget for read replies of all dialects that are being built or sent. No reply is started before its memory
+/// is reserved; [`crate::fairness::reservation`] divides the budget.
 pub const ANSWERS_BYTES_MAX: usize = 32 << 20;
 
-/// Answers to reads of one connection that are in the making or on their way. Its further requests wait. A client that
-/// takes its answers does not notice, because one takes a fraction of a millisecond.
+/// Read replies per connection that are being built or sent. Further requests wait. A client that reads its replies
+/// does not notice, because each takes a fraction of a millisecond.
 pub const ANSWERS_PER_CONNECTION_MAX: usize = 4;
 
-/// Reads that may wait for their turn, over all clients. With more, whoever has most of them is refused as busy.
+/// Maximum queued reads over all clients. Beyond it, the client with the most is refused as busy.
 pub const ANSWERS_WAITING_MAX: usize = 16_384;
 
 const _: () = assert!(
@@ -680,7 +678,7 @@ const _: () = assert!(
 const _: () = assert!(PUSHED_BYTES_MAX >= 16 * OUTBOX_PUSH_BYTES_MAX, "one client must not use up what is for all");
 const _: () = assert!(
     BUFFERED_BYTES_RESUME < BUFFERED_BYTES_MAX && BUFFERED_BYTES_RESUME > ANSWERS_BYTES_MAX,
-    "whoever is closed for want of memory has left more lying than answers"
+    "read replies alone must not cause disconnects for memory pressure"
 );
 const _: () = assert!(PIPELINE_FRAMES_RESUME < PIPELINE_FRAMES_MAX, "a paused connection must be able to resume");
 const _: () = assert!(
@@ -698,12 +696,12 @@ pub const JOIN_CODE_LIFETIME: Duration = Duration::from_secs(15 * 60);
 /// Longest lifetime of a join code. A code from last week on a note must let nobody in.
 pub const JOIN_CODE_LIFETIME_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Time for clients to take their last replies when the server stops. A leader's wait for its successor is part of it.
-pub const SHUTDOWN_PATIENCE: Duration = Duration::from_secs(3);
+/// Time for clients to read their last replies at shutdown. Includes the leader transfer.
+pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Time for the whole stop: clients, then consensus and the links. Anything still running then ends with the process,
+/// Timeout of the whole shutdown: clients, then Raft and the links. Anything still running then ends with the process,
 /// which loses nothing that was acknowledged.
-pub const STOP_PATIENCE: Duration = SHUTDOWN_PATIENCE.saturating_mul(2);
+pub const SHUTDOWN_TIMEOUT: Duration = DRAIN_TIMEOUT.saturating_mul(2);
 
 // ---- service -----------------------------------------------------------------------------------------------
 
@@ -718,7 +716,7 @@ pub const COMPLETIONS_MAX: usize = 64;
 pub const QUERY_THREADS: usize = 2;
 
 /// Time after the start for links to all members, before a node prints how many servers the cluster can lose.
-pub const LINKS_PATIENCE: Duration = Duration::from_secs(1);
+pub const STARTUP_LINKS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Attempts to find a port that is free for both TCP and UDP.
 pub const PORT_TRIES: u32 = 20;
@@ -730,12 +728,12 @@ pub const SESSION_QUEUE_BYTES_MAX: usize = 2 << 20;
 /// Bytes of requests that all connections together may have waiting.
 pub const SERVICE_QUEUE_BYTES_MAX: usize = 16 << 20;
 
-/// Pages of conversations that are remembered per legacy connection. So a page continues from what it shows, and
-/// `delete_messages` can name messages by their place on it. The original client has one conversation open at a time.
+/// Conversation pages remembered per legacy connection, so that a page continues from what it shows and
+/// `delete_messages` can name messages by position. The original client has one conversation open at a time.
 pub const PAGES_KEPT_MAX: usize = 8;
 
-/// Rows that are remembered of one page after it has started afresh, at 16 bytes each. A place further down means the
-/// row in the list that was sent last.
+/// Rows remembered per page since it was last reset, at 16 bytes each. A later position refers to the list that was
+/// sent last.
 pub const PAGE_ROWS_MAX: usize = 1024;
 
 /// Time after which a page without requests counts as closed. An open one asks every second.

@@ -1,5 +1,5 @@
-//! The sockets that a node listens on. A socket of `[::]` takes IPv4 and IPv6, whatever the system's default is, so
-//! that the printed address is the true one.
+//! A node's listening sockets. `[::]` is always dual-stack, whatever the system default, so that the printed address is
+//! accurate.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
@@ -74,7 +74,7 @@ pub fn free_port(listen: SocketAddr, taken: &[u16]) -> Option<u16> {
 /// Opens the socket for clients.
 fn tcp(address: SocketAddr) -> io::Result<TcpListener> {
     let socket = opened(address, SocketType::STREAM)?;
-    // A restarted server must not wait until the system forgets the connections of the process before.
+    // A restarted server must not have to wait for the previous process's connections to leave TIME_WAIT.
     sockopt::set_socket_reuseaddr(&socket, true)?;
     rustix::net::bind(&socket, &address)?;
     listen(&socket, ACCEPT_QUEUE)?;
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_socket_takes_both_families() {
+    fn wildcard_socket_is_dual_stack() {
         let address = possible("[::]:0".parse().unwrap());
         let listener = tcp(address).unwrap();
         let port = listener.local_addr().unwrap().port();
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn the_port_of_a_server_that_is_down_is_not_given_away() {
+    fn free_port_skips_ports_of_stopped_servers() {
         let listen = "127.0.0.1:20000".parse().unwrap();
         let free = free_port(listen, &[]).unwrap();
         assert_ne!(free_port(listen, &[free]), Some(free));

@@ -19,15 +19,15 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use node::cluster::export::export;
-use node::config::args::{AccountCommand, AdminCommand, AuthorityCommand, Cli, MembersCommand, RunningNode};
+use node::config::args::{AccountCommand, AdminCommand, CaCommand, Cli, MembersCommand, RunningNode};
 use node::config::resolved::{Config, data_dir};
 use node::env::Clock;
-use node::limits::ROTATION_PATIENCE;
+use node::limits::CA_ROTATION_TIMEOUT;
 use node::operator::admin::{self, AccountFound, AskError, Barrier, LoggedOut, Request, Rotated, Status};
 use node::operator::{commands, confirm, doctor, manual, remote, report};
 use node::rescue::backup::{Input, Options};
-use node::rescue::restore::Rights;
-use node::rescue::{RescueError, Takeover, backup, destination, recover, restore, schedule, sealed};
+use node::rescue::restore::CaChoice;
+use node::rescue::{BackupError, Takeover, backup, destination, recover, restore, schedule, sealed};
 use node::{arguments, run, telemetry, terminal};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -75,7 +75,7 @@ fn main() -> ExitCode {
         Cli { command: Some(AdminCommand::Restore { file, passphrase_file, .. }), .. }
             if is_dash(&file) && (passphrase_file.as_deref().is_some_and(is_dash) || io::stdin().is_terminal()) =>
         {
-            terminal::complain(
+            terminal::print_error(
                 "node: with `-`, standard input must be the backup, and not a terminal or the passphrase",
             );
             ExitCode::from(2)
@@ -87,15 +87,14 @@ fn main() -> ExitCode {
             done(json, checked, |manifest| report::backup(manifest, &file))
         }
         Cli {
-            command:
-                Some(AdminCommand::Restore { file, node, name, passphrase_file, new_authority, drill, yes, json, .. }),
+            command: Some(AdminCommand::Restore { file, node, name, passphrase_file, new_ca, drill, yes, json, .. }),
             ..
         } => {
             let restored = secret(passphrase_file).and_then(|passphrase| {
-                let rights = match new_authority {
-                    true => Rights::New,
-                    false if drill => Rights::Drill(passphrase.as_deref().map(String::as_str)),
-                    false => Rights::Old(passphrase.as_deref().map(String::as_str)),
+                let rights = match new_ca {
+                    true => CaChoice::New,
+                    false if drill => CaChoice::Drill(passphrase.as_deref().map(String::as_str)),
+                    false => CaChoice::Old(passphrase.as_deref().map(String::as_str)),
                 };
                 let (input, directory) = (Input::open(&file)?, data_dir(node.data_dir));
                 restore::restore(input.path(), &directory, name, rights, |takeover| approve(takeover, yes))
@@ -117,7 +116,7 @@ fn main() -> ExitCode {
         Cli { command: Some(AdminCommand::Status { connect: Some(address), json, .. }), .. } => {
             match remote::ask(&address) {
                 Ok(status) => {
-                    let code = print_for(json, &status, |status| report::public(&terminal::kept_to_lines(status)));
+                    let code = print_for(json, &status, |status| report::public(&terminal::sanitize_fields(status)));
                     if status.has_leader() { code } else { ExitCode::from(CANNOT_WRITE) }
                 }
                 Err(error) => fail(&error, 1),
@@ -130,10 +129,13 @@ fn main() -> ExitCode {
                 && let Err(error) =
                     File::create_new(&file).and_then(|mut new| writeln!(new, "{}", terminal::json(&examination)))
             {
-                terminal::complain(format_args!("node: cannot make {}: {error}; choose another name", file.display()));
+                terminal::print_error(format_args!(
+                    "node: cannot make {}: {error}; choose another name",
+                    file.display()
+                ));
                 return ExitCode::from(1);
             }
-            let code = print_for(json, &examination, |found| doctor::report(&terminal::kept_to_lines(found)));
+            let code = print_for(json, &examination, |found| doctor::report(&terminal::sanitize_fields(found)));
             if examination.is_fine() { code } else { ExitCode::from(1) }
         }
         Cli { command: Some(AdminCommand::Manual { directory }), .. } => match manual::write(&directory, PACKAGED) {
@@ -145,14 +147,14 @@ fn main() -> ExitCode {
         }
         Cli { command: Some(AdminCommand::Reload { node, yes, json }), .. } => {
             match commands::reload(&data_dir(node.data_dir), yes) {
-                Ok(answer) => print_for(json, &answer, |answer| report::reloaded(&terminal::kept_to_lines(answer))),
+                Ok(answer) => print_for(json, &answer, |answer| report::reloaded(&terminal::sanitize_fields(answer))),
                 Err(error) => fail(&*error, 1),
             }
         }
         Cli { command: Some(AdminCommand::Status { node, json, .. }), .. } => {
             match admin::ask::<Status>(&data_dir(node.data_dir), &Request::Status) {
                 Ok(status) => {
-                    let code = print_for(json, &status, |status| report::status(&terminal::kept_to_lines(status)));
+                    let code = print_for(json, &status, |status| report::status(&terminal::sanitize_fields(status)));
                     if status.waiting_for.is_some() { ExitCode::from(CANNOT_WRITE) } else { code }
                 }
                 Err(error) => fail(&error, 1),
@@ -172,7 +174,7 @@ fn main() -> ExitCode {
             let same_server = report::same_server(node.data_dir.as_deref());
             match admin::ask::<Status>(&data_dir(node.data_dir.clone()), &Request::Status) {
                 Ok(status) => {
-                    confirmed(&confirm::member_removal(&member, &terminal::kept_to_lines(&status)), yes, || {
+                    confirmed(&confirm::member_removal(&member, &terminal::sanitize_fields(&status)), yes, || {
                         ask(node, &Request::RemoveMember { member }, json, |removed| {
                             report::removed(removed, &same_server)
                         })
@@ -192,15 +194,14 @@ fn main() -> ExitCode {
         Cli {
             command: Some(AdminCommand::Account { command: AccountCommand::LogoutAll { yes, node, json } }), ..
         } => log_out_all(node, yes, json),
-        Cli {
-            command: Some(AdminCommand::Authority { command: AuthorityCommand::Rotate { finish, yes, node, json } }),
-            ..
-        } => match finish {
-            true => confirmed(confirm::FINISH_ROTATION, yes, || rotate(node.data_dir, true, json)),
-            false => rotate(node.data_dir, false, json),
-        },
-        Cli { command: Some(AdminCommand::Authority { command: AuthorityCommand::Export { node, json } }), .. } => {
-            done(json, export(&data_dir(node.data_dir)), report::authority)
+        Cli { command: Some(AdminCommand::Ca { command: CaCommand::Rotate { finish, yes, node, json } }), .. } => {
+            match finish {
+                true => confirmed(confirm::FINISH_ROTATION, yes, || rotate(node.data_dir, true, json)),
+                false => rotate(node.data_dir, false, json),
+            }
+        }
+        Cli { command: Some(AdminCommand::Ca { command: CaCommand::Export { node, json } }), .. } => {
+            done(json, export(&data_dir(node.data_dir)), report::ca_certificate)
         }
     }
 }
@@ -224,7 +225,7 @@ where
     T: Serialize + for<'a> Deserialize<'a>,
 {
     match admin::ask::<T>(&data_dir(node.data_dir), request) {
-        Ok(answer) => print_for(json, &answer, |answer| text(&terminal::kept_to_lines(answer))),
+        Ok(answer) => print_for(json, &answer, |answer| text(&terminal::sanitize_fields(answer))),
         Err(error) => fail(&error, 1),
     }
 }
@@ -232,7 +233,7 @@ where
 /// Deletes an account, if it exists and the operator confirms.
 fn delete_account(node: RunningNode, account: String, yes: bool, json: bool) -> ExitCode {
     match admin::ask::<AccountFound>(&data_dir(node.data_dir.clone()), &Request::FindAccount { account }) {
-        Ok(found) => confirmed(&confirm::account_deletion(&terminal::kept_to_lines(&found).account), yes, || {
+        Ok(found) => confirmed(&confirm::account_deletion(&terminal::sanitize_fields(&found).account), yes, || {
             ask(node, &Request::DeleteAccount { account: found.account }, json, report::account_deleted)
         }),
         Err(error) => fail(&error, 1),
@@ -250,29 +251,31 @@ fn log_out_all(node: RunningNode, yes: bool, json: bool) -> ExitCode {
     }
 }
 
-/// Replaces the authority, and prints what the replacement waits for. The cluster finishes it without this process.
+/// Rotates the CA, and prints what the rotation is waiting for. The cluster completes it even if this process exits.
 fn rotate(given: Option<PathBuf>, finish: bool, json: bool) -> ExitCode {
     let same_server = report::same_server(given.as_deref());
     let directory = data_dir(given);
     let clock = Clock::system();
     let (began, mut printed, mut replaces) = (clock.monotonic(), None, None);
     loop {
-        let request = Request::RotateAuthority { finish, replaces };
+        let request = Request::RotateCa { finish, replaces };
         let answer = match admin::ask::<Rotated>(&directory, &request) {
             Ok(answer) => answer,
             Err(error) => return fail(&error, 1),
         };
         if answer.waits_for.is_none() {
-            return print_for(json, &answer, |answer| report::rotated(&terminal::kept_to_lines(answer), &same_server));
+            return print_for(json, &answer, |answer| {
+                report::rotated(&terminal::sanitize_fields(answer), &same_server)
+            });
         }
-        if clock.monotonic() - began >= ROTATION_PATIENCE {
-            terminal::complain(
-                "node: the new authority is not in force yet. It will be without this command: see `node status`",
+        if clock.monotonic() - began >= CA_ROTATION_TIMEOUT {
+            terminal::print_error(
+                "node: the new CA is not active yet. The rotation continues in the background: see `node status`",
             );
             return ExitCode::from(1);
         }
         if answer.waits_for != printed {
-            terminal::complain(format_args!("waiting: {}", answer.waits_for.as_deref().unwrap_or_default()));
+            terminal::print_error(format_args!("waiting: {}", answer.waits_for.as_deref().unwrap_or_default()));
             printed = answer.waits_for;
         }
         replaces = Some(answer.pin);
@@ -287,7 +290,7 @@ fn is_dash(path: &Path) -> bool {
 /// Makes a backup in `file`, or on standard output.
 fn back_up(data: &Path, file: &Path, passphrase_file: Option<PathBuf>, force: bool, json: bool) -> ExitCode {
     if is_dash(file) && io::stdout().is_terminal() {
-        terminal::complain("node: a backup is not written to a terminal. Redirect standard output, or name a file");
+        terminal::print_error("node: a backup is not written to a terminal. Redirect standard output, or name a file");
         return ExitCode::from(2);
     }
     let passphrase = match secret(passphrase_file) {
@@ -298,7 +301,7 @@ fn back_up(data: &Path, file: &Path, passphrase_file: Option<PathBuf>, force: bo
     let (doubt, code) = match admin::ask::<Barrier>(data, &Request::Barrier) {
         Ok(Barrier { is_current: true }) => (None, 0),
         Ok(Barrier { is_current: false }) => (Some("this server has no majority, or is behind it"), CANNOT_WRITE),
-        Err(AskError::NotRunning { .. }) => (Some("this server does not run"), 0),
+        Err(AskError::NotRunning { .. }) => (Some("this server is not running"), 0),
         Err(_) => (Some("this server did not answer"), CANNOT_WRITE),
     };
     let options = Options { passphrase: passphrase.as_deref().map(String::as_str), force, stale: doubt.is_some() };
@@ -315,21 +318,21 @@ fn back_up(data: &Path, file: &Path, passphrase_file: Option<PathBuf>, force: bo
     };
     let text = if json { terminal::json(&manifest) } else { report::backup(&manifest, file) };
     if let Some(doubt) = doubt {
-        terminal::complain(format_args!("node: {}", report::backup_may_be_old(doubt)));
+        terminal::print_error(format_args!("node: {}", report::backup_may_be_old(doubt)));
     }
     if is_dash(file) {
-        terminal::complain(text);
+        terminal::print_error(text);
         return ExitCode::from(code);
     }
     if destination::is_on_data_disk(file, data) {
-        terminal::complain(format_args!("node: warning: {}", schedule::ON_DATA_DISK));
+        terminal::print_error(format_args!("node: warning: {}", schedule::ON_DATA_DISK));
     }
     let printed = print(&text);
     if code == 0 { printed } else { ExitCode::from(code) }
 }
 
 /// Reads the passphrase in a file, if one is given.
-fn secret(file: Option<PathBuf>) -> Result<Option<Zeroizing<String>>, RescueError> {
+fn secret(file: Option<PathBuf>) -> Result<Option<Zeroizing<String>>, BackupError> {
     file.map(|file| sealed::passphrase(&file)).transpose()
 }
 
@@ -351,7 +354,7 @@ fn print_for<T: Serialize>(json: bool, answer: &T, text: impl FnOnce(&T) -> Stri
 
 fn serve(config: Config) -> ExitCode {
     telemetry::start(config.log);
-    report_defects();
+    install_panic_hook();
     let runtime = match run::runtime() {
         Ok(runtime) => runtime,
         Err(error) => return fail(&error, 1),
@@ -365,7 +368,7 @@ fn serve(config: Config) -> ExitCode {
         }
         Ok(Err(error)) if error.is_fenced() => fail(&error, FENCED),
         Ok(Err(error)) => fail(&error, if error.is_removal() { 3 } else { 1 }),
-        Err(panicked) => fail(&run::RunError::Defect(panicked.to_string()), 1),
+        Err(panicked) => fail(&run::RunError::Internal(panicked.to_string()), 1),
     };
     // Nothing is cleaned up after a failure. Dropping the runtime would wait for a disk that hangs, and flush data that
     // may be wrong.
@@ -385,21 +388,21 @@ const FENCED: u8 = 5;
 /// Threads that write to a database. The node can answer nothing without any one of them.
 const STORAGE_THREADS: [&str; 4] = ["log", "apply", "log-checkpoint", "state-checkpoint"];
 
-/// Installs a panic hook that names the thread with the defect. A panic of a storage thread also ends the process,
-/// because no other thread notices it.
-fn report_defects() {
+/// Installs a panic hook that names the panicking thread. A panic in a storage thread also exits the process, because
+/// no other thread would notice it.
+fn install_panic_hook() {
     // The default hook is replaced, because it blocks on standard error.
     std::panic::set_hook(Box::new(|panic| {
-        terminal::complain(panic);
+        terminal::print_error(panic);
         let backtrace = Backtrace::capture();
         if backtrace.status() == BacktraceStatus::Captured {
-            terminal::complain(backtrace);
+            terminal::print_error(backtrace);
         }
         let thread = std::thread::current();
         // `complain` ignores errors, so that a closed or full standard error causes no second panic.
-        terminal::complain(format_args!(
-            "node: the lines above are a defect in this program, in its thread {}. Its data directory is left as it is",
-            thread.name().unwrap_or("without a name")
+        terminal::print_error(format_args!(
+            "node: internal error in thread {}. This is a bug; please report the lines above. The data directory is left as it is",
+            thread.name().unwrap_or("(unnamed)")
         ));
         if thread.name().is_some_and(|name| STORAGE_THREADS.contains(&name)) {
             terminal::flush();
@@ -412,13 +415,13 @@ fn print(text: &str) -> ExitCode {
     match terminal::answer(text.trim_end()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            terminal::complain(format_args!("node: the answer cannot be printed: {error}"));
+            terminal::print_error(format_args!("node: the answer cannot be printed: {error}"));
             ExitCode::from(1)
         }
     }
 }
 
 fn fail(error: &(dyn std::error::Error + 'static), code: u8) -> ExitCode {
-    terminal::complain(format_args!("node: {}", report::failure(error)));
+    terminal::print_error(format_args!("node: {}", report::failure(error)));
     ExitCode::from(code)
 }

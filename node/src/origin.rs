@@ -32,7 +32,7 @@ impl ConnId {
 /// Origin of a request. Fair shares are counted by network first, then by connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Origin {
-    /// Network of the client's address, as [`Network`] cuts it.
+    /// Subnet of the client's address, see [`Network`].
     pub network: Network,
     /// Connection that carries the request.
     pub connection: ConnKey,

@@ -1,5 +1,5 @@
-//! A node's life in order: signals, data directory, sockets, membership, consensus, service, transport, and the clean
-//! stop.
+//! A node's lifecycle, in order: signals, data directory, sockets, membership, Raft, service, transport, and graceful
+//! shutdown.
 
 use std::io;
 use std::net::SocketAddr;
@@ -14,15 +14,15 @@ use wire::replication::join::JoinRefusal;
 use crate::bridge::{self, CallReplies};
 use crate::causes::causes;
 use crate::chat::apply;
-use crate::cluster::begin::{BeginError, Progress, RemovedError, begin};
-use crate::cluster::healing::{self, heal};
+use crate::cluster::begin::{BootstrapError, Progress, RemovedError, bootstrap_or_join};
+use crate::cluster::healing::{self, rejoin};
 use crate::cluster::identity::{ADMIN_SOCKET, DataDir, Identity, IdentityError};
 use crate::config::listed::cluster_wide;
 use crate::config::resolved::Config;
 use crate::env::{Clock, Entropy};
 use crate::limits::{
-    COMPLETIONS_MAX, DIRECTORY_LOOK, GRPC_HANDED_OVER_MAX, GRPC_TURNS_MAX, QUERY_THREADS, RESIGN_PATIENCE,
-    SHUTDOWN_PATIENCE, STOP_PATIENCE, TURNS_MAX, WHISPERS_MAX,
+    COMPLETIONS_MAX, DIRECTORY_CHECK_INTERVAL, DRAIN_TIMEOUT, GOSSIP_BATCHES_MAX, GRPC_HANDED_OVER_MAX, GRPC_TURNS_MAX,
+    LEADER_TRANSFER_TIMEOUT, QUERY_THREADS, SHUTDOWN_TIMEOUT, TURNS_MAX,
 };
 use crate::listen::{self, Bound, ListenError};
 use crate::operator::notice::{Notice, say};
@@ -33,7 +33,7 @@ use crate::raft::{self, Consensus, Failure};
 use crate::rescue::schedule::Schedule;
 use crate::signals::Signals;
 use crate::storage::Queries;
-use crate::storage::disk_trouble::{Alarm, Cause, DAMAGED, Raised};
+use crate::storage::disk_trouble::{Cause, DAMAGED, Fault, FaultLatch};
 use crate::storage::log;
 use crate::storage::state::OpenError;
 use crate::storage::usage::Quota;
@@ -50,9 +50,9 @@ pub enum RunError {
     /// The data directory cannot be used.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// The node can neither found a cluster nor join one.
+    /// The node can neither bootstrap a cluster nor join one.
     #[error(transparent)]
-    Begin(#[from] BeginError),
+    Begin(#[from] BootstrapError),
     /// Consensus did not start.
     #[error(transparent)]
     Consensus(#[from] raft::StartError),
@@ -71,7 +71,7 @@ pub enum RunError {
     /// The administration socket cannot be created.
     #[error("cannot serve administration in {directory}: {source}")]
     Admin {
-        /// Data directory in which the socket should stand.
+        /// Data directory in which the socket should be created.
         directory: PathBuf,
         /// Error of the system.
         source: io::Error,
@@ -84,10 +84,10 @@ pub enum RunError {
         /// Error of the system.
         source: io::Error,
     },
-    /// An address for serial lines cannot be used.
+    /// A `--serial` address cannot be bound.
     #[error(transparent)]
     Serial(#[from] serial::BindError),
-    /// The system refused a thread for passwords, for gRPC, for serial lines or for backups.
+    /// The system refused a thread for passwords, gRPC, serial links or backups.
     #[error("cannot start a thread: {0}")]
     Thread(io::Error),
     /// An operator removed this node from its cluster.
@@ -109,59 +109,56 @@ pub enum RunError {
         /// Data directory of this node.
         directory: PathBuf,
     },
-    /// The data directory is not the one that this server's promises rest on: it is older, used by another process, or
-    /// gone.
+    /// The node has fenced itself: its data directory is older than what it has acknowledged, is used by another
+    /// process, or is gone.
     #[error("this server stops: {0}")]
-    Fallen(String),
+    Fenced(String),
     /// A part of the program panicked, or ended while it was needed.
     #[error(
-        "this server stops, because a part of it has failed for a reason that nobody foresaw; that is a defect in this program. \
-         Its data directory is left as it is: keep it. Start the server again; if it fails again, leave it down and report the \
-         lines above: {0}"
+        "internal error, shutting down. This is a bug; please report the lines above. The data directory is left as it is: \
+         keep it. Restart the server; if it fails again, leave it down: {0}"
     )]
-    Defect(String),
-    /// The databases are missing or damaged, and the node could not join its cluster anew.
-    #[error("{damage}; this server cannot join its cluster anew by itself: {source}")]
-    NotHealed {
+    Internal(String),
+    /// The databases are missing or damaged, and the automatic rejoin failed.
+    #[error("{damage}; automatic rejoin failed: {source}")]
+    RejoinFailed {
         /// Description of the damage.
         damage: String,
         /// Reason that the node did not join.
-        source: Box<BeginError>,
+        source: Box<BootstrapError>,
     },
-    /// The databases are missing or damaged, and the operator has forbidden the node to join anew by itself.
+    /// The databases are missing or damaged, and automatic rejoin is disabled.
     #[error(
-        "{damage}; with `--heal false` this server stays away. Start it once without that, and it joins its cluster anew, if the \
-         other servers have a majority. Otherwise let one of them go on alone: `node recover --plan` shows there what it holds"
+        "{damage}; with `--heal false` this server does not rejoin. Start it once without that flag to rejoin automatically, if the \
+         other servers have a majority. Otherwise recover from one of them: `node recover --plan` shows what each holds"
     )]
-    HealOff {
+    RejoinDisabled {
         /// Description of the damage.
         damage: String,
     },
-    /// The node stopped to give free space back to the disk, and the system does not let it start again.
-    #[error("this server has stopped in good order and could not start again by itself ({0}): start it")]
-    NotAgain(io::Error),
+    /// The node stopped to compact its database, and could not re-execute itself.
+    #[error("this server stopped cleanly but could not restart itself ({0}); start it manually")]
+    RestartFailed(io::Error),
     /// A second signal, with this name, arrived while the node was stopping.
     #[error("stopped at once at a second signal ({0}); nothing acknowledged is lost")]
-    Hurried(&'static str),
-    /// Storage failed. A replica that is unsure of its state must not go on.
-    #[error(
-        "this server stops, because it cannot vouch for its data any more; nothing it has promised is lost: {reason}"
-    )]
+    SecondSignal(&'static str),
+    /// Storage failed. A replica that is unsure of its state must stop.
+    #[error("storage failure, shutting down; no acknowledged write is lost: {reason}")]
     Failed {
         /// Description of the failure, with the next step.
         reason: String,
-        /// Whether the data is damaged, so that the node can join anew.
+        /// Whether the data is damaged, so that the node can rejoin automatically.
         is_damage: bool,
     },
 }
 
 impl RunError {
-    /// Whether this node has no place in its cluster any more: starting it again is of no use.
+    /// Whether this node was removed from its cluster, so that restarting it is of no use.
     pub fn is_removal(&self) -> bool {
-        matches!(self, RunError::Removed(_) | RunError::Begin(BeginError::Removed(_)))
+        matches!(self, RunError::Removed(_) | RunError::Begin(BootstrapError::Removed(_)))
             || matches!(self, RunError::Superseded { .. })
-            || matches!(self, RunError::Begin(BeginError::Refused(JoinRefusal::Removed)))
-            || matches!(self, RunError::NotHealed { source, .. } if matches!(**source, BeginError::Forgotten { .. }))
+            || matches!(self, RunError::Begin(BootstrapError::Refused(JoinRefusal::Removed)))
+            || matches!(self, RunError::RejoinFailed { source, .. } if matches!(**source, BootstrapError::Forgotten { .. }))
     }
 
     /// Whether the node has fenced itself, because its data directory is stale, duplicated, gone or of another history.
@@ -169,8 +166,8 @@ impl RunError {
     pub fn is_fenced(&self) -> bool {
         matches!(
             self,
-            RunError::Fallen(_)
-                | RunError::Begin(BeginError::Identity(IdentityError::Stale { .. }))
+            RunError::Fenced(_)
+                | RunError::Begin(BootstrapError::Identity(IdentityError::Stale { .. }))
                 | RunError::Consensus(raft::StartError::Log(log::OpenError::Older { .. }))
         )
     }
@@ -178,33 +175,33 @@ impl RunError {
     /// Whether the databases were found missing or damaged at the start.
     fn is_loss(&self) -> bool {
         match self {
-            RunError::Begin(BeginError::Identity(error)) => error.is_lost_database(),
+            RunError::Begin(BootstrapError::Identity(error)) => error.is_lost_database(),
             RunError::Consensus(error) => error.is_damage(),
             _ => false,
         }
     }
 }
 
-impl From<Raised> for RunError {
-    fn from(Raised { reason, cause }: Raised) -> Self {
+impl From<Fault> for RunError {
+    fn from(Fault { reason, cause }: Fault) -> Self {
         match cause {
-            Cause::Defect => RunError::Defect(reason.to_string()),
+            Cause::Defect => RunError::Internal(reason.to_string()),
             cause => RunError::Failed { reason: reason.to_string(), is_damage: cause == Cause::Damage },
         }
     }
 }
 
-/// Reasons for a running node to end in good order.
+/// Reasons for a graceful shutdown.
 enum End {
     /// A signal with this name.
     Signal(&'static str),
     /// An operator removed the node, on the server with this name.
     Removed(String),
-    /// The state has much free space, which the next start gives back.
+    /// `state.db` has many free pages, which the next start releases.
     Compaction,
 }
 
-/// Next step after a node has ended in good order.
+/// What to do after a graceful shutdown.
 enum Next {
     Exit,
     StartAgain,
@@ -219,8 +216,8 @@ pub fn runtime() -> io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(4).build()
 }
 
-/// Runs a node until a signal stops it, see [`Signals`]. Prints to standard output what its operator should know. A node
-/// that has lost its databases joins anew, unless its operator has forbidden that.
+/// Runs a node until a signal stops it, see [`Signals`]. Prints operator notices to standard output. A node that has
+/// lost its databases rejoins automatically, unless that is disabled.
 ///
 /// # Errors
 /// [`RunError`] when the node does not start, or cannot go on.
@@ -233,35 +230,35 @@ pub async fn run(config: Config) -> Result<(), RunError> {
 /// # Errors
 /// [`RunError`] when the node does not start, or cannot go on.
 pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunError> {
-    // The advice for an operator is carried out here.
+    // Strip the advice for the operator, because this function carries it out.
     let without_advice = |text: String| text.replace(&format!("; {DAMAGED}"), "");
     let mut bound = None;
     loop {
-        let ended = match live(config.clone(), &mut signals, bound.take()).await {
+        let ended = match run_once(config.clone(), &mut signals, bound.take()).await {
             Ok(Next::Exit) => return Ok(()),
-            Ok(Next::StartAgain) => return Err(RunError::NotAgain(arguments::start_again())),
+            Ok(Next::StartAgain) => return Err(RunError::RestartFailed(arguments::start_again())),
             Err(error) => error,
         };
         if let RunError::Failed { reason, is_damage: true } = &ended
             && config.heal
         {
-            // Parts of this process still use the databases and the ports, so another one has to join anew.
+            // Parts of this process still use the databases and the ports, so a new process has to rejoin.
             let noted = healing::note_damage(&config.data_dir, &without_advice(reason.clone()));
             let error = noted.err().unwrap_or_else(arguments::start_again);
-            tracing::error!(%error, "this server could not start again by itself");
+            tracing::error!(%error, "automatic restart failed");
         }
         if !ended.is_loss() {
             return Err(ended);
         }
         let why = without_advice(causes(&ended));
         if !config.heal {
-            return Err(RunError::HealOff { damage: why });
+            return Err(RunError::RejoinDisabled { damage: why });
         }
         let report = |progress: Progress| say(config.log, &Notice::Beginning(progress));
         let healed = tokio::select! {
-            healed = heal(&config, Entropy::system(), &why, report) => healed,
+            healed = rejoin(&config, Entropy::system(), &why, report) => healed,
             signal = signals.stop() => {
-                tracing::info!(signal, "stopped before it had joined anew");
+                tracing::info!(signal, "stopped before it had rejoined");
                 return Ok(());
             }
         };
@@ -272,20 +269,20 @@ pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunEr
         // The next start opens the databases as they are.
         healing::forget_damage(&config.data_dir);
         return Err(match healed {
-            Err(source) => RunError::NotHealed { damage: why, source: Box::new(source) },
+            Err(source) => RunError::RejoinFailed { damage: why, source: Box::new(source) },
             Ok(_) => ended,
         });
     }
 }
 
 /// Runs a node once, on sockets that may be `bound` already.
-async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Result<Next, RunError> {
+async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Result<Next, RunError> {
     let (clock, entropy) = (Clock::system(), Entropy::system());
-    if let Some(trouble) = clock.trouble() {
-        tracing::warn!("{trouble}");
+    if let Some(warning) = clock.warning() {
+        tracing::warn!("{warning}");
     }
-    if let Some(level) = config.test_rule_level {
-        apply::set_rule_level(level);
+    if let Some(level) = config.test_cluster_version {
+        apply::set_cluster_version(level);
     }
     let data = Arc::new(DataDir::open(&config.data_dir, entropy)?);
     healing::finish(&data)?;
@@ -302,10 +299,10 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         .admin_http
         .map(|address| monitoring::bind(address).map_err(|source| RunError::Monitoring { address, source }));
     let watched = watched.transpose()?;
-    let lines = serial::Lines::bind(&config.serial)?;
+    let serial_links = serial::SerialLinks::bind(&config.serial)?;
     let report = |progress: Progress| say(config.log, &Notice::Beginning(progress));
     let identity = tokio::select! {
-        begun = begin(&config, &data, listen, asked_back, report) => Arc::new(begun?),
+        begun = bootstrap_or_join(&config, &data, listen, asked_back, report) => Arc::new(begun?),
         signal = signals.stop() => {
             tracing::info!(signal, "stopped before it was a member");
             return Ok(Next::Exit);
@@ -313,9 +310,9 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
     };
 
     let (completed, completions) = mpsc::channel(COMPLETIONS_MAX);
-    let (whispered, whispers) = mpsc::channel(WHISPERS_MAX);
+    let (gossip_tx, gossip_rx) = mpsc::channel(GOSSIP_BATCHES_MAX);
     let (effects, applied) = service::applied_queue();
-    let alarm = Alarm::default();
+    let fault_latch = FaultLatch::default();
     let quota = Quota::new(config.account_quota);
     let chains = Chains::new(&[data.credentials(&identity)?])?;
     let parts = raft::Parts {
@@ -325,7 +322,7 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         socket,
         clock,
         entropy,
-        alarm: alarm.clone(),
+        fault_latch: fault_latch.clone(),
         listener: effects,
         trust_data: config.trust_data,
         listen,
@@ -334,13 +331,14 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         quota: quota.clone(),
         settings: cluster_wide(&config, data.record_retention(config.message_days, false)?),
     };
-    let consensus = Consensus::start(parts, completed, whispered).await.map_err(|error| match alarm.first() {
-        // The error that openraft makes of a failed disk has less detail than the alarm.
+    let consensus = Consensus::start(parts, completed, gossip_tx).await.map_err(|error| match fault_latch.first() {
+        // openraft's error for a failed disk has less detail than the recorded storage fault.
         Some(raised) => RunError::from(raised),
         None => error.into(),
     })?;
     let consensus = Arc::new(consensus);
-    let queries = Queries::start(&data.file("state.db"), QUERY_THREADS, alarm.clone())?.beside(consensus.apply.clone());
+    let queries =
+        Queries::start(&data.file("state.db"), QUERY_THREADS, fault_latch.clone())?.beside(consensus.apply.clone());
 
     let (turned, turns) = mpsc::channel(TURNS_MAX);
     let tls = setup::client_server(chains.clone())?;
@@ -357,7 +355,7 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
     let (called, calls) = mpsc::channel(GRPC_TURNS_MAX);
     let call_replies = CallReplies::default();
     let answers = bridge::answers();
-    let whom = service::Whom { cluster: identity.cluster_id.clone(), node: identity.name.clone() };
+    let node_names = service::NodeNames { cluster: identity.cluster_id.clone(), node: identity.name.clone() };
     let parts = service::Parts {
         clock,
         entropy,
@@ -367,11 +365,11 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         call_replies: call_replies.clone(),
         pin: chains.announced_pin(),
         quota,
-        whom: whom.clone(),
+        node_names: node_names.clone(),
         answers: answers.clone(),
         policy: service::Policy::from(&config),
     };
-    let inputs = service::Inputs { turns, called: calls, completions, applied, whispered: whispers };
+    let inputs = service::Inputs { turns, called: calls, completions, applied, gossip_rx };
     let service::Started { task: mut service, legacy_calls, verifier, managed } =
         service::start(parts, inputs).map_err(RunError::Thread)?;
     let parts = serial::Parts {
@@ -381,7 +379,7 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         turns: called.clone(),
         replies: call_replies.clone(),
     };
-    lines.serve(parts).map_err(RunError::Thread)?;
+    serial_links.serve(parts).map_err(RunError::Thread)?;
     let grpc = grpc::start(grpc::Parts {
         clock,
         handed_over,
@@ -390,7 +388,7 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         calls: grpc::CallPort { turns: called, replies: call_replies },
         verifier,
         leadership: consensus.leadership.clone(),
-        whom,
+        node_names,
         legacy: config.legacy_grpc,
         answers,
     })
@@ -425,18 +423,18 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
     let admin_error = |source| RunError::Admin { directory: running.data.path().to_owned(), source };
     let administered = admin::serve(running.data.path(), running.clone()).map_err(admin_error)?;
     let greeting = tokio::spawn(running.clone().greet(listen));
-    tokio::spawn(running.clone().live_on());
+    tokio::spawn(running.clone().ping_watchdog());
 
     let end = tokio::select! {
         biased;
-        raised = alarm.raised() => Err(raised.into()),
-        reason = consensus.introductions.fallen() => Err(RunError::Fallen(reason)),
+        raised = fault_latch.raised() => Err(raised.into()),
+        reason = consensus.rollback_guard.fenced() => Err(RunError::Fenced(reason)),
         failure = consensus.failed() => {
-            Err(match (consensus.introductions.verdict().reason(), alarm.first(), failure) {
-                (Some(reason), ..) => RunError::Fallen(reason),
+            Err(match (consensus.rollback_guard.self_fence().reason(), fault_latch.first(), failure) {
+                (Some(reason), ..) => RunError::Fenced(reason),
                 (_, Some(raised), _) => raised.into(),
                 (_, _, Failure::Storage(reason)) => RunError::Failed { reason, is_damage: false },
-                (_, _, Failure::Defect(reason)) => RunError::Defect(reason),
+                (_, _, Failure::Defect(reason)) => RunError::Internal(reason),
             })
         }
         by = consensus.removed() => Ok(End::Removed(by)),
@@ -445,14 +443,14 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
             by: Box::new(by),
             directory: running.data.path().to_owned(),
         }),
-        () = out_of_place(running.data.clone()) => Err(RunError::Fallen(format!(
+        () = data_dir_gone(running.data.clone()) => Err(RunError::Fenced(format!(
             "its data directory {} was deleted or moved away while it ran, and what it stores would be gone with it. If it was \
              moved, put it back and start again. If it is lost, start here with the line that `node join-code` prints on \
              another server. If `node members list` still shows the old one then, remove it with `node members remove {:016x}`",
             running.data.path().display(),
             running.identity.node
         ))),
-        ended = &mut service => Err(RunError::Defect(match ended {
+        ended = &mut service => Err(RunError::Internal(match ended {
             // The transport thread has ended before; the log has the reason.
             Ok(()) => "clients are not served any more".to_owned(),
             Err(panicked) => format!("serving clients: {panicked}"),
@@ -481,8 +479,8 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
                 removed_by: Some(by.clone()),
                 ..(*running.identity).clone()
             })?;
-            if running.data.forget_authority()? {
-                tracing::info!("the cluster's key was deleted here");
+            if running.data.erase_ca_keys()? {
+                tracing::info!("deleted the local CA key");
             }
             // The removal may have been requested over this node's socket, whose client still waits for the answer.
             administered.idle().await;
@@ -490,21 +488,21 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         }
         Ok(End::Compaction) => {
             tracing::info!("starting again, to give the space of deleted messages back to the disk");
-            take_leave(&running, signals).await?;
+            transfer_leadership(&running, signals).await?;
             Ok(Next::StartAgain)
         }
         Ok(End::Signal(signal)) => {
             tracing::info!(signal, "stopping");
-            supervisor::say("STOPPING=1");
-            take_leave(&running, signals).await?;
+            supervisor::notify("STOPPING=1");
+            transfer_leadership(&running, signals).await?;
             Ok(Next::Exit)
         }
     };
-    let handed_over_in = (clock.now() - stopping_since).min(RESIGN_PATIENCE);
-    let farewell = async {
+    let handed_over_in = (clock.now() - stopping_since).min(LEADER_TRANSFER_TIMEOUT);
+    let shutdown = async {
         // Client connections close first, so that clients still receive what was acknowledged. Consensus stops last.
-        let patience = SHUTDOWN_PATIENCE.saturating_sub(handed_over_in);
-        let drained = tokio::task::spawn_blocking(move || transport.shutdown(patience));
+        let timeout = DRAIN_TIMEOUT.saturating_sub(handed_over_in);
+        let drained = tokio::task::spawn_blocking(move || transport.shutdown(timeout));
         let closed = tokio::task::spawn_blocking(move || grpc.shutdown());
         if drained.await.is_err() || closed.await.is_err() {
             tracing::error!("the clients' connections were not closed cleanly");
@@ -513,11 +511,11 @@ async fn live(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Re
         consensus.stop().await;
     };
     tokio::select! {
-        ended = tokio::time::timeout(STOP_PATIENCE, farewell) => match ended {
+        ended = tokio::time::timeout(SHUTDOWN_TIMEOUT, shutdown) => match ended {
             Ok(()) => tracing::info!("stopped"),
-            Err(_) => tracing::warn!("stopped, without waiting any longer for what does not end"),
+            Err(_) => tracing::warn!("stopped after the shutdown timeout"),
         },
-        signal = signals.hurry() => return Err(RunError::Hurried(signal)),
+        signal = signals.second_stop() => return Err(RunError::SecondSignal(signal)),
     }
     // A socket file that stays would be found stale at the next start.
     let _ = std::fs::remove_file(running.data.file(ADMIN_SOCKET));
@@ -535,21 +533,21 @@ fn blocking_read_barrier(consensus: &Arc<Consensus>) -> impl Fn() -> bool + Send
     }
 }
 
-/// Lets another node lead, while this one still serves its clients.
-async fn take_leave(running: &RunningNode, signals: &mut Signals) -> Result<(), RunError> {
+/// Transfers leadership while this node still serves its clients.
+async fn transfer_leadership(running: &RunningNode, signals: &mut Signals) -> Result<(), RunError> {
     running.leaving.store(true, Relaxed);
     tokio::select! {
         () = running.consensus.resign() => Ok(()),
-        signal = signals.hurry() => Err(RunError::Hurried(signal)),
+        signal = signals.second_stop() => Err(RunError::SecondSignal(signal)),
     }
 }
 
 /// Returns once the data directory was deleted or moved away.
-async fn out_of_place(data: Arc<DataDir>) {
+async fn data_dir_gone(data: Arc<DataDir>) {
     loop {
-        tokio::time::sleep(DIRECTORY_LOOK).await;
+        tokio::time::sleep(DIRECTORY_CHECK_INTERVAL).await;
         let looked = data.clone();
-        // An error leaves the question open until the next look.
+        // On an error, try again at the next check.
         if let Ok(false) = tokio::task::spawn_blocking(move || looked.is_in_place()).await {
             return;
         }

@@ -1,4 +1,4 @@
-//! Signals: those that stop the server, and those that must not end it.
+//! Signal handling.
 //!
 //! The default action of most signals ends a process at once. Here each signal has one of four effects:
 //!
@@ -7,7 +7,7 @@
 //!   (`nohup`).
 //! * SIGQUIT keeps its default action. With it an operator gets a core file of a hung process, if core files are
 //!   allowed ([`crate::arguments::without_core_dumps`]).
-//! * The signals in [`meaningless`] are logged and change nothing.
+//! * The signals in [`ignored_signals`] are logged and change nothing.
 
 use std::io;
 
@@ -27,11 +27,11 @@ impl Signals {
     /// # Errors
     /// The system's error when it refuses a handler.
     pub fn receive() -> io::Result<Self> {
-        for (kind, name) in meaningless() {
+        for (kind, name) in ignored_signals() {
             let mut received = signal(kind)?;
             tokio::spawn(async move {
                 while received.recv().await.is_some() {
-                    tracing::info!(signal = name, "ignored: it has no meaning here");
+                    tracing::info!(signal = name, "signal ignored");
                 }
             });
         }
@@ -39,7 +39,7 @@ impl Signals {
         // Without a readable status, SIGHUP counts as not ignored.
         let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
         let hangup = (!is_ignored(&status, hangup.as_raw_value())).then_some((hangup, "SIGHUP"));
-        let (stop, signals) = Signals::by_hand();
+        let (stop, signals) = Signals::manual();
         for (kind, name) in
             [(SignalKind::terminate(), "SIGTERM"), (SignalKind::interrupt(), "SIGINT")].into_iter().chain(hangup)
         {
@@ -49,8 +49,8 @@ impl Signals {
         Ok(signals)
     }
 
-    /// Receives the names that are given to the returned sender, and no signals of the system.
-    pub fn by_hand() -> (mpsc::Sender<&'static str>, Self) {
+    /// Creates a receiver for tests, driven by the returned sender instead of real signals.
+    pub fn manual() -> (mpsc::Sender<&'static str>, Self) {
         let (stop, stops) = mpsc::channel(1);
         (stop, Signals { names: stops, has_come: false })
     }
@@ -62,8 +62,8 @@ impl Signals {
         name
     }
 
-    /// Waits for a signal after the first one. A server that stops for a reason of its own has not had the first yet.
-    pub async fn hurry(&mut self) -> &'static str {
+    /// Waits for a second stop signal. If the server is stopping for a reason of its own, that takes two signals.
+    pub async fn second_stop(&mut self) -> &'static str {
         if !self.has_come {
             self.stop().await;
         }
@@ -77,7 +77,7 @@ impl Signals {
 }
 
 /// Signals that have no meaning for the server, although their default action would end it.
-fn meaningless() -> Vec<(SignalKind, &'static str)> {
+fn ignored_signals() -> Vec<(SignalKind, &'static str)> {
     let mut signals = vec![
         (SignalKind::user_defined1(), "SIGUSR1"),
         (SignalKind::user_defined2(), "SIGUSR2"),
@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_process_was_started_to_ignore_is_read_from_its_status() {
+    fn reads_ignored_signals_from_proc_status() {
         let status = "Name:\tnode\nSigBlk:\t0000000000000000\nSigIgn:\t0000000000001001\nSigCgt:\t00000001800004e8\n";
         let ignored: Vec<i32> = (0..70).filter(|&signal| is_ignored(status, signal)).collect();
         assert_eq!(ignored, [1, 13]);

@@ -1,5 +1,5 @@
-//! Logs on standard error. `SAMIRA_LOG_FILTER`, or else `RUST_LOG`, selects them: a level, and levels for single modules
-//! behind it, like `info,node::quic=debug`.
+//! Logging to standard error. `SAMIRA_LOG_FILTER`, or else `RUST_LOG`, sets the filter: a level, followed by per-module
+//! levels, like `info,node::quic=debug`.
 
 use std::sync::OnceLock;
 
@@ -12,8 +12,8 @@ use tracing_subscriber::{Layer, reload};
 use crate::config::args::{LOG_FILTER, LogFormat};
 use crate::terminal;
 
-/// Filter without either variable. openraft is off because it logs every unreachable peer several times a second at
-/// `error`, and h2 warns of whatever a client does wrong. The node itself logs what matters of that: links, leaders, members, and the failure that ends it.
+/// Default filter. openraft is off because it logs every unreachable peer several times a second at `error`, and h2
+/// warns about every client mistake. The node itself logs what matters: links, leaders, members and fatal errors.
 const DEFAULT_FILTER: &str = "info,openraft=off,quinn=warn,quinn_proto=warn,rustls=warn,h2=error";
 
 /// Starts logging. Must be called once, before the first log line.
@@ -62,9 +62,9 @@ pub fn choose(filter: &str) -> Result<(), String> {
     if filter == "default" {
         return change_to(DEFAULT_FILTER.parse().expect("the default is a filter"));
     }
-    // A word that is no level would name a module, and hide all others.
+    // A word that is not a level would name a module, and hide all others.
     if let Some(word) = filter.split(',').find(|part| !part.contains('=') && part.parse::<LevelFilter>().is_err()) {
-        return Err(format!("{word:?} is no level: choose error, warn, info, debug, trace, off or default"));
+        return Err(format!("{word:?} is not a log level: choose error, warn, info, debug, trace, off or default"));
     }
     let filter = filter.parse::<Targets>().map_err(|error| format!("{error}; write it like info,node::quic=debug"))?;
     change_to(filter)
@@ -75,7 +75,7 @@ fn change_to(filter: Targets) -> Result<(), String> {
     change(filter).map_err(|error| error.to_string())
 }
 
-/// Filter of the logs, with the error if the `chosen` one is none.
+/// Parses the `chosen` filter. If it is invalid, returns the default and the error.
 fn filter(chosen: Option<&str>) -> (Targets, Option<ParseError>) {
     let default = || DEFAULT_FILTER.parse().expect("the default is a filter");
     match chosen.map(str::parse) {
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_filter_that_is_none_is_reported_and_not_used() {
+    fn invalid_filter_is_reported_and_ignored() {
         let (filter_by_default, error) = filter(None);
         assert!(error.is_none());
         assert!(filter_by_default.would_enable("node::quic", &Level::INFO));

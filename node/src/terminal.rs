@@ -1,7 +1,7 @@
-//! Standard output and standard error. Either may be full, closed or blocked, and a server goes on without them.
+//! Standard output and standard error. Either may be full, closed or blocked without stopping the server.
 //!
-//! Names, addresses and reasons come from other machines, and a terminal obeys control characters in them. So all text
-//! goes through [`harmless`] here, even if it was checked before.
+//! Names, addresses and reasons come from other machines and may contain terminal control characters, so all text goes
+//! through [`sanitize`] here, even if it was validated before.
 
 use std::borrow::Cow;
 use std::fmt::{Display, Write as _};
@@ -30,7 +30,7 @@ struct Queues {
     workers: Mutex<Vec<WorkerGuard>>,
 }
 
-/// Makes [`say`] and [`complain`] non-blocking, and returns the writer for standard error.
+/// Makes [`say`] and [`print_error`] non-blocking, and returns the writer for standard error.
 ///
 /// Without this, Ctrl-S in the terminal or an unread pipe would block the thread that runs Raft. Call [`flush`] before
 /// the process exits.
@@ -64,17 +64,17 @@ pub fn flush() {
     let _ = all_done.recv_timeout(FLUSH_TIMEOUT);
 }
 
-/// Whether a character does more to a terminal than appear on it. Line feeds and tabs do not count.
-fn steers(c: char) -> bool {
+/// Whether a character controls the terminal instead of being displayed. Line feeds and tabs do not count.
+fn is_unsafe(c: char) -> bool {
     is_control(c) || is_direction(c) || is_separator(c)
 }
 
-/// The text with each character that steers a terminal replaced by its number, like `\u{1b}`.
-pub fn harmless(text: &str) -> Cow<'_, str> {
-    if text.contains(steers) { Cow::Owned(numbered(text, steers)) } else { Cow::Borrowed(text) }
+/// Escapes terminal control characters, like `\u{1b}`.
+pub fn sanitize(text: &str) -> Cow<'_, str> {
+    if text.contains(is_unsafe) { Cow::Owned(escape(text, is_unsafe)) } else { Cow::Borrowed(text) }
 }
 
-fn numbered(text: &str, hidden: impl Fn(char) -> bool) -> String {
+fn escape(text: &str, hidden: impl Fn(char) -> bool) -> String {
     let mut shown = String::with_capacity(text.len());
     for c in text.chars() {
         if hidden(c) {
@@ -86,23 +86,23 @@ fn numbered(text: &str, hidden: impl Fn(char) -> bool) -> String {
     shown
 }
 
-/// The answer with each text in it on one line. A name with a line feed would otherwise look like two lines of a list.
-pub fn kept_to_lines<T: Serialize + DeserializeOwned>(answer: &T) -> T {
+/// Escapes line feeds and control characters in every string of `answer`, so that a name cannot forge a line of a list.
+pub fn sanitize_fields<T: Serialize + DeserializeOwned>(answer: &T) -> T {
     let mut value = serde_json::to_value(answer).expect("plain structs have a JSON form");
-    keep_to_lines(&mut value);
+    sanitize_value(&mut value);
     serde_json::from_value(value).expect("texts stay texts")
 }
 
-fn keep_to_lines(answer: &mut Value) {
+fn sanitize_value(answer: &mut Value) {
     match answer {
-        Value::String(text) => *text = numbered(text, |c| c == '\n' || steers(c)),
-        Value::Array(values) => values.iter_mut().for_each(keep_to_lines),
-        Value::Object(fields) => fields.values_mut().for_each(keep_to_lines),
+        Value::String(text) => *text = escape(text, |c| c == '\n' || is_unsafe(c)),
+        Value::Array(values) => values.iter_mut().for_each(sanitize_value),
+        Value::Object(fields) => fields.values_mut().for_each(sanitize_value),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }
 
-/// The object as JSON on one line. Characters that steer a terminal are escaped, and a program reads the same values.
+/// Serializes to one line of JSON. Terminal control characters are escaped, which does not change the parsed values.
 pub fn json<T: Serialize>(object: &T) -> String {
     json_for_terminal(&serde_json::to_string(object).expect("plain structs have a JSON form"))
 }
@@ -113,7 +113,7 @@ pub fn json<T: Serialize>(object: &T) -> String {
 /// The system's error when the text cannot be written. A reader that has closed its end (`| head -1`) causes none.
 pub fn answer(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    match writeln!(out, "{}", harmless(text)).and_then(|()| out.flush()) {
+    match writeln!(out, "{}", sanitize(text)).and_then(|()| out.flush()) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         written => written,
     }
@@ -125,13 +125,13 @@ pub fn say(text: impl Display) {
 }
 
 /// Prints the reason of a failure on standard error. Errors are ignored, because the exit code reports the failure too.
-pub fn complain(text: impl Display) {
+pub fn print_error(text: impl Display) {
     write_line(QUEUES.get().map(|queues| &queues.stderr), io::stderr(), text);
 }
 
 /// Writes to `queue` if there is one, and otherwise to `stream`. A closed or full stream is ignored.
 fn write_line(queue: Option<&NonBlocking>, mut stream: impl Write, text: impl Display) {
-    let line = format!("{}\n", harmless(&text.to_string()));
+    let line = format!("{}\n", sanitize(&text.to_string()));
     let _ = match queue {
         Some(queue) => queue.clone().write_all(line.as_bytes()),
         None => stream.write_all(line.as_bytes()),
@@ -143,15 +143,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_steers_a_terminal_is_shown_by_its_number() {
-        assert_eq!(harmless("a\u{1b}[31m\u{9b}b\u{7f}\u{202e}c\r"), r"a\u{1b}[31m\u{9b}b\u{7f}\u{202e}c\u{d}");
-        assert!(matches!(harmless("two\n\tlines, é, שלום"), Cow::Borrowed(_)));
+    fn escapes_terminal_control_characters() {
+        assert_eq!(sanitize("a\u{1b}[31m\u{9b}b\u{7f}\u{202e}c\r"), r"a\u{1b}[31m\u{9b}b\u{7f}\u{202e}c\u{d}");
+        assert!(matches!(sanitize("two\n\tlines, é, שלום"), Cow::Borrowed(_)));
     }
 
     #[test]
-    fn an_answer_keeps_to_its_lines_and_is_the_same_as_json() {
+    fn escapes_line_feeds_in_text_and_json() {
         let answer = serde_json::json!({ "members": [{ "name": "a\nb\u{85}", "voter": true }] });
         assert_eq!(json(&answer), r#"{"members":[{"name":"a\nb\u0085","voter":true}]}"#);
-        assert_eq!(kept_to_lines(&answer)["members"][0]["name"], r"a\u{a}b\u{85}");
+        assert_eq!(sanitize_fields(&answer)["members"][0]["name"], r"a\u{a}b\u{85}");
     }
 }

@@ -1,26 +1,26 @@
-//! Steps of consensus, shown to the simulator at the moment at which they happen.
+//! Trace hooks: report Raft steps to the simulator as they happen.
 //!
-//! A server that serves people has no witness, and pays one load and one branch for each step.
+//! In production no hook is installed, and each step costs one load and one branch.
 
 use std::sync::OnceLock;
 
 use wire::replication::entry::LogId;
 use wire::replication::rpc::Vote;
 
-/// A step that a promise of the cluster depends on.
+/// A step that a cluster invariant depends on.
 #[derive(Debug, Clone, Copy)]
 pub enum Step<'a> {
     /// This process begins to take part, as the node with this id.
     Began(u64),
-    /// This encoded entry is written to the log. It is not flushed yet.
+    /// This encoded entry is written to the log, but not yet fsynced.
     Logged(&'a [u8]),
-    /// This encoded vote is written to the log. It is not flushed yet.
+    /// This encoded vote is written to the log, but not yet fsynced.
     VoteLogged(&'a [u8]),
     /// The newest entries are dropped from the log.
     Truncated,
     /// The oldest entries are dropped from the log.
     Purged,
-    /// This vote leaves the node, as a candidate's request or as a voter's consent.
+    /// This node sends a vote request, or grants a vote.
     Voted(Vote),
     /// This node sends an append under this vote.
     Led(Vote),
@@ -34,18 +34,18 @@ pub enum Step<'a> {
     Installed(Option<LogId>, [u8; 32]),
 }
 
-static WITNESS: OnceLock<fn(Step<'_>)> = OnceLock::new();
+static HOOK: OnceLock<fn(Step<'_>)> = OnceLock::new();
 
-/// Calls `witness` for every later step of every node in this process, on the thread that takes the step.
+/// Calls `hook` for every later step of every node in this process, on the thread that takes the step.
 ///
 /// # Panics
-/// If the process has a witness already.
-pub fn appoint(witness: fn(Step<'_>)) {
-    WITNESS.set(witness).expect("a process has one witness");
+/// If a hook is already installed.
+pub fn set_hook(hook: fn(Step<'_>)) {
+    HOOK.set(hook).expect("a process has one trace hook");
 }
 
-pub(crate) fn show(step: Step<'_>) {
-    if let Some(witness) = WITNESS.get() {
-        witness(step);
+pub(crate) fn emit(step: Step<'_>) {
+    if let Some(hook) = HOOK.get() {
+        hook(step);
     }
 }

@@ -1,4 +1,4 @@
-//! A wrong clock under a node, made with the library of the crate `clockfaults`.
+//! Clock skew injection for a node, using the `clockfaults` preload library.
 
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -7,14 +7,14 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::cluster::{Node, built_library};
 
-/// The time of day as one node sees it. It takes effect at the node's next start, and can be moved while the node runs.
+/// A node's wall clock. It takes effect at the node's next start, and can be moved while the node runs.
 #[derive(Debug)]
 pub struct WrongClock {
     file: PathBuf,
 }
 
 impl WrongClock {
-    /// Gives a wrong clock to a node that does not run. The clock is right until it is moved.
+    /// Installs the clock under a stopped node. The offset is zero until the clock is moved.
     ///
     /// # Panics
     /// When the directory of the test cannot be written, or the library does not build.

@@ -1,7 +1,7 @@
-//! Real nodes as child processes.
+//! A test cluster of real nodes running as child processes.
 //!
-//! Each node chooses a port at its first start and keeps it over restarts. The port is read from the node's ready line.
-//! All nodes end with the test. When a test fails, the last lines of every log are printed.
+//! Each node picks a port at its first start and keeps it across restarts. The port is parsed from the node's ready
+//! line. All nodes exit with the test. When a test fails, the tail of every log is printed.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -22,7 +22,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::netns::Machine;
-use crate::{PATIENCE, terminal, wait_for, wait_until};
+use crate::{WAIT_TIMEOUT, terminal, wait_for, wait_until};
 
 pub use rig::admin::{Member, Status};
 pub use rig::node::{Join, Ready};
@@ -30,7 +30,7 @@ pub use rig::node::{Join, Ready};
 /// Lines of each log shown when a test fails.
 const LOG_TAIL_LINES: usize = 60;
 
-/// Time limit for an answer of the administration socket. Some answers wait until an entry is committed.
+/// Timeout for admin socket requests. Some of them wait for a commit.
 const ADMIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Environment variable that names a directory of programs, for example of another release, to test instead of those
@@ -61,8 +61,8 @@ pub fn built_library(name: &str) -> PathBuf {
     built(&format!("lib{name}.so"))
 }
 
-/// Settings that lift the limits on the rate of writes, so that tests and benches write as fast as the cluster allows.
-const WITHOUT_RATES: [(&str, &str); 4] = [
+/// Settings that disable rate limits, so that tests and benchmarks can write as fast as the cluster allows.
+const NO_RATE_LIMITS: [(&str, &str); 4] = [
     ("SAMIRA_SIGNUP_RATE", "off"),
     ("SAMIRA_CONVERSATION_RATE", "off"),
     ("SAMIRA_WRITE_RATE", "off"),
@@ -79,8 +79,8 @@ pub struct Node {
     pub args: Vec<String>,
     /// Further environment variables of every start.
     pub env: Vec<(String, OsString)>,
-    /// Whether the default limits on the rates of one account apply.
-    pub keeps_rates: bool,
+    /// Whether the default rate limits apply.
+    pub rate_limited: bool,
     /// The machine on which the node runs, if not this one.
     pub machine: Option<Machine>,
     /// Arguments of every start as an operator types them, in place of the usual ones. Name and directory then come
@@ -118,26 +118,26 @@ pub fn bare_command() -> Command {
     command
 }
 
-/// Runs a command until it ends by itself.
+/// Runs a command to completion.
 ///
 /// # Panics
-/// When it still runs after [`PATIENCE`].
+/// When it still runs after [`WAIT_TIMEOUT`].
 pub fn run_to_end(command: &mut Command) -> Output {
-    run_within(PATIENCE, command)
+    run_within(WAIT_TIMEOUT, command)
 }
 
-/// Runs a command until it ends by itself, for at most `patience`.
+/// Runs a command to completion, for at most `timeout`.
 ///
 /// # Panics
 /// When it still runs then.
-pub fn run_within(patience: Duration, command: &mut Command) -> Output {
+pub fn run_within(timeout: Duration, command: &mut Command) -> Output {
     let mut child = spawn(command.stdout(Stdio::piped()).stderr(Stdio::piped())).expect("it can be run");
-    if wait::wait_for(patience, || child.try_wait().expect("it is our child")).is_none() {
+    if wait::wait_for(timeout, || child.try_wait().expect("it is our child")).is_none() {
         // The output is collected below, for the panic message.
         let _ = child.kill();
         let output = child.wait_with_output().expect("it was killed");
         let printed = [output.stdout, output.stderr].concat();
-        panic!("{command:?} goes on instead of ending: {}", String::from_utf8_lossy(&printed));
+        panic!("{command:?} did not exit: {}", String::from_utf8_lossy(&printed));
     }
     child.wait_with_output().expect("it has ended")
 }
@@ -150,7 +150,7 @@ impl Node {
             dir: cluster_dir.join(name),
             args: Vec::new(),
             env: Vec::new(),
-            keeps_rates: false,
+            rate_limited: false,
             machine: None,
             typed: None,
             on_terminal: false,
@@ -196,8 +196,8 @@ impl Node {
             None => command.args(["--listen", &listen, "--name", &self.name, "--data-dir"]).arg(&self.dir),
         };
         command.args(&self.args);
-        if !self.keeps_rates {
-            command.envs(WITHOUT_RATES);
+        if !self.rate_limited {
+            command.envs(NO_RATE_LIMITS);
         }
         if self.typed.is_some() {
             command.env("SAMIRA_DATA_DIR", &self.dir);
@@ -233,11 +233,11 @@ impl Node {
     /// Waits until the node serves clients, and returns the fields of its ready line.
     ///
     /// # Panics
-    /// When the node ends instead, or is not ready within [`PATIENCE`].
+    /// When the node ends instead, or is not ready within [`WAIT_TIMEOUT`].
     pub fn wait_ready(&self, ready: &Ready) -> BTreeMap<String, String> {
         let line = wait_for(&format!("{} to be ready", self.name), || {
             if let Some(status) = self.process.try_exit() {
-                panic!("{} ended instead of serving: {status}", self.name);
+                panic!("{} exited before it was ready: {status}", self.name);
             }
             ready.line(Duration::from_millis(20))
         });
@@ -260,7 +260,7 @@ impl Node {
     /// Starts the node and waits until it ends by itself.
     ///
     /// # Panics
-    /// When the node still runs after [`PATIENCE`].
+    /// When the node still runs after [`WAIT_TIMEOUT`].
     pub fn run_to_end(&self, join: Option<&Join>) -> Output {
         run_to_end(&mut self.command(join))
     }
@@ -268,7 +268,7 @@ impl Node {
     /// Starts the node, expects that the cluster refuses it, and returns what the node logs.
     ///
     /// # Panics
-    /// When the node ends with success, or still runs after [`PATIENCE`].
+    /// When the node ends with success, or still runs after [`WAIT_TIMEOUT`].
     pub fn refused(&self, join: &Join) -> String {
         let output = self.run_to_end(Some(join));
         let log = String::from_utf8_lossy(&output.stderr).into_owned();
@@ -279,7 +279,7 @@ impl Node {
     /// Starts the node, expects that it ends with this exit code, and returns what it logs.
     ///
     /// # Panics
-    /// When the node ends with another code, or still runs after [`PATIENCE`].
+    /// When the node ends with another code, or still runs after [`WAIT_TIMEOUT`].
     pub fn fails(&self, join: Option<&Join>, code: i32) -> String {
         let output = self.run_to_end(join);
         let log = String::from_utf8_lossy(&output.stderr).into_owned();
@@ -310,7 +310,7 @@ impl Node {
     /// Waits until the node has ended by itself, and returns its exit code.
     ///
     /// # Panics
-    /// When the node still runs after [`PATIENCE`], or a signal ended it.
+    /// When the node still runs after [`WAIT_TIMEOUT`], or a signal ended it.
     pub fn wait_end(&self) -> i32 {
         let status = wait_for(&format!("{} to end by itself", self.name), || self.process.try_exit());
         status.code().unwrap_or_else(|| panic!("{} was ended by {status}", self.name))
@@ -318,8 +318,8 @@ impl Node {
 
     /// Sends a signal and waits until the process has ended.
     fn end(&self, signal: Signal) -> ExitStatus {
-        let status = self.process.stop(signal, PATIENCE);
-        status.unwrap_or_else(|| panic!("{} does not run, or did not stop within {PATIENCE:?}", self.name))
+        let status = self.process.stop(signal, WAIT_TIMEOUT);
+        status.unwrap_or_else(|| panic!("{} does not run, or did not stop within {WAIT_TIMEOUT:?}", self.name))
     }
 
     /// Sends `kill -9` and waits until the process has ended.
@@ -330,15 +330,15 @@ impl Node {
         self.end(Signal::KILL);
     }
 
-    /// Sends `kill -9` and does not wait for the end.
-    fn strike(&self) {
+    /// Sends SIGKILL without waiting for the process to exit.
+    fn send_sigkill(&self) {
         self.signal(Signal::KILL);
     }
 
     /// Waits until the process has ended, and returns its status.
     ///
     /// # Panics
-    /// When the node still runs after [`PATIENCE`].
+    /// When the node still runs after [`WAIT_TIMEOUT`].
     pub fn wait_exit(&self) -> ExitStatus {
         wait_for(&format!("{} to end by itself", self.name), || self.process.try_exit())
     }
@@ -346,7 +346,7 @@ impl Node {
     /// Sends the signal of Ctrl-C, and waits until the process has ended, with any status.
     ///
     /// # Panics
-    /// When the node still runs after [`PATIENCE`].
+    /// When the node still runs after [`WAIT_TIMEOUT`].
     pub fn interrupt(&self) {
         self.end(Signal::INT);
     }
@@ -354,11 +354,11 @@ impl Node {
     /// Stops the process with SIGSTOP, so that it seems to hang, and returns once it no longer runs.
     ///
     /// # Panics
-    /// When the process still runs after [`PATIENCE`].
+    /// When the process still runs after [`WAIT_TIMEOUT`].
     pub fn freeze(&self) {
         self.signal(Signal::STOP);
         let state = format!("/proc/{}/stat", self.pid());
-        wait_until(&format!("{} to stand still", self.name), || {
+        wait_until(&format!("{} to freeze", self.name), || {
             let state = fs::read_to_string(&state).unwrap_or_default();
             // The state follows the program's name, which is in brackets.
             state.rsplit(") ").next().is_some_and(|rest| rest.starts_with('T'))
@@ -373,13 +373,13 @@ impl Node {
     /// Asks the node to stop with SIGTERM, and waits until it has ended.
     ///
     /// # Panics
-    /// When the node ends with an error, or still runs after [`PATIENCE`].
+    /// When the node ends with an error, or still runs after [`WAIT_TIMEOUT`].
     pub fn stop(&self) {
         let status = self.end(Signal::TERM);
         assert!(status.success(), "{} stopped with {status}", self.name);
     }
 
-    /// Sends a command without arguments to the administration socket.
+    /// Sends a command without arguments to the admin socket.
     ///
     /// # Errors
     /// When the node does not answer, or answers with an error.
@@ -387,7 +387,7 @@ impl Node {
         self.ask(&json!({ "command": command }))
     }
 
-    /// Sends a request to the administration socket.
+    /// Sends a request to the admin socket.
     ///
     /// # Errors
     /// When the node does not answer, or answers with an error.
@@ -407,10 +407,10 @@ impl Node {
 
     /// Status of the node, if it answers.
     pub fn status(&self) -> Option<Status> {
-        Some(serde_json::from_value(self.admin("status").ok()?).expect("status has the promised keys"))
+        Some(serde_json::from_value(self.admin("status").ok()?).expect("status has the documented keys"))
     }
 
-    /// Whether the node says that it leads.
+    /// Whether the node reports itself as leader.
     pub fn leads(&self) -> bool {
         self.status().is_some_and(|status| status.role == "leader")
     }
@@ -448,7 +448,7 @@ pub fn copy_files(from: &Path, to: &Path) {
     }
 }
 
-/// Sends a request to the administration socket of the node whose data directory is `dir`.
+/// Sends a request to the admin socket of the node whose data directory is `dir`.
 ///
 /// # Errors
 /// When the node does not answer, or answers with an error.
@@ -512,7 +512,7 @@ impl Cluster {
         Node::new(self.dir.path(), name)
     }
 
-    /// Starts one more node. The first one founds the cluster, the others join it.
+    /// Starts one more node. The first one bootstraps the cluster, the others join it.
     ///
     /// # Panics
     /// When the node does not serve in time.
@@ -552,7 +552,8 @@ impl Cluster {
         self.nodes.iter().filter(|node| node.is_running())
     }
 
-    /// Waits until every running node sees `count` voters and the same leader, and no newcomer waits for a voter's place.
+    /// Waits until every running node sees `count` voters and the same leader, and no learner is waiting to replace a
+    /// voter.
     ///
     /// # Panics
     /// When that does not happen in time.
@@ -562,7 +563,7 @@ impl Cluster {
             statuses.len() == self.running().count()
                 && statuses.iter().all(|status| {
                     status.members.iter().filter(|member| member.voter).count() == count
-                        && !status.awaits_a_replacement()
+                        && !status.has_pending_replacement()
                         && status.leader.is_some()
                         && status.leader == statuses[0].leader
                 })
@@ -581,7 +582,7 @@ impl Cluster {
     ///
     /// # Panics
     /// When no other is elected in time.
-    pub fn wait_successor(&self, old: usize) {
+    pub fn wait_new_leader(&self, old: usize) {
         wait_until("the others to elect a leader", || {
             self.nodes.iter().enumerate().any(|(i, node)| i != old && node.leads())
         });
@@ -624,9 +625,9 @@ impl Cluster {
     ///
     /// # Panics
     /// When one of the nodes does not run.
-    pub fn kill_together(&self, places: &[usize]) {
-        places.iter().for_each(|&i| self.nodes[i].strike());
-        for &i in places {
+    pub fn kill_together(&self, indices: &[usize]) {
+        indices.iter().for_each(|&i| self.nodes[i].send_sigkill());
+        for &i in indices {
             self.nodes[i].wait_exit();
         }
     }
@@ -635,8 +636,8 @@ impl Cluster {
     ///
     /// # Panics
     /// When one of the nodes does not serve in time.
-    pub fn start_together(&self, places: &[usize]) {
-        let starting: Vec<_> = places.iter().map(|&i| (&self.nodes[i], self.nodes[i].spawn(None))).collect();
+    pub fn start_together(&self, indices: &[usize]) {
+        let starting: Vec<_> = indices.iter().map(|&i| (&self.nodes[i], self.nodes[i].spawn(None))).collect();
         for (node, ready) in &starting {
             node.wait_ready(ready);
         }

@@ -1,7 +1,7 @@
-//! People's desktops: a screen in memory, the real desktop client on it, and a simulated keyboard and mouse.
+//! GUI test driver: runs the real desktop client on a virtual display (Xvfb), with simulated keyboard and mouse.
 //!
-//! Tests observe the client from outside: by the title and the pixels of its window, and by its profile on disk. The
-//! screen has no window manager. So windows stay where they are put, and the window touched last has the keyboard.
+//! Tests observe the client from outside, through its window title, its pixels and its profile on disk. There is no
+//! window manager, so windows stay where they are put and the window touched last has the keyboard focus.
 
 use std::cell::RefCell;
 use std::fs::{self, File};
@@ -25,8 +25,8 @@ const KEY_MS: &str = "2";
 /// Milliseconds between repeats of a held key. X repeats 25 times a second, some desktops 40 times.
 const REPEAT_MS: &str = "25";
 
-/// Runs the test `name`, whose body is `body`, on a screen of that size. If a program for it is missing, prints that
-/// the test is left out.
+/// Runs `body` as the test `name` on a virtual display of this size. Skips the test with a message if a required
+/// program is missing.
 ///
 /// # Panics
 /// When the test fails.
@@ -42,7 +42,7 @@ pub fn on_a_screen(name: &str, size: (u32, u32), body: impl FnOnce(&Screen)) {
     }
 }
 
-/// A screen in memory, drawn by Xvfb.
+/// A virtual display, provided by Xvfb.
 pub struct Screen {
     server: Running,
     display: String,
@@ -84,7 +84,7 @@ impl Screen {
     }
 
     /// Runs `xdotool`, which types and moves the mouse, and returns its output if it succeeded.
-    fn hands(&self, args: &[&str]) -> Option<String> {
+    fn xdotool(&self, args: &[&str]) -> Option<String> {
         let output = run_to_end(Command::new("xdotool").args(args).env("DISPLAY", &self.display).stdin(Stdio::null()));
         output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
     }
@@ -137,7 +137,7 @@ impl Picture {
         self.pixels[y * self.width + x]
     }
 
-    /// Number of different colours. Smooth letters alone bring dozens.
+    /// Number of distinct colours. Anti-aliased text alone yields dozens.
     #[must_use]
     pub fn colours(&self) -> usize {
         let mut colours = self.pixels.clone();
@@ -156,7 +156,7 @@ impl Picture {
 pub fn command(screen: &Screen, profile: &Path, args: &[&str]) -> Command {
     let mut command = program("client-fltk");
     command.arg("--data-dir").arg(profile).args(args).env("DISPLAY", &screen.display);
-    // The screen reader of whoever runs the test shall not read out the test's windows.
+    // Keep the developer's own screen reader from reading out the test windows.
     command.env("DBUS_SESSION_BUS_ADDRESS", "disabled:");
     die_with_parent(&mut command);
     command
@@ -186,7 +186,7 @@ impl<'s> Starting<'s> {
         let pid = window.pid().to_string();
         window.id = wait_for("a window", || {
             window.assert_runs();
-            let found = window.screen.hands(&["search", "--onlyvisible", "--pid", &pid])?;
+            let found = window.screen.xdotool(&["search", "--onlyvisible", "--pid", &pid])?;
             found.lines().next().map(str::to_owned)
         });
         window
@@ -235,9 +235,9 @@ impl<'s> Window<'s> {
     }
 
     /// Runs `xdotool` on this window, and returns its output.
-    fn hands(&self, args: &[&str]) -> String {
+    fn xdotool(&self, args: &[&str]) -> String {
         self.assert_runs();
-        self.screen.hands(args).unwrap_or_else(|| {
+        self.screen.xdotool(args).unwrap_or_else(|| {
             self.assert_runs();
             panic!("xdotool {args:?} failed");
         })
@@ -245,35 +245,35 @@ impl<'s> Window<'s> {
 
     /// Moves the window to this position on the screen.
     pub fn place(&self, x: u32, y: u32) {
-        self.hands(&["windowmove", "--sync", &self.id, &x.to_string(), &y.to_string()]);
+        self.xdotool(&["windowmove", "--sync", &self.id, &x.to_string(), &y.to_string()]);
     }
 
     /// Gives the window this size, even if the client asks for another.
     pub fn resize(&self, width: u32, height: u32) {
-        self.hands(&["windowsize", &self.id, &width.to_string(), &height.to_string()]);
+        self.xdotool(&["windowsize", &self.id, &width.to_string(), &height.to_string()]);
         wait_until("the window to have another size", || self.geometry().2 == width as usize);
     }
 
     /// Raises the window and gives it the keyboard.
     pub fn focus(&self) {
-        self.hands(&["windowraise", &self.id]);
-        self.hands(&["windowfocus", "--sync", &self.id]);
+        self.xdotool(&["windowraise", &self.id]);
+        self.xdotool(&["windowfocus", "--sync", &self.id]);
     }
 
     /// Presses keys together, for example `ctrl+2` or `Return`.
     pub fn press(&self, keys: &str) {
-        self.hands(&["key", keys]);
+        self.xdotool(&["key", keys]);
     }
 
     /// Presses one key `times` times, as fast as a held key repeats.
     pub fn press_often(&self, key: &str, times: usize) {
         let keys = std::iter::repeat_n(key, times);
-        self.hands(&["key", "--delay", REPEAT_MS].into_iter().chain(keys).collect::<Vec<_>>());
+        self.xdotool(&["key", "--delay", REPEAT_MS].into_iter().chain(keys).collect::<Vec<_>>());
     }
 
     /// Types a text. All its letters must be on the keyboard.
     pub fn write(&self, text: &str) {
-        self.hands(&["type", "--delay", KEY_MS, "--", text]);
+        self.xdotool(&["type", "--delay", KEY_MS, "--", text]);
     }
 
     /// Types lines in one go, with Enter between them.
@@ -287,7 +287,7 @@ impl<'s> Window<'s> {
                 args.extend(["type", "--delay", KEY_MS, "--args", "1", line.as_ref()]);
             }
         }
-        self.hands(&args);
+        self.xdotool(&args);
     }
 
     /// Stops the process with SIGSTOP, as if the machine were overloaded. Keys and clicks sent meanwhile arrive
@@ -309,23 +309,23 @@ impl<'s> Window<'s> {
 
     /// Moves the mouse to a position in the window.
     pub fn point(&self, x: i32, y: i32) {
-        self.hands(&["mousemove", "--window", &self.id, &x.to_string(), &y.to_string()]);
+        self.xdotool(&["mousemove", "--window", &self.id, &x.to_string(), &y.to_string()]);
     }
 
     /// Drags the mouse over these positions in the window.
     pub fn drag(&self, over: impl IntoIterator<Item = (i32, i32)>) {
         let mut places = over.into_iter().map(|(x, y)| (x.to_string(), y.to_string()));
         let Some((x, y)) = places.next() else { return };
-        self.hands(&["mousemove", "--window", &self.id, &x, &y, "mousedown", "1"]);
+        self.xdotool(&["mousemove", "--window", &self.id, &x, &y, "mousedown", "1"]);
         for (x, y) in places {
-            self.hands(&["mousemove", "--window", &self.id, &x, &y]);
+            self.xdotool(&["mousemove", "--window", &self.id, &x, &y]);
         }
-        self.hands(&["mouseup", "1"]);
+        self.xdotool(&["mouseup", "1"]);
     }
 
     /// Double-clicks at a position in the window.
     pub fn double_click(&self, x: i32, y: i32) {
-        self.hands(&[
+        self.xdotool(&[
             "mousemove",
             "--window",
             &self.id,
@@ -343,7 +343,7 @@ impl<'s> Window<'s> {
     /// Text of the window's title bar.
     #[must_use]
     pub fn title(&self) -> String {
-        self.hands(&["getwindowname", &self.id])
+        self.xdotool(&["getwindowname", &self.id])
     }
 
     /// Waits until the title is exactly `title`.
@@ -369,7 +369,7 @@ impl<'s> Window<'s> {
     /// When `xdotool` reports none.
     #[must_use]
     pub fn geometry(&self) -> Area {
-        let printed = self.hands(&["getwindowgeometry", "--shell", &self.id]);
+        let printed = self.xdotool(&["getwindowgeometry", "--shell", &self.id]);
         let field = |name: &str| {
             let value = printed.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
             value.and_then(|value| value.parse().ok()).unwrap_or_else(|| panic!("no {name} in {printed}"))

@@ -1,21 +1,21 @@
-//! A person's device: the client library, and a model built from the library's notes, as a window builds it.
+//! A test device: drives the client library and builds a model from its events, as the GUI does.
 
 use std::collections::HashMap;
 use std::fmt;
 use std::path::Path;
 use std::time::Duration;
 
-use client_fltk::command::{Answer, Command, Failure, Note, Password, Ticket};
+use client_fltk::command::{Answer, Command, Event, Failure, Password, Ticket};
 use client_fltk::limits::TAIL_MESSAGES;
 use client_fltk::link::Link;
 use client_fltk::model::{Conversation, Delta, LinkState, Model, Outgoing, WriteState};
 use client_fltk::net::driver::{Driver, SendError, Settings};
 
 use crate::cluster::Node;
-use crate::{PATIENCE, now, wait_for};
+use crate::{WAIT_TIMEOUT, now, wait_for};
 
-/// Longest wait for a note, after which a loop looks at its deadline again.
-const TURN: Duration = Duration::from_millis(50);
+/// Longest wait for an event before a loop checks its deadline again.
+const POLL_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// A device, running or not.
 pub struct Device {
@@ -31,9 +31,9 @@ pub struct Device {
 }
 
 /// Debug output of a conversation without its messages.
-struct Facts<'m>(&'m Conversation);
+struct ConversationSummary<'m>(&'m Conversation);
 
-impl fmt::Debug for Facts<'_> {
+impl fmt::Debug for ConversationSummary<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Conversation {
             id, members, last_number, cleared, behind, handed, read_here, spans, unheld, announced, ..
@@ -88,7 +88,7 @@ impl Device {
         device
     }
 
-    /// Ends the driver at once. Commands without an answer get none.
+    /// Stops the driver abruptly. Pending commands are never answered.
     pub fn cut(&mut self) {
         self.driver = None;
         self.open = 0;
@@ -102,12 +102,12 @@ impl Device {
     pub fn resume(&mut self) {
         assert!(self.driver.is_none(), "it runs already");
         let driver = Driver::start(self.settings.clone(), || ()).expect("the profile can be used");
-        let Some(Note::Model(model)) = driver.wait_note(PATIENCE) else { panic!("the first note is the model") };
+        let Some(Event::Model(model)) = driver.wait_event(WAIT_TIMEOUT) else { panic!("the first event is the model") };
         self.model = *model;
         self.driver = Some(driver);
     }
 
-    /// Sends a command to the driver. The answer comes with a later note.
+    /// Sends a command to the driver. The answer arrives as a later event.
     ///
     /// # Panics
     /// When the driver has ended, or too many commands wait for answers.
@@ -126,23 +126,23 @@ impl Device {
         self.open
     }
 
-    /// Waits a moment for a note and applies all notes that have come. Returns false if none came.
+    /// Waits briefly for an event, then applies all pending events. Returns false if there were none.
     ///
     /// # Panics
     /// When the driver has ended, for example because its disk fails.
     pub fn turn(&mut self) -> bool {
-        let Some(note) = self.driver().wait_note(TURN) else { return false };
+        let Some(note) = self.driver().wait_event(POLL_TIMEOUT) else { return false };
         self.fold(note);
         self.take();
         true
     }
 
-    /// Applies all notes that have come, without waiting.
+    /// Applies all pending events without waiting.
     ///
     /// # Panics
     /// As [`Device::turn`].
     pub fn take(&mut self) {
-        while let Some(note) = self.driver().try_note() {
+        while let Some(note) = self.driver().try_event() {
             self.fold(note);
         }
     }
@@ -173,12 +173,12 @@ impl Device {
         })
     }
 
-    /// Sends a command again as long as the device is offline, and returns the answer.
+    /// Sends a command, retrying while the device is offline, and returns the answer.
     ///
     /// # Panics
-    /// When the command is refused, or the device is still offline after [`PATIENCE`].
-    pub fn ask_until_reached(&mut self, command: &Command) -> Answer {
-        let deadline = now() + PATIENCE;
+    /// When the command is refused, or the device is still offline after [`WAIT_TIMEOUT`].
+    pub fn ask_retrying(&mut self, command: &Command) -> Answer {
+        let deadline = now() + WAIT_TIMEOUT;
         loop {
             match self.ask(command.clone()) {
                 Ok(answer) => return answer,
@@ -196,7 +196,7 @@ impl Device {
     /// When the sign-up is refused.
     pub fn sign_up(&mut self, name: &str) {
         let password = Password::of(name);
-        self.ask_until_reached(&Command::SignUp { username: name.into(), nickname: String::new(), password });
+        self.ask_retrying(&Command::SignUp { username: name.into(), nickname: String::new(), password });
         self.wait_synced();
     }
 
@@ -205,74 +205,81 @@ impl Device {
     /// # Panics
     /// When the login is refused.
     pub fn log_in(&mut self, name: &str) {
-        self.ask_until_reached(&Command::LogIn { username: name.into(), password: Password::of(name) });
+        self.ask_retrying(&Command::LogIn { username: name.into(), password: Password::of(name) });
         self.wait_synced();
     }
 
-    /// Applies notes until a condition on the model holds. `what` names it in the panic message.
+    /// Applies events until a condition on the model holds. `what` names it in the panic message.
     ///
     /// # Panics
     /// When the condition does not hold in time.
     pub fn wait(&mut self, what: &str, mut holds: impl FnMut(&Model) -> bool) {
-        let deadline = now() + PATIENCE;
+        let deadline = now() + WAIT_TIMEOUT;
         while !holds(&self.model) {
-            assert!(now() < deadline, "waited {PATIENCE:?} in vain for {what}; the link: {:?}", self.model.link);
+            assert!(
+                now() < deadline,
+                "timed out after {WAIT_TIMEOUT:?} waiting for {what}; the link: {:?}",
+                self.model.link
+            );
             self.turn();
         }
     }
 
-    /// Applies notes until the device is online and synchronised.
+    /// Applies events until the device is online and synchronised.
     ///
     /// # Panics
     /// When that does not happen in time.
     pub fn wait_synced(&mut self) {
-        self.wait("a device to know everything", |model| {
+        self.wait("a device to be synchronised", |model| {
             model.link.state == LinkState::Online && model.synced && !model.link.stale
         });
     }
 
-    /// Applies notes until all writes of this device are stored, and its marks as well.
+    /// Applies events until all writes and receipts of this device are stored.
     ///
     /// # Panics
     /// When a write is refused, or not stored in time.
     pub fn wait_written(&mut self) {
         self.wait_synced();
-        let deadline = now() + PATIENCE;
+        let deadline = now() + WAIT_TIMEOUT;
         loop {
             // A message that waits behind unread ones comes back together with those.
             let unwritten = |state: &WriteState| !matches!(state, WriteState::Stored { .. });
             let waiting: Vec<_> = self.model.outbox.values().filter(|one| unwritten(&one.state)).collect();
             let refused = waiting.iter().find(|one| matches!(one.state, WriteState::Refused(_)));
             assert!(refused.is_none(), "refused: {refused:?}");
-            let marks: Vec<_> = self.model.marks_due().collect();
-            if waiting.is_empty() && marks.is_empty() {
+            let receipts: Vec<_> = self.model.receipts_due().collect();
+            if waiting.is_empty() && receipts.is_empty() {
                 return;
             }
-            assert!(now() < deadline, "waited {PATIENCE:?} in vain for {waiting:?} and the marks {marks:?}");
+            assert!(
+                now() < deadline,
+                "timed out after {WAIT_TIMEOUT:?} waiting for {waiting:?} and the receipts {receipts:?}"
+            );
             self.turn();
         }
     }
 
-    /// Asks for unread messages until none are held back.
+    /// Fetches unread messages until no conversation has a backlog.
     ///
     /// # Panics
     /// When that does not happen in time.
     pub fn catch_up(&mut self) {
         self.wait_synced();
-        let behind = |model: &Model| model.conversations.values().find(|one| one.is_behind()).map(|one| one.id);
-        let deadline = now() + PATIENCE;
+        let behind = |model: &Model| model.conversations.values().find(|one| one.has_backlog()).map(|one| one.id);
+        let deadline = now() + WAIT_TIMEOUT;
         while let Some(conversation) = behind(&self.model) {
-            assert!(now() < deadline, "conversation {conversation} stays behind");
-            self.ask_until_reached(&Command::Next { conversation });
+            assert!(now() < deadline, "conversation {conversation} still has a backlog");
+            self.ask_retrying(&Command::Next { conversation });
         }
     }
 
-    /// Applies notes until every message of this device has come back from the cluster, or is known to be deleted.
+    /// Applies events until every message of this device has come back from the cluster, or is known to be deleted.
     ///
     /// # Panics
     /// When that does not happen in time.
-    pub fn wait_seen_through(&mut self) {
-        let deadline = now() + PATIENCE;
+    pub fn wait_outbox_empty(&mut self) {
+        let deadline = now() + WAIT_TIMEOUT;
         while !self.model.outbox.is_empty() && now() < deadline {
             self.turn();
         }
@@ -280,7 +287,8 @@ impl Device {
             WriteState::Stored { conversation, .. } => self.model.conversations.get(&conversation),
             _ => None,
         };
-        let left: Vec<_> = self.model.outbox.values().map(|one| (one, conversation(one).map(Facts))).collect();
+        let left: Vec<_> =
+            self.model.outbox.values().map(|one| (one, conversation(one).map(ConversationSummary))).collect();
         assert!(left.is_empty(), "stored, and never seen again, at cursor {}: {left:?}", self.model.cursor);
     }
 
@@ -291,7 +299,7 @@ impl Device {
     /// When that does not happen in time.
     pub fn read_back(&mut self, all: bool) {
         let conversations: Vec<_> = self.model.conversations.keys().copied().collect();
-        let deadline = now() + PATIENCE;
+        let deadline = now() + WAIT_TIMEOUT;
         for conversation in conversations {
             loop {
                 let found = &self.model.conversations[&conversation];
@@ -306,7 +314,7 @@ impl Device {
                     break;
                 }
                 assert!(now() < deadline, "history does not fill conversation {conversation}");
-                self.ask_until_reached(&Command::History { conversation, before, limit: TAIL_MESSAGES as u64 });
+                self.ask_retrying(&Command::History { conversation, before, limit: TAIL_MESSAGES as u64 });
             }
         }
     }
@@ -315,10 +323,10 @@ impl Device {
         self.driver.as_ref().expect("it runs")
     }
 
-    fn fold(&mut self, note: Note) {
+    fn fold(&mut self, note: Event) {
         match note {
-            Note::Model(_) => panic!("the model comes once"),
-            Note::Changed(deltas) => {
+            Event::Model(_) => panic!("the model comes once"),
+            Event::Changed(deltas) => {
                 for delta in &deltas {
                     if let Delta::Message { conversation, message, .. } = delta {
                         self.received.push((*conversation, message.number, message.text.0.clone()));
@@ -326,12 +334,12 @@ impl Device {
                 }
                 self.model.apply_all(&deltas);
             }
-            Note::Answer { ticket, outcome } => {
+            Event::Answer { ticket, outcome } => {
                 self.open -= 1;
                 self.answers.insert(ticket, outcome);
             }
-            Note::Queued { .. } => {}
-            Note::Broken(why) => panic!("the driver has ended: {why}"),
+            Event::Queued { .. } => {}
+            Event::Broken(why) => panic!("the driver has ended: {why}"),
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Bad disks and small disks under nodes. The crate `diskfaults` describes the possible faults and the rules that
-//! select them.
+//! Disk fault injection and size-limited file systems for nodes. The `diskfaults` crate documents the faults and the
+//! rule syntax.
 
 use std::ffi::OsString;
 use std::fs;
@@ -12,9 +12,8 @@ use tempfile::{NamedTempFile, TempDir};
 use crate::cluster::{Cluster, Node, built_library};
 use crate::not_run;
 
-/// Rule that never takes effect, but makes the library remember unflushed writes from the start. A later power failure
-/// needs them.
-const REMEMBER: &str = "* flush 1000000000 cut-before";
+/// Rule that never fires, but makes the library track unsynced writes from the start. A later power loss needs them.
+const TRACK_UNSYNCED: &str = "* flush 1000000000 cut-before";
 
 /// Starts a cluster and gives every node a disk that can fail. The disks are in the order of the nodes.
 ///
@@ -46,19 +45,19 @@ impl BadDisk {
         set("DISKFAULTS_DIR", directory.into());
         set("DISKFAULTS_RULES", rules.clone().into());
         let disk = BadDisk { rules };
-        disk.mend();
+        disk.clear_faults();
         disk
     }
 
-    /// Replaces the rules. Counting starts anew, and the list of earlier faults is emptied.
+    /// Replaces the rules, resets the call counters and clears the list of fired faults.
     ///
     /// # Panics
     /// When the directory of the test cannot be written.
     pub fn set(&self, rules: &str) {
         // The file is written under another name first, because the node must never read half a rule.
         let whole = self.rules.with_extension("whole");
-        fs::write(&whole, format!("{rules}\n{REMEMBER}\n")).expect("the test's directory can be written");
-        let _ = fs::remove_file(self.struck_file());
+        fs::write(&whole, format!("{rules}\n{TRACK_UNSYNCED}\n")).expect("the test's directory can be written");
+        let _ = fs::remove_file(self.fired_file());
         fs::rename(&whole, &self.rules).expect("the test's directory can be written");
     }
 
@@ -66,17 +65,17 @@ impl BadDisk {
     ///
     /// # Panics
     /// As [`BadDisk::set`].
-    pub fn mend(&self) {
+    pub fn clear_faults(&self) {
         self.set("");
     }
 
-    /// Faults since the rules were last set, one line each.
-    pub fn struck(&self) -> Vec<String> {
-        let text = fs::read_to_string(self.struck_file()).unwrap_or_default();
+    /// Faults that have fired since the rules were last set, one line each.
+    pub fn fired(&self) -> Vec<String> {
+        let text = fs::read_to_string(self.fired_file()).unwrap_or_default();
         text.lines().map(Into::into).collect()
     }
 
-    fn struck_file(&self) -> PathBuf {
+    fn fired_file(&self) -> PathBuf {
         let mut name = self.rules.clone().into_os_string();
         name.push(".fired");
         name.into()
@@ -86,8 +85,8 @@ impl BadDisk {
 /// Environment variable that marks the inner run of a test, which may mount file systems.
 const INSIDE: &str = "SAMIRA_TEST_MOUNTS";
 
-/// Runs the test `name`, whose whole body is `body`, in a mount namespace of its own, where [`SmallDisk`]s can be made.
-/// If that is not allowed here, prints that the test is left out.
+/// Runs `body` as the test `name` in its own mount namespace, where [`SmallDisk`]s can be created. Skips the test with
+/// a message if that is not permitted.
 ///
 /// # Panics
 /// When the inner run of the test fails.

@@ -1,4 +1,4 @@
-//! Calls over gRPC, in the packages of both dialects.
+//! gRPC client helpers for both dialects.
 
 use std::future::Future;
 use std::net::SocketAddr;
@@ -9,17 +9,17 @@ use tonic::Request;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::legacy_client::password;
-use crate::{PATIENCE, runtime};
+use crate::{WAIT_TIMEOUT, runtime};
 
 /// Client of the legacy package.
 pub type Legacy = ChatServiceClient<Channel>;
 
-/// Runs calls to their end.
+/// Runs the calls to completion.
 ///
 /// # Panics
-/// When they take longer than four times [`PATIENCE`].
+/// When they take longer than four times [`WAIT_TIMEOUT`].
 pub fn run<T>(calls: impl Future<Output = T>) -> T {
-    runtime().block_on(async { tokio::time::timeout(4 * PATIENCE, calls).await.expect("calls come to an end") })
+    runtime().block_on(async { tokio::time::timeout(4 * WAIT_TIMEOUT, calls).await.expect("calls come to an end") })
 }
 
 /// Connects to a node.

@@ -1,4 +1,4 @@
-//! A cluster whose first log entries are purged, so that a node without them needs a copy of the state.
+//! Fills a cluster's log until its first entries are purged, so that a node without them needs a snapshot.
 
 use wire::codec::Codec;
 use wire::legacy::Request;
@@ -14,11 +14,11 @@ pub const ENTRIES_PURGED: u64 = 4096 + 8192 + 1024;
 /// Requests sent before the first of their replies is read.
 const WINDOW: usize = 512;
 
-/// Client of the leader, which has made the accounts of the scribe and of the reader.
+/// Connects to the leader and creates the accounts `scribe` and `reader`.
 ///
 /// # Panics
 /// When the leader does not serve.
-pub fn scribe(cluster: &Cluster) -> Client {
+pub fn writer_client(cluster: &Cluster) -> Client {
     let leader = cluster.nodes[cluster.leader()].address();
     let mut client = Client::connect(leader, Codec::Samira1).expect("a leader serves");
     for name in ["scribe", "reader"] {

@@ -1,4 +1,4 @@
-//! An attacker that poses as a node, with a certificate from a false authority or from a stolen one.
+//! An attacker that impersonates a node, with a certificate from an untrusted or stolen CA.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -11,17 +11,17 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{ClientConfig, ConfigBuilder, DigitallySignedStruct, SignatureScheme};
-use wire::replication::command::{Command, Outcome, RULE_LEVEL, Run, Writer};
-use wire::replication::join::Endorsement;
-use wire::replication::rpc::{Datagram, Endorsements, Hello, Life, PeerReply, PeerRequest, Vote};
+use wire::replication::command::{CLUSTER_VERSION, Command, Outcome, Run, Writer};
+use wire::replication::join::CrossSignature;
+use wire::replication::rpc::{CrossSignatures, Datagram, Hello, Incarnation, PeerReply, PeerRequest, Vote};
 use wire::replication::{decode, encode};
 
 use crate::cluster::Node;
-use crate::{PATIENCE, runtime};
+use crate::{WAIT_TIMEOUT, runtime};
 
-/// A certificate that no member has asked for, with its key.
+/// A certificate that the cluster did not issue, with its key.
 pub struct Impostor {
-    /// Certificate of the authority that signed it.
+    /// Certificate of the CA that signed it.
     pub ca: CertificateDer<'static>,
     /// Certificate of the attacker.
     pub certificate: CertificateDer<'static>,
@@ -30,7 +30,7 @@ pub struct Impostor {
 }
 
 impl Impostor {
-    /// Makes a certificate with an authority of its own, which no node trusts.
+    /// Creates a certificate under a new CA that no node trusts.
     ///
     /// # Panics
     /// When `names` are no valid DNS names.
@@ -42,12 +42,12 @@ impl Impostor {
         Self::signed(ca, &ca_key, names)
     }
 
-    /// Makes a certificate that the given authority signs.
+    /// Creates a certificate signed by the given CA.
     ///
     /// # Panics
     /// As [`Impostor::new`].
     pub fn signed(ca: CertificateDer<'static>, ca_key: &KeyPair, names: &[String]) -> Self {
-        let issuer = Issuer::from_ca_cert_der(&ca, ca_key).expect("an authority");
+        let issuer = Issuer::from_ca_cert_der(&ca, ca_key).expect("a CA");
         let key = KeyPair::generate().expect("randomness");
         let params = CertificateParams::new(names.to_vec()).expect("names");
         let certificate = params.signed_by(&key, &issuer).expect("a certificate").der().clone();
@@ -55,7 +55,7 @@ impl Impostor {
         Impostor { ca, certificate, key }
     }
 
-    /// Certificate of the server, followed by that of its authority.
+    /// Certificate chain: the server's certificate, then the CA's.
     #[must_use]
     pub fn chain(&self) -> Vec<CertificateDer<'static>> {
         vec![self.certificate.clone(), self.ca.clone()]
@@ -75,7 +75,7 @@ pub type Accepts = fn(&str, &CertificateDer<'_>, &[CertificateDer<'_>], UnixTime
 /// Verifier of servers that leaves the decision to a function.
 #[derive(Debug)]
 pub struct Verifier {
-    /// Pin of the authority to expect, if `accepts` needs one.
+    /// Pin of the expected CA, if `accepts` needs one.
     pub pin: String,
     /// Decision about a server.
     pub accepts: Accepts,
@@ -99,7 +99,7 @@ impl ServerCertVerifier for Verifier {
         _certificate: &CertificateDer<'_>,
         _signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        Err(rustls::Error::General("TLS 1.2 is not spoken here".into()))
+        Err(rustls::Error::General("TLS 1.2 is not supported".into()))
     }
 
     fn verify_tls13_signature(
@@ -199,7 +199,7 @@ pub fn ask_as_node(to: SocketAddr, impostor: &Impostor, hello: &[u8], requests: 
                 recv.read_chunk(64 << 10, true).await.ok()?
             };
             // A node that accepts the connection answers in a moment; otherwise it has closed the connection.
-            if tokio::time::timeout(PATIENCE, answer).await.expect("an answer or an end").is_some() {
+            if tokio::time::timeout(WAIT_TIMEOUT, answer).await.expect("an answer or an end").is_some() {
                 answered.push(what);
             }
         }
@@ -228,7 +228,8 @@ pub struct PeerLink {
 }
 
 impl PeerLink {
-    /// Connects as the node `id`, and shows the certificate as an endorsement by its issuer. `None` if that is refused.
+    /// Connects as node `id`, and presents the certificate as a cross-signature by its issuer. `None` if that is
+    /// refused.
     ///
     /// # Panics
     /// When the node neither answers nor closes the connection in time.
@@ -239,10 +240,18 @@ impl PeerLink {
             let config = quic(b"samira-peer/1", Some(impostor));
             endpoint.connect_with(config, to, "join.samira").expect("an address").await.ok()
         })?;
-        let life = Life { incarnation: 999, id: [9; 16] };
-        let hello = Hello { node: id, rule_level: RULE_LEVEL, life, end: None, remembered: None, trusted: true };
-        let endorsement = Endorsement { by: impostor.ca.to_vec(), certificate: impostor.certificate.to_vec() };
-        let greeting = [frame(&encode(&hello)), frame(&encode(&Endorsements { all: vec![endorsement] }))].concat();
+        let incarnation = Incarnation { number: 999, id: [9; 16] };
+        let hello = Hello {
+            node: id,
+            cluster_version: CLUSTER_VERSION,
+            incarnation,
+            end: None,
+            last_known: None,
+            trusted: true,
+        };
+        let cross_signature = CrossSignature { by: impostor.ca.to_vec(), certificate: impostor.certificate.to_vec() };
+        let greeting =
+            [frame(&encode(&hello)), frame(&encode(&CrossSignatures { all: vec![cross_signature] }))].concat();
         let link = PeerLink { connection, runtime };
         link.exchange(&greeting).map(|_| link)
     }
@@ -278,13 +287,13 @@ impl PeerLink {
             let mut content = vec![0; u32::from_be_bytes(length) as usize];
             recv.read_exact(&mut content).await.ok().map(|()| content)
         };
-        self.runtime.block_on(async { tokio::time::timeout(PATIENCE, answer).await }).expect("an answer or an end")
+        self.runtime.block_on(async { tokio::time::timeout(WAIT_TIMEOUT, answer).await }).expect("an answer or an end")
     }
 }
 
-/// An attacker with a copy of a voter's disk, which holds the private keys of that node and of the cluster's authority.
-pub struct Thief {
-    /// Certificate of the authority.
+/// The private keys of a voter and of the cluster's CA, as an attacker with a copy of that voter's disk has them.
+pub struct StolenKeys {
+    /// Certificate of the CA.
     pub ca: CertificateDer<'static>,
     key: KeyPair,
     node_certificate: CertificateDer<'static>,
@@ -292,7 +301,7 @@ pub struct Thief {
     cluster_id: String,
 }
 
-impl Thief {
+impl StolenKeys {
     /// Copies the keys from the data directory of a running voter.
     ///
     /// # Panics
@@ -300,7 +309,7 @@ impl Thief {
     pub fn copying(node: &Node) -> Self {
         let file = |name: &str| std::fs::read_to_string(node.dir.join(name)).expect("a voter has it");
         let status = node.admin("status").expect("it runs");
-        Thief {
+        StolenKeys {
             ca: CertificateDer::from_pem_slice(file("ca.crt").as_bytes()).expect("a certificate"),
             key: KeyPair::from_pem(&file("ca.key")).expect("a key"),
             node_certificate: CertificateDer::from_pem_slice(file("node.crt").as_bytes()).expect("a certificate"),
@@ -309,13 +318,13 @@ impl Thief {
         }
     }
 
-    /// A certificate for the node with this id, signed by the stolen authority. It also serves against clients.
+    /// A certificate for node `id`, signed by the stolen CA. It is also valid towards clients.
     pub fn as_node(&self, id: u64) -> Impostor {
         Impostor::signed(self.ca.clone(), &self.key, &self.names(id))
     }
 
-    /// A certificate for the node with this id, signed by the stolen node. It is also an endorsement of its key.
-    pub fn endorse(&self, id: u64) -> Impostor {
+    /// A certificate for node `id`, signed by the stolen node's key. It also serves as a cross-signature.
+    pub fn cross_sign(&self, id: u64) -> Impostor {
         Impostor::signed(self.node_certificate.clone(), &self.node_key, &self.names(id))
     }
 
@@ -335,7 +344,7 @@ impl Thief {
     /// Sends `victim` every request that members may make, as the node `claimed`. Returns the names of those that were
     /// answered.
     pub fn ask(&self, victim: SocketAddr, claimed: u64) -> Vec<String> {
-        let life = Life { incarnation: 9, id: [9; 16] };
+        let incarnation = Incarnation { number: 9, id: [9; 16] };
         let command = Command::AddJoinCode { hash: [7; 32], expires_ms: u64::MAX };
         let commands = postcard::to_allocvec(&command).expect("commands have a form");
         let run = Run { writer: Writer { device: 7, epoch: 1 }, first_seq: 1, count: 1, commands: &commands };
@@ -347,7 +356,8 @@ impl Thief {
             PeerRequest::Reaches { node: 7 },
             PeerRequest::Remove { node: claimed, by: "thief" },
         ];
-        let hello = Hello { node: claimed, rule_level: 1, life, end: None, remembered: None, trusted: true };
+        let hello =
+            Hello { node: claimed, cluster_version: 1, incarnation, end: None, last_known: None, trusted: true };
         ask_as_node(victim, &self.as_node(claimed), &frame(&encode(&hello)), &requests)
     }
 }

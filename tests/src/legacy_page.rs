@@ -1,9 +1,9 @@
-//! The chat page of the legacy client, as far as it is known, and its connection. The client takes the result of one
-//! `recv` of 2048 bytes for one reply, whatever else may have come.
+//! Model of the legacy client's chat page and connection, as far as their behaviour is known. The client treats the
+//! result of one 2048-byte `recv` as exactly one reply.
 //!
-//! The page asks for the messages of its conversation once a second, shows `list[count:]`, and remembers the count. It
-//! deletes messages by the indices of their rows. Two of its habits are unknown, so tests try
-//! each variant: the change of the count ([`Counting`]) and the reaction to a deletion ([`AfterDeletion`]).
+//! The page polls its conversation once a second, shows `list[count:]`, and remembers the count. It deletes messages by
+//! row index. Two details are unknown, so tests try each variant: when the count is updated ([`Counting`]) and what
+//! follows a deletion ([`AfterDeletion`]).
 
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -18,7 +18,7 @@ use crate::read_some;
 /// Bytes that the legacy client reads at once.
 const RECEIVE_BYTES: usize = 2048;
 
-/// Time limit for a reply. The legacy client waits ten seconds, but a busy machine is no fault here.
+/// Reply timeout. The legacy client waits ten seconds, but a busy machine should not fail the test.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Moments at which a page takes the length of the received list as its count.

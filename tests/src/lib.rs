@@ -1,36 +1,37 @@
-//! End-to-end tests: the real programs on loopback, faults, and an oracle that reads the databases afterwards.
+//! Harness for the end-to-end tests: runs the real binaries on loopback, injects faults, and checks the databases
+//! afterwards.
 //!
-//! Nodes and their surroundings:
+//! Nodes:
 //! * [`cluster`]: nodes as child processes that tests start, kill, freeze and stop.
-//! * [`machines`]: nodes that each have a machine in a network namespace to themselves.
-//! * [`history`]: a cluster whose first log entries are purged.
-//! * [`disk`], [`clock`]: a bad disk or a wrong clock under a node.
-//! * [`proxy`]: a network between nodes whose directions can be cut.
-//! * [`switch`]: delay, rate and loss on the lines of that network.
-//! * [`netns`]: machines on a switch that can be split.
-//! * [`impostor`]: a program that poses as a node.
+//! * [`machines`]: nodes that each run in their own network namespace.
+//! * [`history`]: fills the log until its first entries are purged.
+//! * [`impostor`]: an attacker that impersonates a node.
+//!
+//! Fault injection:
+//! * [`crate::disk`], [`crate::clock`]: disk faults and clock skew.
+//! * [`crate::proxy`]: a proxy between nodes that injects network partitions, per direction.
+//! * [`crate::switch`]: latency, bandwidth limits and packet loss for that proxy.
+//! * [`crate::netns`]: network namespaces on a bridge that can be partitioned.
 //!
 //! Clients:
-//! * [`v2_client`]: a small blocking client of the v2 dialect, from the crate `contract`.
-//! * [`legacy_client`]: a small blocking client of the legacy dialect, in both codecs.
-//! * [`legacy_page`]: the chat page of the legacy client, which remembers only a count of messages.
-//! * [`grpc`]: calls over gRPC, in the packages of both dialects.
-//! * [`device`]: a person's device, on the client library.
+//! * [`v2_client`]: a small blocking v2 client, from the `contract` crate.
+//! * [`legacy_client`]: a small blocking legacy client, in both codecs.
+//! * [`legacy_page`]: a model of the legacy client's chat page, which remembers only a message count.
+//! * [`grpc`]: gRPC helpers for both dialects.
+//! * [`device`]: a test device built on the client library.
 //! * [`board`]: a microcontroller in QEMU.
-//! * [`desktop`], [`speech`]: the real desktop client on a screen in memory, and a screen reader beside it.
-//! * [`terminal`], [`python`]: a terminal for a program, and the clients in Python.
-//! * [`origin`]: connections from several addresses of this machine.
-//! * [`load`]: clients that send without pause.
-//! * [`long`]: a conversation of a million messages.
+//! * [`crate::desktop`], [`crate::speech`]: the real desktop client on a virtual display, and a screen reader.
+//! * [`terminal`], [`python`]: a pseudo-terminal, and the Python clients.
+//! * [`origin`]: connections from several loopback addresses.
+//! * [`load`]: a background write load.
+//! * [`crate::long`]: a conversation of a million messages.
 //!
-//! Checks and long runs:
+//! Checks and tools:
 //! * [`oracle`]: compares the replies that clients received with the database of every node.
-//! * [`mod@bench`], [`chaos`], [`siege`]: measurements, campaigns of random faults, and attacks. The program of the
-//!   same name runs each.
-//! * [`crashes`]: a power failure after every call to the disk, also with a program of its name.
+//! * [`mod@bench`], [`chaos`], [`crate::siege`]: benchmarks, random fault campaigns and DoS tests, each with a binary.
+//! * [`crashes`]: simulates power loss after every disk call, also with a binary.
 //!
-//! The scenarios are in `tests/tests/`, one file per kind of trouble. No scenario sleeps: each waits for a condition
-//! with a deadline.
+//! The scenarios are in `tests/tests/`. None of them sleeps: each waits for a condition with a timeout.
 
 pub mod bench;
 pub mod board;
@@ -67,8 +68,8 @@ use std::io::Write;
 use std::process::Child;
 use std::time::Duration;
 
-/// Time limit of every wait. It is far longer than a loaded machine needs, so a wait that reaches it has found a fault.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+/// Timeout of every wait. It is far longer than a loaded machine needs, so reaching it indicates a bug.
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Process that is killed when this value is dropped.
 #[derive(Debug)]
@@ -82,13 +83,13 @@ impl Drop for Running {
     }
 }
 
-/// Prints that a test is left out, and why. It writes past the test runner, which hides the output of tests that pass.
+/// Reports a skipped test and the reason. Bypasses the test runner's capture, which hides the output of passing tests.
 pub fn not_run(name: &str, why: &str) {
-    // Standard error may be closed, and the test ends well all the same.
+    // Standard error may be closed; the test passes regardless.
     let _ = writeln!(std::io::stderr(), "\n{name}: NOT RUN, because {why}\n");
 }
 
-/// Runtime of one thread.
+/// A single-threaded Tokio runtime.
 ///
 /// # Panics
 /// When the system has no resources for one.
@@ -99,15 +100,16 @@ pub fn runtime() -> tokio::runtime::Runtime {
 /// Calls `ask` every few milliseconds until it returns a value.
 ///
 /// # Panics
-/// After [`PATIENCE`]; the message names `what`.
+/// After [`WAIT_TIMEOUT`]; the message names `what`.
 pub fn wait_for<T>(what: &str, ask: impl FnMut() -> Option<T>) -> T {
-    rig::wait::wait_for(PATIENCE, ask).unwrap_or_else(|| panic!("waited {PATIENCE:?} in vain for {what}"))
+    rig::wait::wait_for(WAIT_TIMEOUT, ask)
+        .unwrap_or_else(|| panic!("timed out after {WAIT_TIMEOUT:?} waiting for {what}"))
 }
 
 /// Waits like [`wait_for`], until `condition` is true.
 ///
 /// # Panics
-/// After [`PATIENCE`]; the message names `what`.
+/// After [`WAIT_TIMEOUT`]; the message names `what`.
 pub fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
     wait_for(what, || condition().then_some(()));
 }

@@ -1,4 +1,4 @@
-//! Clients that send without pause, move to another node when theirs fails, and record the replies they receive.
+//! Background write load: clients that send continuously, fail over to another node, and record every reply.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -29,16 +29,16 @@ impl Load {
     /// When the cluster does not serve clients.
     pub fn start(cluster: &Cluster, clients: usize) -> Self {
         let addresses: Arc<[SocketAddr]> = cluster.nodes.iter().map(|node| node.address()).collect();
-        let mut founder = Client::connect(addresses[0], Codec::Json).expect("a started cluster serves");
+        let mut setup = Client::connect(addresses[0], Codec::Json).expect("a started cluster serves");
         for client in 0..clients {
-            founder.signup(&name(client)).expect("a started cluster makes accounts");
+            setup.signup(&name(client)).expect("a started cluster makes accounts");
         }
         let ledger = Arc::new(Ledger::default());
         let stop = Arc::new(AtomicBool::new(false));
         let clients = (0..clients)
             .map(|client| {
                 let (addresses, ledger, stop) = (addresses.clone(), ledger.clone(), stop.clone());
-                thread::spawn(move || talk(client, &addresses, &ledger, &stop))
+                thread::spawn(move || send_loop(client, &addresses, &ledger, &stop))
             })
             .collect();
         Self { ledger, stop, clients }
@@ -89,11 +89,11 @@ fn name(client: usize) -> String {
     format!("client{client}")
 }
 
-fn talk(client: usize, addresses: &[SocketAddr], ledger: &Ledger, stop: &AtomicBool) {
+fn send_loop(client: usize, addresses: &[SocketAddr], ledger: &Ledger, stop: &AtomicBool) {
     let (me, peer) = (name(client), name(client ^ 1));
     let codec = Codec::LEGACY[client % Codec::LEGACY.len()];
     let mut turn = client;
-    let mut seat = || {
+    let mut connect = || {
         wait_for("a node that serves", || {
             turn += 1;
             if stop.load(Relaxed) {
@@ -104,7 +104,7 @@ fn talk(client: usize, addresses: &[SocketAddr], ledger: &Ledger, stop: &AtomicB
             Some(Some((connection, chat)))
         })
     };
-    let Some(mut at) = seat() else { return };
+    let Some(mut at) = connect() else { return };
     for number in 0.. {
         if stop.load(Relaxed) {
             return;
@@ -113,7 +113,7 @@ fn talk(client: usize, addresses: &[SocketAddr], ledger: &Ledger, stop: &AtomicB
         let text = format!("{me} says {number}");
         let sent = ledger.record(&text, || at.0.send(&at.1, &me, &text));
         if let Err(CallError::Io(_) | CallError::Refused(_)) = sent {
-            match seat() {
+            match connect() {
                 Some(next) => at = next,
                 None => return,
             }

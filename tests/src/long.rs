@@ -1,7 +1,6 @@
-//! A conversation of a million messages in a profile on disk, and a person who looks through it in a real window.
+//! Creates a profile with a conversation of a million messages, and scrolls through it in a real window.
 //!
-//! Without a window manager the client's window opens at a fixed position and in a fixed size, so positions on the
-//! screen are known.
+//! Without a window manager the window opens at a fixed position and size, so screen coordinates are known.
 
 use std::path::Path;
 use std::thread;
@@ -10,13 +9,13 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use client_fltk::command::{Answer, Command};
 use client_fltk::env::Clock;
-use client_fltk::model::{Delta, Marks, Message, Text, Way};
+use client_fltk::model::{Delta, Message, MessageSource, Receipts, Text};
 use client_fltk::store::Store;
 
 use crate::cluster::Cluster;
 use crate::desktop::{Area, Picture, Screen, Window};
 use crate::device::Device;
-use crate::{PATIENCE, now, wait_until};
+use crate::{WAIT_TIMEOUT, now, wait_until};
 
 /// Number of messages in the conversation.
 pub const MESSAGES: u64 = 1_000_000;
@@ -36,8 +35,8 @@ pub const WINDOW: (i32, i32) = (1100, 720);
 /// Rectangle of the messages in the window, without the scroll bar.
 pub const TIMELINE: Area = (320, 80, 740, 500);
 
-/// Time without any change after which the screen counts as still.
-const STILL: Duration = Duration::from_millis(700);
+/// Time without a change after which the screen counts as idle.
+const IDLE_AFTER: Duration = Duration::from_millis(700);
 
 /// Text of a message: short or long, in several scripts.
 #[must_use]
@@ -63,15 +62,15 @@ pub fn words(number: u64) -> String {
 /// When the cluster refuses a request, or the profile cannot be written.
 pub fn make(cluster: &Cluster, profile: &Path, with: &str) -> Result<()> {
     let mut device = Device::signed_up(profile, &cluster.nodes[0], "historian");
-    let opened = device.ask_until_reached(&Command::OpenConversation { username: with.into() });
-    let Answer::Opened(conversation) = opened else { bail!("to the opening: {opened:?}") };
+    let opened = device.ask_retrying(&Command::OpenConversation { username: with.into() });
+    let Answer::Opened(conversation) = opened else { bail!("unexpected reply to the opening: {opened:?}") };
     let me = device.model.me();
     let peer = device.model.person_named(with).context("who was found is known")?.user;
     device.wait_written();
     drop(device);
     let (mut store, mut model) = Store::open(&profile.join("profile.db"))?;
     let now_ms = Clock::start().unix_ms();
-    let marks = Marks { delivered: MESSAGES, read: MESSAGES };
+    let marks = Receipts { delivered: MESSAGES, read: MESSAGES };
     let mut deltas: Vec<_> = [me, peer].map(|user| Delta::Mark { conversation, user, marks }).into();
     for first in (1..=MESSAGES).step_by(usize::try_from(STEP)?) {
         deltas.extend((first..first + STEP).map(|number| {
@@ -80,7 +79,7 @@ pub fn make(cluster: &Cluster, profile: &Path, with: &str) -> Result<()> {
             let text = Text(words(number));
             // An id above the cursor would show the cluster that this device has another history.
             let message = Message { number, id: 1, sender, time_ms, text, ..Message::default() };
-            Delta::Message { conversation, message, way: Way::Stream }
+            Delta::Message { conversation, message, way: MessageSource::Stream }
         }));
         model.apply_all(&deltas);
         store.commit(&deltas, &model)?;
@@ -98,11 +97,11 @@ pub fn open_first(window: &Window<'_>) {
     wait_until("a conversation", || window.title() != before);
 }
 
-/// Looks at both ends of the conversation and at its middle, and turns `pages` pages from each end.
+/// Visits both ends and the middle of the conversation, and scrolls `pages` pages from each end.
 ///
 /// # Errors
 /// When the window shows the same messages as before, or not those it should.
-pub fn look_through(window: &Window<'_>, screen: &Screen, pages: usize) -> Result<()> {
+pub fn scroll_through(window: &Window<'_>, screen: &Screen, pages: usize) -> Result<()> {
     open_first(window);
     // The mouse pointer would be in the picture.
     window.point(0, WINDOW.1 + 20);
@@ -132,10 +131,10 @@ pub fn look_through(window: &Window<'_>, screen: &Screen, pages: usize) -> Resul
 
 /// Waits until the messages are still, and checks that they are drawn and differ from those before.
 fn moved(screen: &Screen, before: &Picture) -> Result<Picture> {
-    wait_still(screen)?;
+    wait_screen_idle(screen)?;
     let picture = screen.picture(shifted(TIMELINE));
     if picture == *before || picture.colours() < 16 {
-        bail!("no other messages are in sight");
+        bail!("the timeline did not scroll");
     }
     Ok(picture)
 }
@@ -150,15 +149,15 @@ pub fn shifted((x, y, w, h): Area) -> Area {
 /// Waits until nothing changes on the screen.
 ///
 /// # Errors
-/// When the screen still changes after [`PATIENCE`].
-pub fn wait_still(screen: &Screen) -> Result<()> {
+/// When the screen still changes after [`WAIT_TIMEOUT`].
+pub fn wait_screen_idle(screen: &Screen) -> Result<()> {
     let whole = (0, 0, SCREEN.0 as usize, SCREEN.1 as usize);
     let (began, mut last, mut since) = (now(), screen.picture(whole), now());
-    while since.elapsed() < STILL {
-        if began.elapsed() > PATIENCE {
-            bail!("the screen does not come to rest");
+    while since.elapsed() < IDLE_AFTER {
+        if began.elapsed() > WAIT_TIMEOUT {
+            bail!("the screen keeps changing");
         }
-        thread::park_timeout(STILL / 20);
+        thread::park_timeout(IDLE_AFTER / 20);
         let picture = screen.picture(whole);
         if picture != last {
             (last, since) = (picture, now());

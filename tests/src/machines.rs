@@ -1,5 +1,5 @@
-//! Nodes that have a machine to themselves. Their arguments are typed by an operator, or copied from the output of
-//! another node.
+//! Nodes that each run in their own network namespace, started with the arguments an operator would type or copy from
+//! another node's output.
 
 use std::net::SocketAddr;
 
@@ -34,8 +34,8 @@ pub fn open(mut node: Node) -> Node {
 ///
 /// # Panics
 /// When the node does not print that command in time.
-pub fn printed_line(node: &Node) -> Vec<String> {
-    wait_for("the line for the next machine", || {
+pub fn printed_join_args(node: &Node) -> Vec<String> {
+    wait_for("the join command for the next machine", || {
         let printed = node.printed();
         let (_, rest) = printed.split_once("run on the next machine:\n")?;
         let (line, _) = rest.split_once('\n')?;
@@ -53,7 +53,7 @@ pub fn cluster_on(lan: &Lan, count: usize) -> Cluster {
     for (i, machine) in lan.machines[..count].iter().enumerate() {
         let words: Vec<&str> = typed.iter().map(String::as_str).collect();
         cluster.start_node(open(on(&cluster, machine, &format!("n{}", i + 1), &words)), None);
-        typed = printed_line(&cluster.nodes[i]);
+        typed = printed_join_args(&cluster.nodes[i]);
     }
     cluster.wait_voters(count);
     cluster

@@ -1,9 +1,8 @@
-//! Separate machines on one computer: Linux network namespaces, each with its own addresses, joined by a bridge that
-//! can be split.
+//! Simulates separate machines with Linux network namespaces, joined by a bridge that can be partitioned.
 //!
-//! A namespace lives as long as a process in it. Each is held by a process that ends with the test, even if the test is
-//! killed, so nothing has to be cleaned up. Making namespaces takes root, or a system that allows user namespaces. In
-//! the second case the test runs itself again inside one, where it is root.
+//! A namespace lives as long as a process in it. Each is held by a process that exits with the test, even if the test
+//! is killed, so no cleanup is needed. Creating namespaces requires root or user namespaces. In the second case the
+//! test re-executes itself inside a user namespace, where it is root.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -27,8 +26,8 @@ const NETWORK: [u8; 3] = [10, 77, 0];
 /// First group of the IPv6 addresses on a [`Lan`]. Machine `n` is fd77::n.
 const NETWORK6: u16 = 0xfd77;
 
-/// Runs the test `name`, whose whole body is `body`, where network namespaces can be made. If that is not allowed here,
-/// prints that the test is left out.
+/// Runs `body` as the test `name` where network namespaces can be created. Skips the test with a message if that is not
+/// permitted.
 ///
 /// # Panics
 /// When the inner run of the test fails.
@@ -272,7 +271,7 @@ impl Lan {
         Lan { machines: machines.collect(), switch }
     }
 
-    /// Cuts the machines with these indices off from the others. Packets vanish silently, as in a broken switch.
+    /// Partitions the machines with these indices from the others. Packets are dropped silently.
     ///
     /// # Panics
     /// When the system refuses the change.

@@ -1,17 +1,17 @@
-//! Comparison of the replies that clients received with the database of every node.
+//! Test oracle: compares the replies that clients received with the database of every node.
 //!
-//! The nodes must be stopped. Their databases are read directly, so that no code under test stands between the oracle
-//! and the bytes. On each node:
+//! The nodes must be stopped. Their databases are read directly, so that no code under test is involved. These
+//! invariants are checked on each node:
 //!
-//! * An acknowledged message is stored once, a refused one is not stored, and one of unknown outcome is stored at most
-//!   once.
-//! * The numbers of a conversation are 1, 2, 3 and so on, and no write was applied twice.
-//! * The order of a conversation respects real time. A message acknowledged before another one was begun comes first.
-//! * Messages that a writer sent without waiting for answers are in the order of sending.
+//! * An acknowledged message is stored once, a refused one is not stored, and one with an unknown outcome is stored at
+//!   most once.
+//! * Message numbers in a conversation are 1, 2, 3 and so on, and no write was applied twice.
+//! * The order of a conversation respects real time: a message acknowledged before another was sent comes first.
+//! * Pipelined messages of one writer are stored in the order sent.
 //! * A message with an acknowledged deletion is deleted. Any other deleted message had at least an attempt to delete
 //!   it.
 //!
-//! All nodes hold the same rows, and nodes at the same entry have the same hash.
+//! All nodes hold the same rows, and nodes at the same applied index have the same state hash.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::Path;
@@ -126,7 +126,7 @@ impl Ledger {
         result
     }
 
-    /// Records the outcome of a message whose writer does not wait for answers. Must be called when the answer arrives.
+    /// Records the outcome of a pipelined message. Must be called when the answer arrives.
     ///
     /// # Panics
     /// When the text was used before.
@@ -218,14 +218,14 @@ impl Ledger {
     }
 }
 
-/// Moves the write-ahead log of a database into the database. The node must be stopped.
+/// Checkpoints the write-ahead log of a database. The node must be stopped.
 ///
 /// # Panics
 /// When the database cannot be written.
-pub fn fold(database: &Path) {
-    let folded = Connection::open(database)
+pub fn checkpoint(database: &Path) {
+    let result = Connection::open(database)
         .and_then(|connection| connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get::<_, i64>(0)));
-    assert_eq!(folded, Ok(0), "{} cannot be folded", database.display());
+    assert_eq!(result, Ok(0), "{} cannot be checkpointed", database.display());
 }
 
 /// A row of the table `messages`.
@@ -442,7 +442,7 @@ mod tests {
             .collect()
     }
 
-    fn verdict(stored: &[&str], outcome: &[(&str, WriteOutcome)]) -> bool {
+    fn passes(stored: &[&str], outcome: &[(&str, WriteOutcome)]) -> bool {
         let (replica, attempts) = (replica(stored), attempts(outcome));
         catch_unwind(AssertUnwindSafe(|| {
             replica.check_shape("n");
@@ -452,20 +452,20 @@ mod tests {
     }
 
     #[test]
-    fn the_oracle_sees_each_kind_of_lie() {
+    fn detects_lost_duplicated_and_reordered_messages() {
         use WriteOutcome::{Refused, Stored, Unknown};
-        assert!(verdict(&["a", "b"], &[("a", Stored), ("b", Stored)]));
-        assert!(verdict(&["a", "b"], &[("a", Stored), ("b", Unknown)]));
-        assert!(verdict(&["a"], &[("a", Stored), ("b", Unknown), ("c", Refused)]));
-        assert!(!verdict(&["a"], &[("a", Stored), ("b", Stored)]), "lost");
-        assert!(!verdict(&["a", "a"], &[("a", Stored)]), "doubled");
-        assert!(!verdict(&["a", "a"], &[("a", Unknown)]), "doubled, though nothing was promised");
-        assert!(!verdict(&["a", "b"], &[("a", Stored), ("b", Refused)]), "stored though refused");
-        assert!(!verdict(&["b", "a"], &[("a", Stored), ("b", Stored)]), "reordered");
+        assert!(passes(&["a", "b"], &[("a", Stored), ("b", Stored)]));
+        assert!(passes(&["a", "b"], &[("a", Stored), ("b", Unknown)]));
+        assert!(passes(&["a"], &[("a", Stored), ("b", Unknown), ("c", Refused)]));
+        assert!(!passes(&["a"], &[("a", Stored), ("b", Stored)]), "lost");
+        assert!(!passes(&["a", "a"], &[("a", Stored)]), "doubled");
+        assert!(!passes(&["a", "a"], &[("a", Unknown)]), "duplicated, with an unknown outcome");
+        assert!(!passes(&["a", "b"], &[("a", Stored), ("b", Refused)]), "stored though refused");
+        assert!(!passes(&["b", "a"], &[("a", Stored), ("b", Stored)]), "reordered");
     }
 
     #[test]
-    fn the_oracle_sees_gaps_and_repeated_writes() {
+    fn detects_gaps_and_writes_applied_twice() {
         let check = |change: fn(&mut Replica)| {
             let mut replica = replica(&["a", "b"]);
             change(&mut replica);
@@ -478,7 +478,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oracle_sees_deletions_nobody_made_and_those_that_did_not_happen() {
+    fn detects_spurious_and_lost_deletions() {
         let check = |deleted: bool, tried: &[WriteOutcome]| {
             let mut replica = replica(&["a", if deleted { "" } else { "b" }]);
             replica.messages[1].deleted = deleted;
@@ -503,7 +503,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oracle_sees_what_a_writer_without_patience_sent_in_another_order() {
+    fn detects_reordered_pipelined_writes() {
         let check = |numbers: [u64; 2], writers: [usize; 2]| {
             let mut attempts = attempts(&[("a", WriteOutcome::Stored), ("b", WriteOutcome::Stored)]);
             for ((text, number), writer) in ["a", "b"].into_iter().zip(numbers).zip(writers) {

@@ -1,4 +1,4 @@
-//! Connections from any loopback address, which a node treats as those of several machines.
+//! Connections from a chosen loopback address, so that a node sees them as coming from different hosts.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, TcpStream};

@@ -1,16 +1,16 @@
-//! A network between nodes on loopback that can be cut, one direction at a time, without any privilege.
+//! A userspace proxy between nodes on loopback that injects network partitions, per direction and without privileges.
 //!
-//! Each node advertises a *door* instead of its own address, so that all other nodes reach it through the door. A node
-//! dials from the port it listens on, so the door knows each sender by its port. It passes UDP datagrams in both
-//! directions unless that direction is cut.
+//! Each node advertises a *proxy port* instead of its own address, so all other nodes reach it through the proxy. A
+//! node dials from the port it listens on, so the proxy identifies each sender by its source port. It forwards UDP
+//! datagrams in both directions unless that direction is cut.
 //!
-//! The silent TCP connections, by which nodes notice each other's death, always pass, because a network that loses
-//! everything closes no connection. A dead process refuses connections, so a test closes the door before it kills the
-//! node, and opens the door before the next start.
+//! The idle TCP connections of the failure detector are always forwarded, because a network that drops everything
+//! closes no connection. A dead process refuses connections, so a test closes the proxy port before it kills a node,
+//! and reopens it before the next start.
 //!
 //! Clients use the nodes' own addresses.
 //!
-//! With [`Network::on_machines`] every node has a network namespace to itself, and the doors are in one more.
+//! With [`Network::on_machines`] every node has its own network namespace, and the proxy runs in another.
 
 use std::collections::{HashMap, HashSet};
 use std::ffi::OsString;
@@ -28,10 +28,10 @@ use crate::switch::{Shape, Switch};
 use crate::wait_for;
 
 /// Interval at which a thread that waits for datagrams checks whether the network still exists.
-const LOOK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Pause between two attempts to accept a connection.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(10);
+/// Interval between two attempts to accept a connection.
+const ACCEPT_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Size of the largest datagram in bytes.
 const DATAGRAM_BYTES: usize = 64 << 10;
@@ -41,77 +41,77 @@ const DATAGRAM_BYTES: usize = 64 << 10;
 pub struct Network {
     /// Further environment variables of each node that starts in this network.
     pub node_env: Vec<(String, OsString)>,
-    ways: Arc<Ways>,
-    /// Doors by the address on which the node itself listens.
-    doors: HashMap<SocketAddr, Door>,
-    /// The machine of the doors, and then those for nodes. Empty on loopback.
+    routes: Arc<Routes>,
+    /// Proxy ports, keyed by the node's own listen address.
+    ports: HashMap<SocketAddr, ProxyPort>,
+    /// The proxy's machine, followed by those for nodes. Empty on loopback.
     machines: Vec<Machine>,
 }
 
 #[derive(Debug)]
-struct Ways {
+struct Routes {
     /// Directions that are cut, as (from, to) with the addresses on which the nodes listen.
     cut: RwLock<HashSet<(SocketAddr, SocketAddr)>>,
     switch: Arc<Switch>,
     ended: AtomicBool,
 }
 
-impl Default for Ways {
+impl Default for Routes {
     fn default() -> Self {
         Self { cut: RwLock::default(), switch: Switch::start(), ended: AtomicBool::default() }
     }
 }
 
 #[derive(Debug)]
-struct Door {
+struct ProxyPort {
     address: SocketAddr,
-    /// Absent while the door is closed.
+    /// `None` while the port is closed.
     listener: Arc<Mutex<Option<TcpListener>>>,
 }
 
 impl Network {
-    /// A network whose doors are on the first machine, and whose nodes take the others. The caller runs on the first.
+    /// A network with the proxy on the first machine and the nodes on the others. The caller runs on the first.
     pub fn on_machines(machines: Vec<Machine>) -> Self {
-        Network { node_env: Vec::new(), ways: Arc::default(), doors: HashMap::new(), machines }
+        Network { node_env: Vec::new(), routes: Arc::default(), ports: HashMap::new(), machines }
     }
 
-    /// Makes a door to the node that listens on `node`, and returns the address that the node must advertise.
+    /// Opens a proxy port for the node that listens on `node`, and returns the address that the node must advertise.
     ///
     /// # Panics
     /// When no port is free.
-    pub fn add_door(&mut self, node: SocketAddr) -> SocketAddr {
+    pub fn add_port(&mut self, node: SocketAddr) -> SocketAddr {
         let host = self.machines.first().map_or(Ipv4Addr::LOCALHOST, Machine::ip);
         let (listener, socket) = wait_for("a port that is free for TCP and UDP", || both_ports(host).ok());
         let address = listener.local_addr().expect("it is bound");
         let listener = Arc::new(Mutex::new(Some(listener)));
-        self.doors.insert(node, Door { address, listener: listener.clone() });
-        let ways = self.ways.clone();
-        thread::spawn(move || pass_datagrams(&socket, node, &ways));
-        let ways = self.ways.clone();
-        thread::spawn(move || pass_connections(&listener, node, &ways));
+        self.ports.insert(node, ProxyPort { address, listener: listener.clone() });
+        let routes = self.routes.clone();
+        thread::spawn(move || forward_datagrams(&socket, node, &routes));
+        let routes = self.routes.clone();
+        thread::spawn(move || forward_connections(&listener, node, &routes));
         address
     }
 
     /// Drops all datagrams from one node to the other, until [`Network::heal`].
     pub fn cut(&self, from: SocketAddr, to: SocketAddr) {
-        self.ways.cut.write().unwrap_or_else(PoisonError::into_inner).insert((from, to));
+        self.routes.cut.write().unwrap_or_else(PoisonError::into_inner).insert((from, to));
     }
 
-    /// Opens every direction that was cut.
+    /// Heals all partitions.
     pub fn heal(&self) {
-        self.ways.cut.write().unwrap_or_else(PoisonError::into_inner).clear();
+        self.routes.cut.write().unwrap_or_else(PoisonError::into_inner).clear();
     }
 
-    /// Sends all datagrams between nodes over lines of this shape. The TCP connections carry no data and are not
-    /// affected.
+    /// Applies this latency, bandwidth and loss to all datagrams between nodes. The TCP connections carry no data and
+    /// are not affected.
     pub fn shape(&self, shape: Shape) {
-        self.ways.switch.set(shape);
+        self.routes.switch.set(shape);
     }
 
     /// Refuses new connections to this node, as a dead process does.
     pub fn close(&self, node: SocketAddr) {
-        if let Some(door) = self.doors.get(&node) {
-            door.listener.lock().unwrap_or_else(PoisonError::into_inner).take();
+        if let Some(port) = self.ports.get(&node) {
+            port.listener.lock().unwrap_or_else(PoisonError::into_inner).take();
         }
     }
 
@@ -120,21 +120,21 @@ impl Network {
     /// # Panics
     /// When another program has taken the port.
     pub fn open(&self, node: SocketAddr) {
-        if let Some(door) = self.doors.get(&node) {
-            let listener = wait_for("the door's port", || listen(door.address).ok());
-            *door.listener.lock().unwrap_or_else(PoisonError::into_inner) = Some(listener);
+        if let Some(port) = self.ports.get(&node) {
+            let listener = wait_for("the proxy port", || listen(port.address).ok());
+            *port.listener.lock().unwrap_or_else(PoisonError::into_inner) = Some(listener);
         }
     }
 }
 
 impl Drop for Network {
     fn drop(&mut self) {
-        self.ways.ended.store(true, Relaxed);
-        self.ways.switch.end();
+        self.routes.ended.store(true, Relaxed);
+        self.routes.switch.end();
     }
 }
 
-impl Ways {
+impl Routes {
     fn is_open(&self, from: SocketAddr, to: SocketAddr) -> bool {
         !self.cut.read().unwrap_or_else(PoisonError::into_inner).contains(&(from, to))
     }
@@ -153,7 +153,7 @@ fn listen(address: SocketAddr) -> io::Result<TcpListener> {
 fn both_ports(host: Ipv4Addr) -> io::Result<(TcpListener, UdpSocket)> {
     let listener = listen((host, 0).into())?;
     let socket = UdpSocket::bind(listener.local_addr()?)?;
-    socket.set_read_timeout(Some(LOOK))?;
+    socket.set_read_timeout(Some(POLL_INTERVAL))?;
     Ok((listener, socket))
 }
 
@@ -187,15 +187,15 @@ pub fn start_in(mut network: Network, count: usize) -> (Cluster, Network) {
     (cluster, network)
 }
 
-/// Starts one more node behind a door. The first one founds the cluster, the others join it.
+/// Starts one more node behind a proxy port. The first one bootstraps the cluster, the others join it.
 ///
 /// # Panics
 /// When the node does not serve in time.
 pub fn add_node<'a>(cluster: &'a mut Cluster, network: &mut Network, name: &str) -> &'a Node {
     let node = new_node(cluster, network, name);
     let join = cluster.running().next().map(|member| {
-        // The node keeps using this address to find the others, so it must be that of a door.
-        let peer = network.doors.get(&member.address()).map(|door| door.address.to_string());
+        // The node keeps using this address to find the others, so it must be a proxy port.
+        let peer = network.ports.get(&member.address()).map(|port| port.address.to_string());
         let invited = member.invite();
         Join { peer: peer.unwrap_or(invited.peer), ..invited }
     });
@@ -206,7 +206,7 @@ pub fn add_node<'a>(cluster: &'a mut Cluster, network: &mut Network, name: &str)
     node
 }
 
-/// A node with a door, neither started nor listed in the cluster.
+/// A node with a proxy port, neither started nor listed in the cluster.
 ///
 /// # Panics
 /// When no port is free.
@@ -222,7 +222,7 @@ pub fn new_node(cluster: &Cluster, network: &mut Network, name: &str) -> Node {
         node = crate::machines::open(node);
     }
     node.set_address(address);
-    node.args = vec!["--advertise".into(), network.add_door(address).to_string()];
+    node.args = vec!["--advertise".into(), network.add_port(address).to_string()];
     node
 }
 
@@ -232,25 +232,25 @@ fn receive(socket: &UdpSocket, datagram: &mut [u8]) -> Option<(usize, SocketAddr
     socket.recv_from(datagram).ok()
 }
 
-fn pass_datagrams(door: &UdpSocket, node: SocketAddr, ways: &Arc<Ways>) {
-    let Ok(door) = door.try_clone().map(Arc::new) else { return };
+fn forward_datagrams(port: &UdpSocket, node: SocketAddr, routes: &Arc<Routes>) {
+    let Ok(port) = port.try_clone().map(Arc::new) else { return };
     // Each peer has a socket of its own towards the node. So the node can tell peers apart, and its answers find their
     // way back.
     let mut towards: HashMap<SocketAddr, Arc<UdpSocket>> = HashMap::new();
     let mut datagram = vec![0; DATAGRAM_BYTES];
-    while !ways.ended() {
-        let Some((bytes, peer)) = receive(&door, &mut datagram) else { continue };
+    while !routes.ended() {
+        let Some((bytes, peer)) = receive(&port, &mut datagram) else { continue };
         let socket = match towards.get(&peer) {
             Some(socket) => socket,
             None => {
-                let Ok(socket) = door.local_addr().and_then(|at| socket_towards(at.ip(), node)) else { continue };
-                let (back, door, ways) = (socket.clone(), door.clone(), ways.clone());
-                thread::spawn(move || pass_answers(&back, &door, node, peer, &ways));
+                let Ok(socket) = port.local_addr().and_then(|at| socket_towards(at.ip(), node)) else { continue };
+                let (back, port, routes) = (socket.clone(), port.clone(), routes.clone());
+                thread::spawn(move || forward_replies(&back, &port, node, peer, &routes));
                 towards.entry(peer).or_insert(socket)
             }
         };
-        if ways.is_open(peer, node) {
-            ways.switch.carry(peer, socket, None, &datagram[..bytes]);
+        if routes.is_open(peer, node) {
+            routes.switch.carry(peer, socket, None, &datagram[..bytes]);
         }
     }
 }
@@ -258,28 +258,28 @@ fn pass_datagrams(door: &UdpSocket, node: SocketAddr, ways: &Arc<Ways>) {
 fn socket_towards(host: IpAddr, node: SocketAddr) -> io::Result<Arc<UdpSocket>> {
     let socket = UdpSocket::bind((host, 0))?;
     socket.connect(node)?;
-    socket.set_read_timeout(Some(LOOK))?;
+    socket.set_read_timeout(Some(POLL_INTERVAL))?;
     Ok(Arc::new(socket))
 }
 
-fn pass_answers(back: &UdpSocket, door: &Arc<UdpSocket>, node: SocketAddr, peer: SocketAddr, ways: &Ways) {
+fn forward_replies(back: &UdpSocket, port: &Arc<UdpSocket>, node: SocketAddr, peer: SocketAddr, routes: &Routes) {
     let mut datagram = vec![0; DATAGRAM_BYTES];
-    while !ways.ended() {
+    while !routes.ended() {
         let Some((bytes, _)) = receive(back, &mut datagram) else { continue };
-        if ways.is_open(node, peer) {
-            ways.switch.carry(node, door, Some(peer), &datagram[..bytes]);
+        if routes.is_open(node, peer) {
+            routes.switch.carry(node, port, Some(peer), &datagram[..bytes]);
         }
     }
 }
 
-fn pass_connections(listener: &Mutex<Option<TcpListener>>, node: SocketAddr, ways: &Ways) {
-    while !ways.ended() {
+fn forward_connections(listener: &Mutex<Option<TcpListener>>, node: SocketAddr, routes: &Routes) {
+    while !routes.ended() {
         let accepted = match &*listener.lock().unwrap_or_else(PoisonError::into_inner) {
             Some(listener) => listener.accept().ok(),
             None => None,
         };
         let Some((outer, _)) = accepted else {
-            thread::park_timeout(ACCEPT_PAUSE);
+            thread::park_timeout(ACCEPT_INTERVAL);
             continue;
         };
         // If the node does not answer, the outer connection ends as well.
@@ -326,32 +326,32 @@ mod tests {
     }
 
     #[test]
-    fn each_direction_is_cut_by_itself_and_healed() {
+    fn partitions_and_heals_each_direction_independently() {
         let (node, peer) = (socket(), socket());
         let (node_at, peer_at) = (node.local_addr().unwrap(), peer.local_addr().unwrap());
         let mut network = Network::default();
-        let door = network.add_door(node_at);
-        let seen_as = arrives(&peer, door, &node, 100).expect("the way is open");
-        assert_eq!(arrives(&node, seen_as, &peer, 100), Some(door), "answers come from the door");
+        let port = network.add_port(node_at);
+        let seen_as = arrives(&peer, port, &node, 100).expect("the way is open");
+        assert_eq!(arrives(&node, seen_as, &peer, 100), Some(port), "answers come from the proxy port");
 
         network.cut(peer_at, node_at);
-        assert_eq!(arrives(&peer, door, &node, 3), None);
+        assert_eq!(arrives(&peer, port, &node, 3), None);
         assert!(arrives(&node, seen_as, &peer, 100).is_some(), "only one direction is cut");
         network.heal();
         network.cut(node_at, peer_at);
-        assert!(arrives(&peer, door, &node, 100).is_some());
+        assert!(arrives(&peer, port, &node, 100).is_some());
         assert_eq!(arrives(&node, seen_as, &peer, 3), None);
         network.heal();
         assert!(arrives(&node, seen_as, &peer, 100).is_some());
     }
 
     #[test]
-    fn connections_pass_and_end_together_and_a_closed_door_refuses_them() {
+    fn forwards_tcp_until_the_proxy_port_is_closed() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let node = listener.local_addr().unwrap();
         let mut network = Network::default();
-        let door = network.add_door(node);
-        let mut outer = TcpStream::connect(door).unwrap();
+        let port = network.add_port(node);
+        let mut outer = TcpStream::connect(port).unwrap();
         outer.write_all(b"x").unwrap();
         let (mut inner, _) = listener.accept().unwrap();
         let mut byte = [0];
@@ -360,9 +360,9 @@ mod tests {
         network.close(node);
         drop(inner);
         assert_eq!(outer.read(&mut byte).unwrap(), 0, "the end of one side is the end of the other");
-        let refused = TcpStream::connect(door).expect_err("the door is closed").kind();
+        let refused = TcpStream::connect(port).expect_err("the proxy port is closed").kind();
         assert_eq!(refused, io::ErrorKind::ConnectionRefused);
         network.open(node);
-        wait_until("the door to be open", || TcpStream::connect(door).is_ok());
+        wait_until("the proxy port to be open", || TcpStream::connect(port).is_ok());
     }
 }

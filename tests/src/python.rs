@@ -1,4 +1,4 @@
-//! Clients in Python, whose programs are in tests/python.
+//! Runs the Python clients in tests/python.
 
 use std::process::Command;
 

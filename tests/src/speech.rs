@@ -1,5 +1,4 @@
-//! Text that a screen reader gets from the desktop client, through AT-SPI on a session bus that lives as long as the
-//! test.
+//! Accessibility test driver: reads the desktop client as a screen reader would, over AT-SPI on a private session bus.
 
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader};
@@ -18,17 +17,17 @@ use crate::{Running, not_run};
 /// Bit of AT-SPI's states that means keyboard focus.
 const FOCUSED: u32 = 12;
 
-/// Runs the test `name`, whose body is `body`, with a screen reader. If the system lacks a bus for one, prints that the
-/// test is left out.
+/// Runs `body` as the test `name` with a screen reader. Skips the test with a message if the accessibility bus is not
+/// installed.
 ///
 /// # Panics
 /// When the test fails.
-pub fn with_a_reader(name: &str, body: impl FnOnce(&Reader)) {
+pub fn with_screen_reader(name: &str, body: impl FnOnce(&Reader)) {
     let launcher = std::path::Path::new("/usr/share/dbus-1/services/org.a11y.Bus.service");
     if Command::new("dbus-daemon").arg("--version").output().is_err() {
         not_run(name, "the program `dbus-daemon` is missing (Debian: apt-get install dbus-daemon)");
     } else if !launcher.exists() {
-        not_run(name, "the bus of screen readers is missing (Debian: apt-get install at-spi2-core)");
+        not_run(name, "the accessibility bus is missing (Debian: apt-get install at-spi2-core)");
     } else {
         body(&Reader::start());
     }
@@ -39,7 +38,7 @@ pub struct Reader {
     _bus: Running,
     /// Address of the session bus.
     pub address: String,
-    spoken: Connection,
+    a11y_bus: Connection,
     /// Kept open, because programs report to AT-SPI only while a session enables it.
     _session: Connection,
     _directory: tempfile::TempDir,
@@ -79,7 +78,7 @@ impl Reader {
     fn start() -> Self {
         let mut command = Command::new("dbus-daemon");
         command.args(["--session", "--nofork", "--print-address"]);
-        // The bus of screen readers lies in this directory. With a shared one, two tests would use the same bus.
+        // The accessibility bus lives in this directory. If it were shared, two tests would use the same bus.
         let directory = tempfile::tempdir().expect("a temporary directory");
         command.env("XDG_RUNTIME_DIR", directory.path());
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
@@ -96,19 +95,19 @@ impl Reader {
         let ask = |interface: &'static str| {
             Proxy::new(&session, "org.a11y.Bus", "/org/a11y/bus", interface).expect("the names are names")
         };
-        ask("org.a11y.Status").set_property("IsEnabled", true).expect("the bus of screen readers starts");
-        let spoken: String = ask("org.a11y.Bus").call("GetAddress", &()).expect("it says where it is");
-        let spoken = connect(&spoken);
-        Self { _bus: Running(bus), address, spoken, _session: session, _directory: directory }
+        ask("org.a11y.Status").set_property("IsEnabled", true).expect("the accessibility bus starts");
+        let a11y_bus: String = ask("org.a11y.Bus").call("GetAddress", &()).expect("it says where it is");
+        let a11y_bus = connect(&a11y_bus);
+        Self { _bus: Running(bus), address, a11y_bus, _session: session, _directory: directory }
     }
 
     fn proxy<'a>(&self, object: &'a Object, interface: &'static str) -> zbus::Result<Proxy<'a>> {
-        Proxy::new(&self.spoken, object.0.as_str(), object.1.as_ref(), interface)
+        Proxy::new(&self.a11y_bus, object.0.as_str(), object.1.as_ref(), interface)
     }
 
     /// All elements of all windows, in reading order. An element that disappears meanwhile is left out.
     #[must_use]
-    pub fn hear(&self) -> Vec<Received> {
+    pub fn elements(&self) -> Vec<Received> {
         let path = OwnedObjectPath::try_from("/org/a11y/atspi/accessible/root").expect("it is a path");
         let mut found = Vec::new();
         let _ = self.descend(&("org.a11y.atspi.Registry".to_owned(), path), &mut found);
@@ -154,7 +153,7 @@ impl Reader {
         let rule = MatchRule::builder().msg_type(zbus::message::Type::Signal);
         let rule = rule.interface("org.a11y.atspi.Event.Object").and_then(|rule| rule.member("Announcement"));
         let rule = rule.expect("the names are names").build();
-        let messages = MessageIterator::for_match_rule(rule, &self.spoken, Some(256)).expect("a rule can be added");
+        let messages = MessageIterator::for_match_rule(rule, &self.a11y_bus, Some(256)).expect("a rule can be added");
         let text_of = |message: zbus::Result<zbus::Message>| {
             type Event = (String, i32, i32, OwnedValue, HashMap<String, OwnedValue>);
             let (.., text, _) = message.ok()?.body().deserialize::<Event>().ok()?;

@@ -1,9 +1,8 @@
-//! A switch in user space that treats datagrams as a slow or long line does. It delays them, limits their rate, queues
-//! them as a router does, and drops the rest.
+//! Userspace traffic shaping: adds latency, a bandwidth limit with a tail-drop queue, and packet loss to datagrams.
 //!
-//! Every sender has a line of its own into the switch, with one rate and one queue for everything it sends. The delay
-//! is added after the queue. [`crate::proxy::Network`] passes its datagrams through this switch. Without a [`Shape`]
-//! they pass at once, on the caller's thread.
+//! Every sender has its own link into the switch, with one rate and one queue for everything it sends. Latency is added
+//! after the queue. [`crate::proxy::Network`] sends its datagrams through this switch. Without a [`Shape`] they are
+//! forwarded at once, on the caller's thread.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
@@ -17,14 +16,14 @@ use crate::now;
 /// Bytes that the headers of IPv4 and UDP add to a datagram.
 const HEADER_BYTES: usize = 28;
 
-/// Delay, rate and loss of every line.
+/// Latency, bandwidth and loss of every link.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Shape {
-    /// Time from one end to the other: half a round trip.
+    /// One-way delay: half a round trip.
     pub delay: Duration,
     /// Bytes per second that pass; unlimited if absent.
     pub bytes_per_s: Option<u64>,
-    /// Bytes that may wait for their turn. A datagram that finds the queue full is lost.
+    /// Queue capacity in bytes. A datagram is dropped when the queue is full.
     pub queue_bytes: usize,
     /// Fraction of the datagrams that is lost, between 0 and 1.
     pub loss: f64,
@@ -37,7 +36,7 @@ impl Default for Shape {
 }
 
 impl Shape {
-    /// Lines with this round-trip time, without a limit or loss.
+    /// Links with this round-trip time, unlimited bandwidth and no loss.
     #[must_use]
     pub fn round_trip(time: Duration) -> Self {
         Self { delay: time / 2, ..Self::default() }
@@ -63,16 +62,16 @@ pub struct Switch {
 #[derive(Debug, Default)]
 struct SwitchState {
     shape: Shape,
-    /// Instant at which the line of each sender is free again.
+    /// Instant at which each sender's link is idle again.
     free_at: HashMap<SocketAddr, Instant>,
-    waiting: BinaryHeap<Reverse<Parcel>>,
+    waiting: BinaryHeap<Reverse<QueuedDatagram>>,
     /// Datagrams carried so far. The number keeps those due at the same instant in order, and decides which are lost.
     carried: u64,
     ended: bool,
 }
 
 #[derive(Debug)]
-struct Parcel {
+struct QueuedDatagram {
     due: Instant,
     number: u64,
     socket: Arc<UdpSocket>,
@@ -81,21 +80,21 @@ struct Parcel {
     datagram: Vec<u8>,
 }
 
-impl PartialEq for Parcel {
+impl PartialEq for QueuedDatagram {
     fn eq(&self, other: &Self) -> bool {
         self.number == other.number
     }
 }
 
-impl Eq for Parcel {}
+impl Eq for QueuedDatagram {}
 
-impl PartialOrd for Parcel {
+impl PartialOrd for QueuedDatagram {
     fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for Parcel {
+impl Ord for QueuedDatagram {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         (self.due, self.number).cmp(&(other.due, other.number))
     }
@@ -108,7 +107,7 @@ impl Default for Switch {
 }
 
 impl Switch {
-    /// Starts a switch whose lines neither delay nor limit.
+    /// Starts a switch without any shaping.
     #[must_use]
     pub fn start() -> Arc<Self> {
         let switch = Arc::new(Self::default());
@@ -121,7 +120,7 @@ impl Switch {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Gives all lines a new shape. Datagrams that wait already keep their delay.
+    /// Applies a new shape to all links. Datagrams that are already queued keep their delay.
     pub fn set(&self, shape: Shape) {
         let mut state = self.state();
         state.shape = shape;
@@ -161,9 +160,10 @@ impl Switch {
             due += takes;
             state.free_at.insert(from, due);
         }
-        let parcel = Parcel { due: due + shape.delay, number, socket: socket.clone(), to, datagram: datagram.to_vec() };
-        let first = state.waiting.peek().is_none_or(|Reverse(first)| parcel.due < first.due);
-        state.waiting.push(Reverse(parcel));
+        let entry =
+            QueuedDatagram { due: due + shape.delay, number, socket: socket.clone(), to, datagram: datagram.to_vec() };
+        let first = state.waiting.peek().is_none_or(|Reverse(first)| entry.due < first.due);
+        state.waiting.push(Reverse(entry));
         drop(state);
         if first {
             self.changed.notify_all();
@@ -177,14 +177,14 @@ impl Switch {
             match state.waiting.peek().map(|Reverse(first)| first.due.saturating_duration_since(present)) {
                 None => state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner),
                 Some(Duration::ZERO) => {
-                    if let Some(Reverse(parcel)) = state.waiting.pop() {
+                    if let Some(Reverse(entry)) = state.waiting.pop() {
                         drop(state);
-                        send(&parcel.socket, parcel.to, &parcel.datagram);
+                        send(&entry.socket, entry.to, &entry.datagram);
                         state = self.state();
                     }
                 }
-                Some(pause) => {
-                    (state, _) = self.changed.wait_timeout(state, pause).unwrap_or_else(PoisonError::into_inner);
+                Some(delay) => {
+                    (state, _) = self.changed.wait_timeout(state, delay).unwrap_or_else(PoisonError::into_inner);
                 }
             }
         }
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn datagrams_are_late_by_the_delay_and_stay_in_order() {
+    fn delays_datagrams_in_order() {
         let (from, to, address) = pair();
         let switch = Switch::start();
         switch.set(Shape::round_trip(Duration::from_millis(120)));
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_passes_its_rate_queues_a_little_and_loses_the_rest() {
+    fn rate_limited_link_drops_datagrams_when_its_queue_is_full() {
         let (from, to, address) = pair();
         let switch = Switch::start();
         switch.set(Shape { bytes_per_s: Some(100_000), queue_bytes: 10_000, ..Shape::default() });
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn so_many_of_a_hundred_are_lost() {
+    fn drops_the_configured_fraction() {
         let lost = (0..10_000).filter(|number| is_lost(*number, 0.05)).count();
         assert!((400..600).contains(&lost), "{lost}");
         assert!(!(0..1000).any(|number| is_lost(number, 0.0)));

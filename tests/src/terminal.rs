@@ -1,4 +1,4 @@
-//! A terminal for a program. Some texts are printed only to a terminal.
+//! A pseudo-terminal for a child process. Some output is printed only to a terminal.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::ffi::OsStrExt;

@@ -1,4 +1,4 @@
-//! Destinations of encoders: a caller's slice, a growing vector, or a counter that only finds out the size.
+//! Output sinks for encoders: a caller's slice, a growing vector, or a counter that only measures the size.
 
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
@@ -27,10 +27,10 @@ pub(crate) trait Sink {
     fn replace(&mut self, at: usize, len: usize, bytes: &[u8]) -> Result<(), EncodeError>;
 }
 
-/// Copies `head` and `tail` into `room`, which has exactly their length.
+/// Copies `head` and `tail` into `dest`, which has exactly their length.
 #[inline]
-fn put<const N: usize>(room: &mut [u8], head: [u8; N], tail: &[u8]) {
-    let (front, back) = room.split_at_mut(N);
+fn put<const N: usize>(dest: &mut [u8], head: [u8; N], tail: &[u8]) {
+    let (front, back) = dest.split_at_mut(N);
     front.copy_from_slice(&head);
     back.copy_from_slice(tail);
 }

@@ -1,4 +1,4 @@
-//! The checksum of packets on a line and of records in flash.
+//! The checksum of serial link packets and of records in flash.
 
 use crc::{CRC_32_ISO_HDLC, Crc, NoTable};
 

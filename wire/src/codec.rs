@@ -204,7 +204,7 @@ mod tests {
     use crate::legacy::reply::Chat;
 
     #[test]
-    fn the_first_byte_decides_the_codec() {
+    fn codec_is_detected_from_the_first_byte() {
         for first in 0..=u8::MAX {
             let expected = match first {
                 b'{' | b' ' | b'\t' | b'\r' | b'\n' => Some(Codec::Json),
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_is_as_long_as_its_parts() {
+    fn list_length_is_the_sum_of_its_parts() {
         let chat = Chat { chat_id: "a_b", other_user: "bé", unread_count: 12 };
         for codec in [Codec::Json, Codec::Samira1, Codec::Json2] {
             let empty = codec.encoded_len(&[(); 0]).expect("a form");

@@ -153,8 +153,8 @@ where
         seed.deserialize(&mut *self.reader).map(Some)
     }
 
-    /// Number of items that the sender claims, but no more than there are bytes left. In SAMIRA/1 a claim is worth
-    /// nothing.
+    /// Number of items that the sender claims, but no more than there are bytes left. In SAMIRA/1 the count is not
+    /// trusted at all.
     fn size_hint(&self) -> Option<usize> {
         (VERSION > 1).then(|| self.left.min(self.reader.rest.len()))
     }

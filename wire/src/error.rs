@@ -15,11 +15,11 @@ use crate::limits::DEPTH_MAX;
 pub struct DecodeError {
     /// Offset from the start of the decoded slice, in bytes.
     pub at: usize,
-    /// Kind of fault at that offset.
+    /// Kind of error at that offset.
     pub kind: DecodeErrorKind,
 }
 
-/// Faults of a frame: malformed input, an exceeded bound, or a version that is newer than this build.
+/// Decoding errors: malformed input, an exceeded bound, or a version that is newer than this build.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DecodeErrorKind {

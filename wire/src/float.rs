@@ -52,7 +52,7 @@ mod tests {
     use super::Repr;
 
     #[test]
-    fn floats_look_as_in_python() {
+    fn floats_match_python_repr() {
         // Right column: repr() of CPython 3.
         for (value, expected) in [
             (0.0, "0.0"),

@@ -7,19 +7,19 @@
 //! Reading order:
 //!
 //! * [`limits`]: the bounds on everything that a peer sends, each with its reason.
-//! * [`error`]: the errors of decoding, each with its offset, and those of encoding.
+//! * [`error`]: decoding errors, each with its offset, and encoding errors.
 //! * [`codec`]: the choice between JSON and SAMIRA, and the functions that encode and decode in either.
-//! * [`frame`]: the end of each message in a stream of bytes.
+//! * [`frame`]: splits a byte stream into messages.
 //! * [`legacy`]: the messages of legacy clients, from the handshake to the texts of replies.
 //! * [`v2`]: the requests, replies and events of the v2 dialect.
-//! * [`session`]: both sides of a v2 connection, as state machines. Callers pass in the time as a value of [`time`].
+//! * [`session`]: both sides of a v2 connection, as sans-IO state machines. Callers pass in the [`time`].
 //! * [`json`], [`samira1`], [`samira2`]: the encodings, as serde formats.
-//! * `device` (feature `device`): a whole client for firmware. `line` (feature `line`) carries it over a serial line.
-//! * `replication` (feature `alloc`): the messages between the nodes of a cluster, and the entries of their log.
-//! * `names` (feature `names`): the rules for new names, and the keys by which names are compared.
+//! * `device` (feature `device`): a complete firmware client. `serial` (feature `serial`) runs it over a serial link.
+//! * `replication` (feature `alloc`): node-to-node RPCs and Raft log entries.
+//! * `names` (feature `names`): validation of new names, and the keys by which names are compared.
 //! * `dump` (feature `dump`): annotated hexdumps.
 //!
-//! The bytes of every message stand in the goldens (`snapshots/wire/`).
+//! The goldens in `snapshots/wire/` show the bytes of every message.
 //!
 //! # A server's side of one connection
 //!
@@ -75,7 +75,7 @@ pub mod frame;
 pub mod json;
 pub mod legacy;
 pub mod limits;
-#[cfg(feature = "line")]
+#[cfg(feature = "serial")]
 pub mod line;
 #[cfg(feature = "names")]
 pub mod names;

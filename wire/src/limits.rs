@@ -17,10 +17,10 @@ pub const NAME_MARKS_IN_A_ROW_MAX: usize = 4;
 /// Bytes of a key that is made from a name. Folding can turn one character into eighteen.
 pub const NAME_KEY_BYTES_MAX: usize = 8 << 10;
 
-/// Milliseconds for which nobody can take the name of a deleted account. Otherwise a message that waits in an outbox,
-/// or a friend who remembers the name, would reach a stranger. The replicated rules use this number, so another number
-/// needs a new rule level.
-pub const NAME_REST_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+/// Milliseconds for which the name of a deleted account is reserved. Otherwise a message waiting in an outbox, or sent
+/// by someone who remembers the name, could reach the wrong person. The state machine uses this value, so changing it
+/// needs a new cluster version.
+pub const NAME_RESERVATION_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 
 /// Bytes of a password as clients send it: the SHA-256 of the typed password, in lowercase hexadecimal.
 pub const PASSWORD_DIGITS: usize = 64;
@@ -46,8 +46,8 @@ pub const DELETE_CHATS_MAX: usize = 64;
 /// Bytes of one reply in JSON or SAMIRA/1. Legacy clients read a reply with one `recv` of this size.
 pub const LEGACY_REPLY_BYTES_MAX: usize = 2048;
 
-/// Largest view limit that a user can choose. The view limit is the number of unread messages that one request hands
-/// over.
+/// Largest view limit that a user can choose. The view limit is the number of unread messages that one request
+/// delivers.
 pub const VIEW_LIMIT_MAX: u32 = 100_000;
 
 /// View limit of a new account.
@@ -67,11 +67,11 @@ pub const PROTOCOL_VERSION_MIN: u64 = 2;
 /// Bytes of a token. They are random, and far too many to guess.
 pub const TOKEN_BYTES: usize = 24;
 
-/// Bytes of a client's frame in SAMIRA/2: a message text of full length, and room for everything else. JSON/2 has the
-/// larger bound [`REQUEST_BYTES_MAX`], because every character of a text may be escaped.
+/// Bytes of a client's frame in SAMIRA/2: a message text of full length plus everything else. JSON/2 has the larger
+/// bound [`REQUEST_BYTES_MAX`], because every character of a text may be escaped.
 pub const CLIENT_FRAME_BYTES_MAX: usize = MESSAGE_TEXT_BYTES_MAX + (8 << 10);
 
-/// Bytes of a node's frame in SAMIRA/2: room for several message texts of full length.
+/// Bytes of a node's frame in SAMIRA/2: enough for several message texts of full length.
 pub const NODE_FRAME_BYTES_MAX: usize = 256 << 10;
 
 /// Bytes of a node's frame in JSON/2: [`NODE_FRAME_BYTES_MAX`] with every character escaped (six bytes each).
@@ -102,7 +102,7 @@ pub const PREVIEW_BYTES_MAX: usize = 256;
 /// Requests of one connection that may wait for a reply at the same time.
 pub const PIPELINE_MAX: usize = 512;
 
-/// Numbers in one `delete` request, and marks in one `mark` request.
+/// Message numbers in one `delete` request, and receipts in one `mark` request.
 pub const ITEMS_PER_REQUEST_MAX: usize = 128;
 
 /// People whose presence one connection may watch: as many as a long list of conversations shows.
@@ -111,59 +111,57 @@ pub const WATCHED_MAX: usize = 512;
 /// Bytes of the name that a client or device gives itself.
 pub const DEVICE_NAME_BYTES_MAX: usize = 64;
 
-/// Devices of one user. One more device logs out the one that has been silent longest.
+/// Devices of one user. Adding one more logs out the least recently used.
 pub const DEVICES_PER_USER_MAX: usize = 32;
 
 /// Devices that one command names. Their ids take 4 KiB at most.
 pub const DEVICES_PER_COMMAND_MAX: usize = 512;
 
-/// Messages that one command deletes for their age. Their ids take 4 KiB at most.
-pub const OLD_MESSAGES_PER_COMMAND_MAX: usize = 512;
+/// Messages that one retention command deletes. Their ids take 4 KiB at most.
+pub const EXPIRED_MESSAGES_PER_COMMAND_MAX: usize = 512;
 
-/// Least age at which messages are deleted for it: one day, in milliseconds. It bounds the harm of a wrong setting.
+/// Shortest retention period: one day, in milliseconds. It limits the damage of a wrong setting.
 pub const MESSAGE_AGE_MS_MIN: u64 = 24 * 60 * 60 * 1000;
 
 /// Milliseconds after which a device's last use is stored again: one day. Storing it more often would cost writes and
 /// tell users nothing.
 pub const DEVICE_SEEN_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// Addresses from which legacy gRPC clients may act for one user. One more address replaces the one whose time ends
-/// first.
+/// Addresses from which legacy gRPC clients may act for one user. Adding one more replaces the one that expires first.
 pub const ADDRESSES_PER_USER_MAX: usize = 32;
 
-/// Milliseconds of silence after which either side closes a connection, at most. A client sends a ping after half of
-/// them. In between a phone's radio sleeps, and a router keeps the connection in its table.
-pub const SILENCE_MS_MAX: u64 = 120_000;
+/// Longest idle timeout, in milliseconds, after which either side closes a connection. A client pings after half of it,
+/// which lets a phone's radio sleep in between and still keeps the connection in a router's table.
+pub const IDLE_TIMEOUT_MS_MAX: u64 = 120_000;
 
-/// Milliseconds from the first byte of a client's frame to its last. Nobody can hold a connection by trickling bytes.
-/// The time is enough for [`CLIENT_FRAME_BYTES_MAX`] at 10 kbit/s, and for [`REQUEST_BYTES_MAX`] at 70 kbit/s.
+/// Milliseconds from the first byte of a client's frame to its last, so that nobody can hold a connection by trickling
+/// bytes. It is enough for [`CLIENT_FRAME_BYTES_MAX`] at 10 kbit/s, and for [`REQUEST_BYTES_MAX`] at 70 kbit/s.
 pub const FRAME_MS_MAX: u64 = 60_000;
 
-/// Shortest silence that a client lets a node ask for, in milliseconds. A faulty node must not drain a phone's battery
-/// with pings.
-pub const SILENCE_MS_MIN: u64 = 2_000;
+/// Shortest idle timeout that a client accepts from a node, in milliseconds. A faulty node must not drain a phone's
+/// battery with pings.
+pub const IDLE_TIMEOUT_MS_MIN: u64 = 2_000;
 
-/// Milliseconds that a client waits for a reply before it gives up the connection. A node holds a write back for half
-/// as long when it finds no majority. The largest frame takes less time at 128 kbit/s.
+/// Milliseconds that a client waits for a reply before it drops the connection. A node without a quorum holds a write
+/// for half as long. The largest frame takes less time at 128 kbit/s.
 pub const REPLY_TIMEOUT_MS: u64 = 20_000;
 
-/// Milliseconds that a client waits before it first sends refused writes again. An election is usually over by then.
-/// The wait doubles each time that the node accepts none of them.
+/// Initial backoff before a client retries refused writes, in milliseconds. An election is usually over by then. The
+/// backoff doubles each time that the node accepts none of them.
 pub const WRITE_BACKOFF_MS_MIN: u64 = 50;
 
-/// Longest wait before refused writes are sent again, in milliseconds, unless the node asks for a longer one.
+/// Maximum backoff before refused writes are retried, in milliseconds, unless the node asks for a longer one.
 pub const WRITE_BACKOFF_MS_MAX: u64 = 5_000;
 
-/// Longest wait that a client grants to a node that asks for one, in milliseconds. A person may be looking at the
-/// unsent message.
+/// Longest `retry_ms` that a client honours, in milliseconds. A user may be looking at the unsent message.
 pub const RETRY_MS_MAX: u64 = 60_000;
 
-/// Upper bound of the random wait after the first round in which no known node could be reached, milliseconds. It
-/// doubles with each further round, up to [`RECONNECT_MS_MAX`].
+/// Upper bound of the jittered backoff after the first round in which no known node could be reached, in milliseconds.
+/// It doubles with each further round, up to [`RECONNECT_MS_MAX`].
 pub const RECONNECT_MS_MIN: u64 = 100;
 
-/// Longest wait between two rounds over all known nodes, in milliseconds. A connection that was lost within this time
-/// counts as failed. Otherwise a client would dial a node that accepts and drops connections in an endless loop.
+/// Maximum backoff between two rounds over all known nodes, in milliseconds. A connection that is lost within this time
+/// counts as failed. Otherwise a client would dial a node that accepts and drops connections in a tight loop.
 pub const RECONNECT_MS_MAX: u64 = 5_000;
 
 /// Addresses that a client keeps, unless it chooses another number.
@@ -175,33 +173,33 @@ pub const ADDRESS_BYTES_MAX: usize = 253 + 6;
 /// Milliseconds for which a person is shown as typing after one `typing` event.
 pub const TYPING_TTL_MS: u64 = 6_000;
 
-// ---- firmware and serial lines -----------------------------------------------------------------------------
+// ---- firmware and serial links -----------------------------------------------------------------------------
 
-/// Smallest transmit buffer of a device, in bytes. Its longest own request, `resume`, fits with numbers of any size.
+/// Smallest transmit buffer of a device, in bytes. Its longest built-in request, `resume`, fits with any values.
 pub const DEVICE_TRANSMIT_BYTES_MIN: usize = 64;
 
-/// Bytes that one turn of a blocking main loop reads. A line that never pauses must not stop the program's own work.
-pub const DEVICE_TURN_BYTES_MAX: usize = 512;
+/// Bytes that one iteration of a blocking main loop reads, so that a busy link cannot starve the application.
+pub const DEVICE_POLL_BYTES_MAX: usize = 512;
 
-/// Bytes of the stream in one packet. If three bytes in a thousand are hit by noise, two of three packets still arrive.
-pub const LINE_PIECE_BYTES_MAX: usize = 128;
+/// Stream bytes in one packet. At a byte error rate of 0.3%, two of three packets still arrive.
+pub const SERIAL_SEGMENT_BYTES_MAX: usize = 128;
 
-/// Milliseconds after which a device repeats a packet. At 9600 baud a full packet and a full answer take 320.
-pub const LINE_REPEAT_MS: u64 = 400;
+/// Retransmission timeout of a device, in milliseconds. At 9600 baud a full packet and a full reply take 320 ms.
+pub const SERIAL_RETRANSMIT_MS: u64 = 400;
 
-/// The same for a node. It differs, so that the two sides do not keep talking at the same moment.
-pub const LINE_REPEAT_NODE_MS: u64 = 500;
+/// Retransmission timeout of a node. It differs, so that the two sides do not keep transmitting at the same moment.
+pub const SERIAL_RETRANSMIT_NODE_MS: u64 = 500;
 
-/// Attempts to send one packet, after which the connection is lost. A device so notices a dead node within 5 seconds.
-pub const LINE_ATTEMPTS_MAX: u8 = 12;
+/// Attempts to send one packet before the connection is lost. A device thus detects a dead node within 5 seconds.
+pub const SERIAL_ATTEMPTS_MAX: u8 = 12;
 
-/// Milliseconds for which an acknowledgement waits for a piece to travel with. A cluster answers most requests sooner.
-pub const LINE_ACKNOWLEDGE_MS: u64 = 30;
+/// Milliseconds for which an acknowledgement is delayed to piggyback on a segment. Most replies are ready sooner.
+pub const SERIAL_ACK_DELAY_MS: u64 = 30;
 
 // ---- first bytes on the client port ------------------------------------------------------------------------
 
-/// First and only byte of a TCP connection that one node holds to another, to notice at once when that node dies.
-/// Nothing else is sent on it, in either direction.
+/// First and only byte of the failure detector's TCP connection, which one node holds to another to notice immediately
+/// when that node dies. Nothing else is sent on it, in either direction.
 pub const WATCH_PREFACE: u8 = 0xA1;
 
 /// First byte of a connection in SAMIRA/2.
@@ -216,11 +214,10 @@ pub const RUN_COMMANDS_MAX: usize = 512;
 /// Bytes of encoded commands at which a run is closed. At least one command of any legal size fits.
 pub const RUN_BYTES_MAX: usize = 512 << 10;
 
-/// Outcomes that the state keeps for each writer. A writer that lost an answer sends its write again and receives the
-/// same outcome.
+/// Outcomes that the state keeps for each writer, so that a retried write receives its original outcome.
 pub const OUTCOMES_KEPT: usize = 512;
 
-/// Bytes of encoded commands in one log entry at which the leader stops adding runs. One flush then covers a thousand
+/// Bytes of encoded commands in one log entry at which the leader stops adding runs. One fsync then covers a thousand
 /// small messages, and the entry still replicates within a heartbeat at 100 Mbit/s.
 pub const BATCH_BYTES_MAX: usize = 1 << 20;
 
@@ -231,18 +228,18 @@ pub const PEER_FRAME_BYTES_MAX: usize = 8 << 20;
 /// Bytes of one frame of a node that has no certificate yet: a join request with its certificate request.
 pub const JOIN_FRAME_BYTES_MAX: usize = 16 << 10;
 
-/// Endorsements that a node keeps and presents. So many fit into [`JOIN_FRAME_BYTES_MAX`] with two certificates of some
-/// 500 bytes each, and most clusters have fewer servers.
-pub const ENDORSEMENTS_MAX: usize = 12;
+/// Cross-signatures that a node keeps and presents. This many fit into [`JOIN_FRAME_BYTES_MAX`] with two certificates
+/// of about 500 bytes each, and most clusters have fewer servers.
+pub const CROSS_SIGNATURES_MAX: usize = 12;
 
-/// Bytes of an authority's certificate. One name and one key take some 500; the rest is room for longer keys.
-pub const AUTHORITY_BYTES_MAX: usize = 2 << 10;
+/// Bytes of a CA certificate. One name and one key take about 500; the rest is headroom for longer keys.
+pub const CA_CERTIFICATE_BYTES_MAX: usize = 2 << 10;
 
 /// Addresses in one message between nodes. A cluster has a handful of members, with one address each.
 pub const ADDRESSES_MAX: usize = 64;
 
 /// Online users in one message between nodes: as many as one node serves.
-pub const WHISPERED_USERS_MAX: usize = 10_000;
+pub const GOSSIP_USERS_MAX: usize = 10_000;
 
 /// Bytes of a server's name.
 pub const SERVER_NAME_BYTES_MAX: usize = 64;
@@ -250,7 +247,7 @@ pub const SERVER_NAME_BYTES_MAX: usize = 64;
 /// Bytes of snapshot content read or written at a time.
 pub const SNAPSHOT_CHUNK_BYTES: usize = 256 << 10;
 
-const _: () = assert!(OUTCOMES_KEPT >= RUN_COMMANDS_MAX, "a run must be repeatable as a whole");
+const _: () = assert!(OUTCOMES_KEPT >= RUN_COMMANDS_MAX, "a whole run must be retryable");
 const _: () = assert!(PEER_FRAME_BYTES_MAX >= 4 * BATCH_BYTES_MAX, "an append must hold several entries");
 const _: () =
     assert!(REQUEST_BYTES_MAX >= 6 * MESSAGE_TEXT_BYTES_MAX + 4096, "every legal message text must fit escaped");
@@ -258,6 +255,6 @@ const _: () = assert!(PEER_FRAME_BYTES_MAX >= RUN_COMMANDS_MAX * 128, "a run of 
 const _: () = assert!(RUN_BYTES_MAX >= 2 * MESSAGE_TEXT_BYTES_MAX, "one command of any legal size must fit a run");
 const _: () =
     assert!(NODE_FRAME_BYTES_MAX >= REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX + 4096, "one more item fits");
-const _: () = assert!(PROTOCOL_VERSION_MIN <= PROTOCOL_VERSION, "the newest version is spoken");
-const _: () = assert!(REPLY_TIMEOUT_MS < SILENCE_MS_MAX, "a lost reply is noticed before the silence");
+const _: () = assert!(PROTOCOL_VERSION_MIN <= PROTOCOL_VERSION, "the newest version is supported");
+const _: () = assert!(REPLY_TIMEOUT_MS < IDLE_TIMEOUT_MS_MAX, "a reply times out before the connection");
 const _: () = assert!(DELETE_INDICES_MAX == ITEMS_PER_REQUEST_MAX, "the rules bound both dialects' deletions");

@@ -13,7 +13,7 @@ use core::fmt::Write;
 
 use crate::limits::MESSAGE_TEXT_BYTES_MAX;
 
-/// Fault of a text, worded as a sentence for its author.
+/// Reason why a text is invalid, worded as a sentence for its author.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TextError {
     /// The text is empty, or white space alone.
@@ -126,7 +126,7 @@ pub fn json_for_terminal(json: &str) -> String {
 /// Checks a text whose line ends are LF already; see [`with_line_feeds`].
 ///
 /// # Errors
-/// Returns the first fault, in the order length, control characters, white space.
+/// Returns the first error, in the order length, control characters, white space.
 pub fn check(text: &str) -> Result<(), TextError> {
     if text.len() > MESSAGE_TEXT_BYTES_MAX {
         Err(TextError::TooLong)
@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_judged() {
+    fn validates_message_texts() {
         let full = "x".repeat(MESSAGE_TEXT_BYTES_MAX);
         let too_long = "x".repeat(MESSAGE_TEXT_BYTES_MAX + 1);
         let control = |character, position| Err(TextError::Control(CharAt { character, position }));
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn every_control_but_two_is_refused() {
+    fn rejects_control_characters_except_lf_and_tab() {
         for c in (0..=0xff).filter_map(char::from_u32) {
             let text = std::format!("a{c}b");
             let refused = matches!(u32::from(c), 0..=8 | 11..=31 | 127..=159);

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_sum_and_no_difference_wraps() {
+    fn arithmetic_saturates() {
         let (early, late) = (Millis::from_ms(3), Millis::from_ms(u64::MAX - 1));
         assert_eq!(early.after(4).as_ms(), 7);
         assert_eq!(late.after(5), Millis::from_ms(u64::MAX));

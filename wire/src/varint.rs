@@ -24,7 +24,7 @@ impl Varint {
     /// Takes the next byte. Returns the number once the byte was its last.
     #[inline]
     pub(crate) const fn push(&mut self, byte: u8) -> Result<Option<u64>, NotShortest> {
-        // The tenth byte has room for one bit.
+        // The tenth byte holds only one bit.
         if (byte == 0 && self.bits > 0) || (self.bits == 63 && byte > 1) {
             return Err(NotShortest);
         }
@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn every_number_has_one_form() {
+    fn every_number_has_one_encoding() {
         for (value, expected) in [
             (0, &[0][..]),
             (127, &[0x7f]),
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn longer_forms_are_none() {
+    fn rejects_overlong_encodings() {
         for bytes in [&[0x80, 0][..], &[0xff, 0x80, 0], &[0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 2]] {
             assert_eq!(read(bytes), Err(NotShortest));
         }

@@ -144,7 +144,7 @@ impl Parts {
 }
 
 /// Checks that a reply survives encoding.
-macro_rules! survives {
+macro_rules! round_trips {
     ($codec:expr, $reply:ident) => {
         let mut bytes = encode($codec, &$reply);
         prop_assert_eq!($codec.decode(&mut bytes), Ok($reply));
@@ -153,7 +153,7 @@ macro_rules! survives {
 
 proptest! {
     #[test]
-    fn messages_survive_both_codecs(message in message()) {
+    fn messages_round_trip_in_both_codecs(message in message()) {
         let json: Value = Codec::Json.decode(&mut encode(Codec::Json, &message)).expect("JSON");
         prop_assert_eq!(&json, &message);
         let samira: Value = Codec::Samira1.decode(&mut encode(Codec::Samira1, &message)).expect("SAMIRA/1");
@@ -161,7 +161,7 @@ proptest! {
     }
 
     #[test]
-    fn requests_survive_both_codecs(parts in parts()) {
+    fn requests_round_trip_in_both_codecs(parts in parts()) {
         for request in parts.requests() {
             let (mut json, mut samira) = (encode(Codec::Json, &request), encode(Codec::Samira1, &request));
             prop_assert!(Codec::Json.decode_request(&mut json) == Ok(request.clone()), "{}", request.action());
@@ -170,10 +170,10 @@ proptest! {
     }
 
     #[test]
-    fn replies_survive_both_codecs(codec in codec(), texts in vec(text(), 4), number in any::<i32>(), stale: bool) {
+    fn replies_round_trip_in_both_codecs(codec in codec(), texts in vec(text(), 4), number in any::<i32>(), stale: bool) {
         let [one, two, three, four] = &texts[..] else { unreachable!("four were asked for") };
         let outcome = Outcome { success: stale, error_message: one.as_str() };
-        survives!(codec, outcome);
+        round_trips!(codec, outcome);
         let login = LoginReply {
             success: true,
             error_message: one.as_str(),
@@ -182,10 +182,10 @@ proptest! {
             view_limit: number.into(),
             stale,
         };
-        survives!(codec, login);
+        round_trips!(codec, login);
         let chat = Chat { chat_id: one.as_str(), other_user: two.as_str(), unread_count: number.into() };
         let chats = ChatsReply { success: true, chats: vec![chat; 3], error_message: three.as_str(), stale };
-        survives!(codec, chats);
+        round_trips!(codec, chats);
         let message = ListedMessage {
             id: number.into(),
             sender: one.as_str(),
@@ -195,11 +195,11 @@ proptest! {
             read: 1,
         };
         let messages = MessagesReply { success: Some(true), messages: vec![message; 2], error_message: "", stale };
-        survives!(codec, messages);
+        round_trips!(codec, messages);
     }
 
     #[test]
-    fn json_is_what_others_call_json(message in message()) {
+    fn serde_json_accepts_our_json(message in message()) {
         let foreign = serde_json::to_vec(&message).expect("JSON");
         if !foreign.windows(4).any(|window| window == b"null") {
             // serde_json writes infinities as null.
@@ -225,7 +225,7 @@ proptest! {
     }
 
     #[test]
-    fn buffers_are_filled_up_to_the_end_and_not_past_it(codec in codec(), message in message(), junk: u8) {
+    fn encoder_fills_but_never_overruns_a_buffer(codec in codec(), message in message(), junk: u8) {
         let bytes = encode(codec, &message);
         prop_assert_eq!(codec.encoded_len(&message), Ok(bytes.len()));
         let mut out = vec![junk; bytes.len() + 16];
@@ -238,14 +238,14 @@ proptest! {
     }
 
     #[test]
-    fn messages_end_where_they_end(codec in codec(), messages in vec(message(), 0..4)) {
+    fn splitter_finds_message_boundaries(codec in codec(), messages in vec(message(), 0..4)) {
         let frames: Vec<Vec<u8>> = messages.iter().map(|message| encode(codec, message)).collect();
         let stream = frames.concat();
         prop_assert_eq!(split(Splitter::new(codec), [&stream[..]]), Split { frames, rest: vec![], error: None });
     }
 
     #[test]
-    fn chunks_make_no_difference((codec, bytes) in damaged(), cuts in vec(any::<prop::sample::Index>(), 0..8)) {
+    fn splitting_is_independent_of_chunking((codec, bytes) in damaged(), cuts in vec(any::<prop::sample::Index>(), 0..8)) {
         // Some of these messages reach the smaller bound.
         for bytes_max in [64, 1 << 20] {
             let splitter = || Splitter::with_bytes_max(codec, bytes_max);
@@ -257,7 +257,7 @@ proptest! {
     }
 
     #[test]
-    fn damage_never_panics_and_no_valid_message_is_lost((codec, bytes) in damaged()) {
+    fn corrupt_input_never_panics_and_no_valid_message_is_lost((codec, bytes) in damaged()) {
         let value = codec.decode::<Value>(&mut bytes.clone());
         let request = codec.decode_request(&mut bytes.clone()).map(|request| request.action());
         let hello = codec.decode_hello(&mut bytes.clone()).is_ok();

@@ -4,9 +4,9 @@ use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use wire::DecodeErrorKind;
-use wire::replication::command::{AuthorityStage, Batch, Chat, Command, Marks, Outcome, Refusal, Run, Writer};
+use wire::replication::command::{Batch, CaStage, Chat, Command, Outcome, ReceiptUpdate, Refusal, Run, Writer};
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
-use wire::replication::join::{Endorsement, JoinRefusal, JoinReply, JoinRequest, Probe, ProbeReply};
+use wire::replication::join::{CrossSignature, JoinRefusal, JoinReply, JoinRequest, Probe, ProbeReply};
 use wire::replication::rpc::{AppendOutcome, KnownAddress, PeerReply, PeerRequest, SnapshotHeader, Vote};
 use wire::replication::{VERSION, decode, decode_prefix, encode, encode_into};
 
@@ -68,7 +68,7 @@ fn reply() -> impl Strategy<Value = PeerReply> {
         any::<bool>().prop_map(|granted| PeerReply::PreVote { granted }),
         any::<bool>().prop_map(|linked| PeerReply::Reaches { linked }),
         (vec(any::<u8>(), 0..40), vec(any::<u8>(), 0..40))
-            .prop_map(|(by, certificate)| PeerReply::Endorsed(Endorsement { by, certificate })),
+            .prop_map(|(by, certificate)| PeerReply::CrossSigned(CrossSignature { by, certificate })),
         any::<(u64, u64)>().prop_map(|(time_ms, stamp_ms)| PeerReply::Clock { time_ms, stamp_ms }),
     ]
 }
@@ -106,7 +106,8 @@ impl Parts {
     fn commands(&self) -> Vec<Command<'_>> {
         let (text, user) = (self.text.as_str(), self.number);
         let numbers = self.numbers.clone();
-        let marks = numbers.iter().map(|&read| Marks { conversation: self.number, delivered: read, read }).collect();
+        let marks =
+            numbers.iter().map(|&read| ReceiptUpdate { conversation: self.number, delivered: read, read }).collect();
         vec![
             Command::Signup { username: text, nickname: text, password_hash: text },
             Command::DeleteAccount { user },
@@ -121,8 +122,8 @@ impl Parts {
             Command::RemoveNode { node: self.number, name: text, by: text },
             Command::ByDevice { device: self.number, seq: user, command: &self.bytes },
             Command::SetNodeKey { node: self.number, key: self.hash },
-            Command::SkipNumbers { life: [self.hash[0]; 16] },
-            Command::SetAuthority { certificate: &self.bytes, stage: AuthorityStage::Sole },
+            Command::SkipNumbers { gap_id: [self.hash[0]; 16] },
+            Command::SetCaStage { certificate: &self.bytes, stage: CaStage::Sole },
             Command::Void,
             Command::SendTo { user, username: text, text },
             Command::AddDevice { user, device: self.number, name: text, token_hash: Some(self.hash) },
@@ -173,18 +174,18 @@ macro_rules! again {
 
 proptest! {
     #[test]
-    fn commands_survive(parts in parts()) {
+    fn commands_round_trip(parts in parts()) {
         for command in parts.commands() {
             check!(command, Command<'_>);
         }
     }
 
     #[test]
-    fn batches_and_requests_survive(
+    fn batches_and_requests_round_trip(
         parts in parts(), vote in vote(), ids in vec(option::of(log_id()), 2), membership in membership(),
         header in header(),
     ) {
-        check!(Batch { rule_level: 1, time_ms: parts.number, runs: vec![parts.run(), parts.run()] }, Batch<'_>);
+        check!(Batch { cluster_version: 1, time_ms: parts.number, runs: vec![parts.run(), parts.run()] }, Batch<'_>);
         let entry = |payload| Entry { log_id: ids[0].unwrap_or(LogId { term: 0, node: 0, index: 0 }), payload };
         let entries = vec![
             entry(Payload::Blank),
@@ -202,19 +203,19 @@ proptest! {
         check!(PeerRequest::Addresses { known }, PeerRequest<'_>);
         check!(PeerRequest::Snapshot { vote, header }, PeerRequest<'_>);
         check!(PeerRequest::Join { request: &parts.bytes }, PeerRequest<'_>);
-        check!(PeerRequest::Endorse { request: &parts.bytes }, PeerRequest<'_>);
+        check!(PeerRequest::CrossSign { request: &parts.bytes }, PeerRequest<'_>);
         check!(PeerRequest::Reaches { node: parts.number }, PeerRequest<'_>);
         check!(PeerRequest::Clock, PeerRequest<'_>);
         check!(PeerRequest::Remove { node: parts.number, by: &parts.text }, PeerRequest<'_>);
     }
 
     #[test]
-    fn replies_survive(reply in reply()) {
+    fn replies_round_trip(reply in reply()) {
         check!(reply, PeerReply);
     }
 
     #[test]
-    fn join_messages_survive(secret in vec(any::<u8>(), 0..20), member in member(), text in ".{0,8}") {
+    fn join_messages_round_trip(secret in vec(any::<u8>(), 0..20), member in member(), text in ".{0,8}") {
         let (csr, named) = (secret.clone(), secret.len() > 9);
         check!(JoinRequest { secret: secret.clone(), csr, member: member.clone(), named }, JoinRequest);
         check!(Probe { leader: text.clone() }, Probe);
@@ -232,7 +233,7 @@ proptest! {
     }
 
     #[test]
-    fn values_stand_one_after_another(parts in parts()) {
+    fn concatenated_values_decode_in_order(parts in parts()) {
         let commands = parts.commands();
         let bytes = commands.iter().fold(Vec::new(), |bytes, command| encode_into(command, bytes));
         let mut rest = &bytes[..];
@@ -245,7 +246,7 @@ proptest! {
     }
 
     #[test]
-    fn noise_never_panics(bytes in vec(any::<u8>(), 0..80)) {
+    fn random_bytes_never_panic(bytes in vec(any::<u8>(), 0..80)) {
         let bytes = [&[VERSION], &bytes[..]].concat();
         again!(request: PeerRequest<'_>, &bytes);
         again!(reply: PeerReply, &bytes);

@@ -5,10 +5,10 @@ mod world;
 use proptest::prelude::*;
 use wire::codec::Codec;
 use wire::limits::REPLY_TIMEOUT_MS;
-use wire::session::client::{State, Why};
+use wire::session::client::{DisconnectReason, State};
 use wire::v2::{Code, FromClient, FromNode};
 
-use world::{Faults, Mode, SILENCE_MS, World};
+use world::{Faults, IDLE_TIMEOUT_MS, Mode, World};
 
 /// Runs a scenario over both codecs, and checks that the same happens.
 fn check(seed: u64, scenario: impl Fn(&mut World)) -> World {
@@ -50,7 +50,7 @@ fn hello_login_and_writes() {
 }
 
 #[test]
-fn an_idle_connection_is_kept_with_as_few_pings_as_can_be() {
+fn idle_connection_is_kept_alive_with_minimal_pings() {
     let hour_ms = 3_600_000;
     let world = check(1, |world| {
         world.run_until("an hour", |world| world.now.as_ms() > hour_ms);
@@ -58,11 +58,11 @@ fn an_idle_connection_is_kept_with_as_few_pings_as_can_be() {
     });
     assert_eq!(count(&world, "dial 0 Up"), 1);
     let pings = count(&world, "client ping") as u64;
-    assert!(pings.abs_diff(hour_ms / (SILENCE_MS / 2)) <= 1, "{pings} pings");
+    assert!(pings.abs_diff(hour_ms / (IDLE_TIMEOUT_MS / 2)) <= 1, "{pings} pings");
 }
 
 #[test]
-fn a_frozen_node_is_left_for_another_one() {
+fn client_fails_over_from_a_frozen_node() {
     let world = check(2, |world| {
         world.wanted = 1;
         world.run_until("one answered", |world| world.answers.len() == 1);
@@ -73,8 +73,8 @@ fn a_frozen_node_is_left_for_another_one() {
         world.run_until("lost", |world| world.connected_to() != Some(0));
         let (waited, why) = (world.now.since(since), world.client.state());
         match why {
-            State::Lost(Why::NoReply) => assert_eq!(waited, REPLY_TIMEOUT_MS),
-            State::Lost(Why::Silence) => assert!(waited <= SILENCE_MS, "{waited}"),
+            State::Lost(DisconnectReason::ReplyTimeout) => assert_eq!(waited, REPLY_TIMEOUT_MS),
+            State::Lost(DisconnectReason::IdleTimeout) => assert!(waited <= IDLE_TIMEOUT_MS, "{waited}"),
             other => panic!("{other:?}"),
         }
         world.run_until("two answered", |world| world.answers.len() == 2);
@@ -84,20 +84,20 @@ fn a_frozen_node_is_left_for_another_one() {
 }
 
 #[test]
-fn a_node_that_stops_answers_first() {
+fn stopping_node_answers_outstanding_requests_first() {
     let world = check(3, |world| {
         world.wanted = 40;
         world.run_until("some in flight", |world| world.answers.len() > 4 && world.writes.in_flight() > 2);
         world.stop(0);
         world.run_until("elsewhere", |world| world.connected_to() != Some(0));
-        assert_eq!(world.client.state(), State::Lost(Why::Bye(Code::Stopping)));
+        assert_eq!(world.client.state(), State::Lost(DisconnectReason::Bye(Code::Stopping)));
         world.run_until("all answered", |world| world.answers.len() == 40);
     });
     assert_done(&world);
 }
 
 #[test]
-fn without_tls_nobody_logs_in_and_the_connection_lives_on() {
+fn plaintext_login_is_refused_but_the_connection_stays_open() {
     let world = check(4, |world| {
         world.secure = false;
         world.run_until("ten minutes", |world| world.now.as_ms() > 600_000);
@@ -108,7 +108,7 @@ fn without_tls_nobody_logs_in_and_the_connection_lives_on() {
 }
 
 #[test]
-fn nonsense_ends_a_connection_and_nothing_else() {
+fn protocol_error_only_ends_the_connection() {
     let frame_without_request = |codec: Codec| {
         let mut bytes = Vec::new();
         codec.encode_frame_to_vec(&FromClient { id: 1 << 40, request: None }, &mut bytes).expect("a form");
@@ -120,7 +120,9 @@ fn nonsense_ends_a_connection_and_nothing_else() {
         bytes
     };
     for codec in Codec::V2 {
-        for (from_client, why) in [(true, Why::Bye(Code::Malformed)), (false, Why::Nonsense)] {
+        for (from_client, why) in
+            [(true, DisconnectReason::Bye(Code::Malformed)), (false, DisconnectReason::ProtocolError)]
+        {
             let mut world = World::new(5, codec);
             world.wanted = 10;
             world.run_until("ready", World::is_ready);
@@ -139,7 +141,7 @@ fn nonsense_ends_a_connection_and_nothing_else() {
 }
 
 #[test]
-fn without_any_node_dials_become_rare() {
+fn reconnects_back_off_while_all_nodes_are_down() {
     let world = check(6, |world| {
         world.run_until("ready", World::is_ready);
         (0..3).for_each(|node| world.set_mode(node, Mode::Down));
@@ -152,12 +154,12 @@ fn without_any_node_dials_become_rare() {
     assert!((60..240).contains(&rounds), "{rounds} rounds of up to 5 s in five minutes");
 }
 
-/// Lets everything go wrong for a while, and then nothing.
-fn storm(world: &mut World) {
+/// Injects faults for a while, then lets the cluster recover.
+fn inject_faults(world: &mut World) {
     world.wanted = 60;
     world.faults = Faults { refusals: 12, nodes: 60 };
     let mut steps = 0;
-    world.run_until("the end of the storm", |world| {
+    world.run_until("the end of the faults", |world| {
         steps += 1;
         steps > 3_000 || world.answers.len() == 60
     });
@@ -168,10 +170,10 @@ fn storm(world: &mut World) {
 }
 
 #[test]
-fn every_write_is_done_once_and_in_order_whatever_happens() {
+fn writes_are_applied_once_and_in_order_under_faults() {
     let mut losses = 0;
     for seed in 0..60 {
-        let world = check(seed, storm);
+        let world = check(seed, inject_faults);
         assert_done(&world);
         losses += world.trace.iter().filter(|line| line.contains(" lost ")).count();
     }
@@ -179,17 +181,17 @@ fn every_write_is_done_once_and_in_order_whatever_happens() {
 }
 
 #[test]
-fn the_seed_is_all_that_matters() {
-    let [once, again] = [(), ()].map(|()| check(77, storm));
+fn simulation_is_deterministic() {
+    let [once, again] = [(), ()].map(|()| check(77, inject_faults));
     assert_eq!(once.trace, again.trace);
-    assert_ne!(once.trace, check(78, storm).trace);
+    assert_ne!(once.trace, check(78, inject_faults).trace);
 }
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 20, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn every_write_is_done_once_and_in_order(seed in any::<u64>()) {
-        assert_done(&check(seed, storm));
+    fn writes_are_applied_once_and_in_order_for_any_seed(seed in any::<u64>()) {
+        assert_done(&check(seed, inject_faults));
     }
 }

@@ -1,5 +1,5 @@
-//! Recordings between original clients and the original server: every message in them is decoded, and encoded again
-//! byte for byte.
+//! Replays recorded traffic between the original clients and server: every message must decode and re-encode byte for
+//! byte.
 
 mod common;
 
@@ -196,7 +196,7 @@ fn read(codec: Codec, path: &Path) -> usize {
 }
 
 #[test]
-fn recordings_are_understood_and_written_again_byte_for_byte() {
+fn recordings_round_trip_byte_for_byte() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/transcripts");
     let mut counts = HashMap::new();
     for entry in fs::read_dir(directory).expect("the recordings") {

@@ -1,15 +1,15 @@
-//! `cargo xtask bench`: builds the measuring program and the measured ones with optimisation, and runs the first.
+//! `cargo xtask bench`: builds the benchmark and the programs under test in release mode, and runs it.
 
 use anyhow::Result;
 
-use crate::cargo::{Handed, build_binary, hand_over};
+use crate::cargo::{ForwardedArgs, build_binary, run_tool};
 use crate::system::{DESKTOP, SCREEN};
 
-pub(crate) fn run(args: &Handed) -> Result<()> {
+pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     if args.args.first().is_some_and(|what| what == "client" || what == "all") {
         DESKTOP.require()?;
         SCREEN.require()?;
         build_binary("client-fltk", true)?;
     }
-    hand_over("bench", true, &args.args)
+    run_tool("bench", true, &args.args)
 }

@@ -86,7 +86,7 @@ pub(crate) fn built(command: &mut Command, binary: &str) -> Result<PathBuf> {
 // Arguments for a program that answers `--help` by itself.
 #[derive(clap::Args)]
 #[command(disable_help_flag = true)]
-pub(crate) struct Handed {
+pub(crate) struct ForwardedArgs {
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     pub(crate) args: Vec<OsString>,
 }
@@ -95,11 +95,7 @@ pub(crate) struct Handed {
 ///
 /// # Errors
 /// When a build fails, or the program ends with an error.
-pub(crate) fn hand_over<A: AsRef<OsStr>>(
-    program: &str,
-    release: bool,
-    args: impl IntoIterator<Item = A>,
-) -> Result<()> {
+pub(crate) fn run_tool<A: AsRef<OsStr>>(program: &str, release: bool, args: impl IntoIterator<Item = A>) -> Result<()> {
     let mut needed = cargo();
     needed.args(["build", "--package", "diskfaults", "--package", "clockfaults"]).args(release.then_some("--release"));
     run("cargo build", &mut needed)?;

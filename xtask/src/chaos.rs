@@ -2,9 +2,9 @@
 
 use anyhow::Result;
 
-use crate::cargo::{Handed, hand_over};
+use crate::cargo::{ForwardedArgs, run_tool};
 
-pub(crate) fn run(args: &Handed) -> Result<()> {
+pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     let (ours, theirs): (Vec<_>, Vec<_>) = args.args.iter().partition(|arg| *arg == "--release");
-    hand_over("chaos", !ours.is_empty(), theirs)
+    run_tool("chaos", !ours.is_empty(), theirs)
 }

@@ -1,7 +1,7 @@
 //! `cargo xtask cluster`: a cluster of real nodes on loopback, shown in a live table.
 //!
-//! The first node founds the cluster. Each further node joins with a code from the first. Nodes that already have data
-//! are just started. All nodes are child processes, which end with this process even when it is killed.
+//! The first node bootstraps the cluster. Each further node joins with a code from the first. Nodes that already have
+//! data are just started. All nodes are child processes, which end with this process even when it is killed.
 
 mod node;
 mod table;
@@ -24,7 +24,7 @@ use rustix::process::Signal;
 use self::node::Node;
 use crate::cargo;
 
-/// Pause between two status requests.
+/// Interval between status requests.
 const REFRESH: Duration = Duration::from_secs(1);
 
 /// Time limit for a status request. It is short, because a frozen node must not hold up the table.
@@ -82,7 +82,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     }
     let count = args.nodes.max(existing_nodes(&data_dir)?.into_iter().max().unwrap_or(0));
     if count > args.nodes {
-        println!("{} holds {count} nodes; starting all of them (--fresh begins anew)", args.data_dir.display());
+        println!("{} holds {count} nodes; starting all of them (--fresh starts over)", args.data_dir.display());
     }
     if u32::from(args.base_port) + u32::from(count) > 65536 {
         bail!("{count} nodes do not fit between port {} and 65535; choose a lower --base-port", args.base_port);
@@ -101,7 +101,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     };
     let result = cluster.start().and_then(|()| {
         thread::spawn(move || read_lines(&input_tx));
-        cluster.introduce();
+        cluster.print_usage();
         cluster.watch()
     });
     let interrupted = cluster.stopping;
@@ -238,7 +238,7 @@ impl Cluster {
         Ok(())
     }
 
-    fn introduce(&self) {
+    fn print_usage(&self) {
         let first = &self.nodes[0].address;
         let second = &self.nodes[self.nodes.len().min(2) - 1].address;
         let spaced = |address: &str| address.replace(':', " ");
@@ -292,14 +292,14 @@ impl Cluster {
                 },
             };
             screen.scroll();
-            if let Some(answer) = self.obey(&line)? {
+            if let Some(answer) = self.execute(&line)? {
                 screen.print(&answer);
             }
         }
     }
 
     /// Runs a typed command, and returns the text to print.
-    fn obey(&mut self, line: &str) -> Result<Option<String>> {
+    fn execute(&mut self, line: &str) -> Result<Option<String>> {
         let mut words = line.split_whitespace();
         let Some(verb) = words.next() else { return Ok(None) };
         let number = words.next().map(|word| word.strip_prefix("node").unwrap_or(word).parse::<usize>());

@@ -193,7 +193,7 @@ fn lay_out_server(programs: &Path, tree: &Path, processor: Processor) -> Result<
     run("cp", Command::new("cp").arg("-R").args(sources).arg(tree.join("usr/share/doc/samira")))
 }
 
-/// All libraries in the server, with their versions and licences, in the format of CycloneDX.
+/// The server's SBOM in CycloneDX format: all its libraries, with versions and licences.
 fn libraries_of_node() -> Result<Value> {
     let mut tree = cargo();
     tree.args([

@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::Result;
 use rig::firmware::{self, EMULATED, TARGETS};
 
-use crate::cargo::{cargo, hand_over, root};
+use crate::cargo::{cargo, root, run_tool};
 use crate::set_up::{BARE_METAL, boards};
 use crate::size::Memory;
 use crate::steps::step;
@@ -20,7 +20,7 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args) -> Result<()> {
     boards()?;
     if args.run {
-        return hand_over::<&str>("sensor-story", false, []);
+        return run_tool::<&str>("sensor-scenario", false, []);
     }
     for (target, _) in TARGETS {
         let program = firmware::build(&firmware::sources(), target, &["--locked", "--bin", "sensor"])?.join("sensor");
@@ -41,7 +41,7 @@ pub(crate) fn lint() -> Result<()> {
     )?;
     let mut wire = cargo();
     wire.args(["clippy", "--package", "wire", "--no-default-features", "--target", BARE_METAL]);
-    wire.args(["--features", "line,blocking,async,defmt,log"]).args(strict);
+    wire.args(["--features", "serial,blocking,async,defmt,log"]).args(strict);
     // Requests of the legacy dialect differ in size, and without an allocator there is no box for the large ones.
     step("wire with every feature for boards", wire.args(["--allow", "clippy::large_enum_variant"]))
 }

@@ -1,4 +1,4 @@
-//! `cargo xtask fuzz`: runs libFuzzer on all code that parses bytes from strangers.
+//! `cargo xtask fuzz`: runs libFuzzer on all code that parses untrusted input.
 
 use std::fs;
 use std::io::{BufRead, BufReader};

@@ -41,22 +41,23 @@ enum Task {
     Cluster(cluster::Args),
     /// Start the desktop client, by default against that cluster
     Client(client::Args),
-    /// Measure the codecs, a cluster on this machine, the lines between its nodes, or the desktop client
-    Bench(cargo::Handed),
-    /// Feed hostile bytes to everything that takes bytes from strangers
+    /// Benchmark the codecs, a local cluster, the links between its nodes, or the desktop client
+    Bench(cargo::ForwardedArgs),
+    /// Fuzz every parser of untrusted input
     Fuzz(fuzz::Args),
-    /// Run whole clusters in virtual time under random faults, each from one seed, and check every promise
-    Sim(cargo::Handed),
+    /// Run the deterministic simulator: whole clusters under random faults, checking every invariant
+    Sim(cargo::ForwardedArgs),
     /// Plant known bugs one at a time, and show that the simulator finds each
     Mutants(mutants::Args),
-    /// Break a local cluster again and again under load, and check that every promise is kept
-    Chaos(cargo::Handed),
-    /// Cut the power after every call to a node's disk, and check that it starts and has lost nothing
-    Crashes(cargo::Handed),
-    /// Attack a local cluster in every known way, and measure what its other users notice
-    Siege(cargo::Handed),
-    /// Restart every node of a local cluster, one after the other, and measure what people notice
-    Rolling(cargo::Handed),
+    /// Inject random faults into a local cluster under load, and check every invariant
+    Chaos(cargo::ForwardedArgs),
+    /// Inject power loss after every disk operation of a node, and check that it restarts without data loss
+    Crashes(cargo::ForwardedArgs),
+    /// Run DoS attacks on a local cluster, and measure the impact on other clients
+    #[command(alias = "siege")]
+    Dos(cargo::ForwardedArgs),
+    /// Do a rolling restart of a local cluster, and measure the impact on clients
+    Rolling(cargo::ForwardedArgs),
     /// Build the sensor for every board, or run it in QEMU against a cluster
     Firmware(firmware::Args),
     /// Measure flash, RAM and stack on microcontrollers, and look for panics there
@@ -71,7 +72,7 @@ enum Task {
     Lint,
     /// Run the tests and report which lines they reach
     Coverage(test::Args),
-    /// Check the directions of dependencies and the habits of this repository
+    /// Check dependency directions, import cycles and repository conventions
     Tidy(tidy::Args),
 }
 
@@ -98,10 +99,10 @@ fn command() -> Result<()> {
         Some(Task::Sim(args)) => sim::run(&args),
         Some(Task::Mutants(args)) => mutants::run(&args),
         Some(Task::Chaos(args)) => chaos::run(&args),
-        Some(Task::Crashes(args)) => cargo::hand_over("crashes", false, &args.args),
-        Some(Task::Siege(args)) => cargo::hand_over("siege", true, &args.args),
-        Some(Task::Rolling(cargo::Handed { args })) => {
-            cargo::hand_over("bench", true, [vec!["rolling".into()], args].concat())
+        Some(Task::Crashes(args)) => cargo::run_tool("crashes", false, &args.args),
+        Some(Task::Dos(args)) => cargo::run_tool("dos", true, &args.args),
+        Some(Task::Rolling(cargo::ForwardedArgs { args })) => {
+            cargo::run_tool("bench", true, [vec!["rolling".into()], args].concat())
         }
         Some(Task::Firmware(args)) => firmware::run(&args),
         Some(Task::Size(args)) => size::run(&args),

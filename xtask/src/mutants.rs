@@ -1,4 +1,5 @@
-//! `cargo xtask mutants`: plants bugs in a copy of the sources, and lets the simulator find one after another.
+//! `cargo xtask mutants`: mutation testing. Plants bugs in a copy of the sources, and checks that the simulator finds
+//! each.
 //!
 //! Each patch in `tests/mutants` acts only if the variable `PLANTED` has its name, so one build serves all. A bug with the
 //! name of a plan in `tests/sim/regressions` has to be found by that plan, which shows that the plan still tests something.
@@ -31,7 +32,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     chosen.retain(|patch| sim::title(patch).contains(&args.only.replace('_', " ")));
     ensure!(!chosen.is_empty(), "no name in tests/mutants has {:?} in it", args.only);
     let (program, mut survivors) = (build()?, Vec::new());
-    println!("| planted bug | seeds | broken promise |\n|---|---|---|");
+    println!("| planted bug | seeds | violated invariant |\n|---|---|---|");
     for patch in &chosen {
         let found = hunt(&program, patch, args.seeds)?;
         println!("| {} | {} |", sim::title(patch), found.as_deref().unwrap_or("| NONE"));
@@ -82,7 +83,7 @@ fn copy_sources(from: &Path, to: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Two cells of the table: the number of seeds up to the first failure, and the promise that it breaks.
+/// Two cells of the table: the number of seeds up to the first failure, and the violated invariant.
 fn hunt(program: &Path, patch: &Path, seeds: u64) -> Result<Option<String>> {
     let bug = patch.file_stem().unwrap_or_default();
     let plan = Some(sim::regressions().join(bug).with_extension("json")).filter(|plan| plan.exists());
@@ -100,14 +101,14 @@ fn hunt(program: &Path, patch: &Path, seeds: u64) -> Result<Option<String>> {
         return Ok(None);
     };
     ensure!(simulator(Some(seed)).output()?.status.success(), "seed {seed} fails without any planted bug too");
-    let promise = failure.as_str().and_then(|failure| failure.split(':').next()).unwrap_or_default();
+    let invariant = failure.as_str().and_then(|failure| failure.split(':').next()).unwrap_or_default();
     let mut tried = summary["seeds"].as_u64().context("the simulator has counted no seeds")?;
     if let Some(plan) = plan.filter(|_| tried > sim::REGRESSION_SEEDS) {
         fs::write(&plan, with_seed(&fs::read_to_string(&plan)?, seed).context("the plan begins with no seed")?)?;
         eprintln!("{} has the new seed {seed}, the first of {tried} to show its bug: commit it", plan.display());
         tried = 1;
     }
-    Ok(Some(format!("{tried} | {promise}")))
+    Ok(Some(format!("{tried} | {invariant}")))
 }
 
 /// The text of a plan with another seed of its own. The rest stays byte for byte.

@@ -1,4 +1,4 @@
-//! Processors that packages are made for, with the tools that build and run programs for them.
+//! CPU architectures that packages are built for, with their cross-compilers and emulators.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -106,7 +106,7 @@ impl Processor {
         emulator
     }
 
-    /// Removes the information for debuggers from a program.
+    /// Strips debug information from a program.
     ///
     /// # Errors
     /// When the tool is missing, or the file is no such program.

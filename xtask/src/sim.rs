@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::cargo::{Handed, built, cargo, files_in, root};
+use crate::cargo::{ForwardedArgs, built, cargo, files_in, root};
 use crate::steps::{self, heading, step};
 
 /// Seeds that `cargo xtask test` tries for the first time on each commit.
@@ -17,7 +17,7 @@ const REPEATED_SEEDS: &str = "50";
 /// Seeds under which a kept plan runs, from its own on. A change of the code may move the times, so one is not enough.
 pub(crate) const REGRESSION_SEEDS: u64 = 40;
 
-pub(crate) fn run(args: &Handed) -> Result<()> {
+pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     steps::run("the simulator", Command::new(build(cargo())?).args(&args.args))
 }
 
@@ -26,7 +26,7 @@ pub(crate) fn build(mut cargo: Command) -> Result<PathBuf> {
     built(cargo.args(["build", "--package", "sim", "--features", "sealed", "--profile", "sim", "--locked"]), "sim")
 }
 
-/// Runs the plans that have found bugs, proves that a seed gives one trace, and tries new seeds.
+/// Runs the regression plans, checks that the simulator is deterministic, and tries new seeds.
 pub(crate) fn test() -> Result<()> {
     heading("simulator");
     let sim = build(cargo())?;

@@ -1,5 +1,5 @@
-//! Parts of the system that some commands need in addition to Rust and a C compiler. On Debian they are installed if
-//! the user is root. Elsewhere the commands name them, with the line that installs them.
+//! System packages that some commands need in addition to Rust and a C compiler. On Debian they are installed if the
+//! user is root. Elsewhere the command lists them, with the command line that installs them.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -49,8 +49,8 @@ pub(crate) const DESKTOP: Needs = Needs {
     ],
 };
 
-/// A screen in memory, a simulated keyboard and mouse, and fonts with letters of several scripts. The fonts are the
-/// smallest ones with these letters, 13 MB in all.
+/// A virtual X server, a simulated keyboard and mouse, and fonts for several scripts. The fonts are the smallest ones
+/// with these letters, 13 MB in all.
 pub(crate) const SCREEN: Needs = Needs {
     who: "the tests of the desktop client need",
     things: &[
@@ -63,9 +63,9 @@ pub(crate) const SCREEN: Needs = Needs {
     ],
 };
 
-/// A bus on which programs describe their windows to screen readers. The file is the one that starts the bus.
-pub(crate) const SPEECH: Needs = Needs {
-    who: "the tests of what screen readers hear need",
+/// The AT-SPI accessibility bus. The file is the D-Bus service that starts it.
+pub(crate) const ACCESSIBILITY: Needs = Needs {
+    who: "the accessibility tests need",
     things: &[
         (Sign::Program("dbus-daemon"), "dbus-daemon"),
         (Sign::File("/usr/share/dbus-1/services/org.a11y.Bus.service"), "at-spi2-core"),
@@ -237,7 +237,9 @@ mod tests {
     #[test]
     fn each_package_stands_in_one_place() {
         // The method `dedup` removes only neighbours.
-        for needs in [&DESKTOP, &SCREEN, &SPEECH, &MACHINES, &BOARDS, &PYTHON, &FOR_X86_64, &FOR_AARCH64, &EMULATORS] {
+        for needs in
+            [&DESKTOP, &SCREEN, &ACCESSIBILITY, &MACHINES, &BOARDS, &PYTHON, &FOR_X86_64, &FOR_AARCH64, &EMULATORS]
+        {
             let mut packages: Vec<_> = needs.things.iter().map(|(_, package)| *package).collect();
             packages.dedup();
             let count = packages.len();

@@ -1,4 +1,4 @@
-//! `cargo xtask tidy`: rules of this repository that no compiler checks.
+//! `cargo xtask tidy`: repository rules that the compiler does not check.
 //!
 //! Most of them concern the directions of dependencies. One folder owns each heavy crate, lower layers do not use
 //! higher ones, and no two files import each other ([`circles`]). A new direction is a decision (docs/adr/), which
@@ -192,7 +192,7 @@ fn report(findings: &[String], checked: &str) -> Result<()> {
     for finding in findings {
         println!("{finding}");
     }
-    bail!("tidy found {} things", findings.len());
+    bail!("tidy found {} violations", findings.len());
 }
 
 fn rust_files(folder: &Path, found: &mut Vec<PathBuf>) -> Result<()> {
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn layers_do_not_look_upwards() {
+    fn lower_layers_cannot_import_higher_ones() {
         let check = |path, code, expected| assert_eq!(found(path, code).len(), expected, "{path}: {code}");
         check("node/src/transport/x.rs", "use crate::raft::propose::Proposer;", 1);
         check("node/src/chat/apply.rs", "let now = Instant::now();", 1);
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn a_test_is_not_switched_off() {
+    fn rejects_ignored_tests() {
         assert_eq!(found("tests/tests/x.rs", &["    #[", "ignore = \"slow\"]"].concat()).len(), 1);
     }
 
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_has_a_size() {
+    fn rejects_overlong_files() {
         assert!(found("node/src/x.rs", &"\n".repeat(FILE_LINES_MAX)).is_empty());
         assert_eq!(found("node/src/x.rs", &"\n".repeat(FILE_LINES_MAX + 1)).len(), 1);
     }

@@ -1,4 +1,5 @@
-//! Addresses of the cluster: which may be used, which are tried, and which the disk keeps for the next start.
+//! Address book: which of the cluster's addresses are allowed, the order in which they are tried, and their
+//! persistence.
 
 use wire::session::Candidates;
 use wire::v2::item::Node;
@@ -8,9 +9,9 @@ use crate::limits::ADDRESSES_MAX;
 use crate::link::Address;
 use crate::store::Identity;
 
-/// Reason why a client does not go to the other nodes, after the reason of the node that it knows.
+/// Appended to a connection error if the other nodes cannot be tried because the profile has no pin.
 pub(super) const NO_LINK: &str =
-    "the other servers are used only with the client link, which each server prints: give it once with --connect";
+    "failover to the other servers needs the client link that each server prints: pass it once with --connect";
 
 /// Addresses of one cluster.
 #[derive(Debug)]
@@ -31,13 +32,19 @@ impl Addresses {
     pub(super) fn new(given: &[Address], known: &[Address], plaintext_any: bool) -> Self {
         let texts = |addresses: &[Address]| addresses.iter().map(Address::to_string).collect::<Vec<_>>();
         let given = texts(given);
-        Self { candidates: places(&given, &texts(known)), given, kept: Vec::new(), plaintext_any, lacks_link: false }
+        Self {
+            candidates: build_candidates(&given, &texts(known)),
+            given,
+            kept: Vec::new(),
+            plaintext_any,
+            lacks_link: false,
+        }
     }
 
-    /// Forgets how often nodes were tried in vain, so that the next attempt begins at once.
-    pub(super) fn try_anew(&mut self) {
+    /// Resets the backoff, so that the next attempt starts immediately.
+    pub(super) fn reset_backoff(&mut self) {
         if self.candidates.current().is_none() {
-            self.candidates = places(&self.given, &self.best_first());
+            self.candidates = build_candidates(&self.given, &self.best_first());
         }
     }
 
@@ -77,10 +84,10 @@ impl Addresses {
 }
 
 /// Lists the addresses to try: first those of the user, then those learned from nodes, which nodes may remove again.
-fn places(given: &[String], learned: &[String]) -> Candidates<ADDRESSES_MAX> {
+fn build_candidates(given: &[String], learned: &[String]) -> Candidates<ADDRESSES_MAX> {
     let mut candidates = Candidates::new();
     for address in given {
-        // Addresses beyond the bound are not tried. No cluster has as many nodes.
+        // Addresses over the limit are ignored. No cluster has that many nodes.
         let _ = candidates.add(address);
     }
     let learned: Vec<_> = learned.iter().map(|address| Node { name: "", address, leader: false }).collect();
@@ -93,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_address_that_worked_last_is_kept_first() {
+    fn last_working_address_is_stored_first() {
         let [a, b] = ["127.0.0.1:1", "127.0.0.1:2"].map(|text| text.parse().unwrap());
         let mut addresses = Addresses::new(&[a], &[b], false);
         let now = wire::time::Millis::from_ms(0);

@@ -1,4 +1,4 @@
-//! Open requests by their tags, and the commands that wait for room on the connection.
+//! In-flight requests by tag, and the commands that wait for capacity on the connection.
 
 use std::collections::{HashMap, VecDeque};
 use std::mem;
@@ -11,14 +11,14 @@ use super::wire::Wire;
 use crate::command::{Answer, Command, Failure, ListedDevice, Password, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, PENDING_MAX};
 use crate::model::delta::{of_history, of_next};
-use crate::model::{Delta, LinkState, Marks, Message, Model, Person, Refusal, Summary, Target};
+use crate::model::{Delta, LinkState, Message, Model, Person, Receipts, Refusal, Summary, Target};
 
 /// Requests and commands that the node has not answered.
 #[derive(Debug, Default)]
-pub(super) struct Asked {
+pub(super) struct PendingRequests {
     open: HashMap<u64, Purpose>,
     next_tag: u64,
-    /// Commands that wait for a connection or for room on it.
+    /// Commands waiting for a connection or for capacity on it.
     pub(super) waiting: VecDeque<(Ticket, Command)>,
 }
 
@@ -26,12 +26,12 @@ pub(super) struct Asked {
 #[derive(Debug, PartialEq)]
 pub(super) enum Purpose {
     Sync,
-    /// Looks for an own message that was stored and never came back ([`super::sync::missed`]).
+    /// Fetches a stored message of ours whose echo never arrived ([`super::sync::missed`]).
     Echo {
         conversation: u64,
         number: u64,
     },
-    Marks(Vec<(u64, Marks)>),
+    Receipts(Vec<(u64, Receipts)>),
     Watch,
     Typing,
     Write {
@@ -46,8 +46,8 @@ pub(super) enum Purpose {
     Command(Ticket, Command),
 }
 
-impl Asked {
-    /// Sends a request. False: there is no room for one.
+impl PendingRequests {
+    /// Sends a request. Returns false if the connection has no capacity.
     pub(super) fn ask(&mut self, wire: &mut Wire, request: &Request<'_>, purpose: Purpose, now: Millis) -> bool {
         let sent = wire.request(self.next_tag, request, now);
         if sent {
@@ -99,7 +99,7 @@ impl Asked {
 
     // ---- commands that wait ------------------------------------------------------------------------------------
 
-    /// Lets a command wait for room, unless no node can be reached.
+    /// Queues a command until there is capacity, or fails it if no node is reachable.
     pub(super) fn add(&mut self, local: &mut Local, ticket: Ticket, command: Command) {
         let failure = match &local.model.link.state {
             LinkState::LogInNeeded { why } => Failure::LogInNeeded(why.clone()),
@@ -107,7 +107,7 @@ impl Asked {
                 Failure::Offline(local.model.link.why().unwrap_or_default().to_owned())
             }
             _ if self.waiting.len() >= PENDING_MAX => {
-                let text = "too many requests wait already";
+                let text = "too many pending requests";
                 return local.answer(ticket, Err(Failure::Busy(text.to_owned())));
             }
             _ => return self.waiting.push_back((ticket, command)),
@@ -121,9 +121,9 @@ impl Asked {
         }
     }
 
-    /// Sends waiting commands while there is room.
+    /// Sends queued commands while there is capacity.
     pub(super) fn pump(&mut self, wire: &mut Wire, model: &Model, now: Millis) {
-        while wire.has_room()
+        while wire.has_capacity()
             && let Some((ticket, command)) = self.waiting.pop_front()
         {
             let (request, purpose) = match &command {
@@ -138,15 +138,15 @@ impl Asked {
                 },
             };
             let sent = self.ask(wire, &request, purpose, now);
-            debug_assert!(sent, "there was room");
+            debug_assert!(sent, "there was capacity");
         }
     }
 }
 
-/// Answers a command that no node can be asked for.
+/// Answers a command while no node is reachable.
 fn unreachable(local: &mut Local, ticket: Ticket, command: &Command, failure: &Failure) {
     match *command {
-        // Old messages are shown as far as they are on disk.
+        // Serve whatever history is on disk.
         Command::History { conversation, before, limit } if local.model.conversations.contains_key(&conversation) => {
             local.answer_page(ticket, conversation, before, limit, true);
         }
@@ -181,8 +181,7 @@ fn request_of(command: &Command) -> Option<Request<'_>> {
     })
 }
 
-/// Converts the reply to a command into its answer, and takes over the changes in it. `None` is a reply that this
-/// client does not know.
+/// Converts a reply into the command's answer and applies the changes in it. `None` is an unknown reply type.
 pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Reply<'_>>) -> Result<Answer, Failure> {
     Ok(match (command, reply) {
         // The device forgets the account, whatever the node says.
@@ -210,7 +209,7 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
     })
 }
 
-/// Takes over the next unread messages, and returns them as an answer.
+/// Applies a page of the backlog and returns it as an answer.
 pub(super) fn next_of(local: &mut Local, conversation: u64, after: u64, messages: &reply::Messages<'_>) -> Answer {
     local.change_all(of_next(conversation, after, messages));
     page(conversation, messages)
@@ -242,8 +241,8 @@ mod tests {
     const NOW: Millis = Millis::from_ms(0);
 
     #[test]
-    fn open_commands_come_back_in_order_after_a_loss() {
-        let (mut asked, mut wire, mut local) = (Asked::default(), ready(), Local::in_memory());
+    fn disconnect_returns_in_flight_commands_in_order() {
+        let (mut asked, mut wire, mut local) = (PendingRequests::default(), ready(), Local::in_memory());
         let commands = [Command::Devices, Command::Next { conversation: 3 }, Command::Revoke { device: 1 }];
         for (ticket, command) in (1..).map(Ticket).zip(&commands) {
             asked.add(&mut local, ticket, command.clone());
@@ -256,8 +255,8 @@ mod tests {
     }
 
     #[test]
-    fn commands_wait_up_to_a_bound() {
-        let (mut asked, mut local) = (Asked::default(), Local::in_memory());
+    fn command_queue_is_bounded() {
+        let (mut asked, mut local) = (PendingRequests::default(), Local::in_memory());
         for ticket in 0..=PENDING_MAX as u64 {
             asked.add(&mut local, Ticket(ticket), Command::Devices);
         }
@@ -266,9 +265,9 @@ mod tests {
     }
 
     #[test]
-    fn a_command_fails_at_once_while_no_node_answers() {
-        let (mut asked, mut local) = (Asked::default(), Local::in_memory());
-        local.note_trouble("no route".into(), false);
+    fn command_fails_immediately_while_offline() {
+        let (mut asked, mut local) = (PendingRequests::default(), Local::in_memory());
+        local.record_error("no route".into(), false);
         let failure = local.offline(1);
         asked.add(&mut local, Ticket(1), Command::Devices);
         assert_eq!(local.take_answers(), [(1, Err(failure))]);

@@ -1,20 +1,20 @@
-//! This device's side: the model, its disk, and the answers to the program.
+//! Local state: the model, the store, and pending answers to the application.
 //!
-//! A change reaches the model at once, the disk at the end of the turn, and the program after that. Answers wait for
-//! the disk too, so they never promise anything that is not on it.
+//! A change is applied to the model immediately, committed to disk at the end of the turn, and only then reported.
+//! Answers also wait for the commit, so they never acknowledge anything that is not durable.
 
 use std::mem;
 
 use wire::limits::MESSAGES_PER_REPLY_MAX;
 use wire::time::Millis;
 
-use crate::command::{Answer, Failure, Note, Ticket};
+use crate::command::{Answer, Event, Failure, Ticket};
 use crate::env::Clock;
-use crate::limits::DELTAS_PER_NOTE_MAX;
-use crate::model::{Delta, Link, LinkState, Model, Outage, Way};
+use crate::limits::DELTAS_PER_EVENT_MAX;
+use crate::model::{Delta, Link, LinkState, MessageSource, Model, Outage};
 use crate::store::{Identity, Store, StoreError};
 
-/// Contents of the profile, and everything that leaves for the program at the end of a turn.
+/// The profile's contents, and the events to emit at the end of the turn.
 #[derive(Debug)]
 pub(super) struct Local {
     pub(super) store: Store,
@@ -22,16 +22,16 @@ pub(super) struct Local {
     pub(super) clock: Clock,
     /// Changes that are in the model and not yet on disk.
     deltas: Vec<Delta>,
-    /// Answers that leave once `deltas` are on disk.
+    /// Answers to emit once `deltas` are on disk.
     answers: Vec<(Ticket, Result<Answer, Failure>)>,
     /// Tickets and outbox keys of new writes, which are reported once `deltas` are on disk.
     pub(super) queued: Vec<(Ticket, u64)>,
-    /// Error of the disk, after which nothing may leave.
+    /// Storage error. Once it is set, nothing may be emitted or sent.
     broken: Option<StoreError>,
-    /// Error to show while no node answers: the last one of this round over all addresses, or the last one that came
-    /// from a server.
-    trouble: String,
-    trouble_is_telling: bool,
+    /// Error to show during an outage: the last one in this round over all addresses, preferring one that came from a
+    /// server.
+    last_error: String,
+    error_is_from_server: bool,
 }
 
 impl Local {
@@ -44,8 +44,8 @@ impl Local {
             answers: Vec::new(),
             queued: Vec::new(),
             broken: None,
-            trouble: String::new(),
-            trouble_is_telling: false,
+            last_error: String::new(),
+            error_is_from_server: false,
         }
     }
 
@@ -70,33 +70,33 @@ impl Local {
     /// Writes all changes to disk, and returns them with the answers that waited for it.
     ///
     /// # Errors
-    /// [`StoreError`] if the disk does not work, now or earlier in this turn.
-    pub(super) fn commit(&mut self) -> Result<Vec<Note>, StoreError> {
+    /// [`StoreError`] if the disk fails, now or earlier in this turn.
+    pub(super) fn commit(&mut self) -> Result<Vec<Event>, StoreError> {
         if let Some(error) = self.broken.take() {
             return Err(error);
         }
-        let mut notes = Vec::new();
+        let mut events = Vec::new();
         if !self.deltas.is_empty() {
             self.store.commit(&self.deltas, &self.model)?;
             self.model.trim(None);
             let mut deltas = mem::take(&mut self.deltas);
-            while deltas.len() > DELTAS_PER_NOTE_MAX {
-                let rest = deltas.split_off(DELTAS_PER_NOTE_MAX);
-                notes.push(Note::Changed(mem::replace(&mut deltas, rest)));
+            while deltas.len() > DELTAS_PER_EVENT_MAX {
+                let rest = deltas.split_off(DELTAS_PER_EVENT_MAX);
+                events.push(Event::Changed(mem::replace(&mut deltas, rest)));
             }
-            notes.push(Note::Changed(deltas));
+            events.push(Event::Changed(deltas));
         }
-        notes.extend(self.queued.drain(..).map(|(ticket, key)| Note::Queued { ticket, key }));
-        notes.extend(self.answers.drain(..).map(|(ticket, outcome)| Note::Answer { ticket, outcome }));
-        Ok(notes)
+        events.extend(self.queued.drain(..).map(|(ticket, key)| Event::Queued { ticket, key }));
+        events.extend(self.answers.drain(..).map(|(ticket, outcome)| Event::Answer { ticket, outcome }));
+        Ok(events)
     }
 
-    /// Whether a write to the disk has worked. After an error nothing may leave any more.
+    /// Returns whether a disk write succeeded, and records the error otherwise.
     pub(super) fn is_kept(&mut self, outcome: Result<(), StoreError>) -> bool {
         outcome.map_err(|error| self.broken = Some(error)).is_ok()
     }
 
-    /// Stores the identity of this device. False: the disk has failed.
+    /// Stores the identity of this device. Returns false if the disk has failed.
     pub(super) fn set_identity(&mut self, identity: Identity) -> bool {
         let outcome = self.store.set_identity(identity);
         self.is_kept(outcome)
@@ -110,13 +110,13 @@ impl Local {
             LinkState::Connecting { .. } | LinkState::Offline { .. } => {
                 let since_ms = self.model.link.outage.as_ref().map(|outage| outage.since_ms);
                 let since_ms = since_ms.unwrap_or_else(|| self.clock.unix_ms());
-                Some(Outage { since_ms, why: self.trouble.clone() })
+                Some(Outage { since_ms, why: self.last_error.clone() })
             }
             _ => None,
         };
         if outage.is_none() {
-            self.trouble.clear();
-            self.trouble_is_telling = false;
+            self.last_error.clear();
+            self.error_is_from_server = false;
         }
         let busy = self.model.link.busy && outage.is_some();
         let link = Link { state, outage, busy, stale: self.model.link.stale && online, ..self.model.link.clone() };
@@ -125,26 +125,27 @@ impl Local {
         }
     }
 
-    /// Notes why an address or a connection has failed. `telling`: the reason came from a server, so it explains most.
-    pub(super) fn note_trouble(&mut self, why: String, telling: bool) {
-        if telling || !self.trouble_is_telling {
-            self.trouble = why;
-            self.trouble_is_telling = telling;
+    /// Records a connection error. Errors that came from a server (`from_server`) are more informative and take
+    /// priority.
+    pub(super) fn record_error(&mut self, why: String, from_server: bool) {
+        if from_server || !self.error_is_from_server {
+            self.last_error = why;
+            self.error_is_from_server = from_server;
         }
     }
 
-    /// Adds another reason to the last one.
-    pub(super) fn add_trouble(&mut self, why: &str) {
-        if !self.trouble.is_empty() && !self.trouble.ends_with(why) {
-            self.trouble = format!("{}; {why}", self.trouble);
+    /// Appends to the recorded error.
+    pub(super) fn append_error(&mut self, why: &str) {
+        if !self.last_error.is_empty() && !self.last_error.ends_with(why) {
+            self.last_error = format!("{}; {why}", self.last_error);
         }
     }
 
-    /// Shows that no address has answered, and returns the reason. The next round may replace it by any other.
+    /// Reports that no address answered, and returns the error. Any error of the next round may replace it.
     pub(super) fn offline(&mut self, retry_ms: u64) -> Failure {
         self.set_link(LinkState::Offline { retry_ms });
-        self.trouble_is_telling = false;
-        Failure::Offline(self.trouble.clone())
+        self.error_is_from_server = false;
+        Failure::Offline(self.last_error.clone())
     }
 
     // ---- old messages ------------------------------------------------------------------------------------------
@@ -166,7 +167,7 @@ impl Local {
     /// Answers with a page of history from disk. `stale` accepts gaps in it.
     pub(super) fn answer_page(&mut self, ticket: Ticket, conversation: u64, before: u64, limit: u64, stale: bool) {
         let Some((first, last)) = self.page(conversation, before, limit) else {
-            let text = "there is no such conversation here".to_owned();
+            let text = "no such conversation on this device".to_owned();
             return self.answer(ticket, Err(Failure::NotNow(text)));
         };
         let count = usize::try_from(limit.clamp(1, MESSAGES_PER_REPLY_MAX as u64)).unwrap_or(MESSAGES_PER_REPLY_MAX);
@@ -181,7 +182,7 @@ impl Local {
         for message in messages.iter().cloned() {
             // Programs receive these messages as changes of the model, like all others. The disk is only written with
             // the same content.
-            self.change(Delta::Message { conversation, message, way: Way::History });
+            self.change(Delta::Message { conversation, message, way: MessageSource::History });
         }
         messages.retain(|message| !message.deleted);
         let more = lowest > cleared + 1;
@@ -201,10 +202,10 @@ pub(super) mod tests {
 
         /// Ends the turn, and returns its answers.
         pub(in crate::engine) fn take_answers(&mut self) -> Vec<(u64, Result<Answer, Failure>)> {
-            let notes = self.commit().unwrap().into_iter();
-            notes
-                .filter_map(|note| match note {
-                    Note::Answer { ticket, outcome } => Some((ticket.0, outcome)),
+            let events = self.commit().unwrap().into_iter();
+            events
+                .filter_map(|event| match event {
+                    Event::Answer { ticket, outcome } => Some((ticket.0, outcome)),
                     _ => None,
                 })
                 .collect()
@@ -212,20 +213,20 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn the_reason_of_a_server_stays_until_the_round_has_ended() {
+    fn server_error_takes_priority_until_the_round_ends() {
         let mut local = Local::in_memory();
         let outage = |why: &str| Failure::Offline(why.to_owned());
-        local.note_trouble("refused".into(), false);
-        local.note_trouble("another cluster".into(), true);
-        local.note_trouble("no route".into(), false);
+        local.record_error("refused".into(), false);
+        local.record_error("another cluster".into(), true);
+        local.record_error("no route".into(), false);
         assert_eq!(local.offline(1), outage("another cluster"));
-        local.note_trouble("no route".into(), false);
+        local.record_error("no route".into(), false);
         assert_eq!(local.offline(2), outage("no route"));
         assert_eq!(local.model.link.why(), Some("no route"));
     }
 
     #[test]
-    fn nothing_leaves_after_an_error_of_the_disk() {
+    fn storage_error_suppresses_all_events() {
         let mut local = Local::in_memory();
         local.answer(Ticket(1), Ok(Answer::Done));
         assert!(!local.is_kept(Err(StoreError::Damaged("test"))));

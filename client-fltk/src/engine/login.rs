@@ -1,4 +1,4 @@
-//! Login of this device: the one that the user asked for, and the credentials for the next attempt.
+//! Login state: the user's pending login request, and the credentials for the next attempt.
 //!
 //! The device's id and token are in the store's [`Identity`], because a token must never be lost.
 
@@ -16,23 +16,23 @@ use crate::env::random;
 use crate::model::{Account, Model};
 use crate::store::Identity;
 
-/// Reason to log in, shown as long as nobody ever was.
-pub(super) const NOBODY: &str = "nobody is logged in: log in or sign up";
+/// Login prompt for a profile that has never been logged in.
+pub(super) const NOT_LOGGED_IN: &str = "nobody is logged in: log in or sign up";
 
 /// State of the login.
 #[derive(Debug)]
 pub(super) struct Login {
     device_name: String,
-    /// Random number of this run of the program. With it the node recognises a late `resume` of the same run, which is
-    /// no stolen token.
-    life: u64,
+    /// Incarnation: a random id of this process. It lets the node tell a delayed `resume` of the same process from
+    /// token theft.
+    incarnation: u64,
     /// Login or sign-up that the user asked for and no node has answered.
-    wanted: Option<Wanted>,
+    wanted: Option<LoginRequest>,
     /// User name and password for the next login, kept in memory where the nodes give out no token.
     kept_password: Option<(String, Password)>,
     /// No majority answered at login, so the session cannot write.
     pub(super) read_only: bool,
-    /// End of the `retry_ms` that each node has asked for, by address. Other nodes may be tried at once.
+    /// End of the `retry_ms` that each node has asked for, by address. Other nodes may be tried immediately.
     retry_at: BTreeMap<String, Millis>,
     /// Time at which the login on this connection is sent, if it has to wait.
     pub(super) due_at: Option<Millis>,
@@ -40,7 +40,7 @@ pub(super) struct Login {
 
 /// Login or sign-up that a command asked for.
 #[derive(Debug)]
-struct Wanted {
+struct LoginRequest {
     ticket: Ticket,
     username: String,
     password: Password,
@@ -66,7 +66,7 @@ impl Login {
     pub(super) fn new(device_name: String) -> Self {
         Self {
             device_name,
-            life: random(),
+            incarnation: random(),
             wanted: None,
             kept_password: None,
             read_only: false,
@@ -85,9 +85,10 @@ impl Login {
         self.wanted.is_some()
     }
 
-    /// Notes a login that the user asks for, or a sign-up with a nickname.
+    /// Records a login that the user asks for, or a sign-up with a nickname.
     pub(super) fn want(&mut self, ticket: Ticket, username: String, password: Password, signup: Option<String>) {
-        self.wanted = Some(Wanted { ticket, username, password, signup, attempt: Attempt::None, unconfirmed_at: None });
+        self.wanted =
+            Some(LoginRequest { ticket, username, password, signup, attempt: Attempt::None, unconfirmed_at: None });
     }
 
     /// Returns the credentials for a login that is sent now. `own` is the account whose messages are held here.
@@ -99,19 +100,19 @@ impl Login {
         }
         let device_name = &self.device_name;
         let (username, password) = match (&self.wanted, identity.token, &self.kept_password) {
-            (Some(Wanted { username, password, signup: Some(nickname), .. }), _, _) => {
+            (Some(LoginRequest { username, password, signup: Some(nickname), .. }), _, _) => {
                 let password = password.wire();
                 return Some(Credentials::Signup(request::Signup { username, nickname, password, device_name }));
             }
             (Some(wanted), _, _) => (&wanted.username, &wanted.password),
             (None, Some(token), _) => {
-                let resume = request::Resume { device: identity.device, token: Some(token), life: self.life };
+                let resume = request::Resume { device: identity.device, token: Some(token), life: self.incarnation };
                 return Some(Credentials::Resume(resume));
             }
             (None, None, Some((username, password))) => (username, password),
             (None, None, None) => return None,
         };
-        // A login as the same device continues the numbers of its writes.
+        // Logging in as the same device continues its write sequence numbers.
         let device = if may_be_own(own, username) { identity.device } else { 0 };
         Some(Credentials::Login(request::Login { username, password: password.wire(), device, device_name }))
     }
@@ -123,18 +124,20 @@ impl Login {
         let ticket = wanted.as_ref().map(|wanted| wanted.ticket);
         if session.token.is_some() {
             self.kept_password = None;
-        } else if let Some(Wanted { username, password, .. }) = wanted {
+        } else if let Some(LoginRequest { username, password, .. }) = wanted {
             self.kept_password = Some((username, password));
         }
         ticket
     }
 
-    /// Handles the refusal of a login. True: another attempt may succeed.
+    /// Handles the refusal of a login. Returns true if another attempt may succeed.
     pub(super) fn refused(&mut self, code: Code) -> bool {
         match &mut self.wanted {
             // The attempt whose answer was lost may have made the account. A login shows whether the password is the
             // same.
-            Some(Wanted { signup: signup @ Some(_), attempt: Attempt::Unanswered, .. }) if code == Code::NameTaken => {
+            Some(LoginRequest { signup: signup @ Some(_), attempt: Attempt::Unanswered, .. })
+                if code == Code::NameTaken =>
+            {
                 *signup = None;
                 true
             }
@@ -142,8 +145,8 @@ impl Login {
         }
     }
 
-    /// Notes that the node at `address` cannot tell whether the password is right. Returns whether it answers so for the
-    /// second time. Further attempts would only count as wrong passwords.
+    /// Records that the node at `address` cannot verify the password. Returns true the second time, because further
+    /// attempts would only count as failed logins.
     pub(super) fn unconfirmed(&mut self, address: &str) -> bool {
         let Some(wanted) = &mut self.wanted else { return false };
         let is_known = wanted.unconfirmed_at.as_deref() == Some(address);
@@ -151,7 +154,7 @@ impl Login {
         is_known && wanted.signup.is_none()
     }
 
-    /// Notes that the node at `address` wants no further login for `retry_ms`.
+    /// Backs off from logging in at `address` for `retry_ms`.
     pub(super) fn back_off(&mut self, address: &str, retry_ms: u64, now: Millis) {
         self.retry_at.retain(|_, at| *at > now);
         self.retry_at.insert(address.to_owned(), now.after(retry_ms.min(RETRY_MS_MAX)));
@@ -194,20 +197,20 @@ pub(super) fn may_be_own(own: Option<&Account>, username: &str) -> bool {
     own.is_some_and(|account| collide(username, &account.username))
 }
 
-/// Reason why no other account can log in here; `None` if nothing is held. Held messages are deleted only when their
-/// owner logs out.
+/// Error for logging in to another account while the profile holds data; `None` if it is empty. The data is deleted
+/// only when its owner logs out.
 pub(super) fn held(model: &Model) -> Option<String> {
     let name = &model.account.as_ref()?.username;
     (!model.is_empty()).then(|| {
-        format!("this profile holds the messages of {name}: use another profile, or log {name} out, which forgets them")
+        format!("this profile holds the messages of {name}: use another profile, or log {name} out, which deletes them")
     })
 }
 
-/// Reason why there is no account to connect for.
+/// Login prompt for a profile without credentials.
 pub(super) fn nobody(model: &Model) -> String {
     match &model.account {
-        None => NOBODY.to_owned(),
-        Some(account) => format!("this device is not logged in any more: log in again as {}", account.username),
+        None => NOT_LOGGED_IN.to_owned(),
+        Some(account) => format!("this device is no longer logged in: log in again as {}", account.username),
     }
 }
 
@@ -223,7 +226,7 @@ pub(super) fn logged_out(code: Code, text: &str) -> &str {
         Code::BadToken => {
             "this device was logged out, for example by a password change or a restore of the servers: log in again"
         }
-        Code::BadCredentials => "user name or password are not right any more: log in again",
+        Code::BadCredentials => "the user name or password is no longer valid: log in again",
         _ => "log in again",
     }
 }
@@ -246,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn the_users_wish_goes_before_the_token_and_the_token_before_the_password() {
+    fn prefers_explicit_login_then_token_then_cached_password() {
         let mut login = wanted(None);
         assert!(matches!(login.credentials(&known(), None), Some(Credentials::Login(_))));
         assert_eq!(login.logged_in(&Session::default()), Some(Ticket(1)));
@@ -281,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_taken_name_may_be_the_users_own_after_a_lost_answer() {
+    fn retried_signup_falls_back_to_login_if_name_is_taken() {
         let mut login = wanted(Some("Al"));
         login.unanswered();
         login.credentials(&known(), None);

@@ -1,14 +1,13 @@
-//! State machine of a client, with and without a connection. It has no socket and no thread.
+//! The client's sans-IO state machine. It has no socket and no thread.
 //!
-//! Inputs are commands ([`Engine::command`]), changes of the connection ([`Engine::connected`], [`Engine::received`],
+//! Inputs are commands ([`Engine::command`]), connection events ([`Engine::connected`], [`Engine::received`],
 //! [`Engine::lost`], [`Engine::dial_failed`]) and time ([`Engine::tick`]). After any number of inputs,
-//! [`Engine::finish`] decides what to send and writes all changes to disk. Only then do notes and bytes leave, so they
-//! never promise anything that is not on disk.
+//! [`Engine::finish`] decides what to send and commits all changes to disk. Only then are events and bytes released, so
+//! they never acknowledge anything that is not durable.
 //!
-//! This file has the order in which machines hear of an input. Each machine has its own state, and none knows the
-//! engine: `wire` is the connection, `login` the way to log in, `asked` the open requests. `sync` keeps the agreement
-//! with the node, `outbox` the writes that must happen once, `addresses` the places to connect to. All of them change
-//! the model and answer commands through `local`.
+//! This file dispatches each input to the components, which have their own state and do not depend on the engine:
+//! [`Wire`] (the connection), [`Login`], [`PendingRequests`], [`SyncState`] (sync and receipts), [`Outbox`] (idempotent
+//! writes) and [`Addresses`]. All of them change the model and answer commands through [`Local`].
 
 mod addresses;
 mod asked;
@@ -25,21 +24,21 @@ use ::wire::time::Millis;
 use ::wire::v2::code::Remedy;
 use ::wire::v2::event::Bye;
 use ::wire::v2::reply::{Changes, Error, Session, Welcome};
-use ::wire::v2::{Code, Event, Reply, Request, request};
+use ::wire::v2::{Code, Event as NodeEvent, Reply, Request, request};
 
 use self::addresses::Addresses;
-use self::asked::{Asked, Purpose};
+use self::asked::{PendingRequests, Purpose};
 use self::local::Local;
 use self::login::Login;
 use self::outbox::Outbox;
-use self::sync::Syncing;
+use self::sync::SyncState;
 pub(crate) use self::wire::Wire;
-use crate::command::{Answer, Command, Failure, Note, Password, Ticket};
+use crate::command::{Answer, Command, Event, Failure, Password, Ticket};
 use crate::env::Clock;
 use crate::limits::{ADDRESSES_MAX, FIELD_BYTES_MAX};
 use crate::link::{Address, Pin};
 use crate::model::delta::{of_changes, of_event, of_history};
-use crate::model::{self, Account, Delta, Link, LinkState, Model, Refusal, is_aside};
+use crate::model::{self, Account, Delta, Link, LinkState, Model, Refusal, is_orphaned};
 use crate::store::{Identity, Store, StoreError};
 
 /// State of one client: its profile, its connection and its open requests.
@@ -49,12 +48,12 @@ pub(crate) struct Engine {
     addresses: Addresses,
     wire: Wire,
     login: Login,
-    asked: Asked,
-    sync: Syncing,
+    requests: PendingRequests,
+    sync: SyncState,
     outbox: Outbox,
-    /// Whether the node has ended the connection because it stops.
-    is_sent_away: bool,
-    /// Address to dial again at once, because the end of the present connection is no failure of its node.
+    /// Whether the node closed the connection because it is shutting down.
+    is_node_stopping: bool,
+    /// Address to redial immediately, because the current connection is being closed although its node is healthy.
     redial: Option<String>,
 }
 
@@ -68,7 +67,7 @@ pub(crate) struct Options {
 }
 
 impl Engine {
-    /// Makes an engine for the contents of a store. `addresses` are tried before those that the store remembers.
+    /// Creates an engine for the contents of a store. `addresses` are tried before those that the store remembers.
     pub(crate) fn new(options: Options, store: Store, model: Model, addresses: &[Address]) -> Result<Self, StoreError> {
         let addresses = Addresses::new(addresses, &store.addresses()?, options.plaintext_any);
         let mut local = Local::new(store, model, options.clock);
@@ -77,11 +76,11 @@ impl Engine {
             local,
             addresses,
             wire: Wire::new(options.codec),
-            is_sent_away: false,
+            is_node_stopping: false,
             redial: None,
             login: Login::new(options.device_name),
-            asked: Asked::default(),
-            sync: Syncing::default(),
+            requests: PendingRequests::default(),
+            sync: SyncState::default(),
             outbox,
         };
         if !engine.wants_connection() {
@@ -96,9 +95,9 @@ impl Engine {
         &mut self.addresses.candidates
     }
 
-    /// Forgets how often nodes were tried in vain, so that the next attempt begins at once.
-    pub(crate) fn try_anew(&mut self) {
-        self.addresses.try_anew();
+    /// Resets the backoff, so that the next attempt starts immediately.
+    pub(crate) fn reset_backoff(&mut self) {
+        self.addresses.reset_backoff();
     }
 
     pub(crate) fn store(&self) -> &Store {
@@ -109,7 +108,7 @@ impl Engine {
         &mut self.local.store
     }
 
-    /// Whether there is a reason to connect, which is an account to log in to.
+    /// Whether there is an account to connect for.
     pub(crate) fn wants_connection(&self) -> bool {
         self.login.has_account(self.local.store.identity())
     }
@@ -124,24 +123,26 @@ impl Engine {
         self.wire.state() == State::Greeting
     }
 
-    /// Whether the node serves this client, but has neither a majority nor a leader. Another node may have both.
-    pub(crate) fn is_cut_off(&self) -> bool {
+    /// Whether the connected node has neither a majority nor a leader. Another node may have both.
+    pub(crate) fn is_partitioned(&self) -> bool {
         let model = &self.local.model;
         self.wire.is_ready() && model.link.stale && !model.nodes.iter().any(|node| node.leader)
     }
 
-    /// Whether the program can end without leaving work: marks and writes are answered, and stored messages have come
-    /// back. A program that always ends earlier would ask for those messages at each start, in vain.
-    pub(crate) fn is_quiet(&self) -> bool {
-        let is_busy =
-            !self.sync.is_marked(&self.local.model) || self.outbox.writes.in_flight() > 0 || self.asked.awaits_echo();
+    /// Whether the application can exit cleanly: receipts and writes are acknowledged, and missed echoes have arrived.
+    /// One that always exited earlier would request those echoes at every start and never get them.
+    pub(crate) fn is_idle(&self) -> bool {
+        let is_busy = !self.sync.are_receipts_acked(&self.local.model)
+            || self.outbox.writes.in_flight() > 0
+            || self.requests.awaits_echo();
         !self.wire.is_ready() || !is_busy
     }
 
     /// Time at which [`Engine::tick`] is due.
     pub(crate) fn deadline(&self) -> Option<Millis> {
-        let marks = if self.may_mark() { self.sync.marks_deadline(&self.local.model) } else { None };
-        let writes = if self.wire.has_room() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
+        let marks = if self.may_send_receipts() { self.sync.receipts_deadline(&self.local.model) } else { None };
+        let writes =
+            if self.wire.has_capacity() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
         let probe = if self.wire.is_ready() { self.sync.probe_at } else { None };
         [self.wire.client.poll_timeout(), writes, marks, probe, self.login.due_at, self.outbox.retry_at()]
             .into_iter()
@@ -149,9 +150,9 @@ impl Engine {
             .min()
     }
 
-    /// Marks name messages by number, so they wait until the node is known to have the history of this device.
-    fn may_mark(&self) -> bool {
-        self.wire.has_room() && !self.login.read_only && self.sync.is_confirmed
+    /// Receipts refer to messages by number, so they wait until the node is known to have the same history.
+    fn may_send_receipts(&self) -> bool {
+        self.wire.has_capacity() && !self.login.read_only && self.sync.is_confirmed
     }
 
     /// Deletions wait for the same reason. Messages need not, which keeps a failover short.
@@ -161,7 +162,7 @@ impl Engine {
 
     // ---- a turn ------------------------------------------------------------------------------------------------
 
-    /// Handles time-outs of the connection, and checks for a majority when that is due.
+    /// Handles timeouts of the connection, and checks for a majority when that is due.
     pub(crate) fn tick(&mut self) {
         let now = self.local.now();
         self.wire.client.handle_timeout(now);
@@ -174,55 +175,55 @@ impl Engine {
         }
     }
 
-    /// Decides what to send and writes all changes to disk. Afterwards notes and bytes may leave.
+    /// Decides what to send and writes all changes to disk. Only then may events and bytes be released.
     ///
     /// # Errors
-    /// [`StoreError`] if the disk does not work. Then nothing may leave any more.
-    pub(crate) fn finish(&mut self) -> Result<Vec<Note>, StoreError> {
+    /// [`StoreError`] if the disk fails. Nothing may be emitted or sent afterwards.
+    pub(crate) fn finish(&mut self) -> Result<Vec<Event>, StoreError> {
         self.pump();
-        let notes = self.local.commit()?;
-        // A delivered mark promises that the message is on disk, so marks are sent after the commit.
-        if self.may_mark()
-            && let Some((request, purpose)) = self.sync.poll_marks(&self.local.model, self.local.now())
+        let events = self.local.commit()?;
+        // A delivery receipt asserts that the message is on disk, so receipts are sent after the commit.
+        if self.may_send_receipts()
+            && let Some((request, purpose)) = self.sync.poll_receipts(&self.local.model, self.local.now())
         {
             self.ask(&request, purpose);
         }
-        Ok(notes)
+        Ok(events)
     }
 
     fn pump(&mut self) {
         let now = self.local.now();
         self.wire.pump(now);
-        if self.wire.has_room()
+        if self.wire.has_capacity()
             && let Some(request) = self.sync.poll_watch()
         {
             self.ask(&request, Purpose::Watch);
         }
-        self.asked.pump(&mut self.wire, &self.local.model, now);
+        self.requests.pump(&mut self.wire, &self.local.model, now);
         if !self.wire.is_ready() || !self.may_write() {
             return;
         }
-        // A password change ends this device, and nobody could find out afterwards what became of its open writes.
-        if !self.asked.is_changing_password() && !self.login.is_wanted() {
+        // A password change revokes this device, after which the outcome of its in-flight writes is unknowable.
+        if !self.requests.is_changing_password() && !self.login.is_wanted() {
             self.outbox.number(&mut self.local);
         }
-        while self.wire.has_room()
+        while self.wire.has_capacity()
             && let Some((request, purpose)) = self.outbox.poll_send(&self.local.model, now)
         {
-            self.asked.ask(&mut self.wire, &request, purpose, now);
+            self.requests.ask(&mut self.wire, &request, purpose, now);
         }
     }
 
-    /// Moves the bytes that are to be sent to the end of `into`.
+    /// Takes the bytes that are ready to be sent.
     pub(crate) fn take_out(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.wire.out)
     }
 
-    /// Note with the whole model, which a program receives first. The model is not `synced` before the next `sync`.
-    pub(crate) fn first_note(&self) -> Note {
+    /// Event with the whole model, which a program receives first. The model is not `synced` before the next `sync`.
+    pub(crate) fn first_event(&self) -> Event {
         let mut model = Box::new(self.local.model.clone());
         model.synced = false;
-        Note::Model(model)
+        Event::Model(model)
     }
 
     /// Starts a `sync` if there is a connection, so that a program that has just attached sees every acknowledged write.
@@ -233,7 +234,7 @@ impl Engine {
     }
 
     fn ask(&mut self, request: &Request<'_>, purpose: Purpose) -> bool {
-        self.asked.ask(&mut self.wire, request, purpose, self.local.now())
+        self.requests.ask(&mut self.wire, request, purpose, self.local.now())
     }
 
     // ---- the connection ----------------------------------------------------------------------------------------
@@ -243,9 +244,9 @@ impl Engine {
         self.local.set_link(LinkState::Connecting { address: address.to_owned() });
     }
 
-    /// Handles the failure of the current address. `telling`: a server answered there, so its error explains most.
-    pub(crate) fn dial_failed(&mut self, why: String, telling: bool) {
-        self.local.note_trouble(why, telling);
+    /// Handles a failed connection attempt. `from_server` is true if the error came from a server.
+    pub(crate) fn dial_failed(&mut self, why: String, from_server: bool) {
+        self.local.record_error(why, from_server);
         self.addresses.candidates.failed(self.local.now());
     }
 
@@ -253,46 +254,45 @@ impl Engine {
     pub(crate) fn offline(&mut self, retry: Millis) {
         let retry_ms = self.local.clock.unix_ms().saturating_add(retry.since(self.local.now()));
         if self.addresses.lacks_link {
-            self.local.add_trouble(addresses::NO_LINK);
+            self.local.append_error(addresses::NO_LINK);
         }
         let failure = self.local.offline(retry_ms);
-        self.asked.fail_waiting(&mut self.local, &failure);
+        self.requests.fail_waiting(&mut self.local, &failure);
     }
 
     /// Stops trying, because further attempts would fail too until the user does something.
     pub(crate) fn stopped(&mut self, why: &str) {
         self.local.set_link(LinkState::Stopped { why: why.to_owned() });
-        self.asked.fail_waiting(&mut self.local, &Failure::Offline(why.to_owned()));
+        self.requests.fail_waiting(&mut self.local, &Failure::Offline(why.to_owned()));
         self.fail_login(Failure::Offline(why.to_owned()));
     }
 
-    /// Begins a session on a connection that stands, TLS included. `certified` is the cluster id in the server's
-    /// certificate.
+    /// Starts a session on an established connection. `certified` is the cluster id in the server's TLS certificate.
     pub(crate) fn connected(&mut self, encrypted: bool, certified: Option<&str>) {
         self.local.model.link.encrypted = encrypted;
         self.wire.connected(certified, self.local.now());
     }
 
-    /// Handles the end of the connection. Requests that may be repeated wait for the next one.
+    /// Handles a closed connection. Idempotent requests are queued for the next one.
     pub(crate) fn lost(&mut self, why: String) {
-        let commands = self.asked.lost(&self.wire.lost());
-        self.local.note_trouble(why, true);
+        let commands = self.requests.lost(&self.wire.lost());
+        self.local.record_error(why, true);
         self.outbox.writes.handle_lost();
         self.sync.lost();
         self.login.lost();
         for (ticket, command) in commands.into_iter().rev() {
             match command {
-                // A second attempt could fail, or do something else, although the first one succeeded.
+                // Not idempotent: a retry could fail, or have another effect, although the first attempt succeeded.
                 Command::ChangePassword { .. } | Command::DeleteAccount { confirm: true, .. } => {
                     self.local.answer(ticket, Err(Failure::Unknown));
                 }
                 Command::LogOut => self.log_out(ticket),
-                repeatable => self.asked.waiting.push_front((ticket, repeatable)),
+                repeatable => self.requests.waiting.push_front((ticket, repeatable)),
             }
         }
         let (now, candidates) = (self.local.now(), &mut self.addresses.candidates);
-        if std::mem::take(&mut self.is_sent_away) {
-            candidates.sent_away(now);
+        if std::mem::take(&mut self.is_node_stopping) {
+            candidates.redirected(now);
         } else {
             candidates.failed(now);
         }
@@ -321,7 +321,7 @@ impl Engine {
                 Some(Received::LoggedIn(session)) => self.logged_in(&session),
                 Some(Received::Refused(error)) => self.login_refused(&error),
                 Some(Received::Reply { tag, reply }) => {
-                    if let Some(purpose) = self.asked.replied(tag) {
+                    if let Some(purpose) = self.requests.replied(tag) {
                         self.replied(purpose, reply.as_ref());
                     }
                     if was_ready
@@ -339,19 +339,19 @@ impl Engine {
         self.wire.put_back(incoming);
     }
 
-    fn event(&mut self, event: &Event<'_>) {
+    fn event(&mut self, event: &NodeEvent<'_>) {
         match event {
-            Event::Nodes(nodes) => {
+            NodeEvent::Nodes(nodes) => {
                 self.learn_pin(nodes.pin);
                 self.addresses.learn(&nodes.nodes, &mut self.local);
-                self.sync.look_for_a_majority(&nodes.nodes, self.local.model.link.stale, self.local.now());
+                self.sync.handle_node_list(&nodes.nodes, self.local.model.link.stale, self.local.now());
             }
-            Event::Update(changes) => self.note_changes(changes),
+            NodeEvent::Update(changes) => self.handle_sync_flags(changes),
             _ => {}
         }
         self.local.change_all(of_event(event, self.local.clock.unix_ms()));
-        if let Event::Update(_) = event {
-            self.look_for_echoes();
+        if let NodeEvent::Update(_) = event {
+            self.fetch_missed_echoes();
         }
     }
 
@@ -359,14 +359,14 @@ impl Engine {
         if !bye.text.is_empty() {
             self.wire.hang_up(bye.text);
         }
-        self.is_sent_away = bye.code == Code::Stopping;
+        self.is_node_stopping = bye.code == Code::Stopping;
         if matches!(bye.code, Code::Revoked | Code::TokenReused | Code::BadToken) {
             self.logged_out(bye.code, bye.text);
         }
     }
 
-    /// Takes over the pin that a node reports after the cluster has replaced its authority. The node is trusted,
-    /// because a client with a pin has checked every connection by it. The new pin counts from the next connection on.
+    /// Adopts the pin that a node reports after a CA rotation. The node is trusted because the connection was verified
+    /// with the current pin. The new pin applies from the next connection.
     fn learn_pin(&mut self, text: &str) {
         if let Ok(pin) = text.parse() {
             self.renew_pin(pin);
@@ -403,7 +403,7 @@ impl Engine {
         if let Some(why) = refusal {
             return self.local.answer(ticket, Err(Failure::NotNow(why)));
         }
-        self.fail_login(Failure::NotNow("another attempt to log in came after this one".to_owned()));
+        self.fail_login(Failure::NotNow("superseded by a later login attempt".to_owned()));
         self.login.want(ticket, username, password, signup);
         self.log_in();
     }
@@ -415,7 +415,7 @@ impl Engine {
         if known.cluster != welcome.cluster {
             if known.device != 0 {
                 let address = address.unwrap_or("this node");
-                let why = format!("{address} is of another cluster than this profile: use another profile");
+                let why = format!("{address} belongs to another cluster than this profile: use another profile");
                 return self.wire.hang_up(&why);
             }
             if !self.local.set_identity(Identity { cluster: welcome.cluster.to_owned(), ..known }) {
@@ -475,7 +475,7 @@ impl Engine {
             self.local.change(Delta::FailedLogins(session.failed_logins));
         }
         self.local.set_link(LinkState::Online);
-        self.note_stale(session.stale);
+        self.set_stale(session.stale);
         self.sync.logged_in();
         self.addresses.keep(&mut self.local);
         if let Some(ticket) = ticket {
@@ -511,7 +511,7 @@ impl Engine {
         }
     }
 
-    /// Handles the report of the node that this device is not logged in. `text` is the node's reason, for people.
+    /// Handles the report of the node that this device is not logged in. `text` is the node's reason, human-readable.
     fn logged_out(&mut self, code: Code, text: &str) {
         self.outbox.writes.handle_lost();
         self.sync.logged_out();
@@ -519,7 +519,7 @@ impl Engine {
             return self.log_in();
         }
         // The logout that our own password change causes may arrive before its reply, or after it.
-        if let Some((ticket, password)) = self.asked.take_password_change() {
+        if let Some((ticket, password)) = self.requests.take_password_change() {
             return self.log_in_after_password_change(ticket, password);
         }
         if self.login.is_wanted() {
@@ -548,7 +548,7 @@ impl Engine {
             self.local.change(Delta::Wipe);
             self.outbox.forget(&mut self.local);
             self.wire.hang_up(why);
-            self.need_login(login::NOBODY);
+            self.need_login(login::NOT_LOGGED_IN);
         }
     }
 
@@ -564,7 +564,7 @@ impl Engine {
 
     fn need_login(&mut self, why: &str) {
         self.local.set_link(LinkState::LogInNeeded { why: why.to_owned() });
-        self.asked.fail_waiting(&mut self.local, &Failure::LogInNeeded(why.to_owned()));
+        self.requests.fail_waiting(&mut self.local, &Failure::LogInNeeded(why.to_owned()));
     }
 
     fn fail_login(&mut self, failure: Failure) {
@@ -575,10 +575,10 @@ impl Engine {
 
     // ---- commands and replies ----------------------------------------------------------------------------------
 
-    /// Handles a command. It is done at once, queued in the outbox, or sent to a node.
+    /// Handles a command. It is done immediately, queued in the outbox, or sent to a node.
     pub(crate) fn command(&mut self, ticket: Ticket, command: Command) {
         if asked::has_long_field(&command) {
-            let text = format!("that is too long: at most {FIELD_BYTES_MAX} bytes");
+            let text = format!("input too long: at most {FIELD_BYTES_MAX} bytes");
             return self.local.answer(ticket, Err(Failure::NotNow(text)));
         }
         let command = match outbox::write_of(command) {
@@ -593,11 +593,11 @@ impl Engine {
             Command::LogIn { username, password } => return self.want_login(ticket, username, password, None),
             Command::LogOut if !self.wire.is_ready() => return self.log_out(ticket),
             Command::History { conversation, before, limit }
-                if is_aside(conversation) || self.local.has_page(conversation, before, limit) =>
+                if is_orphaned(conversation) || self.local.has_page(conversation, before, limit) =>
             {
-                return self.local.answer_page(ticket, conversation, before, limit, is_aside(conversation));
+                return self.local.answer_page(ticket, conversation, before, limit, is_orphaned(conversation));
             }
-            Command::Next { conversation } if is_aside(conversation) => {
+            Command::Next { conversation } if is_orphaned(conversation) => {
                 return self.local.answer(ticket, Err(Failure::NotNow(outbox::GONE.to_owned())));
             }
             Command::MarkRead { conversation, upto } => {
@@ -607,14 +607,14 @@ impl Engine {
             }
             Command::Draft { conversation, text } => self.local.change(Delta::Draft { conversation, text }),
             Command::Typing { conversation, on } => {
-                // The report is only about this moment, so it is dropped without a connection.
-                if self.wire.has_room() && !is_aside(conversation) {
+                // Typing notifications are ephemeral, so they are dropped while disconnected.
+                if self.wire.has_capacity() && !is_orphaned(conversation) {
                     self.ask(&Request::Typing(request::Typing { conversation, on }), Purpose::Typing);
                 }
             }
             Command::Watch(users) => self.sync.watch(users),
             Command::ConnectNow => {}
-            command => return self.asked.add(&mut self.local, ticket, command),
+            command => return self.requests.add(&mut self.local, ticket, command),
         }
         self.local.answer(ticket, Ok(Answer::Done));
     }
@@ -624,7 +624,7 @@ impl Engine {
         match (purpose, reply) {
             (Purpose::Write { seq, blank }, reply) => {
                 if self.outbox.answered(&mut self.local, seq, blank, reply) {
-                    self.look_for_echoes();
+                    self.fetch_missed_echoes();
                 }
             }
             (Purpose::Sync, Some(Reply::Changes(changes))) => self.synced(changes),
@@ -634,14 +634,14 @@ impl Engine {
                 }
                 // Nothing is pushed before a `sync` has succeeded, so another node is tried.
                 self.sync.is_open = false;
-                self.wire.hang_up("the node could not tell what has happened");
+                self.wire.hang_up("sync failed");
             }
             (Purpose::Echo { conversation, number }, Some(Reply::Messages(messages))) => {
                 self.local.change_all(of_history(conversation, number + 1, 0, messages));
             }
-            (Purpose::Marks(marks), reply) => {
+            (Purpose::Receipts(marks), reply) => {
                 let retry_ms = if let Some(Reply::Error(error)) = reply { Some(error.retry_ms) } else { None };
-                self.sync.marked(retry_ms, self.local.now());
+                self.sync.handle_receipts_reply(retry_ms, self.local.now());
                 let user = self.local.model.me();
                 for (conversation, marks) in marks.into_iter().filter(|_| retry_ms.is_none()) {
                     self.local.change(Delta::Mark { conversation, user, marks });
@@ -649,7 +649,7 @@ impl Engine {
             }
             (Purpose::Echo { .. } | Purpose::Watch | Purpose::Typing, _) => {}
             (Purpose::Next { ticket, conversation, after }, Some(Reply::Messages(messages))) => {
-                self.note_stale_of(messages.stale);
+                self.set_stale_if_changed(messages.stale);
                 let answer = asked::next_of(&mut self.local, conversation, after, messages);
                 self.local.answer(ticket, Ok(answer));
             }
@@ -664,7 +664,7 @@ impl Engine {
         match (&command, reply) {
             // The engine logs in again by itself and then repeats the command.
             (_, Some(Reply::Error(error))) if error.code == Code::NotLoggedIn => {
-                return self.asked.waiting.push_back((ticket, command));
+                return self.requests.waiting.push_back((ticket, command));
             }
             (Command::ChangePassword { new, .. }, Some(Reply::Done(_))) => {
                 return self.log_in_after_password_change(ticket, new.clone());
@@ -673,15 +673,15 @@ impl Engine {
             (Command::DeleteAccount { confirm: true, .. }, Some(Reply::Lost(_))) => {
                 self.leave("the account was deleted");
             }
-            (Command::History { .. }, Some(Reply::Messages(messages))) => self.note_stale_of(messages.stale),
-            (_, Some(Reply::Users(users))) => self.note_stale_of(users.stale),
+            (Command::History { .. }, Some(Reply::Messages(messages))) => self.set_stale_if_changed(messages.stale),
+            (_, Some(Reply::Users(users))) => self.set_stale_if_changed(users.stale),
             _ => {}
         }
         let outcome = asked::answer_of(&mut self.local, &command, reply);
         self.local.answer(ticket, outcome);
     }
 
-    // ---- agreement with the node -------------------------------------------------------------------------------
+    // ---- sync --------------------------------------------------------------------------------------------------
 
     fn sync(&mut self) {
         let sent = self.ask(&sync::request_for(&self.local.model, self.outbox.acknowledged), Purpose::Sync);
@@ -689,54 +689,54 @@ impl Engine {
     }
 
     /// Handles the flags of a reply to `sync` or of an update, before its content is taken in.
-    fn note_changes(&mut self, changes: &Changes<'_>) {
+    fn handle_sync_flags(&mut self, changes: &Changes<'_>) {
         if changes.resync && !changes.stale {
             self.outbox.history_changed(&mut self.local);
         }
         self.sync.is_confirmed |= !changes.stale;
-        self.note_stale(changes.stale);
+        self.set_stale(changes.stale);
     }
 
     fn synced(&mut self, changes: &Changes<'_>) {
-        self.note_changes(changes);
+        self.handle_sync_flags(changes);
         self.local.change_all(of_changes(changes));
         if changes.more {
             self.sync();
         } else {
             self.sync.is_open = false;
-            self.look_for_echoes();
+            self.fetch_missed_echoes();
         }
         if self.login.read_only && !changes.stale {
-            self.wire.hang_up("a majority answers again");
+            self.wire.hang_up("the cluster has a majority again");
         }
     }
 
-    /// Fetches own messages that are stored and will not come back by themselves.
-    fn look_for_echoes(&mut self) {
+    /// Fetches our stored messages whose echo the node will not push.
+    fn fetch_missed_echoes(&mut self) {
         if self.sync.is_open {
             return;
         }
         for (conversation, number) in sync::missed(&self.local.model) {
             let purpose = Purpose::Echo { conversation, number };
-            if !self.asked.is_open(&purpose) {
+            if !self.requests.is_open(&purpose) {
                 let wanted = request::History { conversation, after: 0, before: number + 1, limit: 1, offset: 0 };
-                // Without room for the request, the next change or sync repeats it.
+                // If there is no capacity, the next update or sync retries.
                 self.ask(&Request::History(wanted), purpose);
             }
         }
     }
 
-    /// Notes whether a majority confirms the node's answers, and plans the next check if none does.
-    fn note_stale(&mut self, stale: bool) {
+    /// Records whether replies are stale, and schedules the next majority probe if they are.
+    fn set_stale(&mut self, stale: bool) {
         if self.local.model.link.stale != stale {
             self.local.change(Delta::Link(Link { stale, ..self.local.model.link.clone() }));
         }
-        self.sync.set_missing(stale || self.login.read_only || !self.sync.is_confirmed, self.local.now());
+        self.sync.set_majority_missing(stale || self.login.read_only || !self.sync.is_confirmed, self.local.now());
     }
 
-    fn note_stale_of(&mut self, stale: bool) {
+    fn set_stale_if_changed(&mut self, stale: bool) {
         if stale != self.local.model.link.stale {
-            self.note_stale(stale);
+            self.set_stale(stale);
         }
     }
 }

@@ -1,17 +1,18 @@
-//! Writes that must happen once. They are on disk before they are sent, and are sent until they are answered.
+//! The outbox: idempotent writes, persisted before they are sent and retried until they are answered.
 //!
-//! A write is queued under a key of this device, and gets a number when there is a session with room for it. Number and
-//! content are on disk before its bytes leave. So a write without a number was never sent, and can be taken back.
+//! A write is queued under a local key, and gets a sequence number once a session has capacity for it. The number and
+//! the content are on disk before it is sent. A write without a number was therefore never sent, and can be cancelled.
 //!
-//! A message that is refused for lack of disk space has used up its number. It is queued again and retried under a new
-//! one, unless a later message may have been stored. Then it stays refused, because it would arrive out of order.
+//! A message that is refused because the servers' disks are full has consumed its sequence number. It is requeued and
+//! retried under a new one, unless a later message may have been stored. In that case it stays refused, to preserve
+//! ordering.
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
-use wire::limits::{ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX, NAME_REST_MS};
+use wire::limits::{ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS};
 use wire::session::Writes;
-use wire::session::writes::{Fate, blank, uses_number};
+use wire::session::writes::{Disposition, blank, uses_number};
 use wire::text::{self, TextError};
 use wire::time::Millis;
 use wire::v2::code::Remedy;
@@ -23,12 +24,12 @@ use super::local::Local;
 use super::login::nobody;
 use crate::command::{Answer, Command, Failure, Ticket};
 use crate::limits::{OUTBOX_MAX, WRITES_MAX};
-use crate::model::{Delta, Model, Outgoing, Refusal, Target, Text, Write, WriteState, is_aside};
+use crate::model::{Delta, Model, Outgoing, Refusal, Target, Text, Write, WriteState, is_orphaned};
 
-/// Refusal of writes to a conversation that was set aside.
-pub(super) const GONE: &str = "the servers do not have this conversation any more: it is kept here to be read";
+/// Error for writes to an orphaned conversation.
+pub(super) const GONE: &str = "the servers no longer have this conversation: it is kept here read-only";
 
-/// Milliseconds between two attempts to send a message while the servers have no disk space. Each costs a log entry.
+/// Retry interval for a message while the servers' disks are full. Each attempt costs a log entry.
 const DISK_FULL_RETRY_MS: u64 = 3_000;
 
 /// Writes without a final answer. Their content and progress are in [`Model::outbox`].
@@ -37,9 +38,9 @@ pub(super) struct Outbox {
     pub(super) writes: Writes<WRITES_MAX>,
     /// Tickets of writes, by outbox key.
     tickets: HashMap<u64, Ticket>,
-    /// Outbox keys of unanswered writes, by write number.
+    /// Outbox keys of unanswered writes, by sequence number.
     numbers: HashMap<u64, u64>,
-    /// Outbox keys of writes without a number, in order.
+    /// Outbox keys of writes without a sequence number, in order.
     queued: BTreeSet<u64>,
     next_key: u64,
     /// Change number of the last message that was acknowledged in this history; 0 for none since the start.
@@ -50,7 +51,7 @@ pub(super) struct Outbox {
     disk_full: Option<DiskFull>,
 }
 
-/// State of the retries while the servers have no disk space. Messages go one at a time, and other writes pass them.
+/// Retry state while the servers' disks are full. Messages are sent one at a time, and other writes may overtake them.
 #[derive(Debug, Default)]
 struct DiskFull {
     /// Keys of refused messages that are queued again once all later ones are answered.
@@ -60,7 +61,7 @@ struct DiskFull {
 }
 
 impl Outbox {
-    /// Restores the queued writes and the numbers that may have been sent, when the program starts.
+    /// Restores the queued and in-flight writes at startup.
     pub(super) fn restored(local: &mut Local) -> Self {
         let (mut numbers, mut queued, mut next_key) = (HashMap::new(), BTreeSet::new(), 1);
         for outgoing in local.model.outbox.values() {
@@ -68,7 +69,7 @@ impl Outbox {
             match outgoing.state {
                 WriteState::Queued => _ = queued.insert(outgoing.key),
                 WriteState::Sent => _ = numbers.insert(outgoing.seq, outgoing.key),
-                // A later write would be out of order if this number were never used up.
+                // Later writes would be out of order if this sequence number were never consumed.
                 WriteState::Refused(_) if outgoing.seq != 0 => _ = numbers.insert(outgoing.seq, outgoing.key),
                 WriteState::Stored { .. } | WriteState::Refused(_) => {}
             }
@@ -95,7 +96,7 @@ impl Outbox {
         outbox
     }
 
-    /// Handles a successful login. Only the same device may continue the numbers of its writes.
+    /// Handles a successful login. Sequence numbers continue only for the same device.
     pub(super) fn logged_in(&mut self, local: &mut Local, session: &Session<'_>, same_device: bool) {
         if !same_device {
             self.give_up_unanswered(local);
@@ -111,7 +112,7 @@ impl Outbox {
     /// Drops all writes after a logout, or when another account has logged in.
     pub(super) fn forget(&mut self, local: &mut Local) {
         for (_, ticket) in self.tickets.drain() {
-            local.answer(ticket, Err(Failure::NotNow("the account was left before it was sent".to_owned())));
+            local.answer(ticket, Err(Failure::NotNow("logged out before it was sent".to_owned())));
         }
         self.numbers.clear();
         self.queued.clear();
@@ -120,7 +121,7 @@ impl Outbox {
         self.acknowledged = 0;
     }
 
-    /// Refuses the writes that name messages by number, because the servers have begun another history.
+    /// Refuses the writes that refer to messages by number, because the cluster's history has changed.
     pub(super) fn history_changed(&mut self, local: &mut Local) {
         self.acknowledged = 0;
         let void: Vec<_> = by_number(&local.model).map(|outgoing| (outgoing.key, outgoing.seq)).collect();
@@ -130,14 +131,14 @@ impl Outbox {
         }
     }
 
-    /// Ends all numbered writes, because their numbers have no meaning any more. They may or may not have been stored,
-    /// so the user decides whether to repeat them.
+    /// Fails all in-flight writes, whose sequence numbers are no longer valid. Their outcome is unknown, so the user
+    /// decides whether to resend them.
     fn give_up_unanswered(&mut self, local: &mut Local) {
         let mut keys: Vec<_> = self.numbers.drain().map(|(_, key)| key).collect();
         keys.sort_unstable();
         self.sent_key_max = self.sent_key_max.max(keys.last().copied().unwrap_or(0));
         for key in keys {
-            let text = "whether it was stored cannot be found out: look before you send it again";
+            let text = "it may or may not have been stored: check before sending it again";
             self.refused(local, key, 0, Refusal { code: Code::Undecided, text: text.to_owned() });
         }
         self.writes = Writes::new();
@@ -148,7 +149,7 @@ impl Outbox {
         if let Write::Send { text, .. } = &mut write
             && let Cow::Owned(stored) = text::with_line_feeds(text)
         {
-            // The server stores it in this form, so what comes back equals what was sent.
+            // The server stores it in this form, so the echo equals what was sent.
             *text = Text(stored);
         }
         if let Err(failure) = self.check(local, &write) {
@@ -171,14 +172,14 @@ impl Outbox {
             return Err(Failure::LogInNeeded(nobody(&local.model)));
         }
         if self.queued.len() >= OUTBOX_MAX {
-            let text = "too much waits to be sent already: wait until it was sent";
+            let text = "the outbox is full: wait for queued messages to be sent";
             return Err(Failure::Busy(text.to_owned()));
         }
         match write {
             Write::Send { to: Target::Conversation(id), .. }
             | Write::Delete { conversation: id, .. }
             | Write::Clear { conversation: id, .. }
-                if is_aside(*id) =>
+                if is_orphaned(*id) =>
             {
                 not_now(GONE)
             }
@@ -191,7 +192,7 @@ impl Outbox {
                 }
                 Err(error @ TextError::Control(_)) => not_now(&error.to_string()),
             },
-            Write::Delete { numbers, .. } if numbers.is_empty() => not_now("no message is named"),
+            Write::Delete { numbers, .. } if numbers.is_empty() => not_now("no messages specified"),
             Write::Delete { numbers, .. } if numbers.len() > ITEMS_PER_REQUEST_MAX => {
                 Err(Failure::NotNow(format!("too many at once: at most {ITEMS_PER_REQUEST_MAX}")))
             }
@@ -199,7 +200,7 @@ impl Outbox {
         }
     }
 
-    /// Takes a write back, if it cannot have been sent.
+    /// Cancels a write, unless it may have been sent.
     pub(super) fn discard(&mut self, local: &mut Local, ticket: Ticket, key: u64) {
         let state = local.model.outbox.get(&key).map(|outgoing| (&outgoing.state, outgoing.seq));
         let outcome = match state {
@@ -207,7 +208,7 @@ impl Outbox {
                 self.queued.remove(&key);
                 local.change(Delta::Dropped { key });
                 if let Some(waiting) = self.tickets.remove(&key) {
-                    local.answer(waiting, Err(Failure::NotNow("it was taken back".to_owned())));
+                    local.answer(waiting, Err(Failure::NotNow("it was cancelled".to_owned())));
                 }
                 Ok(Answer::Done)
             }
@@ -217,7 +218,7 @@ impl Outbox {
         local.answer(ticket, outcome);
     }
 
-    /// Gives numbers to queued writes, as far as the session allows.
+    /// Assigns sequence numbers to queued writes, as far as the session allows.
     pub(super) fn number(&mut self, local: &mut Local) {
         self.queue_again(local);
         while self.writes.unanswered() < WRITES_MAX as u64
@@ -225,7 +226,8 @@ impl Outbox {
         {
             if is_outdated(local, key) {
                 self.queued.remove(&key);
-                let text = "it has waited for so long that the name may be somebody else's by now: look who has it, and send it anew";
+                let text =
+                    "it was queued so long that the name may have a new owner: check the recipient and send it again";
                 self.refused(local, key, 0, Refusal { code: Code::NoSuchUser, text: text.to_owned() });
                 continue;
             }
@@ -261,7 +263,7 @@ impl Outbox {
     }
 
     /// Records the final outcome of a message.
-    fn note_outcome(&mut self, key: u64, is_disk_full: bool, now: Millis) {
+    fn record_outcome(&mut self, key: u64, is_disk_full: bool, now: Millis) {
         if is_disk_full {
             let full = self.disk_full.get_or_insert_default();
             full.refused.push(key);
@@ -284,7 +286,7 @@ impl Outbox {
         }
     }
 
-    /// Returns the next write that is due. The caller has room for the request.
+    /// Returns the next write that is due. The caller must have capacity for the request.
     pub(super) fn poll_send<'m>(&mut self, model: &'m Model, now: Millis) -> Option<(Request<'m>, Purpose)> {
         let due = self.writes.poll_send(now)?;
         let outgoing = self.numbers.get(&due.seq).and_then(|key| model.outbox.get(key));
@@ -293,7 +295,7 @@ impl Outbox {
         Some((request, Purpose::Write { seq: due.seq, blank: outgoing.is_none() }))
     }
 
-    /// Handles the reply to a write. True: a message was stored, and is to come back as everybody receives it.
+    /// Handles the reply to a write. Returns true if a message was stored, so that its echo is expected.
     pub(super) fn answered(&mut self, local: &mut Local, seq: u64, was_blank: bool, reply: Option<&Reply<'_>>) -> bool {
         let error = match reply {
             Some(Reply::Error(error)) => Some(error),
@@ -302,15 +304,15 @@ impl Outbox {
         let fate = self.writes.handle_answer(seq, error.map_or(Ok(()), Err), local.now());
         let final_refusal = error.filter(|error| error.code.remedy() == Remedy::GiveUp);
         let Some(&key) = self.numbers.get(&seq) else { return false };
-        let is_disk_full = !was_blank && final_refusal.is_some_and(|error| error.code == Code::NoRoom);
-        if (was_blank || fate == Fate::Final) && is_message(&local.model, key) {
-            self.note_outcome(key, is_disk_full, local.now());
+        let is_disk_full = !was_blank && final_refusal.is_some_and(|error| error.code == Code::DiskFull);
+        if (was_blank || fate == Disposition::Final) && is_message(&local.model, key) {
+            self.record_outcome(key, is_disk_full, local.now());
         }
         if was_blank {
             self.blank_answered(local, key, seq, reply, final_refusal.map(|error| error.code));
             return false;
         }
-        if fate != Fate::Final {
+        if fate != Disposition::Final {
             return false;
         }
         match (reply, final_refusal) {
@@ -360,8 +362,8 @@ impl Outbox {
         false
     }
 
-    /// Handles the reply to a blank, which uses up the number of a refused write. If the cluster did store the write,
-    /// it repeats the original reply.
+    /// Handles the reply to a blank: a no-op that consumes the sequence number of a refused write. If the cluster did
+    /// store the write, it repeats the original reply.
     fn blank_answered(
         &mut self,
         local: &mut Local,
@@ -396,8 +398,8 @@ impl Outbox {
         self.answer_write(local, key, Ok(answer));
     }
 
-    /// Marks a write as refused for good. A message stays visible until it is discarded, any other write until its
-    /// number is used up. `seq` is that number, or 0 if there is none.
+    /// Marks a write as permanently refused. A message stays visible until it is discarded, any other write until its
+    /// sequence number is consumed. `seq` is that number, or 0 if there is none.
     fn refused(&mut self, local: &mut Local, key: u64, seq: u64, refusal: Refusal) {
         let is_send = local.model.outbox.get(&key).is_some_and(|outgoing| outgoing.write.is_send());
         if is_send || seq != 0 {
@@ -426,7 +428,7 @@ impl Outbox {
     }
 }
 
-/// Unanswered writes that name messages by number. In another history they would remove other messages.
+/// Unanswered writes that refer to messages by number. After a history change they would delete the wrong messages.
 pub(super) fn by_number(model: &Model) -> impl Iterator<Item = &Outgoing> {
     model.outbox.values().filter(|outgoing| {
         matches!(outgoing.write, Write::Delete { .. } | Write::Clear { .. })
@@ -471,14 +473,14 @@ fn addressed(model: &Model, write: Write) -> Write {
 /// Whether a message to a name has waited so long that the name may have a new owner. Messages to an account are
 /// never outdated.
 fn is_outdated(local: &Local, key: u64) -> bool {
-    let written_before = local.clock.unix_ms().saturating_sub(NAME_REST_MS);
+    let written_before = local.clock.unix_ms().saturating_sub(NAME_RESERVATION_MS);
     local.model.outbox.get(&key).is_some_and(|outgoing| {
         let named = matches!(outgoing.write, Write::Send { to: Target::Username(_), .. });
         named && outgoing.created_ms < written_before
     })
 }
 
-/// Builds the request for a write under its number.
+/// Builds the request for a write with sequence number `seq`.
 fn request_of(write: &Write, seq: u64) -> Request<'_> {
     match write {
         Write::Send { to, text } => {
@@ -529,7 +531,7 @@ mod tests {
     }
 
     fn disk_full() -> Reply<'static> {
-        Reply::Error(wire::v2::reply::Error { code: Code::NoRoom, ..Default::default() })
+        Reply::Error(wire::v2::reply::Error { code: Code::DiskFull, ..Default::default() })
     }
 
     /// Answers the oldest unanswered write.
@@ -566,10 +568,10 @@ mod tests {
     }
 
     #[test]
-    fn a_write_is_taken_back_only_before_it_has_a_number() {
+    fn write_can_be_cancelled_only_before_it_has_a_sequence_number() {
         let (mut local, mut outbox) = queued();
         outbox.discard(&mut local, Ticket(2), 1);
-        let taken_back = Err(Failure::NotNow("it was taken back".to_owned()));
+        let taken_back = Err(Failure::NotNow("it was cancelled".to_owned()));
         assert_eq!(local.take_answers(), [(1, taken_back), (2, Ok(Answer::Done))]);
 
         let (mut local, mut outbox) = queued();
@@ -579,7 +581,7 @@ mod tests {
     }
 
     #[test]
-    fn deletions_by_number_are_not_sent_into_another_history() {
+    fn history_change_refuses_pending_deletions() {
         let (mut local, mut outbox) = queued();
         outbox.queue(&mut local, Ticket(2), Write::Delete { conversation: 1, numbers: vec![4] });
         outbox.number(&mut local);
@@ -594,7 +596,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_is_sent_again_under_its_number_after_a_loss() {
+    fn write_is_retried_with_the_same_sequence_number() {
         let (mut local, mut outbox) = queued();
         outbox.number(&mut local);
         let (now, model) = (local.now(), local.model.clone());

@@ -1,6 +1,6 @@
-//! Connection to the node: bytes and frames in both directions, and the reason to close it.
+//! Framing and buffering for the connection to a node.
 //!
-//! [`Client`] knows the protocol and its time-outs. This module adds the codec, the preface and the buffers around it.
+//! [`Client`] knows the protocol and its timeouts. This module adds the codec, the preface and the buffers around it.
 
 use std::{iter, mem};
 
@@ -9,11 +9,11 @@ use wire::error::DecodeError;
 use wire::frame::{self, Splitter};
 use wire::samira2;
 use wire::session::Client;
-use wire::session::client::{Credentials, Received, State, Why};
+use wire::session::client::{Credentials, DisconnectReason, Received, State};
 use wire::time::Millis;
 use wire::v2::{Code, FromClient, FromNode, Request};
 
-use crate::limits::{PATIENCE_MS, PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX};
+use crate::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SILENCE_TIMEOUT_MS};
 
 /// State of the connection.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ pub(crate) struct Wire {
     /// Finds the ends of frames; `None` until the node's preface is complete.
     splitter: Option<Splitter>,
     incoming: Incoming,
-    /// Bytes that leave once all changes are on disk.
+    /// Bytes to send once all changes are on disk.
     pub(crate) out: Vec<u8>,
     /// Cluster id in the certificate of this connection; `None` without TLS.
     certified: Option<String>,
@@ -42,7 +42,7 @@ impl Wire {
     pub(crate) fn new(codec: Codec) -> Self {
         Self {
             codec,
-            client: Client::new(PROGRAM).patience(PATIENCE_MS),
+            client: Client::new(PROGRAM).idle_timeout(SILENCE_TIMEOUT_MS),
             splitter: None,
             incoming: Incoming::default(),
             out: Vec::new(),
@@ -60,16 +60,16 @@ impl Wire {
         self.state() == State::Ready
     }
 
-    /// Whether the connection has room for another request.
-    pub(super) fn has_room(&self) -> bool {
-        self.client.room() > 0 && self.out.len() < SEND_BUFFER_BYTES_MAX
+    /// Whether another request may be sent. Provides backpressure.
+    pub(super) fn has_capacity(&self) -> bool {
+        self.client.available_requests() > 0 && self.out.len() < SEND_BUFFER_BYTES_MAX
     }
 
     // ---- begin and end -----------------------------------------------------------------------------------------
 
     pub(crate) fn connected(&mut self, certified: Option<&str>, now: Millis) {
         self.certified = certified.map(str::to_owned);
-        // A logout without a connection may have left one, which would end this connection at once.
+        // A logout without a connection may have left one, which would end this connection immediately.
         self.hangup = None;
         self.incoming = Incoming::default();
         self.out.clear();
@@ -101,12 +101,12 @@ impl Wire {
         let known = self.hangup.take();
         let State::Lost(why) = self.state() else { return known };
         let text = match why {
-            Why::Closed => "the connection was closed",
-            Why::Bye(Code::Stopping) => "the node is being stopped",
-            Why::Bye(_) | Why::Refused(_) => "the node has ended the connection",
-            Why::Silence => "nothing was heard for too long",
-            Why::NoReply => "the node does not answer any more",
-            Why::Nonsense => "the other side speaks something else: is this a Samira server?",
+            DisconnectReason::Closed => "the connection was closed",
+            DisconnectReason::Bye(Code::Stopping) => "the node is shutting down",
+            DisconnectReason::Bye(_) | DisconnectReason::Refused(_) => "the node closed the connection",
+            DisconnectReason::IdleTimeout => "the connection timed out",
+            DisconnectReason::ReplyTimeout => "the node stopped responding",
+            DisconnectReason::ProtocolError => "unexpected protocol: is this a Samira server?",
         };
         Some(known.unwrap_or_else(|| text.to_owned()))
     }
@@ -176,7 +176,7 @@ impl Wire {
         }
     }
 
-    /// Writes a request whose reply comes back with `tag`. False: there is no room for one.
+    /// Encodes a request whose reply will carry `tag`. Returns false if there is no capacity.
     pub(super) fn request(&mut self, tag: u64, request: &Request<'_>, now: Millis) -> bool {
         let Ok(id) = self.client.request(tag, now) else { return false };
         self.encode(&FromClient { id, request: Some(request.clone()) });
@@ -249,7 +249,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn frames_are_found_however_the_bytes_are_cut() {
+    fn decodes_frames_from_any_chunk_size() {
         for codec in [Codec::Samira2, Codec::Json2] {
             let unasked = FromNode::Reply { re: 99, reply: None };
             let bytes = bytes(codec, &[welcome("c"), unasked.clone(), unasked]);
@@ -262,12 +262,12 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_node_is_of_the_cluster_in_its_certificate() {
+    fn welcome_must_match_the_cluster_id_in_the_certificate() {
         for (certified, cluster, expected) in [
             (Some("c"), "c", State::Greeted),
             (None, "c", State::Greeted),
-            (Some("c"), "d", State::Lost(Why::Nonsense)),
-            (None, "", State::Lost(Why::Nonsense)),
+            (Some("c"), "d", State::Lost(DisconnectReason::ProtocolError)),
+            (None, "", State::Lost(DisconnectReason::ProtocolError)),
         ] {
             let mut wire = greeting(Codec::Json2, certified);
             feed(&mut wire, &bytes(Codec::Json2, &[welcome(cluster)]));
@@ -276,7 +276,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn another_protocol_is_told_from_the_first_byte() {
+    fn detects_wrong_protocol_from_the_first_byte() {
         let mut wire = greeting(Codec::Samira2, None);
         assert_eq!(feed(&mut wire, b"H"), 0);
         let why = wire.take_hangup().unwrap();
@@ -287,11 +287,11 @@ pub(super) mod tests {
     fn nothing_is_handled_after_a_bye() {
         let mut wire = ready();
         assert_eq!(feed(&mut wire, &bytes(Codec::Json2, &[bye(""), bye("")])), 1);
-        assert_eq!(wire.take_hangup().as_deref(), Some("the node is being stopped"));
+        assert_eq!(wire.take_hangup().as_deref(), Some("the node is shutting down"));
     }
 
     #[test]
-    fn a_known_reason_to_hang_up_explains_more_than_the_state() {
+    fn explicit_hangup_reason_takes_priority() {
         let mut wire = ready();
         assert_eq!(wire.take_hangup(), None);
         wire.hang_up("maintenance");
@@ -306,6 +306,6 @@ pub(super) mod tests {
             assert!(wire.request(tag, &Request::Devices(Default::default()), NOW));
         }
         assert_eq!(wire.lost(), [5, 6]);
-        assert!(!wire.has_room() && wire.out.is_empty());
+        assert!(!wire.has_capacity() && wire.out.is_empty());
     }
 }

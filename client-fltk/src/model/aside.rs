@@ -1,16 +1,16 @@
-//! Messages on this device from a history that the servers have lost, for example after a restored backup.
+//! Orphaned history: local messages that the servers have lost, for example after a restore from a backup.
 //!
-//! They are set aside. Each conversation and its members go on under ids of this device's own, from [`ASIDE`] on, which
-//! no server gives out. Such a conversation can be read, but nothing is fetched, sent or marked in it.
+//! Each orphaned conversation and its members move to local ids from [`ORPHANED_ID_MIN`] up, which no server assigns.
+//! Such a conversation is read-only: nothing is fetched or sent for it, including receipts.
 //!
-//! Servers may lose their history more than once, and give the same ids and numbers to others each time. So each history
-//! has a range of ids for itself.
+//! Servers may lose their history more than once, and reuse the same ids and numbers each time, so each orphaned
+//! history gets its own id range.
 
-use super::{Conversation, Marks, Message, Model, Person, Target, Write, WriteState};
+use super::{Conversation, Message, Model, Person, Receipts, Target, Write, WriteState};
 
-/// Lowest id of conversations and people that were set aside. A cluster counts from 1 and would need thousands of years
-/// to reach it. Every JSON reader holds such ids without rounding, and the window's lists have room for them.
-pub const ASIDE: u64 = 1 << 47;
+/// Lowest id of orphaned conversations and people. A cluster counts from 1 and would need thousands of years to reach
+/// it. Such ids survive any JSON parser without rounding, and fit in the window's lists.
+pub const ORPHANED_ID_MIN: u64 = 1 << 47;
 
 /// Number of bits below the number of a history in an id.
 const HISTORY_SHIFT: u32 = 48;
@@ -18,38 +18,38 @@ const HISTORY_SHIFT: u32 = 48;
 /// Histories with ids of their own. Later ones share the last range, because larger ids would be rounded by JSON readers.
 const HISTORIES_MAX: u64 = 32;
 
-/// Whether a conversation or a person was set aside.
+/// Whether a conversation or a person was orphaned.
 #[must_use]
-pub const fn is_aside(id: u64) -> bool {
-    id >= ASIDE
+pub const fn is_orphaned(id: u64) -> bool {
+    id >= ORPHANED_ID_MIN
 }
 
-/// Lowest id of the next history that is set aside, behind the `last` id that was set aside before.
+/// First id of the range for the next orphaned history, given the `last` orphaned id.
 pub(crate) fn next_range(last: Option<u64>) -> u64 {
-    let history = last.filter(|&id| is_aside(id)).map_or(0, |id| (id >> HISTORY_SHIFT) + 1);
-    ASIDE | history.min(HISTORIES_MAX - 1) << HISTORY_SHIFT
+    let history = last.filter(|&id| is_orphaned(id)).map_or(0, |id| (id >> HISTORY_SHIFT) + 1);
+    ORPHANED_ID_MIN | history.min(HISTORIES_MAX - 1) << HISTORY_SHIFT
 }
 
-/// Id under which a conversation or a person goes on, in the range that begins with `range`.
-fn aside(id: u64, range: u64) -> u64 {
-    if is_aside(id) { id } else { id | range }
+/// Maps an id into the orphaned range that starts at `range`.
+fn orphan(id: u64, range: u64) -> u64 {
+    if is_orphaned(id) { id } else { id | range }
 }
 
 impl Model {
-    /// Sets all conversations and people aside. Those that were set aside before stay as they are.
-    pub(super) fn set_aside(&mut self) {
+    /// Orphans all conversations and people. Those that are already orphaned are unchanged.
+    pub(super) fn orphan_history(&mut self) {
         let me = self.me();
         let last = self.conversations.keys().next_back().max(self.people.keys().next_back());
         let range = next_range(last.copied());
-        self.hold_stored();
+        self.adopt_stored_messages();
         let mut held = std::mem::take(&mut self.conversations);
-        self.conversations = held.split_off(&ASIDE);
+        self.conversations = held.split_off(&ORPHANED_ID_MIN);
         let people = std::mem::take(&mut self.people);
         self.people.extend(people.into_values().map(|person| {
-            let user = aside(person.user, range);
+            let user = orphan(person.user, range);
             (user, Person { user, ..person })
         }));
-        for kept in held.into_values().filter_map(|conversation| conversation.aside(me, range)) {
+        for kept in held.into_values().filter_map(|conversation| conversation.orphan(me, range)) {
             let joined = self.conversations.entry(kept.id).or_insert_with(|| Conversation::new(kept.id));
             joined.join(kept);
         }
@@ -57,8 +57,9 @@ impl Model {
         self.synced = false;
     }
 
-    /// Puts own messages into their conversations that were stored and have not come back. Nobody else may have them.
-    fn hold_stored(&mut self) {
+    /// Moves stored messages whose echo has not arrived from the outbox into their conversations. This may be the only
+    /// copy.
+    fn adopt_stored_messages(&mut self) {
         let (me, mut stored) = (self.me(), Vec::new());
         self.outbox.retain(|_, outgoing| {
             let (&WriteState::Stored { conversation, number }, Write::Send { to, text }) =
@@ -86,16 +87,16 @@ impl Model {
 }
 
 impl Conversation {
-    /// Part of the conversation that goes on; `None` if it holds no message.
-    fn aside(self, me: u64, range: u64) -> Option<Self> {
-        let user = |user| if user == me { me } else { aside(user, range) };
+    /// The orphaned copy of this conversation; `None` if it has no messages.
+    fn orphan(self, me: u64, range: u64) -> Option<Self> {
+        let user = |user| if user == me { me } else { orphan(user, range) };
         let messages = self.messages.into_iter().filter(|(_, message)| !message.deleted);
         let messages = messages.map(|(number, message)| (number, Message { sender: user(message.sender), ..message }));
         let last = self.last_number;
-        let all_read = Marks { delivered: last, read: last };
+        let all_read = Receipts { delivered: last, read: last };
         let members = self.members.into_iter().map(|(id, marks)| (user(id), if id == me { all_read } else { marks }));
         let kept = Self {
-            id: aside(self.id, range),
+            id: orphan(self.id, range),
             members: members.collect(),
             last_number: last,
             cleared: self.cleared,
@@ -109,7 +110,7 @@ impl Conversation {
         (!kept.messages.is_empty()).then_some(kept)
     }
 
-    /// Adds a conversation that was set aside later. Messages that are here already stay.
+    /// Merges a conversation that was orphaned later. Existing messages win.
     fn join(&mut self, later: Self) {
         let is_new = self.messages.is_empty();
         self.id = later.id;

@@ -2,19 +2,18 @@
 //!
 //! # Unread
 //!
-//! As on the node, a message is unread if another member sent it, it is above the user's read mark, and it is not
-//! deleted. Messages that this device holds are counted one by one, so marks, deletions and doubles need no
-//! bookkeeping. `unheld` is the number of further unread messages in the node's last summary. It falls as those
-//! messages arrive.
+//! As on the node, a message is unread if another member sent it, it is above the user's read receipt, and it is not
+//! deleted. Local messages are counted individually, so receipts, deletions and duplicates need no bookkeeping.
+//! `unheld` is the number of additional unread messages in the node's last summary, and decreases as they arrive.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Marks, Message, Spans, Summary, Way};
+use super::{Message, MessageSource, Receipts, Spans, Summary};
 use crate::limits::{MEMORY_MESSAGES_MAX, TAIL_MESSAGES};
 
-/// Progress of an own message. In a group, the last two states apply once they are true for all other members.
+/// Delivery status of a sent message. In a group, the last two states apply once they are true for all other members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Delivery {
     /// The message is on this device alone.
@@ -32,15 +31,15 @@ pub enum Delivery {
 pub struct Conversation {
     /// Id that the cluster gave to the conversation.
     pub id: u64,
-    /// Members by user id, with their marks. The user is one of them.
-    pub members: BTreeMap<u64, Marks>,
+    /// Members by user id, with their receipts. The user is one of them.
+    pub members: BTreeMap<u64, Receipts>,
     /// Number of the newest message.
     pub last_number: u64,
     /// Number up to which the user has cleared the conversation from view.
     pub cleared: u64,
-    /// The node keeps new messages back until this device asks for them.
+    /// The conversation has a backlog: the node holds new messages back until this device requests them.
     pub behind: bool,
-    /// Number up to which the node has handed messages over in order.
+    /// Number up to which messages were received in order.
     pub handed: u64,
     /// Number up to which the user has read on this device. The node may not know it yet.
     pub read_here: u64,
@@ -48,7 +47,7 @@ pub struct Conversation {
     pub preview: Option<Message>,
     /// Messages in memory, by number.
     pub messages: BTreeMap<u64, Message>,
-    /// Numbers of which this device knows everything, be it a message or its deletion.
+    /// Message numbers that are fully known locally, as a message or as a deletion.
     pub spans: Spans,
     /// Number of unread messages that the node counted and this device does not hold.
     pub unheld: u64,
@@ -58,7 +57,7 @@ pub struct Conversation {
 }
 
 impl Conversation {
-    /// Makes a conversation of which nothing is known yet.
+    /// Creates a conversation of which nothing is known yet.
     #[must_use]
     pub fn new(id: u64) -> Self {
         Self { id, ..Self::default() }
@@ -83,9 +82,9 @@ impl Conversation {
         self.held_unread(read, me) + if read >= self.last_number { 0 } else { self.unheld }
     }
 
-    /// Whether the node has unread messages that this device can ask for.
+    /// Whether the node has unread messages that this device has yet to request.
     #[must_use]
-    pub fn is_behind(&self) -> bool {
+    pub fn has_backlog(&self) -> bool {
         self.behind || self.unheld > 0
     }
 
@@ -95,11 +94,11 @@ impl Conversation {
         self.handed.max(self.read_by(me)).max(self.cleared)
     }
 
-    /// Number of the newest message that can be marked as read. If messages are kept back, this is the last one that
-    /// was handed over in order.
+    /// Number of the newest message that can be marked as read. With a backlog, this is the last one delivered in
+    /// order.
     #[must_use]
     pub fn readable(&self) -> u64 {
-        if self.is_behind() { self.handed } else { self.last_number }
+        if self.has_backlog() { self.handed } else { self.last_number }
     }
 
     /// Newest known message that is not deleted.
@@ -113,8 +112,8 @@ impl Conversation {
         }
     }
 
-    /// Progress of an own message. In a notebook there are no recipients, so it counts as read. People with a deleted
-    /// account are not waited for, unless there is nobody else.
+    /// Delivery status of a sent message. In a notebook there are no recipients, so it counts as read. People with a
+    /// deleted account are not waited for, unless there is nobody else.
     pub(super) fn delivery(&self, number: u64, me: u64, is_gone: impl Fn(u64) -> bool) -> Delivery {
         let others = || self.members.iter().filter(|&(&user, _)| user != me);
         let (mut delivered, mut read, mut awaited) = (true, true, false);
@@ -133,10 +132,10 @@ impl Conversation {
         }
     }
 
-    /// Marks of `me` that the node does not know yet. In them, 0 stands for no change.
-    pub(super) fn marks_due(&self, me: u64) -> Option<Marks> {
+    /// Receipts of `me` that the node does not know yet. In them, 0 stands for no change.
+    pub(super) fn receipts_due(&self, me: u64) -> Option<Receipts> {
         let known = self.members.get(&me)?;
-        // The marks of a notebook concern no other member.
+        // The receipts of a notebook concern no other member.
         if self.members.len() == 1 {
             return None;
         }
@@ -146,14 +145,14 @@ impl Conversation {
             .rev()
             .find(|(_, message)| message.sender != me && !message.deleted)
             .map_or(0, |(&number, _)| number);
-        let due = Marks {
+        let due = Receipts {
             delivered: if delivered > known.delivered { delivered } else { 0 },
             read: if self.read_here > known.read { self.read_here } else { 0 },
         };
-        (due != Marks::default()).then_some(due)
+        (due != Receipts::default()).then_some(due)
     }
 
-    pub(super) fn message(&mut self, message: Message, way: Way, me: u64) {
+    pub(super) fn message(&mut self, message: Message, way: MessageSource, me: u64) {
         let number = message.number;
         if number == 0 || number <= self.cleared {
             return;
@@ -170,7 +169,7 @@ impl Conversation {
         }
         self.last_number = self.last_number.max(number);
         match way {
-            Way::Stream => {
+            MessageSource::Stream => {
                 let before = if (1..number).contains(&self.announced) { self.announced } else { number - 1 };
                 self.announced = self.announced.max(number);
                 // In a first sync the summary comes before the messages that it counts, which come in order too.
@@ -181,11 +180,11 @@ impl Conversation {
                     self.spans.add(before + 1, number);
                 }
             }
-            Way::Next { after } => {
+            MessageSource::Next { after } => {
                 self.handed = self.handed.max(number);
                 self.spans.add(after + 1, number);
             }
-            Way::History => self.spans.add(number, number),
+            MessageSource::History => self.spans.add(number, number),
         }
     }
 
@@ -195,7 +194,7 @@ impl Conversation {
             message.deleted = true;
             message.text.0.clear();
         } else if number > self.cleared && number >= self.tail_from(me) {
-            // An empty message keeps the place, so that a late answer does not bring the deleted one back.
+            // Keep a tombstone, so that a late reply cannot resurrect the message.
             self.spans.add(number, number);
             self.messages.insert(number, Message { number, deleted: true, ..Message::default() });
         }
@@ -204,7 +203,7 @@ impl Conversation {
         }
     }
 
-    pub(super) fn mark(&mut self, user: u64, marks: Marks) {
+    pub(super) fn mark(&mut self, user: u64, marks: Receipts) {
         let known = self.members.entry(user).or_default();
         *known = known.max(marks);
     }
@@ -220,7 +219,7 @@ impl Conversation {
         self.behind = summary.behind;
         self.preview.clone_from(&summary.newest);
         self.unheld = summary.unread.saturating_sub(self.held_unread(self.read_by(me), me));
-        if !self.is_behind() {
+        if !self.has_backlog() {
             self.handed = self.handed.max(summary.last_number);
         }
     }

@@ -1,40 +1,40 @@
-//! Changes of the model, and how they come from the node's replies and events.
+//! Model changes (deltas), and their conversion from the node's replies and events.
 
 use serde::{Deserialize, Serialize};
 use wire::limits::TYPING_TTL_MS;
 use wire::v2::Event;
 use wire::v2::{item, reply};
 
-use super::{Account, Link, Marks, Message, Node, Outgoing, Person, Text, WriteState};
+use super::{Account, Link, Message, Node, Outgoing, Person, Receipts, Text, WriteState};
 
-/// Way by which a message reached this device.
+/// How a message reached this device.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Way {
+pub enum MessageSource {
     /// In the order of all changes, by `sync` or pushed.
     Stream,
     /// In a reply to `next`, among the next unread messages.
     Next {
-        /// Number after which the messages were fetched. Everything up to it was handed over before.
+        /// Number after which the messages were fetched. Everything up to it was received before.
         after: u64,
     },
     /// On a page of old messages that the user looked at.
     History,
 }
 
-/// State of a conversation, as the node sums it up.
+/// The node's summary of a conversation.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Summary {
     /// Id of the conversation.
     pub conversation: u64,
-    /// Members with their marks. The user is one of them.
-    pub members: Vec<(Person, Marks)>,
+    /// Members with their receipts. The user is one of them.
+    pub members: Vec<(Person, Receipts)>,
     /// Number of the newest message.
     pub last_number: u64,
     /// Number of messages that the user has not read.
     pub unread: u64,
     /// Number up to which the user has cleared the conversation from view.
     pub cleared: u64,
-    /// The node keeps new messages back until this device asks for them.
+    /// The conversation has a backlog: the node holds new messages back until this device requests them.
     pub behind: bool,
     /// Newest message that is not deleted, shortened by the node.
     pub newest: Option<Message>,
@@ -43,8 +43,8 @@ pub struct Summary {
 impl From<&item::Conversation<'_>> for Summary {
     fn from(summary: &item::Conversation<'_>) -> Self {
         let members = summary.members.iter().map(|member| {
-            let marks = Marks { delivered: member.delivered, read: member.read };
-            (Person::from(&member.person), Marks::default().max(marks))
+            let marks = Receipts { delivered: member.delivered, read: member.read };
+            (Person::from(&member.person), Receipts::default().max(marks))
         });
         Self {
             conversation: summary.conversation,
@@ -63,15 +63,16 @@ impl From<&item::Conversation<'_>> for Summary {
 pub enum Delta {
     /// Deletes everything of the old account, because another user has logged in or the account is gone.
     Wipe,
-    /// Sets aside everything that is held, because the servers have begun another history. They send all of it anew.
-    SetAside,
+    /// Orphans all local data, because the cluster's history has changed. The node then sends its state from scratch.
+    #[serde(rename = "SetAside")]
+    OrphanHistory,
     /// Replaces the user's own account.
     Account(Account),
     /// Replaces the data of a person.
     Person(Person),
-    /// Updates a conversation from its summary, including how much of it was handed over.
+    /// Updates a conversation from its summary, including how much of it was received.
     Conversation(Summary),
-    /// Adds a conversation that was just opened. Its summary does not say how much was handed over, so a known
+    /// Adds a conversation that was just opened. Its summary does not say how much was received, so a known
     /// conversation stays as it is.
     Opened(Summary),
     /// Adds a message to a conversation.
@@ -80,8 +81,8 @@ pub enum Delta {
         conversation: u64,
         /// Message to add.
         message: Message,
-        /// Way by which the message came.
-        way: Way,
+        /// How the message arrived.
+        way: MessageSource,
     },
     /// Marks a message as deleted.
     Deleted {
@@ -90,14 +91,14 @@ pub enum Delta {
         /// Number of the message.
         number: u64,
     },
-    /// Raises the marks of a member.
+    /// Raises the receipts of a member.
     Mark {
         /// Id of the conversation.
         conversation: u64,
         /// User id of the member.
         user: u64,
-        /// New marks; 0 changes nothing.
-        marks: Marks,
+        /// New receipts; 0 changes nothing.
+        marks: Receipts,
     },
     /// Reports that this device knows everything about the numbers from `first` to `last`.
     Covered {
@@ -108,16 +109,16 @@ pub enum Delta {
         /// Last number of the range.
         last: u64,
     },
-    /// Reports that the next unread messages were handed over.
+    /// Reports that the next unread messages were received.
     Next {
         /// Id of the conversation.
         conversation: u64,
-        /// Number of the last message that was handed over.
+        /// Number of the last message that was received.
         last: u64,
-        /// True if the node keeps further messages back.
+        /// True if the backlog has more messages.
         more: bool,
     },
-    /// Empties the user's own view of a conversation.
+    /// Clears the user's own view of a conversation.
     Cleared {
         /// Id of the conversation.
         conversation: u64,
@@ -144,17 +145,17 @@ pub enum Delta {
     WriteState {
         /// Key of the write.
         key: u64,
-        /// Number of the write from now on; 0 if it has none.
+        /// Sequence number of the write from now on; 0 if it has none.
         seq: u64,
         /// New state of the write.
         state: WriteState,
     },
-    /// Removes a write from the outbox, because it is done or was taken back.
+    /// Removes a write from the outbox, because it is done or was cancelled.
     Dropped {
         /// Key of the write.
         key: u64,
     },
-    /// Stores a text that was begun and not sent; an empty text deletes it.
+    /// Saves a draft; an empty text deletes it.
     Draft {
         /// Id of the conversation.
         conversation: u64,
@@ -173,7 +174,7 @@ pub enum Delta {
         conversation: u64,
         /// User id of the person.
         user: u64,
-        /// Time until which the report holds, in milliseconds since 1970; `None` if the person has stopped.
+        /// Time until which the report holds, in Unix milliseconds; `None` if the person has stopped.
         until_ms: Option<u64>,
     },
     /// Reports that somebody has connected or disconnected.
@@ -189,7 +190,7 @@ impl Delta {
     /// Makes the change for a message that was pushed or synchronized.
     #[must_use]
     pub fn streamed(message: &item::Message<'_>) -> Self {
-        Self::Message { conversation: message.conversation, message: message.into(), way: Way::Stream }
+        Self::Message { conversation: message.conversation, message: message.into(), way: MessageSource::Stream }
     }
 
     fn deleted(deleted: &item::Deleted) -> Self {
@@ -197,7 +198,7 @@ impl Delta {
     }
 
     fn mark(mark: &item::Mark) -> Self {
-        let marks = Marks { delivered: mark.delivered, read: mark.read };
+        let marks = Receipts { delivered: mark.delivered, read: mark.read };
         Self::Mark { conversation: mark.conversation, user: mark.user, marks }
     }
 }
@@ -207,9 +208,9 @@ impl Delta {
 #[must_use]
 pub fn of_changes(changes: &reply::Changes<'_>) -> Vec<Delta> {
     let mut deltas = Vec::new();
-    // A node without a majority may be outdated, so nothing is set aside because of its answer.
+    // A node without a majority may be stale, so its reply never orphans anything.
     if changes.resync && !changes.stale {
-        deltas.push(Delta::SetAside);
+        deltas.push(Delta::OrphanHistory);
     }
     deltas.extend(changes.account.iter().map(|account| Delta::Account(account.into())));
     deltas.extend(changes.people.iter().map(|person| Delta::Person(person.into())));
@@ -221,7 +222,7 @@ pub fn of_changes(changes: &reply::Changes<'_>) -> Vec<Delta> {
     deltas
 }
 
-/// Converts an event into changes. `bye` gives none. `now_ms` is the time in milliseconds since 1970.
+/// Converts an event into changes. `bye` gives none. `now_ms` is the time in Unix milliseconds.
 #[must_use]
 pub fn of_event(event: &Event<'_>, now_ms: u64) -> Vec<Delta> {
     let cursor = |id| Delta::Cursor { cursor: id, synced: false };
@@ -244,7 +245,7 @@ pub fn of_event(event: &Event<'_>, now_ms: u64) -> Vec<Delta> {
 /// Converts a reply to `next` into changes. `after` is the number in the request.
 #[must_use]
 pub fn of_next(conversation: u64, after: u64, messages: &reply::Messages<'_>) -> Vec<Delta> {
-    let mut deltas = of_messages(conversation, messages, Way::Next { after });
+    let mut deltas = of_messages(conversation, messages, MessageSource::Next { after });
     let last = messages.messages.iter().map(|message| message.number).max().unwrap_or(after);
     deltas.push(Delta::Next { conversation, last, more: messages.more });
     deltas
@@ -254,7 +255,7 @@ pub fn of_next(conversation: u64, after: u64, messages: &reply::Messages<'_>) ->
 /// number of the conversation's newest message. A stale reply says nothing about numbers above its own.
 #[must_use]
 pub fn of_history(conversation: u64, before: u64, newest: u64, messages: &reply::Messages<'_>) -> Vec<Delta> {
-    let mut deltas = of_messages(conversation, messages, Way::History);
+    let mut deltas = of_messages(conversation, messages, MessageSource::History);
     let numbers = || messages.messages.iter().map(|message| message.number);
     let highest = numbers().max().unwrap_or(0);
     let last = match before {
@@ -267,7 +268,7 @@ pub fn of_history(conversation: u64, before: u64, newest: u64, messages: &reply:
     deltas
 }
 
-fn of_messages(conversation: u64, messages: &reply::Messages<'_>, way: Way) -> Vec<Delta> {
+fn of_messages(conversation: u64, messages: &reply::Messages<'_>, way: MessageSource) -> Vec<Delta> {
     let messages = messages.messages.iter();
     messages.map(|message| Delta::Message { conversation, message: message.into(), way }).collect()
 }

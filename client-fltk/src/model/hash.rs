@@ -2,18 +2,18 @@
 
 use sha2::{Digest, Sha256};
 
-use super::{Model, is_aside};
+use super::{Model, is_orphaned};
 use crate::limits::TAIL_MESSAGES;
 
 impl Model {
     /// Computes a SHA-256 digest, which is equal on two devices that hold the same messages and have the same cursor.
     ///
-    /// It covers the account. Of each conversation it covers the members with their names and marks, the newest and the
-    /// cleared number, and the number of unread messages. Of the last [`TAIL_MESSAGES`] numbers it also covers the
-    /// messages that this device holds. The outbox, drafts, presence, the connection and conversations that were set
-    /// aside are no part of it.
+    /// It covers the account. Of each conversation it covers the members with their names and receipts, the newest and
+    /// the cleared number, and the number of unread messages. Of the last [`TAIL_MESSAGES`] numbers it also covers the
+    /// messages that this device holds. The outbox, drafts, presence, the connection and conversations that were
+    /// orphaned are no part of it.
     ///
-    /// A read mark that the node does not know yet changes the number of unread messages here, and so the digest.
+    /// A read receipt that the node does not know yet changes the number of unread messages here, and so the digest.
     #[must_use]
     pub fn hash(&self) -> [u8; 32] {
         let mut hash = Canonical(Sha256::new());
@@ -23,7 +23,7 @@ impl Model {
             hash.text(&account.nickname);
             hash.number(account.view_limit);
         }
-        for conversation in self.conversations.values().filter(|one| !is_aside(one.id)) {
+        for conversation in self.conversations.values().filter(|one| !is_orphaned(one.id)) {
             hash.number(conversation.id);
             hash.number(conversation.last_number);
             hash.number(conversation.cleared);

@@ -1,4 +1,4 @@
-//! People, messages and marks, as the model holds them.
+//! People, messages and receipts, as the model holds them.
 
 use std::fmt;
 use std::ops::Deref;
@@ -6,7 +6,7 @@ use std::ops::Deref;
 use serde::{Deserialize, Serialize};
 use wire::v2::{item, reply};
 
-/// Text that somebody wrote. Debug output has only its length, so that it reaches no log and no test report.
+/// User-written text. Debug output shows only its length, to keep it out of logs and test reports.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Text(pub String);
 
@@ -45,7 +45,7 @@ pub struct Account {
     pub username: String,
     /// Name that others see; never empty.
     pub nickname: String,
-    /// Number of unread messages that one request hands over at most.
+    /// Number of unread messages that one request delivers at most.
     pub view_limit: u64,
 }
 
@@ -116,14 +116,14 @@ pub struct Message {
     pub id: u64,
     /// User id of the sender.
     pub sender: u64,
-    /// Time at which the cluster stored the message, in milliseconds since 1970.
+    /// Time at which the cluster stored the message, in Unix milliseconds.
     pub time_ms: u64,
     /// Text of the message; empty once it is deleted.
     pub text: Text,
-    /// True if the message was deleted. Its number stays taken, and nothing is shown.
+    /// True for a tombstone: the message was deleted, its number stays taken, and nothing is shown.
     pub deleted: bool,
-    /// Number among this device's writes, while the message is arriving. It is 0 for messages of other devices, and for
-    /// messages that the model holds.
+    /// Sequence number of the write, on the echo of a message from this device. It is 0 for messages from other
+    /// devices, and once the message is in the model.
     pub seq: u64,
 }
 
@@ -142,17 +142,17 @@ impl From<&item::Message<'_>> for Message {
     }
 }
 
-/// Progress of one member in a conversation.
+/// One member's delivery and read receipts in a conversation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Marks {
+pub struct Receipts {
     /// Number up to which the member has the messages on a device.
     pub delivered: u64,
     /// Number up to which the member has read the messages.
     pub read: u64,
 }
 
-impl Marks {
-    /// Returns the higher of both marks, each for itself. A message that was read also counts as delivered.
+impl Receipts {
+    /// Returns the field-wise maximum. A read message also counts as delivered.
     #[must_use]
     pub fn max(self, other: Self) -> Self {
         let read = self.read.max(other.read);

@@ -1,4 +1,4 @@
-//! State of the connection, as programs show it.
+//! Connection state, for display.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,17 +17,17 @@ pub enum LinkState {
     Online,
     /// The user has to log in with user name and password.
     LogInNeeded {
-        /// Reason for the login, for people.
+        /// Reason for the login, human-readable.
         why: String,
     },
     /// No node answers, although all addresses were tried.
     Offline {
-        /// Time of the next attempt, in milliseconds since 1970.
+        /// Time of the next attempt, in Unix milliseconds.
         retry_ms: u64,
     },
     /// Further attempts would fail too until the user does something.
     Stopped {
-        /// Explanation of what to do, for people.
+        /// Explanation of what to do, human-readable.
         why: String,
     },
 }
@@ -35,9 +35,9 @@ pub enum LinkState {
 /// Time during which no node answers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outage {
-    /// Beginning of the outage, in milliseconds since 1970.
+    /// Beginning of the outage, in Unix milliseconds.
     pub since_ms: u64,
-    /// Reason of the outage, for people; empty until the first attempt has failed.
+    /// Reason of the outage, human-readable; empty until the first attempt has failed.
     pub why: String,
 }
 
@@ -50,7 +50,7 @@ pub struct Link {
     pub node: String,
     /// Address of that node, as `HOST:PORT`.
     pub address: String,
-    /// True if TLS protects the connection, so that nobody on the way can read along.
+    /// True if the connection uses TLS.
     pub encrypted: bool,
     /// Present outage, if no node answers. It lasts while the addresses are tried again one by one, because an attempt
     /// alone changes nothing for the user.
@@ -62,7 +62,7 @@ pub struct Link {
 }
 
 impl Link {
-    /// Reason why no node answers, for people. `None`: a node does answer, or no attempt has ended yet.
+    /// Why no node answers, human-readable. `None`: a node does answer, or no attempt has ended yet.
     #[must_use]
     pub fn why(&self) -> Option<&str> {
         match &self.state {

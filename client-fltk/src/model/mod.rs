@@ -1,14 +1,14 @@
-//! Everything that the user sees, as plain data, and the only rules by which it changes.
+//! The user-visible state as plain data, and the only rules that update it.
 //!
-//! Everything that reaches a device becomes a [`Delta`], and [`Model::apply`] takes it into the model, without clock,
-//! socket or disk. The driver sends the same deltas to the program, which applies them too and has the same model. The
-//! disk is written from the driver's model, so there is one set of rules.
+//! Every change is a [`Delta`], which [`Model::apply`] applies without a clock, socket or disk. The driver forwards the
+//! same deltas to the application, which applies them to its own copy of the model. The store is written from the
+//! driver's copy, so there is only one set of rules.
 //!
 //! Reading order:
 //!
-//! * [`item`]: people, messages and marks.
+//! * [`item`]: people, messages and receipts.
 //! * [`conversation`]: state of one conversation, with its [`spans`].
-//! * [`aside`]: conversations that the servers have lost.
+//! * [`aside`]: orphaned conversations, which the servers have lost.
 //! * [`outgoing`]: writes of this device on their way to the cluster.
 //! * [`link`]: state of the connection.
 //! * [`delta`]: changes, and how they come from the node's frames.
@@ -18,8 +18,8 @@
 //! # Invariants
 //!
 //! * A conversation holds no message up to `cleared`, and `handed <= last_number`.
-//! * `read_here` may be above the user's read mark until the node has confirmed it.
-//! * Marks and numbers only rise, so a change that comes twice changes nothing.
+//! * `read_here` may be above the user's read receipt until the node has confirmed it.
+//! * Receipts and numbers only increase, so applying a change is idempotent.
 
 pub mod aside;
 pub mod conversation;
@@ -35,17 +35,17 @@ pub(crate) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use aside::is_aside;
+pub use aside::is_orphaned;
 pub use conversation::{Conversation, Delivery};
-pub use delta::{Delta, Summary, Way};
-pub use item::{Account, Marks, Message, Node, Person, Text};
+pub use delta::{Delta, MessageSource, Summary};
+pub use item::{Account, Message, Node, Person, Receipts, Text};
 pub use link::{Link, LinkState, Outage};
 pub use outgoing::{Outgoing, Refusal, Target, Write, WriteState};
 pub use spans::Spans;
 
 use serde::{Deserialize, Serialize};
 
-use namesakes::{NOTES, Namesakes};
+use namesakes::{NOTES, NameCollisions};
 use wire::names::{Pattern, collide, found_by};
 
 /// Everything this device knows.
@@ -59,7 +59,7 @@ pub struct Model {
     pub people: BTreeMap<u64, Person>,
     /// Writes of this device that are not finished, by their key.
     pub outbox: BTreeMap<u64, Outgoing>,
-    /// Texts that were begun and not sent, by conversation.
+    /// Drafts, by conversation.
     pub drafts: BTreeMap<u64, Text>,
     /// Change number up to which this device knows everything.
     pub cursor: u64,
@@ -75,7 +75,7 @@ pub struct Model {
     #[serde(skip)]
     typing: BTreeMap<(u64, u64), u64>,
     #[serde(skip)]
-    namesakes: Namesakes,
+    collisions: NameCollisions,
 }
 
 impl Model {
@@ -98,7 +98,7 @@ impl Model {
         self.conversations.values().map(|conversation| conversation.unread(me)).sum()
     }
 
-    /// Progress of an own message.
+    /// Delivery status of a sent message.
     #[must_use]
     pub fn delivery(&self, conversation: u64, number: u64) -> Delivery {
         match self.conversations.get(&conversation) {
@@ -124,7 +124,7 @@ impl Model {
     /// Finds a person by exact user name. Deleted accounts are not found.
     #[must_use]
     pub fn person_named(&self, username: &str) -> Option<&Person> {
-        self.people.values().find(|person| !person.gone && !is_aside(person.user) && person.username == username)
+        self.people.values().find(|person| !person.gone && !is_orphaned(person.user) && person.username == username)
     }
 
     /// Finds a person by a typed name. That is the person of exactly that user name, or else the only one here whose
@@ -134,12 +134,12 @@ impl Model {
         self.person_named(name)
             .or_else(|| {
                 let key = found_by(name);
-                let people = self.namesakes.of(&key).filter_map(|user| self.people.get(&user));
+                let people = self.collisions.of(&key).filter_map(|user| self.people.get(&user));
                 let mut found = people.filter(|person| found_by(&person.username) == key);
                 found.next().filter(|_| found.next().is_none())
             })
             .or_else(|| {
-                let live = self.people.values().filter(|person| !person.gone && !is_aside(person.user));
+                let live = self.people.values().filter(|person| !person.gone && !is_orphaned(person.user));
                 let mut found = live.filter(|person| collide(name, &person.username));
                 found.next().filter(|_| found.next().is_none())
             })
@@ -163,7 +163,7 @@ impl Model {
         let size = if user == me { 1 } else { 2 };
         self.conversations.values().find(|conversation| {
             let members = &conversation.members;
-            !is_aside(conversation.id)
+            !is_orphaned(conversation.id)
                 && members.len() == size
                 && members.contains_key(&me)
                 && members.contains_key(&user)
@@ -183,23 +183,23 @@ impl Model {
         self.direct(name).or_else(|| self.conversation_with(self.person_typed(name)?.user))
     }
 
-    /// Whether no messages are held here, neither of others nor own ones that wait.
+    /// Whether the profile holds no conversations, pending writes or drafts.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.conversations.is_empty() && self.outbox.is_empty() && self.drafts.is_empty()
     }
 
-    /// Conversations that only this device has, because the servers have lost them; those of the last loss come last.
-    pub fn kept(&self) -> impl DoubleEndedIterator<Item = &Conversation> {
-        self.conversations.range(aside::ASIDE..).map(|(_, conversation)| conversation)
+    /// Orphaned conversations, which the servers have lost. The most recently orphaned come last.
+    pub fn orphaned(&self) -> impl DoubleEndedIterator<Item = &Conversation> {
+        self.conversations.range(aside::ORPHANED_ID_MIN..).map(|(_, conversation)| conversation)
     }
 
-    /// The newest such conversation with another person of exactly that user name.
+    /// The newest orphaned conversation with another person of exactly that user name.
     #[must_use]
-    pub fn kept_with(&self, username: &str) -> Option<&Conversation> {
+    pub fn orphaned_with(&self, username: &str) -> Option<&Conversation> {
         let is_named =
             |user: &u64| *user != self.me() && self.people.get(user).is_some_and(|person| person.username == username);
-        self.kept().rev().find(|conversation| conversation.members.keys().any(is_named))
+        self.orphaned().rev().find(|conversation| conversation.members.keys().any(is_named))
     }
 
     /// Name to show for a user. It is the nickname, followed by the user name where the nickname could be taken for
@@ -208,13 +208,13 @@ impl Model {
     pub fn name(&self, user: u64) -> String {
         let (username, nickname) = match (&self.account, self.people.get(&user)) {
             (Some(account), _) if account.user == user => (&account.username, &account.nickname),
-            // A person who was set aside is usually known under the normal id too, and would count as a double.
-            (_, Some(person)) if is_aside(user) => return person.shown(),
+            // An orphaned person usually also exists under the normal id, and would count as a name collision.
+            (_, Some(person)) if is_orphaned(user) => return person.shown(),
             (_, Some(person)) => (&person.username, &person.nickname),
             (_, None) => return format!("user {user}"),
         };
         // Only the program puts brackets into a name, so a nickname that has some is shown with the user name.
-        let name = match nickname.contains(['(', ')']) || self.namesakes.is_shared(user) {
+        let name = match nickname.contains(['(', ')']) || self.collisions.is_shared(user) {
             true => format!("{nickname} (@{username})"),
             false => nickname.clone(),
         };
@@ -229,17 +229,17 @@ impl Model {
         let Some(found) = self.conversations.get(&conversation) else { return format!("#{conversation}") };
         let others: Vec<_> = found.members.keys().filter(|&&user| user != me).map(|&user| self.name(user)).collect();
         let title = if others.is_empty() { NOTES.to_owned() } else { others.join(", ") };
-        if is_aside(conversation) { format!("{title} (kept here)") } else { title }
+        if is_orphaned(conversation) { format!("{title} (kept here)") } else { title }
     }
 
     /// Whether a user is connected, as far as the node has reported.
     #[must_use]
     pub fn is_online(&self, user: u64) -> bool {
-        // A node reports a deleted account at once, but the end of its connection later.
+        // A node reports a deleted account immediately, but the end of its connection later.
         self.online.contains(&user) && !self.people.get(&user).is_some_and(|person| person.gone)
     }
 
-    /// Users who type in a conversation at the time `now_ms`, in milliseconds since 1970.
+    /// Users who type in a conversation at the time `now_ms`, in Unix milliseconds.
     pub fn typing(&self, conversation: u64, now_ms: u64) -> impl Iterator<Item = u64> {
         self.typing
             .range((conversation, 0)..=(conversation, u64::MAX))
@@ -247,23 +247,25 @@ impl Model {
             .map(|(&(_, user), _)| user)
     }
 
-    /// Marks that the node does not know yet, by conversation.
-    pub fn marks_due(&self) -> impl Iterator<Item = (u64, Marks)> {
+    /// Receipts that the node does not know yet, by conversation.
+    pub fn receipts_due(&self) -> impl Iterator<Item = (u64, Receipts)> {
         let me = self.me();
-        self.conversations.values().filter_map(move |conversation| Some((conversation.id, conversation.marks_due(me)?)))
+        self.conversations
+            .values()
+            .filter_map(move |conversation| Some((conversation.id, conversation.receipts_due(me)?)))
     }
 
     /// Applies one change to the model.
     pub fn apply(&mut self, delta: &Delta) {
         match delta {
             Delta::Wipe => *self = Self { link: self.link.clone(), nodes: self.nodes.clone(), ..Self::default() },
-            Delta::SetAside => {
-                self.set_aside();
-                self.note_names();
+            Delta::OrphanHistory => {
+                self.orphan_history();
+                self.reindex_names();
             }
             Delta::Account(account) => {
                 self.account = Some(account.clone());
-                self.note_names();
+                self.reindex_names();
             }
             Delta::Person(person) => self.person(person),
             Delta::Conversation(summary) => self.summary(summary),
@@ -276,17 +278,17 @@ impl Model {
             Delta::Deleted { conversation, number } => {
                 let me = self.me();
                 self.conversation(*conversation).deleted(*number, me);
-                self.seen_through(|stored| stored == (*conversation, *number));
+                self.remove_confirmed(|stored| stored == (*conversation, *number));
             }
             Delta::Mark { conversation, user, marks } => self.conversation(*conversation).mark(*user, *marks),
             Delta::Covered { conversation, first, last } => {
                 self.conversation(*conversation).spans.add(*first, *last);
-                self.seen_through(|(id, number)| id == *conversation && (*first..=*last).contains(&number));
+                self.remove_confirmed(|(id, number)| id == *conversation && (*first..=*last).contains(&number));
             }
             Delta::Next { conversation, last, more } => self.conversation(*conversation).next_done(*last, *more),
             Delta::Cleared { conversation, upto } => {
                 self.conversation(*conversation).clear(*upto);
-                self.seen_through(|(id, number)| id == *conversation && number <= *upto);
+                self.remove_confirmed(|(id, number)| id == *conversation && number <= *upto);
             }
             Delta::Cursor { cursor, synced } => {
                 self.cursor = self.cursor.max(*cursor);
@@ -347,20 +349,20 @@ impl Model {
         self.people.insert(person.user, person.clone());
         // The user's own names come from the account, where they are newer.
         if self.account.as_ref().is_none_or(|own| own.user != person.user) {
-            self.namesakes.person(person);
+            self.collisions.person(person);
         }
     }
 
-    /// Computes the doubles among all names anew. Must be called after `people` was changed directly.
-    pub(crate) fn note_names(&mut self) {
-        let mut namesakes = Namesakes::default();
-        for person in self.people.values().filter(|person| !is_aside(person.user)) {
-            namesakes.person(person);
+    /// Rebuilds the name collision index. Must be called after changing `people` directly.
+    pub(crate) fn reindex_names(&mut self) {
+        let mut collisions = NameCollisions::default();
+        for person in self.people.values().filter(|person| !is_orphaned(person.user)) {
+            collisions.person(person);
         }
         if let Some(account) = &self.account {
-            namesakes.note(account.user, &account.username, &account.nickname);
+            collisions.set_names(account.user, &account.username, &account.nickname);
         }
-        self.namesakes = namesakes;
+        self.collisions = collisions;
     }
 
     fn summary(&mut self, summary: &Summary) {
@@ -370,17 +372,17 @@ impl Model {
         let me = self.me();
         self.conversation(summary.conversation).summary(summary, me);
         let (id, upto) = (summary.conversation, summary.cleared);
-        self.seen_through(|(conversation, number)| conversation == id && number <= upto);
+        self.remove_confirmed(|(conversation, number)| conversation == id && number <= upto);
     }
 
-    fn message(&mut self, conversation: u64, message: &Message, way: Way) {
+    fn message(&mut self, conversation: u64, message: &Message, way: MessageSource) {
         let me = self.me();
         let held = Message { seq: 0, ..message.clone() };
         self.conversation(conversation).message(held, way, me);
         if let Some(previous) = self.typing.get_mut(&(conversation, message.sender))
-            && way == Way::Stream
+            && way == MessageSource::Stream
         {
-            // Whoever has sent a message has stopped typing it.
+            // A message ends its sender's typing indicator.
             *previous = 0;
         }
         if message.sender == me && message.seq != 0 {
@@ -424,7 +426,7 @@ impl Model {
     }
 
     /// Removes stored writes from the outbox once their messages have come, or are known to be gone.
-    fn seen_through(&mut self, is_done: impl Fn((u64, u64)) -> bool) {
+    fn remove_confirmed(&mut self, is_done: impl Fn((u64, u64)) -> bool) {
         self.outbox.retain(|_, outgoing| match outgoing.state {
             WriteState::Stored { conversation, number } => !is_done((conversation, number)),
             _ => true,

@@ -1,8 +1,7 @@
-//! Names that could be taken for somebody else's. Nicknames are free, so two people may have the same, or one that is
-//! another person's user name.
+//! Name collisions. Nicknames are not unique, so one may match another person's nickname or user name.
 //!
-//! Only this module decides which nicknames are shown with the user name after them. It compares all people that this
-//! device has met and who still have an account.
+//! Only this module decides which nicknames are shown with the user name appended. It compares all people known to this
+//! device who still have an account.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +14,7 @@ pub(super) const NOTES: &str = "Notes";
 
 /// Search keys of all names. [`super::Model`] keeps them up to date, so that drawing computes none.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Namesakes {
+pub(super) struct NameCollisions {
     /// Owners of each key, without deleted accounts.
     users: BTreeMap<String, BTreeSet<u64>>,
     /// Keys of each user's names: two of the user name, then two of the nickname.
@@ -25,18 +24,18 @@ pub(super) struct Namesakes {
 /// Owner of the names that the program itself shows. No user has this id.
 const PROGRAM: u64 = 0;
 
-impl Default for Namesakes {
+impl Default for NameCollisions {
     fn default() -> Self {
-        let mut namesakes = Self { users: BTreeMap::new(), keys: BTreeMap::new() };
-        namesakes.note(PROGRAM, NOTES, NOTES);
-        namesakes
+        let mut collisions = Self { users: BTreeMap::new(), keys: BTreeMap::new() };
+        collisions.set_names(PROGRAM, NOTES, NOTES);
+        collisions
     }
 }
 
-impl Namesakes {
+impl NameCollisions {
     /// Sets the names of a user.
-    pub(super) fn note(&mut self, user: u64, username: &str, nickname: &str) {
-        self.leave(user);
+    pub(super) fn set_names(&mut self, user: u64, username: &str, nickname: &str) {
+        self.release_names(user);
         let keys = [found_by(username), looks_like(username), found_by(nickname), looks_like(nickname)];
         for key in &keys {
             self.users.entry(key.clone()).or_default().insert(user);
@@ -46,15 +45,15 @@ impl Namesakes {
 
     /// Sets the names of a person. A deleted account owns none of them.
     pub(super) fn person(&mut self, person: &Person) {
-        self.note(person.user, &person.username, &person.nickname);
+        self.set_names(person.user, &person.username, &person.nickname);
         if person.gone {
-            self.leave(person.user);
+            self.release_names(person.user);
         }
     }
 
-    /// Removes a user from the owners of names, so that nobody is taken for this user. The user's own nickname is still
-    /// compared.
-    pub(super) fn leave(&mut self, user: u64) {
+    /// Removes a user from the index, so that other names no longer collide with theirs. Their own nickname is still
+    /// checked against others.
+    pub(super) fn release_names(&mut self, user: u64) {
         for key in self.keys.get(&user).into_iter().flatten() {
             if let Some(users) = self.users.get_mut(key) {
                 users.remove(&user);

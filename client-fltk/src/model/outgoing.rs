@@ -1,4 +1,4 @@
-//! Outbox: writes of this device on their way to the cluster.
+//! Outbox entries: this device's pending writes.
 
 use serde::{Deserialize, Serialize};
 use wire::v2::Code;
@@ -10,7 +10,7 @@ use super::{Delivery, Model, Text};
 pub enum Target {
     /// Conversation that this device knows, by id.
     Conversation(u64),
-    /// Whoever has this user name when the message arrives. After [`wire::limits::NAME_REST_MS`] the name of a deleted
+    /// Whoever has this user name when the message arrives. After [`wire::limits::NAME_RESERVATION_MS`] the name of a deleted
     /// account may have a new owner, so a message that has waited as long is refused.
     Username(String),
     /// Account, whoever has its name when the message arrives.
@@ -39,7 +39,7 @@ pub enum Write {
         /// Numbers of the messages.
         numbers: Vec<u64>,
     },
-    /// Empties the user's own view of a conversation.
+    /// Clears the user's own view of a conversation.
     Clear {
         /// Id of the conversation.
         conversation: u64,
@@ -48,35 +48,35 @@ pub enum Write {
     },
     /// Changes the nickname.
     Nickname(String),
-    /// Changes how many unread messages the node hands over at a time.
+    /// Changes how many unread messages the node delivers at a time.
     ViewLimit(u64),
 }
 
 impl Write {
-    /// Whether the write is a message. Messages stay visible until they are in their conversation, or were taken back.
+    /// Whether the write is a message. Messages stay visible until they are in their conversation, or were cancelled.
     #[must_use]
     pub fn is_send(&self) -> bool {
         matches!(self, Self::Send { .. })
     }
 }
 
-/// Reason why a request or a write was refused.
+/// Why a request or a write was refused.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refusal {
     /// Error code, for programs.
     pub code: Code,
-    /// Explanation, for people.
+    /// Explanation, human-readable.
     pub text: String,
 }
 
 /// Progress of a write.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WriteState {
-    /// The write is on this device's disk and nowhere else. It has no number yet, and can be taken back.
+    /// The write is only on the local disk. It has no sequence number yet, and can be cancelled.
     Queued,
-    /// The write has its number and may have been sent. Nobody knows yet whether the cluster has it.
+    /// The write has a sequence number and may have been sent. Its outcome is unknown.
     Sent,
-    /// The cluster has stored the message, but the message has not come back yet.
+    /// The cluster has stored the message, but its echo has not arrived yet.
     Stored {
         /// Id of the conversation.
         conversation: u64,
@@ -87,23 +87,23 @@ pub enum WriteState {
     Refused(Refusal),
 }
 
-/// Write in the outbox, with its progress.
+/// Write in the outbox, with its delivery status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outgoing {
     /// Key of the write on this device. Keys rise in the order in which writes were queued.
     pub key: u64,
-    /// Number among the device's writes, which is given when the write is first sent; 0 before.
+    /// Per-device sequence number, assigned when the write is first sent; 0 before.
     pub seq: u64,
     /// Content of the write.
     pub write: Write,
-    /// Time at which the write was queued, in milliseconds since 1970.
+    /// Time at which the write was queued, in Unix milliseconds.
     pub created_ms: u64,
     /// Progress of the write.
     pub state: WriteState,
 }
 
 impl Model {
-    /// Progress of a message on its way.
+    /// Delivery status of a pending message.
     #[must_use]
     pub fn outgoing_delivery(&self, outgoing: &Outgoing) -> Delivery {
         match outgoing.state {
@@ -112,7 +112,7 @@ impl Model {
         }
     }
 
-    /// Own messages on their way to a conversation, in the order in which they were written.
+    /// Pending messages for a conversation, in the order in which they were written.
     pub fn outgoing(&self, conversation: u64) -> impl Iterator<Item = &Outgoing> {
         self.outbox.values().filter(move |outgoing| match (&outgoing.state, &outgoing.write) {
             (WriteState::Stored { conversation: stored, .. }, _) => *stored == conversation,

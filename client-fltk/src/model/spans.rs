@@ -9,7 +9,7 @@ pub struct Spans {
 }
 
 impl Spans {
-    /// Makes a set of ranges, which may come in any order.
+    /// Creates a set of ranges, which may come in any order.
     pub fn from_ranges(ranges: impl IntoIterator<Item = (u64, u64)>) -> Self {
         let mut spans = Self::default();
         for (first, last) in ranges {

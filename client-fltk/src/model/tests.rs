@@ -27,7 +27,7 @@ fn person(user: u64) -> Person {
 }
 
 fn summary(users: &[u64], last_number: u64, unread: u64) -> Summary {
-    let members = users.iter().map(|&user| (person(user), Marks::default())).collect();
+    let members = users.iter().map(|&user| (person(user), Receipts::default())).collect();
     Summary { conversation: HERE, members, last_number, unread, ..Summary::default() }
 }
 
@@ -37,11 +37,11 @@ fn message(number: u64, sender: u64) -> Message {
 }
 
 fn streamed(number: u64, sender: u64) -> Delta {
-    Delta::Message { conversation: HERE, message: message(number, sender), way: Way::Stream }
+    Delta::Message { conversation: HERE, message: message(number, sender), way: MessageSource::Stream }
 }
 
 fn read(user: u64, number: u64) -> Delta {
-    Delta::Mark { conversation: HERE, user, marks: Marks { delivered: 0, read: number } }
+    Delta::Mark { conversation: HERE, user, marks: Receipts { delivered: 0, read: number } }
 }
 
 fn deleted(number: u64) -> Delta {
@@ -71,7 +71,7 @@ fn unread_after(model: &mut Model, deltas: &[Delta]) -> Vec<u64> {
 }
 
 #[test]
-fn unread_is_what_others_sent_above_the_mark() {
+fn unread_counts_others_messages_above_the_read_receipt() {
     let mut model = model();
     let deltas = [
         Delta::Conversation(summary(&[ME, BO], 0, 0)),
@@ -94,7 +94,7 @@ fn unread_is_what_others_sent_above_the_mark() {
 }
 
 #[test]
-fn a_summary_counts_what_comes_with_it_and_behind_it() {
+fn summary_and_messages_are_not_double_counted() {
     // On a new device the summary is up to date, and the messages come in two parts.
     let mut model = model();
     let unread = unread_after(
@@ -113,33 +113,33 @@ fn a_summary_counts_what_comes_with_it_and_behind_it() {
     let mut model = self::model();
     let deltas = [streamed(1, BO), streamed(2, BO), deleted(1), Delta::Conversation(summary(&[ME, BO], 2, 1))];
     assert_eq!(unread_after(&mut model, &deltas).last(), Some(&1));
-    // The node has handed no message over.
+    // No message was received.
     let mut model = self::model();
     model.apply(&Delta::Conversation(summary(&[ME, BO], 9, 9)));
     assert_eq!(model.unread(HERE), 9);
-    assert!(model.conversations[&HERE].is_behind());
+    assert!(model.conversations[&HERE].has_backlog());
     model.apply(&read(ME, 9));
     assert_eq!(model.unread(HERE), 0);
 }
 
 #[test]
-fn a_conversation_that_is_behind_is_fetched_piece_by_piece() {
+fn backlog_is_fetched_page_by_page() {
     let mut model = model();
     model.apply_all(&[streamed(1, BO), streamed(2, BO)]);
     model.apply(&Delta::Conversation(Summary { behind: true, ..summary(&[ME, BO], 6, 6) }));
     let state = |model: &Model| {
         let found = &model.conversations[&HERE];
-        (model.unread(HERE), found.handed, found.readable(), found.is_behind(), found.next_after(ME))
+        (model.unread(HERE), found.handed, found.readable(), found.has_backlog(), found.next_after(ME))
     };
     assert_eq!(state(&model), (6, 2, 2, true, 2));
-    // The node keeps the newest messages back. A gap stands for them, and only summaries are pushed.
+    // The newest messages are in the backlog. They show as a gap, and only summaries are pushed.
     assert!(matches!(
         model.timeline(HERE)[..],
         [TimelineRow::Message(..), TimelineRow::Message(..), TimelineRow::Gap { after: 2, before: 7 }]
     ));
     model.apply(&Delta::Conversation(Summary { behind: true, ..summary(&[ME, BO], 7, 7) }));
     assert_eq!(state(&model), (7, 2, 2, true, 2));
-    // The user has read the messages that were handed over.
+    // The user has read the messages that were received.
     model.apply(&Delta::ReadHere { conversation: HERE, upto: 2 });
     assert_eq!(state(&model), (5, 2, 2, true, 2));
     model.apply_all(&next(2, &[3, 4], true));
@@ -153,7 +153,7 @@ fn a_conversation_that_is_behind_is_fetched_piece_by_piece() {
 }
 
 #[test]
-fn looking_at_the_newest_hands_nothing_over() {
+fn viewing_history_does_not_consume_the_backlog() {
     let mut model = model();
     model.apply(&streamed(1, BO));
     model.apply(&Delta::Conversation(Summary { behind: true, ..summary(&[ME, BO], 9, 9) }));
@@ -171,8 +171,8 @@ fn looking_at_the_newest_hands_nothing_over() {
             TimelineRow::Message(..)
         ]
     ));
-    // Messages that were handed over are delivered. Those that the user looked at in the history are not.
-    assert_eq!(model.marks_due().collect::<Vec<_>>(), [(HERE, Marks { delivered: 1, read: 0 })]);
+    // Messages that were received in order get a delivery receipt. Those viewed in the history do not.
+    assert_eq!(model.receipts_due().collect::<Vec<_>>(), [(HERE, Receipts { delivered: 1, read: 0 })]);
 }
 
 #[test]
@@ -214,12 +214,12 @@ fn history_closes_gaps_even_where_messages_were_deleted() {
 }
 
 #[test]
-fn delivery_speaks_of_everybody() {
+fn delivery_status_requires_all_recipients() {
     let check = |users: &[u64], marks: &[(u64, u64, u64)], expected| {
         let mut model = model();
         model.apply_all(&[Delta::Conversation(summary(users, 0, 0)), streamed(5, ME)]);
         for &(user, delivered, read) in marks {
-            model.apply(&Delta::Mark { conversation: HERE, user, marks: Marks { delivered, read } });
+            model.apply(&Delta::Mark { conversation: HERE, user, marks: Receipts { delivered, read } });
         }
         assert_eq!(model.delivery(HERE, 5), expected, "{users:?} {marks:?}");
     };
@@ -255,7 +255,7 @@ fn a_message_goes_from_the_outbox_into_the_conversation() {
     let own = |number, seq| Delta::Message {
         conversation: HERE,
         message: Message { seq, text: "x".into(), ..message(number, ME) },
-        way: Way::Stream,
+        way: MessageSource::Stream,
     };
     let stored =
         |key, seq, number| Delta::WriteState { key, seq, state: WriteState::Stored { conversation: HERE, number } };
@@ -296,7 +296,7 @@ fn a_message_goes_from_the_outbox_into_the_conversation() {
 }
 
 #[test]
-fn what_is_told_of_this_moment_goes_with_the_connection() {
+fn disconnect_clears_typing_and_presence() {
     let mut model = model();
     model.apply(&Delta::Link(Link { state: LinkState::Online, ..Link::default() }));
     let typing = Event::Typing(event::Typing { conversation: HERE, user: BO, on: true });
@@ -319,7 +319,7 @@ fn what_is_told_of_this_moment_goes_with_the_connection() {
 }
 
 #[test]
-fn events_move_the_cursor_and_changes_replace_when_they_say_so() {
+fn events_advance_the_cursor_and_resync_orphans_history() {
     let mut model = model();
     model.apply_all(&of_event(
         &Event::Message(item::Message {
@@ -337,14 +337,18 @@ fn events_move_the_cursor_and_changes_replace_when_they_say_so() {
     let summary = item::Conversation { conversation: 8, last_number: 2, ..Default::default() };
     let changes = reply::Changes { conversations: vec![summary], cursor: 3, resync: true, ..Default::default() };
     model.apply_all(&of_changes(&changes));
-    assert_eq!(model.conversations.keys().copied().collect::<Vec<_>>(), [8, HERE | aside::ASIDE]);
-    assert_eq!((model.unread_total(), model.marks_due().count()), (0, 0), "what was set aside asks for nothing");
+    assert_eq!(model.conversations.keys().copied().collect::<Vec<_>>(), [8, HERE | aside::ORPHANED_ID_MIN]);
+    assert_eq!(
+        (model.unread_total(), model.receipts_due().count()),
+        (0, 0),
+        "orphaned history has no unread messages or receipts"
+    );
     assert_eq!((model.cursor, model.synced, model.drafts.len()), (3, true, 1));
     assert!(of_event(&Event::Bye(event::Bye { code: Code::Stopping, text: "" }), 0).is_empty());
 }
 
 #[test]
-fn memory_stays_bounded_and_what_is_unread_stays() {
+fn trim_bounds_memory_but_keeps_unread_messages() {
     let mut model = model();
     model.apply(&Delta::Conversation(summary(&[ME, BO], 0, 0)));
     let last = crate::limits::MEMORY_MESSAGES_MAX as u64 + 1;
@@ -360,7 +364,7 @@ fn memory_stays_bounded_and_what_is_unread_stays() {
 }
 
 #[test]
-fn the_hash_is_of_what_devices_share() {
+fn hash_covers_only_replicated_state() {
     let mut one = model();
     one.apply_all(&[Delta::Conversation(summary(&[ME, BO], 0, 0)), streamed(1, BO), streamed(2, ME), deleted(1)]);
     // Another device never held the deleted message, and has its own draft and presence.
@@ -394,7 +398,7 @@ fn names_and_titles() {
 }
 
 #[test]
-fn a_nickname_that_is_somebody_elses_is_shown_with_the_user_name() {
+fn colliding_nickname_is_shown_with_the_user_name() {
     let mut model = model();
     model.apply(&Delta::Conversation(summary(&[ME, BO, CY], 0, 0)));
     let called = |user, nickname: &str| Delta::Person(Person { nickname: nickname.into(), ..person(user) });
@@ -421,18 +425,18 @@ fn a_nickname_that_is_somebody_elses_is_shown_with_the_user_name() {
     check(&model, "al", "Ann", "Bo (@u2) (@u3)");
     model.apply(&called(CY, "notes"));
     check(&model, "al", "Ann", "notes (@u3)");
-    // A deleted account is nobody's double, and cannot pass for a person with an account.
+    // A deleted account causes no collision, and cannot pass for a live one.
     model.apply(&Delta::Person(Person { gone: true, nickname: "Ann".into(), ..person(CY) }));
     check(&model, "al", "Ann", "Ann (@u3) (deleted)");
     model.apply(&called(CY, "Ann"));
     model.apply(&Delta::Person(Person { gone: true, ..person(BO) }));
     check(&model, "al", "U2 (deleted)", "Ann");
-    model.apply(&Delta::SetAside);
+    model.apply(&Delta::OrphanHistory);
     assert_eq!(model.name(ME), "al");
 }
 
 #[test]
-fn people_are_found_however_they_are_typed() {
+fn name_lookup_folds_case_and_lookalikes() {
     let mut model = model();
     let named = |user, username: &str, nickname: &str| {
         Delta::Person(Person { user, username: username.into(), nickname: nickname.into(), gone: false })
@@ -462,7 +466,7 @@ fn debug_output_shows_no_text() {
 proptest! {
     /// Changes that come twice, or again from an earlier cursor, change nothing.
     #[test]
-    fn what_comes_twice_changes_nothing(steps in proptest::collection::vec((0_u8..4, 1_u64..12, any::<bool>()), 0..40), again in 0_usize..40) {
+    fn applying_deltas_is_idempotent(steps in proptest::collection::vec((0_u8..4, 1_u64..12, any::<bool>()), 0..40), again in 0_usize..40) {
         let deltas: Vec<_> = steps.iter().enumerate().scan(0, |last, (_, &(kind, number, own))| {
             Some(match kind {
                 0 | 1 => { *last += 1; streamed(*last, if own { ME } else { BO }) }
@@ -482,14 +486,14 @@ proptest! {
 }
 
 #[test]
-fn another_message_under_its_number_takes_nothing_from_the_outbox() {
+fn other_message_with_same_sequence_number_leaves_outbox_intact() {
     let write = Write::Send { to: Target::Conversation(HERE), text: "x".into() };
     let mut model = model();
     model.apply(&Delta::Queued(Outgoing { key: 1, seq: 11, write, created_ms: 1, state: WriteState::Sent }));
     model.apply(&Delta::Message {
         conversation: HERE,
         message: Message { seq: 11, ..message(1, ME) },
-        way: Way::Stream,
+        way: MessageSource::Stream,
     });
     assert_eq!(model.outbox.len(), 1);
 }

@@ -1,9 +1,9 @@
-//! Thread of a client. It connects, keeps the connection or finds another, and holds the profile.
+//! The driver thread: it owns the profile, connects, and fails over between nodes.
 //!
-//! The thread sleeps in the poller until a socket, a deadline or a command wakes it. Commands come over a bounded
-//! channel; when it is full, the caller receives [`SendError::Busy`] at once. Notes leave over a bounded channel; while
-//! it is full, the thread waits and TCP slows the node down. The wake callback is called once per turn that has notes,
-//! and before such a wait.
+//! The thread sleeps in the poller until a socket, a deadline or a command wakes it. Commands arrive over a bounded
+//! channel; when it is full, the caller gets [`SendError::Busy`] immediately. Events leave over a bounded channel;
+//! while it is full, the thread blocks and TCP applies backpressure to the node. The wake callback runs once per turn
+//! that has events, and before the thread blocks.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -23,16 +23,16 @@ use wire::codec::Codec;
 use wire::session::candidates::Next;
 use wire::time::Millis;
 
-use super::names::{self, Found, LookUp, Lookup, Names};
-use super::scouts::Scouts;
+use super::names::{self, Found, Lookup, ResolveFn, Resolver};
+use super::scouts::FailoverProbe;
 use super::sharing::Sharing;
 use super::socket::{Socket, SocketError};
 use super::tls;
-use crate::command::{Command, Note, Ticket};
+use crate::command::{Command, Event, Ticket};
 use crate::engine::{Engine, Options};
 use crate::env::{Clock, random};
 use crate::limits::{
-    CACHED_LOOKUP_MS_MAX, COMMANDS_MAX, CONNECT_MS_MAX, GOODBYE_MS_MAX, NOTES_MAX, READ_BYTES, SCOUTS_PER_HOST_MAX,
+    CACHED_LOOKUP_MS_MAX, COMMANDS_MAX, CONNECT_MS_MAX, EVENTS_MAX, PROBES_PER_HOST_MAX, READ_BYTES, SHUTDOWN_MS_MAX,
 };
 use crate::link::{Address, Link, Pin};
 use crate::profile::{Profile, ProfileError};
@@ -47,8 +47,8 @@ pub struct Settings {
     pub link: Option<Link>,
     /// Codec of the connection, either [`Codec::Samira2`] or [`Codec::Json2`].
     pub codec: Codec,
-    /// Allows connections without TLS to other machines. Anybody on the way can read along, and the nodes give out no
-    /// token.
+    /// Allows connections without TLS to other machines. They are open to eavesdropping, and nodes issue no tokens over
+    /// them.
     pub plaintext_any: bool,
     /// Name of this device, for the list of the account's devices.
     pub device_name: String,
@@ -71,14 +71,14 @@ impl Default for Settings {
     }
 }
 
-/// Explanation of a failure with a link that the cluster has outlived.
-const OLD_LINK: &str = "the link is from before the cluster replaced its authority, and so is the server's certificate. If the servers were \
-                        restored from an old backup, `node authority rotate` there makes a link that works";
+/// Error for a client link that predates a CA rotation.
+const OLD_LINK: &str = "the link and the server's certificate both predate a CA rotation. If the servers were \
+                        restored from an old backup, run `node ca rotate` there to get a working link";
 
 /// Refusal of a link that leads to another cluster than the profile's.
 const OTHER_CLUSTER: &str = "this profile belongs to another cluster than that link: choose another with --profile";
 
-/// Reason why a driver does not start.
+/// Why a driver does not start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The directory of the profile cannot be used.
@@ -89,24 +89,24 @@ pub enum StartError {
     Store(#[from] StoreError),
     /// The address is on another machine, and no pin proves which server answers there.
     #[error(
-        "{0} is not on this machine, and nothing tells whether it can be trusted: paste the whole client link that the server printed (samira://HOST:PORT#PIN)"
+        "{0} is a remote server and cannot be verified without a pin: paste the whole client link that the server printed (samira://HOST:PORT#PIN)"
     )]
     NoPin(Address),
     /// Neither the settings nor the profile have an address.
-    #[error("where is the server? Say it once with --connect and the client link that the server printed")]
+    #[error("no server configured: pass the client link that the server printed with --connect (needed only once)")]
     NoLink,
     /// The system provides no poller or no thread.
-    #[error("cannot wait for sockets: {0}")]
+    #[error("cannot start the network thread: {0}")]
     Io(#[from] io::Error),
 }
 
-/// Reason why a driver did not take a command.
+/// Why a driver did not take a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SendError {
     /// [`COMMANDS_MAX`] commands wait already. Try again when some are answered.
-    #[error("too many commands wait already")]
+    #[error("too many pending commands")]
     Busy,
-    /// The driver has ended. Its last note gave the reason.
+    /// The driver has ended. Its last event gave the reason.
     #[error("the driver has ended")]
     Ended,
 }
@@ -114,7 +114,7 @@ pub enum SendError {
 /// Running client. Dropping it sends what is left, waits for the thread, and unlocks the profile.
 pub struct Driver {
     commands: SyncSender<(Ticket, Command)>,
-    notes: Mutex<Option<Receiver<Note>>>,
+    events: Mutex<Option<Receiver<Event>>>,
     shared: Arc<Shared>,
     next_ticket: AtomicU64,
     thread: Option<JoinHandle<()>>,
@@ -132,8 +132,8 @@ impl fmt::Debug for Driver {
 }
 
 impl Driver {
-    /// Opens the profile and starts the thread. The first note is [`Note::Model`]. `wake` is called on the driver's
-    /// thread when there are notes to take, and must not block.
+    /// Opens the profile and starts the thread. The first event is [`Event::Model`]. `wake` is called on the driver's
+    /// thread when there are events to take, and must not block.
     ///
     /// # Errors
     /// [`StartError`] if the profile cannot be used, or if there is no address that could be trusted.
@@ -144,7 +144,7 @@ impl Driver {
     /// Starts a driver that looks up host names with `look_up`.
     pub(super) fn start_with(
         settings: Settings,
-        look_up: LookUp,
+        look_up: ResolveFn,
         wake: impl Fn() + Send + 'static,
     ) -> Result<Self, StartError> {
         let clock = Clock::start();
@@ -163,7 +163,7 @@ impl Driver {
             plaintext_any: settings.plaintext_any,
             clock,
         };
-        let names = Names::new(look_up, &store)?;
+        let names = Resolver::new(look_up, &store)?;
         let engine = Engine::new(options, store, model, &from_link.addresses)?;
         let poll = Poll::new()?;
         let directory = settings.directory.as_deref().filter(|_| settings.shares_profile);
@@ -171,18 +171,18 @@ impl Driver {
         let sharing = directory.and_then(|directory| Sharing::open(directory, poll.registry(), SHARING).ok());
         let shared = Arc::new(Shared { waker: Waker::new(poll.registry(), WAKE)?, stop: AtomicBool::new(false) });
         let (commands, command_queue) = sync_channel(COMMANDS_MAX);
-        let (note_queue, notes) = sync_channel(NOTES_MAX);
+        let (event_queue, events) = sync_channel(EVENTS_MAX);
         let worker = Worker {
             engine,
             clock,
             poll,
             shared: shared.clone(),
             commands: command_queue,
-            notes: Some(note_queue),
+            events: Some(event_queue),
             wake: Box::new(wake),
             names,
             phase: Phase::Idle,
-            scouts: None,
+            failover_probe: None,
             retry_at: None,
             plaintext_any: settings.plaintext_any,
             link_pin: from_link.pin,
@@ -198,14 +198,14 @@ impl Driver {
         })?;
         Ok(Self {
             commands,
-            notes: Mutex::new(Some(notes)),
+            events: Mutex::new(Some(events)),
             shared,
             next_ticket: AtomicU64::new(1),
             thread: Some(thread),
         })
     }
 
-    /// Queues a command and returns at once. A [`Note::Answer`] with the same ticket answers it.
+    /// Queues a command and returns immediately. An [`Event::Answer`] with the same ticket answers it.
     ///
     /// # Errors
     /// [`SendError::Busy`] if too many commands wait, [`SendError::Ended`] if the driver has ended.
@@ -220,17 +220,17 @@ impl Driver {
         Ok(ticket)
     }
 
-    /// Takes the next note, if there is one. Never waits.
-    pub fn try_note(&self) -> Option<Note> {
-        let notes = self.notes.lock().expect("nobody panics with it");
-        notes.as_ref().and_then(|notes| notes.try_recv().ok())
+    /// Takes the next event, if there is one. Never waits.
+    pub fn try_event(&self) -> Option<Event> {
+        let events = self.events.lock().expect("the lock is not poisoned");
+        events.as_ref().and_then(|events| events.try_recv().ok())
     }
 
-    /// Waits for the next note; `None` if none comes in time, or if the driver has ended.
-    pub fn wait_note(&self, timeout: Duration) -> Option<Note> {
-        let notes = self.notes.lock().expect("nobody panics with it");
-        match notes.as_ref().map(|notes| notes.recv_timeout(timeout)) {
-            Some(Ok(note)) => Some(note),
+    /// Waits for the next event; `None` if none comes in time, or if the driver has ended.
+    pub fn wait_event(&self, timeout: Duration) -> Option<Event> {
+        let events = self.events.lock().expect("the lock is not poisoned");
+        match events.as_ref().map(|events| events.recv_timeout(timeout)) {
+            Some(Ok(event)) => Some(event),
             Some(Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected)) | None => None,
         }
     }
@@ -239,8 +239,8 @@ impl Driver {
 impl Drop for Driver {
     fn drop(&mut self) {
         self.shared.stop.store(true, Relaxed);
-        // Without a receiver, the thread stops waiting for room for its notes.
-        self.notes.lock().expect("nobody panics with it").take();
+        // Dropping the receiver unblocks a thread that is waiting to send an event.
+        self.events.lock().expect("the lock is not poisoned").take();
         let _ = self.shared.waker.wake();
         if let Some(thread) = self.thread.take() {
             // A panic of the thread has been printed already.
@@ -255,7 +255,7 @@ struct FromLink {
     addresses: Vec<Address>,
     /// Pin of the link, if the profile has an account and knows its cluster by another pin.
     pin: Option<Pin>,
-    /// Whether the cluster has replaced the authority of the link since.
+    /// Whether the link predates a CA rotation.
     is_old: bool,
 }
 
@@ -265,7 +265,7 @@ fn take_link(store: &mut Store, link: Option<Link>, plaintext_any: bool) -> Resu
     let Some(link) = link else {
         return if store.addresses()?.is_empty() { Err(StartError::NoLink) } else { Ok(FromLink::default()) };
     };
-    // Such a link is in a script or a menu. Its key may be in the wrong hands, so it never replaces the newer one.
+    // An old link may linger in a script or a menu. Its key may be compromised, so it never replaces the newer pin.
     let is_old = link.pin.map_or(Ok(false), |pin| store.is_former_pin(pin))?;
     if let Some(pin) = link.pin
         && identity.pin != Some(pin)
@@ -292,7 +292,7 @@ fn take_link(store: &mut Store, link: Option<Link>, plaintext_any: bool) -> Resu
 
 const WAKE: Token = Token(0);
 const SOCKET: Token = Token(1);
-const SCOUTS: Token = Token(2);
+const PROBES: Token = Token(2);
 /// First token of [`Sharing`], which owns all tokens above it too.
 const SHARING: Token = Token(3);
 
@@ -304,17 +304,17 @@ struct Worker {
     shared: Arc<Shared>,
     commands: Receiver<(Ticket, Command)>,
     /// Channel to the program; `None` once the program has dropped its end.
-    notes: Option<SyncSender<Note>>,
+    events: Option<SyncSender<Event>>,
     wake: Box<dyn Fn() + Send>,
-    names: Names,
+    names: Resolver,
     phase: Phase,
-    /// Present round of the search for a node with a majority.
-    scouts: Option<Scouts>,
+    /// Current round of the failover probe.
+    failover_probe: Option<FailoverProbe>,
     /// Time at which the next round over all addresses begins.
     retry_at: Option<Millis>,
     plaintext_any: bool,
-    /// Pin in a link, while the profile knows another one. It is stored once a server has proven to be of the same
-    /// cluster, which has a new authority then.
+    /// The link's pin, if it differs from the profile's. It is stored once a server proves to belong to the same
+    /// cluster, which means that the CA was rotated.
     link_pin: Option<Pin>,
     is_link_old: bool,
     /// The link turned out to lead to another cluster, so no address is tried any more.
@@ -338,7 +338,7 @@ enum Phase {
         rest: VecDeque<SocketAddr>,
         deadline: Millis,
     },
-    Standing {
+    Connected {
         socket: Socket,
         /// Time by which the node must have answered the `hello`.
         deadline: Millis,
@@ -348,20 +348,20 @@ enum Phase {
 impl Worker {
     fn run(mut self) {
         if let Err(error) = self.work() {
-            self.send_note(Note::Broken(error.to_string()));
+            self.send_event(Event::Broken(error.to_string()));
             (self.wake)();
         }
     }
 
     fn work(&mut self) -> Result<(), StoreError> {
-        let first = self.engine.first_note();
-        self.send_note(first);
+        let first = self.engine.first_event();
+        self.send_event(first);
         (self.wake)();
         let mut events = Events::with_capacity(16);
         loop {
             self.turn()?;
-            if self.shared.stop.load(Relaxed) || self.notes.is_none() {
-                return self.say_goodbye();
+            if self.shared.stop.load(Relaxed) || self.events.is_none() {
+                return self.shut_down();
             }
             self.wait(&mut events, None);
             self.take_commands();
@@ -379,7 +379,7 @@ impl Worker {
             Ok(()) => {}
             Err(error) if error.kind() == io::ErrorKind::Interrupted => return,
             Err(_) => {
-                // Only an invalid call could fail in another way. The pause prevents a busy loop.
+                // Only an invalid call can fail otherwise. Sleep to avoid a busy loop.
                 thread::sleep(Duration::from_millis(10));
                 return;
             }
@@ -388,7 +388,7 @@ impl Worker {
             if event.token() >= SHARING {
                 self.sharing.iter_mut().for_each(|sharing| sharing.ready(self.poll.registry(), event.token()));
             } else if event.token() == SOCKET
-                && let Phase::Dialling { socket, .. } | Phase::Standing { socket, .. } = &mut self.phase
+                && let Phase::Dialling { socket, .. } | Phase::Connected { socket, .. } = &mut self.phase
             {
                 socket.set_ready(event.is_readable() || event.is_read_closed() || event.is_error());
             }
@@ -399,20 +399,24 @@ impl Worker {
         let phase = match &self.phase {
             Phase::Idle => self.retry_at.filter(|_| self.engine.wants_connection()),
             Phase::LookingUp { deadline, .. } | Phase::Dialling { deadline, .. } => Some(*deadline),
-            Phase::Standing { deadline, .. } => self.engine.is_greeting().then_some(*deadline),
+            Phase::Connected { deadline, .. } => self.engine.is_greeting().then_some(*deadline),
         };
-        phase.into_iter().chain(self.engine.deadline()).chain(self.scouts.as_ref().map(|scouts| scouts.until)).min()
+        phase
+            .into_iter()
+            .chain(self.engine.deadline())
+            .chain(self.failover_probe.as_ref().map(|failover_probe| failover_probe.until))
+            .min()
     }
 
     fn has_more(&self) -> bool {
-        matches!(&self.phase, Phase::Standing { socket, .. } if socket.may_have_more())
-            || self.scouts.as_ref().is_some_and(Scouts::may_have_more)
+        matches!(&self.phase, Phase::Connected { socket, .. } if socket.may_have_more())
+            || self.failover_probe.as_ref().is_some_and(FailoverProbe::may_have_more)
     }
 
     fn take_commands(&mut self) {
         if self.sharing.as_ref().is_some_and(Sharing::has_new_program) {
             self.retry_at = None;
-            self.engine.try_anew();
+            self.engine.reset_backoff();
             self.engine.catch_up();
         }
         for (ticket, command) in self.sharing.iter_mut().flat_map(Sharing::take_commands) {
@@ -423,24 +427,24 @@ impl Worker {
                 Ok((ticket, command)) => {
                     if matches!(command, Command::ConnectNow | Command::LogIn { .. } | Command::SignUp { .. }) {
                         self.retry_at = None;
-                        self.engine.try_anew();
+                        self.engine.reset_backoff();
                     }
                     self.engine.command(ticket, command);
                 }
                 Err(TryRecvError::Empty | TryRecvError::Disconnected) => return,
             }
         }
-        // More commands may wait, so the poller must return at once.
+        // More commands may wait, so the poller must return immediately.
         let _ = self.shared.waker.wake();
     }
 
     /// Does everything that is possible without waiting.
     fn turn(&mut self) -> Result<(), StoreError> {
         self.engine.tick();
-        while self.step()? || self.scout() {}
+        while self.step()? || self.probe_other_nodes() {}
         // Commands change the model and are answered without a connection too.
         self.finish()?;
-        if let Phase::Standing { socket, .. } = &mut self.phase {
+        if let Phase::Connected { socket, .. } = &mut self.phase {
             // The next read from the connection returns the same error.
             let _ = socket.flush();
             if !self.engine.is_greeting() {
@@ -452,7 +456,7 @@ impl Worker {
         Ok(())
     }
 
-    /// Takes one step towards a connection, or moves its bytes. False: there is nothing more to do now.
+    /// Takes one step towards a connection, or moves its bytes. Returns false if there is nothing more to do now.
     fn step(&mut self) -> Result<bool, StoreError> {
         match std::mem::replace(&mut self.phase, Phase::Idle) {
             Phase::Idle => Ok(self.dial()),
@@ -462,7 +466,7 @@ impl Worker {
                         self.phase = Phase::LookingUp { lookup, deadline };
                         return Ok(false);
                     }
-                    None => Err(names::SILENT.to_owned()),
+                    None => Err(names::DNS_TIMEOUT_ERROR.to_owned()),
                     Some(found) => found.map_err(|error| error.to_string()),
                 };
                 let cached = self.names.cached(self.engine.candidates().current().unwrap_or_default());
@@ -481,21 +485,21 @@ impl Worker {
                 Ok(true)
             }
             Phase::Dialling { mut socket, target, rest, deadline } => {
-                match socket.is_standing() {
+                match socket.poll_connected() {
                     Ok(true) => {
                         if let Some(pin) = self.link_pin.take() {
                             self.engine.renew_pin(pin);
                         }
                         self.names.worked(self.engine.candidates().current().unwrap_or_default(), target);
                         self.engine.connected(socket.is_encrypted(), socket.cluster());
-                        self.phase = Phase::Standing { socket, deadline };
+                        self.phase = Phase::Connected { socket, deadline };
                         return Ok(true);
                     }
                     Ok(false) if self.clock.monotonic() < deadline => {
                         self.phase = Phase::Dialling { socket, target, rest, deadline };
                         return Ok(false);
                     }
-                    Ok(false) => self.try_next(rest, "there was no answer in time".to_owned(), false),
+                    Ok(false) => self.try_next(rest, "no answer before the timeout".to_owned(), false),
                     Err(error) if self.link_pin.is_some() && error.is_of_another_cluster() => {
                         self.is_foreign = true;
                         self.engine.stopped(OTHER_CLUSTER);
@@ -508,113 +512,113 @@ impl Worker {
                 }
                 Ok(true)
             }
-            Phase::Standing { socket, deadline } => {
-                self.phase = Phase::Standing { socket, deadline };
+            Phase::Connected { socket, deadline } => {
+                self.phase = Phase::Connected { socket, deadline };
                 self.pump()
             }
         }
     }
 
-    /// Moves bytes in both directions. True: the connection is over.
+    /// Moves bytes in both directions. Returns true if the connection is over.
     fn pump(&mut self) -> Result<bool, StoreError> {
-        let Phase::Standing { socket, deadline } = &mut self.phase else { return Ok(false) };
+        let Phase::Connected { socket, deadline } = &mut self.phase else { return Ok(false) };
         let deadline = *deadline;
         let read = socket.read(&mut self.buffer);
-        let mut trouble = read.err().map(|error| error.to_string());
+        let mut io_error = read.err().map(|error| error.to_string());
         if !self.buffer.is_empty() {
             self.engine.received(&mut self.buffer);
         }
         self.finish()?;
-        if let Phase::Standing { socket, .. } = &mut self.phase
+        if let Phase::Connected { socket, .. } = &mut self.phase
             && let Err(error) = socket.flush()
         {
-            trouble.get_or_insert(error.to_string());
+            io_error.get_or_insert(error.to_string());
         }
         if self.engine.is_greeting() && self.clock.monotonic() >= deadline {
-            trouble.get_or_insert("the node does not say welcome: is this a Samira server?".to_owned());
+            io_error.get_or_insert("no welcome from the node: is this a Samira server?".to_owned());
         }
         // A reason that the node has sent explains more than the end of the connection.
-        let Some(why) = self.engine.wants_hangup().or(trouble) else { return Ok(false) };
+        let Some(why) = self.engine.wants_hangup().or(io_error) else { return Ok(false) };
         self.hang_up(why);
         Ok(true)
     }
 
     fn hang_up(&mut self, why: String) {
-        if let Phase::Standing { mut socket, .. } = std::mem::replace(&mut self.phase, Phase::Idle) {
-            socket.say_goodbye();
+        if let Phase::Connected { mut socket, .. } = std::mem::replace(&mut self.phase, Phase::Idle) {
+            socket.shut_down();
         }
         self.engine.lost(why);
     }
 
-    /// Asks the other nodes for a leader while the present one is cut off. True: the client leaves for one of them.
-    fn scout(&mut self) -> bool {
+    /// Probes the other nodes for a leader while the current one is partitioned. Returns true if the client fails over.
+    fn probe_other_nodes(&mut self) -> bool {
         let now = self.clock.monotonic();
-        self.scouts.take_if(|round| now >= round.until);
-        if !self.engine.is_cut_off() {
-            // The round keeps its time, so a better node that refuses the client is not tried again at once.
-            self.scouts.iter_mut().for_each(Scouts::recall);
+        self.failover_probe.take_if(|round| now >= round.until);
+        if !self.engine.is_partitioned() {
+            // Keep the round's deadline, so that a better node that refuses the client is not retried immediately.
+            self.failover_probe.iter_mut().for_each(FailoverProbe::cancel);
             return false;
         }
-        let mut round = self.scouts.take().unwrap_or_else(|| {
+        let mut round = self.failover_probe.take().unwrap_or_else(|| {
             let known = self.engine.candidates();
             let others: Vec<_> =
                 known.addresses().filter(|&it| Some(it) != known.current()).map(str::to_owned).collect();
             let lookups = others.into_iter().filter_map(|it| {
-                // The look-up refreshes the cache for the next round.
+                // The lookup refreshes the cache for the next round.
                 let (lookup, cached) = (self.look_up(&it).ok()?, self.names.cached(&it));
                 Some((it, if cached.is_empty() { lookup } else { Lookup::ready(Ok(cached)) }))
             });
-            Scouts::new(lookups.collect(), now.after(CONNECT_MS_MAX))
+            FailoverProbe::new(lookups.collect(), now.after(CONNECT_MS_MAX))
         });
         let dial = |found: Found| {
             let targets = self.usable(found.unwrap_or_default()).unwrap_or_default();
-            targets.into_iter().take(SCOUTS_PER_HOST_MAX).filter_map(|target| self.open(target, SCOUTS).ok()).collect()
+            targets.into_iter().take(PROBES_PER_HOST_MAX).filter_map(|target| self.open(target, PROBES).ok()).collect()
         };
         let better = round.poll(&self.engine.store().identity().cluster, now, dial);
-        self.scouts = Some(round);
+        self.failover_probe = Some(round);
         let Some(better) = better else { return false };
-        self.hang_up("the node is cut off from the others".to_owned());
+        self.hang_up("the node is partitioned from the others".to_owned());
         self.engine.candidates().prefer(&better);
         true
     }
 
-    /// Writes to disk, hands out the notes, and passes bytes to the socket, in this order.
+    /// Writes to disk, hands out the events, and passes bytes to the socket, in this order.
     fn finish(&mut self) -> Result<(), StoreError> {
-        let notes = self.engine.finish()?;
-        let any = !notes.is_empty();
-        for note in notes {
-            if self.sharing.as_mut().is_none_or(|sharing| sharing.forward(&note)) {
-                self.send_note(note);
+        let events = self.engine.finish()?;
+        let any = !events.is_empty();
+        for event in events {
+            if self.sharing.as_mut().is_none_or(|sharing| sharing.forward(&event)) {
+                self.send_event(event);
             }
         }
-        // After the notes, so that a new program's model has exactly the changes that it will not be sent.
-        self.sharing.iter_mut().for_each(|sharing| sharing.flush(|| self.engine.first_note()));
+        // After the events, so that a new program's model has exactly the changes that it will not be sent.
+        self.sharing.iter_mut().for_each(|sharing| sharing.flush(|| self.engine.first_event()));
         if any {
             (self.wake)();
         }
-        if let Phase::Standing { socket, .. } = &mut self.phase {
+        if let Phase::Connected { socket, .. } = &mut self.phase {
             socket.send(&self.engine.take_out());
         }
         Ok(())
     }
 
-    fn send_note(&mut self, note: Note) {
-        let Some(notes) = &self.notes else { return };
-        let is_sent = match notes.try_send(note) {
-            Err(TrySendError::Full(note)) => {
+    fn send_event(&mut self, event: Event) {
+        let Some(events) = &self.events else { return };
+        let is_sent = match events.try_send(event) {
+            Err(TrySendError::Full(event)) => {
                 (self.wake)();
-                notes.send(note).is_ok()
+                events.send(event).is_ok()
             }
             outcome => outcome.is_ok(),
         };
         if !is_sent {
-            self.notes = None;
+            self.events = None;
         }
     }
 
     // ---- dialling ----------------------------------------------------------------------------------------------
 
-    /// Starts with the next address, if it is time. False: there is nothing to do now.
+    /// Starts with the next address, if it is time. Returns false if there is nothing to do now.
     fn dial(&mut self) -> bool {
         if !self.engine.wants_connection() || self.is_foreign {
             return false;
@@ -631,8 +635,8 @@ impl Worker {
                 self.engine.offline(at);
                 return false;
             }
-            Next::Nowhere => {
-                self.engine.stopped("no server is known: say where it is with --connect");
+            Next::NoAddresses => {
+                self.engine.stopped("no server is known: specify one with --connect");
                 return false;
             }
         };
@@ -651,12 +655,12 @@ impl Worker {
     fn look_up(&self, text: &str) -> Result<Lookup, String> {
         let address: Address = text.parse().map_err(|error: crate::link::LinkError| error.to_string())?;
         if !self.engine.may_use(&address) {
-            return Err("it is not on this machine, and no pin tells whether it can be trusted".to_owned());
+            return Err("a remote server cannot be verified without a pin".to_owned());
         }
         Ok(self.names.begin(&address, self.waker()))
     }
 
-    /// Callback by which a look-up thread wakes the poller.
+    /// Callback by which a lookup thread wakes the poller.
     fn waker(&self) -> impl FnOnce() + Send + use<> {
         let shared = self.shared.clone();
         // This fails only if the driver has ended, and then the name is not needed.
@@ -665,21 +669,21 @@ impl Worker {
 
     /// Selects the IP addresses of a host that may be tried.
     fn usable(&self, found: Vec<SocketAddr>) -> Result<VecDeque<SocketAddr>, String> {
-        // Without a pin only this machine is trusted, whatever the name server answers.
+        // Without a pin only this machine is trusted, whatever the DNS server answers.
         let local_only = self.engine.store().identity().pin.is_none() && !self.plaintext_any;
         let targets: VecDeque<_> =
             found.into_iter().filter(|target| !local_only || target.ip().to_canonical().is_loopback()).collect();
-        if targets.is_empty() { Err("the name stands for no address".to_owned()) } else { Ok(targets) }
+        if targets.is_empty() { Err("the host name has no usable address".to_owned()) } else { Ok(targets) }
     }
 
-    fn address_failed(&mut self, why: &str, telling: bool) {
+    fn address_failed(&mut self, why: &str, from_server: bool) {
         let address = self.engine.candidates().current().unwrap_or("the server").to_owned();
-        self.engine.dial_failed(format!("{address}: {why}"), telling);
+        self.engine.dial_failed(format!("{address}: {why}"), from_server);
     }
 
     /// Connects to the first of `targets` that takes a socket. If none does, the current address has failed because of
     /// `why`.
-    fn try_next(&mut self, mut targets: VecDeque<SocketAddr>, mut why: String, telling: bool) {
+    fn try_next(&mut self, mut targets: VecDeque<SocketAddr>, mut why: String, from_server: bool) {
         while let Some(target) = targets.pop_front() {
             match self.open(target, SOCKET) {
                 Ok(socket) => {
@@ -690,7 +694,7 @@ impl Worker {
                 Err(error) => why = error,
             }
         }
-        self.address_failed(&why, telling);
+        self.address_failed(&why, from_server);
     }
 
     fn open(&self, target: SocketAddr, token: Token) -> Result<Socket, String> {
@@ -708,23 +712,23 @@ impl Worker {
         Ok(socket)
     }
 
-    // ---- the end -----------------------------------------------------------------------------------------------
+    // ---- shutdown ----------------------------------------------------------------------------------------------
 
-    /// Waits up to [`GOODBYE_MS_MAX`] until everything has reached the node, then closes the connection.
-    fn say_goodbye(&mut self) -> Result<(), StoreError> {
-        let deadline = self.clock.monotonic().after(GOODBYE_MS_MAX);
+    /// Waits up to [`SHUTDOWN_MS_MAX`] until everything has reached the node, then closes the connection.
+    fn shut_down(&mut self) -> Result<(), StoreError> {
+        let deadline = self.clock.monotonic().after(SHUTDOWN_MS_MAX);
         let mut events = Events::with_capacity(16);
         self.take_commands();
         loop {
             self.turn()?;
-            let unsent = matches!(&self.phase, Phase::Standing { socket, .. } if socket.unsent() > 0);
-            if (self.engine.is_quiet() && !unsent) || self.clock.monotonic() >= deadline {
+            let unsent = matches!(&self.phase, Phase::Connected { socket, .. } if socket.unsent() > 0);
+            if (self.engine.is_idle() && !unsent) || self.clock.monotonic() >= deadline {
                 break;
             }
             self.wait(&mut events, Some(deadline));
         }
-        if let Phase::Standing { socket, .. } = &mut self.phase {
-            socket.say_goodbye();
+        if let Phase::Connected { socket, .. } = &mut self.phase {
+            socket.shut_down();
         }
         Ok(())
     }

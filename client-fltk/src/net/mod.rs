@@ -1,6 +1,6 @@
-//! Connections to nodes. [`driver`] is the thread that owns everything here. `names` looks up host names, `socket`
-//! moves bytes, and [`tls`] decides which servers are trusted. [`sharing`] serves other programs that
-//! find the profile in use. `scouts` looks for a better node while the present one has no majority.
+//! Networking. [`driver`] is the thread that owns everything here: DNS resolution, sockets, server verification
+//! ([`tls`]), access for other programs while the profile is in use ([`sharing`]), and the failover probe that looks
+//! for a node with a majority.
 
 pub mod driver;
 mod names;

@@ -1,5 +1,5 @@
-//! Look-up of host names, away from the driver's thread. The system waits for a silent name server as long as it likes.
-//! Neither another address nor the end of the program may wait with it.
+//! DNS resolution on background threads. The system resolver can block indefinitely, which must delay neither other
+//! addresses nor shutdown.
 //!
 //! The addresses of each name are cached in the profile, and used when DNS fails or is slow. They need no expiry: the
 //! server has to match the pin, so a stale address costs one connection attempt.
@@ -21,7 +21,7 @@ const CACHE_SETTING: &str = "dns_cache";
 /// Cached IP addresses of one name. A machine has one or two of each family.
 const CACHED_PER_NAME_MAX: usize = 4;
 
-/// IP addresses by `HOST:PORT`, the last working one first. Look-up threads write to it, so late answers count too.
+/// IP addresses by `HOST:PORT`, the last working one first. Lookup threads write to it, so late answers count too.
 #[derive(Clone)]
 struct Cache(Arc<Mutex<BTreeMap<String, Vec<SocketAddr>>>>);
 
@@ -31,7 +31,7 @@ impl Cache {
     }
 
     /// Looks a name up and caches the answer. The first cached address stays: a captive portal may have answered.
-    fn refresh(&self, look_up: &LookUp, address: &Address) -> Found {
+    fn refresh(&self, look_up: &ResolveFn, address: &Address) -> Found {
         let found = look_up(&address.host, address.port)?;
         let mut cache = self.lock();
         let cached = cache.entry(address.to_string()).or_default();
@@ -43,43 +43,43 @@ impl Cache {
     }
 }
 
-/// Result of a look-up: the addresses of a host.
+/// Result of a lookup: the addresses of a host.
 pub(super) type Found = io::Result<Vec<SocketAddr>>;
 
 /// Function that looks up a host and a port. It may block.
-pub(super) type LookUp = Arc<dyn Fn(&str, u16) -> Found + Send + Sync>;
+pub(super) type ResolveFn = Arc<dyn Fn(&str, u16) -> Found + Send + Sync>;
 
-/// Returns the look-up function of the system.
-pub(super) fn system() -> LookUp {
+/// Returns the lookup function of the system.
+pub(super) fn system() -> ResolveFn {
     Arc::new(|host, port| (host, port).to_socket_addrs().map(Iterator::collect))
 }
 
-/// Starts look-ups, each on a thread of its own, at most [`LOOKUPS_MAX`] at once.
-pub(super) struct Names {
-    look_up: LookUp,
-    /// Counts the running look-ups: each of their threads holds a clone.
+/// Starts lookups, each on a thread of its own, at most [`LOOKUPS_MAX`] at once.
+pub(super) struct Resolver {
+    look_up: ResolveFn,
+    /// Counts the running lookups: each of their threads holds a clone.
     underway: Arc<()>,
     cache: Cache,
     /// The cache as it is on disk.
     saved: BTreeMap<String, Vec<SocketAddr>>,
-    /// Addresses that [`Names::prefetch`] has handled.
+    /// Addresses that [`Resolver::prefetch`] has handled.
     prefetched: BTreeSet<String>,
 }
 
-/// Look-up that was started. Dropping it discards the answer.
+/// Lookup that was started. Dropping it discards the answer.
 pub(super) struct Lookup(Receiver<Found>);
 
-impl Names {
+impl Resolver {
     /// Loads the cache of a profile. One that cannot be parsed counts as empty.
-    pub(super) fn new(look_up: LookUp, store: &Store) -> Result<Self, StoreError> {
+    pub(super) fn new(look_up: ResolveFn, store: &Store) -> Result<Self, StoreError> {
         let saved = store.setting(CACHE_SETTING)?.and_then(|json| serde_json::from_str(&json).ok());
         let saved: BTreeMap<_, _> = saved.unwrap_or_default();
         let cache = Cache(Arc::new(Mutex::new(saved.clone())));
         Ok(Self { look_up, underway: Arc::new(()), cache, saved, prefetched: BTreeSet::new() })
     }
 
-    /// Starts a look-up. `wake` is called when the name server has answered; an IP address is answered before this
-    /// returns. The look-up fails at once if too many are running, or if the system starts no thread.
+    /// Starts a lookup. `wake` is called when the DNS server has answered; an IP address is answered before this
+    /// returns. The lookup fails at once if too many are running, or if the system starts no thread.
     pub(super) fn begin(&self, address: &Address, wake: impl FnOnce() + Send + 'static) -> Lookup {
         if let Ok(ip) = address.host.parse::<IpAddr>() {
             return Lookup::ready(Ok(vec![SocketAddr::new(ip, address.port)]));
@@ -108,7 +108,7 @@ impl Names {
 
     fn spawn(&self, work: impl FnOnce() + Send + 'static, wake: impl FnOnce() + Send + 'static) -> io::Result<()> {
         if Arc::strong_count(&self.underway) > LOOKUPS_MAX {
-            return Err(io::Error::new(io::ErrorKind::TimedOut, SILENT));
+            return Err(io::Error::new(io::ErrorKind::TimedOut, DNS_TIMEOUT_ERROR));
         }
         let underway = self.underway.clone();
         let run = move || {
@@ -156,23 +156,23 @@ fn cache_key(address: &str) -> String {
 }
 
 impl Lookup {
-    /// A look-up whose result is known already.
+    /// A lookup whose result is known already.
     pub(super) fn ready(found: Found) -> Self {
         let (answer, lookup) = sync_channel(1);
-        // The channel has room for one answer, so this does not block.
+        // The channel has capacity for one result, so this does not block.
         let _ = answer.send(found);
         Self(lookup)
     }
 
-    /// Answer of the name server, if it has come.
+    /// Answer of the DNS server, if it has come.
     pub(super) fn poll(&self) -> Option<Found> {
         match self.0.try_recv() {
             Ok(found) => Some(found),
             Err(TryRecvError::Empty) => None,
-            Err(TryRecvError::Disconnected) => Some(Err(io::Error::other("the name could not be looked up"))),
+            Err(TryRecvError::Disconnected) => Some(Err(io::Error::other("DNS lookup failed"))),
         }
     }
 }
 
-/// Error text for a name server that does not answer in time.
-pub(super) const SILENT: &str = "the name server does not answer";
+/// Error text for a DNS server that does not answer in time.
+pub(super) const DNS_TIMEOUT_ERROR: &str = "DNS lookup timed out";

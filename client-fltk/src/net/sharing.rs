@@ -1,10 +1,10 @@
-//! Several programs on one profile.
+//! Lets several programs share one profile over a Unix socket.
 //!
-//! One process owns a profile, because a device has one token and one sequence of write numbers. `chat tail` or a window
-//! may own it all day, so other programs attach to the owner's driver instead. They connect to a socket in the profile's
-//! directory, which only its user may enter.
+//! One process owns a profile, because a device has one token and one series of sequence numbers. `chat tail` or the
+//! desktop client may own it all day, so other programs attach to the owner's driver instead. The socket is in the
+//! profile's directory, which only its user can access.
 //!
-//! The protocol is the driver's own interface as lines of JSON: `[ticket, command]` in one direction and [`Note`]s in the
+//! The protocol is the driver's own interface as lines of JSON: `[ticket, command]` in one direction and [`Event`]s in the
 //! other, beginning with the model. It is private to one release; a program that cannot parse a line detaches.
 
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ use std::time::Duration;
 use mio::net::{UnixListener, UnixStream};
 use mio::{Interest, Registry, Token};
 
-use crate::command::{Command, Note, Ticket};
+use crate::command::{Command, Event, Ticket};
 use crate::env::Clock;
 use crate::limits::{ATTACHED_BACKLOG_BYTES_MAX, ATTACHED_COMMAND_BYTES_MAX, ATTACHED_MAX};
 use crate::model::Model;
@@ -36,7 +36,7 @@ const TIMEOUT_MIN: Duration = Duration::from_millis(1);
 #[derive(Debug)]
 pub struct Attached {
     stream: BufReader<BlockingStream>,
-    /// Part of a note that had arrived when a wait timed out.
+    /// Part of an event that had arrived when a wait timed out.
     line: Vec<u8>,
     last_ticket: u64,
 }
@@ -49,8 +49,8 @@ impl Attached {
         let stream = BlockingStream::connect(directory.join(SOCKET)).ok()?;
         stream.set_write_timeout(Some(timeout.max(TIMEOUT_MIN))).ok()?;
         let mut attached = Self { stream: BufReader::new(stream), line: Vec::new(), last_ticket: 0 };
-        let Note::Model(mut model) = attached.wait_note(timeout).ok()?? else { return None };
-        model.note_names();
+        let Event::Model(mut model) = attached.wait_event(timeout).ok()?? else { return None };
+        model.reindex_names();
         Some((attached, *model))
     }
 
@@ -67,11 +67,11 @@ impl Attached {
         Ok(ticket)
     }
 
-    /// Waits for the next note; `None` if none comes within `timeout`.
+    /// Waits for the next event; `None` if none comes within `timeout`.
     ///
     /// # Errors
     /// The owner has ended, has disconnected this program for not reading, or is of another release.
-    pub fn wait_note(&mut self, timeout: Duration) -> io::Result<Option<Note>> {
+    pub fn wait_event(&mut self, timeout: Duration) -> io::Result<Option<Event>> {
         let begun = Clock::start();
         loop {
             self.stream.get_ref().set_read_timeout(Some(timeout.saturating_sub(begun.elapsed()).max(TIMEOUT_MIN)))?;
@@ -192,28 +192,28 @@ impl Sharing {
         std::mem::take(&mut self.commands)
     }
 
-    /// Queues a note for the programs that it concerns. Returns whether it concerns the owner.
-    pub(super) fn forward(&mut self, note: &Note) -> bool {
+    /// Queues an event for the programs that it concerns. Returns whether it concerns the owner.
+    pub(super) fn forward(&mut self, event: &Event) -> bool {
         for program in self.programs.values_mut().filter(|program| program.outgoing_bytes_max.is_some()) {
-            match note {
-                Note::Queued { ticket, key } => {
+            match event {
+                Event::Queued { ticket, key } => {
                     if let Some(&ticket) = program.tickets.get(ticket) {
-                        program.queue(&Note::Queued { ticket, key: *key });
+                        program.queue(&Event::Queued { ticket, key: *key });
                     }
                 }
-                Note::Answer { ticket, outcome } => {
+                Event::Answer { ticket, outcome } => {
                     if let Some(ticket) = program.tickets.remove(ticket) {
-                        program.queue(&Note::Answer { ticket, outcome: outcome.clone() });
+                        program.queue(&Event::Answer { ticket, outcome: outcome.clone() });
                     }
                 }
-                Note::Model(_) | Note::Changed(_) | Note::Broken(_) => program.queue(note),
+                Event::Model(_) | Event::Changed(_) | Event::Broken(_) => program.queue(event),
             }
         }
-        !matches!(note, Note::Queued { ticket, .. } | Note::Answer { ticket, .. } if ticket.0 >= FOREIGN)
+        !matches!(event, Event::Queued { ticket, .. } | Event::Answer { ticket, .. } if ticket.0 >= FOREIGN)
     }
 
     /// Queues the `model` for new programs, and writes as much as the sockets take.
-    pub(super) fn flush(&mut self, model: impl Fn() -> Note) {
+    pub(super) fn flush(&mut self, model: impl Fn() -> Event) {
         self.programs.retain(|_, program| {
             if program.outgoing_bytes_max.is_none() {
                 program.queue(&model());
@@ -225,8 +225,8 @@ impl Sharing {
 }
 
 impl Program {
-    fn queue(&mut self, note: &Note) {
-        serde_json::to_writer(&mut self.outgoing, note).expect("notes have a JSON form");
+    fn queue(&mut self, event: &Event) {
+        serde_json::to_writer(&mut self.outgoing, event).expect("events serialize to JSON");
         self.outgoing.push(b'\n');
     }
 
@@ -265,14 +265,14 @@ mod tests {
         let connect = |_| BlockingStream::connect(directory.path().join(SOCKET)).unwrap();
         let mut programs: Vec<_> = (0..=ATTACHED_MAX).map(connect).collect();
         sharing.ready(poll.registry(), Token(0));
-        sharing.flush(|| Note::Model(Box::default()));
+        sharing.flush(|| Event::Model(Box::default()));
         assert_eq!(programs[ATTACHED_MAX].read(&mut [0]).unwrap(), 0, "one too many");
 
         programs.truncate(1);
         (1..=ATTACHED_MAX).for_each(|token| sharing.ready(poll.registry(), Token(token)));
         assert_eq!(sharing.programs.len(), 1);
         let text = "x".repeat(ATTACHED_BACKLOG_BYTES_MAX + (4 << 20)).into();
-        assert!(sharing.forward(&Note::Changed(vec![Delta::Draft { conversation: 1, text }])));
+        assert!(sharing.forward(&Event::Changed(vec![Delta::Draft { conversation: 1, text }])));
         sharing.flush(|| unreachable!());
         assert!(sharing.programs.is_empty(), "it does not read");
     }

@@ -7,20 +7,20 @@ use mio::net::TcpStream;
 use mio::{Interest, Registry, Token};
 use rustls::ClientConnection;
 
-use super::tls::{self, Seen};
+use super::tls::{self, CertClusterId};
 use crate::limits::READ_BYTES;
 
-/// Reason why a connection cannot be used any more.
+/// Why a connection cannot be used any more.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SocketError {
     /// The other side has closed the connection.
-    #[error("the connection was closed by the other side")]
+    #[error("the connection was closed by the peer")]
     Closed,
     /// The network has returned an error.
     #[error("{}", explain(.0).map_or_else(|| .0.to_string(), str::to_owned))]
     Io(#[from] io::Error),
     /// TLS has failed, for example because of the certificate.
-    #[error("{}", tls::explain(.0).map_or_else(|| format!("TLS does not work with it ({})", .0), str::to_owned))]
+    #[error("{}", tls::explain(.0).map_or_else(|| format!("TLS failed ({})", .0), str::to_owned))]
     Tls(#[from] rustls::Error),
 }
 
@@ -35,20 +35,20 @@ impl SocketError {
 /// Explains common network errors, without the system's error number.
 fn explain(error: &io::Error) -> Option<&'static str> {
     match error.kind() {
-        io::ErrorKind::ConnectionRefused => Some("no server runs there (connection refused)"),
-        io::ErrorKind::HostUnreachable => Some("the machine cannot be reached"),
-        io::ErrorKind::NetworkUnreachable => Some("there is no network to that machine"),
+        io::ErrorKind::ConnectionRefused => Some("no server is listening (connection refused)"),
+        io::ErrorKind::HostUnreachable => Some("host unreachable"),
+        io::ErrorKind::NetworkUnreachable => Some("network unreachable"),
         io::ErrorKind::TimedOut => Some("no answer"),
-        io::ErrorKind::ConnectionReset | io::ErrorKind::ConnectionAborted => Some("the connection was cut"),
+        io::ErrorKind::ConnectionReset | io::ErrorKind::ConnectionAborted => Some("the connection was reset"),
         _ => None,
     }
 }
 
-/// One connection, which may not stand yet.
+/// One connection, possibly still being established.
 #[derive(Debug)]
 pub(super) struct Socket {
     stream: TcpStream,
-    tls: Option<Box<(ClientConnection, Seen)>>,
+    tls: Option<Box<(ClientConnection, CertClusterId)>>,
     connected: bool,
     /// The kernel may have more bytes to read.
     readable: bool,
@@ -58,8 +58,8 @@ pub(super) struct Socket {
 }
 
 impl Socket {
-    /// Starts to connect, and returns before the connection stands.
-    pub(super) fn dial(to: SocketAddr, tls: Option<(ClientConnection, Seen)>) -> Result<Self, SocketError> {
+    /// Starts a non-blocking connect.
+    pub(super) fn dial(to: SocketAddr, tls: Option<(ClientConnection, CertClusterId)>) -> Result<Self, SocketError> {
         let stream = TcpStream::connect(to)?;
         // Messages are small, and somebody waits for them. Without this option they are slower, but still arrive.
         let _ = stream.set_nodelay(true);
@@ -71,8 +71,8 @@ impl Socket {
         registry.register(&mut self.stream, token, Interest::READABLE | Interest::WRITABLE)
     }
 
-    /// Continues the handshakes, and returns whether TCP and TLS stand.
-    pub(super) fn is_standing(&mut self) -> Result<bool, SocketError> {
+    /// Advances the TCP and TLS handshakes, and returns whether both are complete.
+    pub(super) fn poll_connected(&mut self) -> Result<bool, SocketError> {
         if !self.connected {
             if let Some(error) = self.stream.take_error()? {
                 return Err(error.into());
@@ -107,7 +107,7 @@ impl Socket {
         self.tls.is_some()
     }
 
-    /// Takes over what the poller reports.
+    /// Records readiness from the poller.
     pub(super) fn set_ready(&mut self, readable: bool) {
         self.readable |= readable;
     }
@@ -198,8 +198,8 @@ impl Socket {
         Ok(())
     }
 
-    /// Announces the end of the connection in TLS, so that the other side knows that nothing is missing.
-    pub(super) fn say_goodbye(&mut self) {
+    /// Sends TLS `close_notify`, so that the peer knows that nothing was truncated.
+    pub(super) fn shut_down(&mut self) {
         if let Some(tls) = &mut self.tls {
             tls.0.send_close_notify();
         }
@@ -208,7 +208,7 @@ impl Socket {
     }
 }
 
-/// Sends the records that rustls has ready. False: the kernel takes no more for now.
+/// Sends the records that rustls has ready. Returns false if the kernel takes no more for now.
 fn write_tls(stream: &mut TcpStream, tls: &mut ClientConnection) -> Result<bool, SocketError> {
     while tls.wants_write() {
         match tls.write_tls(stream) {

@@ -1,7 +1,7 @@
-//! Trust in the servers of a cluster. The client link pins the public key of the cluster's authority, and every
-//! server's certificate has the cluster's id. Addresses are in neither, so they may change.
+//! TLS server verification. The client link pins the public key of the cluster's CA, and every server certificate
+//! contains the cluster id. Neither contains addresses, so those may change.
 //!
-//! At first contact the id is not known yet. The id in the certificate ([`Seen`]) is then stored with the pin, and
+//! At first contact the id is not known yet. The id in the certificate ([`CertClusterId`]) is then stored with the pin, and
 //! every later certificate must have the same.
 
 use std::sync::{Arc, OnceLock};
@@ -19,18 +19,18 @@ use crate::link::Pin;
 /// ALPN protocol of a v2 client, in either codec.
 pub const ALPN: &[u8] = b"samira/2";
 
-/// End of every name in a cluster's certificates. The cluster's id stands before it.
+/// Suffix of every DNS name in a cluster's certificates, after the cluster id.
 const SUFFIX: &str = ".samira";
 
-/// Text in place of the cluster's id while that is unknown. Servers only use the pin before it.
+/// Placeholder in the SNI while the cluster id is unknown. Servers only use the pin before it.
 const ANY_CLUSTER: &str = "cluster";
 
 /// Time at which every certificate is checked. A cluster's certificates do not expire, and the pin decides. So a
 /// machine whose clock is wrong can still connect.
-const LOOKED_AT: UnixTime = UnixTime::since_unix_epoch(Duration::from_secs(1_767_225_600));
+const VERIFICATION_TIME: UnixTime = UnixTime::since_unix_epoch(Duration::from_secs(1_767_225_600));
 
 /// Cluster id in the server's certificate. It is set when the certificate has been accepted.
-pub type Seen = Arc<OnceLock<String>>;
+pub type CertClusterId = Arc<OnceLock<String>>;
 
 /// Cryptography for all handshakes. X25519 is the only key exchange, and every server has it. A rustls server ranks the
 /// groups itself, and would spend a round trip on asking for a slower one that both sides know.
@@ -39,14 +39,14 @@ fn provider() -> Arc<CryptoProvider> {
     Arc::new(CryptoProvider { kx_groups: vec![X25519], ..rustls::crypto::ring::default_provider() })
 }
 
-/// Prepares a TLS connection. The cluster's id will be in the returned [`Seen`]; `cluster` is the id to expect, if it
+/// Prepares a TLS connection. The cluster's id will be in the returned [`CertClusterId`]; `cluster` is the id to expect, if it
 /// is known.
 ///
 /// # Errors
 /// [`rustls::Error`] if the cryptography of this build does not work, or if `cluster` cannot be part of a DNS name.
-pub fn connect(pin: Pin, cluster: Option<&str>) -> Result<(ClientConnection, Seen), rustls::Error> {
+pub fn connect(pin: Pin, cluster: Option<&str>) -> Result<(ClientConnection, CertClusterId), rustls::Error> {
     let provider = provider();
-    let seen = Seen::default();
+    let seen = CertClusterId::default();
     let verifier =
         Verifier { pin, cluster: cluster.map(str::to_owned), seen: seen.clone(), provider: provider.clone() };
     let mut config = ClientConfig::builder_with_provider(provider)
@@ -57,11 +57,10 @@ pub fn connect(pin: Pin, cluster: Option<&str>) -> Result<(ClientConnection, See
     config.alpn_protocols = vec![ALPN.to_vec()];
     // A resumed TLS session would skip the verifier, which finds the cluster's id.
     config.resumption = rustls::client::Resumption::disabled();
-    // While a cluster replaces its authority, its servers have a certificate of each. They choose by the pin in this
-    // name.
+    // During a CA rotation, servers have a certificate from each CA, and choose by the pin in the SNI.
     let name = format!("{pin}.{}{SUFFIX}", cluster.unwrap_or(ANY_CLUSTER));
     let name = ServerName::try_from(name)
-        .map_err(|_| rustls::Error::General("the remembered cluster id cannot stand in a certificate".into()))?;
+        .map_err(|_| rustls::Error::General("the stored cluster id is not a valid DNS name".into()))?;
     Ok((ClientConnection::new(Arc::new(config), name)?, seen))
 }
 
@@ -70,26 +69,26 @@ pub fn connect(pin: Pin, cluster: Option<&str>) -> Result<(ClientConnection, See
 pub fn explain(error: &rustls::Error) -> Option<&'static str> {
     match error {
         rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadEncoding) => Some(
-            "this server does not belong to the cluster the client link is for, or the cluster has a new authority since: check the \
+            "this server does not belong to the cluster the client link is for, or the cluster's CA has been rotated: check the \
              address, or get the link that `node status` shows now and give it with --connect",
         ),
         rustls::Error::InvalidCertificate(CertificateError::NotValidForName) => Some(
-            "this server's cluster has another id than the one remembered: if it was recovered or founded anew, use another profile",
+            "this server's cluster id differs from the stored one: if the cluster was recovered or bootstrapped again, use another profile",
         ),
         rustls::Error::InvalidCertificate(_) => {
-            Some("the server's certificate is none that a cluster makes: check the address, or get a new link")
+            Some("the server's certificate was not issued by a Samira cluster: check the address, or get a new link")
         }
         _ => None,
     }
 }
 
-/// Accepts a server if its certificate names the cluster, and was issued by the authority with the pinned key.
+/// Accepts a server if its certificate names the cluster, and was issued by the CA with the pinned key.
 #[derive(Debug)]
 struct Verifier {
     pin: Pin,
     /// Cluster id to expect, if it is known.
     cluster: Option<String>,
-    seen: Seen,
+    seen: CertClusterId,
     provider: Arc<CryptoProvider>,
 }
 
@@ -110,15 +109,14 @@ impl ServerCertVerifier for Verifier {
         let anchor = anchor_from_trusted_cert(ca).map_err(malformed)?;
         let leaf = EndEntityCert::try_from(end_entity).map_err(malformed)?;
         let algorithms = self.provider.signature_verification_algorithms.all;
-        leaf.verify_for_usage(algorithms, &[anchor], &[], LOOKED_AT, KeyUsage::server_auth(), None, None).map_err(
-            |error| {
+        leaf.verify_for_usage(algorithms, &[anchor], &[], VERIFICATION_TIME, KeyUsage::server_auth(), None, None)
+            .map_err(|error| {
                 rustls::Error::InvalidCertificate(match error {
                     webpki::Error::CertExpired { .. } => CertificateError::Expired,
                     webpki::Error::CertNotValidYet { .. } => CertificateError::NotValidYet,
                     _ => CertificateError::UnknownIssuer,
                 })
-            },
-        )?;
+            })?;
         let wrong_name = rustls::Error::InvalidCertificate(CertificateError::NotValidForName);
         // The cluster's name is one label and the suffix; a node's own name has one label more.
         let mut ids = leaf
@@ -179,19 +177,19 @@ pub(crate) mod tests {
     use super::*;
 
     /// Authority of a cluster, with a certificate like those that nodes make.
-    pub(crate) struct Authority {
+    pub(crate) struct Ca {
         ca: CertificateDer<'static>,
         key: KeyPair,
     }
 
-    /// Certificate of a server, followed by that of its authority.
+    /// Certificate of a server, followed by that of its CA.
     pub(crate) struct Server {
         pub(crate) chain: Vec<CertificateDer<'static>>,
         pub(crate) key: PrivateKeyDer<'static>,
     }
 
-    impl Authority {
-        pub(crate) fn found(id: &str) -> Self {
+    impl Ca {
+        pub(crate) fn generate(id: &str) -> Self {
             let key = KeyPair::generate().unwrap();
             let mut params = CertificateParams::new(vec![format!("{id}.samira")]).unwrap();
             params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -226,7 +224,7 @@ pub(crate) mod tests {
 
     /// Runs the verifier, and returns the cluster id that it found.
     fn verify(pin: Pin, cluster: Option<&str>, server: &Server) -> Result<String, rustls::Error> {
-        let seen = Seen::default();
+        let seen = CertClusterId::default();
         let verifier = Verifier { pin, cluster: cluster.map(str::to_owned), seen: seen.clone(), provider: provider() };
         let name = ServerName::try_from("cluster.samira").unwrap();
         verifier.verify_server_cert(&server.chain[0], &server.chain[1..], &name, &[], now())?;
@@ -238,37 +236,37 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn the_right_cluster_is_known_and_remembered() {
-        let authority = Authority::found("c1");
-        let server = authority.server(&["c1.samira", "n1.c1.samira"]);
-        assert_eq!(verify(authority.pin(), None, &server), Ok("c1".into()));
-        assert_eq!(verify(authority.pin(), Some("c1"), &server), Ok("c1".into()));
+    fn accepts_pinned_ca_and_records_cluster_id() {
+        let ca = Ca::generate("c1");
+        let server = ca.server(&["c1.samira", "n1.c1.samira"]);
+        assert_eq!(verify(ca.pin(), None, &server), Ok("c1".into()));
+        assert_eq!(verify(ca.pin(), Some("c1"), &server), Ok("c1".into()));
     }
 
     #[test]
-    fn another_key_is_another_cluster() {
-        let (authority, other) = (Authority::found("c1"), Authority::found("c1"));
-        let server = authority.server(&["c1.samira"]);
+    fn rejects_server_with_wrong_ca() {
+        let (ca, other) = (Ca::generate("c1"), Ca::generate("c1"));
+        let server = ca.server(&["c1.samira"]);
         assert_eq!(verify(other.pin(), Some("c1"), &server), invalid(CertificateError::UnknownIssuer));
-        // Another authority signed the server's certificate. The pinned authority's certificate, which anybody can
-        // copy, stands after it.
+        // Another CA signed the server's certificate. The pinned CA's certificate, which anybody can copy, stands after
+        // it.
         let mut forged = other.server(&["c1.samira"]);
         forged.chain[1] = server.chain[1].clone();
-        assert_eq!(verify(authority.pin(), None, &forged), invalid(CertificateError::UnknownIssuer));
-        // The chain lacks the authority's certificate, or has it in the wrong place.
+        assert_eq!(verify(ca.pin(), None, &forged), invalid(CertificateError::UnknownIssuer));
+        // The chain lacks the CA's certificate, or has it in the wrong place.
         let alone = Server { chain: vec![server.chain[0].clone()], key: server.key.clone_key() };
-        assert_eq!(verify(authority.pin(), None, &alone), invalid(CertificateError::UnknownIssuer));
-        let mut turned = authority.server(&["c1.samira"]);
+        assert_eq!(verify(ca.pin(), None, &alone), invalid(CertificateError::UnknownIssuer));
+        let mut turned = ca.server(&["c1.samira"]);
         turned.chain.push(turned.chain[0].clone());
-        assert_eq!(verify(authority.pin(), None, &turned), invalid(CertificateError::UnknownIssuer));
+        assert_eq!(verify(ca.pin(), None, &turned), invalid(CertificateError::UnknownIssuer));
     }
 
     #[test]
-    fn a_name_is_checked_and_an_unclear_one_is_not_remembered() {
-        let authority = Authority::found("c1");
+    fn rejects_wrong_or_ambiguous_cluster_name() {
+        let ca = Ca::generate("c1");
         let check = |names: &[&str], cluster, expected: Result<&str, CertificateError>| {
             let expected = expected.map(str::to_owned).map_err(rustls::Error::InvalidCertificate);
-            assert_eq!(verify(authority.pin(), cluster, &authority.server(names)), expected, "{names:?}");
+            assert_eq!(verify(ca.pin(), cluster, &ca.server(names)), expected, "{names:?}");
         };
         let wrong = Err(CertificateError::NotValidForName);
         check(&["c1.samira"], Some("c2"), wrong.clone());
@@ -281,11 +279,11 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn time_and_purpose_are_checked() {
-        let authority = Authority::found("c1");
+    fn checks_validity_period_and_key_usage() {
+        let ca = Ca::generate("c1");
         let check = |change: fn(&mut CertificateParams), expected| {
-            let server = authority.server_with(&["c1.samira"], change);
-            assert_eq!(verify(authority.pin(), None, &server), invalid(expected));
+            let server = ca.server_with(&["c1.samira"], change);
+            assert_eq!(verify(ca.pin(), None, &server), invalid(expected));
         };
         check(|params| params.not_after = date_time_ymd(2001, 1, 1), CertificateError::Expired);
         check(|params| params.not_before = date_time_ymd(2999, 1, 1), CertificateError::NotValidYet);
@@ -296,9 +294,9 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_handshake_agrees_on_the_dialect() {
-        let authority = Authority::found("c1");
-        let Server { chain, key } = authority.server(&["c1.samira", "n1.c1.samira"]);
+    fn handshake_negotiates_alpn() {
+        let ca = Ca::generate("c1");
+        let Server { chain, key } = ca.server(&["c1.samira", "n1.c1.samira"]);
         let provider = provider();
         let mut config = rustls::ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&rustls::version::TLS13])
@@ -308,7 +306,7 @@ pub(crate) mod tests {
             .unwrap();
         config.alpn_protocols = vec![ALPN.to_vec()];
         let mut server = rustls::ServerConnection::new(Arc::new(config)).unwrap();
-        let (mut client, seen) = connect(authority.pin(), None).unwrap();
+        let (mut client, seen) = connect(ca.pin(), None).unwrap();
         while client.is_handshaking() || server.is_handshaking() {
             let mut bytes = Vec::new();
             client.write_tls(&mut bytes).unwrap();

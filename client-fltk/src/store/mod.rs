@@ -1,9 +1,9 @@
 //! Database of a profile: one SQLite file, written by one thread.
 //!
-//! The store knows no rules. It writes the rows that a run of [`Delta`]s has changed, from the model that has applied
-//! them. The cursor is written in the same transaction. So a process that ends at any moment leaves the model as it was
-//! after some run. Every commit is flushed (`synchronous=FULL`), because delivered marks and write numbers promise to
-//! others that the data is here.
+//! The store has no business logic. It writes the rows that a batch of [`Delta`]s changed, reading them from the model
+//! that applied the batch, and writes the cursor in the same transaction. A crash therefore leaves the model as of some
+//! batch. Every commit is fsynced (`synchronous=FULL`), because delivery receipts and sequence numbers tell others that
+//! the data is durable.
 //!
 //! `schema` has the tables. `touched` finds the rows that a delta changes, and `rows` writes and reads them.
 
@@ -24,11 +24,11 @@ use crate::link::{Address, Link, Pin};
 use crate::model::{Delta, Message, Model};
 use touched::Touched;
 
-/// Reason why a profile's database cannot be used.
+/// Why a profile's database cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// A newer version of the program has written the database.
-    #[error("this profile was written by a newer version of this program (form {found}, known is {known})")]
+    #[error("this profile was written by a newer version of this program (schema version {found}, supported: {known})")]
     Newer {
         /// Version of the tables in the file.
         found: u32,
@@ -39,7 +39,7 @@ pub enum StoreError {
     #[error("the profile's database is damaged: {0}; move it away and log in again, nothing that was sent is lost")]
     Damaged(&'static str),
     /// SQLite has returned an error.
-    #[error("the profile's database does not work: {0}")]
+    #[error("profile database error: {0}")]
     Sqlite(#[from] rusqlite::Error),
 }
 
@@ -48,7 +48,7 @@ pub enum StoreError {
 pub struct Identity {
     /// Id of the cluster; empty before the first contact.
     pub cluster: String,
-    /// Pin of the cluster's authority; `None` in a profile that is used without TLS.
+    /// Pin of the cluster's CA; `None` in a profile that is used without TLS.
     pub pin: Option<Pin>,
     /// Id that the cluster gave to this device; 0 before the first login.
     pub device: u64,
@@ -64,7 +64,8 @@ pub struct Store {
 }
 
 impl Store {
-    /// Opens or makes a database, and reads the model from it. Of each conversation only the newest messages are read.
+    /// Opens or creates a database, and reads the model from it. Of each conversation only the newest messages are
+    /// read.
     ///
     /// # Errors
     /// [`StoreError`] if the file cannot be used, is damaged, or was written by a newer program.
@@ -102,8 +103,7 @@ impl Store {
         &self.identity
     }
 
-    /// Stores the identity, which is on disk when this returns. A new token makes the one before it worthless, so it
-    /// must not be lost.
+    /// Stores the identity durably. A new token invalidates the previous one, so it must not be lost.
     ///
     /// # Errors
     /// [`StoreError::Sqlite`] if the disk fails. The old identity stays.
@@ -121,8 +121,7 @@ impl Store {
         Ok(())
     }
 
-    /// Stores the pin of the cluster's new authority. Links with the former pin are still recognised as links to this
-    /// cluster.
+    /// Stores the pin of the cluster's new CA. Links with the former pin are still recognised as links to this cluster.
     ///
     /// # Errors
     /// [`StoreError::Sqlite`] if the disk fails. The old pin stays.

@@ -1,5 +1,5 @@
-//! Rows to and from the model. SQLite's integers are signed. Numbers beyond them, which no cluster reaches, are stored
-//! as the largest.
+//! Conversion between the model and SQLite rows. SQLite integers are signed, so larger numbers, which no cluster
+//! reaches, saturate.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +9,10 @@ use wire::v2::item::Token;
 
 use super::touched::Touched;
 use super::{Identity, StoreError};
-use crate::model::aside::{ASIDE, next_range};
+use crate::model::aside::{ORPHANED_ID_MIN, next_range};
 use crate::model::{
-    Account, Conversation, Marks, Message, Model, Outgoing, Person, Refusal, Spans, Target, Text, Write, WriteState,
-    is_aside,
+    Account, Conversation, Message, Model, Outgoing, Person, Receipts, Refusal, Spans, Target, Text, Write, WriteState,
+    is_orphaned,
 };
 
 pub(super) fn integer(number: u64) -> i64 {
@@ -32,8 +32,8 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
              DELETE FROM conversations; DELETE FROM members; DELETE FROM messages; DELETE FROM spans;",
         )?;
     }
-    if touched.set_aside {
-        set_aside(to, touched, model)?;
+    if touched.orphan_history {
+        orphan_history(to, touched, model)?;
     }
     if touched.account {
         let account = model.account.clone().unwrap_or_default();
@@ -70,8 +70,8 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
             write_outgoing(to, outgoing)?;
         }
     }
-    if touched.seen_through {
-        drop_seen_through(to, model)?;
+    if touched.prune_outbox {
+        prune_confirmed_writes(to, model)?;
     }
     for &conversation in &touched.drafts {
         execute(to, "DELETE FROM drafts WHERE conversation = ?1", [integer(conversation)])?;
@@ -82,9 +82,9 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
     Ok(())
 }
 
-/// Sets everything aside as [`Model`] does, including messages that are not in memory.
-fn set_aside(to: &Transaction<'_>, touched: &Touched, model: &Model) -> rusqlite::Result<()> {
-    let (me, aside) = (integer(model.me()), integer(ASIDE));
+/// Orphans all data as [`Model`] does, including messages that are not in memory.
+fn orphan_history(to: &Transaction<'_>, touched: &Touched, model: &Model) -> rusqlite::Result<()> {
+    let (me, orphaned_min) = (integer(model.me()), integer(ORPHANED_ID_MIN));
     // The model has chosen the range in the same way.
     let last = "SELECT max((SELECT ifnull(max(user), 0) FROM people), (SELECT ifnull(max(conversation), 0) FROM conversations))";
     let range = integer(next_range(Some(to.query_row(last, [], |row| number(row, 0))?)));
@@ -97,23 +97,23 @@ fn set_aside(to: &Transaction<'_>, touched: &Touched, model: &Model) -> rusqlite
         let rows = [integer(conversation), integer(upto)];
         execute(to, "DELETE FROM messages WHERE conversation = ?1 AND number <= ?2", rows)?;
     }
-    execute(to, "DELETE FROM messages WHERE conversation < ?1 AND deleted = 1", [aside])?;
+    execute(to, "DELETE FROM messages WHERE conversation < ?1 AND deleted = 1", [orphaned_min])?;
     execute(
         to,
         "UPDATE OR IGNORE messages SET conversation = conversation + ?3,
             sender = CASE WHEN sender = ?2 OR sender >= ?1 THEN sender ELSE sender + ?3 END
          WHERE conversation < ?1",
-        [aside, me, range],
+        [orphaned_min, me, range],
     )?;
-    execute(to, "DELETE FROM messages WHERE conversation < ?1", [aside])?;
+    execute(to, "DELETE FROM messages WHERE conversation < ?1", [orphaned_min])?;
     to.execute_batch(
         "DELETE FROM people; DELETE FROM conversations; DELETE FROM members; DELETE FROM spans;
          DELETE FROM outbox WHERE state = 'stored';",
     )?;
-    for person in model.people.values().filter(|person| is_aside(person.user)) {
+    for person in model.people.values().filter(|person| is_orphaned(person.user)) {
         write_person(to, person)?;
     }
-    for conversation in model.conversations.values().filter(|conversation| is_aside(conversation.id)) {
+    for conversation in model.conversations.values().filter(|conversation| is_orphaned(conversation.id)) {
         write_conversation(to, conversation)?;
         for message in conversation.messages.values() {
             write_message(to, conversation.id, message)?;
@@ -235,7 +235,7 @@ fn write_outgoing(to: &Transaction<'_>, outgoing: &Outgoing) -> rusqlite::Result
 }
 
 /// Deletes the writes that the model has dropped because their messages came.
-fn drop_seen_through(to: &Transaction<'_>, model: &Model) -> rusqlite::Result<()> {
+fn prune_confirmed_writes(to: &Transaction<'_>, model: &Model) -> rusqlite::Result<()> {
     let mut query = to.prepare_cached("SELECT key FROM outbox")?;
     let keys = query.query_map([], |row| number(row, 0))?.collect::<rusqlite::Result<Vec<_>>>()?;
     for key in keys.into_iter().filter(|key| !model.outbox.contains_key(key)) {
@@ -256,11 +256,9 @@ pub(super) fn identity(from: &Connection) -> Result<Identity, StoreError> {
                 row.get::<_, Option<Vec<u8>>>(3)?,
             ))
         })?;
-    let pin = pin.map(|pin| pin.parse()).transpose().map_err(|_| StoreError::Damaged("its pin is none"))?;
-    let token = token
-        .map(|bytes| bytes.try_into().map(Token))
-        .transpose()
-        .map_err(|_| StoreError::Damaged("its token is none"))?;
+    let pin = pin.map(|pin| pin.parse()).transpose().map_err(|_| StoreError::Damaged("invalid pin"))?;
+    let token =
+        token.map(|bytes| bytes.try_into().map(Token)).transpose().map_err(|_| StoreError::Damaged("invalid token"))?;
     Ok(Identity { cluster, pin, device, token })
 }
 
@@ -282,7 +280,7 @@ pub(super) fn model(from: &Connection) -> Result<Model, StoreError> {
         model.people.insert(person.user, person);
         Ok(())
     })?;
-    model.note_names();
+    model.reindex_names();
     each(from, "SELECT * FROM conversations", |row| {
         let conversation = conversation(row)?;
         model.conversations.insert(conversation.id, conversation);
@@ -290,7 +288,7 @@ pub(super) fn model(from: &Connection) -> Result<Model, StoreError> {
     })?;
     each(from, "SELECT conversation, user, delivered, read FROM members", |row| {
         if let Some(conversation) = model.conversations.get_mut(&number(row, 0)?) {
-            let marks = Marks { delivered: number(row, 2)?, read: number(row, 3)? };
+            let marks = Receipts { delivered: number(row, 2)?, read: number(row, 3)? };
             conversation.members.insert(number(row, 1)?, marks);
         }
         Ok(())
@@ -357,8 +355,8 @@ fn conversation(row: &Row<'_>) -> rusqlite::Result<Conversation> {
     })
 }
 
-/// Columns of a message, without the number of its write. The write is done once its message is here, and the next
-/// device of this profile counts from 1 again.
+/// Columns of a message, without its sequence number. The write is done once its message is here, and the next device
+/// of this profile counts from 1 again.
 const MESSAGE: &str = "SELECT number, id, sender, time_ms, text, deleted FROM messages";
 
 fn message(row: &Row<'_>) -> rusqlite::Result<Message> {
@@ -426,7 +424,7 @@ fn outbox(from: &Connection, model: &mut Model) -> Result<(), StoreError> {
         Ok(())
     })?;
     if damaged {
-        return Err(StoreError::Damaged("its outbox holds something unknown"));
+        return Err(StoreError::Damaged("unknown entry in the outbox"));
     }
     Ok(())
 }

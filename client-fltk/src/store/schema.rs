@@ -1,10 +1,9 @@
-//! Tables of a profile, and the steps that bring older databases up to date.
+//! The profile's schema and its migrations.
 
 use rusqlite::Connection;
 
-/// Steps in their order. `user_version` in the file is the number of steps that it has taken, so steps are only ever
-/// appended.
-const STEPS: &[&str] = &[
+/// Migrations in order. `user_version` counts those that were applied, so this list is append-only.
+const MIGRATIONS: &[&str] = &[
     "
     CREATE TABLE identity (
         only INTEGER PRIMARY KEY CHECK (only = 1),
@@ -53,13 +52,13 @@ const STEPS: &[&str] = &[
 ",
 ];
 
-/// Version of the tables after all steps.
-pub(super) const VERSION: u32 = STEPS.len() as u32;
+/// Schema version after all migrations.
+pub(super) const VERSION: u32 = MIGRATIONS.len() as u32;
 
-/// Brings a database to the newest version, with one transaction for each step. Returns the version that was found.
+/// Applies the missing migrations, each in its own transaction. Returns the version that was found.
 pub(super) fn migrate(connection: &mut Connection) -> rusqlite::Result<u32> {
     let found: u32 = connection.pragma_query_value(None, "user_version", |row| row.get(0))?;
-    for (step, version) in STEPS.iter().zip(1..).skip(found as usize) {
+    for (step, version) in MIGRATIONS.iter().zip(1..).skip(found as usize) {
         let transaction = connection.transaction()?;
         transaction.execute_batch(step)?;
         transaction.pragma_update(None, "user_version", version)?;

@@ -4,7 +4,9 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::model::tests::timeline::TimelineRow;
-use crate::model::{Account, Marks, Outgoing, Person, Refusal, Summary, Target, Text, Way, Write, WriteState};
+use crate::model::{
+    Account, MessageSource, Outgoing, Person, Receipts, Refusal, Summary, Target, Text, Write, WriteState,
+};
 use wire::v2::Code;
 
 const ME: u64 = 1;
@@ -13,7 +15,7 @@ fn open(path: &Path) -> (Store, Model) {
     Store::open(path).unwrap()
 }
 
-/// Applies a run of deltas and commits it, as the driver does.
+/// Applies a batch of deltas and commits it, as the driver does.
 fn commit(store: &mut Store, model: &mut Model, deltas: &[Delta]) {
     model.apply_all(deltas);
     store.commit(deltas, model).unwrap();
@@ -33,11 +35,11 @@ fn message(conversation: u64, number: u64, sender: u64, seq: u64) -> Delta {
         deleted: false,
         seq,
     };
-    Delta::Message { conversation, message, way: Way::Stream }
+    Delta::Message { conversation, message, way: MessageSource::Stream }
 }
 
 #[test]
-fn who_this_is_survives_and_the_token_with_it() {
+fn identity_and_token_survive_reopen() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("p.db");
     let identity =
@@ -55,7 +57,7 @@ fn who_this_is_survives_and_the_token_with_it() {
     assert_eq!(store.link().unwrap().unwrap().to_string(), format!("samira://a:1,[::1]:2#{}", Pin([7; 16])));
     assert_eq!(store.setting("theme").unwrap().as_deref(), Some("dark"));
     assert_eq!(store.setting("size").unwrap(), None);
-    // Another account may log in at once, so the identity is changed by itself.
+    // Another account may log in immediately, so the identity is changed by itself.
     commit(&mut store, &mut model, &[account(), message(3, 1, 2, 0), Delta::Wipe]);
     drop(store);
     let (mut store, model) = open(&path);
@@ -70,7 +72,7 @@ fn who_this_is_survives_and_the_token_with_it() {
 }
 
 #[test]
-fn what_was_not_committed_never_happened() {
+fn crash_discards_uncommitted_changes() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("p.db");
     let (mut store, mut model) = open(&path);
@@ -88,7 +90,7 @@ fn what_was_not_committed_never_happened() {
 }
 
 #[test]
-fn a_failed_commit_leaves_nothing_of_itself() {
+fn failed_commit_rolls_back() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("p.db");
     let (mut store, mut model) = open(&path);
@@ -155,7 +157,7 @@ fn every_kind_of_write_survives() {
 }
 
 #[test]
-fn a_number_of_an_earlier_device_is_nobodys_write() {
+fn previous_devices_sequence_number_matches_no_write() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("p.db");
     let (mut store, mut model) = open(&path);
@@ -167,13 +169,17 @@ fn a_number_of_an_earlier_device_is_nobodys_write() {
     let sent = Outgoing { key: 1, seq: 1, write, created_ms: 7, state: WriteState::Sent };
     commit(&mut store, &mut model, &[Delta::Queued(sent)]);
     for held in store.messages_before(3, 0, 9).unwrap() {
-        commit(&mut store, &mut model, &[Delta::Message { conversation: 3, message: held, way: Way::History }]);
+        commit(
+            &mut store,
+            &mut model,
+            &[Delta::Message { conversation: 3, message: held, way: MessageSource::History }],
+        );
     }
     assert_eq!(model.outbox.len(), 1);
 }
 
 #[test]
-fn a_message_known_to_have_come_and_gone_leaves_the_outbox_on_disk_too() {
+fn covered_message_is_pruned_from_the_stored_outbox() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("p.db");
     let (mut store, mut model) = open(&path);
@@ -188,14 +194,14 @@ fn a_message_known_to_have_come_and_gone_leaves_the_outbox_on_disk_too() {
 }
 
 #[test]
-fn old_messages_stay_on_disk_when_memory_lets_go() {
+fn evicted_messages_stay_on_disk() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("p.db");
     let (mut store, mut model) = open(&path);
     let last = crate::limits::MEMORY_MESSAGES_MAX as u64 + 10;
     let mut deltas = vec![account()];
     deltas.extend((1..=last).map(|number| message(3, number, 2, 0)));
-    deltas.push(Delta::Mark { conversation: 3, user: ME, marks: Marks { delivered: 0, read: last } });
+    deltas.push(Delta::Mark { conversation: 3, user: ME, marks: Receipts { delivered: 0, read: last } });
     commit(&mut store, &mut model, &deltas);
     model.trim(None);
     assert!(model.conversations[&3].messages.len() <= TAIL_MESSAGES);
@@ -213,7 +219,7 @@ fn old_messages_stay_on_disk_when_memory_lets_go() {
 }
 
 #[test]
-fn a_newer_profile_is_left_alone() {
+fn rejects_newer_schema() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("p.db");
     let (store, _) = open(&path);
@@ -223,7 +229,7 @@ fn a_newer_profile_is_left_alone() {
 }
 
 #[test]
-fn what_is_no_profile_is_told_as_that() {
+fn reports_invalid_or_damaged_database() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("p.db");
     std::fs::write(&path, "this is no database, but it is long enough to look at").unwrap();
@@ -244,13 +250,13 @@ fn delta() -> impl Strategy<Value = Delta> {
         3 => (place.clone(), user, any::<bool>()).prop_map(|((conversation, upto), user, read)| Delta::Mark {
             conversation,
             user,
-            marks: Marks { delivered: upto, read: if read { upto } else { 0 } },
+            marks: Receipts { delivered: upto, read: if read { upto } else { 0 } },
         }),
         1 => place.clone().prop_map(|(conversation, upto)| Delta::Cleared { conversation, upto }),
         2 => place.clone().prop_map(|(conversation, upto)| Delta::ReadHere { conversation, upto }),
         1 => (place.clone(), 0_u64..9, any::<bool>()).prop_map(|((conversation, last_number), unread, behind)| {
             let person = |user| Person { user, username: format!("u{user}"), nickname: format!("n{unread}"), gone: behind };
-            let members = vec![(person(1), Marks::default()), (person(2), Marks { delivered: 3, read: 2 })];
+            let members = vec![(person(1), Receipts::default()), (person(2), Receipts { delivered: 3, read: 2 })];
             Delta::Conversation(Summary { conversation, members, last_number, unread, behind, cleared: 0, newest: None })
         }),
         1 => (place.clone(), any::<bool>()).prop_map(|((conversation, last), more)| Delta::Next { conversation, last, more }),
@@ -271,7 +277,7 @@ fn delta() -> impl Strategy<Value = Delta> {
         1 => (1_u64..6).prop_map(|key| Delta::Dropped { key }),
         1 => place.prop_map(|(conversation, cursor)| Delta::Draft { conversation, text: if cursor > 15 { "d".into() } else { Text::default() } }),
         2 => (1_u64..99).prop_map(|cursor| Delta::Cursor { cursor, synced: false }),
-        1 => Just(Delta::SetAside),
+        1 => Just(Delta::OrphanHistory),
     ]
 }
 
@@ -280,7 +286,7 @@ proptest! {
 
     /// A process that is killed between any two commits, and started again, goes on as if nothing had happened.
     #[test]
-    fn a_killed_process_goes_on_as_if_nothing_had_happened(
+    fn crash_between_commits_recovers_the_same_model(
         runs in proptest::collection::vec((proptest::collection::vec(delta(), 1..8), any::<bool>()), 1..20)
     ) {
         let directory = tempfile::tempdir().unwrap();

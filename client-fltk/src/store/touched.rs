@@ -1,4 +1,4 @@
-//! Rows that a run of deltas changes.
+//! Tracks which rows a batch of deltas makes dirty.
 
 use std::collections::BTreeSet;
 
@@ -9,11 +9,12 @@ use crate::model::Delta;
 pub(super) struct Touched {
     /// Deletes everything of the account before the rest is written.
     pub(super) wipe: bool,
-    /// Sets everything replicated aside before the rest is written.
-    pub(super) set_aside: bool,
-    /// Messages that came or were deleted in the same run before `set_aside`.
+    /// Orphans all replicated data before the rest is written.
+    pub(super) orphan_history: bool,
+    /// Messages that came or were deleted in the same batch before `orphan_history`.
     pub(super) messages_before: BTreeSet<(u64, u64)>,
-    /// Conversations that were cleared in the same run before `set_aside`, with the last number that was cleared.
+    /// Conversations that were cleared in the same batch before `orphan_history`, with the last number that was
+    /// cleared.
     pub(super) cleared_before: Vec<(u64, u64)>,
     cleared: Vec<(u64, u64)>,
     pub(super) account: bool,
@@ -23,7 +24,7 @@ pub(super) struct Touched {
     pub(super) messages: BTreeSet<(u64, u64)>,
     pub(super) outbox: BTreeSet<u64>,
     /// Messages have come, or are known to be gone, so outgoing ones may have left the model's outbox.
-    pub(super) seen_through: bool,
+    pub(super) prune_outbox: bool,
     pub(super) drafts: BTreeSet<u64>,
 }
 
@@ -40,8 +41,8 @@ impl Touched {
         match delta {
             // Changes before this one are deleted with everything else.
             Delta::Wipe => *self = Self { wipe: true, account: true, cursor: true, ..Self::default() },
-            Delta::SetAside => {
-                self.set_aside = true;
+            Delta::OrphanHistory => {
+                self.orphan_history = true;
                 self.cursor = true;
                 self.people.clear();
                 self.conversations.clear();
@@ -54,26 +55,26 @@ impl Touched {
                 self.people.extend(summary.members.iter().map(|(person, _)| person.user));
                 self.conversations.insert(summary.conversation);
                 self.cleared.push((summary.conversation, summary.cleared));
-                self.seen_through = true;
+                self.prune_outbox = true;
             }
             Delta::Message { conversation, message, .. } => {
                 self.conversations.insert(*conversation);
                 self.messages.insert((*conversation, message.number));
-                self.seen_through |= message.seq != 0;
+                self.prune_outbox |= message.seq != 0;
             }
             Delta::Deleted { conversation, number } => {
                 self.conversations.insert(*conversation);
                 self.messages.insert((*conversation, *number));
-                self.seen_through = true;
+                self.prune_outbox = true;
             }
             Delta::Cleared { conversation, upto } => {
                 self.conversations.insert(*conversation);
                 self.cleared.push((*conversation, *upto));
-                self.seen_through = true;
+                self.prune_outbox = true;
             }
             Delta::Covered { conversation, .. } => {
                 self.conversations.insert(*conversation);
-                self.seen_through = true;
+                self.prune_outbox = true;
             }
             Delta::Mark { conversation, .. }
             | Delta::Next { conversation, .. }
@@ -82,7 +83,7 @@ impl Touched {
             Delta::Queued(outgoing) => _ = self.outbox.insert(outgoing.key),
             Delta::WriteState { key, .. } | Delta::Dropped { key } => _ = self.outbox.insert(*key),
             Delta::Draft { conversation, .. } => _ = self.drafts.insert(*conversation),
-            // Every connection reports these anew, so they are not stored.
+            // Every connection reports these again, so they are not stored.
             Delta::Link(_)
             | Delta::FailedLogins(_)
             | Delta::Nodes(_)

@@ -6,27 +6,27 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use sha2::{Digest, Sha256};
 use wire::DecodeError;
 use wire::limits::RUN_COMMANDS_MAX;
-use wire::replication::command::{Batch, Command, Outcome, RULE_LEVEL, Refusal, Run};
+use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Refusal, Run};
 use wire::replication::entry::{Entry, LogId, Payload};
 
-use super::dedup::{self, Verdict};
+use super::dedup::{self, SeqCheck};
 use super::effect::Effects;
 use super::rules::{self, Context};
 use super::state::{Change, KeptRun, Rows, State};
 
-/// Newest rule level that this process applies. It is one number for the whole process, set before anything is applied.
-/// Tests lower it to run servers of older releases.
-static LEVEL: AtomicU16 = AtomicU16::new(RULE_LEVEL);
+/// Highest cluster version that this process applies. It is process-wide, and set before anything is applied. Tests
+/// lower it to emulate older releases.
+static SUPPORTED_VERSION: AtomicU16 = AtomicU16::new(CLUSTER_VERSION);
 
-/// The newest rule level that this process can apply: [`RULE_LEVEL`], or a lower one in tests.
-pub fn rule_level() -> u16 {
-    LEVEL.load(Ordering::Relaxed)
+/// The highest cluster version that this process can apply: [`CLUSTER_VERSION`], or a lower one in tests.
+pub fn cluster_version() -> u16 {
+    SUPPORTED_VERSION.load(Ordering::Relaxed)
 }
 
-/// Lowers the newest rule level, so that the process acts like an older release. For tests only, before anything is
-/// applied.
-pub fn set_rule_level(level: u16) {
-    LEVEL.store(level.min(RULE_LEVEL), Ordering::Relaxed);
+/// Lowers the supported cluster version, so that the process acts like an older release. For tests only, before
+/// anything is applied.
+pub fn set_cluster_version(version: u16) {
+    SUPPORTED_VERSION.store(version.min(CLUSTER_VERSION), Ordering::Relaxed);
 }
 
 /// Outcomes of a batch: for each run one per command.
@@ -39,22 +39,21 @@ pub struct AppliedEntry {
     pub log_id: LogId,
     /// Outcomes for each run of the batch, one per command. Empty for an entry without a batch.
     pub outcomes: Vec<Vec<Outcome>>,
-    /// Rule level of the batch, 0 for an entry without one.
-    pub rule_level: u16,
+    /// Cluster version of the batch, 0 for an entry without one.
+    pub cluster_version: u16,
 }
 
-/// Reasons that an entry cannot be applied. The node must stop then, because a replica that skips entries is no
-/// replica.
+/// Reasons why an entry cannot be applied. The node must then stop, because a replica that skips an entry diverges.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError<E> {
-    /// The entry follows rules that this build does not know.
+    /// The entry needs a cluster version that this build does not support.
     #[error(
-        "it follows rules of level {got}, and this release knows them up to level {}: start this server with the release that \
+        "it requires cluster version {got}, but this release supports only up to {}: start this server with the release that \
          the others run. Its data is complete up to there; nothing has to be removed",
-        rule_level()
+        cluster_version()
     )]
-    RuleLevel {
-        /// Rule level of the entry.
+    ClusterVersion {
+        /// Cluster version of the entry.
         got: u16,
     },
     /// The batch around the commands cannot be decoded.
@@ -65,7 +64,7 @@ pub enum EntryError<E> {
     Storage(#[from] E),
 }
 
-/// Applies one entry and moves `hash` on. Effects for live sessions are added to `effects`.
+/// Applies one entry and advances `hash`. Effects for live sessions are added to `effects`.
 ///
 /// The new hash is `SHA-256(hash, index, records)`. The records are the changed rows in order, and the outcomes of each
 /// run after its rows. Replicas with the same hash at the same index are equal.
@@ -83,7 +82,7 @@ pub fn apply_entry<S: Rows>(
     hasher.update(&hash);
     hasher.update(entry.log_id.index.to_le_bytes());
     let mut recorded = Recorded { state, hasher, effects, scratch: Vec::new() };
-    let (rule_level, outcomes) = match &entry.payload {
+    let (cluster_version, outcomes) = match &entry.payload {
         Payload::Blank => (0, Vec::new()),
         Payload::Membership(membership) => {
             recorded.record(Record::Membership, membership);
@@ -93,14 +92,14 @@ pub fn apply_entry<S: Rows>(
         Payload::Batch(bytes) => apply_batch(&mut recorded, bytes)?,
     };
     *hash = recorded.hasher.finalize().into();
-    Ok(AppliedEntry { log_id: entry.log_id, outcomes, rule_level })
+    Ok(AppliedEntry { log_id: entry.log_id, outcomes, cluster_version })
 }
 
-/// Applies a batch. Returns its rule level, and the outcomes.
+/// Applies a batch. Returns its cluster version, and the outcomes.
 fn apply_batch<S: Rows>(state: &mut Recorded<'_, S>, bytes: &[u8]) -> Result<(u16, Outcomes), EntryError<S::Error>> {
     let batch: Batch<'_> = wire::replication::decode(bytes).map_err(EntryError::Batch)?;
-    if batch.rule_level > rule_level() {
-        return Err(EntryError::RuleLevel { got: batch.rule_level });
+    if batch.cluster_version > cluster_version() {
+        return Err(EntryError::ClusterVersion { got: batch.cluster_version });
     }
     let mut outcomes = Vec::with_capacity(batch.runs.len());
     for run in &batch.runs {
@@ -108,16 +107,16 @@ fn apply_batch<S: Rows>(state: &mut Recorded<'_, S>, bytes: &[u8]) -> Result<(u1
         state.record(Record::Outcomes, &of_run);
         outcomes.push(of_run);
     }
-    Ok((batch.rule_level, outcomes))
+    Ok((batch.cluster_version, outcomes))
 }
 
-/// Applies the new commands of a run, and answers the others from kept outcomes.
+/// Applies the new commands of a run, and answers retried ones from the cached outcomes.
 ///
-/// A command that does not decode is refused, with all commands after it, because the beginning of the next one is
-/// unknown. All of them count as applied. A command above the entry's rule level is refused in the same way, as builds
-/// that know nothing above that level do.
+/// A command that does not decode is refused, along with all commands after it, because the start of the next one is
+/// unknown. All of them count as applied. A command above the entry's cluster version is refused in the same way, to
+/// match builds that support nothing above that version.
 fn apply_run<S: Rows>(state: &mut Recorded<'_, S>, batch: &Batch<'_>, run: &Run<'_>) -> Result<Vec<Outcome>, S::Error> {
-    let &Batch { time_ms, rule_level, .. } = batch;
+    let &Batch { time_ms, cluster_version, .. } = batch;
     // Leaders do not accept such a run. If one is in the log nevertheless, nobody waits for so many outcomes.
     if run.count as usize > RUN_COMMANDS_MAX {
         return Ok(vec![Outcome::Refused(Refusal::Malformed)]);
@@ -132,21 +131,23 @@ fn apply_run<S: Rows>(state: &mut Recorded<'_, S>, batch: &Batch<'_>, run: &Run<
 
     for offset in 0..u64::from(run.count) {
         let command = rest.and_then(|bytes| postcard::take_from_bytes::<Command<'_>>(bytes).ok());
-        let command = command.filter(|(command, _)| command.rule_level() <= rule_level);
-        rest = command.as_ref().map(|(_, behind)| *behind);
+        let command = command.filter(|(command, _)| command.cluster_version() <= cluster_version);
+        rest = command.as_ref().map(|(_, remaining)| *remaining);
         let seq = run.first_seq.checked_add(offset);
-        let outcome = match (dedup::judge(position, writer.epoch, seq), seq) {
-            (Verdict::Apply, Some(seq)) => {
+        let outcome = match (dedup::classify(position, writer.epoch, seq), seq) {
+            (SeqCheck::Apply, Some(seq)) => {
                 first_new.get_or_insert((seq, outcomes.len()));
                 position.last_seq = seq;
                 match command {
-                    Some((command, _)) => rules::apply(state, Context { time_ms, writer, seq, rule_level }, &command)?,
+                    Some((command, _)) => {
+                        rules::apply(state, Context { time_ms, writer, seq, cluster_version }, &command)?
+                    }
                     None => Outcome::Refused(Refusal::Malformed),
                 }
             }
-            (Verdict::Repeat, Some(seq)) => kept_outcome(state, &mut kept, writer.device, seq)?,
-            (Verdict::Forgotten, _) => Outcome::Refused(Refusal::AlreadyApplied),
-            (Verdict::Stale, _) => Outcome::Refused(Refusal::StaleEpoch),
+            (SeqCheck::Repeat, Some(seq)) => kept_outcome(state, &mut kept, writer.device, seq)?,
+            (SeqCheck::Forgotten, _) => Outcome::Refused(Refusal::AlreadyApplied),
+            (SeqCheck::Stale, _) => Outcome::Refused(Refusal::StaleEpoch),
             _ => Outcome::Refused(Refusal::SequenceGap),
         };
         outcomes.push(outcome);
@@ -171,7 +172,7 @@ fn apply_run<S: Rows>(state: &mut Recorded<'_, S>, batch: &Batch<'_>, run: &Run<
     Ok(outcomes)
 }
 
-/// The kept outcome of `seq`. `kept` caches the run that holds it, because the neighbours are usually needed next.
+/// The cached outcome of `seq`. `kept` holds on to its run, because the neighbours are usually needed next.
 pub(super) fn kept_outcome<S: State>(
     state: &S,
     kept: &mut Option<KeptRun>,

@@ -1,12 +1,12 @@
-//! Notices of applied changes for live sessions.
+//! Notifications of applied changes, for push to live sessions.
 //!
-//! An [`Effect`] describes one changed row. It is made from the [`Change`], here and nowhere else, so the writes of all
-//! dialects are reported alike.
+//! An [`Effect`] describes one changed row. It is derived from the [`Change`], here and nowhere else, so the writes of
+//! all dialects are reported alike.
 //!
-//! The effect of a numbered change carries the change number, so these numbers rise. A session that has taken an effect
-//! in may keep the number as a cursor (docs/adr/0012).
+//! The effect of a numbered change carries the change number, so these numbers increase. A session that has processed
+//! an effect may use its number as a cursor (docs/adr/0012).
 //!
-//! People without a session on this node get no effects, see [`Audience`].
+//! Users without a session on this node get no effects, see [`Audience`].
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -17,19 +17,19 @@ use super::state::{Change, Revocation, Rows};
 /// One changed row, as live sessions are notified of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Effect {
-    /// Number of the change. [`What::DeviceRevoked`], [`What::MembersChanged`] and changes from before there were
-    /// numbers have none. Their effects carry the number of the last change before them, so ids never fall.
+    /// Number of the change. [`EffectKind::DeviceRevoked`], [`EffectKind::MembersChanged`] and changes that predate
+    /// change numbers have none. They carry the number of the last change before them, so ids never decrease.
     pub id: u64,
-    /// Users who may see the change and have a session on this node, by rising id. Empty for [`What::MembersChanged`],
+    /// Users who may see the change and have a session on this node, by rising id. Empty for [`EffectKind::MembersChanged`],
     /// which is for everybody.
     pub audience: Arc<[u64]>,
     /// Kind and content of the change.
-    pub what: What,
+    pub kind: EffectKind,
 }
 
 /// Kind and content of an [`Effect`].
 #[derive(Clone, PartialEq, Eq)]
-pub enum What {
+pub enum EffectKind {
     /// A new message.
     Message {
         /// Id of the conversation.
@@ -54,8 +54,8 @@ pub enum What {
         /// Number of the message in its conversation.
         number: u64,
     },
-    /// The marks of a member have risen.
-    Marks {
+    /// A member's delivery or read receipt has advanced.
+    Receipts {
         /// Id of the conversation.
         conversation: u64,
         /// User id of the member.
@@ -65,7 +65,7 @@ pub enum What {
         /// Messages up to this number were read.
         read: u64,
     },
-    /// A member has cleared the own view of a conversation.
+    /// A member has cleared their own view of a conversation.
     Cleared {
         /// Id of the conversation.
         conversation: u64,
@@ -79,7 +79,7 @@ pub enum What {
         /// Id of the conversation.
         conversation: u64,
     },
-    /// Somebody has another nickname, or has deleted the account. Sent to that person, and to everybody in a
+    /// A user has changed their nickname or deleted their account. Sent to that user, and to everybody who shares a
     /// conversation with them.
     Person {
         /// User id of that person.
@@ -104,10 +104,10 @@ pub enum What {
 }
 
 /// Leaves out the text of messages, which must not be logged.
-impl fmt::Debug for What {
+impl fmt::Debug for EffectKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
-            What::Message { conversation, number, sender, time_ms, ref text, device, seq } => f
+            EffectKind::Message { conversation, number, sender, time_ms, ref text, device, seq } => f
                 .debug_struct("Message")
                 .field("conversation", &conversation)
                 .field("number", &number)
@@ -117,16 +117,16 @@ impl fmt::Debug for What {
                 .field("device", &device)
                 .field("seq", &seq)
                 .finish(),
-            What::Deleted { conversation, number } => write!(f, "Deleted({conversation}, {number})"),
-            What::Marks { conversation, user, delivered, read } => {
-                write!(f, "Marks({conversation}, {user}, {delivered}, {read})")
+            EffectKind::Deleted { conversation, number } => write!(f, "Deleted({conversation}, {number})"),
+            EffectKind::Receipts { conversation, user, delivered, read } => {
+                write!(f, "Receipts({conversation}, {user}, {delivered}, {read})")
             }
-            What::Cleared { conversation, user, upto } => write!(f, "Cleared({conversation}, {user}, {upto})"),
-            What::Conversation { conversation } => write!(f, "Conversation({conversation})"),
-            What::Person { user } => write!(f, "Person({user})"),
-            What::Account { user } => write!(f, "Account({user})"),
-            What::DeviceRevoked { user, device, why } => write!(f, "DeviceRevoked({user}, {device}, {why:?})"),
-            What::MembersChanged => f.write_str("MembersChanged"),
+            EffectKind::Cleared { conversation, user, upto } => write!(f, "Cleared({conversation}, {user}, {upto})"),
+            EffectKind::Conversation { conversation } => write!(f, "Conversation({conversation})"),
+            EffectKind::Person { user } => write!(f, "Person({user})"),
+            EffectKind::Account { user } => write!(f, "Account({user})"),
+            EffectKind::DeviceRevoked { user, device, why } => write!(f, "DeviceRevoked({user}, {device}, {why:?})"),
+            EffectKind::MembersChanged => f.write_str("MembersChanged"),
         }
     }
 }
@@ -147,9 +147,9 @@ pub enum Applied {
 pub struct Listener {
     /// Users for whom effects are made.
     pub audience: Audience,
-    /// Function that takes a report. The apply thread calls it for each job of entries, before the outcomes are answered, and
-    /// applies nothing until it returns.
-    pub tell: Box<dyn Fn(Applied) + Send>,
+    /// Callback for each report. The apply thread calls it for each job of entries, before the outcomes are returned,
+    /// and applies nothing until it returns.
+    pub notify: Box<dyn Fn(Applied) + Send>,
 }
 
 /// Number of sessions for each user.
@@ -211,7 +211,7 @@ impl Present {
     }
 }
 
-/// Effects of entries that are applied together, gathered meanwhile.
+/// Collects the effects of entries that are applied together.
 #[derive(Debug, Default)]
 pub struct Effects {
     present: Present,
@@ -236,7 +236,7 @@ impl Effects {
         }
         // Number of this change, if it has one, or else of the last change before it.
         let id = state.next_ids().message - 1;
-        let (audience, what) = match *change {
+        let (audience, kind) = match *change {
             Change::MessageAdded { conversation, number, sender, time_ms, text, writer, seq, .. } => {
                 let audience = self.members(state, conversation)?;
                 if audience.is_empty() {
@@ -244,37 +244,37 @@ impl Effects {
                 }
                 // A conversation from before changes were numbered becomes visible with its first message.
                 if number == 1 && state.conversation(conversation)?.is_some_and(|found| found.changed == id) {
-                    self.push(id, Arc::clone(&audience), What::Conversation { conversation });
+                    self.push(id, Arc::clone(&audience), EffectKind::Conversation { conversation });
                 }
                 let (text, device) = (text.into(), writer.device);
-                (audience, What::Message { conversation, number, sender, time_ms, text, device, seq })
+                (audience, EffectKind::Message { conversation, number, sender, time_ms, text, device, seq })
             }
             Change::MessageDeleted { conversation, number, .. } => {
-                (self.members(state, conversation)?, What::Deleted { conversation, number })
+                (self.members(state, conversation)?, EffectKind::Deleted { conversation, number })
             }
-            Change::ReadMarkRaised { conversation, user, upto } => {
-                let what = What::Marks { conversation, user, delivered: upto, read: upto };
-                (self.members(state, conversation)?, what)
+            Change::ReadReceiptAdvanced { conversation, user, upto } => {
+                let kind = EffectKind::Receipts { conversation, user, delivered: upto, read: upto };
+                (self.members(state, conversation)?, kind)
             }
-            Change::MarksRaised { conversation, user, delivered, read, .. } => {
-                (self.members(state, conversation)?, What::Marks { conversation, user, delivered, read })
+            Change::ReceiptsAdvanced { conversation, user, delivered, read, .. } => {
+                (self.members(state, conversation)?, EffectKind::Receipts { conversation, user, delivered, read })
             }
             Change::ViewCleared { conversation, user, upto, .. } => {
-                (self.those(&[user]), What::Cleared { conversation, user, upto })
+                (self.filter_present(&[user]), EffectKind::Cleared { conversation, user, upto })
             }
             Change::ConversationAdded { id: conversation, members, changed, .. } if changed > 0 => {
-                (self.those(members), What::Conversation { conversation })
+                (self.filter_present(members), EffectKind::Conversation { conversation })
             }
             Change::NicknameSet { id: user, .. } | Change::UserDeleted { id: user, .. } => {
-                (self.those(&state.acquaintances(user)?), What::Person { user })
+                (self.filter_present(&state.contacts(user)?), EffectKind::Person { user })
             }
-            Change::ViewLimitSet { id: user, .. } => (self.those(&[user]), What::Account { user }),
+            Change::ViewLimitSet { id: user, .. } => (self.filter_present(&[user]), EffectKind::Account { user }),
             Change::DeviceRevoked { id: device, user, why, .. } => {
-                (self.those(&[user]), What::DeviceRevoked { user, device, why })
+                (self.filter_present(&[user]), EffectKind::DeviceRevoked { user, device, why })
             }
             _ => return Ok(()),
         };
-        self.push(id, audience, what);
+        self.push(id, audience, kind);
         Ok(())
     }
 
@@ -282,17 +282,17 @@ impl Effects {
     pub(super) fn note_membership<S: Rows>(&mut self, state: &S) {
         if !self.present.0.is_empty() {
             let id = state.next_ids().message - 1;
-            self.effects.push(Effect { id, audience: Arc::default(), what: What::MembersChanged });
+            self.effects.push(Effect { id, audience: Arc::default(), kind: EffectKind::MembersChanged });
         }
     }
 
-    fn push(&mut self, id: u64, audience: Arc<[u64]>, what: What) {
+    fn push(&mut self, id: u64, audience: Arc<[u64]>, kind: EffectKind) {
         if !audience.is_empty() {
-            self.effects.push(Effect { id, audience, what });
+            self.effects.push(Effect { id, audience, kind });
         }
     }
 
-    fn those(&self, users: &[u64]) -> Arc<[u64]> {
+    fn filter_present(&self, users: &[u64]) -> Arc<[u64]> {
         users.iter().copied().filter(|user| self.present.has(*user)).collect()
     }
 
@@ -303,7 +303,7 @@ impl Effects {
             return Ok(Arc::clone(members));
         }
         let found = state.conversation(conversation)?;
-        let members = self.those(found.as_ref().map_or(&[], |found| &found.members));
+        let members = self.filter_present(found.as_ref().map_or(&[], |found| &found.members));
         self.members = Some((conversation, Arc::clone(&members)));
         Ok(members)
     }
@@ -314,7 +314,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn somebody_is_present_while_a_session_listens() {
+    fn user_is_in_the_audience_while_it_has_a_session() {
         let audience = Audience::default();
         let nobody = audience.present();
         audience.enter(7);
@@ -332,10 +332,10 @@ mod tests {
     }
 
     #[test]
-    fn no_text_is_shown() {
+    fn debug_output_omits_message_text() {
         let text = "a secret".into();
-        let what = What::Message { conversation: 1, number: 2, sender: 3, time_ms: 4, text, device: 5, seq: 6 };
-        let shown = format!("{:?}", Effect { id: 1, audience: Arc::default(), what });
+        let kind = EffectKind::Message { conversation: 1, number: 2, sender: 3, time_ms: 4, text, device: 5, seq: 6 };
+        let shown = format!("{:?}", Effect { id: 1, audience: Arc::default(), kind });
         assert!(!shown.contains("secret") && shown.contains("bytes: 8"), "{shown}");
     }
 }

@@ -1,8 +1,8 @@
-//! The replicated chat machine: people, conversations and messages, and the rules by which commands change them.
+//! The replicated state machine: accounts, conversations and messages, and the rules by which commands change them.
 //!
-//! Everything here is a function of the log. There is no clock, no randomness, no I/O, no async code, and no iteration
-//! in hash order. So two replicas that apply the same entries hold the same rows, and [`apply`] proves that with a
-//! chained hash.
+//! It is deterministic: everything here is a function of the log. There is no clock, no randomness, no I/O, no async
+//! code, and no iteration in hash order. So two replicas that apply the same entries hold the same rows, which
+//! [`apply`] makes checkable with a chained hash.
 //!
 //! Anything that could differ between two builds or two machines (the time, password hashes, Unicode tables) is decided
 //! before a command is proposed.
@@ -12,8 +12,8 @@
 //! * [`state`]: the lookups and changes that the rules need. Storage implements them.
 //! * [`apply`]: from an entry to its outcomes, the changed rows and the next hash.
 //! * [`rules`]: one function per command.
-//! * [`dedup`]: the choice of the new commands in a run.
-//! * [`effect`]: notices of changes for live sessions.
+//! * [`dedup`]: deduplication by sequence number, which makes writes idempotent.
+//! * [`effect`]: change notifications for live sessions.
 //! * [`resolve`]: the text ids that legacy clients use for conversations.
 //!
 //! Before anything is proposed, [`wire::names`] decides which names are allowed, and which names are the same.
@@ -23,9 +23,9 @@
 //! * The ids of users, conversations and messages are never used twice, not even after a deletion.
 //! * The live messages of a conversation have distinct numbers in `1..=last_number`. Their order is that of the
 //!   numbers, never that of the times.
-//! * Marks never fall and never exceed `last_number`. A message that was read also counts as delivered.
-//! * Every change that a user may see has a number of its own, which rises over the whole cluster. The changed row
-//!   keeps the number, so the changes after a cursor are read from the rows (docs/adr/0012).
+//! * Delivery and read receipts never decrease and never exceed `last_number`. A read message also counts as delivered.
+//! * Every change that a user may see has its own number, which increases across the whole cluster. The changed row
+//!   stores the number, so the changes after a cursor are read from the rows (docs/adr/0012).
 //! * Of each writer, exactly the commands `1..=last_seq` of its newest epoch have taken effect, each once.
 
 pub mod apply;

@@ -48,7 +48,7 @@ pub fn resolve<L: Lookup>(state: &L, user: u64, name: &str, chat: Chat<'_>) -> R
         }
         Chat::Legacy(text) => text,
     };
-    if let Some(id) = state.labelled(text)?
+    if let Some(id) = state.conversation_by_legacy_id(text)?
         && is_member(state, id, user)?
     {
         return Ok(Resolved::Existing(id));
@@ -80,13 +80,13 @@ pub fn resolve<L: Lookup>(state: &L, user: u64, name: &str, chat: Chat<'_>) -> R
 /// The error of storage when a lookup fails.
 pub fn free_id<L: Lookup>(state: &L, one: &str, other: &str) -> Result<String, L::Error> {
     let wanted = canonical_id(one, other);
-    if state.labelled(&wanted)?.is_none() {
+    if state.conversation_by_legacy_id(&wanted)?.is_none() {
         return Ok(wanted);
     }
     let mut suffix = 2u64;
     loop {
         let candidate = format!("{wanted}~{suffix}");
-        if state.labelled(&candidate)?.is_none() {
+        if state.conversation_by_legacy_id(&candidate)?.is_none() {
             return Ok(candidate);
         }
         suffix += 1;

@@ -11,7 +11,7 @@ mod repetitions;
 mod sessions;
 
 use wire::limits::{NAME_CHARS_MAX, VIEW_LIMIT_DEFAULT, VIEW_LIMIT_MAX};
-use wire::replication::command::{Command, Outcome, RULE_LEVEL_NUMBERED, Refusal, Writer};
+use wire::replication::command::{Command, Outcome, Refusal, VERSION_CHANGE_NUMBERS, Writer};
 
 pub(crate) use self::sessions::password_digest;
 use super::resolve::free_id;
@@ -21,10 +21,10 @@ use crate::limits::{CHANGES_SKIPPED, IDS_SKIPPED};
 /// Largest password hash in bytes. An Argon2id PHC text takes about a hundred.
 const PASSWORD_HASH_BYTES_MAX: usize = 256;
 
-/// Time for which an expired join code is remembered, so that a newcomer who is too late receives the reason.
+/// How long an expired join code is kept, so that a node that joins too late is told why it was rejected.
 const EXPIRED_CODE_KEPT_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// Place of a command in the log.
+/// Context of a command in the log.
 #[derive(Debug, Clone, Copy)]
 pub struct Context {
     /// Time of the batch in milliseconds since 1970, by the leader's clock.
@@ -33,8 +33,8 @@ pub struct Context {
     pub writer: Writer,
     /// Sequence number of the command.
     pub seq: u64,
-    /// Rule level of the entry.
-    pub rule_level: u16,
+    /// Cluster version of the entry.
+    pub cluster_version: u16,
 }
 
 /// Applies one command. A refusal is an outcome, too.
@@ -54,7 +54,7 @@ pub fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>) -> Res
         Command::ConsumeJoinCode { ref hash, node } => consume_join_code(state, at, hash, node),
         Command::RemoveNode { node, name, by } => nodes::remove(state, at, node, name, by),
         Command::ByDevice { device, seq, command } => devices::write(state, at, device, seq, command),
-        Command::Void => Err(No::Refused(Refusal::Malformed)),
+        Command::Void => Err(Rejection::Refused(Refusal::Malformed)),
         Command::SendTo { user, username, text } => messages::send_to(state, at, user, username, text),
         Command::AddDevice { user, device, name, ref token_hash } => {
             devices::add(state, at, user, (device, name), token_hash.as_ref())
@@ -65,11 +65,11 @@ pub fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>) -> Res
         Command::ResumeDevice { device, ref old_hash, ref new_hash } => {
             devices::resume(state, at, device, (old_hash, new_hash), None, None)
         }
-        Command::ResumeInLife { device, ref old_hash, ref new_hash, ref life_hash } => {
-            devices::resume(state, at, device, (old_hash, new_hash), Some(life_hash), None)
+        Command::ResumeWithIncarnation { device, ref old_hash, ref new_hash, ref incarnation_hash } => {
+            devices::resume(state, at, device, (old_hash, new_hash), Some(incarnation_hash), None)
         }
-        Command::ResumeInFamily { device, ref old_hash, ref new_hash, ref life_hash, ref family_hash } => {
-            devices::resume(state, at, device, (old_hash, new_hash), life_hash.as_ref(), Some(family_hash))
+        Command::ResumeInFamily { device, ref old_hash, ref new_hash, ref incarnation_hash, ref family_hash } => {
+            devices::resume(state, at, device, (old_hash, new_hash), incarnation_hash.as_ref(), Some(family_hash))
         }
         Command::LogOutAll => log_out_all(state, at),
         Command::RevokeDevice { user, device } => devices::revoke(state, at, user, device),
@@ -85,38 +85,38 @@ pub fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>) -> Res
         }
         Command::SetNicknameKeyed { user, nickname, search } => names::set_nickname(state, at, user, nickname, search),
         Command::SendToAccount { user, to, text } => messages::send_to_account(state, at, user, to, text),
-        Command::SkipNumbers { ref life } => skip_numbers(state, life),
+        Command::SkipNumbers { ref gap_id } => skip_numbers(state, gap_id),
         Command::AsDevice { device, command } => sessions::write_as(state, at, device, command),
         Command::WithPassword { user, ref password, command } => {
             sessions::write_with(state, at, (user, password), command)
         }
-        Command::EnterLegacy { user, device, name } => sessions::enter_legacy(state, at, user, (device, name)),
+        Command::LoginLegacy { user, device, name } => sessions::enter_legacy(state, at, user, (device, name)),
         Command::DevicesSeen { ref devices } => sessions::seen(state, at, devices),
-        Command::EndUnused { ref devices, unused_ms } => sessions::end_unused(state, at, devices, unused_ms),
+        Command::ExpireDevices { ref devices, unused_ms } => sessions::end_unused(state, at, devices, unused_ms),
         Command::SetNodeKey { node, ref key } => nodes::set_key(state, node, key),
-        Command::SetAuthority { certificate, stage } => nodes::set_authority(state, at, certificate, stage),
-        Command::DeleteOld { ref messages, age_ms } => messages::delete_old(state, at, messages, age_ms),
+        Command::SetCaStage { certificate, stage } => nodes::set_ca_stage(state, at, certificate, stage),
+        Command::ExpireMessages { ref messages, age_ms } => messages::delete_old(state, at, messages, age_ms),
     };
     match done {
         Ok(outcome) => Ok(outcome),
-        Err(No::Refused(refusal)) => Ok(Outcome::Refused(refusal)),
-        Err(No::Failed(error)) => Err(error),
+        Err(Rejection::Refused(refusal)) => Ok(Outcome::Refused(refusal)),
+        Err(Rejection::Failed(error)) => Err(error),
     }
 }
 
-/// Reasons that a rule stops, so that rules can use `?` for a refusal and for an error of storage.
-enum No<E> {
+/// Why a rule stopped early. Lets rules use `?` for both refusals and storage errors.
+enum Rejection<E> {
     Refused(Refusal),
     Failed(E),
 }
 
-impl<E> From<E> for No<E> {
-    fn from(error: E) -> No<E> {
-        No::Failed(error)
+impl<E> From<E> for Rejection<E> {
+    fn from(error: E) -> Rejection<E> {
+        Rejection::Failed(error)
     }
 }
 
-type Ruling<S> = Result<Outcome, No<<S as State>::Error>>;
+type RuleResult<S> = Result<Outcome, Rejection<<S as State>::Error>>;
 
 /// Checks only the length of a name. Names were validated in full before they were proposed. Other checks depend on the
 /// Unicode tables of a build, so two replicas could disagree.
@@ -124,12 +124,12 @@ fn name_is_bounded(name: &str) -> bool {
     !name.is_empty() && name.chars().count() <= NAME_CHARS_MAX
 }
 
-fn signup<S: State>(state: &mut S, at: Context, name: &str, nickname: &str, password_hash: &str) -> Ruling<S> {
+fn signup<S: State>(state: &mut S, at: Context, name: &str, nickname: &str, password_hash: &str) -> RuleResult<S> {
     if !name_is_bounded(name) || !name_is_bounded(nickname) || password_hash.len() > PASSWORD_HASH_BYTES_MAX {
-        return Err(No::Refused(Refusal::Malformed));
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
     if state.user_named(name)?.is_some() {
-        return Err(No::Refused(Refusal::NameTaken));
+        return Err(Rejection::Refused(Refusal::NameTaken));
     }
     let id = state.next_ids().user;
     let view_limit = VIEW_LIMIT_DEFAULT;
@@ -137,7 +137,7 @@ fn signup<S: State>(state: &mut S, at: Context, name: &str, nickname: &str, pass
     Ok(Outcome::UserCreated { user: id })
 }
 
-fn delete_account<S: State>(state: &mut S, at: Context, user: u64) -> Ruling<S> {
+fn delete_account<S: State>(state: &mut S, at: Context, user: u64) -> RuleResult<S> {
     live(state, user)?;
     devices::revoke_all(state, at, user, None, Revocation::AccountDeleted)?;
     addresses::free_all(state, user)?;
@@ -146,9 +146,9 @@ fn delete_account<S: State>(state: &mut S, at: Context, user: u64) -> Ruling<S> 
     Ok(Outcome::Done)
 }
 
-fn set_password<S: State>(state: &mut S, at: Context, user: u64, password_hash: &str, keep: u64) -> Ruling<S> {
+fn set_password<S: State>(state: &mut S, at: Context, user: u64, password_hash: &str, keep: u64) -> RuleResult<S> {
     if password_hash.len() > PASSWORD_HASH_BYTES_MAX {
-        return Err(No::Refused(Refusal::Malformed));
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
     live(state, user)?;
     state.write(&Change::PasswordSet { id: user, password_hash })?;
@@ -157,7 +157,7 @@ fn set_password<S: State>(state: &mut S, at: Context, user: u64, password_hash: 
     Ok(Outcome::Done)
 }
 
-fn log_out_all<S: State>(state: &mut S, at: Context) -> Ruling<S> {
+fn log_out_all<S: State>(state: &mut S, at: Context) -> RuleResult<S> {
     for user in state.logged_in_users()? {
         devices::revoke_all(state, at, user, None, Revocation::Operator)?;
         addresses::free_all(state, user)?;
@@ -165,9 +165,9 @@ fn log_out_all<S: State>(state: &mut S, at: Context) -> Ruling<S> {
     Ok(Outcome::Done)
 }
 
-fn set_nickname<S: State>(state: &mut S, at: Context, user: u64, nickname: &str) -> Ruling<S> {
+fn set_nickname<S: State>(state: &mut S, at: Context, user: u64, nickname: &str) -> RuleResult<S> {
     if !name_is_bounded(nickname) {
-        return Err(No::Refused(Refusal::Malformed));
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
     live(state, user)?;
     let changed = change_number(state, at);
@@ -175,9 +175,9 @@ fn set_nickname<S: State>(state: &mut S, at: Context, user: u64, nickname: &str)
     Ok(Outcome::Done)
 }
 
-fn set_view_limit<S: State>(state: &mut S, at: Context, user: u64, limit: u32) -> Ruling<S> {
+fn set_view_limit<S: State>(state: &mut S, at: Context, user: u64, limit: u32) -> RuleResult<S> {
     if limit == 0 || limit > VIEW_LIMIT_MAX {
-        return Err(No::Refused(Refusal::Malformed));
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
     let account = live(state, user)?;
     if account.view_limit != limit {
@@ -187,17 +187,17 @@ fn set_view_limit<S: State>(state: &mut S, at: Context, user: u64, limit: u32) -
     Ok(Outcome::Done)
 }
 
-fn open_conversation<S: State>(state: &mut S, at: Context, user: u64, other: &str) -> Ruling<S> {
+fn open_conversation<S: State>(state: &mut S, at: Context, user: u64, other: &str) -> RuleResult<S> {
     let account = live(state, user)?;
     let id = direct_with(state, at, (user, &account.name), other)?;
     let legacy_id = match state.conversation(id)? {
         Some(conversation) => conversation.legacy_id.clone(),
-        None => return Err(No::Refused(Refusal::NoSuchConversation)),
+        None => return Err(Rejection::Refused(Refusal::NoSuchConversation)),
     };
     Ok(Outcome::Conversation { id, legacy_id })
 }
 
-fn add_join_code<S: State>(state: &mut S, at: Context, hash: &[u8; 32], expires_ms: u64) -> Ruling<S> {
+fn add_join_code<S: State>(state: &mut S, at: Context, hash: &[u8; 32], expires_ms: u64) -> RuleResult<S> {
     state.write(&Change::CodesForgotten { expired_before_ms: at.time_ms.saturating_sub(EXPIRED_CODE_KEPT_MS) })?;
     if state.join_code(hash)?.is_none() {
         state.write(&Change::CodeAdded { hash, expires_ms })?;
@@ -205,40 +205,40 @@ fn add_join_code<S: State>(state: &mut S, at: Context, hash: &[u8; 32], expires_
     Ok(Outcome::Done)
 }
 
-fn consume_join_code<S: State>(state: &mut S, at: Context, hash: &[u8; 32], node: u64) -> Ruling<S> {
+fn consume_join_code<S: State>(state: &mut S, at: Context, hash: &[u8; 32], node: u64) -> RuleResult<S> {
     if state.is_removed(node)? {
-        return Err(No::Refused(Refusal::NodeRemoved));
+        return Err(Rejection::Refused(Refusal::NodeRemoved));
     }
     match state.join_code(hash)? {
-        None => Err(No::Refused(Refusal::CodeUnknown)),
-        // This also holds for the node that the code has let in. Otherwise somebody who has found an old code could
-        // pose as that node.
-        Some(code) if code.expires_ms <= at.time_ms => Err(No::Refused(Refusal::CodeExpired)),
+        None => Err(Rejection::Refused(Refusal::CodeUnknown)),
+        // This also applies to the node that has used the code. Otherwise anyone who finds an old code could
+        // impersonate that node.
+        Some(code) if code.expires_ms <= at.time_ms => Err(Rejection::Refused(Refusal::CodeExpired)),
         Some(code) => match code.used_by {
             None => {
                 state.write(&Change::CodeUsed { hash, node })?;
                 Ok(Outcome::Done)
             }
             Some(same) if same == node => Ok(Outcome::Done),
-            Some(_) => Err(No::Refused(Refusal::CodeUsed)),
+            Some(_) => Err(Rejection::Refused(Refusal::CodeUsed)),
         },
     }
 }
 
-fn skip_numbers<S: State>(state: &mut S, life: &[u8; 16]) -> Ruling<S> {
-    if !state.has_skipped(life)? {
+fn skip_numbers<S: State>(state: &mut S, gap_id: &[u8; 16]) -> RuleResult<S> {
+    if !state.has_skipped(gap_id)? {
         let next = state.next_ids();
         let after = next.message - 1;
-        // The length of the gap is drawn, because the same copy may be restored twice. Numbers given after the first
+        // The length of the gap is random, because the same copy may be restored twice. Numbers issued after the first
         // gap are then lost too.
-        let drawn = u64::from(u32::from_le_bytes([life[0], life[1], life[2], life[3]]));
-        let ids = IDS_SKIPPED + drawn % IDS_SKIPPED;
+        let random = u64::from(u32::from_le_bytes([gap_id[0], gap_id[1], gap_id[2], gap_id[3]]));
+        let ids = IDS_SKIPPED + random % IDS_SKIPPED;
         let next = NextIds {
             user: next.user + ids,
             conversation: next.conversation + ids,
-            message: next.message + CHANGES_SKIPPED + drawn,
+            message: next.message + CHANGES_SKIPPED + random,
         };
-        state.write(&Change::NumbersSkipped { life, after, next })?;
+        state.write(&Change::NumbersSkipped { gap_id, after, next })?;
     }
     Ok(Outcome::Done)
 }
@@ -247,45 +247,50 @@ fn skip_numbers<S: State>(state: &mut S, life: &[u8; 16]) -> Ruling<S> {
 
 /// The number of the next change, or 0 in an entry from before changes were numbered.
 fn change_number<S: State>(state: &S, at: Context) -> u64 {
-    if at.rule_level < RULE_LEVEL_NUMBERED { 0 } else { state.next_ids().message }
+    if at.cluster_version < VERSION_CHANGE_NUMBERS { 0 } else { state.next_ids().message }
 }
 
-fn live<S: State>(state: &S, user: u64) -> Result<std::rc::Rc<super::state::User>, No<S::Error>> {
+fn live<S: State>(state: &S, user: u64) -> Result<std::rc::Rc<super::state::User>, Rejection<S::Error>> {
     match state.user(user)? {
         Some(account) if account.live => Ok(account),
-        _ => Err(No::Refused(Refusal::NoSuchUser)),
+        _ => Err(Rejection::Refused(Refusal::NoSuchUser)),
     }
 }
 
-fn live_name<S: State>(state: &S, user: u64) -> Result<String, No<S::Error>> {
+fn live_name<S: State>(state: &S, user: u64) -> Result<String, Rejection<S::Error>> {
     Ok(live(state, user)?.name.clone())
 }
 
 /// Returns a name for use in a refusal. A text that is too long for a name is itself refused.
-fn bounded<E>(name: &str) -> Result<String, No<E>> {
-    if name_is_bounded(name) { Ok(name.to_owned()) } else { Err(No::Refused(Refusal::Malformed)) }
+fn bounded<E>(name: &str) -> Result<String, Rejection<E>> {
+    if name_is_bounded(name) { Ok(name.to_owned()) } else { Err(Rejection::Refused(Refusal::Malformed)) }
 }
 
-fn refuse_if_peer_gone<S: State>(state: &S, conversation: u64, user: u64) -> Result<(), No<S::Error>> {
+fn refuse_if_peer_gone<S: State>(state: &S, conversation: u64, user: u64) -> Result<(), Rejection<S::Error>> {
     let Some(conversation) = state.conversation(conversation)? else {
-        return Err(No::Refused(Refusal::NoSuchConversation));
+        return Err(Rejection::Refused(Refusal::NoSuchConversation));
     };
     // A group goes on when somebody leaves, but a direct conversation needs its other side.
     if let [one, two] = conversation.members[..] {
         let other = if one == user { two } else { one };
         match state.user(other)? {
             Some(peer) if peer.live => {}
-            Some(peer) => return Err(No::Refused(Refusal::PeerGone { name: peer.name.clone() })),
-            None => return Err(No::Refused(Refusal::NoSuchConversation)),
+            Some(peer) => return Err(Rejection::Refused(Refusal::PeerGone { name: peer.name.clone() })),
+            None => return Err(Rejection::Refused(Refusal::NoSuchConversation)),
         }
     }
     Ok(())
 }
 
 /// The direct conversation with the user called `other`. It is created if there is none.
-fn direct_with<S: State>(state: &mut S, at: Context, one: (u64, &str), other: &str) -> Result<u64, No<S::Error>> {
+fn direct_with<S: State>(
+    state: &mut S,
+    at: Context,
+    one: (u64, &str),
+    other: &str,
+) -> Result<u64, Rejection<S::Error>> {
     let Some(other_id) = state.user_named(other)? else {
-        return Err(No::Refused(Refusal::PeerGone { name: bounded(other)? }));
+        return Err(Rejection::Refused(Refusal::PeerGone { name: bounded(other)? }));
     };
     direct_between(state, at, one, (other_id, other))
 }
@@ -296,7 +301,7 @@ fn direct_between<S: State>(
     at: Context,
     one: (u64, &str),
     other: (u64, &str),
-) -> Result<u64, No<S::Error>> {
+) -> Result<u64, Rejection<S::Error>> {
     match state.direct(one.0, other.0)? {
         Some(id) => Ok(id),
         None => Ok(create_direct(state, at, one, other)?),

@@ -1,14 +1,14 @@
 //! The lookups that the rules need from storage, and the only way in which they may change the state.
 //!
 //! Every change of a row is a [`Change`], passed to storage in order. So the chained hash covers everything that
-//! happens to the state. Storage may gather changes, such as the counters of a conversation, until its transaction
+//! happens to the state. Storage may buffer changes, such as the counters of a conversation, until its transaction
 //! ends. Its own lookups must already see them.
 
 use std::ops::Deref;
 use std::rc::Rc;
 
 use serde::Serialize;
-use wire::replication::command::{AuthorityStage, Outcome, Writer};
+use wire::replication::command::{CaStage, Outcome, Writer};
 
 /// The parts of an account that the rules need.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,16 +26,16 @@ pub struct User {
 pub struct Conversation {
     /// Text id of the conversation for legacy clients.
     pub legacy_id: String,
-    /// User ids of the members, rising. A notebook has one, a direct conversation two.
+    /// User ids of the members, ascending. A notebook has one, a direct conversation two.
     pub members: Vec<u64>,
     /// Number of the change that created the conversation. One from before changes were numbered has the id of its
     /// first message here, and 0 until there is one.
     pub changed: u64,
 }
 
-/// Place and time of a message.
+/// Location and time of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Placed {
+pub struct MessageLocation {
     /// Id of the conversation.
     pub conversation: u64,
     /// Number of the message in the conversation.
@@ -44,9 +44,9 @@ pub struct Placed {
     pub time_ms: u64,
 }
 
-/// Marks of a member in a conversation.
+/// A member's delivery and read receipts in a conversation, and how far their view is cleared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Standing {
+pub struct MemberReceipts {
     /// Messages up to this number are on a device of the member.
     pub delivered: u64,
     /// Messages up to this number were read.
@@ -62,9 +62,9 @@ pub struct Device {
     pub user: u64,
     /// Whether somebody is logged in on the device. False for good after the logout.
     pub live: bool,
-    /// Whether the device stands for the legacy clients at one address. Such a device has no tokens.
+    /// Whether the device represents the legacy clients at one address. Such a device has no tokens.
     pub legacy: bool,
-    /// Time of the last noted use, in milliseconds since 1970.
+    /// Time of the last recorded use, in milliseconds since 1970.
     pub seen_ms: u64,
 }
 
@@ -77,9 +77,9 @@ pub enum Revocation {
     PasswordChanged,
     /// The account was deleted.
     AccountDeleted,
-    /// The user had too many devices, and this one had been silent longest.
-    MadeRoom,
-    /// A retired token of the device came back.
+    /// The user had too many devices, and this one was the least recently used.
+    Evicted,
+    /// A retired token of the device was reused.
     TokenReused,
     /// Nobody had used the device for a long time.
     Unused,
@@ -94,11 +94,11 @@ pub enum TokenRole {
     Current,
     /// An unused successor of the current token. The reply with it may be under way, or lost.
     Pending,
-    /// A token that is void. If it comes back, two parties hold the device's tokens.
+    /// A token that is no longer valid. Its reuse means that two parties hold the device's tokens.
     Retired,
-    /// No token, but the id of the client's process that received the newest token.
-    Life,
-    /// No token, but the digest of the prefix that the device's tokens share.
+    /// Not a token, but the incarnation of the client process that received the newest token.
+    Incarnation,
+    /// Not a token, but the digest of the prefix that the device's tokens share.
     Family,
 }
 
@@ -122,7 +122,7 @@ pub struct Position {
     pub last_seq: u64,
 }
 
-/// Outcomes kept for repetition, of consecutive sequence numbers.
+/// Outcomes of consecutive sequence numbers, cached to answer retries.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeptRun {
     /// Sequence number of the first outcome.
@@ -136,17 +136,17 @@ pub struct KeptRun {
 pub struct JoinCode {
     /// End of validity in milliseconds since 1970, UTC.
     pub expires_ms: u64,
-    /// Id of the node that the code has let in, if there is one.
+    /// Id of the node that has used the code, if any.
     pub used_by: Option<u64>,
 }
 
 /// A certificate authority of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KnownAuthority {
-    /// Certificate of the authority, DER.
+pub struct KnownCa {
+    /// Certificate of the CA, DER.
     pub certificate: Vec<u8>,
-    /// Stage in the replacement of one authority by another.
-    pub stage: AuthorityStage,
+    /// Stage of the CA in a rotation.
+    pub stage: CaStage,
 }
 
 /// A node that was removed from the cluster.
@@ -207,7 +207,7 @@ pub trait Lookup {
     fn direct(&self, one: u64, other: u64) -> Result<Option<u64>, Self::Error>;
 
     /// Id of the conversation with this text id.
-    fn labelled(&self, legacy_id: &str) -> Result<Option<u64>, Self::Error>;
+    fn conversation_by_legacy_id(&self, legacy_id: &str) -> Result<Option<u64>, Self::Error>;
 }
 
 /// The rows of the state as one transaction sees them. All methods return an error only if storage fails.
@@ -227,27 +227,27 @@ pub trait Rows: Lookup + Sized {
     fn sender(&self, conversation: u64, number: u64) -> Result<Option<u64>, Self::Error>;
 
     /// The message with this id, unless it is deleted.
-    fn placed(&self, id: u64) -> Result<Option<Placed>, Self::Error>;
+    fn locate_message(&self, id: u64) -> Result<Option<MessageLocation>, Self::Error>;
 
     /// Whether the message with this id has another text. A deleted one has none to compare.
     fn has_other_text(&self, id: u64, text: &str) -> Result<bool, Self::Error>;
 
-    /// Marks of a member. All are 0 for somebody who is no member.
-    fn standing(&self, conversation: u64, user: u64) -> Result<Standing, Self::Error>;
+    /// Receipts of a member. All are 0 for a user who is not a member.
+    fn member_receipts(&self, conversation: u64, user: u64) -> Result<MemberReceipts, Self::Error>;
 
-    /// Everybody in a conversation with a user, the user included, by rising id.
-    fn acquaintances(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
+    /// Ids of all users who share a conversation with `user`, including `user`, in ascending order.
+    fn contacts(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
 
     /// The device with this id, logged out or not.
     fn device(&self, id: u64) -> Result<Option<Device>, Self::Error>;
 
-    /// Ids of the devices on which a user is logged in, the longest silent one first.
+    /// Ids of the devices on which a user is logged in, least recently used first.
     fn live_devices(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
 
-    /// Ids of the users who have a device that is logged in, or a login that is bound to an address, rising.
+    /// Ids of the users with a logged-in device or an address-bound login, in ascending order.
     fn logged_in_users(&self) -> Result<Vec<u64>, Self::Error>;
 
-    /// Id of the user's device with this name that stands for legacy clients, if it is not logged out.
+    /// Id of the user's legacy-client device with this name, if it is not logged out.
     fn legacy_device(&self, user: u64, name: &str) -> Result<Option<u64>, Self::Error>;
 
     /// Password hash of a live account.
@@ -257,7 +257,7 @@ pub trait Rows: Lookup + Sized {
     /// are `at_once` at most.
     fn long_revoked_devices(&self, user: u64, kept: usize, at_once: usize) -> Result<Vec<u64>, Self::Error>;
 
-    /// Tokens of a device by rising rank.
+    /// Tokens of a device by ascending rank.
     fn tokens(&self, device: u64) -> Result<Vec<Token>, Self::Error>;
 
     /// Whether any device has the token with this hash.
@@ -269,7 +269,7 @@ pub trait Rows: Lookup + Sized {
     /// The kept run of a device's newest epoch that holds `seq`.
     fn kept_run(&self, device: u64, seq: u64) -> Result<Option<KeptRun>, Self::Error>;
 
-    /// Addresses from which clients may act for a user. The one whose permission ends first comes first.
+    /// Addresses to which a login of the user is bound, earliest expiry first.
     fn addresses(&self, user: u64) -> Result<Vec<[u8; 16]>, Self::Error>;
 
     /// The join code with this hash.
@@ -278,14 +278,14 @@ pub trait Rows: Lookup + Sized {
     /// Whether a node was removed from the cluster.
     fn is_removed(&self, node: u64) -> Result<bool, Self::Error>;
 
-    /// SHA-256 of the public key that was noted for a node.
+    /// SHA-256 of the public key recorded for a node.
     fn node_key(&self, node: u64) -> Result<Option<[u8; 32]>, Self::Error>;
 
-    /// Whether the process with this id has skipped numbers already.
-    fn has_skipped(&self, life: &[u8; 16]) -> Result<bool, Self::Error>;
+    /// Whether the gap with this id was already skipped.
+    fn has_skipped(&self, gap_id: &[u8; 16]) -> Result<bool, Self::Error>;
 
-    /// The authority in force and its successor, in this order. Empty until the first one is about to be replaced.
-    fn authorities(&self) -> Result<Vec<KnownAuthority>, Self::Error>;
+    /// The active CA and its successor, in this order. Empty until the first CA rotation starts.
+    fn known_cas(&self) -> Result<Vec<KnownCa>, Self::Error>;
 
     /// Stores one change.
     fn store(&mut self, change: &Change<'_>) -> Result<(), Self::Error>;
@@ -302,11 +302,11 @@ pub trait State: Deref<Target: Rows<Error = <Self as State>::Error>> {
 
 /// One change of the state, with the row as it is afterwards.
 ///
-/// Changes are encoded into the chained hash. So variants and fields are only ever appended, and a change of an
-/// existing one needs a new rule level.
+/// Changes are encoded into the chained hash. So variants and fields are only ever appended, and changing an existing
+/// one needs a new cluster version.
 ///
-/// `changed` is the change number. It is taken from [`NextIds::message`], which then rises by one. At rule levels
-/// without change numbers it is 0 and left out of the hash, so that old entries keep their hash.
+/// `changed` is the change number. It is taken from [`NextIds::message`], which is then incremented. At cluster
+/// versions without change numbers it is 0 and left out of the hash, so that old entries keep their hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum Change<'a> {
     /// A new account.
@@ -324,7 +324,7 @@ pub enum Change<'a> {
         /// Time of the sign-up in milliseconds since 1970.
         time_ms: u64,
     },
-    /// An account is deleted. Its password hash is removed, and its name rests.
+    /// An account is deleted. Its password hash is removed, and its name stays reserved for a while.
     UserDeleted {
         /// Id of the account.
         id: u64,
@@ -344,13 +344,13 @@ pub enum Change<'a> {
         #[serde(skip_serializing_if = "is_unnumbered")]
         changed: u64,
     },
-    /// A new conversation, in which all marks of its members are 0.
+    /// A new conversation, with all receipts at 0.
     ConversationAdded {
         /// Id of the conversation, taken from [`NextIds::conversation`].
         id: u64,
         /// Text id of the conversation.
         legacy_id: &'a str,
-        /// User ids of the members, rising.
+        /// User ids of the members, ascending.
         members: &'a [u64],
         /// Time of the creation in milliseconds since 1970.
         time_ms: u64,
@@ -372,12 +372,12 @@ pub enum Change<'a> {
         time_ms: u64,
         /// Text of the message.
         text: &'a str,
-        /// Writer of the message. It is kept for good, so that a late repetition is recognised.
+        /// Writer of the message. It is kept permanently, so that a late retry is recognised.
         writer: Writer,
         /// Sequence number of the write.
         seq: u64,
     },
-    /// A message is deleted. Its row stays without the text.
+    /// A message is deleted. Its row stays as a tombstone, without the text.
     MessageDeleted {
         /// Id of the conversation.
         conversation: u64,
@@ -387,13 +387,13 @@ pub enum Change<'a> {
         #[serde(skip_serializing_if = "is_unnumbered")]
         changed: u64,
     },
-    /// A higher read mark, at rule levels without change numbers.
-    ReadMarkRaised {
+    /// A read receipt has advanced, at cluster versions without change numbers.
+    ReadReceiptAdvanced {
         /// Id of the conversation.
         conversation: u64,
         /// User id of the member.
         user: u64,
-        /// The new mark.
+        /// Number of the last message read.
         upto: u64,
     },
     /// A new join code.
@@ -403,7 +403,7 @@ pub enum Change<'a> {
         /// End of validity in milliseconds since 1970.
         expires_ms: u64,
     },
-    /// A join code has let a node in.
+    /// A node has used a join code.
     CodeUsed {
         /// SHA-256 of the code's secret.
         hash: &'a [u8; 32],
@@ -439,8 +439,8 @@ pub enum Change<'a> {
         /// Time of the removal in milliseconds since 1970.
         time_ms: u64,
     },
-    /// The marks of a member have risen.
-    MarksRaised {
+    /// A member's receipts have advanced.
+    ReceiptsAdvanced {
         /// Id of the conversation.
         conversation: u64,
         /// User id of the member.
@@ -452,7 +452,7 @@ pub enum Change<'a> {
         /// Number of this change.
         changed: u64,
     },
-    /// A member has cleared the own view of a conversation.
+    /// A member has cleared their own view of a conversation.
     ViewCleared {
         /// Id of the conversation.
         conversation: u64,
@@ -549,7 +549,7 @@ pub enum Change<'a> {
         /// Time in milliseconds since 1970. Permissions that ended before it are removed.
         before_ms: u64,
     },
-    /// A device that is logged out is forgotten.
+    /// The tombstone of a logged-out device is pruned.
     DeviceForgotten {
         /// Id of the device.
         id: u64,
@@ -574,14 +574,14 @@ pub enum Change<'a> {
         /// Text that searches compare.
         search: &'a str,
     },
-    /// The key of a node is noted.
+    /// The key of a node is recorded.
     NodeKeySet {
         /// Id of the node.
         node: u64,
         /// SHA-256 of the node's public key.
         key: &'a [u8; 32],
     },
-    /// A new device that stands for the legacy clients at one address.
+    /// A new device that represents the legacy clients at one address.
     LegacyDeviceAdded {
         /// Id of the device.
         id: u64,
@@ -592,8 +592,7 @@ pub enum Change<'a> {
         /// Time of the login in milliseconds since 1970.
         time_ms: u64,
     },
-    /// Clients at an address may act for a user, as in [`Change::AddressBound`]. The process that took the login is
-    /// noted, too.
+    /// Like [`Change::AddressBound`], but also records the process that accepted the login.
     AddressHeld {
         /// The address as IPv6. An IPv4 address is mapped.
         address: &'a [u8; 16],
@@ -607,18 +606,18 @@ pub enum Change<'a> {
     /// Ids and change numbers are skipped, because lost entries may have used them.
     NumbersSkipped {
         /// Id of the process that started from an older data directory.
-        life: &'a [u8; 16],
+        gap_id: &'a [u8; 16],
         /// Last change number before the gap.
         after: u64,
         /// First ids after the gap.
         next: NextIds,
     },
-    /// An authority has reached a stage. An offered one replaces an earlier offer, and a sole one replaces all others.
-    AuthoritySet {
-        /// Certificate of the authority, DER.
+    /// A CA has reached a rotation stage. An offered CA replaces an earlier offer, and a sole CA replaces all others.
+    CaSet {
+        /// Certificate of the CA, DER.
         certificate: &'a [u8],
-        /// Stage that the authority has reached.
-        stage: AuthorityStage,
+        /// Stage that the CA has reached.
+        stage: CaStage,
     },
     /// All join codes are deleted, whenever they expire.
     JoinCodesCleared,

@@ -1,4 +1,4 @@
-//! This node's own address, as the other nodes are given it, and the last working addresses of the others.
+//! This node's advertised address, and a cache of the other members' last working addresses.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
@@ -19,7 +19,7 @@ impl DataDir {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn keep_reached(&self, reached: &BTreeMap<u64, SocketAddr>) -> Result<(), IdentityError> {
+    pub fn save_reached(&self, reached: &BTreeMap<u64, SocketAddr>) -> Result<(), IdentityError> {
         self.write_json(REACHED, reached)
     }
 }
@@ -36,10 +36,10 @@ pub fn interfaces() -> Vec<IpAddr> {
     found
 }
 
-/// Address (`HOST:PORT`) of a node whose operator has named none.
+/// Default advertised address (`HOST:PORT`), used without `--advertise`.
 ///
-/// It is the address that the node listens on. Where that is every address, it is the one that the default route leaves
-/// from. The first address in order is the last resort: it may belong to a bridge of containers.
+/// It is the listening address or, for a wildcard listener, the source address of the default route. The first
+/// interface address is the last resort, because it may belong to a container bridge.
 pub fn own_address(listen: SocketAddr) -> String {
     if !listen.ip().is_unspecified() {
         return listen.to_string();
@@ -55,8 +55,7 @@ fn own_ip(listen: SocketAddr) -> Option<IpAddr> {
     routed.or_else(|| found.first().copied())
 }
 
-/// Addresses of this machine, IPv4 and IPv6, from which packets to the rest of the world leave. Any destination serves
-/// to find them, so documentation networks do.
+/// Source addresses of the default routes, IPv4 and IPv6. Any destination works, so documentation networks are used.
 fn default_sources() -> [Option<IpAddr>; 2] {
     [source_towards(([192, 0, 2, 1], 9).into()), source_towards(([0x2001, 0xdb8, 0, 0, 0, 0, 0, 1], 9).into())]
 }
@@ -70,11 +69,11 @@ pub fn source_towards(other: SocketAddr) -> Option<IpAddr> {
     Some(probe.local_addr().ok()?.ip())
 }
 
-/// Address under which the others reach a newcomer that reaches them from `local`.
+/// Address that a joining node advertises when its connection to the cluster comes from `local`.
 ///
-/// It is `local`, unless the node listens on one address only. A link-local address is replaced by another one of this
-/// machine; `None` if there is no other.
-pub fn address_of_newcomer(listen: SocketAddr, local: IpAddr) -> Option<String> {
+/// It is `local`, unless the node listens on a single address. A link-local address is replaced by another address of
+/// this machine; `None` if there is none.
+pub fn joiner_address(listen: SocketAddr, local: IpAddr) -> Option<String> {
     if !listen.ip().is_unspecified() {
         return Some(listen.to_string());
     }
@@ -82,10 +81,10 @@ pub fn address_of_newcomer(listen: SocketAddr, local: IpAddr) -> Option<String> 
     Some(SocketAddr::new(ip, listen.port()).to_string())
 }
 
-/// Address of this node now, when the others know it as `before`.
+/// Current address of this node, which the others know as `before`.
 ///
-/// It stays while this machine has it. Otherwise the address from which packets leave `towards` the others takes its
-/// place, or that of the default route. Before the network is up there is no better one, and `before` stays.
+/// `before` is kept while this machine still has it. Otherwise it is replaced by the source address `towards` the
+/// others, or that of the default route. It is also kept while the network is not up yet.
 pub fn address_now(listen: SocketAddr, before: &str, towards: &[SocketAddr]) -> String {
     if !listen.ip().is_unspecified() {
         return listen.to_string();
@@ -118,12 +117,12 @@ mod tests {
     }
 
     #[test]
-    fn a_newcomer_is_reached_where_it_comes_from_unless_only_its_neighbours_could() {
+    fn joining_node_advertises_its_source_address_unless_link_local() {
         let anywhere = SocketAddr::from(([0, 0, 0, 0], 7));
-        let towards = |local: &str| address_of_newcomer(anywhere, local.parse().unwrap());
+        let towards = |local: &str| joiner_address(anywhere, local.parse().unwrap());
         assert_eq!(towards("10.0.0.9").as_deref(), Some("10.0.0.9:7"));
         assert_ne!(towards("fe80::1").as_deref(), Some("[fe80::1]:7"));
         let one = SocketAddr::from(([10, 0, 0, 1], 7));
-        assert_eq!(address_of_newcomer(one, "10.0.0.9".parse().unwrap()).as_deref(), Some("10.0.0.1:7"));
+        assert_eq!(joiner_address(one, "10.0.0.9".parse().unwrap()).as_deref(), Some("10.0.0.1:7"));
     }
 }

@@ -1,4 +1,4 @@
-//! Found, join, or start again: the three ways to become a running member.
+//! Startup as a member: bootstrap a new cluster, join an existing one, or restart.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
@@ -6,24 +6,24 @@ use std::path::PathBuf;
 
 use rustls::pki_types::CertificateDer;
 use wire::replication::entry::Member;
-use wire::replication::join::{Acquaintances, JoinRefusal, JoinReply, JoinRequest};
+use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 
-use super::addresses::{address_now, address_of_newcomer, own_address};
+use super::addresses::{address_now, joiner_address, own_address};
 use super::identity::{DataDir, Identity, IdentityError, Names};
 use crate::cluster::takes_place_of;
 use crate::config::error::ConfigError;
 use crate::config::resolved::{CodeSource, Config};
-use crate::limits::{JOIN_PAUSE, LOSSES_MAX};
+use crate::limits::{JOIN_RETRY_INTERVAL, LOSSES_MAX};
 use crate::quic::endpoint::EndpointError;
 use crate::quic::join_client::{JoinError, ask_to_join};
-use crate::quic::probe::Answering;
-use crate::trust::ANOTHER;
+use crate::quic::probe::ProbeResponder;
+use crate::trust::WRONG_SERVER;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 use crate::trust::join_code::JoinCode;
 
 /// Reasons why this node cannot become a member.
 #[derive(Debug, thiserror::Error)]
-pub enum BeginError {
+pub enum BootstrapError {
     /// The data directory cannot be used.
     #[error(transparent)]
     Identity(#[from] IdentityError),
@@ -36,18 +36,18 @@ pub enum BeginError {
     /// The join code cannot be read.
     #[error(transparent)]
     Code(#[from] ConfigError),
-    /// The newcomer cannot answer the cluster's probe on its own port.
+    /// The joining node cannot answer the cluster's probe on its own port.
     #[error("cannot answer the cluster: {0}")]
-    Answering(#[from] EndpointError),
+    ProbeResponder(#[from] EndpointError),
     /// The directory holds no member, and `--expect-cluster` names a cluster.
     #[error(
-        "{directory} holds no server, and --expect-cluster says that it belongs to cluster {expected}: nothing was founded. \
-         See whether the right disk is mounted and the right --data-dir is given. If the disk is lost: run `node join-code` on \
-         a server of that cluster and start here with --peers and --join-code, as it prints them. To found a new cluster, \
+        "{directory} holds no server, and --expect-cluster says that it belongs to cluster {expected}: no cluster was created. \
+         Check that the right disk is mounted and the right --data-dir is given. If the disk is lost: run `node join-code` on \
+         a server of that cluster and start here with --peers and --join-code, as it prints them. To bootstrap a new cluster, \
          start without --expect-cluster",
         directory = .directory.display()
     )]
-    WouldFound {
+    WouldBootstrap {
         /// Id of the cluster that the operator expects.
         expected: String,
         /// The data directory.
@@ -79,11 +79,10 @@ pub enum BeginError {
         /// The data directory.
         directory: PathBuf,
     },
-    /// The directory belongs to a newcomer that was not let in yet, and no `--peers` are given: it would found a
-    /// cluster.
+    /// The directory belongs to a node that has not finished joining. Without `--peers` it would bootstrap a cluster.
     #[error(
-        "{directory} is of a server that was joining a cluster and was not let in yet: nothing was founded. Start it again with \
-         --peers and --join-code, as `node join-code` prints them on a server of that cluster. To found a new cluster on this \
+        "{directory} belongs to a server that has not finished joining a cluster: no cluster was created. Start it again with \
+         --peers and --join-code, as `node join-code` prints them on a server of that cluster. To bootstrap a new cluster on this \
          machine, choose another --data-dir",
         directory = .directory.display()
     )]
@@ -94,7 +93,7 @@ pub enum BeginError {
     /// The directory belongs to a member, and the join code is of another cluster.
     #[error(
         "{directory} belongs to cluster {found}, and the join code is of another cluster: nothing was changed. To join that one, \
-         start with another --data-dir; if this directory was founded by mistake, move it away. To start the server that it \
+         start with another --data-dir; if this directory was bootstrapped by mistake, move it away. To start the server that it \
          holds, leave --join-code out",
         directory = .directory.display()
     )]
@@ -104,13 +103,13 @@ pub enum BeginError {
         /// The data directory.
         directory: PathBuf,
     },
-    /// The cluster refused the newcomer, with this explanation.
-    #[error("the cluster does not let this server in: {}", explain(.0))]
+    /// The cluster refused the joining node, with this explanation.
+    #[error("the cluster refused to admit this server: {}", explain(.0))]
     Refused(JoinRefusal),
-    /// The cluster refused a node that has lost its data and wants to join anew.
+    /// The cluster refused a node that has lost its data and wants to rejoin.
     #[error("the cluster refuses it: {}", explain(.0))]
-    RefusedAnew(JoinRefusal),
-    /// The cluster does not know a node that has lost its data and wants to join anew.
+    RejoinRefused(JoinRefusal),
+    /// The cluster does not know a node that has lost its data and wants to rejoin.
     #[error(
         "the cluster does not know this server any more: it was removed, or the others went on without it (`node recover` or \
          `node restore`). Move {} away, and join as a new server with the line that `node join-code` prints there",
@@ -120,10 +119,10 @@ pub enum BeginError {
         /// The data directory.
         directory: PathBuf,
     },
-    /// The node has lost its databases too often to join anew by itself.
+    /// The node has lost its databases too often to rejoin automatically.
     #[error(
-        "this server has lost its data {LOSSES_MAX} times, so it does not join anew by itself: look at its disk first. When nobody \
-         misses the old files any more, delete the directories {}, and it joins anew at its next start", .lost.display()
+        "this server has lost its data {LOSSES_MAX} times, so it does not rejoin automatically: check its disk first. When nobody \
+         needs the old files any more, delete the directories {}, and it rejoins at its next start", .lost.display()
     )]
     TooManyLosses {
         /// Pattern for the directories with the old files.
@@ -132,20 +131,20 @@ pub enum BeginError {
     /// This node was a member and was removed.
     #[error(transparent)]
     Removed(#[from] RemovedError),
-    /// Asking to join failed for good: waiting would not help.
+    /// Joining failed permanently, so a retry would not help.
     #[error(transparent)]
     Join(#[from] JoinError),
 }
 
 /// Explanation for a machine that has only link-local addresses.
-const NO_ADDRESS: &str = "this machine has no address but one that is good only on its own cable, which is of no use to servers \
+const NO_ADDRESS: &str = "this machine has only link-local addresses, which cannot be reached by servers \
     elsewhere; give it another one, or say with --advertise HOST:PORT where the others reach it. The join code is not used up";
 
 /// This node was removed from its cluster.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "this server ({name}, id {node:016x}) was removed from cluster {cluster} on {by} and takes no part in it any more. It has deleted \
-     its copy of the cluster's key. Its data directory {directory} still holds the messages: move it away, and delete it when nobody misses any. To let this machine \
+     its copy of the cluster's key. Its data directory {directory} still holds the messages: move it away, and delete it when they are no longer needed. To let this machine \
      join as a new server: run `node join-code` on a server of the cluster, and start `node` here with the line it prints",
     directory = .directory.display()
 )]
@@ -175,17 +174,17 @@ impl RemovedError {
     }
 }
 
-/// Steps on the way into a cluster that the operator should see.
+/// Bootstrap and join progress that is shown to the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Progress {
-    /// A cluster was founded, possibly by mistake: an unmounted disk looks like an empty directory.
-    Founded {
+    /// A cluster was bootstrapped, possibly by mistake: an unmounted disk looks like an empty directory.
+    Bootstrapped {
         /// Id of the new cluster.
         cluster_id: String,
         /// The data directory.
         directory: PathBuf,
     },
-    /// This newcomer takes the place of a member that is not reached.
+    /// This joining node takes the place of a member that is not reached.
     Replaces {
         /// Id of that member, hexadecimal.
         id: String,
@@ -194,15 +193,15 @@ pub enum Progress {
         /// Address of that member.
         address: String,
     },
-    /// The databases of this node are lost, and it begins to join anew.
+    /// The databases of this node are lost, and the automatic rejoin begins.
     Lost {
         /// Description of the damage, without advice.
         why: String,
     },
-    /// This node has joined anew.
-    Healed {
+    /// The automatic rejoin is complete.
+    Rejoined {
         /// Directory with the old files.
-        aside: PathBuf,
+        lost_dir: PathBuf,
     },
     /// No server has decided yet whether this one may join.
     Joining {
@@ -211,30 +210,30 @@ pub enum Progress {
     },
 }
 
-/// Becomes a member: by starting again, by joining, or by founding a cluster.
+/// Restarts as an existing member, joins a cluster, or bootstraps a new one.
 ///
-/// `listen` is the address that this node listens on, with its real port. `socket` is the UDP socket there, over which
-/// the cluster probes a newcomer. `say` receives each step that the operator should see.
+/// `listen` is the listening address with its real port. `socket` is the UDP socket there, on which the cluster probes
+/// a joining node. `report` receives the progress.
 ///
 /// # Errors
-/// See [`BeginError`]. Servers that cannot be reached are no error: the node goes on asking them.
-pub async fn begin(
+/// See [`BootstrapError`]. Servers that cannot be reached are no error: the node goes on asking them.
+pub async fn bootstrap_or_join(
     config: &Config,
     data: &DataDir,
     listen: SocketAddr,
     socket: UdpSocket,
-    say: impl Fn(Progress),
-) -> Result<Identity, BeginError> {
+    report: impl Fn(Progress),
+) -> Result<Identity, BootstrapError> {
     let expected = config.expect_cluster.as_ref();
     if let Some(mut identity) = data.identity()? {
         if let Some(expected) = expected.filter(|id| **id != identity.cluster_id) {
             let (expected, found) = (expected.clone(), identity.cluster_id);
-            return Err(BeginError::OtherCluster { expected, found, directory: data.path().to_owned() });
+            return Err(BootstrapError::OtherCluster { expected, found, directory: data.path().to_owned() });
         }
         if let Some(by) = &identity.removed_by {
             // The key is usually deleted when the node learns of its removal, but the process may have been stopped
             // before.
-            data.forget_authority()?;
+            data.erase_ca_keys()?;
             return Err(RemovedError::new(&identity, by, data).into());
         }
         if !config.trust_data {
@@ -242,14 +241,17 @@ pub async fn begin(
         } else if identity.stale.take().is_some() {
             data.keep(&identity)?;
         }
-        data.finish_succession()?;
+        data.finish_ca_rotation()?;
         // The code often stays in a service's unit file after the node has joined. One that cannot be read any more is
         // not needed.
         let code = config.join_code.as_ref().and_then(CodeSource::at_hand);
         if let Some(code) = code
             && !data.knows_pin(&identity, code.pin)?
         {
-            return Err(BeginError::CodeOfAnother { found: identity.cluster_id, directory: data.path().to_owned() });
+            return Err(BootstrapError::CodeOfAnother {
+                found: identity.cluster_id,
+                directory: data.path().to_owned(),
+            });
         }
         if config.named && config.name != identity.name {
             let (name, given) = (&identity.name, &config.name);
@@ -265,18 +267,18 @@ pub async fn begin(
     }
     if config.peers.is_empty() {
         if !config.bootstrap {
-            return Err(BeginError::BootstrapOff { directory: data.path().to_owned() });
+            return Err(BootstrapError::BootstrapOff { directory: data.path().to_owned() });
         }
         let identity = bootstrap(config, data, listen)?;
         let (cluster_id, directory) = (identity.cluster_id.clone(), data.path().to_owned());
-        tracing::warn!(cluster_id, directory = %directory.display(), "founded a new cluster");
-        say(Progress::Founded { cluster_id, directory });
+        tracing::warn!(cluster_id, directory = %directory.display(), "bootstrapped a new cluster");
+        report(Progress::Bootstrapped { cluster_id, directory });
         return Ok(identity);
     }
-    let source = config.join_code.clone().ok_or(BeginError::NoCode)?;
+    let source = config.join_code.clone().ok_or(BootstrapError::NoCode)?;
     // Reads on another thread: somebody may still have to type the code, and signals have to be handled meanwhile.
     let read = tokio::task::spawn_blocking(move || source.code());
-    let newcomer = Newcomer {
+    let joiner = JoiningNode {
         name: &config.name,
         named: config.named,
         advertise: config.advertise.as_ref(),
@@ -284,29 +286,29 @@ pub async fn begin(
         expect_cluster: expected.map(String::as_str),
         code: &read.await.expect("reading does not panic")?,
     };
-    join(&newcomer, data, listen, socket, &say).await
+    join(&joiner, data, listen, socket, &report).await
 }
 
 /// Bootstraps a new cluster in a data directory that holds no server.
 ///
 /// # Errors
 /// The directory is of a server that was joining, the settings name another cluster, or a file cannot be written.
-pub fn bootstrap(config: &Config, data: &DataDir, listen: SocketAddr) -> Result<Identity, BeginError> {
+pub fn bootstrap(config: &Config, data: &DataDir, listen: SocketAddr) -> Result<Identity, BootstrapError> {
     if data.is_joining()? {
-        return Err(BeginError::HalfJoined { directory: data.path().to_owned() });
+        return Err(BootstrapError::HalfJoined { directory: data.path().to_owned() });
     }
     if let Some(expected) = &config.expect_cluster {
-        return Err(BeginError::WouldFound { expected: expected.clone(), directory: data.path().to_owned() });
+        return Err(BootstrapError::WouldBootstrap { expected: expected.clone(), directory: data.path().to_owned() });
     }
     // A new cluster has no messages that the retention could delete unexpectedly.
     data.record_retention(config.message_days, true)?;
     let address = config.advertise.clone().unwrap_or_else(|| own_address(listen));
     let advertise = config.advertise.clone();
-    Ok(data.found(Names { node: &config.name, cluster: &config.cluster_name, address, advertise })?)
+    Ok(data.bootstrap(Names { node: &config.name, cluster: &config.cluster_name, address, advertise })?)
 }
 
 /// A node that wants to join a cluster.
-pub(super) struct Newcomer<'a> {
+pub(super) struct JoiningNode<'a> {
     pub(super) name: &'a str,
     /// Whether an operator chose the name.
     pub(super) named: bool,
@@ -320,20 +322,20 @@ pub(super) struct Newcomer<'a> {
 
 /// Joins a cluster, and stores the new identity in `data`.
 pub(super) async fn join(
-    newcomer: &Newcomer<'_>,
+    joiner: &JoiningNode<'_>,
     data: &DataDir,
     listen: SocketAddr,
     socket: UdpSocket,
-    say: &impl Fn(Progress),
-) -> Result<Identity, BeginError> {
-    let &Newcomer { name, named, advertise, code, .. } = newcomer;
+    report: &impl Fn(Progress),
+) -> Result<Identity, BootstrapError> {
+    let &JoiningNode { name, named, advertise, code, .. } = joiner;
     let (node, csr) = data.prepare_to_join()?;
-    let (certificate, key) = data.newcomer_credentials()?;
-    let answering = Answering::start(socket, certificate, key, code.pin)?;
+    let (certificate, key) = data.joiner_credentials()?;
+    let responder = ProbeResponder::start(socket, certificate, key, code.pin)?;
     let request = |local: IpAddr| {
         // The cluster can reach this node at the address from which the connection to it leaves. An operator's
         // `--advertise` and a single listening address go first.
-        let address = advertise.cloned().or_else(|| address_of_newcomer(listen, local)).ok_or(NO_ADDRESS)?;
+        let address = advertise.cloned().or_else(|| joiner_address(listen, local)).ok_or(NO_ADDRESS)?;
         Ok(JoinRequest {
             secret: code.secret.clone(),
             csr: csr.clone(),
@@ -341,16 +343,16 @@ pub(super) async fn join(
             named,
         })
     };
-    let asked = ask_all(newcomer, &request, say).await;
-    answering.stop().await;
-    let (reply, ca, acquaintances) = asked?;
+    let asked = ask_all(joiner, &request, report).await;
+    responder.stop().await;
+    let (reply, ca, known_peers) = asked?;
     match reply {
         JoinReply::Admitted { cluster_id, cluster_name, certificate, address, members } => {
             let me = Member { id: node, address: address.clone(), name: name.to_owned() };
             for old in members.into_iter().filter(|old| takes_place_of(&me, named, old)) {
-                say(Progress::Replaces { id: format!("{:016x}", old.id), name: old.name, address: old.address });
+                report(Progress::Replaces { id: format!("{:016x}", old.id), name: old.name, address: old.address });
             }
-            // The code may carry the pin of an authority that has been replaced.
+            // The code may carry the pin of a CA that has been replaced.
             let is_former = Pin::of_certificate(&ca) != Some(code.pin);
             let former_pins = if is_former { vec![code.pin.to_string()] } else { Vec::new() };
             let identity = Identity {
@@ -368,27 +370,27 @@ pub(super) async fn join(
                 superseded: BTreeSet::new(),
                 stale: None,
                 former_pins,
-                acquaintances: acquaintances.keys.into_iter().map(|(node, key)| (node, Fingerprint(key))).collect(),
+                known_peers: known_peers.keys.into_iter().map(|(node, key)| (node, Fingerprint(key))).collect(),
             };
-            data.keep_endorsements(acquaintances.endorsement.into_iter().collect())?;
+            data.save_cross_signatures(known_peers.cross_signature.into_iter().collect())?;
             data.admitted(&identity, &ca, &CertificateDer::from(certificate))?;
             Ok(identity)
         }
-        JoinReply::Refused(refusal) => Err(BeginError::Refused(refusal)),
+        JoinReply::Refused(refusal) => Err(BootstrapError::Refused(refusal)),
     }
 }
 
-/// Asks one peer after the other, in rounds, until one decides.
+/// Asks the peers round-robin until one admits or refuses this node.
 async fn ask_all(
-    newcomer: &Newcomer<'_>,
+    joiner: &JoiningNode<'_>,
     request: &impl Fn(IpAddr) -> Result<JoinRequest, String>,
-    say: &impl Fn(Progress),
-) -> Result<(JoinReply, CertificateDer<'static>, Acquaintances), BeginError> {
+    report: &impl Fn(Progress),
+) -> Result<(JoinReply, CertificateDer<'static>, KnownPeers), BootstrapError> {
     let mut reported = String::new();
     loop {
         let mut waiting = Vec::new();
-        for peer in newcomer.peers {
-            match ask_to_join(peer, newcomer.code.pin, newcomer.expect_cluster, request).await {
+        for peer in joiner.peers {
+            match ask_to_join(peer, joiner.code.pin, joiner.expect_cluster, request).await {
                 Ok((JoinReply::Refused(JoinRefusal::Busy { reason }), ..)) => waiting.push(format!("{peer}: {reason}")),
                 Ok(decided) => return Ok(decided),
                 Err(JoinError::Unreachable(error)) => {
@@ -402,10 +404,10 @@ async fn ask_all(
         }
         let missing = waiting.join("; ");
         if missing != reported {
-            say(Progress::Joining { missing: missing.clone() });
+            report(Progress::Joining { missing: missing.clone() });
             reported = missing;
         }
-        tokio::time::sleep(JOIN_PAUSE).await;
+        tokio::time::sleep(JOIN_RETRY_INTERVAL).await;
     }
 }
 
@@ -418,7 +420,7 @@ fn explain(refusal: &JoinRefusal) -> String {
         JoinRefusal::CodeUsed => {
             "this join code was used by another server already; run `node join-code` there for a new one".to_owned()
         }
-        JoinRefusal::BadRequest => "it found the request damaged; do both run the same release?".to_owned(),
+        JoinRefusal::BadRequest => "the request is malformed; check that both servers run the same release".to_owned(),
         JoinRefusal::Busy { reason } => reason.clone(),
         JoinRefusal::Removed => {
             "this server was removed from the cluster; delete its data directory to join as a new one".to_owned()
@@ -427,7 +429,7 @@ fn explain(refusal: &JoinRefusal) -> String {
             "a server called {name} at {address} is running; choose another --name or --listen, or stop it first; the join \
              code was not used up"
         ),
-        JoinRefusal::Unreached { address, reason } if reason.contains(ANOTHER) => format!(
+        JoinRefusal::Unreached { address, reason } if reason.contains(WRONG_SERVER) => format!(
             "another server answers at {address} when the cluster dials it, so this one is not reached there: start again with \
              --advertise HOST:PORT, the address under which other machines reach this one; the join code was not used up"
         ),

@@ -1,4 +1,4 @@
-//! Export of the authority's certificate, for programs that check certificates the usual way and know no pins.
+//! Exports the CA certificate, for programs that use standard certificate validation instead of pins.
 
 use std::path::Path;
 use std::{fs, io};
@@ -18,12 +18,11 @@ pub struct Exported {
     pub cluster: String,
     /// Name to check the certificate against. Every node's certificate contains it, whatever the node's address.
     pub server_name: String,
-    /// Pin of the authority, as client links contain it.
+    /// Pin of the CA, as client links contain it.
     pub pin: String,
-    /// Certificate of the authority as PEM. The private key is never exported.
+    /// Certificate of the CA as PEM. The private key is never exported.
     pub certificate: String,
-    /// The same for the second authority, while one replaces the other. A client that trusts both is served before,
-    /// during and after the change.
+    /// The same for the second CA during a rotation. A client that trusts both works before, during and after it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub second: Option<Box<Exported>>,
 }
@@ -57,15 +56,15 @@ pub fn export(directory: &Path) -> Result<Exported, IdentityError> {
         let parse = |pem: &str| CertificateDer::from_pem_slice(pem.as_bytes()).ok();
         let pin = parse(&certificate).and_then(|found| Pin::of_certificate(&found));
         let pin = pin.ok_or_else(|| damaged(ca, "no certificate".into()))?;
-        // Asked for the name with the pin, a server shows the certificate of that authority. Certificates of earlier
-        // releases lack this name.
+        // With the pinned name as SNI, a server presents its certificate from that CA. Certificates of earlier releases
+        // lack this name.
         let pinned = pinned_name(pin, &identity.cluster_id);
         let is_pinned = two && parse(&read(node)?).is_some_and(|node| has_name(&node, &pinned));
         let server_name = if is_pinned { pinned } else { cluster_name(&identity.cluster_id) };
         let cluster = identity.cluster_name.clone();
         Ok(Exported { cluster, server_name, pin: pin.to_string(), certificate, second: None })
     };
-    // An authority is in force here only when this node has a certificate of it.
+    // A CA is active here only when this node has a certificate of it.
     if !directory.join("next-node.crt").exists() {
         return exported("ca.crt", "node.crt", false);
     }
@@ -80,12 +79,12 @@ mod tests {
     use crate::env::Entropy;
 
     #[test]
-    fn the_certificate_is_exported_beside_a_running_node_and_the_key_is_not() {
+    fn exports_certificate_without_key_while_the_node_runs() {
         let directory = tempfile::tempdir().unwrap();
         assert!(matches!(export(directory.path()), Err(IdentityError::Nobody { .. })));
         let data = DataDir::open(directory.path(), Entropy::system()).unwrap();
         let names = Names { node: "a", cluster: "lab", address: "h:1".into(), advertise: None };
-        let identity = data.found(names).unwrap();
+        let identity = data.bootstrap(names).unwrap();
         let exported = export(directory.path()).unwrap();
         assert_eq!(exported.cluster, "lab");
         assert_eq!(exported.server_name, format!("{}.samira", identity.cluster_id));

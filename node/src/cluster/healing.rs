@@ -1,11 +1,12 @@
-//! Healing: a node whose databases are lost or damaged joins its cluster anew by itself.
+//! Automatic rejoin of a node whose databases are lost or corrupt.
 //!
-//! Such a node has forgotten votes and entries that it has promised to keep, so it must not take part under its id any
-//! more. But its key still proves who it was. With that key it endorses the key of a new node, and the leader accepts the
-//! endorsement in place of a join code. The new node takes the place of the old one.
+//! Such a node has lost votes and entries that it acknowledged, so it must not take part under its old id. Its key
+//! still proves who it was, so it cross-signs the key of a new identity, and the leader accepts that in place of a join
+//! code. The new node replaces the old one.
 //!
-//! The new identity is made in a directory inside the data directory. Nothing else changes until the cluster has let the
-//! new node in. Then the old files move aside, and the new ones take their place. [`finish`] completes that after a crash.
+//! The new identity is staged in a subdirectory of the data directory. Nothing else changes until the cluster has
+//! admitted it. Then the old files move to `lost-ID/` and the new ones replace them. [`finish`] completes this after a
+//! crash.
 
 use std::fs::{self, File};
 use std::io;
@@ -17,7 +18,7 @@ use tokio::task::AbortHandle;
 use wire::replication::encode;
 use wire::replication::join::JoinRefusal;
 
-use super::begin::{BeginError, Newcomer, Progress, join};
+use super::begin::{BootstrapError, JoiningNode, Progress, join};
 use super::identity::{DataDir, Identity, IdentityError};
 use crate::config::resolved::Config;
 use crate::env::Entropy;
@@ -29,17 +30,17 @@ use crate::trust::join_code::JoinCode;
 /// Directory for the new identity, inside the data directory.
 const STAGED: &str = "new";
 
-/// File with the endorsement that the new identity shows, in that directory.
+/// File with the cross-signature that the new identity shows, in that directory.
 const SHOWN: &str = "shown-endorsement";
 
-/// Beginning of the names of directories with lost files. The id of the old node follows.
+/// Name prefix of the directories with the old files. The id of the old node follows.
 const LOST: &str = "lost-";
 
 /// File with a description of damage that was found while the node ran.
 const DAMAGE: &str = "damage";
 
-/// Beginnings of the names of all files that belong to an identity. Others in the directory are the operator's.
-const BELONGING: [&str; 16] = [
+/// Name prefixes of all files that belong to an identity. Other files are the operator's.
+const IDENTITY_FILES: [&str; 16] = [
     "ca.",
     DAMAGE,
     "endorsed",
@@ -58,21 +59,21 @@ const BELONGING: [&str; 16] = [
     "state.db",
 ];
 
-/// Joins anew after a loss of data that `why` describes, and returns the sockets under whose address it is listed now.
+/// Rejoins the cluster after the data loss described by `why`. Returns the sockets bound to the node's new address.
 ///
-/// Returns `None`, and changes nothing, if there is nobody to join. That is so if the node was alone or was removed, and if
-/// its identity is gone too.
+/// Returns `None`, and changes nothing, if there is no cluster to join: the node was alone, was removed, or has lost
+/// its identity too.
 ///
-/// It waits as long as it takes until a majority without this node answers.
+/// Waits without a timeout until a majority without this node answers.
 ///
 /// # Errors
 /// The cluster refused the new node, a file cannot be used, or the node has lost its data [`LOSSES_MAX`] times already.
-pub async fn heal(
+pub async fn rejoin(
     config: &Config,
     entropy: Entropy,
     why: &str,
-    say: impl Fn(Progress),
-) -> Result<Option<Bound>, BeginError> {
+    report: impl Fn(Progress),
+) -> Result<Option<Bound>, BootstrapError> {
     let data = DataDir::open(&config.data_dir, entropy)?;
     // The wrong disk may be mounted.
     let is_expected = |old: &Identity| config.expect_cluster.as_ref().is_none_or(|id| *id == old.cluster_id);
@@ -83,24 +84,24 @@ pub async fn heal(
         return Ok(None);
     }
     if losses(&data) >= LOSSES_MAX {
-        return Err(BeginError::TooManyLosses { lost: data.file(&format!("{LOST}*")) });
+        return Err(BootstrapError::TooManyLosses { lost: data.file(&format!("{LOST}*")) });
     }
-    // The cluster looks whether other nodes and clients could connect, before it lets the new node in.
+    // Before it admits the new node, the cluster checks that other nodes and clients can connect.
     let Ok(bound) = listen::bind(config.listen) else { return Ok(None) };
     let Ok(udp) = bound.udp.try_clone() else { return Ok(None) };
-    say(Progress::Lost { why: why.to_owned() });
+    report(Progress::Lost { why: why.to_owned() });
     let staged = DataDir::open(&data.file(STAGED), entropy)?;
     let secret = match fs::read(staged.file(SHOWN)) {
-        // The answer to an earlier attempt may have been lost, so the same endorsement is shown again.
+        // The answer to an earlier attempt may have been lost, so the same cross-signature is shown again.
         Ok(shown) => shown,
         Err(_) => {
             let (node, request) = staged.prepare_to_join()?;
-            let endorsement = encode(&data.endorse(&old.cluster_id, node, &request)?);
-            staged.write(SHOWN, 0o600, &endorsement)?;
-            endorsement
+            let cross_signature = encode(&data.cross_sign(&old.cluster_id, node, &request)?);
+            staged.write(SHOWN, 0o600, &cross_signature)?;
+            cross_signature
         }
     };
-    let newcomer = Newcomer {
+    let joiner = JoiningNode {
         name: &old.name,
         // The leader knows the old node by its id. Another member may have the same name.
         named: false,
@@ -109,31 +110,31 @@ pub async fn heal(
         expect_cluster: Some(&old.cluster_id),
         code: &JoinCode { pin: data.pin()?, secret },
     };
-    let turned_away = turn_away(&bound.tcp);
-    let joined = join(&newcomer, &staged, bound.address, udp, &say).await;
-    turned_away.into_iter().for_each(|task| task.abort());
-    if let Err(BeginError::Refused(_)) = &joined {
-        // An endorsement is good for some minutes, like a join code. The next start makes a new one.
+    let rejecting = reject_clients(&bound.tcp);
+    let joined = join(&joiner, &staged, bound.address, udp, &report).await;
+    rejecting.into_iter().for_each(|task| task.abort());
+    if let Err(BootstrapError::Refused(_)) = &joined {
+        // A cross-signature expires after some minutes, like a join code. The next start makes a new one.
         let _ = fs::remove_file(staged.file(SHOWN));
     }
     let identity = joined.map_err(|error| match error {
-        BeginError::Refused(JoinRefusal::CodeUnknown | JoinRefusal::Removed) => {
-            BeginError::Forgotten { directory: data.path().to_owned() }
+        BootstrapError::Refused(JoinRefusal::CodeUnknown | JoinRefusal::Removed) => {
+            BootstrapError::Forgotten { directory: data.path().to_owned() }
         }
-        BeginError::Refused(refusal) => BeginError::RefusedAnew(refusal),
+        BootstrapError::Refused(refusal) => BootstrapError::RejoinRefused(refusal),
         error => error,
     })?;
     let former_pins = old.former_pins.iter().chain(&identity.former_pins).cloned().collect();
     staged.keep(&Identity { former_pins, ..identity })?;
     drop(staged);
-    if let Some(aside) = finish(&data)? {
-        say(Progress::Healed { aside });
+    if let Some(lost_dir) = finish(&data)? {
+        report(Progress::Rejoined { lost_dir });
     }
     Ok(Some(bound))
 }
 
-/// Notes damage that was found while the node ran. The next start joins anew, although it may find the databases sound: it
-/// does not read all of a large one.
+/// Records corruption found at run time. The next start then rejoins even if its own check passes, because that check
+/// does not read all of a large database.
 ///
 /// # Errors
 /// The file cannot be written.
@@ -141,18 +142,18 @@ pub fn note_damage(directory: &Path, found: &str) -> io::Result<()> {
     fs::write(directory.join(DAMAGE), found)
 }
 
-/// Damage that was noted while the node ran.
+/// Corruption recorded by [`note_damage`].
 pub fn noted_damage(data: &DataDir) -> Option<Damage> {
     fs::read_to_string(data.file(DAMAGE)).ok().map(|found| Damage::new(data.path(), found))
 }
 
-/// Forgets what was noted.
+/// Deletes that record.
 pub fn forget_damage(directory: &Path) {
     let _ = fs::remove_file(directory.join(DAMAGE));
 }
 
 /// Accepts clients and closes their connections, so that they go elsewhere at once.
-fn turn_away(listener: &TcpListener) -> Option<AbortHandle> {
+fn reject_clients(listener: &TcpListener) -> Option<AbortHandle> {
     let listener = listener.try_clone().ok()?;
     listener.set_nonblocking(true).ok()?;
     let listener = tokio::net::TcpListener::from_std(listener).ok()?;
@@ -164,9 +165,9 @@ fn losses(data: &DataDir) -> usize {
     entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(LOST)).count()
 }
 
-/// Puts a new identity in force that the cluster has let in, if there is one. Returns the directory with the old files.
+/// Activates a staged identity that the cluster has admitted, if any. Returns the directory with the old files.
 ///
-/// `node.json` moves last each time. So after a crash it shows how far this has come.
+/// `node.json` always moves last, so after a crash its location shows the progress.
 ///
 /// # Errors
 /// A file cannot be moved.
@@ -175,19 +176,19 @@ pub fn finish(data: &DataDir) -> Result<Option<PathBuf>, IdentityError> {
     if !staged.join("node.json").exists() {
         return Ok(None);
     }
-    let mut aside = None;
+    let mut lost_dir = None;
     if let Some(old) = data.node_json()? {
         let lost = data.file(&format!("{LOST}{:016x}", old.node));
         let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(&lost);
         made.and_then(|()| move_files(data.path(), &lost)).map_err(|source| failed(&lost, source))?;
-        aside = Some(lost);
+        lost_dir = Some(lost);
     }
     let finish = || {
         move_files(&staged, data.path())?;
         fs::remove_dir_all(&staged)
     };
     finish().map_err(|source| failed(&staged, source))?;
-    Ok(aside)
+    Ok(lost_dir)
 }
 
 fn failed(path: &Path, source: io::Error) -> IdentityError {
@@ -200,7 +201,7 @@ fn move_files(from: &Path, to: &Path) -> io::Result<()> {
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let name = entry.file_name();
-        let belongs = BELONGING.iter().any(|beginning| name.as_encoded_bytes().starts_with(beginning.as_bytes()));
+        let belongs = IDENTITY_FILES.iter().any(|beginning| name.as_encoded_bytes().starts_with(beginning.as_bytes()));
         // A database may be a link to another disk.
         if belongs && !entry.file_type()?.is_dir() {
             names.push(name);
@@ -234,28 +235,28 @@ mod tests {
     #[test]
     fn databases_on_another_disk_move_with_their_links() {
         let (directory, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let (data, aside) = (directory.path().join("data"), directory.path().join("aside"));
+        let (data, lost_dir) = (directory.path().join("data"), directory.path().join("aside"));
         fs::create_dir(&data).unwrap();
-        fs::create_dir(&aside).unwrap();
+        fs::create_dir(&lost_dir).unwrap();
         std::os::unix::fs::symlink(elsewhere.path().join("state.db"), data.join("state.db")).unwrap();
         fs::write(data.join("notes.txt"), "of the operator").unwrap();
-        move_files(&data, &aside).unwrap();
-        assert!(aside.join("state.db").is_symlink() && !data.join("state.db").is_symlink());
+        move_files(&data, &lost_dir).unwrap();
+        assert!(lost_dir.join("state.db").is_symlink() && !data.join("state.db").is_symlink());
         assert!(data.join("notes.txt").exists());
     }
 
     #[test]
-    fn a_new_identity_takes_its_place_wherever_a_crash_comes() {
+    fn identity_swap_completes_after_a_crash_at_any_step() {
         let entropy = Entropy::system();
         let names = || Names { node: "a", cluster: "lab", address: "h:1".into(), advertise: None };
         for crash_after in 0..20 {
             let directory = tempfile::tempdir().unwrap();
             let data = DataDir::open(directory.path(), entropy).unwrap();
-            let old = data.found(names()).unwrap();
+            let old = data.bootstrap(names()).unwrap();
             fs::write(data.file("log.db"), "damaged").unwrap();
             let before = files(data.path());
             let staged = DataDir::open(&data.file(STAGED), entropy).unwrap();
-            let new = staged.found(names()).unwrap();
+            let new = staged.bootstrap(names()).unwrap();
             let after = files(staged.path());
             drop(staged);
 
@@ -267,9 +268,9 @@ mod tests {
                 names.sort_by_key(|name| name == "node.json");
                 names
             };
-            let aside = order(&before).into_iter().map(|name| (data.file(&name), lost.join(&name)));
+            let lost_dir = order(&before).into_iter().map(|name| (data.file(&name), lost.join(&name)));
             let up = order(&after).into_iter().map(|name| (data.file(STAGED).join(&name), data.file(&name)));
-            let moves: Vec<_> = aside.chain(up).collect();
+            let moves: Vec<_> = lost_dir.chain(up).collect();
             moves.iter().take(crash_after).for_each(|(from, to)| fs::rename(from, to).unwrap());
 
             finish(&data).unwrap();

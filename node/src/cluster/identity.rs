@@ -1,27 +1,27 @@
-//! The data directory: this node's identity, its keys and its certificates.
+//! The data directory: this node's identity, keys and certificates.
 //!
 //! | file | content |
 //! |---|---|
 //! | `node.json` | ids and names; written last, so that it marks a complete identity |
 //! | `node.key` | this node's private key, mode 0600 |
 //! | `node.crt` | this node's certificate |
-//! | `ca.crt` | the certificate of the cluster's authority |
-//! | `ca.key` | the private key of that authority, mode 0600, on voters only |
-//! | `next-ca.crt`, `next-ca.key`, `next-node.crt` | the same for a second authority, see [`super::succession`] |
-//! | `offered-ca.key` | key of an authority that this node has made and the log does not name yet |
-//! | `endorsements` | other members' endorsements of this node's key |
-//! | `joining.json` | id of a newcomer that has not been let in yet |
+//! | `ca.crt` | the certificate of the cluster's CA |
+//! | `ca.key` | the private key of the CA, mode 0600, on voters only |
+//! | `next-ca.crt`, `next-ca.key`, `next-node.crt` | the same for the new CA during a rotation, see [`super::succession`] |
+//! | `offered-ca.key` | key of a CA that this node has generated and that is not in the log yet |
+//! | `endorsements` | other members' cross-signatures of this node's key |
+//! | `joining.json` | id of a joining node that has not been admitted yet |
 //! | `peers.json` | addresses of the other members, for a node that has lost its databases |
 //! | `reached.json` | last working IP addresses of members that are listed by host name, see [`super::addresses`] |
 //! | `former-members.json` | addresses at which a fork of the cluster may run, see [`super::fencing`] |
-//! | `new/`, `lost-ID/` | a new identity that is not in force yet, and the files of a lost one, see [`super::healing`] |
+//! | `new/`, `lost-ID/` | a staged identity, and the files of a lost one, see [`super::healing`] |
 //! | `log.db`, `state.db` | the databases, see [`crate::storage`] |
-//! | `log.mark` | the end of the log, by which an older copy of `log.db` is noticed |
+//! | `log.mark` | the end of the log, used to detect a rollback of `log.db` |
 //! | `lock` | held by the running process |
 //! | `admin.sock` | socket for `node status` and other administration, mode 0600 |
 //!
-//! A file that is written here is replaced as a whole, and is on disk when the call returns. Errors name the file: it
-//! cannot be read or written ([`IdentityError::File`]), or its content makes no sense ([`IdentityError::Damaged`]).
+//! Files are replaced atomically and fsynced before the call returns. Errors name the file, which is either
+//! inaccessible ([`IdentityError::File`]) or malformed ([`IdentityError::Damaged`]).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
@@ -34,13 +34,13 @@ use rcgen::{KeyPair, PublicKeyData};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde::{Deserialize, Serialize};
-use wire::replication::join::Endorsement;
-use wire::replication::rpc::Endorsements;
+use wire::replication::join::CrossSignature;
+use wire::replication::rpc::CrossSignatures;
 
-use super::rights::{self, RightsError};
+use super::rights::{self, PermissionsError};
 use crate::env::Entropy;
 use crate::storage::disk_trouble::DAMAGED;
-use crate::trust::ca::{self, Authority, CaError};
+use crate::trust::ca::{self, Ca, CaError};
 use crate::trust::certificate;
 use crate::trust::chains::Credentials;
 use crate::trust::endorsement;
@@ -52,22 +52,22 @@ pub const LOCK: &str = "lock";
 /// Name of the socket that operators' commands use; see [`crate::operator::admin`].
 pub const ADMIN_SOCKET: &str = "admin.sock";
 
-/// Name of the file with the endorsements that this node shows.
-const ENDORSEMENTS: &str = "endorsements";
+/// Name of the file with the cross-signatures that this node presents.
+const CROSS_SIGNATURES: &str = "endorsements";
 
-/// File with the ids of the nodes that this node has endorsed since its history began anew. It is missing otherwise.
-const ENDORSED: &str = "endorsed";
+/// File with the ids of the nodes cross-signed since the last recovery or restore. Missing if there was none.
+const CROSS_SIGNED: &str = "endorsed";
 
-/// Files that hold votes, entries and everything else that this node has promised to others.
+/// Files that hold the votes and entries that this node has acknowledged.
 const DATABASES: [&str; 2] = ["log.db", "state.db"];
 
-/// Files with private keys of an authority; see [`super::succession`].
-const AUTHORITY_KEYS: [&str; 3] = ["ca.key", "next-ca.key", "offered-ca.key"];
+/// Files with private keys of a CA; see [`super::succession`].
+const CA_KEYS: [&str; 3] = ["ca.key", "next-ca.key", "offered-ca.key"];
 
 /// Bytes of the smallest SQLite database, which is one page.
 const DATABASE_BYTES_MIN: u64 = 512;
 
-/// Bytes in the path of a Unix socket: the system's structure has room for 108, with a zero at the end.
+/// Longest path of a Unix socket in bytes: `sun_path` holds 108, including the terminating zero.
 const SOCKET_PATH_BYTES_MAX: usize = 107;
 
 /// Reasons why a data directory cannot be used.
@@ -97,9 +97,9 @@ pub enum IdentityError {
         /// Error of the system.
         source: io::Error,
     },
-    /// Other users can reach the directory, and it was not closed to them.
+    /// Other users can access the directory, and its permissions were not restricted.
     #[error(transparent)]
-    Rights(#[from] RightsError),
+    Permissions(#[from] PermissionsError),
     /// Another process holds the lock.
     #[error("{path} is in use by another running node: stop that one first, or choose another --data-dir")]
     InUse {
@@ -112,7 +112,7 @@ pub enum IdentityError {
         /// The data directory.
         path: PathBuf,
     },
-    /// A file is missing that has to be there, or its content makes no sense.
+    /// A file is missing that has to be there, or its content is malformed.
     #[error("{path} is damaged: {reason}; {}", advice(.path))]
     Damaged {
         /// Path of the file.
@@ -162,7 +162,7 @@ fn advice_for(path: &Path, error: &io::Error) -> String {
     }
 }
 
-/// Advice for a damaged file. Without its identity a server cannot join anew by itself.
+/// Advice for a damaged file. Without its identity a server cannot rejoin automatically.
 fn advice(damaged: &Path) -> &'static str {
     if is_database(damaged) {
         DAMAGED
@@ -178,8 +178,8 @@ pub struct DataDir {
     entropy: Entropy,
     path: PathBuf,
     lock: File,
-    /// Held while the list of endorsed nodes changes.
-    endorsing: Mutex<()>,
+    /// Held while the list of cross-signed nodes changes.
+    cross_signing: Mutex<()>,
 }
 
 /// Content of `node.json`.
@@ -191,18 +191,18 @@ pub struct Identity {
     pub name: String,
     /// Id of the cluster. It is random, and part of every name in a certificate.
     pub cluster_id: String,
-    /// Name of the cluster, chosen by its founder.
+    /// Name of the cluster, chosen at bootstrap.
     pub cluster_name: String,
     /// Address under which the others know this node: `HOST:PORT`.
     pub address: String,
     /// The address, if an operator chose it (`--advertise`). It is kept for starts without that flag.
     pub advertise: Option<String>,
-    /// Whether this node founded the cluster, and so has to initialise the log if that has not happened yet.
+    /// Whether this node bootstrapped the cluster, and so must initialise the log if that has not happened yet.
     pub founder: bool,
-    /// Whether the databases have been made.
+    /// Whether the databases have been created.
     ///
-    /// From then on they hold promises to the others (votes, entries). A node that has lost its databases must not take
-    /// part under this identity.
+    /// From then on they hold acknowledged votes and entries. A node that has lost its databases must not take part
+    /// under this identity.
     #[serde(default)]
     pub begun: bool,
     /// Name of the server on which an operator removed this node from the cluster, once this node knows it.
@@ -221,16 +221,15 @@ pub struct Identity {
     /// Evidence that this directory is a stale copy. While it is set, the node starts only with `--trust-data`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stale: Option<String>,
-    /// Keys of the members at the time when this node was let in. It accepts them before it has the cluster's log.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub acquaintances: BTreeMap<u64, Fingerprint>,
-    /// Pins of authorities that are not in force any more. Old join codes stay in many unit files and are still
-    /// recognised.
+    /// Keys of the members at the time when this node was admitted. It accepts them before it has the cluster's log.
+    #[serde(rename = "acquaintances", default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub known_peers: BTreeMap<u64, Fingerprint>,
+    /// Pins of CAs that are retired. Old join codes stay in many unit files and are still recognised.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former_pins: Vec<String>,
 }
 
-/// Names and address of a founder.
+/// Names and address of a cluster's first node.
 #[derive(Debug, Clone)]
 pub struct Names<'a> {
     /// Name of the node.
@@ -257,11 +256,11 @@ impl Drop for DataDir {
 }
 
 impl DataDir {
-    /// Makes the directory if it is missing, closes it to other users (mode 0700) and locks it. `entropy` is for the
+    /// Creates the directory if it is missing, restricts it to its owner (mode 0700) and locks it. `entropy` is for the
     /// ids of a new node.
     ///
     /// # Errors
-    /// It cannot be made, closed, written or locked.
+    /// It cannot be created, restricted, written or locked.
     pub fn open(path: &Path, entropy: Entropy) -> Result<Self, IdentityError> {
         let at = |path: &Path| {
             let path = path.to_owned();
@@ -273,12 +272,12 @@ impl DataDir {
         if socket.as_os_str().len() > SOCKET_PATH_BYTES_MAX {
             return Err(IdentityError::TooLong { path: socket, max: SOCKET_PATH_BYTES_MAX });
         }
-        rights::close_to_others(&path)?;
+        rights::restrict_to_owner(&path)?;
         let lock_path = path.join(LOCK);
         let lock =
             OpenOptions::new().create(true).truncate(false).write(true).open(&lock_path).map_err(at(&lock_path))?;
         match lock.try_lock() {
-            Ok(()) => Ok(DataDir { entropy, path, lock, endorsing: Mutex::default() }),
+            Ok(()) => Ok(DataDir { entropy, path, lock, cross_signing: Mutex::default() }),
             Err(fs::TryLockError::WouldBlock) => Err(IdentityError::InUse { path }),
             Err(fs::TryLockError::Error(source)) => Err(IdentityError::Directory { path: lock_path, source }),
         }
@@ -306,11 +305,11 @@ impl DataDir {
         self.path.join(name)
     }
 
-    /// Reads the identity of this node; `None` in a directory where no node has begun.
+    /// Reads the identity of this node; `None` if the directory holds no node.
     ///
     /// # Errors
-    /// `node.json` is unreadable, damaged, or missing beside databases: founding a cluster there would bury the old
-    /// one. Or a database that this node had begun to fill is missing or cut off.
+    /// `node.json` is unreadable, damaged, or missing although databases exist: bootstrapping there would overwrite the
+    /// old cluster. Or a database that this node has used is missing or truncated.
     pub fn identity(&self) -> Result<Option<Identity>, IdentityError> {
         let identity = self.node_json()?;
         for name in DATABASES {
@@ -338,7 +337,7 @@ impl DataDir {
         self.read_json("node.json")
     }
 
-    /// Addresses of the other members, as they were last noted.
+    /// Addresses of the other members, as they were last recorded.
     ///
     /// # Errors
     /// The file is unreadable or damaged.
@@ -346,11 +345,11 @@ impl DataDir {
         Ok(self.read_json("peers.json")?.unwrap_or_default())
     }
 
-    /// Notes the addresses of the other members.
+    /// Records the addresses of the other members.
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn keep_peers(&self, addresses: &[String]) -> Result<(), IdentityError> {
+    pub fn save_peers(&self, addresses: &[String]) -> Result<(), IdentityError> {
         self.write_json("peers.json", &addresses)
     }
 
@@ -362,19 +361,19 @@ impl DataDir {
         if identity.begun { Ok(()) } else { self.keep(&Identity { begun: true, ..identity.clone() }) }
     }
 
-    /// Founds a cluster: makes its authority and this node's identity.
+    /// Bootstraps a cluster: generates its CA and this node's identity.
     ///
     /// # Errors
     /// The random source failed, a certificate could not be made, or a file could not be written.
-    pub fn found(&self, names: Names<'_>) -> Result<Identity, IdentityError> {
+    pub fn bootstrap(&self, names: Names<'_>) -> Result<Identity, IdentityError> {
         let cluster_id = data_encoding::HEXLOWER.encode(&self.entropy.bytes::<8>()?);
-        let identity = self.certify(names, &cluster_id, &Authority::found(&cluster_id)?, None)?;
+        let identity = self.certify(names, &cluster_id, &Ca::generate(&cluster_id)?, None)?;
         self.keep(&identity)?;
         Ok(identity)
     }
 
-    /// Makes the certificates of a cluster's first member. `known` is its id and key, if it has them already. The caller
-    /// stores the identity, after everything else that belongs to it.
+    /// Makes the certificates of a cluster's first member. `known` is its id and key, if it has them already. The
+    /// caller stores the identity, after everything else that belongs to it.
     ///
     /// # Errors
     /// The random source failed, a certificate could not be made, or a file could not be written.
@@ -382,17 +381,17 @@ impl DataDir {
         &self,
         names: Names<'_>,
         cluster_id: &str,
-        authority: &Authority,
+        ca: &Ca,
         known: Option<(u64, KeyPair)>,
     ) -> Result<Identity, IdentityError> {
         let (node, key) = match known {
             Some(known) => known,
             None => (self.new_node_id()?, ca::new_key()?),
         };
-        let certificate = authority.sign(&ca::request(&key)?, node, cluster_id)?;
-        self.write("ca.key", 0o600, authority.key_pem().as_bytes())?;
+        let certificate = ca.sign(&ca::request(&key)?, node, cluster_id)?;
+        self.write("ca.key", 0o600, ca.key_pem().as_bytes())?;
         self.write("node.key", 0o600, key.serialize_pem().as_bytes())?;
-        self.write_certificates(authority.certificate(), &certificate)?;
+        self.write_certificates(ca.certificate(), &certificate)?;
         Ok(Identity {
             node,
             name: names.node.to_owned(),
@@ -407,7 +406,7 @@ impl DataDir {
             restored_ms: None,
             superseded: BTreeSet::new(),
             stale: None,
-            acquaintances: BTreeMap::new(),
+            known_peers: BTreeMap::new(),
             former_pins: Vec::new(),
         })
     }
@@ -440,53 +439,53 @@ impl DataDir {
         Ok(ca::request(&self.key_pair("node.key")?)?)
     }
 
-    /// Endorses the key of another node, for which `request` is a certificate request.
+    /// Cross-signs the key of another node, for which `request` is a certificate request.
     ///
     /// # Errors
     /// This node's key or certificate cannot be read, or the request is damaged.
-    pub fn endorse(&self, cluster_id: &str, node: u64, request: &[u8]) -> Result<Endorsement, IdentityError> {
+    pub fn cross_sign(&self, cluster_id: &str, node: u64, request: &[u8]) -> Result<CrossSignature, IdentityError> {
         let (certificate, key) = (self.certificate("node.crt")?, self.key_pair("node.key")?);
-        let endorsement = endorsement::endorse(certificate, key, (node, request), cluster_id)?;
-        let _one_at_a_time = self.endorsing.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(mut endorsed) = self.endorsed()
-            && endorsed.insert(node)
+        let cross_signature = endorsement::cross_sign(certificate, key, (node, request), cluster_id)?;
+        let _one_at_a_time = self.cross_signing.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(mut cross_signed) = self.cross_signed()
+            && cross_signed.insert(node)
         {
-            self.write(ENDORSED, 0o600, &wire::replication::encode(&endorsed))?;
+            self.write(CROSS_SIGNED, 0o600, &wire::replication::encode(&cross_signed))?;
         }
-        Ok(endorsement)
+        Ok(cross_signature)
     }
 
-    /// Voids all endorsements by this node, because the members that have them are lost with their history.
+    /// Revokes all cross-signatures by this node, because their holders belong to the lost history.
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn void_endorsements(&self) -> Result<(), IdentityError> {
-        self.write(ENDORSED, 0o600, &wire::replication::encode(&BTreeSet::<u64>::new()))
+    pub fn revoke_cross_signatures(&self) -> Result<(), IdentityError> {
+        self.write(CROSS_SIGNED, 0o600, &wire::replication::encode(&BTreeSet::<u64>::new()))
     }
 
-    /// Whether this node has endorsed `node`, and has not voided that.
-    pub fn has_endorsed(&self, node: u64) -> bool {
-        self.endorsed().is_none_or(|endorsed| endorsed.contains(&node))
+    /// Whether this node has cross-signed `node`, and has not revoked that.
+    pub fn has_cross_signed(&self, node: u64) -> bool {
+        self.cross_signed().is_none_or(|cross_signed| cross_signed.contains(&node))
     }
 
-    /// Nodes that this node has endorsed since its history began anew; `None` if it never did.
-    fn endorsed(&self) -> Option<BTreeSet<u64>> {
-        let bytes = fs::read(self.file(ENDORSED)).ok()?;
+    /// Nodes cross-signed since the last revocation; `None` if there never was one.
+    fn cross_signed(&self) -> Option<BTreeSet<u64>> {
+        let bytes = fs::read(self.file(CROSS_SIGNED)).ok()?;
         wire::replication::decode(&bytes).ok()
     }
 
-    /// Other members' endorsements of this node's key.
+    /// Other members' cross-signatures of this node's key.
     ///
     /// # Errors
     /// The file cannot be read. Damaged content is no error: the members are asked again.
-    pub fn endorsements(&self) -> Result<Vec<Endorsement>, IdentityError> {
-        let path = self.file(ENDORSEMENTS);
+    pub fn cross_signatures(&self) -> Result<Vec<CrossSignature>, IdentityError> {
+        let path = self.file(CROSS_SIGNATURES);
         match fs::read(&path) {
-            Ok(bytes) => match wire::replication::decode::<Endorsements>(&bytes) {
-                Ok(endorsements) => Ok(endorsements.all),
-                // The members endorse this node again when they are asked.
+            Ok(bytes) => match wire::replication::decode::<CrossSignatures>(&bytes) {
+                Ok(cross_signatures) => Ok(cross_signatures.all),
+                // The members cross-sign this node again when they are asked.
                 Err(error) => {
-                    tracing::warn!(%error, path = %path.display(), "unreadable, and made anew");
+                    tracing::warn!(%error, path = %path.display(), "cannot decode the cross-signatures; requesting new ones");
                     Ok(Vec::new())
                 }
             },
@@ -495,15 +494,15 @@ impl DataDir {
         }
     }
 
-    /// Replaces the endorsements.
+    /// Replaces the cross-signatures.
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn keep_endorsements(&self, all: Vec<Endorsement>) -> Result<(), IdentityError> {
-        self.write(ENDORSEMENTS, 0o600, &wire::replication::encode(&Endorsements { all }))
+    pub fn save_cross_signatures(&self, all: Vec<CrossSignature>) -> Result<(), IdentityError> {
+        self.write(CROSS_SIGNATURES, 0o600, &wire::replication::encode(&CrossSignatures { all }))
     }
 
-    /// Whether the directory belongs to a newcomer that was not let in yet.
+    /// Whether the directory belongs to a joining node that was not admitted yet.
     ///
     /// # Errors
     /// `joining.json` cannot be read.
@@ -511,12 +510,12 @@ impl DataDir {
         Ok(self.read_json::<Joining>("joining.json")?.is_some())
     }
 
-    /// Certificate and key with which a newcomer answers probes. The certificate is for the key of the join request,
-    /// and signed by it.
+    /// Certificate and key with which a joining node answers probes. The certificate is for the key of the join
+    /// request, and signed by it.
     ///
     /// # Errors
     /// The key cannot be read.
-    pub fn newcomer_credentials(&self) -> Result<(CertificateDer<'static>, PrivateKeyDer<'static>), IdentityError> {
+    pub fn joiner_credentials(&self) -> Result<(CertificateDer<'static>, PrivateKeyDer<'static>), IdentityError> {
         let pair = self.key_pair("node.key")?;
         Ok((ca::self_signed(&pair)?, pair.into()))
     }
@@ -533,7 +532,7 @@ impl DataDir {
     ///
     /// # Errors
     /// `node.json` cannot be read or written.
-    pub fn keep_address(&self, address: &str) -> Result<(), IdentityError> {
+    pub fn save_address(&self, address: &str) -> Result<(), IdentityError> {
         // Read again, because other parts of this process may have changed it since the start.
         match self.node_json()? {
             Some(identity) => self.keep(&Identity { address: address.to_owned(), ..identity }),
@@ -541,7 +540,7 @@ impl DataDir {
         }
     }
 
-    /// Stores the identity and the certificates that the cluster has given to a newcomer.
+    /// Stores the identity and the certificates that the cluster has given to a joining node.
     ///
     /// # Errors
     /// A file cannot be written.
@@ -558,7 +557,7 @@ impl DataDir {
         Ok(())
     }
 
-    /// This node's proof of its identity, under the first authority.
+    /// This node's certificate and key, under the first CA.
     ///
     /// # Errors
     /// Files are missing or damaged, or do not belong together.
@@ -585,7 +584,7 @@ impl DataDir {
         Ok(Fingerprint::of_key(&self.key_pair("node.key")?.subject_public_key_info()))
     }
 
-    /// Pin of the first authority.
+    /// Pin of the first CA.
     ///
     /// # Errors
     /// The certificate is missing or damaged.
@@ -593,11 +592,11 @@ impl DataDir {
         Pin::of_certificate(&self.certificate("ca.crt")?).ok_or_else(|| self.damaged("ca.crt", "no certificate".into()))
     }
 
-    /// The first authority, if this node keeps its key.
+    /// The first CA, if this node keeps its key.
     ///
     /// # Errors
     /// Files are damaged, or do not belong together.
-    pub fn authority(&self) -> Result<Option<Authority>, IdentityError> {
+    pub fn ca(&self) -> Result<Option<Ca>, IdentityError> {
         if !self.file("ca.key").exists() {
             return Ok(None);
         }
@@ -605,18 +604,18 @@ impl DataDir {
         if Pin::of_key(&key.subject_public_key_info()) != self.pin()? {
             return Err(self.damaged("ca.key", "it is not the key of ca.crt".into()));
         }
-        Ok(Some(Authority::from_parts(self.certificate("ca.crt")?, key)))
+        Ok(Some(Ca::from_parts(self.certificate("ca.crt")?, key)))
     }
 
-    /// Overwrites and deletes all private keys of authorities. Returns false if there were none.
+    /// Overwrites and deletes all private keys of CAs. Returns false if there were none.
     ///
     /// A removed node has no use for them, and whoever finds its disk could use them.
     ///
     /// # Errors
     /// A file cannot be written or deleted.
-    pub fn forget_authority(&self) -> Result<bool, IdentityError> {
+    pub fn erase_ca_keys(&self) -> Result<bool, IdentityError> {
         let mut found = false;
-        for name in AUTHORITY_KEYS {
+        for name in CA_KEYS {
             let path = self.file(name);
             let forget = || {
                 let mut file = match OpenOptions::new().write(true).open(&path) {
@@ -682,7 +681,7 @@ impl DataDir {
         self.write(name, 0o600, text.as_bytes())
     }
 
-    /// Replaces a file as a whole, on disk when this returns: a crash leaves the old content or the new.
+    /// Replaces a file atomically and fsyncs it: a crash leaves the old content or the new.
     pub(super) fn write(&self, name: &str, mode: u32, content: &[u8]) -> Result<(), IdentityError> {
         let (path, temporary) = (self.file(name), self.file(&format!("{name}.new")));
         let write = || {
@@ -717,10 +716,10 @@ mod tests {
     }
 
     #[test]
-    fn founder_and_newcomer_hold_certificates_of_one_authority() {
+    fn first_and_joining_node_get_certificates_from_one_ca() {
         let (first, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let first = DataDir::open(first.path(), Entropy::system()).unwrap();
-        let identity = first.found(names()).unwrap();
+        let identity = first.bootstrap(names()).unwrap();
         assert_eq!(first.identity().unwrap().as_ref(), Some(&identity));
         let credentials = first.credentials(&identity).unwrap();
         assert!(is_node(&credentials.certificate, identity.node, &identity.cluster_id));
@@ -729,22 +728,22 @@ mod tests {
         let second = DataDir::open(second.path(), Entropy::system()).unwrap();
         let (node, csr) = second.prepare_to_join().unwrap();
         assert_eq!(second.prepare_to_join().unwrap().0, node, "a repeated attempt is the same node");
-        let authority = first.authority().unwrap().unwrap();
-        let certificate = authority.sign(&csr, node, &identity.cluster_id).unwrap();
-        assert!(authority.sign(&csr[..csr.len() - 1], node, &identity.cluster_id).is_err());
+        let ca = first.ca().unwrap().unwrap();
+        let certificate = ca.sign(&csr, node, &identity.cluster_id).unwrap();
+        assert!(ca.sign(&csr[..csr.len() - 1], node, &identity.cluster_id).is_err());
         let joined = Identity { node, name: "b".into(), founder: false, ..identity.clone() };
-        second.admitted(&joined, authority.certificate(), &certificate).unwrap();
+        second.admitted(&joined, ca.certificate(), &certificate).unwrap();
         assert_eq!(second.pin().unwrap(), first.pin().unwrap());
-        assert!(second.authority().unwrap().is_none());
-        assert!(second.keep_authority_key(&authority.key_pem()).unwrap());
-        assert!(second.authority().unwrap().is_some());
-        assert!(!second.keep_authority_key(&Authority::found("x").unwrap().key_pem()).unwrap());
-        assert!(second.forget_authority().unwrap() && !second.forget_authority().unwrap());
-        assert!(second.authority().unwrap().is_none() && !second.file("ca.key").exists());
+        assert!(second.ca().unwrap().is_none());
+        assert!(second.save_ca_key(&ca.key_pem()).unwrap());
+        assert!(second.ca().unwrap().is_some());
+        assert!(!second.save_ca_key(&Ca::generate("x").unwrap().key_pem()).unwrap());
+        assert!(second.erase_ca_keys().unwrap() && !second.erase_ca_keys().unwrap());
+        assert!(second.ca().unwrap().is_none() && !second.file("ca.key").exists());
     }
 
     #[test]
-    fn a_directory_serves_one_process() {
+    fn data_directory_is_locked_by_one_process() {
         let directory = tempfile::tempdir().unwrap();
         let held = DataDir::open(directory.path(), Entropy::system()).unwrap();
         assert!(matches!(DataDir::open(directory.path(), Entropy::system()), Err(IdentityError::InUse { .. })));
@@ -756,7 +755,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_damaged_is_called_so() {
+    fn advice_depends_on_the_error_kind() {
         let text = |file: &str, kind: io::ErrorKind| {
             IdentityError::File { path: file.into(), source: kind.into() }.to_string()
         };
@@ -767,11 +766,11 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_for_their_owner_only() {
+    fn key_files_have_mode_0600() {
         use std::os::unix::fs::PermissionsExt;
         let directory = tempfile::tempdir().unwrap();
         let data = DataDir::open(directory.path(), Entropy::system()).unwrap();
-        data.found(names()).unwrap();
+        data.bootstrap(names()).unwrap();
         for name in ["node.key", "ca.key", "node.json"] {
             assert_eq!(fs::metadata(data.file(name)).unwrap().permissions().mode() & 0o777, 0o600, "{name}");
         }

@@ -1,14 +1,14 @@
-//! Membership as seen from one machine: founding a cluster, joining one, starting again.
+//! Cluster membership from one machine's point of view: bootstrap, join and restart.
 //!
 //! * [`identity`]: the data directory, with this node's identity, keys and certificates.
-//! * [`rights`]: keeps other users out of that directory.
+//! * [`rights`]: permissions of that directory.
 //! * `retention`: the `message-days` that an operator has confirmed.
-//! * [`succession`]: the files of an authority that replaces another.
-//! * [`export`]: the authority's certificate, for programs that know no pins.
-//! * [`addresses`]: this node's own address, as the others are given it.
-//! * [`healing`]: joining anew after a loss of data.
-//! * [`fencing`]: the mark of a stale data directory, and the addresses to probe for a fork.
-//! * [`begin`]: the three ways to become a running member, which are to found, to join and to start again.
+//! * [`succession`]: the files of a CA rotation.
+//! * [`export`]: export of the CA certificate, for programs without pins.
+//! * [`addresses`]: this node's advertised address.
+//! * [`healing`]: automatic rejoin after data loss.
+//! * [`fencing`]: the stale mark of a data directory, and the addresses to probe for a fork.
+//! * [`begin`]: bootstrap, join or restart.
 
 use wire::replication::entry::Member;
 
@@ -22,11 +22,11 @@ mod retention;
 pub mod rights;
 pub mod succession;
 
-/// Whether a newcomer takes the place of a member.
+/// Whether a joining node replaces a member.
 ///
-/// It does at the same address, where two nodes cannot run. It does under the same name only if its operator chose the
-/// name: host names repeat.
-pub fn takes_place_of(newcomer: &Member, named: bool, member: &Member) -> bool {
-    let same = newcomer.address == member.address || (named && newcomer.name == member.name);
-    same && newcomer.id != member.id
+/// It does if it has the same address, because two nodes cannot share one. The same name counts only if the operator
+/// chose it, because host names repeat.
+pub fn takes_place_of(joiner: &Member, named: bool, member: &Member) -> bool {
+    let same = joiner.address == member.address || (named && joiner.name == member.name);
+    same && joiner.id != member.id
 }

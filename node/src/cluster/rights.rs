@@ -1,8 +1,8 @@
 //! Permissions of the data directory.
 //!
-//! Its files can be read by their owner alone, but a user who may write in the directory could replace them. `mkdir`
-//! and service managers make directories that everybody may read, usually unintended. So such a directory is closed
-//! rather than refused. It is refused where others may need it: `--data-dir /tmp` must not lock out the whole machine.
+//! Its files are readable only by their owner, but a user with write access to the directory could replace them.
+//! `mkdir` and service managers create world-readable directories, usually by accident, so such a directory is
+//! restricted rather than rejected. A shared one is rejected: `--data-dir /tmp` must not lock out the whole machine.
 
 use std::fs;
 use std::io;
@@ -18,10 +18,10 @@ const STICKY: u32 = 0o1000;
 /// Files that only a node's data directory has.
 const OURS: [&str; 2] = ["node.json", "joining.json"];
 
-/// Reasons why a directory stays open to others, and is not used.
+/// Reasons why a directory that others can access is rejected.
 #[derive(Debug, thiserror::Error)]
-pub enum RightsError {
-    /// The directory seems to serve others too.
+pub enum PermissionsError {
+    /// The directory appears to be shared.
     #[error(
         "other users of this machine can get at {path} (mode {mode:o}), and it holds more than this server's data, so it was not \
          closed to them: choose a --data-dir of its own, like {path}/samira-data"
@@ -32,7 +32,7 @@ pub enum RightsError {
         /// Its permission bits.
         mode: u32,
     },
-    /// The system does not let this user close the directory.
+    /// This user may not change the permissions.
     #[error(
         "other users of this machine can get at {path} (mode {mode:o}), and it cannot be closed to them: {source}; give it to the \
          user that runs the server, with mode 700, or choose another --data-dir"
@@ -51,7 +51,7 @@ pub enum RightsError {
 ///
 /// # Errors
 /// Others may need the directory, or this user may not change its permissions.
-pub fn close_to_others(path: &Path) -> Result<(), RightsError> {
+pub fn restrict_to_owner(path: &Path) -> Result<(), PermissionsError> {
     // A directory that cannot be examined cannot be opened either, and the caller reports that.
     let Ok(found) = fs::metadata(path) else { return Ok(()) };
     let mode = found.mode() & 0o7777;
@@ -60,14 +60,11 @@ pub fn close_to_others(path: &Path) -> Result<(), RightsError> {
     }
     let is_ours = OURS.iter().any(|name| path.join(name).exists());
     if mode & STICKY != 0 || (!is_ours && holds_directories(path)) {
-        return Err(RightsError::Shared { path: path.to_owned(), mode });
+        return Err(PermissionsError::Shared { path: path.to_owned(), mode });
     }
-    fs::set_permissions(path, fs::Permissions::from_mode(mode & !OTHERS)).map_err(|source| RightsError::Refused {
-        path: path.to_owned(),
-        mode,
-        source,
-    })?;
-    tracing::info!(path = %path.display(), was = format_args!("{mode:o}"), "the data directory was closed to other users");
+    fs::set_permissions(path, fs::Permissions::from_mode(mode & !OTHERS))
+        .map_err(|source| PermissionsError::Refused { path: path.to_owned(), mode, source })?;
+    tracing::info!(path = %path.display(), was = format_args!("{mode:o}"), "restricted the data directory to its owner");
     Ok(())
 }
 
@@ -84,8 +81,8 @@ fn holds_directories(path: &Path) -> bool {
 mod tests {
     use super::*;
 
-    /// Closes a directory with this mode and this content. Returns the result and the mode after it.
-    fn close(mode: u32, holds: &[&str], file: Option<&str>) -> (Result<(), RightsError>, u32) {
+    /// Restricts a directory with this mode and content. Returns the result and the new mode.
+    fn close(mode: u32, holds: &[&str], file: Option<&str>) -> (Result<(), PermissionsError>, u32) {
         let parent = tempfile::tempdir().unwrap();
         let path = parent.path().join("data");
         fs::create_dir(&path).unwrap();
@@ -96,12 +93,12 @@ mod tests {
             fs::write(path.join(name), "").unwrap();
         }
         fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
-        let closed = close_to_others(&path);
+        let closed = restrict_to_owner(&path);
         (closed, fs::metadata(&path).unwrap().mode() & 0o7777)
     }
 
     #[test]
-    fn a_directory_of_its_own_is_closed_to_others() {
+    fn dedicated_directory_is_restricted_to_its_owner() {
         for (mode, holds, file) in [
             (0o755, &[][..], None),
             (0o777, &["lost+found"], Some("node.log")),
@@ -114,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_that_others_need_is_left_alone_and_not_used() {
+    fn shared_directory_is_rejected_and_left_unchanged() {
         for (mode, holds) in [(0o1777, &[][..]), (0o755, &["home"])] {
             let (closed, after) = close(mode, holds, None);
             let error = closed.unwrap_err().to_string();

@@ -1,76 +1,75 @@
-//! The files of an authority that replaces another.
+//! The files of a CA rotation.
 //!
-//! While two authorities are in force, a node has a certificate of each, and a voter has both keys. The files of the
-//! older one are `ca.crt`, `ca.key` and `node.crt`. Those of the newer one stand beside them, with `next-` in front.
+//! While two CAs are active, a node has a certificate from each, and a voter has both keys. The files of the older CA
+//! are `ca.crt`, `ca.key` and `node.crt`. Those of the newer one have the prefix `next-`.
 //!
-//! When the older authority is not in force any more, the newer files are renamed to the plain names, `node.crt` first.
-//! After a crash the files alone show what is left to do.
+//! When the older CA is retired, the newer files are renamed to the plain names, `node.crt` first. After a crash the
+//! files alone show what is left to do.
 
 use std::fs;
 use std::io;
 
 use rcgen::{KeyPair, PublicKeyData as _};
 use rustls::pki_types::CertificateDer;
-use wire::replication::command::AuthorityStage;
+use wire::replication::command::CaStage;
 
 use super::identity::{DataDir, Identity, IdentityError, certificate_pem};
-use crate::chat::state::KnownAuthority;
-use crate::trust::ca::{Authority, CaError};
+use crate::chat::state::KnownCa;
+use crate::trust::ca::{Ca, CaError};
 use crate::trust::certificate;
 use crate::trust::chains::Credentials;
 use crate::trust::fingerprint::Pin;
 
-/// Key of an authority that this node has made to offer, before the log names it.
+/// Key of a CA that this node has generated, until the log names it.
 const OFFERED_KEY: &str = "offered-ca.key";
 
-/// Position of an authority among the files.
+/// Which set of files holds a CA.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum KeyPlace {
-    Here,
+enum CaSlot {
+    Current,
     Next,
 }
 
-impl KeyPlace {
+impl CaSlot {
     fn ca(self) -> &'static str {
-        if self == KeyPlace::Here { "ca.crt" } else { "next-ca.crt" }
+        if self == CaSlot::Current { "ca.crt" } else { "next-ca.crt" }
     }
 
     fn key(self) -> &'static str {
-        if self == KeyPlace::Here { "ca.key" } else { "next-ca.key" }
+        if self == CaSlot::Current { "ca.key" } else { "next-ca.key" }
     }
 
     fn node(self) -> &'static str {
-        if self == KeyPlace::Here { "node.crt" } else { "next-node.crt" }
+        if self == CaSlot::Current { "node.crt" } else { "next-node.crt" }
     }
 }
 
-/// Pin of an authority in the log; `None` if its certificate is damaged.
-pub fn pin_of(authority: &KnownAuthority) -> Option<Pin> {
-    Pin::of_certificate(&CertificateDer::from(authority.certificate.as_slice()))
+/// Pin of a CA in the log; `None` if its certificate is damaged.
+pub fn pin_of(ca: &KnownCa) -> Option<Pin> {
+    Pin::of_certificate(&CertificateDer::from(ca.certificate.as_slice()))
 }
 
-/// Pin that clients and newcomers receive: that of the newest authority in force. `None` before the first one was
-/// replaced.
-pub fn pin_in_force(known: &[KnownAuthority]) -> Option<Pin> {
-    known.iter().rfind(|authority| authority.stage != AuthorityStage::Offered).and_then(pin_of)
+/// Pin of the newest active CA, which clients and joining nodes receive. `None` before the first rotation.
+pub fn active_pin(known: &[KnownCa]) -> Option<Pin> {
+    known.iter().rfind(|ca| ca.stage != CaStage::Offered).and_then(pin_of)
 }
 
 impl DataDir {
-    /// Brings the files in line with the log. Returns the pins of authorities whose keys this node lacks.
+    /// Updates the files to match the log. Returns the pins of CAs whose keys this node lacks.
     ///
     /// # Errors
     /// Files cannot be read or written, or are damaged.
-    pub fn follow_authorities(&self, identity: &Identity, known: &[KnownAuthority]) -> Result<Vec<Pin>, IdentityError> {
-        self.finish_succession()?;
+    pub fn sync_ca_files(&self, identity: &Identity, known: &[KnownCa]) -> Result<Vec<Pin>, IdentityError> {
+        self.finish_ca_rotation()?;
         if known.is_empty() {
             return Ok(if self.file("ca.key").exists() { Vec::new() } else { vec![self.pin()?] });
         }
-        // A second step follows where this node has missed a whole rotation and the next one is under way.
+        // A second step follows where this node has missed a whole rotation and the next one is in progress.
         while self.follow_one(identity, known)? {}
         let mut missing = Vec::new();
         for pin in known.iter().filter_map(pin_of) {
-            match self.place_of(pin)? {
-                Some(place) if self.file(place.key()).exists() => {}
+            match self.slot_of(pin)? {
+                Some(slot) if self.file(slot.key()).exists() => {}
                 _ => missing.push(pin),
             }
         }
@@ -78,28 +77,28 @@ impl DataDir {
     }
 
     /// Takes one step. Returns true if another may follow.
-    fn follow_one(&self, identity: &Identity, known: &[KnownAuthority]) -> Result<bool, IdentityError> {
+    fn follow_one(&self, identity: &Identity, known: &[KnownCa]) -> Result<bool, IdentityError> {
         let here = self.pin()?;
-        let Some(other) = known.iter().find(|authority| pin_of(authority).is_some_and(|pin| pin != here)) else {
+        let Some(other) = known.iter().find(|ca| pin_of(ca).is_some_and(|pin| pin != here)) else {
             self.clear_next()?;
             return Ok(false);
         };
         let (Some(pin), certificate) = (pin_of(other), CertificateDer::from(other.certificate.clone())) else {
             return Ok(false);
         };
-        if self.place_of(pin)? != Some(KeyPlace::Next) {
+        if self.slot_of(pin)? != Some(CaSlot::Next) {
             self.clear_next()?;
-            self.write(KeyPlace::Next.ca(), 0o644, certificate_pem(&certificate).as_bytes())?;
+            self.write(CaSlot::Next.ca(), 0o644, certificate_pem(&certificate).as_bytes())?;
         }
         self.take_offered_key(pin)?;
-        let is_certified = self.file(KeyPlace::Next.node()).exists();
-        if !is_certified && other.stage != AuthorityStage::Offered && self.file(KeyPlace::Next.key()).exists() {
-            let authority = Authority::from_parts(certificate, self.key_pair(KeyPlace::Next.key())?);
-            let own = authority.sign(&self.certificate_request()?, identity.node, &identity.cluster_id)?;
-            self.write(KeyPlace::Next.node(), 0o644, certificate_pem(&own).as_bytes())?;
+        let is_certified = self.file(CaSlot::Next.node()).exists();
+        if !is_certified && other.stage != CaStage::Offered && self.file(CaSlot::Next.key()).exists() {
+            let ca = Ca::from_parts(certificate, self.key_pair(CaSlot::Next.key())?);
+            let own = ca.sign(&self.certificate_request()?, identity.node, &identity.cluster_id)?;
+            self.write(CaSlot::Next.node(), 0o644, certificate_pem(&own).as_bytes())?;
         }
-        let is_over = !known.iter().any(|authority| pin_of(authority) == Some(here));
-        if !is_over || !self.file(KeyPlace::Next.node()).exists() {
+        let is_over = !known.iter().any(|ca| pin_of(ca) == Some(here));
+        if !is_over || !self.file(CaSlot::Next.node()).exists() {
             return Ok(false);
         }
         if let Some(mut identity) = self.identity()?
@@ -108,8 +107,8 @@ impl DataDir {
             identity.former_pins.push(here.to_string());
             self.keep(&identity)?;
         }
-        self.rename(KeyPlace::Next.node(), KeyPlace::Here.node())?;
-        self.finish_succession()?;
+        self.rename(CaSlot::Next.node(), CaSlot::Current.node())?;
+        self.finish_ca_rotation()?;
         Ok(true)
     }
 
@@ -117,45 +116,41 @@ impl DataDir {
     ///
     /// # Errors
     /// Files cannot be read or written, or are damaged.
-    pub fn finish_succession(&self) -> Result<(), IdentityError> {
-        if !self.file(KeyPlace::Next.ca()).exists() {
+    pub fn finish_ca_rotation(&self) -> Result<(), IdentityError> {
+        if !self.file(CaSlot::Next.ca()).exists() {
             return Ok(());
         }
-        let [old, new] = [KeyPlace::Here, KeyPlace::Next].map(|place| self.certificate(place.ca()));
-        let (old, new, node) = (old?, new?, self.certificate(KeyPlace::Here.node())?);
+        let [old, new] = [CaSlot::Current, CaSlot::Next].map(|slot| self.certificate(slot.ca()));
+        let (old, new, node) = (old?, new?, self.certificate(CaSlot::Current.node())?);
         if certificate::is_issued_by(&node, &old) || !certificate::is_issued_by(&node, &new) {
             return Ok(());
         }
-        if self.file(KeyPlace::Next.key()).exists() {
-            self.rename(KeyPlace::Next.key(), KeyPlace::Here.key())?;
-        } else if self.key_pin(KeyPlace::Here.key()) == Pin::of_certificate(&old) {
-            self.forget_authority()?;
+        if self.file(CaSlot::Next.key()).exists() {
+            self.rename(CaSlot::Next.key(), CaSlot::Current.key())?;
+        } else if self.key_pin(CaSlot::Current.key()) == Pin::of_certificate(&old) {
+            self.erase_ca_keys()?;
         }
-        self.rename(KeyPlace::Next.ca(), KeyPlace::Here.ca())
+        self.rename(CaSlot::Next.ca(), CaSlot::Current.ca())
     }
 
-    /// Whether a pin belongs, or once belonged, to an authority of this node's cluster.
+    /// Whether a pin belongs, or once belonged, to a CA of this node's cluster.
     ///
     /// # Errors
     /// Files are damaged.
     pub fn knows_pin(&self, identity: &Identity, pin: Pin) -> Result<bool, IdentityError> {
-        Ok(self.place_of(pin)?.is_some() || identity.former_pins.contains(&pin.to_string()))
+        Ok(self.slot_of(pin)?.is_some() || identity.former_pins.contains(&pin.to_string()))
     }
 
-    /// This node's proof of its identity under each authority in force, the oldest first.
+    /// This node's certificate and key under each active CA, oldest first.
     ///
     /// # Errors
     /// Files are damaged.
-    pub fn all_credentials(
-        &self,
-        identity: &Identity,
-        known: &[KnownAuthority],
-    ) -> Result<Vec<Credentials>, IdentityError> {
+    pub fn all_credentials(&self, identity: &Identity, known: &[KnownCa]) -> Result<Vec<Credentials>, IdentityError> {
         let mut all = Vec::new();
         for pin in known.iter().filter_map(pin_of) {
-            let Some(place) = self.place_of(pin)?.filter(|place| self.file(place.node()).exists()) else { continue };
+            let Some(slot) = self.slot_of(pin)?.filter(|slot| self.file(slot.node()).exists()) else { continue };
             let key = self.key_pair("node.key")?.into();
-            let (ca, certificate) = (self.certificate(place.ca())?, self.certificate(place.node())?);
+            let (ca, certificate) = (self.certificate(slot.ca())?, self.certificate(slot.node())?);
             all.push(Credentials { cluster_id: identity.cluster_id.clone(), ca, certificate, key });
         }
         if all.is_empty() {
@@ -164,28 +159,27 @@ impl DataDir {
         Ok(all)
     }
 
-    /// The authority with this pin, if this node keeps its key.
+    /// The CA with this pin, if this node keeps its key.
     ///
     /// # Errors
     /// Files are damaged.
-    pub fn authority_of(&self, pin: Pin) -> Result<Option<Authority>, IdentityError> {
-        match self.place_of(pin)? {
-            Some(place) if self.file(place.key()).exists() => {
-                Ok(Some(Authority::from_parts(self.certificate(place.ca())?, self.key_pair(place.key())?)))
+    pub fn ca_with_pin(&self, pin: Pin) -> Result<Option<Ca>, IdentityError> {
+        match self.slot_of(pin)? {
+            Some(slot) if self.file(slot.key()).exists() => {
+                Ok(Some(Ca::from_parts(self.certificate(slot.ca())?, self.key_pair(slot.key())?)))
             }
             _ => Ok(None),
         }
     }
 
-    /// Stores the key of an authority, received from another voter. Returns false if no certificate here belongs to the
-    /// key.
+    /// Stores the key of a CA, received from another voter. Returns false if no certificate here belongs to the key.
     ///
     /// # Errors
     /// The text is no key, or the file cannot be written.
-    pub fn keep_authority_key(&self, key_pem: &str) -> Result<bool, IdentityError> {
+    pub fn save_ca_key(&self, key_pem: &str) -> Result<bool, IdentityError> {
         let key = KeyPair::from_pem(key_pem).map_err(CaError::from)?;
-        let Some(place) = self.place_of(Pin::of_key(&key.subject_public_key_info()))? else { return Ok(false) };
-        self.write(place.key(), 0o600, key_pem.as_bytes())?;
+        let Some(slot) = self.slot_of(Pin::of_key(&key.subject_public_key_info()))? else { return Ok(false) };
+        self.write(slot.key(), 0o600, key_pem.as_bytes())?;
         Ok(true)
     }
 
@@ -193,24 +187,24 @@ impl DataDir {
     ///
     /// # Errors
     /// A file cannot be written.
-    pub fn keep_next_authority(&self, next: &Authority) -> Result<(), IdentityError> {
-        self.write(KeyPlace::Next.ca(), 0o644, certificate_pem(next.certificate()).as_bytes())?;
-        self.write(KeyPlace::Next.key(), 0o600, next.key_pem().as_bytes())
+    pub fn save_next_ca(&self, next: &Ca) -> Result<(), IdentityError> {
+        self.write(CaSlot::Next.ca(), 0o644, certificate_pem(next.certificate()).as_bytes())?;
+        self.write(CaSlot::Next.key(), 0o600, next.key_pem().as_bytes())
     }
 
-    /// Makes an authority to offer and stores its key. Returns its certificate, DER.
+    /// Generates the next CA and stores its key. Returns its certificate, DER.
     ///
     /// # Errors
     /// The random source failed, or the file cannot be written.
-    pub fn make_successor(&self, cluster_id: &str) -> Result<Vec<u8>, IdentityError> {
-        let authority = Authority::found(cluster_id)?;
-        self.write(OFFERED_KEY, 0o600, authority.key_pem().as_bytes())?;
-        Ok(authority.certificate().to_vec())
+    pub fn generate_next_ca(&self, cluster_id: &str) -> Result<Vec<u8>, IdentityError> {
+        let ca = Ca::generate(cluster_id)?;
+        self.write(OFFERED_KEY, 0o600, ca.key_pem().as_bytes())?;
+        Ok(ca.certificate().to_vec())
     }
 
     fn take_offered_key(&self, pin: Pin) -> Result<(), IdentityError> {
         if self.key_pin(OFFERED_KEY) == Some(pin) {
-            self.rename(OFFERED_KEY, KeyPlace::Next.key())?;
+            self.rename(OFFERED_KEY, CaSlot::Next.key())?;
         }
         Ok(())
     }
@@ -223,17 +217,17 @@ impl DataDir {
             .map(|key| Pin::of_key(&key.subject_public_key_info()))
     }
 
-    fn place_of(&self, pin: Pin) -> Result<Option<KeyPlace>, IdentityError> {
+    fn slot_of(&self, pin: Pin) -> Result<Option<CaSlot>, IdentityError> {
         if self.pin()? == pin {
-            return Ok(Some(KeyPlace::Here));
+            return Ok(Some(CaSlot::Current));
         }
-        let next = self.file(KeyPlace::Next.ca()).exists()
-            && Pin::of_certificate(&self.certificate(KeyPlace::Next.ca())?) == Some(pin);
-        Ok(next.then_some(KeyPlace::Next))
+        let next = self.file(CaSlot::Next.ca()).exists()
+            && Pin::of_certificate(&self.certificate(CaSlot::Next.ca())?) == Some(pin);
+        Ok(next.then_some(CaSlot::Next))
     }
 
     fn clear_next(&self) -> Result<(), IdentityError> {
-        for name in [KeyPlace::Next.node(), KeyPlace::Next.key(), KeyPlace::Next.ca()] {
+        for name in [CaSlot::Next.node(), CaSlot::Next.key(), CaSlot::Next.ca()] {
             match fs::remove_file(self.file(name)) {
                 Err(source) if source.kind() != io::ErrorKind::NotFound => {
                     return Err(IdentityError::File { path: self.file(name), source });
@@ -256,19 +250,19 @@ mod tests {
     use crate::cluster::identity::Names;
     use crate::env::Entropy;
 
-    fn known(certificate: &[u8], stage: AuthorityStage) -> KnownAuthority {
-        KnownAuthority { certificate: certificate.to_vec(), stage }
+    fn known(certificate: &[u8], stage: CaStage) -> KnownCa {
+        KnownCa { certificate: certificate.to_vec(), stage }
     }
 
     #[test]
-    fn a_successor_is_offered_adopted_and_alone_and_a_crash_in_between_changes_nothing() {
-        use AuthorityStage::{Adopted, Offered, Sole};
+    fn ca_files_follow_every_rotation_stage_and_survive_a_crash() {
+        use CaStage::{Adopted, Offered, Sole};
         let directory = tempfile::tempdir().unwrap();
         let data = DataDir::open(directory.path(), Entropy::system()).unwrap();
         let names = Names { node: "a", cluster: "lab", address: "h:1".into(), advertise: None };
-        let identity = data.found(names).unwrap();
+        let identity = data.bootstrap(names).unwrap();
         let (first, old) = (data.credentials(&identity).unwrap().ca.to_vec(), data.pin().unwrap());
-        let pins = |known: &[KnownAuthority]| -> Vec<Pin> {
+        let pins = |known: &[KnownCa]| -> Vec<Pin> {
             let all = data.all_credentials(&identity, known).unwrap();
             for credentials in &all {
                 assert!(certificate::is_issued_by(&credentials.certificate, &credentials.ca));
@@ -276,36 +270,36 @@ mod tests {
             }
             all.iter().map(|credentials| Pin::of_certificate(&credentials.ca).unwrap()).collect()
         };
-        assert_eq!(data.follow_authorities(&identity, &[]).unwrap(), []);
+        assert_eq!(data.sync_ca_files(&identity, &[]).unwrap(), []);
         assert_eq!(pins(&[]), [old]);
 
-        let second = data.make_successor(&identity.cluster_id).unwrap();
+        let second = data.generate_next_ca(&identity.cluster_id).unwrap();
         let offered = [known(&first, Sole), known(&second, Offered)];
         let new = pin_of(&offered[1]).unwrap();
-        assert_eq!(data.follow_authorities(&identity, &offered).unwrap(), []);
-        assert_eq!((pins(&offered), pin_in_force(&offered)), (vec![old], Some(old)));
+        assert_eq!(data.sync_ca_files(&identity, &offered).unwrap(), []);
+        assert_eq!((pins(&offered), active_pin(&offered)), (vec![old], Some(old)));
         let adopted = [known(&first, Sole), known(&second, Adopted)];
-        assert_eq!(data.follow_authorities(&identity, &adopted).unwrap(), []);
-        assert_eq!((pins(&adopted), pin_in_force(&adopted)), (vec![old, new], Some(new)));
-        assert!(data.authority_of(old).unwrap().is_some() && data.authority_of(new).unwrap().is_some());
+        assert_eq!(data.sync_ca_files(&identity, &adopted).unwrap(), []);
+        assert_eq!((pins(&adopted), active_pin(&adopted)), (vec![old, new], Some(new)));
+        assert!(data.ca_with_pin(old).unwrap().is_some() && data.ca_with_pin(new).unwrap().is_some());
 
         // A crash after the first renaming.
         let sole = [known(&second, Sole)];
-        data.rename(KeyPlace::Next.node(), KeyPlace::Here.node()).unwrap();
-        data.finish_succession().unwrap();
-        data.finish_succession().unwrap();
-        assert_eq!(data.follow_authorities(&identity, &sole).unwrap(), []);
+        data.rename(CaSlot::Next.node(), CaSlot::Current.node()).unwrap();
+        data.finish_ca_rotation().unwrap();
+        data.finish_ca_rotation().unwrap();
+        assert_eq!(data.sync_ca_files(&identity, &sole).unwrap(), []);
         assert_eq!((pins(&sole), data.pin().unwrap()), (vec![new], new));
-        assert!(data.authority_of(old).unwrap().is_none() && data.authority().unwrap().is_some());
+        assert!(data.ca_with_pin(old).unwrap().is_none() && data.ca().unwrap().is_some());
 
         // The offer of another node, and then a whole second rotation at once.
-        let third = Authority::found(&identity.cluster_id).unwrap();
+        let third = Ca::generate(&identity.cluster_id).unwrap();
         let after = [known(third.certificate(), Sole)];
         let newest = pin_of(&after[0]).unwrap();
-        assert_eq!(data.follow_authorities(&identity, &after).unwrap(), [newest]);
+        assert_eq!(data.sync_ca_files(&identity, &after).unwrap(), [newest]);
         assert_eq!(pins(&after), [new], "without its key there is no certificate of it");
-        assert!(data.keep_authority_key(&third.key_pem()).unwrap());
-        assert_eq!(data.follow_authorities(&identity, &after).unwrap(), []);
+        assert!(data.save_ca_key(&third.key_pem()).unwrap());
+        assert_eq!(data.sync_ca_files(&identity, &after).unwrap(), []);
         assert_eq!((pins(&after), data.pin().unwrap()), (vec![newest], newest));
         let identity = data.identity().unwrap().unwrap();
         assert!(data.knows_pin(&identity, new).unwrap() && !data.knows_pin(&identity, Pin([0; 16])).unwrap());

@@ -21,7 +21,8 @@ pub const LOG_FILTER: &str = "SAMIRA_LOG_FILTER";
 
 /// Fault-tolerant chat for places that must keep talking when a machine dies and the internet is gone.
 ///
-/// Without a command: runs the server. The first one founds a cluster and prints the line to run on the next machine.
+/// Without a command, runs the server. The first server bootstraps a cluster and prints the join command for the next
+/// machine.
 #[derive(Debug, Parser)]
 #[command(name = "node", version, args_conflicts_with_subcommands = true)]
 pub struct Cli {
@@ -36,31 +37,32 @@ pub struct Cli {
 /// Commands of an administrator.
 #[derive(Debug, Subcommand)]
 pub enum AdminCommand {
-    /// Show what a running node and its cluster are doing; ends with code 4 if there is no majority
+    /// Show the status of a running node and its cluster; exits with code 4 if there is no majority
     Status {
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
-        /// Ask a server elsewhere instead, which tells only what it tells every client
+        /// Query a remote server instead, which reports only public information
         #[arg(long, value_name = "HOST:PORT")]
         connect: Option<String>,
         /// Print one JSON object
         #[arg(long)]
         json: bool,
     },
-    /// Examine a server, its machine and the ways to the other servers; ends with code 1 if something is to be done
+    /// Check a server, its machine and its connectivity to the other servers; exits with code 1 if there is a problem
     Doctor {
         /// Data directory of the server.
         #[command(flatten)]
         node: RunningNode,
-        /// Write everything that was found to this new file as JSON, for somebody who helps. It holds no secrets and no messages
+        /// Write a JSON support bundle to this new file. It contains no secrets and no messages
         #[arg(long, value_name = "FILE")]
         bundle: Option<PathBuf>,
         /// Print one JSON object
         #[arg(long)]
         json: bool,
     },
-    /// Log more or less until the next start: a level, and levels for single modules, like info,node::quic=debug, or `default`
+    /// Change the log filter until the next restart: a level with per-module levels, like info,node::quic=debug, or
+    /// `default`
     LogLevel {
         /// Level, and levels for single modules
         #[arg(value_name = "LEVEL")]
@@ -72,7 +74,7 @@ pub enum AdminCommand {
         #[arg(long)]
         json: bool,
     },
-    /// Read the configuration file again, and show what has changed and what needs a restart
+    /// Reload the configuration file, and show what has changed and what needs a restart
     Reload {
         /// Confirm a --message-days that deletes more than before, without asking
         #[arg(long)]
@@ -84,12 +86,12 @@ pub enum AdminCommand {
         #[arg(long)]
         json: bool,
     },
-    /// Make a one-time code that lets one more server join, valid for 15 minutes
+    /// Create a one-time code that lets one more server join, valid for 15 minutes
     JoinCode {
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
-        /// How long it shall be valid: 90s, 15m or 2h, at most 24h
+        /// Lifetime of the code: 90s, 15m or 2h, at most 24h
         #[arg(long, value_name = "TIME", value_parser = lifetime)]
         valid: Option<Duration>,
         /// Print one JSON object
@@ -102,19 +104,20 @@ pub enum AdminCommand {
         #[command(subcommand)]
         command: MembersCommand,
     },
-    /// Give somebody a new password, delete an account, or log out all devices
+    /// Reset a password, delete an account, or log out all devices
     Account {
         /// Command for the account.
         #[command(subcommand)]
         command: AccountCommand,
     },
-    /// Show or replace the cluster's certificate authority
-    Authority {
-        /// Command for the authority of the cluster.
+    /// Export or rotate the cluster's certificate authority (CA)
+    #[command(alias = "authority")]
+    Ca {
+        /// Command for the cluster's CA.
         #[command(subcommand)]
-        command: AuthorityCommand,
+        command: CaCommand,
     },
-    /// Copy everything that the cluster has stored into one file, while the server goes on
+    /// Back up all cluster data into one file while the server keeps running
     Backup {
         /// File to write, or `-` for standard output. An older backup is replaced when the new one is complete and checked
         #[arg(value_name = "FILE")]
@@ -122,11 +125,11 @@ pub enum AdminCommand {
         /// Data directory of the node.
         #[command(flatten)]
         node: RunningNode,
-        /// Put the key of the cluster's authority in, encrypted, so that client links stay good after a restoration
-        #[arg(long, requires = "passphrase_file")]
-        with_authority: bool,
+        /// Include the CA key, encrypted, so that client links stay valid after a restore
+        #[arg(long, alias = "with-authority", requires = "passphrase_file")]
+        with_ca: bool,
         /// File with the passphrase for that key; `-` reads it from standard input
-        #[arg(long, value_name = "FILE", requires = "with_authority")]
+        #[arg(long, value_name = "FILE", requires = "with_ca")]
         passphrase_file: Option<PathBuf>,
         /// Replace FILE even if it is a backup of another cluster, or has data or keys that the new one lacks
         #[arg(long)]
@@ -138,7 +141,7 @@ pub enum AdminCommand {
         #[arg(long)]
         json: bool,
     },
-    /// Make a server from a backup, which others can join. All servers of the old cluster must be gone for good
+    /// Restore a backup as a new server that others can join. All servers of the old cluster must be permanently gone
     Restore {
         /// File that `node backup` has written, or `-` for standard input
         #[arg(value_name = "FILE")]
@@ -149,17 +152,17 @@ pub enum AdminCommand {
         /// Name of the new server [default: that of the server that made the backup]
         #[arg(long, value_parser = server_name)]
         name: Option<String>,
-        /// File with the passphrase of the cluster's authority, if the backup holds it; `-` reads it from standard input
-        #[arg(long, value_name = "FILE", conflicts_with = "new_authority")]
+        /// File with the passphrase of the CA key, if the backup contains it; `-` reads it from standard input
+        #[arg(long, value_name = "FILE", conflicts_with = "new_ca")]
         passphrase_file: Option<PathBuf>,
-        /// Make a new authority although the backup holds the old one: all clients then need a new link
-        #[arg(long)]
-        new_authority: bool,
+        /// Create a new CA even if the backup contains the old one: all clients then need a new link
+        #[arg(long, alias = "new-authority")]
+        new_ca: bool,
         /// Check the backup, and the passphrase if it is given, and restore nothing
-        #[arg(long, conflicts_with_all = ["name", "new_authority"])]
+        #[arg(long, conflicts_with_all = ["name", "new_ca"])]
         check: bool,
         /// Practise: restore as a separate cluster, which cannot affect the real servers or their clients
-        #[arg(long, conflicts_with_all = ["check", "new_authority"])]
+        #[arg(long, conflicts_with_all = ["check", "new_ca"])]
         drill: bool,
         /// Do not ask for confirmation
         #[arg(long)]
@@ -168,7 +171,7 @@ pub enum AdminCommand {
         #[arg(long)]
         json: bool,
     },
-    /// Let a stopped server go on alone, when a majority of the servers is lost for good
+    /// Turn a stopped server into a single-server cluster after a majority of the servers is permanently lost
     Recover {
         /// Show what this server holds, and recover nothing
         #[arg(long)]
@@ -209,7 +212,7 @@ pub enum AdminCommand {
 /// Commands for the members of a cluster.
 #[derive(Debug, Subcommand)]
 pub enum MembersCommand {
-    /// Show who belongs to the cluster, and who was removed
+    /// List current and removed members
     List {
         /// Data directory of the node to ask.
         #[command(flatten)]
@@ -218,7 +221,7 @@ pub enum MembersCommand {
         #[arg(long)]
         json: bool,
     },
-    /// Remove a server for good: the others refuse its requests, and it can only come back as a new one
+    /// Permanently remove a server: the others refuse its requests, and it can only rejoin as a new member
     Remove {
         /// Name of the server, or its id as `members list` shows it
         #[arg(value_name = "NAME")]
@@ -235,7 +238,7 @@ pub enum MembersCommand {
     },
 }
 
-/// Commands for somebody's account.
+/// Commands for user accounts.
 #[derive(Debug, Subcommand)]
 pub enum AccountCommand {
     /// Give an account a new password, which is shown once, and log out all its devices
@@ -250,7 +253,7 @@ pub enum AccountCommand {
         #[arg(long)]
         json: bool,
     },
-    /// Delete an account for good. Its messages stay in the conversations of others
+    /// Permanently delete an account. Its messages stay in the conversations of others
     Delete {
         /// User name of the account
         #[arg(value_name = "NAME")]
@@ -281,10 +284,10 @@ pub enum AccountCommand {
 
 /// Commands for the certificate authority of a cluster.
 #[derive(Debug, Subcommand)]
-pub enum AuthorityCommand {
-    /// Put a new authority in the place of one whose key may be in other hands; clients and servers stay connected
+pub enum CaCommand {
+    /// Replace a CA whose key may be compromised; clients and servers stay connected
     Rotate {
-        /// End the time of the old one, which is good beside the new one until then
+        /// Retire the old CA, which stays valid alongside the new one until then
         #[arg(long)]
         finish: bool,
         /// Do not ask for confirmation
@@ -297,7 +300,7 @@ pub enum AuthorityCommand {
         #[arg(long)]
         json: bool,
     },
-    /// Print its certificate as PEM, and the name to expect in a server's certificate: what a client needs that knows no pins
+    /// Print the CA certificate as PEM, and the server name to expect, for clients that cannot use a pin
     Export {
         /// Data directory to read. No node needs to run there.
         #[command(flatten)]
@@ -343,14 +346,14 @@ pub struct StoppedNode {
 #[derive(Debug, Default, Args, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct RunArgs {
-    /// Read settings from a TOML file; flags and environment go over it
+    /// Read settings from a TOML file; flags and environment variables override it
     #[arg(long, env = "SAMIRA_CONFIG", value_name = "FILE")]
     #[serde(skip)]
     pub config: Option<PathBuf>,
     /// Name of this server [default: host name, and port unless 5555]
     #[arg(long, env = "SAMIRA_NAME")]
     pub name: Option<String>,
-    /// Name of the cluster, if this server founds one [default: samira]
+    /// Name of the cluster, if this server bootstraps one [default: samira]
     #[arg(long, env = "SAMIRA_CLUSTER_NAME", value_name = "NAME")]
     pub cluster_name: Option<String>,
     /// Address to listen on, TCP for clients and UDP for servers.
@@ -361,7 +364,7 @@ pub struct RunArgs {
         value_name = "ADDR:PORT"
     )]
     pub listen: Option<String>,
-    /// Address under which others reach this server [default: its address on the way to its first peer]
+    /// Address at which others reach this server [default: its local address on the route to its first peer]
     #[arg(long, env = "SAMIRA_ADVERTISE", value_name = "HOST:PORT")]
     pub advertise: Option<String>,
     /// Data directory [default: ./samira-data]
@@ -377,8 +380,8 @@ pub struct RunArgs {
     /// File with that code, so that the command line does not show it; `-` reads it from standard input
     #[arg(long, env = "SAMIRA_JOIN_CODE_FILE", value_name = "FILE")]
     pub join_code_file: Option<PathBuf>,
-    /// Id of the cluster this server belongs to, as `node status` shows it: it then founds no other, joins no other, and
-    /// takes no directory of another
+    /// Id of this server's cluster, as `node status` shows it. The server then refuses to bootstrap, join or open the
+    /// data directory of any other
     #[arg(long, env = "SAMIRA_EXPECT_CLUSTER", value_name = "ID")]
     pub expect_cluster: Option<String>,
     /// Whether an empty data directory without --peers becomes a new cluster. With false only `node init` does that, so a
@@ -388,69 +391,69 @@ pub struct RunArgs {
     /// Clients that may connect without TLS [default: loopback]
     #[arg(long, env = "SAMIRA_PLAINTEXT", value_enum)]
     pub plaintext: Option<Plaintext>,
-    /// Serial lines to boards: a port like /dev/ttyUSB0 or /dev/ttyUSB0:57600, or tcp:ADDR:PORT [default: none]
-    #[arg(long, env = "SAMIRA_SERIAL", value_name = "LINE", value_delimiter = ',')]
+    /// Serial links to boards: a port like /dev/ttyUSB0 or /dev/ttyUSB0:57600, or tcp:ADDR:PORT [default: none]
+    #[arg(long, env = "SAMIRA_SERIAL", value_name = "LINK", value_delimiter = ',')]
     pub serial: Option<Vec<Serial>>,
-    /// Whether people may make accounts themselves [default: open]
+    /// Whether users may sign up themselves [default: open]
     #[arg(long, env = "SAMIRA_SIGNUP", value_enum)]
     pub signup: Option<Signup>,
     /// How a legacy gRPC caller without a token is recognised: by the connection on which it logged in, and on this machine also
     /// by the next one after a server has died; by the address from which it logged in; or not at all [default: failover]
     #[arg(long, env = "SAMIRA_LEGACY_GRPC", value_enum)]
     pub legacy_grpc: Option<LegacyGrpc>,
-    /// Days after which a device that nobody uses has to log in again, 0 for never. The longest value of all voters
+    /// Days after which an unused device expires and has to log in again, 0 for never. The longest value of all voters
     /// applies [default: 90]
     #[arg(long, env = "SAMIRA_DEVICE_DAYS", value_name = "DAYS")]
     pub device_days: Option<u32>,
-    /// Days for which messages are kept; older ones are deleted on all servers and devices, 0 for none. The longest
+    /// Message retention in days; older ones are deleted on all servers and devices, 0 keeps them forever. The longest
     /// value of all voters applies, once `node reload` has confirmed it [default: 0]
     #[arg(long, env = "SAMIRA_MESSAGE_DAYS", value_name = "DAYS")]
     pub message_days: Option<u32>,
-    /// Client connections served at once [default: 10000]
+    /// Maximum concurrent client connections [default: 10000]
     #[arg(long, env = "SAMIRA_MAX_CLIENTS", value_name = "N")]
     pub max_clients: Option<usize>,
-    /// New accounts from one address: how many at once, and how many from then on [default: 500,10/m]
+    /// Rate limit of signups per address: burst, then sustained rate [default: 500,10/m]
     #[arg(long, env = "SAMIRA_SIGNUP_RATE", value_name = "RATE")]
     #[serde(deserialize_with = "written")]
     pub signup_rate: Option<Rate>,
-    /// New conversations of one account [default: 300,30/m]
+    /// Rate limit of new conversations per account [default: 300,30/m]
     #[arg(long, env = "SAMIRA_CONVERSATION_RATE", value_name = "RATE")]
     #[serde(deserialize_with = "written")]
     pub conversation_rate: Option<Rate>,
-    /// Messages and other writes of one account, each 4 KiB of text counted as one; `off` for no limit [default: 150,100/s]
+    /// Rate limit of writes per account, each 4 KiB of text counted as one; `off` for no limit [default: 150,100/s]
     #[arg(long, env = "SAMIRA_WRITE_RATE", value_name = "RATE")]
     #[serde(deserialize_with = "written")]
     pub write_rate: Option<Rate>,
-    /// Other requests of one account that every server carries out, as typing [default: 1000,100/s]
+    /// Rate limit per account of other requests that every server handles, such as typing [default: 1000,100/s]
     #[arg(long, env = "SAMIRA_REQUEST_RATE", value_name = "RATE")]
     #[serde(deserialize_with = "written")]
     pub request_rate: Option<Rate>,
-    /// Free space that is kept on the disk: with less no server takes messages [default: 256M, on a small disk an eighth of it]
+    /// Disk space to keep free: with less no server takes messages [default: 256M, on a small disk an eighth of it]
     #[arg(long, env = "SAMIRA_DISK_RESERVE", value_name = "SIZE")]
     #[serde(deserialize_with = "written")]
     pub disk_reserve: Option<Size>,
-    /// Text that one account may store; that of deleted messages is given back [default: 1G]
+    /// Quota of stored text per account; deleted messages do not count [default: 1G]
     #[arg(long, env = "SAMIRA_ACCOUNT_QUOTA", value_name = "SIZE")]
     #[serde(deserialize_with = "written")]
     pub account_quota: Option<Size>,
-    /// Directory for backups that this server makes by itself, in a directory of its own there [default: makes none]
+    /// Directory for scheduled backups; each server uses its own subdirectory [default: no backups]
     #[arg(long, env = "SAMIRA_BACKUP_DIR", value_name = "DIR")]
     pub backup_dir: Option<PathBuf>,
-    /// Time from one of these backups to the next: 90s, 15m, 2h or 7d [default: 24h]
+    /// Interval between scheduled backups: 90s, 15m, 2h or 7d [default: 24h]
     #[arg(long, env = "SAMIRA_BACKUP_EVERY", value_name = "TIME")]
     #[serde(deserialize_with = "written")]
     pub backup_every: Option<Time>,
-    /// How many of them are kept; each further one replaces one older backup [default: 7]
+    /// Number of scheduled backups to keep; each further one replaces one older backup [default: 7]
     #[arg(long, env = "SAMIRA_BACKUP_KEEP", value_name = "N")]
     pub backup_keep: Option<usize>,
-    /// File with a passphrase: the backups then hold the key of the cluster's authority, encrypted, so that client links
-    /// stay good after a restoration
+    /// File with a passphrase: the backups then contain the CA key, encrypted, so that client links stay valid after a
+    /// restore
     #[arg(long, env = "SAMIRA_BACKUP_PASSPHRASE_FILE", value_name = "FILE")]
     pub backup_passphrase_file: Option<PathBuf>,
     /// Address on this machine for monitoring over HTTP, like 127.0.0.1:9555: /livez, /readyz and /metrics [default: none]
     #[arg(long, env = "SAMIRA_ADMIN_HTTP", value_name = "ADDR:PORT")]
     pub admin_http: Option<String>,
-    /// Whether a server whose databases are lost or damaged joins its cluster anew by itself [default: true]
+    /// Whether a server whose databases are lost or damaged rejoins its cluster automatically [default: true]
     #[arg(long, env = "SAMIRA_HEAL", value_name = "BOOL")]
     pub heal: Option<bool>,
     /// Start although the data directory looks like an older copy, and give up what it lacks of what this server has
@@ -462,10 +465,10 @@ pub struct RunArgs {
     #[arg(long, requires = "trust_data")]
     #[serde(skip)]
     pub yes: bool,
-    /// Stands for an older release in tests: the newest rule level this server may know.
-    #[arg(long, env = "SAMIRA_TEST_RULE_LEVEL", value_name = "LEVEL", hide = true)]
+    /// Emulates an older release in tests: the highest cluster version that this server supports.
+    #[arg(long, alias = "test-rule-level", env = "SAMIRA_TEST_RULE_LEVEL", value_name = "VERSION", hide = true)]
     #[serde(skip)]
-    pub test_rule_level: Option<u16>,
+    pub test_cluster_version: Option<u16>,
     /// How to log [default: pretty]
     #[arg(long, env = "SAMIRA_LOG", value_enum)]
     pub log: Option<LogFormat>,
@@ -494,7 +497,7 @@ pub enum Plaintext {
 pub enum Signup {
     /// Anybody who reaches the server.
     Open,
-    /// No stranger may make an account.
+    /// Nobody may sign up.
     Closed,
 }
 
@@ -509,7 +512,7 @@ pub enum LegacyGrpc {
     Address,
     /// A login counts for its connection alone.
     Connection,
-    /// A login counts for nothing; callers show tokens.
+    /// Logins are not remembered; callers must send tokens.
     Off,
 }
 
@@ -517,7 +520,7 @@ pub enum LegacyGrpc {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum LogFormat {
-    /// Lines for people.
+    /// Human-readable lines.
     Pretty,
     /// One JSON object per line.
     Json,
@@ -528,7 +531,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lifetimes_have_a_unit_and_a_bound() {
+    fn join_code_lifetime_needs_a_unit_and_is_bounded() {
         for (text, seconds) in [("1s", 1), ("90s", 90), ("15m", 900), ("24h", 86_400), ("1d", 86_400)] {
             assert_eq!(lifetime(text), Ok(Duration::from_secs(seconds)), "{text}");
         }

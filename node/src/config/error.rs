@@ -17,7 +17,7 @@ pub enum ConfigError {
         /// Error of the system.
         source: io::Error,
     },
-    /// The configuration file is no TOML, or has an unknown key or a wrong value.
+    /// The configuration file is not valid TOML, or has an unknown key or an invalid value.
     #[error("the configuration file {path} is wrong: {reason}")]
     Malformed {
         /// Path of the file.
@@ -25,7 +25,7 @@ pub enum ConfigError {
         /// Position and reason, as the TOML parser reports them.
         reason: String,
     },
-    /// `--listen` is no address with a port.
+    /// `--listen` is not an address with a port.
     #[error("--listen {value:?} is not an address to listen on; give ADDR:PORT, for example 0.0.0.0:5555 or [::]:5555")]
     Listen {
         /// Value as given.
@@ -41,10 +41,10 @@ pub enum ConfigError {
     },
     /// `--advertise` is a link-local address, which servers on other links cannot reach.
     #[error(
-        "--advertise {value:?} means this machine only on its own cable, so it is of no use to the other servers; give \
+        "--advertise {value:?} is link-local, so servers on other links cannot reach it; give \
          another of its addresses, or a name"
     )]
-    OneCable {
+    LinkLocal {
         /// Value as given.
         value: String,
     },
@@ -62,7 +62,7 @@ pub enum ConfigError {
     /// There is a join code, but no server to join.
     #[error(
         "--join-code and --join-code-file need --peers HOST:PORT, a server of the cluster to join: without it this server \
-         would found a cluster of its own"
+         would bootstrap a cluster of its own"
     )]
     CodeWithoutPeers,
     /// The join code and a file with a join code are both given.
@@ -84,8 +84,8 @@ pub enum ConfigError {
         /// Fault in the content of the file.
         source: CodeError,
     },
-    /// `--expect-cluster` is no id of a cluster.
-    #[error("--expect-cluster {value:?} is no id of a cluster: give the 16 digits that `node status` shows")]
+    /// `--expect-cluster` is not a cluster id.
+    #[error("--expect-cluster {value:?} is not a cluster id: give the 16 digits that `node status` shows")]
     Cluster {
         /// Value as given.
         value: String,
@@ -93,11 +93,11 @@ pub enum ConfigError {
     /// `--device-days` is so short that devices in use would be logged out.
     #[error("--device-days must be 0, for never, or at least {DEVICE_DAYS_MIN}: use is noted once a day")]
     DeviceDays,
-    /// Settings for backups without a place for them.
+    /// Backup settings are given without `--backup-dir`.
     #[error(
         "--backup-every, --backup-keep and --backup-passphrase-file need --backup-dir DIR, the place for the backups"
     )]
-    BackupsNowhere,
+    BackupDirMissing,
     /// `--backup-every` or `--backup-keep` is 0.
     #[error(
         "--backup-every must be at least 1s and --backup-keep at least 1; without --backup-dir no backups are made"
@@ -106,9 +106,9 @@ pub enum ConfigError {
     /// `--backup-passphrase-file` is standard input, which can be read only once.
     #[error("--backup-passphrase-file must name a file, because it is read for every backup")]
     PassphraseTyped,
-    /// `--admin-http` is no address of this machine.
+    /// `--admin-http` is not a loopback address.
     #[error(
-        "--admin-http {value:?} is not an address of this machine alone, with a port, like 127.0.0.1:9555. Whoever reaches it can \
+        "--admin-http {value:?} is not a loopback address with a port, like 127.0.0.1:9555. Anyone who reaches it can \
          read it"
     )]
     Monitoring {

@@ -47,13 +47,13 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         admin_http,
         heal,
         trust_data,
-        test_rule_level: _,
+        test_cluster_version: _,
         log,
     } = config;
     let none = || "none".to_owned();
     let peers = match (peers.is_empty(), expect_cluster) {
         (false, _) => peers.join(","),
-        (true, None) if *bootstrap => "none: founds a cluster, if the data directory is empty".to_owned(),
+        (true, None) if *bootstrap => "none: bootstraps a cluster, if the data directory is empty".to_owned(),
         (true, _) => "none: starts only with a data directory that holds a server".to_owned(),
     };
     let code = match join_code {
@@ -67,7 +67,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
     let backups = match backups {
         None => none(),
         Some(BackupPlan { directory, every, keep, passphrase_file }) => format!(
-            "{}, every {}, {keep} are kept, {} the authority's key",
+            "{}, every {}, {keep} are kept, {} the CA key",
             directory.display(),
             Time(*every),
             if passphrase_file.is_some() { "with" } else { "without" }

@@ -31,7 +31,7 @@ pub struct Config {
     pub name: String,
     /// Whether the operator chose the name. Otherwise it comes from the host, and another server may have the same.
     pub named: bool,
-    /// Name of the cluster, if this server founds one.
+    /// Name of the cluster, if this server bootstraps one.
     pub cluster_name: String,
     /// Address to listen on. With port 0 the system chooses a port.
     pub listen: SocketAddr,
@@ -39,17 +39,17 @@ pub struct Config {
     pub advertise: Option<String>,
     /// Directory for all data of the server.
     pub data_dir: PathBuf,
-    /// Addresses of servers in the cluster to join. Without any, a server that is no member founds a cluster.
+    /// Addresses of servers in the cluster to join. Without any, a server that is not a member bootstraps a cluster.
     pub peers: Vec<String>,
     /// Source of the code to join with.
     pub join_code: Option<CodeSource>,
-    /// Id of the cluster that this server belongs to, 16 hexadecimal digits. The server founds and joins no other.
+    /// Id of this server's cluster, 16 hexadecimal digits. The server bootstraps and joins no other.
     pub expect_cluster: Option<String>,
     /// Whether to bootstrap a new cluster in an empty data directory, if there are no peers.
     pub bootstrap: bool,
     /// Clients that may connect without TLS.
     pub plaintext: Plaintext,
-    /// Serial lines on which boards are served.
+    /// Serial links on which boards are served.
     pub serial: Vec<Serial>,
     /// Whether people may sign up by themselves.
     pub signup: Signup,
@@ -57,31 +57,31 @@ pub struct Config {
     pub legacy_grpc: LegacyGrpc,
     /// Days after which an unused device has to log in again, 0 for never.
     pub device_days: u32,
-    /// Days for which messages are kept, 0 for ever.
+    /// Message retention in days, 0 for forever.
     pub message_days: u32,
     /// Client connections served at once, at least 1.
     pub max_clients: usize,
-    /// Rates that one account or one address may reach.
+    /// Per-account and per-subnet rate limits.
     pub rates: Rates,
     /// Bytes that stay free on the disk. `None`: a default that depends on the size of the disk.
     pub disk_reserve: Option<u64>,
     /// Bytes of text that one account may store, `None` for no limit.
     pub account_quota: Option<u64>,
-    /// Backups that this server makes by itself, if any.
+    /// Scheduled backups, if any.
     pub backups: Option<BackupPlan>,
     /// Address for monitoring over HTTP, which only this machine can reach.
     pub admin_http: Option<SocketAddr>,
-    /// Whether to join anew when the databases are lost.
+    /// Whether to rejoin automatically when the databases are lost.
     pub heal: bool,
     /// Whether to start although the data looks like an older copy.
     pub trust_data: bool,
-    /// Newest rule level that this server may know. Only tests set it, to have a server of an older release.
-    pub test_rule_level: Option<u16>,
+    /// Highest cluster version that this server supports. Only tests set it, to emulate an older release.
+    pub test_cluster_version: Option<u16>,
     /// Format of the logs.
     pub log: LogFormat,
 }
 
-/// Backups that a server makes by itself.
+/// Settings of scheduled backups.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BackupPlan {
     /// Directory for the backups of all servers. Each makes one of its own there.
@@ -90,7 +90,7 @@ pub struct BackupPlan {
     pub every: Duration,
     /// Number of backups that are kept, at least 1.
     pub keep: usize,
-    /// File with a passphrase, if the backups shall hold the key of the authority.
+    /// File with a passphrase, if the backups include the CA key.
     pub passphrase_file: Option<PathBuf>,
 }
 
@@ -101,7 +101,7 @@ impl BackupPlan {
         let passphrase_file = args.backup_passphrase_file.take().or(file.backup_passphrase_file.take());
         let Some(directory) = args.backup_dir.take().or(file.backup_dir.take()) else {
             let is_set = every.is_some() || keep.is_some() || passphrase_file.is_some();
-            return if is_set { Err(ConfigError::BackupsNowhere) } else { Ok(None) };
+            return if is_set { Err(ConfigError::BackupDirMissing) } else { Ok(None) };
         };
         let (every, keep) = (every.map_or(BACKUP_EVERY, |Time(every)| every), keep.unwrap_or(BACKUPS_KEPT));
         if every.is_zero() || keep == 0 {
@@ -166,8 +166,8 @@ impl Config {
         Config::resolve(arguments.run).map_err(|error| causes(&error))
     }
 
-    /// Returns these settings, with those from `new` that a running server can take over.
-    pub fn taking_over(&self, new: &Config) -> Config {
+    /// Returns these settings with the hot-reloadable ones taken from `new`.
+    pub fn with_reloadable(&self, new: &Config) -> Config {
         Config {
             signup: new.signup,
             device_days: new.device_days,
@@ -214,8 +214,8 @@ impl Config {
                 return Err(ConfigError::Address { flag, value: value.clone() });
             }
         }
-        if let Some(value) = advertise.as_ref().filter(|value| is_of_one_cable(value)) {
-            return Err(ConfigError::OneCable { value: value.clone() });
+        if let Some(value) = advertise.as_ref().filter(|value| is_link_local_address(value)) {
+            return Err(ConfigError::LinkLocal { value: value.clone() });
         }
         for (flag, value) in [("--name", &name), ("--cluster-name", &cluster_name)] {
             if !valid_name(value) {
@@ -264,7 +264,7 @@ impl Config {
             admin_http,
             heal: args.heal.or(file.heal).unwrap_or(true),
             trust_data: args.trust_data,
-            test_rule_level: args.test_rule_level,
+            test_cluster_version: args.test_cluster_version,
             log: args.log.or(file.log).unwrap_or(LogFormat::Pretty),
         })
     }
@@ -299,7 +299,7 @@ pub fn data_dir(given: Option<PathBuf>) -> PathBuf {
 }
 
 /// Whether an address is link-local, so that it is valid on one network link only.
-fn is_of_one_cable(address: &str) -> bool {
+fn is_link_local_address(address: &str) -> bool {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
     let ip = host.split('%').next().unwrap_or(host).parse::<IpAddr>();
     host.contains('%') || ip.is_ok_and(is_link_local)
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_go_over_the_file_and_the_file_over_defaults() {
+    fn flags_override_the_file_which_overrides_defaults() {
         let content = "listen = '127.0.0.1:7000'\nmax_clients = 3\nname = 'from-file'";
         let config = with_file(content, RunArgs { name: Some("flag".into()), ..RunArgs::default() }).unwrap();
         assert_eq!((config.name.as_str(), config.max_clients), ("flag", 3));
@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn rates_are_written_alike_in_both_places() {
+    fn rate_limits_have_the_same_syntax_in_flags_and_file() {
         let flag = RunArgs { request_rate: Some("7,1/h".parse().unwrap()), ..RunArgs::default() };
         let config = with_file("write_rate = 'off'\nrequest_rate = '1,1/s'", flag).unwrap();
         let written = [config.rates.writes, config.rates.requests, config.rates.signups].map(|rate| rate.to_string());
@@ -353,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_values_are_named() {
+    fn errors_name_the_invalid_setting() {
         let wrong = |args: RunArgs, word: &str| {
             let error = Config::resolve(args).unwrap_err().to_string();
             assert!(error.contains(word), "{error}");
@@ -367,9 +367,9 @@ mod tests {
         wrong(RunArgs { advertise: Some("[fd00::1%\u{9b}A]:5555".into()), ..default() }, "--advertise");
         wrong(RunArgs { peers: Some(vec!["ho\u{202e}st:5555".into()]), ..default() }, "--peers");
         wrong(RunArgs { advertise: Some("fd00::1:5555".into()), ..default() }, "brackets");
-        wrong(RunArgs { advertise: Some("[fe80::1]:5555".into()), ..default() }, "own cable");
-        wrong(RunArgs { advertise: Some("[fe80::1%eth0]:5555".into()), ..default() }, "own cable");
-        wrong(RunArgs { advertise: Some("169.254.3.4:5555".into()), ..default() }, "own cable");
+        wrong(RunArgs { advertise: Some("[fe80::1]:5555".into()), ..default() }, "link-local");
+        wrong(RunArgs { advertise: Some("[fe80::1%eth0]:5555".into()), ..default() }, "link-local");
+        wrong(RunArgs { advertise: Some("169.254.3.4:5555".into()), ..default() }, "link-local");
         wrong(RunArgs { peers: Some(vec!["a:1".into(), ":2".into()]), ..default() }, "--peers");
         wrong(RunArgs { name: Some("a b".into()), ..default() }, "--name");
         wrong(RunArgs { cluster_name: Some(String::new()), ..default() }, "--cluster-name");
@@ -388,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn a_code_is_one_and_has_somewhere_to_go() {
+    fn join_code_needs_peers_and_a_single_source() {
         let code = JoinCode::generate(crate::trust::fingerprint::Pin([1; 16]), crate::env::Entropy::system()).unwrap();
         let args = || RunArgs { join_code: Some(code.to_string()), ..RunArgs::default() };
         let refused = |args| Config::resolve(args).unwrap_err();
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn the_id_of_a_cluster_is_read_in_any_case() {
+    fn cluster_id_is_case_insensitive() {
         let config = with_file("expect_cluster = '0123456789ABCDEF'", RunArgs::default()).unwrap();
         assert_eq!(config.expect_cluster.as_deref(), Some("0123456789abcdef"));
     }

@@ -9,13 +9,13 @@ use serde::Deserialize;
 
 use crate::limits::{SERIAL_BAUD, SERIAL_BAUD_MIN};
 
-/// Place at which a node serves boards.
+/// A serial endpoint on which a node serves boards.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 pub enum Serial {
     /// A serial port of this machine, and its speed in baud.
     Port(PathBuf, u32),
-    /// An address at which each TCP connection is a line.
+    /// An address at which each TCP connection is a serial link.
     Tcp(SocketAddr),
 }
 
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_a_port_with_a_speed_or_an_address() {
+    fn parses_a_port_with_baud_rate_or_a_tcp_address() {
         for (text, expected) in [
             ("/dev/ttyUSB0", Some("/dev/ttyUSB0:115200")),
             ("/dev/ttyS1:9600", Some("/dev/ttyS1:9600")),

@@ -1,4 +1,4 @@
-//! Amounts of bytes as operators write them.
+//! Parsing and formatting of byte sizes in settings.
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,10 +15,10 @@ pub enum Size {
 /// Letters for the units, each with its number of bytes. The largest comes first.
 const UNITS: [(char, u64); 3] = [('G', 1 << 30), ('M', 1 << 20), ('K', 1 << 10)];
 
-/// Error for a text that is no size.
+/// Error for an invalid size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("write a number with its unit, like 512K, 256M or 1G, or off")]
-pub struct NoSize;
+pub struct InvalidSize;
 
 impl Size {
     /// The amount in bytes, `None` for [`Size::Off`].
@@ -31,16 +31,16 @@ impl Size {
 }
 
 impl FromStr for Size {
-    type Err = NoSize;
+    type Err = InvalidSize;
 
-    fn from_str(text: &str) -> Result<Size, NoSize> {
+    fn from_str(text: &str) -> Result<Size, InvalidSize> {
         if text == "off" {
             return Ok(Size::Off);
         }
         let (number, bytes) =
-            UNITS.iter().find_map(|(unit, bytes)| Some((text.strip_suffix(*unit)?, *bytes))).ok_or(NoSize)?;
-        let number: u64 = number.parse().map_err(|_| NoSize)?;
-        number.checked_mul(bytes).filter(|bytes| *bytes > 0).map(Size::Bytes).ok_or(NoSize)
+            UNITS.iter().find_map(|(unit, bytes)| Some((text.strip_suffix(*unit)?, *bytes))).ok_or(InvalidSize)?;
+        let number: u64 = number.parse().map_err(|_| InvalidSize)?;
+        number.checked_mul(bytes).filter(|bytes| *bytes > 0).map(Size::Bytes).ok_or(InvalidSize)
     }
 }
 
@@ -59,14 +59,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_read_as_they_are_written() {
+    fn sizes_round_trip() {
         for (text, bytes) in [("512K", 512 << 10), ("256M", 256 << 20), ("1G", 1 << 30)] {
             let size: Size = text.parse().unwrap();
             assert_eq!((size.bytes(), size.to_string().as_str()), (Some(bytes), text));
         }
         assert_eq!("off".parse(), Ok(Size::Off));
         for wrong in ["", "1", "G", "0M", "-1M", "1MM", "1 M", "1m", "99999999999999G"] {
-            assert_eq!(wrong.parse::<Size>(), Err(NoSize), "{wrong}");
+            assert_eq!(wrong.parse::<Size>(), Err(InvalidSize), "{wrong}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Lengths of time in settings.
+//! Parsing and formatting of durations in settings.
 
 use std::fmt;
 use std::str::FromStr;
@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_read_as_they_are_written() {
+    fn durations_round_trip() {
         for text in ["0s", "90s", "15m", "2h", "7d", "24h", "25h"] {
             assert_eq!(text.parse::<Time>().unwrap().to_string(), text);
         }

@@ -1,18 +1,18 @@
-//! Fairness: how a node divides memory, work and seats when clients want more than there is.
+//! Fair sharing of memory, work and connection slots among clients under overload.
 //!
-//! These modules only count, without sockets, clocks or threads. The owner of a resource decides what happens to a
-//! request without a place.
+//! These modules only do the accounting: they use no sockets, clocks or threads. The owner of a resource decides what
+//! happens to a request that is over the limit.
 //!
-//! * [`network`]: the part of an address that many connections share.
-//! * [`turns`]: a queue in which each network has its turn, and each connection in it.
-//! * [`reservation`]: memory for answers, reserved before they are made and held until the client has them.
-//! * [`shares`]: counts of which nobody can take all.
-//! * [`seats`]: places for connections, of which those without a login give way.
-//! * [`rate`]: token buckets, for requests that are harmless unless they go on.
-//! * [`recent`]: a bounded table whose values expire.
+//! * [`network`]: the subnet of a client address.
+//! * [`turns`]: a fair queue, round-robin by subnet and then by connection.
+//! * [`reservation`]: memory for replies, reserved before they are built and held until the client has read them.
+//! * [`shares`]: per-subnet quotas, which keep one subnet from taking everything.
+//! * [`seats`]: connection slots, with eviction of unauthenticated connections.
+//! * [`rate`]: token buckets for rate limits.
+//! * [`recent`]: a bounded map whose entries expire.
 //! * [`refused`]: the keys with the most refusals, for the log.
 //!
-//! All of them count by network first and by connection second, because connections are cheap and addresses are not.
+//! All of them count by subnet first and by connection second, because connections are cheap and addresses are not.
 
 pub mod network;
 pub mod rate;

@@ -1,4 +1,4 @@
-//! Networks: the part of an address that one person can hold.
+//! The subnet of a client address, which is the unit of rate limits and quotas.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_household_is_one_network() {
+    fn addresses_map_to_their_subnet() {
         let check = |address: &str, expected: &str| {
             let address: IpAddr = address.parse().unwrap();
             assert_eq!(Network::from(address).to_string(), expected);

@@ -1,4 +1,4 @@
-//! Token buckets, which allow a burst at once and then a steady rate.
+//! Token buckets for rate limiting: a burst, then a steady rate.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 pub struct Rate {
     /// Units in a full bucket, at least one.
     pub burst: u32,
-    /// Time in which one unit comes back, zero for no limit.
+    /// Time to refill one unit; zero for no limit.
     pub every: Duration,
 }
 
@@ -30,9 +30,9 @@ impl Rate {
     }
 }
 
-/// Actions that have a rate.
+/// Kinds of action that are rate limited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Rated {
+pub enum RateKind {
     /// New accounts of one network.
     Signups,
     /// New conversations of one account.
@@ -43,17 +43,17 @@ pub enum Rated {
     Requests,
 }
 
-/// Refusal because a bucket is empty.
+/// Error: a rate limit is exceeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the bucket for {rated:?} is empty")]
-pub struct UsedUp {
+#[error("the bucket for {kind:?} is empty")]
+pub struct RateLimited {
     /// Action whose bucket is empty.
-    pub rated: Rated,
-    /// Time after which a new attempt makes sense.
+    pub kind: RateKind,
+    /// Time to wait before a retry.
     pub after: Duration,
 }
 
-/// Rates that an operator may set, for requests that cost other people something.
+/// Rate limits that an operator can configure, for requests that use shared resources.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rates {
     /// New accounts from one network.
@@ -82,25 +82,25 @@ const PERIODS: [(&str, u64); 3] = [("s", 1), ("m", 60), ("h", 3600)];
 /// Largest number of units in one period of a written rate.
 const PER_SECOND_MAX: u32 = 1_000_000;
 
-/// Error for a text that is no rate.
+/// Error: the text is not a valid rate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("write how many at once and how many from then on, like 2000,100/s or 300,10/m, or off")]
-pub struct NoRate;
+#[error("expected a burst and a steady rate, like 2000,100/s or 300,10/m, or off")]
+pub struct ParseRateError;
 
 impl FromStr for Rate {
-    type Err = NoRate;
+    type Err = ParseRateError;
 
-    fn from_str(text: &str) -> Result<Rate, NoRate> {
+    fn from_str(text: &str) -> Result<Rate, ParseRateError> {
         if text == "off" {
             return Ok(Rate::UNBOUNDED);
         }
-        let number = |text: &str| text.parse().ok().filter(|number| *number > 0).ok_or(NoRate);
-        let (burst, steady) = text.split_once(',').ok_or(NoRate)?;
-        let (count, unit) = steady.split_once('/').ok_or(NoRate)?;
+        let number = |text: &str| text.parse().ok().filter(|number| *number > 0).ok_or(ParseRateError);
+        let (burst, steady) = text.split_once(',').ok_or(ParseRateError)?;
+        let (count, unit) = steady.split_once('/').ok_or(ParseRateError)?;
         let (burst, count): (u32, u32) = (number(burst)?, number(count)?);
-        let (_, seconds) = PERIODS.iter().find(|(name, _)| *name == unit).ok_or(NoRate)?;
+        let (_, seconds) = PERIODS.iter().find(|(name, _)| *name == unit).ok_or(ParseRateError)?;
         if count > PER_SECOND_MAX {
-            return Err(NoRate);
+            return Err(ParseRateError);
         }
         Ok(Rate::over(burst, count, *seconds))
     }
@@ -123,35 +123,35 @@ impl fmt::Display for Rate {
 
 /// One bucket per key. A full bucket is the same as none, so the table only holds keys that were active lately.
 #[derive(Debug)]
-pub struct Buckets<K> {
+pub struct TokenBuckets<K> {
     rate: Rate,
     /// Time at which each bucket is full again.
     full_at: HashMap<K, Instant>,
     /// Size of the table at which full buckets are dropped.
-    sweep_at: usize,
+    prune_at: usize,
 }
 
 /// Size of the table below which full buckets are never dropped.
-const SWEEP_MIN: usize = 256;
+const PRUNE_MIN: usize = 256;
 
-impl<K: Eq + Hash> Buckets<K> {
+impl<K: Eq + Hash> TokenBuckets<K> {
     /// Creates full buckets for all keys.
-    pub fn new(rate: Rate) -> Buckets<K> {
-        Buckets { rate, full_at: HashMap::new(), sweep_at: SWEEP_MIN }
+    pub fn new(rate: Rate) -> TokenBuckets<K> {
+        TokenBuckets { rate, full_at: HashMap::new(), prune_at: PRUNE_MIN }
     }
 
-    /// Takes `units` out of the bucket of `key`. A request for more than a burst passes once the bucket is full, and
-    /// then owes the rest.
+    /// Takes `units` from the bucket of `key`. A request for more than a burst passes once the bucket is full, and
+    /// leaves the bucket in debt for the rest.
     ///
     /// # Errors
     /// The time until the bucket has enough units. Nothing is taken then.
     pub fn take(&mut self, key: K, units: u32, now: Instant) -> Result<(), Duration> {
-        let room = self.rate.every * self.rate.burst.saturating_sub(units);
-        let missing = self.full_in(&key, now).saturating_sub(room);
+        let slack = self.rate.every * self.rate.burst.saturating_sub(units);
+        let missing = self.full_in(&key, now).saturating_sub(slack);
         if !missing.is_zero() {
             return Err(missing);
         }
-        self.owe(key, units, now);
+        self.force_take(key, units, now);
         Ok(())
     }
 
@@ -159,19 +159,19 @@ impl<K: Eq + Hash> Buckets<K> {
     ///
     /// # Errors
     /// The time until the bucket has one.
-    pub fn look(&self, key: &K, now: Instant) -> Result<(), Duration> {
+    pub fn check(&self, key: &K, now: Instant) -> Result<(), Duration> {
         let missing = self.full_in(key, now).saturating_sub(self.rate.every * (self.rate.burst - 1));
         if missing.is_zero() { Ok(()) } else { Err(missing) }
     }
 
     /// Takes `units` even if the bucket does not have them, for costs that are known only afterwards.
-    pub fn owe(&mut self, key: K, units: u32, now: Instant) {
+    pub fn force_take(&mut self, key: K, units: u32, now: Instant) {
         if self.rate.every.is_zero() {
             return;
         }
-        if self.full_at.len() >= self.sweep_at {
+        if self.full_at.len() >= self.prune_at {
             self.full_at.retain(|_, full_at| *full_at > now);
-            self.sweep_at = SWEEP_MIN.max(2 * self.full_at.len());
+            self.prune_at = PRUNE_MIN.max(2 * self.full_at.len());
         }
         let full_at = now + self.full_in(&key, now) + self.rate.every * units;
         self.full_at.insert(key, full_at);
@@ -196,14 +196,14 @@ mod tests {
     use crate::env::Clock;
 
     #[test]
-    fn a_burst_then_a_steady_rate() {
-        let mut buckets = Buckets::new(Rate::per_second(3, 10));
+    fn allows_a_burst_then_a_steady_rate() {
+        let mut buckets = TokenBuckets::new(Rate::per_second(3, 10));
         let start = Clock::system().monotonic();
         for _ in 0..3 {
             assert_eq!(buckets.take("ann", 1, start), Ok(()));
         }
         assert_eq!(buckets.take("ann", 1, start), Err(Duration::from_millis(100)));
-        assert_eq!(buckets.take("bob", 1, start), Ok(()), "everybody has a bucket of their own");
+        assert_eq!(buckets.take("bob", 1, start), Ok(()), "each key has its own bucket");
         let later = start + Duration::from_millis(100);
         assert_eq!(buckets.take("ann", 1, later), Ok(()));
         assert_eq!(buckets.take("ann", 1, later), Err(Duration::from_millis(100)));
@@ -212,24 +212,24 @@ mod tests {
     }
 
     #[test]
-    fn rates_are_read_as_they_are_written() {
+    fn rates_round_trip_through_text() {
         for text in ["2000,100/s", "1,1/s", "300,10/m", "300,90/m", "5,1/h", "7,1000000/s", "off"] {
             assert_eq!(text.parse::<Rate>().unwrap().to_string(), text);
         }
         assert_eq!("300,60/m".parse::<Rate>().unwrap().to_string(), "300,1/s");
         for wrong in ["", "100", "100/s", "0,1/s", "1,0/s", "1,1", "1,1/d", "1,1000001/s", "-1,1/s", "1,1/s "] {
-            assert_eq!(wrong.parse::<Rate>(), Err(NoRate), "{wrong}");
+            assert_eq!(wrong.parse::<Rate>(), Err(ParseRateError), "{wrong}");
         }
     }
 
     #[test]
-    fn what_is_done_already_is_owed() {
-        let mut buckets = Buckets::new(Rate::per_second(2, 1));
+    fn force_take_puts_the_bucket_in_debt() {
+        let mut buckets = TokenBuckets::new(Rate::per_second(2, 1));
         let start = Clock::system().monotonic();
-        buckets.owe("ann", 4, start);
-        assert_eq!(buckets.look(&"ann", start), Err(Duration::from_secs(3)));
-        assert_eq!(buckets.look(&"ann", start + Duration::from_secs(3)), Ok(()));
-        let mut unbounded = Buckets::new(Rate::UNBOUNDED);
+        buckets.force_take("ann", 4, start);
+        assert_eq!(buckets.check(&"ann", start), Err(Duration::from_secs(3)));
+        assert_eq!(buckets.check(&"ann", start + Duration::from_secs(3)), Ok(()));
+        let mut unbounded = TokenBuckets::new(Rate::UNBOUNDED);
         for _ in 0..1000 {
             assert_eq!(unbounded.take("ann", u32::MAX, start), Ok(()));
         }
@@ -237,20 +237,20 @@ mod tests {
     }
 
     #[test]
-    fn more_than_a_burst_is_owed() {
-        let mut buckets = Buckets::new(Rate::per_second(2, 1));
+    fn request_above_the_burst_puts_the_bucket_in_debt() {
+        let mut buckets = TokenBuckets::new(Rate::per_second(2, 1));
         let start = Clock::system().monotonic();
         assert_eq!(buckets.take(1, 5, start), Ok(()));
         assert_eq!(buckets.take(1, 1, start), Err(Duration::from_secs(4)));
     }
 
     #[test]
-    fn buckets_that_are_full_are_forgotten() {
-        let mut buckets = Buckets::new(Rate::per_second(1, 1));
+    fn full_buckets_are_pruned() {
+        let mut buckets = TokenBuckets::new(Rate::per_second(1, 1));
         let start = Clock::system().monotonic();
         for key in 0..10_000u64 {
             buckets.take(key, 1, start + Duration::from_secs(key)).unwrap();
         }
-        assert!(buckets.full_at.len() <= SWEEP_MIN, "{}", buckets.full_at.len());
+        assert!(buckets.full_at.len() <= PRUNE_MIN, "{}", buckets.full_at.len());
     }
 }

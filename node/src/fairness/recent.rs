@@ -1,21 +1,21 @@
-//! A table of values that expire some time after their last use.
+//! A bounded map whose entries expire a fixed time after their last use.
 
 use std::collections::HashMap;
 use std::hash::Hash;
 use std::time::{Duration, Instant};
 
-/// A bounded table of values that expire. When it is full, the half that was unused for longest is dropped at once.
+/// A bounded map with expiring entries. When it is full, the least recently used half is evicted at once.
 #[derive(Debug)]
-pub struct Recent<K, V> {
+pub struct ExpiringMap<K, V> {
     kept_for: Duration,
     count_max: usize,
     values: HashMap<K, (Instant, V)>,
 }
 
-impl<K: Copy + Eq + Hash, V: Default> Recent<K, V> {
-    /// Creates an empty table for `count_max` values. Each expires `kept_for` after its last [`Recent::touch`].
+impl<K: Copy + Eq + Hash, V: Default> ExpiringMap<K, V> {
+    /// Creates an empty table for `count_max` values. Each expires `kept_for` after its last [`ExpiringMap::touch`].
     pub fn new(kept_for: Duration, count_max: usize) -> Self {
-        Recent { kept_for, count_max, values: HashMap::new() }
+        ExpiringMap { kept_for, count_max, values: HashMap::new() }
     }
 
     /// The value of `key` and the time of its last use, unless it has expired.
@@ -24,10 +24,10 @@ impl<K: Copy + Eq + Hash, V: Default> Recent<K, V> {
         (now < *touched + self.kept_for).then_some((*touched, value))
     }
 
-    /// The value of `key`, or a default one if there is none. Its time begins anew.
+    /// Returns the value of `key`, inserting a default one if there is none, and restarts its expiry timer.
     pub fn touch(&mut self, key: K, now: Instant) -> &mut V {
         if self.values.len() >= self.count_max && !self.values.contains_key(&key) {
-            self.make_room(now);
+            self.evict(now);
         }
         let (touched, value) = self.values.entry(key).or_insert_with(|| (now, V::default()));
         if now >= *touched + self.kept_for {
@@ -42,7 +42,7 @@ impl<K: Copy + Eq + Hash, V: Default> Recent<K, V> {
         self.values.remove(key).map(|(_, value)| value)
     }
 
-    fn make_room(&mut self, now: Instant) {
+    fn evict(&mut self, now: Instant) {
         let kept_for = self.kept_for;
         self.values.retain(|_, (touched, _)| now < *touched + kept_for);
         if self.values.len() > self.count_max / 2 {
@@ -62,20 +62,20 @@ mod tests {
     const MINUTE: Duration = Duration::from_secs(60);
 
     #[test]
-    fn a_value_lives_as_long_as_it_is_touched() {
+    fn touch_extends_the_expiry() {
         let start = Clock::system().monotonic();
-        let mut recent: Recent<u8, u32> = Recent::new(MINUTE, 100);
+        let mut recent: ExpiringMap<u8, u32> = ExpiringMap::new(MINUTE, 100);
         *recent.touch(1, start) += 1;
         *recent.touch(1, start + MINUTE / 2) += 1;
         assert_eq!(recent.get(&1, start + MINUTE), Some((start + MINUTE / 2, &2)));
         assert_eq!(recent.get(&1, start + 2 * MINUTE), None);
-        assert_eq!(*recent.touch(1, start + 2 * MINUTE), 0, "it begins anew");
+        assert_eq!(*recent.touch(1, start + 2 * MINUTE), 0, "an expired value is reset");
     }
 
     #[test]
-    fn the_older_half_makes_way() {
+    fn full_map_evicts_the_older_half() {
         let start = Clock::system().monotonic();
-        let mut recent: Recent<u32, u32> = Recent::new(MINUTE, 100);
+        let mut recent: ExpiringMap<u32, u32> = ExpiringMap::new(MINUTE, 100);
         for key in 0..=100 {
             recent.touch(key, start + Duration::from_millis(key.into()));
         }

@@ -1,10 +1,10 @@
-//! Counts of refusals by key, from which a log line names the most frequent ones.
+//! Refusal counts by key, so that a periodic log line can name the top offenders.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use crate::limits::REFUSALS_REPORT_PAUSE;
+use crate::limits::REFUSALS_LOG_INTERVAL;
 
 /// Keys whose refusals are counted separately between two log lines.
 const NOTED_MAX: usize = 256;
@@ -13,18 +13,18 @@ const NAMED_MAX: usize = 5;
 
 /// Refusals since the last log line.
 #[derive(Debug)]
-pub struct Refused<K> {
+pub struct RefusalCounts<K> {
     count: u64,
     by: BTreeMap<K, u64>,
 }
 
-impl<K> Default for Refused<K> {
-    fn default() -> Refused<K> {
-        Refused { count: 0, by: BTreeMap::new() }
+impl<K> Default for RefusalCounts<K> {
+    fn default() -> RefusalCounts<K> {
+        RefusalCounts { count: 0, by: BTreeMap::new() }
     }
 }
 
-impl<K: Ord> Refused<K> {
+impl<K: Ord> RefusalCounts<K> {
     /// Number of all refusals since the last log line.
     pub fn count(&self) -> u64 {
         self.count
@@ -47,7 +47,7 @@ impl<K: Ord> Refused<K> {
     }
 }
 
-/// Limits a log line about refusals to one per [`REFUSALS_REPORT_PAUSE`].
+/// Limits a log line about refusals to one per [`REFUSALS_LOG_INTERVAL`].
 #[derive(Debug, Default)]
 pub struct ReportTimer {
     reported: Option<Instant>,
@@ -56,7 +56,7 @@ pub struct ReportTimer {
 impl ReportTimer {
     /// Returns whether a line about `count` refusals is due, and restarts the interval if so.
     pub fn poll(&mut self, count: u64, now: Instant) -> bool {
-        let is_due = count > 0 && self.reported.is_none_or(|at| now >= at + REFUSALS_REPORT_PAUSE);
+        let is_due = count > 0 && self.reported.is_none_or(|at| now >= at + REFUSALS_LOG_INTERVAL);
         if is_due {
             self.reported = Some(now);
         }
@@ -74,13 +74,13 @@ mod tests {
         let (mut timer, now) = (ReportTimer::default(), Clock::system().monotonic());
         assert!(!timer.poll(0, now));
         assert!(timer.poll(1, now));
-        assert!(!timer.poll(1, now + REFUSALS_REPORT_PAUSE / 2));
-        assert!(timer.poll(1, now + REFUSALS_REPORT_PAUSE));
+        assert!(!timer.poll(1, now + REFUSALS_LOG_INTERVAL / 2));
+        assert!(timer.poll(1, now + REFUSALS_LOG_INTERVAL));
     }
 
     #[test]
-    fn the_most_refused_are_named_and_the_others_counted() {
-        let mut refused = Refused::default();
+    fn names_top_offenders_and_counts_the_rest() {
+        let mut refused = RefusalCounts::default();
         (0..1000).for_each(|key| refused.note(key));
         refused.note(7);
         assert_eq!(refused.count(), 1001);

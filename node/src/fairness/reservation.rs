@@ -1,14 +1,15 @@
-//! Memory for answers, reserved before an answer is made and held until the client has taken it.
+//! Memory budget for replies, which applies backpressure to slow readers. Memory is reserved before a reply is built
+//! and held until the client has read it.
 //!
-//! Without reservations, a client that asks and does not read would fill the node's memory with answers.
+//! Without reservations, a client that sends requests and never reads would fill the node's memory with replies.
 //!
-//! Nobody has a fixed share. A network may hold as much as is still free, and a connection as much as its network may
-//! still take. So a greedy network ends at half of the memory. Switches with shared memory use the same rule ("dynamic
-//! thresholds", Choudhury and Hahne 1998).
+//! There are no fixed shares. A subnet may hold as much as is still free, and a connection as much as its subnet may
+//! still take. A greedy subnet is therefore capped at half of the memory. Shared-memory switches use the same rule
+//! ("dynamic thresholds", Choudhury and Hahne 1998).
 //!
-//! The first answer of a connection has a higher threshold: its network may hold [`FIRST_SHARE`] times what is free.
-//! Otherwise clients that read nothing would keep everybody out who is behind the same address. With these answers one
-//! greedy network ends at three quarters of the memory, and two end at three sevenths each.
+//! The first reply of a connection has a higher threshold: its subnet may hold [`FIRST_SHARE`] times what is free.
+//! Otherwise clients that never read would lock out everybody behind the same address. Counting these replies, one
+//! greedy subnet is capped at three quarters of the memory, and two at three sevenths each.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,19 +17,19 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::oneshot;
 
-use super::turns::{self, Turns};
+use super::turns::{self, FairQueue};
 
 /// Bounds of all reservations together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
     /// Bytes that may be reserved.
     pub bytes_max: usize,
-    /// Bounds on waiting requests, and on the answers of one connection that are in the making or on their way.
-    pub turns: turns::Bounds,
+    /// Limits on waiting requests, and on the replies of one connection that are being built or sent.
+    pub queue: turns::Bounds,
 }
 
-/// Bytes that a network may hold per free byte when a connection without any answer asks. So the first answers of many
-/// connections end at three quarters of the memory.
+/// Bytes that a subnet may hold per free byte, for a connection that holds no reply yet. This caps the first replies of
+/// many connections at three quarters of the memory.
 const FIRST_SHARE: usize = 3;
 
 /// Error when there is no memory and too many requests wait for it.
@@ -41,7 +42,7 @@ pub struct Reservations<G: Copy + Ord, K: Copy + Ord>(Arc<Mutex<Ledger<G, K>>>);
 
 struct Ledger<G: Copy + Ord, K: Copy + Ord> {
     held: Held<G, K>,
-    waiting: Turns<G, K, Waiter<G, K>>,
+    waiting: FairQueue<G, K, Waiter<G, K>>,
 }
 
 struct Held<G, K> {
@@ -59,7 +60,7 @@ struct Waiter<G: Copy + Ord, K: Copy + Ord> {
 /// A reservation with the sender that delivers it.
 type Grant<G, K> = (oneshot::Sender<Reserved<G, K>>, Reserved<G, K>);
 
-/// Reserved memory, and a place among the answers of its connection. Dropping this value frees both.
+/// Reserved memory, and one of the connection's in-flight reply slots. Dropping this value frees both.
 pub struct Reserved<G: Copy + Ord, K: Copy + Ord> {
     of: Reservations<G, K>,
     group: G,
@@ -68,7 +69,7 @@ pub struct Reserved<G: Copy + Ord, K: Copy + Ord> {
 }
 
 impl<G: Copy + Ord, K: Copy + Ord> Held<G, K> {
-    fn has_room(&self, group: G, key: K, bytes: usize) -> bool {
+    fn fits(&self, group: G, key: K, bytes: usize) -> bool {
         let by_group = self.by_group.get(&group).copied().unwrap_or_default();
         let by_key = self.by_key.get(&(group, key)).copied().unwrap_or_default();
         let free = self.bytes_max.saturating_sub(self.bytes);
@@ -102,10 +103,10 @@ impl<G: Copy + Ord, K: Copy + Ord> Reservations<G, K> {
     /// Creates reservations without any memory taken.
     pub fn new(bounds: Bounds) -> Self {
         let held = Held { bytes_max: bounds.bytes_max, bytes: 0, by_group: BTreeMap::new(), by_key: BTreeMap::new() };
-        Reservations(Arc::new(Mutex::new(Ledger { held, waiting: Turns::new(bounds.turns) })))
+        Reservations(Arc::new(Mutex::new(Ledger { held, waiting: FairQueue::new(bounds.queue) })))
     }
 
-    /// Waits for `bytes`, and for a place among the answers of `key`.
+    /// Waits for `bytes`, and for an in-flight reply slot of `key`.
     ///
     /// # Errors
     /// [`Busy`] when too many wait already, or when [`Reservations::forget`] was called for `key`.
@@ -128,7 +129,7 @@ impl<G: Copy + Ord, K: Copy + Ord> Reservations<G, K> {
         self.lock().held.bytes
     }
 
-    /// Hands free memory to waiting requests of keys that `may` have it, in their turns.
+    /// Grants free memory, in fair-queue order, to waiting requests for which `may` returns true.
     fn grant(&self, may: impl Fn(G, K) -> bool) {
         while let Some((granted, reserved)) = self.next_grant(&may) {
             // If the request is gone, its reservation is dropped here, which frees the memory again.
@@ -140,7 +141,7 @@ impl<G: Copy + Ord, K: Copy + Ord> Reservations<G, K> {
         let mut state = self.lock();
         let Ledger { held, waiting } = &mut *state;
         let (group, key, Waiter { bytes, granted }) =
-            waiting.begin_where(|group, key, waiter| may(group, key) && held.has_room(group, key, waiter.bytes))?;
+            waiting.begin_where(|group, key, waiter| may(group, key) && held.fits(group, key, waiter.bytes))?;
         held.add(group, key, bytes);
         Some((granted, Reserved { of: self.clone(), group, key, bytes }))
     }
@@ -163,8 +164,8 @@ impl<G: Copy + Ord, K: Copy + Ord> fmt::Debug for Reservations<G, K> {
 }
 
 impl<G: Copy + Ord, K: Copy + Ord> Reserved<G, K> {
-    /// Changes the reservation to the real size of the answer. A larger size is counted even without room, because the
-    /// answer exists.
+    /// Changes the reservation to the real size of the reply. A larger size is counted even if it exceeds the budget,
+    /// because the reply already exists.
     pub fn resize(&mut self, bytes: usize) {
         let before = std::mem::replace(&mut self.bytes, bytes);
         {
@@ -206,15 +207,15 @@ mod tests {
     const MAX: usize = 3000;
 
     fn memory(per_key: usize) -> Reservations<u8, u8> {
-        let turns = turns::Bounds { waiting_max: 100, waiting_per_key_max: 100, under_way_per_key_max: per_key };
-        Reservations::new(Bounds { bytes_max: MAX, turns })
+        let queue = turns::Bounds { waiting_max: 100, waiting_per_key_max: 100, in_flight_per_key_max: per_key };
+        Reservations::new(Bounds { bytes_max: MAX, queue })
     }
 
     /// Reserves without waiting. A request that would have to wait is dropped, and gives `None`.
     fn now(memory: &Reservations<u8, u8>, group: u8, key: u8, bytes: usize) -> Option<Reserved<u8, u8>> {
         let reserved = pin!(memory.reserve(group, key, bytes));
         match reserved.poll(&mut Context::from_waker(Waker::noop())) {
-            Poll::Ready(reserved) => Some(reserved.expect("it has a place")),
+            Poll::Ready(reserved) => Some(reserved.expect("the queue is not full")),
             Poll::Pending => {
                 memory.forget(group, key);
                 None
@@ -223,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_greedy_network_ends_at_three_quarters_and_others_have_room() {
+    fn greedy_subnet_is_capped_at_three_quarters() {
         let memory = memory(1000);
         let greedy: Vec<_> = (0..100u8).filter_map(|turn| now(&memory, 1, turn, 100)).collect();
         assert_eq!(greedy.len(), 23, "three quarters of it");
@@ -236,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn a_greedy_connection_leaves_room_for_its_neighbours() {
+    fn greedy_connection_does_not_starve_its_subnet() {
         let memory = memory(1000);
         let greedy: Vec<_> = (0..100).filter_map(|_| now(&memory, 1, 1, 100)).collect();
         assert_eq!(greedy.len(), 10, "a third: as much as its network may still take");
@@ -244,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn many_greedy_connections_leave_room_for_a_neighbour() {
+    fn many_greedy_connections_do_not_starve_their_subnet() {
         let memory = memory(1000);
         let greedy: Vec<_> = (0..200u8).filter_map(|turn| now(&memory, 1, turn % 10, 100)).collect();
         assert!(greedy.len() > 10, "each has more than one");
@@ -252,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_that_are_not_taken_hold_up_those_behind_them_alone() {
+    fn unread_replies_block_only_their_connection() {
         let memory = memory(2);
         let (first, _second) = (now(&memory, 1, 1, 1).unwrap(), now(&memory, 1, 1, 1).unwrap());
         let mut third = pin!(memory.reserve(1, 1, 1));
@@ -264,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_that_is_gone_waits_for_nothing() {
+    fn closed_connection_cancels_its_waiters() {
         let memory = memory(1);
         let held = now(&memory, 1, 1, 10).unwrap();
         let mut waiting = pin!(memory.reserve(1, 1, 10));
@@ -277,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_counts_as_large_as_it_is() {
+    fn resize_accounts_for_the_real_size() {
         let memory = memory(10);
         let mut reserved = now(&memory, 1, 1, 1000).unwrap();
         assert!(now(&memory, 1, 2, 2500).is_none());

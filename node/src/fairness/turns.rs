@@ -1,8 +1,8 @@
-//! A queue in which networks take turns, and within a network its connections.
+//! A two-level fair queue: round-robin over subnets, and over the connections within a subnet.
 //!
-//! So a connection with five hundred requests holds up only itself. One that asks for the first time in a while goes
-//! before those that always have more to ask, as in fq_codel (RFC 8290). When the queue is full, the network with the most
-//! waiting items loses one, and within it the connection with the most.
+//! A connection with five hundred requests therefore delays only itself. A sparse connection, which had nothing queued
+//! or in flight, goes before those with a backlog, as in fq_codel (RFC 8290). When the queue is full, it drops an item
+//! from the subnet with the most waiting items, and there from the connection with the most.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -13,13 +13,13 @@ pub struct Bounds {
     pub waiting_max: usize,
     /// Items of one key that may wait.
     pub waiting_per_key_max: usize,
-    /// Items of one key that may be under way at once. Its others wait, even if nothing else is under way.
-    pub under_way_per_key_max: usize,
+    /// Items of one key that may be in flight at once. Its others wait, even if nothing else is in flight.
+    pub in_flight_per_key_max: usize,
 }
 
 /// Items by group and key. A group is usually a [`Network`](super::network::Network), and a key a connection.
 #[derive(Debug)]
-pub struct Turns<G, K, T> {
+pub struct FairQueue<G, K, T> {
     bounds: Bounds,
     waiting: usize,
     groups: BTreeMap<G, Group<K, T>>,
@@ -29,84 +29,84 @@ pub struct Turns<G, K, T> {
 
 #[derive(Debug)]
 struct Group<K, T> {
-    lines: BTreeMap<K, TurnLine<T>>,
+    queues: BTreeMap<K, KeyQueue<T>>,
     /// Keys with an item that may begin, each once.
     next: Order<K>,
 }
 
 #[derive(Debug)]
-struct TurnLine<T> {
+struct KeyQueue<T> {
     items: VecDeque<T>,
-    under_way: usize,
+    in_flight: usize,
 }
 
-/// Times in a row that a rested key may go before the others, so that these go on whatever comes.
-const RESTED_IN_A_ROW_MAX: u8 = 8;
+/// Times in a row that sparse keys may go first. The limit keeps them from starving the others.
+const SPARSE_IN_A_ROW_MAX: u8 = 8;
 
-/// Keys in the order of their turns.
+/// Keys in round-robin order.
 #[derive(Debug)]
 struct Order<K> {
-    /// Keys that had nothing waiting or under way before.
-    rested: VecDeque<K>,
+    /// Keys that had nothing waiting or in flight before.
+    sparse: VecDeque<K>,
     others: VecDeque<K>,
-    rested_in_a_row: u8,
+    sparse_in_a_row: u8,
 }
 
-/// Place of a key in an [`Order`].
+/// Position of a key in an [`Order`].
 #[derive(Debug, Clone, Copy)]
-struct Place {
-    is_rested: bool,
+struct Position {
+    is_sparse: bool,
     at: usize,
 }
 
 impl<K: Copy + PartialEq> Order<K> {
     fn new() -> Self {
-        Order { rested: VecDeque::new(), others: VecDeque::new(), rested_in_a_row: 0 }
+        Order { sparse: VecDeque::new(), others: VecDeque::new(), sparse_in_a_row: 0 }
     }
 
     fn len(&self) -> usize {
-        self.rested.len() + self.others.len()
+        self.sparse.len() + self.others.len()
     }
 
     fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    fn push(&mut self, key: K, is_rested: bool) {
-        if is_rested { &mut self.rested } else { &mut self.others }.push_back(key);
+    fn push(&mut self, key: K, is_sparse: bool) {
+        if is_sparse { &mut self.sparse } else { &mut self.others }.push_back(key);
     }
 
     /// Finds the next key for which `choose` returns a value.
-    fn find<T>(&self, choose: impl Fn(K) -> Option<T>) -> Option<(Place, T)> {
-        let among = |is_rested: bool| {
-            let keys = if is_rested { &self.rested } else { &self.others };
-            keys.iter().enumerate().find_map(|(at, key)| Some((Place { is_rested, at }, choose(*key)?)))
+    fn find<T>(&self, choose: impl Fn(K) -> Option<T>) -> Option<(Position, T)> {
+        let among = |is_sparse: bool| {
+            let keys = if is_sparse { &self.sparse } else { &self.others };
+            keys.iter().enumerate().find_map(|(at, key)| Some((Position { is_sparse, at }, choose(*key)?)))
         };
-        let rested_first = self.rested_in_a_row < RESTED_IN_A_ROW_MAX;
-        among(rested_first).or_else(|| among(!rested_first))
+        let sparse_first = self.sparse_in_a_row < SPARSE_IN_A_ROW_MAX;
+        among(sparse_first).or_else(|| among(!sparse_first))
     }
 
-    fn take(&mut self, Place { is_rested, at }: Place) -> Option<K> {
-        self.rested_in_a_row = if is_rested { self.rested_in_a_row.saturating_add(1) } else { 0 };
-        if is_rested { &mut self.rested } else { &mut self.others }.remove(at)
+    fn take(&mut self, Position { is_sparse, at }: Position) -> Option<K> {
+        self.sparse_in_a_row = if is_sparse { self.sparse_in_a_row.saturating_add(1) } else { 0 };
+        if is_sparse { &mut self.sparse } else { &mut self.others }.remove(at)
     }
 
     fn remove(&mut self, key: K) {
-        self.rested.retain(|known| *known != key);
+        self.sparse.retain(|known| *known != key);
         self.others.retain(|known| *known != key);
     }
 }
 
 impl<K, T> Group<K, T> {
     fn waiting(&self) -> usize {
-        self.lines.values().map(|line| line.items.len()).sum()
+        self.queues.values().map(|queue| queue.items.len()).sum()
     }
 }
 
-impl<G: Copy + Ord, K: Copy + Ord, T> Turns<G, K, T> {
+impl<G: Copy + Ord, K: Copy + Ord, T> FairQueue<G, K, T> {
     /// Creates an empty queue.
     pub fn new(bounds: Bounds) -> Self {
-        Turns { bounds, waiting: 0, groups: BTreeMap::new(), next: Order::new() }
+        FairQueue { bounds, waiting: 0, groups: BTreeMap::new(), next: Order::new() }
     }
 
     /// Number of items that wait.
@@ -119,94 +119,96 @@ impl<G: Copy + Ord, K: Copy + Ord, T> Turns<G, K, T> {
         self.waiting == 0
     }
 
-    /// Adds an item after those of its key. Returns the item without a place: this one, or the newest of a key with
-    /// more items.
+    /// Adds an item after those of its key. If the queue is full, returns the dropped item: this one, or the newest of
+    /// a key with more items.
     pub fn push(&mut self, group: G, key: K, item: T) -> Option<T> {
-        let held = self.groups.get(&group).and_then(|group| group.lines.get(&key)).map_or(0, |line| line.items.len());
+        let held =
+            self.groups.get(&group).and_then(|group| group.queues.get(&key)).map_or(0, |queue| queue.items.len());
         if held >= self.bounds.waiting_per_key_max {
             return Some(item);
         }
-        let mut displaced = None;
+        let mut evicted = None;
         if self.waiting >= self.bounds.waiting_max {
-            displaced = self.displace(group, held);
-            if displaced.is_none() {
+            evicted = self.evict(group, held);
+            if evicted.is_none() {
                 return Some(item);
             }
         }
-        let group_is_rested = !self.groups.contains_key(&group);
-        let in_group = self.groups.entry(group).or_insert_with(|| Group { lines: BTreeMap::new(), next: Order::new() });
-        let line = in_group.lines.entry(key).or_insert_with(|| TurnLine { items: VecDeque::new(), under_way: 0 });
-        line.items.push_back(item);
+        let group_is_sparse = !self.groups.contains_key(&group);
+        let in_group =
+            self.groups.entry(group).or_insert_with(|| Group { queues: BTreeMap::new(), next: Order::new() });
+        let queue = in_group.queues.entry(key).or_insert_with(|| KeyQueue { items: VecDeque::new(), in_flight: 0 });
+        queue.items.push_back(item);
         self.waiting += 1;
-        if line.items.len() == 1 && line.under_way < self.bounds.under_way_per_key_max {
-            in_group.next.push(key, line.under_way == 0);
+        if queue.items.len() == 1 && queue.in_flight < self.bounds.in_flight_per_key_max {
+            in_group.next.push(key, queue.in_flight == 0);
             if in_group.next.len() == 1 {
-                self.next.push(group, group_is_rested);
+                self.next.push(group, group_is_sparse);
             }
         }
-        displaced
+        evicted
     }
 
-    /// Makes room for a key of `group` that has `held` items. The group with the most items loses one if it has at
+    /// Evicts an item for a key of `group` that has `held` items. The group with the most items loses one if it has at
     /// least two more than this one. Otherwise a key of this group with at least two more loses one.
-    fn displace(&mut self, group: G, held: usize) -> Option<T> {
+    fn evict(&mut self, group: G, held: usize) -> Option<T> {
         let own = self.groups.get(&group).map_or(0, Group::waiting);
         let (&fullest, most) =
             self.groups.iter().map(|(group, it)| (group, it.waiting())).max_by_key(|&(_, most)| most)?;
         let (from, least) = if most > own + 1 { (fullest, 1) } else { (group, held + 2) };
-        let lines = self.groups.get(&from)?.lines.iter();
-        let (&key, longest) = lines.max_by_key(|(_, line)| line.items.len())?;
+        let queues = self.groups.get(&from)?.queues.iter();
+        let (&key, longest) = queues.max_by_key(|(_, queue)| queue.items.len())?;
         if longest.items.len() < least { None } else { self.remove(from, key, longest.items.len() - 1) }
     }
 
     /// Removes and returns one waiting item that `fits`, if there is any.
     pub fn take_if(&mut self, fits: impl Fn(&T) -> bool) -> Option<T> {
-        let mut lines =
-            self.groups.iter().flat_map(|(group, it)| it.lines.iter().map(move |(key, line)| (group, key, line)));
+        let mut queues =
+            self.groups.iter().flat_map(|(group, it)| it.queues.iter().map(move |(key, queue)| (group, key, queue)));
         let (&group, &key, at) =
-            lines.find_map(|(group, key, line)| Some((group, key, line.items.iter().position(&fits)?)))?;
+            queues.find_map(|(group, key, queue)| Some((group, key, queue.items.iter().position(&fits)?)))?;
         self.remove(group, key, at)
     }
 
     /// Removes and returns the first waiting item of `key` that `fits`, if there is any.
     pub fn take_of(&mut self, group: G, key: K, fits: impl Fn(&T) -> bool) -> Option<T> {
-        let at = self.groups.get(&group)?.lines.get(&key)?.items.iter().position(fits)?;
+        let at = self.groups.get(&group)?.queues.get(&key)?.items.iter().position(fits)?;
         self.remove(group, key, at)
     }
 
     fn remove(&mut self, group: G, key: K, at: usize) -> Option<T> {
-        let line = self.groups.get_mut(&group)?.lines.get_mut(&key)?;
-        let item = line.items.remove(at)?;
+        let queue = self.groups.get_mut(&group)?.queues.get_mut(&key)?;
+        let item = queue.items.remove(at)?;
         self.waiting -= 1;
-        if line.items.is_empty() {
+        if queue.items.is_empty() {
             self.unlist(group, key);
         }
         Some(item)
     }
 
-    /// Begins the next item. The caller must call [`Turns::done`] when it has ended.
+    /// Begins the next item. The caller must call [`FairQueue::done`] when it has ended.
     pub fn begin(&mut self) -> Option<(G, K, T)> {
         self.begin_where(|_, _, _| true)
     }
 
-    /// Begins the next item that `may` begin now. Items passed over keep their places.
+    /// Begins the next item that `may` begin now. Skipped items keep their positions.
     pub fn begin_where(&mut self, may: impl Fn(G, K, &T) -> bool) -> Option<(G, K, T)> {
-        let (place, (group, in_group_place)) = self.next.find(|group| {
+        let (position, (group, in_group_position)) = self.next.find(|group| {
             let in_group = self.groups.get(&group)?;
-            let (place, ()) = in_group.next.find(|key| {
-                let item = in_group.lines.get(&key)?.items.front()?;
+            let (position, ()) = in_group.next.find(|key| {
+                let item = in_group.queues.get(&key)?.items.front()?;
                 may(group, key, item).then_some(())
             })?;
-            Some((group, place))
+            Some((group, position))
         })?;
-        self.next.take(place);
+        self.next.take(position);
         let in_group = self.groups.get_mut(&group)?;
-        let key = in_group.next.take(in_group_place)?;
-        let line = in_group.lines.get_mut(&key)?;
-        let item = line.items.pop_front()?;
-        line.under_way += 1;
+        let key = in_group.next.take(in_group_position)?;
+        let queue = in_group.queues.get_mut(&key)?;
+        let item = queue.items.pop_front()?;
+        queue.in_flight += 1;
         self.waiting -= 1;
-        if !line.items.is_empty() && line.under_way < self.bounds.under_way_per_key_max {
+        if !queue.items.is_empty() && queue.in_flight < self.bounds.in_flight_per_key_max {
             in_group.next.push(key, false);
         }
         if !in_group.next.is_empty() {
@@ -218,10 +220,10 @@ impl<G: Copy + Ord, K: Copy + Ord, T> Turns<G, K, T> {
     /// Notes that an item of `key` has ended.
     pub fn done(&mut self, group: G, key: K) {
         let Some(in_group) = self.groups.get_mut(&group) else { return };
-        let Some(line) = in_group.lines.get_mut(&key) else { return };
-        let was_full = line.under_way >= self.bounds.under_way_per_key_max;
-        line.under_way = line.under_way.saturating_sub(1);
-        if was_full && !line.items.is_empty() {
+        let Some(queue) = in_group.queues.get_mut(&key) else { return };
+        let was_full = queue.in_flight >= self.bounds.in_flight_per_key_max;
+        queue.in_flight = queue.in_flight.saturating_sub(1);
+        if was_full && !queue.items.is_empty() {
             in_group.next.push(key, false);
             if in_group.next.len() == 1 {
                 self.next.push(group, false);
@@ -230,17 +232,17 @@ impl<G: Copy + Ord, K: Copy + Ord, T> Turns<G, K, T> {
         self.tidy(group, key);
     }
 
-    /// Drops the waiting items of `key`, and returns their number. Items under way still end with [`Turns::done`].
+    /// Drops the waiting items of `key`, and returns their number. Items in flight still end with [`FairQueue::done`].
     pub fn forget(&mut self, group: G, key: K) -> usize {
         let Some(in_group) = self.groups.get_mut(&group) else { return 0 };
-        let Some(line) = in_group.lines.get_mut(&key) else { return 0 };
-        let dropped = std::mem::take(&mut line.items).len();
+        let Some(queue) = in_group.queues.get_mut(&key) else { return 0 };
+        let dropped = std::mem::take(&mut queue.items).len();
         self.waiting -= dropped;
         self.unlist(group, key);
         dropped
     }
 
-    /// Removes a key without waiting items from the turns.
+    /// Removes a key without waiting items from the round-robin order.
     fn unlist(&mut self, group: G, key: K) {
         let Some(in_group) = self.groups.get_mut(&group) else { return };
         in_group.next.remove(key);
@@ -253,10 +255,10 @@ impl<G: Copy + Ord, K: Copy + Ord, T> Turns<G, K, T> {
     /// Frees the memory of a key with no items, and of a group with no keys.
     fn tidy(&mut self, group: G, key: K) {
         let Some(in_group) = self.groups.get_mut(&group) else { return };
-        if in_group.lines.get(&key).is_some_and(|line| line.items.is_empty() && line.under_way == 0) {
-            in_group.lines.remove(&key);
+        if in_group.queues.get(&key).is_some_and(|queue| queue.items.is_empty() && queue.in_flight == 0) {
+            in_group.queues.remove(&key);
         }
-        if in_group.lines.is_empty() {
+        if in_group.queues.is_empty() {
             self.groups.remove(&group);
         }
     }

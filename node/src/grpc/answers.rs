@@ -1,7 +1,8 @@
-//! Memory for the answers to calls, reserved before a read begins, and held until the caller has taken the answer.
+//! Backpressure for gRPC replies. Memory is reserved before a read begins, and held until the caller has read the
+//! reply.
 //!
-//! HTTP/2 lets a caller open a hundred calls and read none of the answers. Therefore answers leave in small pieces, and
-//! only while the socket accepts data. A connection without progress for [`STALL_TIMEOUT`] is closed.
+//! HTTP/2 lets a caller open a hundred calls and read none of the replies. Replies are therefore sent in small chunks,
+//! and only while the socket accepts data. A connection without progress for [`STALL_TIMEOUT`] is closed.
 
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -31,7 +32,7 @@ pub(super) fn bytes_of(path: &str) -> Option<usize> {
     }
 }
 
-/// Progress of one connection in taking its answers.
+/// Progress of one connection in reading its replies.
 #[derive(Debug)]
 pub(super) struct Flow {
     clock: Clock,
@@ -43,11 +44,11 @@ struct FlowState {
     /// Number of answers that are not sent completely.
     unfinished: usize,
     /// Time of the last progress.
-    moved: Instant,
+    last_progress: Instant,
     /// Whether the socket accepts no data now.
     is_blocked: bool,
     /// Whether this node has closed the connection for lack of progress.
-    is_cut: bool,
+    is_timed_out: bool,
     /// Waker of the task that writes to the socket.
     writer: Option<Waker>,
     /// Wakers of answers that wait for the socket.
@@ -60,9 +61,9 @@ impl Flow {
     pub(super) fn new(clock: Clock) -> Arc<Flow> {
         let state = Mutex::new(FlowState {
             unfinished: 0,
-            moved: clock.monotonic(),
+            last_progress: clock.monotonic(),
             is_blocked: false,
-            is_cut: false,
+            is_timed_out: false,
             writer: None,
             waiting: Vec::new(),
             sent: Vec::new(),
@@ -78,14 +79,14 @@ impl Flow {
     /// `TimedOut` when the connection was closed for lack of progress.
     pub(super) fn wrote<T>(&self, cx: &Context<'_>, written: Poll<std::io::Result<T>>) -> Poll<std::io::Result<T>> {
         let mut state = self.lock();
-        if state.is_cut {
+        if state.is_timed_out {
             return Poll::Ready(Err(std::io::ErrorKind::TimedOut.into()));
         }
         state.is_blocked = written.is_pending();
         if state.is_blocked {
             state.writer = Some(cx.waker().clone());
         } else {
-            state.moved = self.clock.monotonic();
+            state.last_progress = self.clock.monotonic();
             let (waiting, sent) = (std::mem::take(&mut state.waiting), std::mem::take(&mut state.sent));
             drop(state);
             waiting.into_iter().for_each(Waker::wake);
@@ -104,11 +105,11 @@ impl Flow {
     }
 
     /// Closes a connection that has not taken any of its answers for [`STALL_TIMEOUT`].
-    fn cut_if_stalled(&self, now: Instant) {
+    fn close_if_stalled(&self, now: Instant) {
         let mut state = self.lock();
-        let owes = state.is_blocked || state.unfinished > 0;
-        if owes && now.saturating_duration_since(state.moved) >= STALL_TIMEOUT {
-            state.is_cut = true;
+        let has_pending = state.is_blocked || state.unfinished > 0;
+        if has_pending && now.saturating_duration_since(state.last_progress) >= STALL_TIMEOUT {
+            state.is_timed_out = true;
             if let Some(writer) = state.writer.take() {
                 drop(state);
                 writer.wake();
@@ -126,11 +127,11 @@ async fn watch(flow: Weak<Flow>) {
     loop {
         tokio::time::sleep(STALL_TIMEOUT_TIGHT).await;
         let Some(flow) = flow.upgrade() else { return };
-        flow.cut_if_stalled(flow.clock.monotonic());
+        flow.close_if_stalled(flow.clock.monotonic());
     }
 }
 
-/// Body of an answer that leaves in pieces.
+/// Reply body that is sent in chunks.
 pub(super) struct Answer {
     body: Body,
     /// Encoded bytes that are not sent yet.
@@ -146,7 +147,7 @@ impl Answer {
         {
             let mut state = flow.lock();
             if state.unfinished == 0 {
-                state.moved = flow.clock.monotonic();
+                state.last_progress = flow.clock.monotonic();
             }
             state.unfinished += 1;
         }
@@ -158,7 +159,7 @@ impl Drop for Answer {
     fn drop(&mut self) {
         let mut state = self.flow.lock();
         state.unfinished -= 1;
-        if self.is_handed_over && !state.is_cut {
+        if self.is_handed_over && !state.is_timed_out {
             state.sent.extend(self.held.take());
         }
     }
@@ -192,7 +193,7 @@ impl http_body::Body for Answer {
             }
         }
         let piece = this.rest.split_to(this.rest.len().min(GRPC_PIECE_BYTES));
-        this.flow.lock().moved = this.flow.clock.monotonic();
+        this.flow.lock().last_progress = this.flow.clock.monotonic();
         Poll::Ready(Some(Ok(Frame::data(piece))))
     }
 

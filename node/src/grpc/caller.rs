@@ -1,4 +1,4 @@
-//! Caller of a gRPC call, as its connection and metadata identify it.
+//! The caller of a gRPC call, identified by its connection and metadata.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use super::socket::Peer;
 use super::status::refusal;
 use crate::bridge::{Origin, Security};
 use crate::config::args::LegacyGrpc;
-use crate::service::bearer::{self, Bearer, Rejection};
+use crate::service::bearer::{self, AuthError, Bearer};
 use crate::service::legacy::calls::CallOrigin;
 
 /// Connection and token of a caller.
@@ -37,12 +37,12 @@ impl Caller {
         self.peer.secure
     }
 
-    /// Network and connection, which decide the turns of the call.
+    /// Subnet and connection, the keys of the call in fair queues.
     pub(super) fn origin(&self) -> Origin {
         self.peer.origin()
     }
 
-    /// Records a login or a valid token. The connection then keeps its seat when others need one.
+    /// Records a login or a valid token. The connection slot then counts as authenticated, and is evicted last.
     pub(super) fn note_login(&self) {
         self.peer.note_login();
     }
@@ -54,8 +54,8 @@ impl Caller {
             LegacyGrpc::Connection => CallOrigin::Connection(Arc::clone(&self.peer.connection), None),
             LegacyGrpc::Failover => {
                 let address = self.peer.address.ip();
-                let outlives = address.to_canonical().is_loopback().then_some(address);
-                CallOrigin::Connection(Arc::clone(&self.peer.connection), outlives)
+                let failover_address = address.to_canonical().is_loopback().then_some(address);
+                CallOrigin::Connection(Arc::clone(&self.peer.connection), failover_address)
             }
             LegacyGrpc::Off => CallOrigin::Nowhere,
         }
@@ -72,14 +72,14 @@ fn bearer_of(metadata: &MetadataMap) -> Result<Option<Bearer>, Status> {
     bearer.map(Some).ok_or_else(|| refusal(Code::BadToken, bearer::UNREADABLE))
 }
 
-impl From<Rejection> for Status {
-    fn from(rejection: Rejection) -> Status {
-        match rejection {
-            Rejection::Unauthenticated(why) => refusal(Code::NotLoggedIn, &why),
-            Rejection::BadToken(why) => refusal(Code::BadToken, why),
-            Rejection::UsedToken(why) => refusal(Code::TokenReused, why),
-            Rejection::Denied(why) => Status::permission_denied(why),
-            Rejection::NotNow(why) => refusal(Code::Unavailable, &why),
+impl From<AuthError> for Status {
+    fn from(error: AuthError) -> Status {
+        match error {
+            AuthError::Unauthenticated(why) => refusal(Code::NotLoggedIn, &why),
+            AuthError::BadToken(why) => refusal(Code::BadToken, why),
+            AuthError::UsedToken(why) => refusal(Code::TokenReused, why),
+            AuthError::Denied(why) => Status::permission_denied(why),
+            AuthError::NotNow(why) => refusal(Code::Unavailable, &why),
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Rules for every call, whatever its method. Calls on refused connections receive the reason. Networks share the number
-//! of calls and the bytes of their requests. A request that does not arrive in time ends its call.
+//! Admission control for every gRPC call. Calls on refused connections receive the reason. The number of calls and
+//! their request bytes have per-subnet quotas. A request that arrives too slowly times out.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -22,7 +22,7 @@ use super::status::{CODE, code_of, refusal};
 use crate::bridge::{Answers, ConnKey, Origin};
 use crate::fairness::network::Network;
 use crate::fairness::reservation::{self, Busy};
-use crate::fairness::shares::{Share, Shares};
+use crate::fairness::shares::{FairQuota, QuotaPermit};
 use crate::limits::{
     GRPC_CALLS_MAX, GRPC_LONG_EVENTS_BYTES_MAX, GRPC_REQUEST_BYTES_MAX, GRPC_REQUEST_TIMEOUT, GRPC_REQUESTS_BYTES_MAX,
 };
@@ -42,12 +42,12 @@ type Reserved = reservation::Reserved<Network, ConnKey>;
 #[derive(Debug, Clone)]
 pub(super) struct Gate<S> {
     inner: S,
-    /// Calls that are under way.
-    calls: Shares<Network>,
+    /// Calls in flight.
+    calls: FairQuota<Network>,
     /// Bytes of their requests.
-    bytes: Shares<Network>,
+    bytes: FairQuota<Network>,
     /// Bytes of long events in streams.
-    events: Shares<Network>,
+    events: FairQuota<Network>,
     answers: Answers,
 }
 
@@ -55,9 +55,9 @@ impl<S> Gate<S> {
     pub(super) fn new(inner: S, answers: Answers) -> Gate<S> {
         Gate {
             inner,
-            calls: Shares::new(GRPC_CALLS_MAX),
-            bytes: Shares::new(GRPC_REQUESTS_BYTES_MAX),
-            events: Shares::new(GRPC_LONG_EVENTS_BYTES_MAX),
+            calls: FairQuota::new(GRPC_CALLS_MAX),
+            bytes: FairQuota::new(GRPC_REQUESTS_BYTES_MAX),
+            events: FairQuota::new(GRPC_LONG_EVENTS_BYTES_MAX),
             answers,
         }
     }
@@ -103,7 +103,7 @@ where
         let (is_v2, streams) = (path.starts_with(V2), path == WRITES);
         let reserved = self.reserve(&request);
         let events = if path == EVENTS { self.events.take(network, 0) } else { None };
-        let future = self.inner.call(request.map(|body| Body::new(Counted::new(body, bytes, streams))));
+        let future = self.inner.call(request.map(|body| Body::new(MeteredBody::new(body, bytes, streams))));
         Box::pin(async move {
             let held = match reserved {
                 Some((reserved, flow)) => match reserved.await {
@@ -136,9 +136,9 @@ fn coded(mut response: Response<Body>) -> Response<Body> {
 }
 
 /// Body of a request, whose bytes are counted until the request has been handled.
-struct Counted {
+struct MeteredBody {
     body: Body,
-    bytes: Share<Network>,
+    bytes: QuotaPermit<Network>,
     /// Bytes of a single request, as far as it has arrived or has announced its length.
     held: usize,
     messages: Messages,
@@ -149,9 +149,9 @@ struct Counted {
     deadline: Option<Pin<Box<Sleep>>>,
 }
 
-impl Counted {
-    fn new(body: Body, bytes: Share<Network>, streams: bool) -> Counted {
-        Counted { body, bytes, held: 0, messages: Messages::default(), streams, deadline: None }
+impl MeteredBody {
+    fn new(body: Body, bytes: QuotaPermit<Network>, streams: bool) -> MeteredBody {
+        MeteredBody { body, bytes, held: 0, messages: Messages::default(), streams, deadline: None }
     }
 }
 
@@ -161,7 +161,7 @@ impl Counted {
 struct Messages {
     head: [u8; 5],
     head_len: usize,
-    /// Length of the message under way.
+    /// Length of the message being received.
     length: usize,
     left: usize,
 }
@@ -194,7 +194,7 @@ impl Messages {
     }
 }
 
-impl http_body::Body for Counted {
+impl http_body::Body for MeteredBody {
     type Data = <Body as http_body::Body>::Data;
     type Error = Status;
 
@@ -236,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_a_stream_the_message_under_way_counts() {
+    fn only_the_incomplete_message_of_a_stream_counts() {
         let message = |length: u8| [&[0, 0, 0, 0, length][..], &vec![7; usize::from(length)]].concat();
         let stream = [message(3), message(0), message(200), message(9)].concat();
         for chunk in 1..=stream.len() {

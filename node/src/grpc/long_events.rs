@@ -1,8 +1,8 @@
-//! Streams of events on their way into HTTP/2.
+//! Memory quota for large events in gRPC streams.
 //!
-//! The encoder of a stream keeps the memory of its longest event, and HTTP/2 keeps what the caller has not taken. So long
-//! events are counted, and leave in small pieces. Networks share the bytes. A stream that finds no room ends, and its
-//! caller misses nothing: another stream continues from its cursor.
+//! The encoder of a stream keeps the buffer of its longest event, and HTTP/2 buffers what the caller has not read. Long
+//! events therefore count against a per-subnet quota, and are sent in small chunks. A stream that exceeds the quota
+//! ends, and its caller misses nothing: a new stream continues from its cursor.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -16,7 +16,7 @@ use wire::v2::reply::Error;
 
 use super::status::status;
 use crate::fairness::network::Network;
-use crate::fairness::shares::Share;
+use crate::fairness::shares::QuotaPermit;
 use crate::limits::GRPC_PIECE_BYTES;
 
 type Bytes = <Body as http_body::Body>::Data;
@@ -27,12 +27,12 @@ pub(super) struct LongEvents {
     /// Encoded bytes that HTTP/2 has not received.
     rest: Bytes,
     longest: usize,
-    held: Share<Network>,
+    held: QuotaPermit<Network>,
 }
 
 impl LongEvents {
     /// `held` counts nothing yet.
-    pub(super) fn new(body: Body, held: Share<Network>) -> LongEvents {
+    pub(super) fn new(body: Body, held: QuotaPermit<Network>) -> LongEvents {
         LongEvents { body, rest: Bytes::default(), longest: 0, held }
     }
 }
@@ -82,7 +82,7 @@ mod tests {
     use std::task::Waker;
 
     use super::*;
-    use crate::fairness::shares::Shares;
+    use crate::fairness::shares::FairQuota;
     use crate::origin::Origin;
 
     /// Body with one frame of this length.
@@ -98,8 +98,8 @@ mod tests {
     }
 
     #[test]
-    fn long_events_leave_in_pieces_while_there_is_room_for_them() {
-        let shares = Shares::new(10 * GRPC_PIECE_BYTES);
+    fn long_events_are_chunked_within_the_quota() {
+        let shares = FairQuota::new(10 * GRPC_PIECE_BYTES);
         let network = Origin::NODE.network;
         let body = |length| LongEvents::new(Body::new(One(Some(length))), shares.take(network, 0).unwrap());
         let next = |events: &mut LongEvents| match http_body::Body::poll_frame(

@@ -1,12 +1,12 @@
 //! gRPC on the same port as all other client protocols. The poll thread hands over connections that begin with HTTP/2,
 //! and TLS connections that request it by ALPN.
 //!
-//! A thread of its own serves them, so that requests of strangers never delay the nodes' heartbeats.
+//! A dedicated thread serves them, so that unauthenticated requests never delay Raft heartbeats.
 //!
 //! Reading order:
 //!
-//! * [`socket`]: connections that were handed over, and how long they may stay.
-//! * [`gate`]: refusals and bounds that apply to every call.
+//! * [`socket`]: handed-over connections and their timeouts.
+//! * [`gate`]: admission control for every call.
 //! * [`answers`]: memory for the answers to calls.
 //! * [`long_events`]: memory for streams of events.
 //! * [`caller`]: what a call's connection and metadata reveal about its caller.
@@ -46,11 +46,11 @@ use crate::bridge::{Answers, HandedOver};
 use crate::config::args::LegacyGrpc;
 use crate::env::Clock;
 use crate::limits::{
-    GRPC_CALLS_PER_CONNECTION_MAX, GRPC_HANDED_OVER_MAX, GRPC_HEADER_BYTES_MAX, GRPC_KEEP_ALIVE,
-    GRPC_KEEP_ALIVE_TIMEOUT, GRPC_REQUEST_BYTES_MAX, GRPC_WINDOW_BYTES, SHUTDOWN_PATIENCE,
+    DRAIN_TIMEOUT, GRPC_CALLS_PER_CONNECTION_MAX, GRPC_HANDED_OVER_MAX, GRPC_HEADER_BYTES_MAX, GRPC_KEEP_ALIVE,
+    GRPC_KEEP_ALIVE_TIMEOUT, GRPC_REQUEST_BYTES_MAX, GRPC_WINDOW_BYTES,
 };
 use crate::raft::leader::Leadership;
-use crate::service::{LegacyCalls, Verifier, Whom};
+use crate::service::{LegacyCalls, NodeNames, Verifier};
 
 pub use self::v2::call::CallPort;
 
@@ -67,12 +67,12 @@ pub struct Parts {
     pub legacy_calls: LegacyCalls,
     /// Channels to and from the service, for calls of package `samira.v2`.
     pub calls: CallPort,
-    /// Access to the state that proves the tokens of these calls.
+    /// Backend that verifies the tokens of these calls.
     pub verifier: Verifier,
     /// Current leader and members of the cluster.
     pub leadership: Leadership,
     /// Names of this node and its cluster.
-    pub whom: Whom,
+    pub node_names: NodeNames,
     /// Rule by which the callers of package `chat` are identified.
     pub legacy: LegacyGrpc,
     /// Memory that is reserved for the answer before a read begins.
@@ -95,14 +95,14 @@ pub fn start(parts: Parts) -> io::Result<GrpcHandle> {
     let (stop, stopped) = watch::channel(false);
     let thread = thread::Builder::new().name("grpc".into()).spawn(move || {
         if let Err(error) = runtime.block_on(serve(parts, stopped)) {
-            tracing::error!(%error, "gRPC ends");
+            tracing::error!(%error, "the gRPC server failed");
         }
     })?;
     Ok(GrpcHandle { stop, thread })
 }
 
 impl GrpcHandle {
-    /// Stops the thread and waits for its end. New calls are refused, and calls under way have [`SHUTDOWN_PATIENCE`] to
+    /// Stops the thread and waits for its end. New calls are refused, and calls in flight have [`DRAIN_TIMEOUT`] to
     /// finish.
     pub fn shutdown(self) {
         // Sending fails when the thread has already ended.
@@ -114,7 +114,8 @@ impl GrpcHandle {
 }
 
 async fn serve(parts: Parts, stopped: watch::Receiver<bool>) -> Result<(), tonic::transport::Error> {
-    let Parts { clock, handed_over, tls, legacy_calls, calls, verifier, leadership, whom, legacy, answers } = parts;
+    let Parts { clock, handed_over, tls, legacy_calls, calls, verifier, leadership, node_names, legacy, answers } =
+        parts;
     let calls = Calls::new(calls, verifier, stopped.clone());
     let (ready, incoming) = mpsc::channel(GRPC_HANDED_OVER_MAX);
     tokio::spawn(socket::accept(clock, stopped.clone(), handed_over, tls, ready));
@@ -135,7 +136,7 @@ async fn serve(parts: Parts, stopped: watch::Receiver<bool>) -> Result<(), tonic
         .http2_keepalive_interval(Some(GRPC_KEEP_ALIVE))
         .http2_keepalive_timeout(Some(GRPC_KEEP_ALIVE_TIMEOUT));
     let chat = legacy::Service::new(legacy_calls, legacy);
-    let replication = legacy::replication::Observer::new(leadership, whom);
+    let replication = legacy::replication::Observer::new(leadership, node_names);
     let v2 = v2::Service::new(calls);
     let mut router = server
         .add_service(ChatServiceServer::new(chat).max_decoding_message_size(GRPC_REQUEST_BYTES_MAX))
@@ -153,7 +154,7 @@ async fn serve(parts: Parts, stopped: watch::Receiver<bool>) -> Result<(), tonic
     let served = router.serve_with_incoming_shutdown(ReceiverStream::new(incoming), stopping(stopped.clone()));
     tokio::select! {
         served = served => served,
-        () = async { stopping(stopped).await; tokio::time::sleep(SHUTDOWN_PATIENCE).await } => Ok(()),
+        () = async { stopping(stopped).await; tokio::time::sleep(DRAIN_TIMEOUT).await } => Ok(()),
     }
 }
 

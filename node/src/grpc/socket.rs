@@ -1,5 +1,6 @@
-//! Connections that the poll thread hands over. The bytes that it has read come first, then the TLS handshake if there
-//! is one. This module also decides how long a connection may stay.
+//! Connections that the poll thread hands over to the gRPC thread. The bytes that it has already read are replayed
+//! first, then the TLS handshake runs if there is one. This module also closes evicted connections and those that make
+//! no call.
 
 use std::io;
 use std::net::SocketAddr;
@@ -19,7 +20,7 @@ use super::answers::Flow;
 use crate::bridge::{ConnKey, HandedOver, Origin, Security};
 use crate::env::Clock;
 use crate::limits::{GRPC_CONNECTIONS_MAX, GRPC_FIRST_CALL_TIMEOUT, HANDSHAKE_TIMEOUT, REFUSED_WAITING_MAX};
-use crate::seating::HeldSeats;
+use crate::seating::HeldSlots;
 use crate::service::legacy::calls::Connection;
 
 /// Properties of a connection, which each of its calls can read.
@@ -31,49 +32,49 @@ pub(super) struct Peer {
     pub(super) flow: Arc<Flow>,
     /// Code and text of the refusal for all calls; `None` if the connection is served.
     pub(super) refused: Option<(Code, &'static str)>,
-    stay: Arc<Stay>,
+    lease: Arc<Lease>,
 }
 
 impl Peer {
-    /// Network and connection, which decide the turns of its calls.
+    /// Subnet and connection, the keys of its calls in fair queues.
     pub(super) fn origin(&self) -> Origin {
         Origin { network: self.address.ip().into(), connection: ConnKey::Channel(self.connection.id()) }
     }
 
-    /// Records that a call has begun, so that the connection may stay.
+    /// Records that a call has begun, which cancels the first-call timeout.
     pub(super) fn note_call(&self) {
-        self.stay.called.store(true, Ordering::Relaxed);
+        self.lease.called.store(true, Ordering::Relaxed);
     }
 
-    /// Records a login or a valid token. The connection then keeps its seat when others need one.
+    /// Records a login or a valid token. The connection slot then counts as authenticated, and is evicted last.
     pub(super) fn note_login(&self) {
-        self.stay.seats.note_login();
+        self.lease.slots.note_login();
     }
 }
 
-/// Conditions for the stay of a connection.
+/// Resources that a connection holds, and the state that decides when it must close.
 #[derive(Debug)]
-struct Stay {
-    seats: HeldSeats,
-    _place: OwnedSemaphorePermit,
+struct Lease {
+    slots: HeldSlots,
+    _permit: OwnedSemaphorePermit,
     called: AtomicBool,
 }
 
-impl Stay {
-    /// Returns when the connection must end, because it has lost its seat or has made no call within
+impl Lease {
+    /// Returns when the connection must close, because it was evicted from its slot or has made no call within
     /// [`GRPC_FIRST_CALL_TIMEOUT`].
-    async fn over(self: Arc<Self>) {
-        let early = tokio::time::timeout(GRPC_FIRST_CALL_TIMEOUT, self.seats.displaced()).await;
+    async fn expired(self: Arc<Self>) {
+        let early = tokio::time::timeout(GRPC_FIRST_CALL_TIMEOUT, self.slots.displaced()).await;
         if early.is_err() && self.called.load(Ordering::Relaxed) {
-            self.seats.displaced().await;
+            self.slots.displaced().await;
         }
     }
 }
 
 /// Accepts connections until the poll thread closes the channel. Each goes to `ready`, with TLS after its handshake.
 ///
-/// A connection that has lost its seat keeps its memory until its task has run. In a storm of new connections that takes
-/// long, so each connection also needs a place, which is free only when the memory is.
+/// An evicted connection keeps its memory until its task has run. During a connection flood that takes long, so each
+/// connection also needs a semaphore permit, which is released only with the memory.
 pub(super) async fn accept(
     clock: Clock,
     stopping: watch::Receiver<bool>,
@@ -82,14 +83,14 @@ pub(super) async fn accept(
     ready: mpsc::Sender<io::Result<Socket>>,
 ) {
     let (acceptor, numbers) = (TlsAcceptor::from(tls), AtomicU64::new(0));
-    let places = Arc::new(Semaphore::new(GRPC_CONNECTIONS_MAX + REFUSED_WAITING_MAX));
-    while let Some(HandedOver { socket, peer, read, secure, refused, seats }) = handed_over.recv().await {
+    let permits = Arc::new(Semaphore::new(GRPC_CONNECTIONS_MAX + REFUSED_WAITING_MAX));
+    while let Some(HandedOver { socket, peer, read, secure, refused, slots }) = handed_over.recv().await {
         // The semaphore is never closed.
-        let Ok(place) = places.clone().acquire_owned().await else { return };
+        let Ok(permit) = permits.clone().acquire_owned().await else { return };
         let Ok(socket) = TcpStream::from_std(socket) else { continue };
         let connection = Arc::new(Connection::new(numbers.fetch_add(1, Ordering::Relaxed), stopping.clone()));
-        let stay = Arc::new(Stay { seats, _place: place, called: AtomicBool::new(false) });
-        let peer = Peer { address: peer, secure, connection, flow: Flow::new(clock), refused, stay };
+        let lease = Arc::new(Lease { slots, _permit: permit, called: AtomicBool::new(false) });
+        let peer = Peer { address: peer, secure, connection, flow: Flow::new(clock), refused, lease };
         let socket = Replayed { socket, read, at: 0 };
         let ready = ready.clone();
         if secure != Security::Tls {
@@ -100,11 +101,11 @@ pub(super) async fn accept(
         }
         let handshake = tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(socket));
         tokio::spawn(async move {
-            let shaken = tokio::select! {
-                shaken = handshake => shaken,
-                () = peer.stay.seats.displaced() => return,
+            let result = tokio::select! {
+                result = handshake => result,
+                () = peer.lease.slots.displaced() => return,
             };
-            match shaken {
+            match result {
                 Ok(Ok(stream)) => {
                     // Sending fails only when the server stops.
                     let _ = ready.send(Ok(Socket::new(stream, peer))).await;
@@ -121,21 +122,21 @@ pub(super) struct Socket {
     stream: Box<dyn Stream>,
     peer: Peer,
     /// Completes when the connection must end; `None` from then on.
-    over: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
+    expired: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
 }
 
 impl Socket {
     fn new(stream: impl Stream + 'static, peer: Peer) -> Socket {
-        let over = peer.stay.clone().over();
-        Socket { stream: Box::new(stream), peer, over: Some(Box::pin(over)) }
+        let expired = peer.lease.clone().expired();
+        Socket { stream: Box::new(stream), peer, expired: Some(Box::pin(expired)) }
     }
 
     /// Fails when the connection must end. HTTP/2 reads constantly, except while it waits to write, so both check this.
-    fn stay(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
-        if self.over.as_mut().is_some_and(|over| over.as_mut().poll(cx).is_pending()) {
+    fn check_lease(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
+        if self.expired.as_mut().is_some_and(|expired| expired.as_mut().poll(cx).is_pending()) {
             return Ok(());
         }
-        self.over = None;
+        self.expired = None;
         Err(io::ErrorKind::TimedOut.into())
     }
 }
@@ -156,7 +157,7 @@ impl Connected for Socket {
 impl AsyncRead for Socket {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let this = self.get_mut();
-        this.stay(cx)?;
+        this.check_lease(cx)?;
         Pin::new(&mut this.stream).poll_read(cx, buf)
     }
 }
@@ -164,7 +165,7 @@ impl AsyncRead for Socket {
 impl AsyncWrite for Socket {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
-        this.stay(cx)?;
+        this.check_lease(cx)?;
         let written = Pin::new(&mut this.stream).poll_write(cx, buf);
         this.peer.flow.wrote(cx, written)
     }
@@ -175,7 +176,7 @@ impl AsyncWrite for Socket {
         bufs: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
-        this.stay(cx)?;
+        this.check_lease(cx)?;
         let written = Pin::new(&mut this.stream).poll_write_vectored(cx, bufs);
         this.peer.flow.wrote(cx, written)
     }
@@ -249,7 +250,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_was_read_before_comes_first() {
+    async fn replays_buffered_bytes_first() {
         use tokio::io::{AsyncReadExt, AsyncWriteExt};
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();

@@ -9,7 +9,7 @@ use wire::v2::reply::Error;
 /// Trailer with the number of the code.
 pub(super) const CODE: &str = "samira-code";
 
-/// Trailer with the pause before a retry, in milliseconds.
+/// Trailer with the retry delay, in milliseconds.
 const RETRY_MS: &str = "samira-retry-ms";
 
 /// Converts a refusal of the service into a status.
@@ -58,7 +58,7 @@ fn grpc_code(code: Code) -> Grpc {
         Code::UnknownRequest => Grpc::Unimplemented,
         Code::NameTaken => Grpc::AlreadyExists,
         Code::NoSuchUser | Code::NoSuchConversation | Code::NoSuchDevice => Grpc::NotFound,
-        Code::SignupClosed | Code::NotYours | Code::WrongPassword | Code::TooManyGuesses => Grpc::PermissionDenied,
+        Code::SignupClosed | Code::NotYours | Code::WrongPassword | Code::TooManyFailedLogins => Grpc::PermissionDenied,
         code => match code.remedy() {
             Remedy::Retry => Grpc::Unavailable,
             Remedy::LogIn => Grpc::Unauthenticated,

@@ -1,4 +1,4 @@
-//! Bounds and times of gRPC.
+//! gRPC limits and timeouts.
 
 use std::time::Duration;
 
@@ -12,20 +12,20 @@ pub const GRPC_CONNECTIONS_MAX: usize = 512;
 /// connection later opens another one.
 pub const GRPC_FIRST_CALL_TIMEOUT: Duration = LOGIN_TIMEOUT;
 
-/// Calls under way on one connection. HTTP/2 announces the number, so the client waits by itself.
+/// Maximum concurrent calls per connection. HTTP/2 advertises the limit, so the client queues further ones.
 pub const GRPC_CALLS_PER_CONNECTION_MAX: u32 = 128;
 
-/// Calls under way on all connections. Networks share them, and further ones are refused as busy. Each costs some 15 KB.
+/// Maximum concurrent calls in total, shared among networks. Further ones are refused as busy. Each costs about 15 KB.
 pub const GRPC_CALLS_MAX: usize = 2048;
 
-/// Turns of calls that wait for the service. Each call under way keeps a place for its end.
+/// Capacity of the queue from calls to the service. Each open call reserves a slot for its close event.
 pub const GRPC_TURNS_MAX: usize = 4 * GRPC_CALLS_MAX;
 
-/// Writes of one `samira.v2` stream under way. It is more than a disk takes at once, and no more than a v2 connection
-/// may have open. Further ones wait at the client, by HTTP/2's flow control.
-pub const GRPC_WRITES_UNDER_WAY_MAX: usize = 256;
+/// Maximum writes in flight per `samira.v2` stream: more than a disk takes at once, and no more than a v2 connection
+/// may have outstanding. HTTP/2 flow control applies backpressure beyond it.
+pub const GRPC_WRITES_IN_FLIGHT_MAX: usize = 256;
 
-/// Bytes of one stream's writes under way. Long messages wait at the client, instead of filling the cluster's queues
+/// Maximum bytes in flight per write stream. Long messages wait at the client instead of filling the cluster's queues
 /// and being refused.
 pub const GRPC_WRITES_BYTES_MAX: usize = 1 << 20;
 
@@ -33,7 +33,7 @@ pub const GRPC_WRITES_BYTES_MAX: usize = 1 << 20;
 /// people's clients use sockets, which cost a fraction.
 pub const GRPC_STREAMS_MAX: usize = 512;
 
-/// Time for the request of a call to arrive. The longest takes 50 s on a line of 5 KB/s.
+/// Timeout for receiving a request. The largest takes 50 s at 5 KB/s.
 pub const GRPC_REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Bytes of one request. The largest holds one message text.
@@ -62,10 +62,10 @@ pub const GRPC_HEADER_BYTES_MAX: u32 = 4 << 10;
 /// Bytes that a client may have under way unread, on one connection and on one of its calls (HTTP/2 windows).
 pub const GRPC_WINDOW_BYTES: u32 = 256 << 10;
 
-/// Silence after which a connection is asked whether it is still there.
+/// Idle time before an HTTP/2 keep-alive ping.
 pub const GRPC_KEEP_ALIVE: Duration = Duration::from_secs(60);
 
-/// Time for the answer to that question.
+/// Timeout of that ping.
 pub const GRPC_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Sockets on their way from the poll thread to the gRPC thread.
@@ -74,33 +74,33 @@ pub const GRPC_HANDED_OVER_MAX: usize = 256;
 /// Time for which a login over the legacy package lets its address act for the account.
 pub const ADDRESS_BOUND_FOR: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Rest of that time below which the next login extends it. With more left, nothing needs to be written.
+/// Remaining time below which the next login renews the address binding. With more left, no write is needed.
 pub const ADDRESS_BOUND_AGAIN: Duration = Duration::from_secs(12 * 60 * 60);
 
 /// Time after its last use for which a login over the legacy package outlives the server that took it. Its clients try
 /// another server with their next call.
 pub const FAILOVER_BOUND_FOR: Duration = Duration::from_secs(10 * 60);
 
-/// Pause between two notes that a login is in use. Each costs one write.
+/// Interval at which a login is recorded as in use. Each record costs one write.
 pub const FAILOVER_BOUND_AGAIN: Duration = Duration::from_secs(5 * 60);
 
-/// Time that a call waits for news that the server with its login has died. A death is usually noticed within
-/// milliseconds.
-pub const FAILOVER_PATIENCE: Duration = Duration::from_secs(1);
+/// How long a call waits for the server that holds its login to be reported as failed. A failure is usually detected
+/// within milliseconds.
+pub const FAILOVER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Pause between two looks for that news.
-pub const FAILOVER_LOOK: Duration = Duration::from_millis(50);
+/// Polling interval during that wait.
+pub const FAILOVER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Time for which a password that was checked over the legacy package allows the deletion of the account. The call for
 /// the deletion carries no password.
 pub const DELETE_AFTER_LOGIN: Duration = Duration::from_secs(5 * 60);
 
-/// Places in lists that are remembered for clients of the legacy package, at 16 bytes each. So an index means the
-/// message that it meant when the list was sent.
-pub const GRPC_PLACES_MAX: usize = 1 << 20;
+/// List positions remembered for clients of the legacy package, at 16 bytes each, so that an index refers to the same
+/// message as when the list was sent.
+pub const GRPC_POSITIONS_MAX: usize = 1 << 20;
 
-/// Clients whose places are remembered.
-pub const GRPC_PLACES_CLIENTS_MAX: usize = 4096;
+/// Maximum clients whose list positions are remembered.
+pub const GRPC_POSITIONS_CLIENTS_MAX: usize = 4096;
 
 /// Frames that wait for an event stream. A client that leaves more is disconnected, and continues from its cursor.
 pub const GRPC_EVENTS_WAITING_MAX: usize = 1024;

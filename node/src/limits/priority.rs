@@ -1,5 +1,5 @@
-//! Niceness of threads. On a machine with fewer processors than busy threads, those go first for which most others wait:
-//! the threads that receive, order and flush messages.
+//! Thread niceness. With fewer CPUs than busy threads, priority goes to the threads that most others wait for: those
+//! that receive, order and fsync messages.
 
 /// Niceness of the apply thread. It is low: clients wait for this thread too, and on a machine with other work it must
 /// go on.
@@ -14,5 +14,5 @@ pub const PASSWORD_NICE: i32 = 7;
 /// Niceness of the thread that makes backups in a server. Nobody waits for them.
 pub const BACKUP_NICE: i32 = 15;
 
-/// Niceness of the threads that move write-ahead logs into their databases. Nobody waits for them.
+/// Niceness of the WAL checkpoint threads. Nobody waits for them.
 pub const CHECKPOINT_NICE: i32 = 10;

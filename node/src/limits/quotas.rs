@@ -1,4 +1,4 @@
-//! Rates and quotas of accounts and networks, and the room on the disk that they protect (ADR 26).
+//! Per-account and per-subnet rate limits and quotas, and the disk reserve that they protect (ADR 26).
 
 use std::time::Duration;
 
@@ -27,8 +27,7 @@ pub const WATCHED_PER_REQUEST: usize = 16;
 /// Beginnings and ends of typing by one person in one conversation that others are notified of.
 pub const TYPING_RATE: Rate = Rate::per_second(2, 1);
 
-/// Shortest pause that is given to a client whose account has used up a rate. After it there is room for more than a
-/// single request.
+/// Minimum retry-after for a rate-limited account, so that more than a single request is allowed afterwards.
 pub const RETRY_AT_RATE_MIN: Duration = Duration::from_millis(250);
 
 /// Time for which a node remembers that it has counted a conversation as new.
@@ -37,8 +36,7 @@ pub const OPENED_KEPT_FOR: Duration = Duration::from_secs(60 * 60);
 /// Conversations that it remembers, at some 50 bytes each.
 pub const OPENED_COUNT_MAX: usize = 10_000;
 
-/// Bytes of text that one account may store, unless the operator sets another number: a life of typing. One account
-/// alone does not fill a disk.
+/// Default quota of stored text per account: a lifetime of typing. One account alone does not fill a disk.
 pub const ACCOUNT_QUOTA_BYTES: u64 = 1 << 30;
 
 /// Bytes of text of one account that are counted in memory before their sum is written to the database.
@@ -47,27 +45,27 @@ pub const STORED_TEXT_UNWRITTEN_MAX: i64 = 64 << 10;
 /// Accounts whose sums are kept in memory, at some 50 bytes each.
 pub const STORED_TEXT_USERS_KNOWN_MAX: usize = 4096;
 
-/// Bytes that stay free on the disk of the data directory, unless the operator sets another number. They hold what was
-/// accepted already, the logs of both databases, and hours of marks, logins and deletions.
+/// Default disk reserve of the data directory. It holds writes that were already accepted, both WALs, and hours of
+/// receipts, logins and deletions.
 pub const DISK_RESERVE_BYTES: u64 = 256 << 20;
 
-/// Bytes per second above which no disk is filled. The time of the next look at the disk follows from it.
+/// Assumed maximum rate at which a disk fills, in bytes per second. It determines the time of the next disk check.
 pub const DISK_FILLED_PER_S_MAX: u64 = 1 << 30;
 
-/// Shortest pause between two looks at the disk.
-pub const DISK_LOOK_MIN: Duration = Duration::from_millis(100);
+/// Minimum interval between free space checks.
+pub const DISK_CHECK_INTERVAL_MIN: Duration = Duration::from_millis(100);
 
-/// Longest pause between two looks at the disk.
-pub const DISK_LOOK_MAX: Duration = Duration::from_secs(5);
+/// Maximum interval between free space checks.
+pub const DISK_CHECK_INTERVAL_MAX: Duration = Duration::from_secs(5);
 
-/// Pause after which a node repeats that its disk is low or slow.
-pub const DISK_REPORT_PAUSE: Duration = Duration::from_secs(5);
+/// Interval at which a node repeats that its disk is low or slow.
+pub const DISK_REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Pause after which a node repeats that the state of its disk has changed, for [`DISK_REPORT_VALIDITY`].
-pub const DISK_CHANGE_REPORT_PAUSE: Duration = Duration::from_secs(1);
+/// Interval at which a node repeats a change of its disk state, for [`DISK_REPORT_VALIDITY`].
+pub const DISK_CHANGE_REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Time after which a report of a low or slow disk is void if it was not repeated.
-pub const DISK_REPORT_VALIDITY: Duration = DISK_REPORT_PAUSE.saturating_mul(3);
+pub const DISK_REPORT_VALIDITY: Duration = DISK_REPORT_INTERVAL.saturating_mul(3);
 
 /// Log entries kept for followers that lag while the disk is low: some seconds of a quiet cluster.
 pub const LOG_KEPT_ENTRIES_LOW: u64 = 128;

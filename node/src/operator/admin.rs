@@ -26,14 +26,14 @@ use wire::replication::entry::Member;
 use crate::cluster::identity::{ADMIN_SOCKET, LOCK};
 use crate::config::listed::Setting;
 use crate::limits::{
-    ADMIN_ANSWER_BYTES_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_FAREWELL, ADMIN_IDLE_TIMEOUT, ADMIN_REQUEST_BYTES_MAX,
+    ADMIN_ANSWER_BYTES_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_DRAIN_TIMEOUT, ADMIN_IDLE_TIMEOUT, ADMIN_REQUEST_BYTES_MAX,
     ADMIN_TIMEOUT, GONE_AFTER,
 };
 use crate::raft::clocks::is_skewed;
 use crate::raft::forks::Fork;
 use crate::raft::leader::Quorum;
 use crate::rescue::schedule::BackupStatus;
-use crate::service::GuessCounts;
+use crate::service::LoginFailureCounts;
 
 /// Requests of an administrator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,9 +51,10 @@ pub enum Request {
     Members,
     /// A test write, which every member must apply. The answer is a [`WriteChecked`].
     CheckWrite,
-    /// A new authority, or the end of the old one. The answer is a [`Rotated`].
-    RotateAuthority {
-        /// Whether to end the time of the old authority. Otherwise a new one comes into force beside the old one.
+    /// Starts or finishes a CA rotation. The answer is a [`Rotated`].
+    #[serde(rename = "rotate-authority")]
+    RotateCa {
+        /// Whether to retire the old CA. Otherwise a new CA becomes active alongside the old one.
         #[serde(default)]
         finish: bool,
         /// [`Rotated::pin`] of an answer that had [`Rotated::waits_for`]. With it the request asks for progress and
@@ -61,18 +62,18 @@ pub enum Request {
         #[serde(default)]
         replaces: Option<String>,
     },
-    /// Another choice of what is logged, until the process ends. The answer is a [`Logged`].
+    /// Changes the log filter until the process ends. The answer is a [`Logged`].
     Log {
         /// Filter, as in `SAMIRA_LOG_FILTER`.
         filter: String,
     },
-    /// Another look at the configuration. The answer is a [`Reloaded`].
+    /// Reloads the configuration. The answer is a [`Reloaded`].
     Reload {
         /// [`Unconfirmed::days`] of an earlier answer, once the operator has confirmed it.
         #[serde(default)]
         confirmed_days: Option<u32>,
     },
-    /// Waits until `state.db` has everything that was acknowledged. The answer is a [`Barrier`].
+    /// Read barrier: waits until `state.db` has everything that was acknowledged. The answer is a [`Barrier`].
     Barrier,
     /// A new password for an account. The answer is a [`PasswordReset`].
     ResetPassword {
@@ -95,7 +96,7 @@ pub enum Request {
         #[serde(default)]
         confirm: bool,
     },
-    /// Removal of a member for good. The answer is a [`MemberRemoved`].
+    /// Permanently removes a member. The answer is a [`MemberRemoved`].
     RemoveMember {
         /// Name of the member, or its id as [`MemberStatus::id`] has it.
         member: String,
@@ -129,11 +130,11 @@ pub struct Status {
     pub clients: usize,
     /// Counts of wrong passwords and refused attempts.
     #[serde(flatten)]
-    pub passwords: GuessCounts,
-    /// Connections since the start that were refused, because no seat was free or because they were not encrypted.
+    pub passwords: LoginFailureCounts,
+    /// Connections refused since the start, at the connection limit or because they were not encrypted.
     #[serde(default)]
     pub clients_refused: u64,
-    /// Connections since the start, mostly without a login, that had to give their seats to others.
+    /// Connections evicted for others since the start, mostly unauthenticated ones.
     #[serde(default)]
     pub clients_displaced: u64,
     /// Lines of the log that were dropped since the start, because standard error or standard output was blocked.
@@ -141,7 +142,7 @@ pub struct Status {
     pub log_lines_dropped: u64,
     /// Address at which others reach this node.
     pub address: String,
-    /// Link for clients, with the address of this node and the pin of the cluster's key.
+    /// Link for clients, with the address of this node and the pin of the cluster's CA.
     pub client_link: String,
     /// Id of this node, hexadecimal.
     pub node_id: String,
@@ -154,10 +155,10 @@ pub struct Status {
     /// The servers that this node waits for, in words. They are missing for a majority, or must confirm something
     /// before this node votes.
     pub waiting_for: Option<String>,
-    /// The newest rule level that all voters know.
-    #[serde(default)]
-    pub rule_level: u16,
-    /// Backups that this node makes by itself, if it does.
+    /// The highest cluster version that all voters support.
+    #[serde(default, rename = "rule_level")]
+    pub cluster_version: u16,
+    /// Status of scheduled backups, if they are configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backups: Option<BackupStatus>,
     /// Address for monitoring over HTTP.
@@ -212,8 +213,8 @@ pub struct MemberStatus {
     /// Whether the answering node has a link to the member. It counts as connected to itself.
     pub connected: bool,
     /// Reason for which the answering node refuses the member, or cannot rely on it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub trouble: Option<String>,
+    #[serde(default, rename = "trouble", skip_serializing_if = "Option::is_none")]
+    pub fault: Option<String>,
     /// Milliseconds by which the member's clock is ahead of the answering node's, at the last comparison.
     #[serde(default)]
     pub clock_ahead_ms: Option<i64>,
@@ -243,12 +244,12 @@ impl MemberStatus {
         let note = note.or(skewed);
         let connected = unreached_for.is_none();
         let Member { name, address, .. } = member;
-        MemberStatus { id, name, address, voter, connected, clock_ahead_ms: ahead_ms, note, trouble: None }
+        MemberStatus { id, name, address, voter, connected, clock_ahead_ms: ahead_ms, note, fault: None }
     }
 
-    /// The member's trouble with its name and address, for a list of warnings.
+    /// The member's error with its name and address, for a list of warnings.
     pub fn warning(&self) -> Option<String> {
-        self.trouble.as_ref().map(|trouble| format!("{} ({}): {trouble}", self.name, self.address))
+        self.fault.as_ref().map(|fault| format!("{} ({}): {fault}", self.name, self.address))
     }
 }
 
@@ -300,29 +301,28 @@ pub struct MemberRemoved {
     pub itself: bool,
 }
 
-/// Answer to a change of the authority.
+/// Answer to a CA rotation request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rotated {
-    /// Pin of the newest authority in force.
+    /// Pin of the newest active CA.
     pub pin: String,
     /// Link for clients with this pin.
     pub client_link: String,
-    /// Whether this authority is the only one.
+    /// Whether this CA is the only one.
     pub finished: bool,
-    /// The thing that a new authority waits for, in words. While it is there, the pin and the link are those of the old
-    /// authority.
+    /// What the rotation is waiting for, as text. While this is set, the pin and the link are those of the old CA.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_for: Option<String>,
 }
 
-/// Answer to another choice of what is logged.
+/// Answer to a change of the log filter.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Logged {
     /// The filter in force.
     pub filter: String,
 }
 
-/// Answer to another look at the configuration: the settings that have changed, with their new values.
+/// Answer to a reload: the settings that have changed, with their new values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reloaded {
     /// Settings that are in force now.
@@ -409,16 +409,12 @@ pub trait Administration: Send + Sync + 'static {
     fn members(&self) -> impl Future<Output = Result<Members, String>> + Send;
     /// Commits a test write, and waits for the members to apply it.
     fn check_write(&self) -> impl Future<Output = Result<WriteChecked, String>> + Send;
-    /// Puts a new authority in force, or ends the time of the old one. The arguments are those of
-    /// [`Request::RotateAuthority`].
-    fn rotate_authority(
-        &self,
-        finish: bool,
-        replaces: Option<String>,
-    ) -> impl Future<Output = Result<Rotated, String>> + Send;
+    /// Activates a new CA, or retires the old one. The arguments are those of [`Request::RotateCa`].
+    fn rotate_ca(&self, finish: bool, replaces: Option<String>)
+    -> impl Future<Output = Result<Rotated, String>> + Send;
     /// Changes what is logged.
     fn log(&self, filter: &str) -> Result<Logged, String>;
-    /// Reads the configuration again, and takes over what can change in a running node.
+    /// Reloads the configuration, and applies what can change in a running node.
     fn reload(&self, confirmed_days: Option<u32>) -> impl Future<Output = Result<Reloaded, String>> + Send;
     /// Waits until `state.db` has everything that was acknowledged. Returns false if no majority confirms that.
     fn is_current(&self) -> impl Future<Output = bool> + Send;
@@ -437,15 +433,15 @@ pub trait Administration: Send + Sync + 'static {
 /// A socket that is being served.
 #[derive(Debug)]
 pub struct Served {
-    seats: Arc<Semaphore>,
+    slots: Arc<Semaphore>,
 }
 
 impl Served {
-    /// Waits until no request is being answered, at most [`ADMIN_FAREWELL`].
+    /// Waits until no request is being answered, at most [`ADMIN_DRAIN_TIMEOUT`].
     pub async fn idle(&self) {
         let all = u32::try_from(ADMIN_CONNECTIONS_MAX).expect("a handful") - 1;
-        // One seat is always taken, by the task that waits in `accept`.
-        let _ = tokio::time::timeout(ADMIN_FAREWELL, self.seats.acquire_many(all)).await;
+        // One slot is always held by the task that waits in `accept`.
+        let _ = tokio::time::timeout(ADMIN_DRAIN_TIMEOUT, self.slots.acquire_many(all)).await;
     }
 }
 
@@ -462,18 +458,18 @@ pub fn serve<A: Administration>(directory: &Path, administration: Arc<A>) -> io:
     }
     let listener = UnixListener::bind(&path)?;
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o600))?;
-    let seats = Arc::new(Semaphore::new(ADMIN_CONNECTIONS_MAX));
-    let served = Served { seats: seats.clone() };
+    let slots = Arc::new(Semaphore::new(ADMIN_CONNECTIONS_MAX));
+    let served = Served { slots: slots.clone() };
     tokio::spawn(async move {
         loop {
-            let Ok(seat) = seats.clone().acquire_owned().await else { return };
+            let Ok(slot) = slots.clone().acquire_owned().await else { return };
             match listener.accept().await {
                 Ok((stream, _)) => {
                     let administration = administration.clone();
                     tokio::spawn(async move {
                         // An error means that the administrator has hung up, which concerns nobody else.
                         let _ = answer(stream, &*administration).await;
-                        drop(seat);
+                        drop(slot);
                     });
                 }
                 Err(error) => {
@@ -491,7 +487,7 @@ async fn answer<A: Administration>(stream: UnixStream, administration: &A) -> io
     let mut lines = AsyncBufReader::new(read.take(ADMIN_REQUEST_BYTES_MAX));
     let mut line = Vec::new();
     loop {
-        // An administrator who sends nothing, or takes no answer, gives the seat to others.
+        // An idle client loses its connection slot.
         let read = tokio::time::timeout(ADMIN_IDLE_TIMEOUT, lines.read_until(b'\n', &mut line)).await?;
         if read? == 0 {
             return Ok(());
@@ -505,9 +501,7 @@ async fn answer<A: Administration>(stream: UnixStream, administration: &A) -> io
             }
             Ok(Request::Members) => to_line(administration.members().await),
             Ok(Request::CheckWrite) => to_line(administration.check_write().await),
-            Ok(Request::RotateAuthority { finish, replaces }) => {
-                to_line(administration.rotate_authority(finish, replaces).await)
-            }
+            Ok(Request::RotateCa { finish, replaces }) => to_line(administration.rotate_ca(finish, replaces).await),
             Ok(Request::Log { filter }) => to_line(administration.log(&filter)),
             Ok(Request::Reload { confirmed_days }) => to_line(administration.reload(confirmed_days).await),
             Ok(Request::Barrier) => to_line(Ok(Barrier { is_current: administration.is_current().await })),
@@ -567,7 +561,7 @@ pub enum AskError {
         /// Id of the node's process.
         pid: u32,
     },
-    /// The node closed the connection without a word.
+    /// The node closed the connection without answering.
     #[error(
         "the node on {directory} ended before it answered, and may have done what was asked: look with `node status` on another \
          server. The end of its log says why it ended"
@@ -588,7 +582,7 @@ pub enum AskError {
     #[error(
         "the node on {directory} runs ({}) but did not answer within {} s: perhaps it is frozen or overloaded, or its disk \
          hangs; look at the end of its log, and at its state with `ps`",
-        process(.pid), .patience.as_secs()
+        process(.pid), .timeout.as_secs()
     )]
     Silent {
         /// The data directory that was given.
@@ -596,7 +590,7 @@ pub enum AskError {
         /// Id of the node's process, if the system reports it.
         pid: Option<i32>,
         /// Time after which the client gave up.
-        patience: Duration,
+        timeout: Duration,
     },
     /// The node refused the request for this reason.
     #[error("{0}")]
@@ -629,7 +623,7 @@ fn holder(directory: &Path) -> Option<u32> {
 }
 
 fn ask_within<T: for<'a> Deserialize<'a>>(
-    patience: Duration,
+    timeout: Duration,
     directory: &Path,
     request: &Request,
 ) -> Result<T, AskError> {
@@ -644,11 +638,11 @@ fn ask_within<T: for<'a> Deserialize<'a>>(
     let pid = rustix::net::sockopt::socket_peercred(&stream).ok().map(|peer| peer.pid.as_raw_nonzero().get());
     let no_answer = |source: io::Error| match source.kind() {
         io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => {
-            AskError::Silent { directory: directory.to_owned(), pid, patience }
+            AskError::Silent { directory: directory.to_owned(), pid, timeout }
         }
         _ => AskError::NoAnswer { directory: directory.to_owned(), source },
     };
-    stream.set_read_timeout(Some(patience)).map_err(no_answer)?;
+    stream.set_read_timeout(Some(timeout)).map_err(no_answer)?;
     let request = serde_json::to_string(request).expect("plain enums have a JSON form") + "\n";
     stream.write_all(request.as_bytes()).map_err(no_answer)?;
     let mut line = String::new();
@@ -668,7 +662,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_without_end_is_not_read_to_its_end() {
+    fn answer_size_is_bounded() {
         let directory = tempfile::tempdir().unwrap();
         let listener = std::os::unix::net::UnixListener::bind(directory.path().join(ADMIN_SOCKET)).unwrap();
         let talker = std::thread::spawn(move || {
@@ -681,7 +675,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_ends_during_a_request_may_have_done_it() {
+    fn exit_during_a_request_is_an_unknown_outcome() {
         let directory = tempfile::tempdir().unwrap();
         let listener = std::os::unix::net::UnixListener::bind(directory.path().join(ADMIN_SOCKET)).unwrap();
         let node = std::thread::spawn(move || BufReader::new(listener.accept().unwrap().0).lines().next());
@@ -691,7 +685,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_says_nothing_is_told_from_one_that_does_not_run() {
+    fn distinguishes_a_frozen_node_from_a_stopped_one() {
         let directory = tempfile::tempdir().unwrap();
         let ask = || {
             ask_within::<Status>(Duration::from_millis(50), directory.path(), &Request::Status).unwrap_err().to_string()

@@ -9,7 +9,7 @@ use crate::cluster::begin::bootstrap;
 use crate::cluster::identity::DataDir;
 use crate::config::resolved::Config;
 use crate::env::Entropy;
-use crate::rescue::give_to_owner;
+use crate::rescue::chown_to_directory_owner;
 use crate::storage::inspect::Inspector;
 
 /// Runs `node init`, and returns its output.
@@ -29,7 +29,7 @@ pub fn init(config: &Config) -> Result<String, Box<dyn Error>> {
         );
     }
     let identity = bootstrap(config, &data, config.listen)?;
-    give_to_owner(data.path())?;
+    chown_to_directory_owner(data.path())?;
     Ok(format!(
         "Cluster {} (id {}) was created in {directory}. Start the server now.",
         identity.cluster_name, identity.cluster_id

@@ -21,7 +21,7 @@ pub const TRUST_DATA: &str = "--trust-data accepts this data directory even if i
     lacks can then be lost on all servers, and entries that only it has can be overwritten. Copy the directory first, and use this \
     only if no newer directory of this server is left.";
 
-/// Consequences of `node authority rotate --finish`.
+/// Consequences of `node ca rotate --finish`.
 pub const FINISH_ROTATION: &str = "This deletes the old CA key on all servers. Clients that have not connected since the rotation \
     began need the new client link, and all join codes become invalid. Backups from before the rotation restore the old CA, which \
     devices then refuse.";
@@ -37,7 +37,7 @@ pub struct Declined(pub String);
 /// The answer is not `yes`, or standard input is not a terminal. Piped input is never taken for an answer, because it may be
 /// a backup or a passphrase.
 pub fn ask(consequences: &str, yes: bool) -> Result<(), Declined> {
-    terminal::complain(consequences);
+    terminal::print_error(consequences);
     if yes {
         return Ok(());
     }
@@ -47,7 +47,7 @@ pub fn ask(consequences: &str, yes: bool) -> Result<(), Declined> {
                 .into(),
         ));
     }
-    terminal::complain("Type yes to continue:");
+    terminal::print_error("Type yes to continue:");
     let mut answer = String::new();
     match io::stdin().lock().take(ANSWER_BYTES_MAX).read_line(&mut answer) {
         Ok(_) if answer.trim() == "yes" => Ok(()),

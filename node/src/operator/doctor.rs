@@ -1,4 +1,4 @@
-//! `node doctor`: looks at everything that an operator can put right, and says what to do.
+//! `node doctor`: health checks of a server, its machine and its cluster, each with a remedy.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -11,31 +11,31 @@ use std::thread;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use wire::replication::command::RULE_LEVEL;
+use wire::replication::command::CLUSTER_VERSION;
 
 use super::admin::{self, MemberStatus, Members, Request, Status, WriteChecked};
 use super::remote::{self, RemoteError};
 use crate::causes::causes;
 use crate::config::time::Time;
 use crate::env::{Clock, day};
-use crate::limits::{FLUSH_SLOW, FLUSHES_TRIED, REMOTE_TIMEOUT};
+use crate::limits::{DOCTOR_FSYNC_SLOW, FSYNC_SAMPLES, REMOTE_TIMEOUT};
 use crate::raft::write_check::WRITE_CHECK_TIMEOUT;
 use crate::rescue::backup;
 use crate::rescue::schedule::BackupStatus;
 use crate::storage::room;
 
-/// One thing that was looked at.
+/// Result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
-    /// Name of the thing.
+    /// Name of the check.
     pub what: String,
-    /// Whether it is as it should be.
+    /// Whether the check passed.
     pub fine: bool,
     /// Description of its state, with the remedy if it is not fine.
     pub text: String,
 }
 
-/// Everything that was looked at, with the answers of the server.
+/// Results of all checks, with the server's status.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Examination {
     /// Release of this program.
@@ -47,13 +47,13 @@ pub struct Examination {
 }
 
 impl Examination {
-    /// Whether everything is as it should be.
+    /// Whether all checks passed.
     pub fn is_fine(&self) -> bool {
         self.findings.iter().all(|finding| finding.fine)
     }
 }
 
-/// Examines the server in a data directory, its machine, and the ways to the other servers.
+/// Checks the server in a data directory, its machine, and its connectivity to the other servers.
 pub fn examine(directory: &Path) -> Examination {
     let mut findings = Findings(Vec::new());
     let status = match admin::ask::<Status>(directory, &Request::Status) {
@@ -75,7 +75,7 @@ pub fn examine(directory: &Path) -> Examination {
     findings.of_disk(directory);
     let clock = Clock::system();
     let time = || Ok(format!("it is {} here", day(clock.unix_ms())));
-    findings.add("clock", clock.trouble().map_or_else(time, Err));
+    findings.add("clock", clock.warning().map_or_else(time, Err));
     Examination { version: env!("CARGO_PKG_VERSION").to_owned(), findings: findings.0, status }
 }
 
@@ -99,12 +99,12 @@ impl Findings {
         );
         self.add(
             "release",
-            match status.rule_level {
-                RULE_LEVEL => Ok("all voters know the newest rules".into()),
+            match status.cluster_version {
+                CLUSTER_VERSION => Ok("all voters support the newest cluster version".into()),
                 _ => Err("some server runs an older release, so new features wait: upgrade it".into()),
             },
         );
-        // The troubles of members stand beside those.
+        // Member and backup warnings are reported by their own checks.
         let mut beside: Vec<String> = status.members.iter().filter_map(MemberStatus::warning).collect();
         beside.extend(status.backups.as_ref().and_then(BackupStatus::warning));
         for warning in status.warnings.iter().filter(|warning| !beside.contains(warning)) {
@@ -120,7 +120,7 @@ impl Findings {
         checked.map(|checked| checked.behind).unwrap_or_default()
     }
 
-    /// Checks the ways to a member: UDP by the server's own link, and TCP by a greeting. `is_behind` says that the
+    /// Checks connectivity to a member: UDP by the server's own link, and TCP by a hello. `is_behind` says that the
     /// member did not apply the test write.
     fn of_member(&mut self, status: &Status, member: &MemberStatus, is_behind: bool) {
         // A fork has its own warning. The advice below would blame the firewall.
@@ -129,11 +129,11 @@ impl Findings {
         }
         let MemberStatus { name, address, .. } = member;
         let port = address.rsplit(':').next().unwrap_or_default();
-        let trouble = member.trouble.clone().or_else(|| member.note.clone());
-        let found = match (remote::ask(address), trouble) {
-            (_, Some(trouble)) => Err(trouble),
+        let fault = member.fault.clone().or_else(|| member.note.clone());
+        let found = match (remote::ask(address), fault) {
+            (_, Some(fault)) => Err(fault),
             (Ok(other), None) if other.cluster_id != status.cluster_id => Err(format!(
-                "a server of another cluster answers there, with the id {}. If its data directory was lost, it has founded that \
+                "a server of another cluster answers there, with the id {}. If its data directory was lost, it has bootstrapped that \
                  one by itself: stop it, move the new directory away, and start it with the line that `node join-code` prints here",
                 other.cluster_id
             )),
@@ -184,12 +184,10 @@ impl Findings {
         }
         self.add(
             "flushes",
-            match flush_time(directory) {
-                Ok(time) if time < FLUSH_SLOW => {
-                    Ok(format!("the disk takes {:.1} ms for one", time.as_secs_f64() * 1e3))
-                }
+            match fsync_latency(directory) {
+                Ok(time) if time < DOCTOR_FSYNC_SLOW => Ok(format!("fsync takes {:.1} ms", time.as_secs_f64() * 1e3)),
                 Ok(time) => Err(format!(
-                    "the disk takes {:.0} ms for one, and every message waits for that: look what else uses it",
+                    "fsync takes {:.0} ms, which delays every write. Check for other I/O on this disk",
                     time.as_secs_f64() * 1e3
                 )),
                 Err(error) => Err(format!("cannot write in {}: {error}", directory.display())),
@@ -262,15 +260,15 @@ fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> 
     }
 }
 
-/// Median time of small flushes on the disk of the data directory.
-fn flush_time(directory: &Path) -> io::Result<Duration> {
+/// Median latency of small fsyncs on the disk of the data directory.
+fn fsync_latency(directory: &Path) -> io::Result<Duration> {
     let (clock, path) = (Clock::system(), directory.join(".doctor"));
     let mut times = Vec::new();
     let measured = (|| {
         let _ = fs::remove_file(&path);
-        // This refuses a link that somebody else has put there.
+        // `create_new` refuses a symlink that somebody else has put there.
         let mut file = File::create_new(&path)?;
-        for _ in 0..FLUSHES_TRIED {
+        for _ in 0..FSYNC_SAMPLES {
             let began = clock.monotonic();
             file.write_all(&[0; 4096])?;
             file.sync_data()?;

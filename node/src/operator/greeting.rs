@@ -1,4 +1,4 @@
-//! Text that a node prints after its start, for the person at the terminal. The tests hold the exact text.
+//! The start-up banner. Goldens in `snapshots/start-up` hold the exact text.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -24,13 +24,13 @@ pub struct Greeting {
     pub leader: Option<(String, String)>,
     /// Warning for an operator while the cluster can lose no server.
     pub warning: Option<String>,
-    /// Whether this start has founded the cluster.
+    /// Whether this start bootstrapped the cluster.
     pub founded: bool,
     /// Id of the cluster.
     pub cluster_id: String,
     /// Data directory of this node.
     pub data_dir: PathBuf,
-    /// Pin of the cluster's key, for clients.
+    /// Pin of the cluster's CA, for clients.
     pub pin: String,
     /// Path by which this program was started, used in the commands of the text.
     pub program: String,
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_founder_tells_how_to_go_on() {
+    fn first_server_prints_join_commands() {
         let expected = "\
 Samira server alpha of cluster lab
   listening on  0.0.0.0:5555 (TCP for clients, UDP for servers)
@@ -160,7 +160,7 @@ The code lets one server in, within 15 minutes; `node join-code` makes another.
     }
 
     #[test]
-    fn a_loopback_server_does_not_promise_other_machines() {
+    fn loopback_server_prints_only_the_local_join_command() {
         let local = Greeting { listen: ([127, 0, 0, 1], 5555).into(), interfaces: Vec::new(), ..greeting() }.text();
         assert!(!local.contains("next machine"), "{local}");
         assert!(local.contains("--listen 127.0.0.1:5556"), "{local}");

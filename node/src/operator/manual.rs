@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_is_written_for_the_name_of_the_program() {
+    fn generated_files_use_the_program_name() {
         let directory = tempfile::tempdir().unwrap();
         write(directory.path(), "samira-node").unwrap();
         for file in ["samira-node.1", "samira-node-backup.1", "samira-node.bash", "_samira-node", "server.example.toml"]

@@ -14,19 +14,19 @@ use prometheus_client::registry::Registry;
 use super::admin::{MemberStatus, Status};
 use crate::storage::room::Disk;
 
-/// Facts about a node beside its [`Status`].
+/// Measurements of a node that are not in its [`Status`].
 #[derive(Debug, Clone)]
 pub(super) struct Measured {
-    /// Times from the arrival of a write at this node until its outcome is known.
+    /// Write latency, from arrival at this node until the outcome is known.
     pub(super) writes: Histogram,
-    /// Times of flushes of this node's log.
-    pub(super) flushes: Histogram,
+    /// Fsync latency of this node's log.
+    pub(super) fsyncs: Histogram,
     /// Bytes of incomplete requests and waiting replies.
     pub(super) buffered_bytes: usize,
     /// File system of the data directory, if it is known.
     pub(super) disk: Option<Disk>,
-    /// Whether the disks of all voters have room for new messages.
-    pub(super) has_room: bool,
+    /// Whether the disks of all voters have free space for new messages.
+    pub(super) has_free_space: bool,
 }
 
 type Float = Gauge<f64, AtomicU64>;
@@ -39,9 +39,9 @@ pub(super) fn text(status: &Status, measured: &Measured) -> String {
     gauges(&mut registry, status, measured);
     counters(&mut registry, status);
     members(&mut registry, &status.members);
-    let (writes, flushes) = (measured.writes.clone(), measured.flushes.clone());
+    let (writes, fsyncs) = (measured.writes.clone(), measured.fsyncs.clone());
     registry.register("samira_write_seconds", "time until the outcome of a write is known", writes);
-    registry.register("samira_log_flush_seconds", "time of a flush of the log to disk", flushes);
+    registry.register("samira_log_fsync_seconds", "fsync latency of the Raft log", fsyncs);
     let mut text = String::new();
     text::encode(&mut text, &registry).expect("a string takes all text");
     text
@@ -63,7 +63,11 @@ fn gauges(registry: &mut Registry, status: &Status, measured: &Measured) {
     gauge("samira_voters", "servers that vote", status.quorum.voters as f64);
     gauge("samira_voters_needed", "voters that a write needs", status.quorum.needed as f64);
     gauge("samira_voters_reached", "voters that this server reaches, itself included", status.quorum.reached as f64);
-    gauge("samira_rule_level", "newest rule level that all voters know", f64::from(status.rule_level));
+    gauge(
+        "samira_cluster_version",
+        "highest cluster version that all voters support",
+        f64::from(status.cluster_version),
+    );
     gauge(
         "samira_warnings",
         "warnings that `node status` shows",
@@ -77,9 +81,9 @@ fn gauges(registry: &mut Registry, status: &Status, measured: &Measured) {
         measured.buffered_bytes as f64,
     );
     gauge(
-        "samira_has_room",
+        "samira_has_free_space",
         "0 if this server stores no messages, because its own disk or those of a majority are nearly full",
-        f64::from(measured.has_room),
+        f64::from(measured.has_free_space),
     );
     if let Some(Disk { free, bytes }) = measured.disk {
         gauge("samira_disk_free_bytes", "free space on the disk of the data directory", free as f64);
@@ -112,13 +116,13 @@ fn counters(registry: &mut Registry, status: &Status) {
         counter.inc_by(value);
         registry.register(name, help, counter);
     };
-    counter("samira_clients_refused", "connections refused, without a seat or without TLS", status.clients_refused);
-    counter("samira_clients_displaced", "connections that gave their seats to others", status.clients_displaced);
+    counter("samira_clients_refused", "connections refused, at the limit or without TLS", status.clients_refused);
+    counter("samira_clients_displaced", "connections evicted at the connection limit", status.clients_displaced);
     counter("samira_log_lines_dropped", "log lines dropped because the output was blocked", status.log_lines_dropped);
     counter("samira_passwords_wrong", "wrong passwords", status.passwords.wrong);
     counter(
         "samira_passwords_refused",
-        "passwords refused without a look, after too many wrong ones",
+        "login attempts throttled after too many wrong passwords",
         status.passwords.refused,
     );
 }

@@ -1,16 +1,16 @@
-//! The operator's side of a node: requests, answers and printed messages.
+//! Administration and monitoring of a node.
 //!
-//! * [`admin`]: the socket in the data directory, its server and its client.
-//! * [`commands`]: commands of several steps, such as those that ask before they delete.
-//! * [`running`]: the answers of a running node, and the greeting after its start.
-//! * [`remote`]: public facts about a server elsewhere.
-//! * [`confirm`]: checks, warnings and the prompt before a command destroys something.
-//! * [`doctor`]: what an operator can put right, with the remedies.
-//! * [`monitoring`], [`metrics`]: pages over HTTP for programs that watch a node.
+//! * [`admin`]: the admin socket in the data directory, server and client.
+//! * [`commands`]: multi-step commands, such as those that ask before they delete.
+//! * [`running`]: a running node's implementation of the admin and monitoring interfaces.
+//! * [`remote`]: public status of a remote server.
+//! * [`confirm`]: checks, warnings and the prompt before a destructive command.
+//! * [`doctor`]: health checks with remedies.
+//! * [`monitoring`], [`metrics`]: HTTP liveness, readiness and Prometheus endpoints.
 //! * [`manual`]: man pages, completions and an example configuration.
-//! * [`notice`], [`greeting`]: messages that a node prints by itself.
-//! * [`compaction`]: when a node starts again by itself to give space back.
-//! * [`report`]: text that the administrative commands print.
+//! * [`notice`], [`greeting`]: start-up notices and the banner.
+//! * [`compaction`]: scheduled restarts that compact the database.
+//! * [`report`]: text output of the admin commands.
 
 pub mod admin;
 pub mod commands;

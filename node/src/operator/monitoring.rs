@@ -1,6 +1,6 @@
 //! Monitoring over HTTP, for programs on this machine: `/livez`, `/readyz` and `/metrics`.
 //!
-//! Nobody logs in here, so the address is one of loopback, and a browser that was led here by another site is refused.
+//! There is no authentication, so the address must be loopback, and the Host header is checked against DNS rebinding.
 
 use std::convert::Infallible;
 use std::fmt::Write as _;
@@ -19,7 +19,9 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 
-use crate::limits::{MONITORING_CONNECTIONS_MAX, MONITORING_PAUSE, MONITORING_REQUEST_TIMEOUT, MONITORING_TIMEOUT};
+use crate::limits::{
+    MONITORING_ACCEPT_BACKOFF, MONITORING_CONNECTIONS_MAX, MONITORING_REQUEST_TIMEOUT, MONITORING_TIMEOUT,
+};
 
 /// Content type of `/metrics`.
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -59,19 +61,19 @@ pub fn bind(address: SocketAddr) -> io::Result<TcpListener> {
 /// Serves monitoring from a task of its own.
 pub fn serve(listener: TcpListener, node: Arc<impl Monitored>) {
     tokio::spawn(async move {
-        let seats = Arc::new(Semaphore::new(MONITORING_CONNECTIONS_MAX));
+        let slots = Arc::new(Semaphore::new(MONITORING_CONNECTIONS_MAX));
         // The semaphore is never closed.
-        while let Ok(seat) = seats.clone().acquire_owned().await {
+        while let Ok(slot) = slots.clone().acquire_owned().await {
             let Ok((socket, _)) = listener.accept().await else {
-                // The system has no more files, and would say so at once again.
-                tokio::time::sleep(MONITORING_PAUSE).await;
+                // Out of file descriptors; retrying at once would fail again.
+                tokio::time::sleep(MONITORING_ACCEPT_BACKOFF).await;
                 continue;
             };
             let node = node.clone();
             tokio::spawn(async move {
-                // Whoever is too slow or breaks off is no concern of this server.
+                // Timeouts and aborted connections are ignored.
                 let _ = tokio::time::timeout(MONITORING_TIMEOUT, converse(socket, node)).await;
-                drop(seat);
+                drop(slot);
             });
         }
     });
@@ -112,7 +114,7 @@ async fn answer(request: &Request<Incoming>, node: &impl Monitored) -> Response<
     }
 }
 
-/// Whether a request is addressed to this machine. A site that has its own name resolved to 127.0.0.1 sends that name.
+/// Whether a request is addressed to this machine. A DNS rebinding attack sends the attacker's host name.
 fn names_this_machine(host: Option<&HeaderValue>) -> bool {
     // HTTP/1.0 has no such header, and no browser speaks it.
     let Some(host) = host else { return true };
@@ -169,7 +171,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn whoever_asks_nothing_loses_the_seat_long_before_the_others() {
+    async fn incomplete_request_times_out_early() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         serve(listener, Arc::new(Silent));
@@ -181,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn other_sites_are_not_served() {
+    fn rejects_foreign_host_headers() {
         let named = |host: &'static str| names_this_machine(Some(&HeaderValue::from_static(host)));
         for host in ["localhost", "LocalHost:9555", "127.0.0.1:9555", "127.0.0.1", "[::1]:9555"] {
             assert!(named(host), "{host}");
@@ -193,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_not_ready_says_why() {
+    fn readiness_lists_failed_conditions() {
         let condition = |name, failure: Option<&str>| Condition { name, failure: failure.map(str::to_owned) };
         let fine = [condition("leader", None), condition("disk", None)];
         assert_eq!(readiness(&fine, false), (true, "ok\n".into()));

@@ -14,7 +14,7 @@ use crate::terminal;
 /// A message for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Notice {
-    /// Progress in founding or joining a cluster.
+    /// Progress in bootstrapping or joining a cluster.
     Beginning(Progress),
     /// The node takes connections of clients.
     Ready {
@@ -43,24 +43,24 @@ impl Notice {
     fn text(&self) -> String {
         let shown = Path::display;
         match self {
-            Notice::Beginning(Progress::Founded { cluster_id, directory }) => format!(
-                "FOUNDED A NEW CLUSTER, id {cluster_id}: {} was empty, and no --peers were given.\n  \
+            Notice::Beginning(Progress::Bootstrapped { cluster_id, directory }) => format!(
+                "BOOTSTRAPPED A NEW CLUSTER, id {cluster_id}: {} was empty, and no --peers were given.\n  \
                  If this server belongs to a cluster that exists already: stop it now, move this directory away, and see \
                  whether the right disk is mounted and the right --data-dir is given.\n  \
-                 So that no later start founds another one, put into its unit: --expect-cluster {cluster_id}\n",
+                 To keep a later start from bootstrapping another one, add to its unit: --expect-cluster {cluster_id}\n",
                 shown(directory)
             ),
             Notice::Beginning(Progress::Replaces { id, name, address }) => format!(
                 "This server takes the place of {name} (id {id}) at {address}, which nobody reaches: that one never comes back.\n"
             ),
             Notice::Beginning(Progress::Lost { why }) => format!(
-                "THE DATA OF THIS SERVER IS LOST: {why}.\n  It joins its cluster anew by itself, as soon as a majority without it \
+                "THE DATA OF THIS SERVER IS LOST: {why}.\n  It rejoins its cluster automatically, as soon as a majority without it \
                  answers. Nothing is deleted.\n"
             ),
-            Notice::Beginning(Progress::Healed { aside }) => format!(
-                "JOINED ANEW: the other servers send everything that they have. The old files are in {}: delete them when nobody \
+            Notice::Beginning(Progress::Rejoined { lost_dir }) => format!(
+                "REJOINED: the other servers are sending their data. The old files are in {}: delete them when nobody \
                  misses anything.\n",
-                shown(aside)
+                shown(lost_dir)
             ),
             Notice::Beginning(Progress::Joining { missing }) => {
                 format!("waiting for a server to join through; {missing}\n")
@@ -76,14 +76,14 @@ impl Notice {
 
     fn json(&self) -> Value {
         match self {
-            Notice::Beginning(Progress::Founded { cluster_id, directory }) => {
+            Notice::Beginning(Progress::Bootstrapped { cluster_id, directory }) => {
                 json!({ "event": "founded", "cluster_id": cluster_id, "data_dir": directory })
             }
             Notice::Beginning(Progress::Replaces { id, name, address }) => {
                 json!({ "event": "replaces", "id": id, "name": name, "address": address })
             }
             Notice::Beginning(Progress::Lost { why }) => json!({ "event": "lost", "why": why }),
-            Notice::Beginning(Progress::Healed { aside }) => json!({ "event": "healed", "aside": aside }),
+            Notice::Beginning(Progress::Rejoined { lost_dir }) => json!({ "event": "healed", "aside": lost_dir }),
             Notice::Beginning(Progress::Joining { missing }) => json!({ "event": "joining", "missing": missing }),
             Notice::Ready { name, address, role, cluster_id, directory } => json!({
                 "event": "ready", "name": name, "address": address, "role": role, "cluster_id": cluster_id,
@@ -109,17 +109,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_notice_is_lines_for_eyes_and_one_object_for_programs() {
+    fn every_notice_has_a_text_and_a_json_form() {
         let directory = PathBuf::from("/srv/samira");
         let notices = [
-            Notice::Beginning(Progress::Founded {
+            Notice::Beginning(Progress::Bootstrapped {
                 cluster_id: "0123456789abcdef".into(),
                 directory: directory.clone(),
             }),
             Notice::Beginning(Progress::Replaces { id: "0f".into(), name: "n2".into(), address: "h:1".into() }),
             Notice::Beginning(Progress::Joining { missing: "h:1: no answer".into() }),
             Notice::Beginning(Progress::Lost { why: "log.db is missing".into() }),
-            Notice::Beginning(Progress::Healed { aside: directory.clone() }),
+            Notice::Beginning(Progress::Rejoined { lost_dir: directory.clone() }),
             Notice::Ready {
                 name: "n1".into(),
                 address: ([127, 0, 0, 1], 5555).into(),

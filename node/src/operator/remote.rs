@@ -1,4 +1,4 @@
-//! Public facts about a server, which it gives to every client before any login. `node status --connect` shows them.
+//! The public status that a server gives every client before login. `node status --connect` shows it.
 
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
@@ -14,17 +14,17 @@ use crate::env::Clock;
 use crate::host::{is_host_port, valid_name};
 use crate::limits::{REMOTE_BYTES_MAX, REMOTE_TIMEOUT};
 use crate::trust::chains::TlsError;
-use crate::trust::stranger::Stranger;
+use crate::trust::stranger::UnverifiedTls;
 
-/// Public facts about a server and its cluster. Only the pin is proved: whoever answers at the address has a certificate of
-/// that authority.
+/// Public status of a server and its cluster. Only the pin is authenticated: the server at the address has a
+/// certificate from that CA.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PublicStatus {
     /// Name of the server.
     pub name: String,
     /// Id of its cluster.
     pub cluster_id: String,
-    /// Pin of the authority that has issued the server's certificate.
+    /// Pin of the CA that issued the server's certificate.
     pub pin: String,
     /// All servers of the cluster.
     pub members: Vec<PublicMember>,
@@ -63,7 +63,7 @@ pub enum RemoteError {
         /// Whether the machine answers, and says that nothing listens at the port.
         is_closed: bool,
     },
-    /// Something answers there that is no server of Samira, or the connection broke.
+    /// The peer is not a Samira server, or the connection broke.
     #[error("no server of Samira answers at {address}: {reason}")]
     Unknown {
         /// Address that was given.
@@ -100,9 +100,9 @@ pub fn ask(address: &str) -> Result<PublicStatus, RemoteError> {
     });
     let socket = socket.ok_or_else(|| unreached(refused))?;
     let unknown = |error: io::Error| RemoteError::Unknown { address: address.to_owned(), reason: error.to_string() };
-    let mut stream = Stranger::new(socket, REMOTE_TIMEOUT)?;
+    let mut stream = UnverifiedTls::new(socket, REMOTE_TIMEOUT)?;
     let status = greet(&mut stream).map_err(unknown)?;
-    let pin = stream.pin().ok_or_else(|| unknown(io::Error::other("its certificate comes without an authority")))?;
+    let pin = stream.pin().ok_or_else(|| unknown(io::Error::other("its certificate comes without a CA")))?;
     Ok(PublicStatus { pin: pin.to_string(), ..status })
 }
 
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_no_server_has_are_not_shown() {
+    fn rejects_invalid_server_names() {
         let welcomed_by = |name: &str| {
             let node = Node { name, address: "192.0.2.1:5555", leader: true };
             let welcome = Welcome { cluster: "1af1a00774d2dcab", node: name, nodes: vec![node], ..Welcome::default() };
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_no_server_is_not_taken_for_one() {
+    fn rejects_replies_that_are_not_a_welcome() {
         let endless = vec![b'x'; 2 * REMOTE_BYTES_MAX];
         let answers =
             [b"".to_vec(), b"HTTP/1.1 400 Bad Request\r\n\r\n".to_vec(), b"{\"re\":1,\"done\":{}}\n".to_vec(), endless];

@@ -15,13 +15,13 @@ use crate::operator::admin::{
 };
 use crate::operator::remote::{PublicMember, PublicStatus};
 use crate::raft::leader::TWO_VOTERS;
-use crate::rescue::RescueError;
+use crate::rescue::BackupError;
 use crate::rescue::backup::Manifest;
 use crate::rescue::destination::is_on_data_disk;
-use crate::rescue::recover::{Held, Recovered};
+use crate::rescue::recover::{Recovered, RecoveryPlan};
 use crate::rescue::restore::Restored;
 use crate::rescue::schedule::{BackupStatus, ON_DATA_DISK};
-use crate::service::GuessCounts;
+use crate::service::LoginFailureCounts;
 use crate::service::legacy::timestamp::Timestamp;
 use crate::storage::disk_trouble;
 
@@ -29,12 +29,12 @@ use crate::storage::disk_trouble;
 pub fn failure(error: &(dyn std::error::Error + 'static)) -> String {
     let text = causes(error);
     match disk_trouble::remedy(error) {
-        Some(disk_trouble::FULL) if error.is::<RescueError>() => {
+        Some(disk_trouble::FULL) if error.is::<BackupError>() => {
             format!("{text}; the disk is full: free some space, then run this command again")
         }
         // The file may be a backup on a removable disk or a share, for which the advice about servers is wrong.
         Some(remedy)
-            if remedy != disk_trouble::DAMAGED && matches!(error.downcast_ref(), Some(RescueError::File { .. })) =>
+            if remedy != disk_trouble::DAMAGED && matches!(error.downcast_ref(), Some(BackupError::File { .. })) =>
         {
             format!("{text}; check that its disk or network share is connected, and look into the system's log")
         }
@@ -43,8 +43,8 @@ pub fn failure(error: &(dyn std::error::Error + 'static)) -> String {
     }
 }
 
-/// Output of `node authority export`, in PEM. Readers of PEM skip the lines before a certificate.
-pub fn authority(exported: &Exported) -> String {
+/// Output of `node ca export`, in PEM. Readers of PEM skip the lines before a certificate.
+pub fn ca_certificate(exported: &Exported) -> String {
     let Exported { cluster, server_name, pin, certificate, second } = exported;
     let mut text = format!(
         "# The certificate authority of the cluster {cluster}, pin {pin}. Trust it alone, and expect the name\n\
@@ -52,7 +52,7 @@ pub fn authority(exported: &Exported) -> String {
     );
     if let Some(second) = second {
         text.push_str("# There are two at the moment, one in the place of the other:\n");
-        text.push_str(&authority(second));
+        text.push_str(&ca_certificate(second));
     }
     text
 }
@@ -74,7 +74,7 @@ pub fn status(status: &Status) -> String {
     if let Some(missing) = &status.waiting_for {
         fact("waiting", missing.clone());
     }
-    // The trouble of a member is printed beside that member.
+    // A member's error is printed beside that member.
     let beside: Vec<String> = status.members.iter().filter_map(MemberStatus::warning).collect();
     for warning in status.warnings.iter().filter(|warning| !beside.contains(warning)) {
         fact("WARNING", warning.clone());
@@ -95,13 +95,13 @@ pub fn status(status: &Status) -> String {
     let clients = match (status.clients_refused, status.clients_displaced) {
         (0, 0) => status.clients.to_string(),
         (refused, displaced) => {
-            format!("{}; since the start {refused} were refused and {displaced} gave way to others", status.clients)
+            format!("{}; since the start {refused} were refused and {displaced} were evicted", status.clients)
         }
     };
     fact("clients", clients);
-    let GuessCounts { wrong, refused } = status.passwords;
+    let LoginFailureCounts { wrong, refused } = status.passwords;
     if wrong > 0 {
-        let more = format!(", and {refused} more were refused without a look");
+        let more = format!(", and {refused} more were throttled");
         let more = if refused > 0 { &*more } else { "" };
         fact("passwords", format!("{wrong} were wrong since the start{more}"));
     }
@@ -144,7 +144,7 @@ pub fn public(status: &PublicStatus) -> String {
     let PublicStatus { name, cluster_id, pin, members, clock_ahead_ms } = status;
     let mut text = format!(
         "{name} of the cluster with the id {cluster_id}\n  clock        {clock_ahead_ms} ms ahead of this machine's\n  \
-         authority    pin {pin}, the end of the client link\nmembers\n"
+         CA           pin {pin}, the end of the client link\nmembers\n"
     );
     let width = members.iter().map(|member| member.name.len()).max().unwrap_or(0);
     for PublicMember { name, address, leader } in members {
@@ -199,8 +199,8 @@ fn member_rows(text: &mut String, members: &[MemberStatus], mark: impl Fn(&Membe
         let link = if member.connected { "" } else { ", not reached" };
         let mark = mark(member);
         writeln!(text, "  {:<width$}  {:<21}  {votes}{link}{mark}", member.name, member.address).expect("text grows");
-        if let Some(trouble) = &member.trouble {
-            writeln!(text, "    WARNING: {trouble}").expect("text grows");
+        if let Some(fault) = &member.fault {
+            writeln!(text, "    WARNING: {fault}").expect("text grows");
         }
         if let Some(note) = &member.note {
             writeln!(text, "    {note}").expect("text grows");
@@ -242,11 +242,11 @@ pub fn removed(removed: &MemberRemoved, same_server: &str) -> String {
     );
     writeln!(
         text,
-        "If {name} runs, it deletes its copy of the cluster's key and ends. If it does not run, the key is still on its disk. The \
+        "If {name} runs, it deletes its copy of the CA key and ends. If it does not run, the key is still on its disk. The \
          messages up to now are there in both cases. Whoever gets that disk can read them, and with the key can pose as a server \
          to clients on your network.\n\
-         If somebody else may have that disk, or a copy of it, make its key worthless{where_to}. Clients and servers stay connected:\n  \
-         node authority rotate{same_server}\n\
+         If somebody else may have that disk, or a copy of it, rotate the CA{where_to}. Clients and servers stay connected:\n  \
+         node ca rotate{same_server}\n\
          After that, follow the remaining steps under \"A stolen machine\" in \
          docs/operations/disaster-recovery.md, which end with `node account logout-all`."
     )
@@ -257,21 +257,21 @@ pub fn removed(removed: &MemberRemoved, same_server: &str) -> String {
     text
 }
 
-/// Output of `node authority rotate`. `same_server` completes the printed commands.
+/// Output of `node ca rotate`. `same_server` completes the printed commands.
 pub fn rotated(rotated: &Rotated, same_server: &str) -> String {
     let Rotated { pin, client_link, finished, .. } = rotated;
     match finished {
         false => format!(
-            "The cluster has a new authority, with the pin {pin}. The client link is now\n  {client_link}\n\
-             Clients that connect learn it by themselves. Once all of them have, end the time of the old one:\n  \
-             node authority rotate --finish{same_server}\n\
+            "The cluster has a new CA, with the pin {pin}. The client link is now\n  {client_link}\n\
+             Clients that connect learn it by themselves. Once all of them have, retire the old one:\n  \
+             node ca rotate --finish{same_server}\n\
              Until then whoever has the old key can still pose as a server to clients that have not connected since. A client that \
              connects for the first time after that needs the new link.\n"
         ),
         true => format!(
-            "The authority with the pin {pin} is the only one now: the old key opens nothing any more. A client that has not \
+            "The CA with the pin {pin} is the only one now: the old key is no longer trusted. A client that has not \
              connected since the new one came needs the new link, with the profile that it has:\n  {client_link}\n\
-             Join codes from before are void: `node join-code` makes new ones. Backups from before hold the old authority, which \
+             Join codes from before are void: `node join-code` makes new ones. Backups from before hold the old CA, which \
              devices refuse now: make a new one with `node backup`.\n"
         ),
     }
@@ -294,13 +294,13 @@ pub fn backup(manifest: &Manifest, file: &Path) -> String {
     let file = if file == Path::new("-") { "The piped backup".to_owned() } else { file.display().to_string() };
     let messages = messages.map(|count| format!("{count} messages, ")).unwrap_or_default();
     let stale = if *stale { " No majority confirmed that the server was up to date then." } else { "" };
-    let authority = match keys {
-        Some(_) => "It holds the key of the cluster's authority, encrypted: keep the passphrase elsewhere.",
-        None => "It holds no key of the cluster's authority: after a restoration all clients need a new link.",
+    let ca_note = match keys {
+        Some(_) => "It holds the CA key, encrypted: keep the passphrase elsewhere.",
+        None => "It holds no CA key: after a restore all clients need a new link.",
     };
     format!(
         "{file} has cluster {cluster} ({}) up to entry {index}: {messages}{:.1} MB, copied on {}. It was checked.{stale}\n\
-         {authority}",
+         {ca_note}",
         members.join(", "),
         *bytes as f64 / 1e6,
         moment(manifest.time_ms),
@@ -326,7 +326,7 @@ pub fn retention(Unconfirmed { days, before_ms }: Unconfirmed, old: u64, all: u6
 
 /// Output of `node restore`.
 pub fn restored(restored: &Restored) -> String {
-    let Restored { backup, same_authority, data_dir, .. } = restored;
+    let Restored { backup, same_ca, data_dir, .. } = restored;
     let (cluster, directory) = (&backup.cluster, data_dir.display());
     if restored.drill {
         return format!(
@@ -337,16 +337,16 @@ pub fn restored(restored: &Restored) -> String {
             moment(backup.time_ms)
         );
     }
-    let links = match same_authority {
+    let links = match same_ca {
         true => {
-            "Client links from the time of the backup are good, at the addresses of the old servers. If the authority was replaced \
-             after the backup, devices refuse the one in it: run `node authority rotate` once the server runs, and give everybody \
+            "Client links from the time of the backup are good, at the addresses of the old servers. If the CA was rotated \
+             after the backup, devices refuse the one in it: run `node ca rotate` once the server runs, and give everybody \
              the new link."
         }
-        false => "Clients need the new link that the server prints: the cluster has a new authority.",
+        false => "Clients need the new link that the server prints: the cluster has a new CA.",
     };
     let maker = backup.name.as_deref().unwrap_or("the server that made the backup");
-    let fence = match same_authority {
+    let fence = match same_ca {
         true => {
             format!(
                 " It stops only if it has no majority and reaches the restored server at the old address of {maker}."
@@ -364,8 +364,8 @@ pub fn restored(restored: &Restored) -> String {
 }
 
 /// Output of `node recover --plan`.
-pub fn held(held: &Held) -> String {
-    let Held { name, cluster, term, index, data_dir, .. } = held;
+pub fn held(held: &RecoveryPlan) -> String {
+    let RecoveryPlan { name, cluster, term, index, data_dir, .. } = held;
     let newest = held.newest_message_ms.map_or_else(|| "none".to_owned(), moment);
     let advice = match held.recovered {
         true => {
@@ -387,15 +387,15 @@ pub fn held(held: &Held) -> String {
 
 /// Output of `node recover`.
 pub fn recovered(recovered: &Recovered) -> String {
-    let Recovered { name, data_dir, removed, same_authority } = recovered;
+    let Recovered { name, data_dir, removed, same_ca } = recovered;
     let directory = data_dir.display();
     let removed = match removed.as_slice() {
         [] => "It was the only one before.".to_owned(),
         removed => format!("Removed: {}.", removed.join(", ")),
     };
-    let links = match same_authority {
+    let links = match same_ca {
         true => "Client links are good as before.",
-        false => "Clients need the new link that the server prints: this server had no key of the old authority.",
+        false => "Clients need the new link that the server prints: this server had no key of the old CA.",
     };
     format!(
         "{name} is the only server of its cluster now. {removed} {links}\n\nStart it as before, with the same --listen:\n  node \

@@ -1,4 +1,4 @@
-//! Answers of a running node to its operator, and the greeting after its start.
+//! A running node's implementation of the admin and monitoring interfaces, and its start-up banner.
 
 use std::io::IsTerminal as _;
 use std::net::SocketAddr;
@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use wire::replication::command::{AuthorityStage, Command, Outcome};
+use wire::replication::command::{CaStage, Command, Outcome};
 
 use super::admin::{
     AccountDeleted, AccountFound, Administration, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved,
@@ -24,14 +24,14 @@ use crate::config::listed::{changed, cluster_wide};
 use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::env::{Clock, Entropy};
-use crate::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX, LINKS_PATIENCE};
+use crate::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX, STARTUP_LINKS_TIMEOUT};
 use crate::listen;
 use crate::raft::Consensus;
 use crate::raft::forks::Fork;
 use crate::raft::removal::RemovedMember;
 use crate::raft::rotation::Rotation;
 use crate::rescue::schedule::Schedule;
-use crate::service::{Managed, Policy};
+use crate::service::{AdminHandle, Policy};
 use crate::storage::{Queries, room};
 use crate::transport::Stats;
 use crate::trust::chains::Chains;
@@ -52,9 +52,9 @@ pub struct RunningNode {
     /// Settings in force.
     pub(crate) config: Mutex<Config>,
     /// The service, for counts and changes.
-    pub(crate) managed: Managed,
+    pub(crate) managed: AdminHandle,
     pub(crate) chains: Arc<Chains>,
-    /// Backups that the node makes by itself, if it does.
+    /// Scheduled backups, if they are configured.
     pub(crate) schedule: Option<Schedule>,
     /// Address for monitoring over HTTP, if it is served.
     pub(crate) admin_http: Option<SocketAddr>,
@@ -69,11 +69,11 @@ impl Administration for RunningNode {
         let leader = leadership.leader();
         let (known, members) = (leadership.members(), self.member_list());
         let pin = self.pin()?;
-        // A disk that hangs must not take the status away from the operator who looks for it.
+        // The status must stay available while the disk hangs, so that the operator can diagnose it.
         let is_published = self.consensus.apply.publish().await;
-        let state = self.queries.ignoring_the_writer().run(|reader| reader.state_hash()).await;
+        let state = self.queries.without_commit_wait().run(|reader| reader.state_hash()).await;
         let (hash_at, hash) = state.map_err(|error| error.to_string())?;
-        let troubles = members.iter().filter_map(MemberStatus::warning).collect::<Vec<_>>();
+        let faults = members.iter().filter_map(MemberStatus::warning).collect::<Vec<_>>();
         // The log is read after the state, which is therefore never shown ahead of the log.
         let indexes = self.consensus.indexes().await;
         let forks = self.consensus.forks.forks();
@@ -92,7 +92,7 @@ impl Administration for RunningNode {
             state_hash_at: hash_at.map(|id| id.index),
             members,
             clients: self.stats.clients(),
-            passwords: self.managed.guesses(),
+            passwords: self.managed.login_failures(),
             clients_refused: self.stats.refused(),
             clients_displaced: self.stats.displaced(),
             log_lines_dropped: terminal::lines_dropped(),
@@ -104,23 +104,23 @@ impl Administration for RunningNode {
             data_dir: self.data.path().to_owned(),
             waiting_for: self
                 .consensus
-                .introductions
+                .rollback_guard
                 .waits_for()
                 .or_else(|| leader.is_none().then(|| leadership.waiting_for())),
-            rule_level: leadership.rule_level(),
+            cluster_version: leadership.cluster_version(),
             backups: self.schedule.as_ref().map(Schedule::status),
             admin_http: self.admin_http,
             warnings: leadership
                 .slow_links()
                 .into_iter()
                 .chain(leadership.slow_disks())
-                .chain(self.clock.trouble())
-                .chain(troubles)
+                .chain(self.clock.warning())
+                .chain(faults)
                 .chain(forks.iter().map(Fork::warning))
                 .chain((!is_published).then(|| DISK_HANGS.to_owned()))
                 .chain(self.consensus.space.warnings(leadership))
-                .chain(self.consensus.introductions.older_releases())
-                .chain(self.two_authorities())
+                .chain(self.consensus.rollback_guard.older_releases())
+                .chain(self.ca_rotation_warning())
                 .chain(self.consensus.settings.warnings())
                 .chain(self.schedule.as_ref().and_then(|schedule| schedule.status().warning()))
                 .collect(),
@@ -154,7 +154,7 @@ impl Administration for RunningNode {
 
     async fn members(&self) -> Result<Members, String> {
         let roster = self.consensus.roster();
-        let former = roster.removed.iter().filter(|(id, _)| roster.outcast(**id).is_some());
+        let former = roster.removed.iter().filter(|(id, _)| roster.completed_removal(**id).is_some());
         Ok(Members {
             leader: self.consensus.leadership.leader().map(|leader| format!("{leader:016x}")),
             members: self.member_list(),
@@ -175,11 +175,11 @@ impl Administration for RunningNode {
         Ok(WriteChecked { behind: behind.iter().map(|id| format!("{id:016x}")).collect() })
     }
 
-    async fn rotate_authority(&self, finish: bool, replaces: Option<String>) -> Result<Rotated, String> {
+    async fn rotate_ca(&self, finish: bool, replaces: Option<String>) -> Result<Rotated, String> {
         let replaces = replaces.map(|pin| pin.parse::<Pin>().map_err(|_| "that is no pin")).transpose()?;
         let rotation = match finish {
-            true => Rotation::Adopted(self.consensus.retire_authority().await?),
-            false => self.consensus.rotate_authority(replaces).await?,
+            true => Rotation::Adopted(self.consensus.retire_ca().await?),
+            false => self.consensus.rotate_ca(replaces).await?,
         };
         let (pin, waits_for) = match rotation {
             Rotation::Adopted(pin) => (pin, None),
@@ -191,7 +191,7 @@ impl Administration for RunningNode {
 
     fn log(&self, filter: &str) -> Result<Logged, String> {
         telemetry::choose(filter)?;
-        tracing::warn!(filter, "another choice of what is logged, until the next start");
+        tracing::warn!(filter, "log filter changed until the next restart");
         Ok(Logged { filter: filter.to_owned() })
     }
 
@@ -213,7 +213,7 @@ impl Administration for RunningNode {
             return Ok(Reloaded { unconfirmed: Some(Unconfirmed { days, before_ms }), ..Reloaded::default() });
         }
         let mut config = self.config.lock().unwrap_or_else(PoisonError::into_inner);
-        let taken = config.taking_over(&new);
+        let taken = config.with_reloadable(&new);
         let confirmed = self.data.record_retention(days, is_confirmed).map_err(|error| unchanged(&error))?;
         settings.set_own(cluster_wide(&taken, confirmed));
         let reloaded = Reloaded {
@@ -235,7 +235,7 @@ impl Administration for RunningNode {
     }
 
     async fn find_account(&self, account: &str) -> Result<AccountFound, String> {
-        let (_, account) = self.managed.0.managed(account).await?;
+        let (_, account) = self.managed.0.find_account(account).await?;
         Ok(AccountFound { account })
     }
 
@@ -259,8 +259,8 @@ impl Monitored for RunningNode {
         let leadership = &self.consensus.leadership;
         let condition = |name, failure| Condition { name, failure };
         let unled = (!self.consensus.is_current().await).then(|| leadership.waiting_for());
-        let waits = self.consensus.introductions.waits_for();
-        let full = (!self.consensus.space.is_left() || leadership.is_paused())
+        let waits = self.consensus.rollback_guard.waits_for();
+        let full = (!self.consensus.space.has_free_space() || leadership.is_paused())
             .then(|| self.consensus.space.warnings(leadership).join("; "));
         let leaving = self.leaving.load(Relaxed).then(|| "this server is stopping".to_owned());
         vec![
@@ -274,10 +274,10 @@ impl Monitored for RunningNode {
     async fn metrics(&self) -> Result<String, String> {
         let measured = Measured {
             writes: self.consensus.proposer.times().clone(),
-            flushes: self.consensus.flushes(),
+            fsyncs: self.consensus.fsync_times(),
             buffered_bytes: self.stats.buffered_bytes(),
             disk: room::disk(self.data.path()),
-            has_room: self.consensus.space.is_left() && !self.consensus.leadership.is_paused(),
+            has_free_space: self.consensus.space.has_free_space() && !self.consensus.leadership.is_paused(),
         };
         Ok(metrics::text(&self.status().await?, &measured))
     }
@@ -292,20 +292,20 @@ impl RunningNode {
             .map(|(member, voter)| {
                 let unreached_for = leadership.unreached_for(member.id);
                 let ahead_ms = self.consensus.clocks.ahead_ms(member.id);
-                let trouble = self.consensus.introductions.trouble(member.id);
-                MemberStatus { trouble, ..MemberStatus::new(member, voter, unreached_for, ahead_ms) }
+                let fault = self.consensus.rollback_guard.fault(member.id);
+                MemberStatus { fault, ..MemberStatus::new(member, voter, unreached_for, ahead_ms) }
             })
             .collect()
     }
 
-    /// Gives systemd signs of life while consensus answers, if it waits for them.
-    pub async fn live_on(self: Arc<Self>) {
-        let Some(pause) = supervisor::watchdog() else { return };
+    /// Pings the systemd watchdog, if it is enabled, for as long as Raft responds.
+    pub async fn ping_watchdog(self: Arc<Self>) {
+        let Some(interval) = supervisor::watchdog() else { return };
         loop {
             if self.consensus.is_alive().await {
-                supervisor::say("WATCHDOG=1");
+                supervisor::notify("WATCHDOG=1");
             }
-            tokio::time::sleep(pause).await;
+            tokio::time::sleep(interval).await;
         }
     }
 
@@ -321,12 +321,12 @@ impl RunningNode {
             cluster_id: self.identity.cluster_id.clone(),
             directory: self.data.path().to_owned(),
         });
-        supervisor::say("READY=1");
+        supervisor::notify("READY=1");
         if !led {
             self.say(&Notice::Waiting { missing: leadership.waiting_for() });
             self.report_until_led().await;
         }
-        self.links_stand().await;
+        self.wait_for_links().await;
         // Only a person at a terminal is shown a code. Many people may read a journal, and whoever needs a code can
         // make one.
         let wanted = std::io::stdout().is_terminal();
@@ -368,15 +368,15 @@ impl RunningNode {
         self.chains.pin().ok_or_else(|| "this server has no certificate to show".into())
     }
 
-    /// A warning while the cluster has two authorities.
-    fn two_authorities(&self) -> Option<String> {
+    /// A warning while a CA rotation is in progress.
+    fn ca_rotation_warning(&self) -> Option<String> {
         let roster = self.consensus.roster();
-        let text = match roster.authorities.last()?.stage {
-            AuthorityStage::Sole => return None,
-            AuthorityStage::Offered => "a new authority is on its way to every server",
-            AuthorityStage::Adopted => {
-                "the cluster's old authority is still good beside the new one, for clients that have not connected since. End \
-                 that with `node authority rotate --finish`"
+        let text = match roster.known_cas.last()?.stage {
+            CaStage::Sole => return None,
+            CaStage::Offered => "a new CA is being distributed to every server",
+            CaStage::Adopted => {
+                "the cluster's old CA is still valid alongside the new one, for clients that have not connected since. End \
+                 that with `node ca rotate --finish`"
             }
         };
         Some(text.to_owned())
@@ -386,9 +386,9 @@ impl RunningNode {
         say(self.log, notice);
     }
 
-    /// Waits until all members are reached, at most [`LINKS_PATIENCE`]. Right after a start a missing link is no fault
+    /// Waits until all members are reached, at most [`STARTUP_LINKS_TIMEOUT`]. Right after a start a missing link is no fault
     /// yet.
-    async fn links_stand(&self) {
+    async fn wait_for_links(&self) {
         let leadership = &self.consensus.leadership;
         let links = async {
             for (member, _) in leadership.members() {
@@ -397,7 +397,7 @@ impl RunningNode {
                 }
             }
         };
-        let _ = tokio::time::timeout(LINKS_PATIENCE, links).await;
+        let _ = tokio::time::timeout(STARTUP_LINKS_TIMEOUT, links).await;
     }
 
     /// Prints the missing servers whenever they change, until a majority answers.

@@ -1,12 +1,12 @@
-//! Congestion control of links: CUBIC, with a bound on the queue in front of a slow line.
+//! Congestion control: CUBIC with a bound on queueing delay (bufferbloat).
 //!
-//! CUBIC (RFC 9438) fills a line until a router loses packets. A router with a slow line queues for a second or longer
-//! before it loses any, and every heartbeat is late by that time. This controller compares round trips with the
-//! shortest of the last seconds, and takes a much longer one for a queue. It then shrinks the window to the part that
-//! the line holds without a queue. Nothing that a link carries is worth a later heartbeat.
+//! CUBIC (RFC 9438) fills a path until a router drops packets. A router in front of a slow link queues for a second or
+//! more before it drops any, which delays every heartbeat by that much. This controller compares each round trip with
+//! the recent minimum and treats a much longer one as queueing. It then shrinks the window to what the path holds
+//! without a queue. Timely heartbeats matter more than throughput.
 //!
-//! There are two more differences. At the start the window grows by half in a round trip instead of doubling: the
-//! excess would stand in the queue for as long. And the window never falls below [`WINDOW_PACKETS_MIN`].
+//! There are two more differences. Slow start grows the window by half per round trip instead of doubling it, because
+//! the overshoot would be queued. And the window never falls below [`WINDOW_PACKETS_MIN`].
 
 use std::any::Any;
 use std::sync::Arc;
@@ -15,32 +15,30 @@ use std::time::{Duration, Instant};
 use quinn::congestion::{Controller, ControllerFactory};
 use quinn_proto::RttEstimator;
 
-/// Longest time in a queue before the window shrinks: one heartbeat.
+/// Queueing delay above which the window shrinks: one heartbeat.
 const QUEUE_MAX: Duration = Duration::from_millis(100);
 
-/// Longest time in a queue during the start. Beyond it the fast growth is over.
+/// Queueing delay that ends slow start.
 const QUEUE_AT_START: Duration = Duration::from_millis(30);
 
 /// Time for which every packet has to be late before that counts as a queue. After a stall of this machine the late
 /// ones arrive in a single burst.
 const QUEUE_LASTS: Duration = Duration::from_millis(30);
 
-/// Shortest time for which the shortest round trip is remembered; the longest is twice that. Later the route may have
-/// changed.
-const QUICKEST_MEMORY: Duration = Duration::from_secs(10);
+/// The minimum round trip is remembered for between one and two times this, because the route may change.
+const MIN_RTT_WINDOW: Duration = Duration::from_secs(10);
 
-/// Packets that may always be under way. They take a tenth of a second on a line of one megabit, and are enough to
-/// notice soon that a line is free again.
+/// Smallest window in packets. They take 0.1 s at 1 Mbit/s, and are enough to notice soon that the path is free again.
 const WINDOW_PACKETS_MIN: u64 = 8;
 
-/// Bytes under way at the start, as in RFC 9002.
+/// Initial window in bytes, as in RFC 9002.
 const WINDOW_BYTES_START: u64 = 14_720;
 
 /// CUBIC's constants: the part of the window that is left after a loss (RFC 9438, 4.6), and the speed of growth (4.1).
 const AFTER_LOSS: f64 = 0.7;
 const GROWTH: f64 = 0.4;
 
-/// Smallest part of the window that is left after a queue. On a short line a stall of the machine looks like a queue.
+/// Smallest part of the window that is left after a queue. On a short link a stall of the machine looks like a queue.
 const AFTER_QUEUE_MIN: f64 = 0.25;
 
 /// Makes a controller for each connection.
@@ -55,15 +53,15 @@ impl ControllerFactory for Bounded {
 
 /// Shortest round trip of the last seconds.
 #[derive(Debug, Clone, Copy)]
-struct Quickest {
+struct MinRtt {
     recent: Option<Duration>,
     before: Option<Duration>,
     since: Instant,
 }
 
-impl Quickest {
+impl MinRtt {
     fn add(&mut self, now: Instant, sample: Duration) {
-        if now.saturating_duration_since(self.since) >= QUICKEST_MEMORY {
+        if now.saturating_duration_since(self.since) >= MIN_RTT_WINDOW {
             (self.before, self.recent, self.since) = (self.recent, None, now);
         }
         self.recent = Some(self.recent.map_or(sample, |recent| recent.min(sample)));
@@ -78,7 +76,7 @@ impl Quickest {
 #[derive(Debug, Clone)]
 struct Window {
     bytes: u64,
-    /// Bytes below which the window grows fast.
+    /// Slow-start threshold in bytes.
     threshold: u64,
     packet_bytes: u64,
     /// Start of the present piece of CUBIC's curve. Packets that were sent earlier are no evidence about the present
@@ -87,7 +85,7 @@ struct Window {
     /// Bytes of the window before and after it last had to shrink.
     before: u64,
     after: u64,
-    quickest: Quickest,
+    min_rtt: MinRtt,
     /// Start of the time in which every packet was late.
     late_since: Option<Instant>,
     /// Shortest round trip among the packets that are acknowledged together, and when its packet was sent.
@@ -103,7 +101,7 @@ impl Window {
             since: None,
             before: WINDOW_BYTES_START,
             after: WINDOW_BYTES_START,
-            quickest: Quickest { recent: None, before: None, since: now },
+            min_rtt: MinRtt { recent: None, before: None, since: now },
             late_since: None,
             batch: None,
         }
@@ -159,7 +157,7 @@ fn scaled(bytes: u64, by: f64) -> u64 {
 impl Controller for Window {
     fn on_ack(&mut self, now: Instant, sent: Instant, bytes: u64, app_limited: bool, rtt: &RttEstimator) {
         let took = now.saturating_duration_since(sent);
-        if self.batch.is_none_or(|(quickest, _)| took < quickest) {
+        if self.batch.is_none_or(|(min_rtt, _)| took < min_rtt) {
             self.batch = Some((took, sent));
         }
         if !app_limited && !self.is_before_the_last_change(sent) {
@@ -169,9 +167,9 @@ impl Controller for Window {
 
     fn on_end_acks(&mut self, now: Instant, _in_flight: u64, _app_limited: bool, _largest: Option<u64>) {
         let Some((took, sent)) = self.batch.take() else { return };
-        self.quickest.add(now, took);
-        let Some(quickest) = self.quickest.time() else { return };
-        let queue = took.saturating_sub(quickest);
+        self.min_rtt.add(now, took);
+        let Some(min_rtt) = self.min_rtt.time() else { return };
+        let queue = took.saturating_sub(min_rtt);
         let starting = self.threshold == u64::MAX;
         let bound = if starting { QUEUE_AT_START } else { QUEUE_MAX };
         if queue <= bound || self.is_before_the_last_change(sent) {
@@ -183,8 +181,8 @@ impl Controller for Window {
             return;
         }
         self.late_since = None;
-        // The line holds this part without a queue. One tenth less lets the queue drain.
-        let part = 0.9 * quickest.as_secs_f64() / took.as_secs_f64();
+        // The link holds this part without a queue. One tenth less lets the queue drain.
+        let part = 0.9 * min_rtt.as_secs_f64() / took.as_secs_f64();
         self.shrink(now, part.max(AFTER_QUEUE_MIN));
         // After a long stall that was no queue, half of the old window is soon there again.
         self.threshold = if starting { self.bytes } else { (self.before / 2).max(self.bytes) };
@@ -226,8 +224,8 @@ mod tests {
 
     const MTU: u16 = 1200;
 
-    /// A line with a rate, a delay and an endless queue, and a sender that always has data.
-    struct Line {
+    /// A path with a rate, a delay and an unbounded queue, and a sender that always has data.
+    struct SimulatedPath {
         window: Window,
         now: Instant,
         bytes_per_ms: f64,
@@ -235,29 +233,35 @@ mod tests {
         longest_queue: Duration,
     }
 
-    impl Line {
+    impl SimulatedPath {
         fn new(bytes_per_ms: f64, round_trip: Duration) -> Self {
             #[expect(clippy::disallowed_methods, reason = "only a beginning; time goes on by hand")]
             let now = Instant::now();
-            Line { window: Window::new(now, MTU), now, bytes_per_ms, round_trip, longest_queue: Duration::ZERO }
+            SimulatedPath {
+                window: Window::new(now, MTU),
+                now,
+                bytes_per_ms,
+                round_trip,
+                longest_queue: Duration::ZERO,
+            }
         }
 
-        /// Keeps the line full for this long. Returns the bytes that arrived.
+        /// Keeps the link full for this long. Returns the bytes that arrived.
         fn run(&mut self, time: Duration) -> f64 {
             let end = self.now + time;
-            let mut under_way = std::collections::VecDeque::new();
-            let (mut bytes_under_way, mut free_at, mut arrived) = (0, self.now, 0.0);
+            let mut in_flight = std::collections::VecDeque::new();
+            let (mut bytes_in_flight, mut free_at, mut arrived) = (0, self.now, 0.0);
             let takes = Duration::from_secs_f64(f64::from(MTU) / self.bytes_per_ms / 1000.0);
             while self.now < end {
-                while bytes_under_way + u64::from(MTU) <= self.window.window() {
+                while bytes_in_flight + u64::from(MTU) <= self.window.window() {
                     free_at = free_at.max(self.now) + takes;
                     self.longest_queue = self.longest_queue.max(free_at - self.now);
-                    under_way.push_back((self.now, free_at + self.round_trip));
-                    bytes_under_way += u64::from(MTU);
+                    in_flight.push_back((self.now, free_at + self.round_trip));
+                    bytes_in_flight += u64::from(MTU);
                 }
-                let (sent, back) = under_way.pop_front().expect("something is always under way");
+                let (sent, back) = in_flight.pop_front().expect("something is always under way");
                 self.now = back;
-                bytes_under_way -= u64::from(MTU);
+                bytes_in_flight -= u64::from(MTU);
                 arrived += f64::from(MTU);
                 self.acknowledge(sent, false);
             }
@@ -267,7 +271,7 @@ mod tests {
         fn acknowledge(&mut self, sent: Instant, app_limited: bool) {
             // There is no public way to make an estimator. The round trip takes its place in the curve.
             let took = self.now - sent;
-            if self.window.batch.is_none_or(|(quickest, _)| took < quickest) {
+            if self.window.batch.is_none_or(|(min_rtt, _)| took < min_rtt) {
                 self.window.batch = Some((took, sent));
             }
             if !app_limited && !self.window.is_before_the_last_change(sent) {
@@ -278,63 +282,63 @@ mod tests {
     }
 
     #[test]
-    fn the_queue_at_a_slow_line_stays_short_and_the_line_is_used() {
+    fn keeps_queueing_delay_low_and_utilization_high() {
         for (megabits, round_trip) in [(1.0, 300), (1.0, 20), (10.0, 50), (20.0, 2), (100.0, 100)] {
-            let mut line = Line::new(megabits * 125.0, Duration::from_millis(round_trip));
-            line.run(Duration::from_secs(4));
-            let at_start = std::mem::take(&mut line.longest_queue);
-            let arrived = line.run(Duration::from_secs(30));
+            let mut path = SimulatedPath::new(megabits * 125.0, Duration::from_millis(round_trip));
+            path.run(Duration::from_secs(4));
+            let at_start = std::mem::take(&mut path.longest_queue);
+            let arrived = path.run(Duration::from_secs(30));
             let used = arrived / (megabits * 125.0 * 30_000.0);
-            let case = format!("{megabits} Mbit/s at {round_trip} ms: {at_start:?} {:?} {used:.2}", line.longest_queue);
+            let case = format!("{megabits} Mbit/s at {round_trip} ms: {at_start:?} {:?} {used:.2}", path.longest_queue);
             assert!(at_start < Duration::from_millis(300), "{case}");
-            assert!(line.longest_queue < Duration::from_millis(200), "{case}");
+            assert!(path.longest_queue < Duration::from_millis(200), "{case}");
             assert!(used > 0.6, "{case}");
         }
     }
 
     #[test]
-    fn a_longer_way_is_taken_for_a_queue_only_until_the_old_one_is_forgotten() {
-        let mut line = Line::new(1250.0, Duration::from_millis(5));
-        line.run(Duration::from_secs(5));
-        line.round_trip = Duration::from_millis(200);
-        line.run(Duration::from_secs(40));
-        let arrived = line.run(Duration::from_secs(20));
+    fn recovers_from_a_route_change_once_min_rtt_expires() {
+        let mut path = SimulatedPath::new(1250.0, Duration::from_millis(5));
+        path.run(Duration::from_secs(5));
+        path.round_trip = Duration::from_millis(200);
+        path.run(Duration::from_secs(40));
+        let arrived = path.run(Duration::from_secs(20));
         assert!(arrived > 0.5 * 1250.0 * 20_000.0, "{arrived}");
     }
 
     #[test]
-    fn a_loss_takes_a_part_once_a_round_trip_and_no_window_is_below_the_least() {
-        let mut line = Line::new(1250.0, Duration::from_millis(50));
-        line.run(Duration::from_secs(2));
-        let before = line.window.window();
-        let sent = line.now;
-        line.now += Duration::from_millis(50);
-        line.window.on_congestion_event(line.now, sent, false, 1200);
-        let after = line.window.window();
+    fn loss_shrinks_the_window_once_per_round_trip_down_to_the_minimum() {
+        let mut path = SimulatedPath::new(1250.0, Duration::from_millis(50));
+        path.run(Duration::from_secs(2));
+        let before = path.window.window();
+        let sent = path.now;
+        path.now += Duration::from_millis(50);
+        path.window.on_congestion_event(path.now, sent, false, 1200);
+        let after = path.window.window();
         assert!(after < before && after >= scaled(before, 0.69), "{before} {after}");
-        line.window.on_congestion_event(line.now, sent, false, 1200);
-        assert_eq!(line.window.window(), after, "the same round trip");
+        path.window.on_congestion_event(path.now, sent, false, 1200);
+        assert_eq!(path.window.window(), after, "the same round trip");
         for _ in 0..100 {
-            line.now += Duration::from_millis(50);
-            line.window.on_congestion_event(line.now, line.now, false, 1200);
+            path.now += Duration::from_millis(50);
+            path.window.on_congestion_event(path.now, path.now, false, 1200);
         }
-        assert_eq!(line.window.window(), WINDOW_PACKETS_MIN * u64::from(MTU));
+        assert_eq!(path.window.window(), WINDOW_PACKETS_MIN * u64::from(MTU));
     }
 
     #[test]
-    fn a_stall_of_a_machine_costs_nothing() {
-        let mut line = Line::new(12_500.0, Duration::from_micros(300));
-        line.run(Duration::from_secs(2));
-        let before = line.window.window();
-        let sent = line.now;
-        line.now += Duration::from_millis(250);
+    fn process_stall_does_not_shrink_the_window() {
+        let mut path = SimulatedPath::new(12_500.0, Duration::from_micros(300));
+        path.run(Duration::from_secs(2));
+        let before = path.window.window();
+        let sent = path.now;
+        path.now += Duration::from_millis(250);
         for _ in 0..20 {
             // Packets that came in during the stall are read in one burst.
-            line.now += Duration::from_micros(100);
-            line.acknowledge(sent, true);
+            path.now += Duration::from_micros(100);
+            path.acknowledge(sent, true);
         }
-        assert_eq!(line.window.window(), before);
-        line.run(Duration::from_millis(50));
-        assert!(line.window.window() >= before, "{before} {}", line.window.window());
+        assert_eq!(path.window.window(), before);
+        path.run(Duration::from_millis(50));
+        assert!(path.window.window() >= before, "{before} {}", path.window.window());
     }
 }

@@ -1,4 +1,4 @@
-//! Common parts of all QUIC connections of a node: settings, the key of the other end, and the reasons for an end.
+//! Shared by all QUIC connections: transport settings, the peer's key, and close codes.
 
 use std::io;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use quinn::{ConnectError, Connection, ConnectionError, TransportConfig, VarInt};
 use rustls::pki_types::CertificateDer;
 
 use super::congestion::Bounded;
-use super::lives::Unwelcome;
+use super::lives::HelloRejection;
 use crate::limits::{DATAGRAMS_BYTES_MAX, LINK_IDLE_TIMEOUT, LINK_KEEP_ALIVE, PEER_STREAMS_MAX};
 use crate::trust::fingerprint::Fingerprint;
 
@@ -21,25 +21,26 @@ pub(super) mod close {
     pub(in crate::quic) const REMOVED: u32 = 2;
     /// Another process of the other node answers. The reason is the address of that process.
     pub(in crate::quic) const CLONE: u32 = 3;
-    /// One of the two nodes lacks entries that it has promised to have.
-    pub(in crate::quic) const FALLEN: u32 = 4;
+    /// One of the two nodes lacks entries that it has acknowledged.
+    pub(in crate::quic) const ROLLED_BACK: u32 = 4;
     /// Both ends have one key, and this end was restored from a backup. The reason is the time of the restoration:
     /// milliseconds since 1970, in eight bytes, big-endian. Code 5 meant the same, but earlier releases obey it
     /// unconditionally and delete their CA key, so it is not sent any more.
     pub(in crate::quic) const RESTORED: u32 = 6;
-    /// `node recover` or `node restore` at this end has removed the other node. Unlike [`REMOVED`], no majority of the old
-    /// cluster has agreed to that.
+    /// `node recover` or `node restore` at this end has removed the other node. Unlike [`REMOVED`], no majority of the
+    /// old cluster has agreed to that.
     pub(in crate::quic) const SUPERSEDED: u32 = 7;
 }
 
-impl Unwelcome {
+impl HelloRejection {
     /// Closes the connection with the code and the reason for the other side.
     pub(super) fn close(self, connection: &Connection) {
         match self {
-            Unwelcome::Fallen => {
-                connection.close(VarInt::from_u32(close::FALLEN), b"one of us has less than it promised");
+            HelloRejection::RolledBack => {
+                connection
+                    .close(VarInt::from_u32(close::ROLLED_BACK), b"one side lacks entries that it has acknowledged");
             }
-            Unwelcome::Clone(first) => {
+            HelloRejection::Clone(first) => {
                 connection.close(VarInt::from_u32(close::CLONE), first.to_string().as_bytes());
             }
         }
@@ -71,10 +72,10 @@ pub(super) fn transport() -> TransportConfig {
     transport
 }
 
-/// Closes a connection over which nothing has come for longer than [`LINK_IDLE_TIMEOUT`] and `grace`.
+/// Closes a connection that has received nothing for longer than [`LINK_IDLE_TIMEOUT`] plus `grace`.
 ///
-/// QUIC stretches that timeout by the latest round trip. A process that was stopped takes its pause for one, and would
-/// keep the link to a dead member for three times as long as the pause.
+/// QUIC extends its idle timeout by the latest round trip. After a process stall that includes the stall, so the link
+/// to a dead member would last three times as long as the stall.
 pub(super) async fn close_when_silent(connection: &Connection, grace: Duration) {
     let (mut received, mut silence) = (0, Duration::ZERO);
     while silence <= LINK_IDLE_TIMEOUT + grace {
@@ -88,7 +89,7 @@ pub(super) async fn close_when_silent(connection: &Connection, grace: Duration) 
 /// TLS alert of a server that speaks none of the offered protocols.
 const NO_APPLICATION_PROTOCOL: u8 = 120;
 
-/// Reason for closing the connection of a member that dials before this node is ready to judge it.
+/// Close reason for a member that dials before this node can authenticate it.
 pub(super) const STARTING: &[u8] = b"starting";
 
 /// Whether a connection was closed because the other side is not ready yet.
@@ -97,17 +98,16 @@ pub(super) fn is_starting(reason: &ConnectionError) -> bool {
     matches!(reason, ConnectionError::ApplicationClosed(it) if it.error_code == refused && *it.reason == *STARTING)
 }
 
-/// Error for a server that accepts no members yet. A newcomer answers only probes until it is let in.
-pub(super) const NEWCOMER: &str = "the server there is not started as a member yet";
+/// Error for a server that accepts no members yet. A joining node answers only probes until it is admitted.
+pub(super) const NOT_A_MEMBER_YET: &str = "the server there is not started as a member yet";
 
-/// Whether the other side refused because it speaks none of the offered protocols. It then has another role, newcomer
-/// or member, than the caller expects.
-pub(super) fn speaks_otherwise(error: &ConnectionError) -> bool {
+/// Whether ALPN negotiation failed. The other side then has a different role (joining node or member) than expected.
+pub(super) fn is_alpn_mismatch(error: &ConnectionError) -> bool {
     let refused = quinn::TransportErrorCode::crypto(NO_APPLICATION_PROTOCOL);
     matches!(error, ConnectionError::ConnectionClosed(close) if close.error_code == refused)
 }
 
-/// Error for a server that takes no connection at this moment. A newcomer does not while its port changes hands.
+/// Error for a server that accepts no connections right now, such as a joining node that is handing over its port.
 pub(super) const CLOSED: &str = "the server there is starting, stopping or busy with other connections";
 
 /// Whether the other side refused before any handshake.
@@ -117,7 +117,7 @@ pub(super) fn is_closed(error: &ConnectionError) -> bool {
 }
 
 /// Explains why an address cannot be dialled, and which one to give instead.
-pub(super) fn undialled(error: ConnectError) -> io::Error {
+pub(super) fn explain_connect_error(error: ConnectError) -> io::Error {
     match error {
         ConnectError::InvalidRemoteAddress(_) => io::Error::new(
             io::ErrorKind::InvalidInput,

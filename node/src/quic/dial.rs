@@ -1,4 +1,4 @@
-//! From names to a connection: every address of a name is tried, each shortly after the one before.
+//! Name resolution and staggered connection attempts to all addresses of a name (Happy Eyeballs).
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -12,21 +12,20 @@ use tokio::task::JoinSet;
 use crate::host::{literal, unmapped};
 use crate::limits::{DIAL_STAGGER, DIAL_TARGETS_MAX, RESOLVES_MAX};
 
-/// Look-ups of names under way. One that hangs holds a thread until the system gives up, even if nobody waits for it
-/// any more.
+/// Limits concurrent DNS lookups. One that hangs holds a thread until the system gives up, even if it was cancelled.
 static RESOLVES: LazyLock<Arc<Semaphore>> = LazyLock::new(|| Arc::new(Semaphore::new(RESOLVES_MAX)));
 
-/// Splits `HOST:PORT`. An IPv6 address stands in brackets, and may name its interface (`[fe80::1%eth0]:5555`).
+/// Splits `HOST:PORT`. An IPv6 address is written in brackets, and may name its interface (`[fe80::1%eth0]:5555`).
 pub fn split(address: &str) -> Option<(&str, u16)> {
     let (host, port) = address.rsplit_once(':')?;
     let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
     Some((bare.unwrap_or(host), port.parse().ok()?))
 }
 
-/// Looks up every address of `HOST:PORT`, IPv4 and IPv6 in turn.
+/// Resolves `HOST:PORT` to all its addresses, alternating between IPv4 and IPv6.
 ///
 /// # Errors
-/// The text is not `HOST:PORT`, or the look-up fails or finds no address.
+/// The text is not `HOST:PORT`, or the lookup fails or finds no address.
 pub async fn resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
     if let Some(literal) = literal(address) {
         return Ok(vec![literal]);
@@ -34,36 +33,36 @@ pub async fn resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
     let Some((host, port)) = split(address) else {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, "this is not HOST:PORT"));
     };
-    let seat = RESOLVES.clone().acquire_owned().await.map_err(io::Error::other)?;
+    let permit = RESOLVES.clone().acquire_owned().await.map_err(io::Error::other)?;
     let host = host.to_owned();
     let looked_up = move || {
-        let _seat = seat;
+        let _permit = permit;
         (host.as_str(), port).to_socket_addrs().map(|found| found.map(unmapped).collect::<Vec<_>>())
     };
     let found = tokio::task::spawn_blocking(looked_up).await.map_err(io::Error::other)??;
     if found.is_empty() {
-        return Err(io::Error::new(io::ErrorKind::NotFound, "the name stands for no address"));
+        return Err(io::Error::new(io::ErrorKind::NotFound, "the name does not resolve to any address"));
     }
-    Ok(in_turn(found))
+    Ok(interleave_families(found))
 }
 
-/// Sorts addresses so that the two families take turns, and removes repetitions. The family of the first address comes
-/// first. Where one family leads nowhere, only every other attempt is lost.
-fn in_turn(found: Vec<SocketAddr>) -> Vec<SocketAddr> {
+/// Interleaves the address families, starting with that of the first address, and removes duplicates. If one family is
+/// unroutable, only every other attempt fails.
+fn interleave_families(found: Vec<SocketAddr>) -> Vec<SocketAddr> {
     let first = found.first().is_some_and(SocketAddr::is_ipv6);
     let (mut of_first, mut of_other): (VecDeque<_>, VecDeque<_>) =
         found.into_iter().partition(|address| address.is_ipv6() == first);
-    let mut turns = Vec::with_capacity(of_first.len() + of_other.len());
+    let mut interleaved = Vec::with_capacity(of_first.len() + of_other.len());
     while !of_first.is_empty() || !of_other.is_empty() {
-        turns.extend(of_first.pop_front());
-        turns.extend(of_other.pop_front());
+        interleaved.extend(of_first.pop_front());
+        interleaved.extend(of_other.pop_front());
     }
     let mut known = Vec::new();
-    turns.retain(|address| !known.contains(address) && (known.push(*address), true).1);
-    turns
+    interleaved.retain(|address| !known.contains(address) && (known.push(*address), true).1);
+    interleaved
 }
 
-/// Result of a look-up or of an attempt.
+/// Result of a lookup or of an attempt.
 enum DialEvent<T> {
     Found(String, io::Result<Vec<SocketAddr>>),
     Tried(SocketAddr, io::Result<T>),
@@ -71,7 +70,7 @@ enum DialEvent<T> {
 
 /// Tries every address of the `candidates`, and returns the first success with its address.
 ///
-/// The next attempt begins [`DIAL_STAGGER`] after the one before, or at once when that one has failed. Look-ups run
+/// The next attempt begins [`DIAL_STAGGER`] after the one before, or at once when that one has failed. Lookups run
 /// beside the attempts. The first success ends all others.
 ///
 /// # Errors
@@ -95,20 +94,20 @@ where
     let mut waiting = VecDeque::new();
     let mut known = Vec::new();
     let mut errors = Vec::new();
-    let mut under_way = 0_usize;
+    let mut in_flight = 0_usize;
     loop {
-        if under_way == 0
+        if in_flight == 0
             && let Some(next) = waiting.pop_front()
         {
             begin(&mut steps, next, &attempt);
-            under_way += 1;
+            in_flight += 1;
         }
         let step = tokio::select! {
             step = steps.join_next() => step,
             () = tokio::time::sleep(DIAL_STAGGER), if !waiting.is_empty() => {
                 if let Some(next) = waiting.pop_front() {
                     begin(&mut steps, next, &attempt);
-                    under_way += 1;
+                    in_flight += 1;
                 }
                 continue;
             }
@@ -127,11 +126,11 @@ where
             Some(Ok(DialEvent::Found(candidate, Err(error)))) => errors.push(format!("{candidate}: {error}")),
             Some(Ok(DialEvent::Tried(address, Ok(done)))) => return Ok((done, address)),
             Some(Ok(DialEvent::Tried(address, Err(error)))) => {
-                under_way -= 1;
+                in_flight -= 1;
                 errors.push(format!("{address}: {error}"));
                 if let Some(next) = waiting.pop_front() {
                     begin(&mut steps, next, &attempt);
-                    under_way += 1;
+                    in_flight += 1;
                 }
             }
         }
@@ -160,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn hosts_and_ports_are_told_apart() {
+    fn splits_host_and_port() {
         assert_eq!(split("name:1"), Some(("name", 1)));
         assert_eq!(split("[::1]:2"), Some(("::1", 2)));
         assert_eq!(split("[fe80::1%eth0]:2"), Some(("fe80::1%eth0", 2)));
@@ -170,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_of_one_cable_are_known() {
+    fn detects_link_local_addresses() {
         for (text, expected) in [
             ("fe80::1", true),
             ("169.254.7.7", true),
@@ -183,14 +182,14 @@ mod tests {
     }
 
     #[test]
-    fn families_take_turns() {
+    fn interleaves_address_families() {
         let found = ["[::1]:1", "[::2]:1", "1.0.0.1:1", "[::2]:1", "1.0.0.2:1", "1.0.0.3:1"].map(at);
         let expected = ["[::1]:1", "1.0.0.1:1", "[::2]:1", "1.0.0.2:1", "1.0.0.3:1"].map(at);
-        assert_eq!(in_turn(found.to_vec()), expected);
+        assert_eq!(interleave_families(found.to_vec()), expected);
     }
 
     #[tokio::test]
-    async fn a_silent_address_costs_a_moment_and_a_refused_one_nothing() {
+    async fn next_attempt_starts_after_the_stagger_or_a_refusal() {
         let tried = Arc::new(Mutex::new(Vec::new()));
         let clock = Clock::system();
         let begun = clock.now();
@@ -216,7 +215,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_each_address_said_is_told() {
+    async fn error_lists_every_address() {
         let candidates = ["1.0.0.1:1", "1.0.0.2:1"].map(str::to_owned);
         let error = first(&candidates, |_| async { Err::<(), _>(io::ErrorKind::ConnectionRefused.into()) }).await;
         let errors = error.unwrap_err().to_string();

@@ -1,4 +1,4 @@
-//! The dialling side of this node, which all peers share.
+//! The client side of the QUIC endpoint, shared by all peers.
 
 use std::io;
 use std::net::SocketAddr;
@@ -9,16 +9,18 @@ use quinn::{Connection, ConnectionError, VarInt};
 use tokio::sync::watch;
 use wire::replication::rpc::Hello;
 
-use super::connection::{CLOSED, NEWCOMER, certificate_of, close, is_closed, speaks_otherwise, transport, undialled};
+use super::connection::{
+    CLOSED, NOT_A_MEMBER_YET, certificate_of, close, explain_connect_error, is_alpn_mismatch, is_closed, transport,
+};
 use super::dial;
 use super::handshakes::Handshakes;
-use super::lives::{Acquaintance, Introduced, Lives, Recognition, Unwelcome};
+use super::lives::{HelloRejection, Incarnations, KeyCheck, PeerRegistry, Registration};
 use super::places::Arrivals;
 use crate::env::Clock;
 use crate::host::{unmapped, valid_name};
 use crate::trust::{self, certificate};
 
-/// This node as the others meet it: it dials them, and introduces itself.
+/// Dials other nodes and checks their identity.
 #[derive(Debug)]
 pub(super) struct Dialler {
     pub(super) clock: Clock,
@@ -30,8 +32,8 @@ pub(super) struct Dialler {
     pub(super) removed: watch::Sender<Option<String>>,
     /// Id and address of the recovered or restored node that has last refused this one.
     pub(super) superseded: watch::Sender<Option<(u64, SocketAddr)>>,
-    pub(super) acquaintance: Arc<dyn Acquaintance>,
-    pub(super) lives: Arc<Lives>,
+    pub(super) registry: Arc<dyn PeerRegistry>,
+    pub(super) incarnations: Arc<Incarnations>,
     pub(super) arrivals: Arc<Arrivals>,
     pub(super) handshakes: Arc<Handshakes>,
     /// Notified whenever a link begins or ends, in either direction.
@@ -39,29 +41,29 @@ pub(super) struct Dialler {
 }
 
 impl Dialler {
-    pub(super) async fn connect_newcomer(&self, address: &str, config: QuicClientConfig) -> io::Result<Connection> {
+    pub(super) async fn connect_joiner(&self, address: &str, config: QuicClientConfig) -> io::Result<Connection> {
         let mut client = quinn::ClientConfig::new(Arc::new(config));
         client.transport_config(Arc::new(transport()));
         let endpoint = self.endpoint.clone();
         let attempt = move |remote| {
             let connecting = endpoint.connect_with(client.clone(), remote, "newcomer.samira");
             async move {
-                connecting.map_err(undialled)?.await.map_err(|error| {
-                    // A member accepts no probes, and another newcomer has another key. Either way the wrong server
+                connecting.map_err(explain_connect_error)?.await.map_err(|error| {
+                    // A member accepts no probes, and another joining node has another key. Either way the wrong server
                     // answers.
-                    let another = speaks_otherwise(&error)
-                        || matches!(&error, ConnectionError::TransportError(error) if error.reason.contains(trust::ANOTHER));
-                    if another { io::Error::other(trust::ANOTHER) } else { io::Error::other(error) }
+                    let another = is_alpn_mismatch(&error)
+                        || matches!(&error, ConnectionError::TransportError(error) if error.reason.contains(trust::WRONG_SERVER));
+                    if another { io::Error::other(trust::WRONG_SERVER) } else { io::Error::other(error) }
                 })
             }
         };
         let (connection, at) = dial::first(&[address.to_owned()], attempt).await?;
-        // The newcomer is about to dial this node, which waits for it, and so need not prove its address.
+        // The joining node is about to dial this node, which waits for it, and so need not prove its address.
         self.handshakes.answered(unmapped(at).ip());
         Ok(connection)
     }
 
-    /// Connects to the member `id`. The caller checks with [`Dialler::recognise`] that it is the one.
+    /// Connects to the member `id`. The caller authenticates it with [`Dialler::check_key`].
     pub(super) async fn connect_peer(&self, id: u64, remote: SocketAddr) -> io::Result<Connection> {
         self.connect(&certificate::node_name(id, &self.cluster_id), remote).await
     }
@@ -72,29 +74,29 @@ impl Dialler {
     }
 
     async fn connect(&self, name: &str, remote: SocketAddr) -> io::Result<Connection> {
-        let connecting = self.endpoint.connect_with(self.client.clone(), remote, name).map_err(undialled)?;
+        let connecting =
+            self.endpoint.connect_with(self.client.clone(), remote, name).map_err(explain_connect_error)?;
         connecting.await.map_err(|error| match error {
-            _ if speaks_otherwise(&error) => io::Error::other(NEWCOMER),
+            _ if is_alpn_mismatch(&error) => io::Error::other(NOT_A_MEMBER_YET),
             _ if is_closed(&error) => io::Error::other(CLOSED),
             _ => io::Error::other(error),
         })
     }
 
-    /// Id of the member in the certificate of the other end. Whether it is that member is judged by
-    /// [`Dialler::recognise`].
+    /// Node id in the peer's certificate. It is authenticated only by [`Dialler::check_key`].
     pub(super) fn member_at(&self, connection: &Connection) -> Option<u64> {
         certificate::node_in(&certificate_of(connection)?, &self.cluster_id)
     }
 
-    /// Judges whether the other end of a connection is `node`, by the certificate whose key it has proven.
-    pub(super) fn recognise(&self, node: u64, connection: &Connection) -> Recognition {
+    /// Checks whether the other end of a connection is `node`, by the certificate whose key it has proven.
+    pub(super) fn check_key(&self, node: u64, connection: &Connection) -> KeyCheck {
         let certificate = certificate_of(connection).filter(|it| certificate::is_node(it, node, &self.cluster_id));
-        certificate.map_or(Recognition::Impostor, |certificate| self.acquaintance.recognise(node, &certificate))
+        certificate.map_or(KeyCheck::Impostor, |certificate| self.registry.check_key(node, &certificate))
     }
 
     /// Whether the other end has proven the key of this node. It is then this process, a copy, or a restored server.
     pub(super) fn has_own_key(&self, connection: &Connection) -> bool {
-        self.recognise(self.node, connection) == Recognition::Known
+        self.check_key(self.node, connection) == KeyCheck::Known
     }
 
     /// Evaluates the reason for which a server with this node's own key has closed a connection. A server that was
@@ -102,22 +104,22 @@ impl Dialler {
     pub(super) fn ended_by_own_key(&self, at: SocketAddr, reason: &ConnectionError) {
         let ConnectionError::ApplicationClosed(closed) = reason else { return };
         let restored_ms = closed.reason[..].try_into().ok().map(u64::from_be_bytes);
-        if closed.error_code == VarInt::from_u32(close::RESTORED) && restored_ms > self.acquaintance.restored_ms() {
+        if closed.error_code == VarInt::from_u32(close::RESTORED) && restored_ms > self.registry.restored_ms() {
             self.superseded.send_replace(Some((self.node, unmapped(at))));
         }
     }
 
-    /// Checks the other side's hello against the promises that are remembered, and records its process.
-    pub(super) async fn introduce(&self, hello: &Hello, connection: &Connection) -> io::Result<Introduced> {
-        let introduced = self.lives.introduce(&*self.acquaintance, hello, connection).await;
-        introduced.map_err(|unwelcome| {
-            unwelcome.close(connection);
-            io::Error::other(match unwelcome {
-                Unwelcome::Fallen => {
+    /// Checks the peer's hello against its acknowledged index, and records its incarnation.
+    pub(super) async fn register(&self, hello: &Hello, connection: &Connection) -> io::Result<Registration> {
+        let registration = self.incarnations.register(&*self.registry, hello, connection).await;
+        registration.map_err(|rejection| {
+            rejection.close(connection);
+            io::Error::other(match rejection {
+                HelloRejection::RolledBack => {
                     "this server or that one lacks entries that it has acknowledged: `node status` says what to do"
                         .to_owned()
                 }
-                Unwelcome::Clone(first) => {
+                HelloRejection::Clone(first) => {
                     format!("another process with the same identity still answers at {first}: stop the copy")
                 }
             })
@@ -132,7 +134,7 @@ impl Dialler {
         if closed.error_code == VarInt::from_u32(close::CLONE) {
             let first = std::str::from_utf8(&closed.reason).ok().and_then(|address| address.parse().ok());
             if let Some(first) = first {
-                self.acquaintance.is_clone(id, first);
+                self.registry.is_clone(id, first);
             }
         } else if closed.error_code == VarInt::from_u32(close::REMOVED) {
             let by = std::str::from_utf8(&closed.reason).ok().filter(|by| valid_name(by)).unwrap_or("another server");

@@ -1,4 +1,4 @@
-//! The UDP socket: it accepts connections, and dialling starts from it.
+//! The QUIC endpoint: accepts and authenticates connections, and dispatches their requests.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::future::Future;
@@ -13,8 +13,8 @@ use rustls::pki_types::CertificateDer;
 use sha2::{Digest, Sha256};
 use tokio::sync::{Semaphore, watch};
 use wire::limits::{JOIN_FRAME_BYTES_MAX, PEER_FRAME_BYTES_MAX};
-use wire::replication::join::{Acquaintances, Authorities, JoinReply, JoinRequest};
-use wire::replication::rpc::{Datagram, Endorsements, Hello, KnownAddress, PeerReply};
+use wire::replication::join::{CaCertificates, JoinReply, JoinRequest, KnownPeers};
+use wire::replication::rpc::{CrossSignatures, Datagram, Hello, KnownAddress, PeerReply};
 use wire::replication::{decode, encode};
 
 use super::connection::{STARTING, certificate_of, close, transport};
@@ -22,17 +22,17 @@ use super::dial;
 use super::dialler::Dialler;
 use super::fork_probe::{self, ForkProbe, Received};
 use super::frame::{encode_frame, read_frame, read_message, write_frame};
-use super::handshakes::{HandshakeSeat, unless_displaced};
-use super::lives::{Acquaintance, Unwelcome};
+use super::handshakes::{HandshakeSlot, unless_displaced};
+use super::lives::{HelloRejection, PeerRegistry};
 use super::peer::{self, Peer};
 use super::places::Arrivals;
 use crate::env::Clock;
 use crate::fairness::network::Network;
-use crate::fairness::rate::{Buckets, Rate};
+use crate::fairness::rate::{Rate, TokenBuckets};
 use crate::host::{is_link_local, unmapped};
 use crate::limits::{
-    DIAL_TIMEOUT, ENDORSEMENTS_TIMEOUT, FAREWELL, HANDSHAKES_MAX, JOIN_CONNECTIONS_MAX, JOIN_TIMEOUT,
-    LINKS_CLOSE_PATIENCE, PEER_STREAMS_MAX, STRANGER_WINDOW_BYTES,
+    CROSS_SIGNATURES_TIMEOUT, DIAL_TIMEOUT, FATAL_EXIT_DELAY, HANDSHAKES_MAX, JOIN_CONNECTIONS_MAX, JOIN_TIMEOUT,
+    LINKS_CLOSE_TIMEOUT, PEER_STREAMS_MAX, UNAUTHENTICATED_WINDOW_BYTES,
 };
 use crate::trust::certificate;
 use crate::trust::chains::{Chains, Credentials, TlsError};
@@ -48,37 +48,37 @@ const PEER_HANDSHAKE_RATE: Rate = Rate::per_second(200, 100);
 pub enum Admission {
     /// The node gets a link.
     Admitted {
-        /// Members whose endorsements stand in for a node that is not known here; empty for a known one.
-        endorsers: BTreeSet<u64>,
+        /// Members whose cross-signatures vouch for a node that is not known here; empty for a known one.
+        cross_signers: BTreeSet<u64>,
     },
-    /// This node is still starting and cannot judge yet.
+    /// This node is still starting and cannot decide yet.
     NotYet,
     /// The node was removed from the cluster. The name is that of the server on which an operator asked for it.
     Removed(String),
     /// `node recover` or `node restore` on this node has removed it.
     Superseded,
     /// The key is not that of a member.
-    Stranger,
+    Unknown,
 }
 
-/// The owner of all answers to other nodes.
+/// Handles all requests from other nodes.
 pub trait Handler: Send + Sync + 'static {
-    /// Decides about `node`, which has proven the key of this certificate. `endorsements` are awaited only if the node
-    /// is not known here.
+    /// Decides whether to admit `node`, which has proven the key of this certificate. `cross_signatures` is awaited
+    /// only if the node is not known here.
     fn admits(
         &self,
         node: u64,
         certificate: CertificateDer<'static>,
-        endorsements: impl Future<Output = Endorsements> + Send,
+        cross_signatures: impl Future<Output = CrossSignatures> + Send,
     ) -> impl Future<Output = Admission> + Send;
 
-    /// Returns once a node that was admitted with this certificate and these endorsers would not be any more, with the
-    /// new decision.
-    fn shut_out(
+    /// Resolves with the new decision once a node admitted with this certificate and these cross-signers no longer
+    /// qualifies.
+    fn revoked(
         &self,
         node: u64,
         certificate: CertificateDer<'static>,
-        endorsers: BTreeSet<u64>,
+        cross_signers: BTreeSet<u64>,
     ) -> impl Future<Output = Admission> + Send;
 
     /// Called when an admitted node has connected.
@@ -94,14 +94,15 @@ pub trait Handler: Send + Sync + 'static {
     /// Answers a probe for a fork; `None` while this node has no leader.
     fn fork_probe(&self, received: Received) -> Option<ForkProbe>;
 
-    /// Answers a newcomer that asks to be let in.
+    /// Answers a joining node that asks to be admitted.
     fn join(&self, from: SocketAddr, request: JoinRequest) -> impl Future<Output = JoinReply> + Send;
 
-    /// Keys of the members and an endorsement, for a newcomer that was let in. `request` is its certificate request.
-    fn acquaintances(&self, newcomer: u64, request: &[u8]) -> Acquaintances;
+    /// Keys of the members and a cross-signature, for a joining node that was admitted. `request` is its certificate
+    /// request.
+    fn known_peers(&self, joiner: u64, request: &[u8]) -> KnownPeers;
 
-    /// Certificates of the authorities in force, one of which has signed the newcomer's certificate.
-    fn authorities(&self) -> Authorities;
+    /// Certificates of the active CAs, one of which has signed the joining node's certificate.
+    fn ca_certificates(&self) -> CaCertificates;
 }
 
 /// Bytes that follow a request on its stream: the content of a snapshot.
@@ -147,8 +148,8 @@ pub struct Peers {
 }
 
 impl Peers {
-    /// Sets the last working addresses of an earlier process. Only the first call counts, and only for peers that are not
-    /// dialled yet.
+    /// Sets the last working addresses of an earlier process. Only the first call counts, and only for peers that are
+    /// not dialled yet.
     pub fn set_reached_before(&self, reached: BTreeMap<u64, SocketAddr>) {
         self.reached_before.get_or_init(|| reached);
     }
@@ -173,11 +174,12 @@ impl Peers {
     fn is_of_member(&self, address: IpAddr) -> bool {
         let arrivals = &self.dialler.arrivals;
         let peers: Vec<Arc<Peer>> = self.lock().values().cloned().collect();
-        let mut places = peers.iter().flat_map(|peer| peer.whereabouts().into_iter().chain(arrivals.from(peer.id())));
-        places.any(|at| unmapped(at).ip() == address)
+        let mut addresses =
+            peers.iter().flat_map(|peer| peer.known_addresses().into_iter().chain(arrivals.from(peer.id())));
+        addresses.any(|at| unmapped(at).ip() == address)
     }
 
-    /// Peers to which a link stands now.
+    /// Peers to which a link is open now.
     pub fn linked(&self) -> Vec<Linked> {
         let peers: Vec<Arc<Peer>> = self.lock().values().cloned().collect();
         peers.into_iter().filter_map(|peer| peer.link().map(|(at, link)| Linked { peer, at, link })).collect()
@@ -246,8 +248,8 @@ impl Peers {
     }
 
     /// Connects to a server that is no member yet.
-    pub(super) async fn dial_newcomer(&self, address: &str, config: QuicClientConfig) -> io::Result<Connection> {
-        self.dialler.connect_newcomer(address, config).await
+    pub(super) async fn dial_joiner(&self, address: &str, config: QuicClientConfig) -> io::Result<Connection> {
+        self.dialler.connect_joiner(address, config).await
     }
 
     /// Stops dialling all peers but those to `keep`.
@@ -263,11 +265,11 @@ impl Peers {
     pub async fn close(&self) {
         self.retain(|_| false);
         self.dialler.endpoint.close(VarInt::from_u32(close::STOPPING), b"stopping");
-        let _ = tokio::time::timeout(LINKS_CLOSE_PATIENCE, self.dialler.endpoint.wait_idle()).await;
+        let _ = tokio::time::timeout(LINKS_CLOSE_TIMEOUT, self.dialler.endpoint.wait_idle()).await;
     }
 }
 
-/// A peer to which a link stands.
+/// A peer to which a link is open.
 #[derive(Debug)]
 pub struct Linked {
     /// Handle of the peer.
@@ -303,13 +305,15 @@ pub fn start<H: Handler>(
     (credentials, chains): (&Credentials, Arc<Chains>),
     node: u64,
     handler: Arc<H>,
-    acquaintance: Arc<dyn Acquaintance>,
+    registry: Arc<dyn PeerRegistry>,
 ) -> Result<Arc<Peers>, EndpointError> {
     let mut server = quinn::ServerConfig::with_crypto(Arc::new(setup::server(chains)?));
-    let mut strangers = transport();
-    // Until the other side is known, it has one stream, and at most [`STRANGER_WINDOW_BYTES`] under way.
-    strangers.max_concurrent_bidi_streams(VarInt::from_u32(1)).receive_window(VarInt::from_u32(STRANGER_WINDOW_BYTES));
-    server.transport_config(Arc::new(strangers)).max_incoming(HANDSHAKES_MAX);
+    let mut unauthenticated = transport();
+    // An unauthenticated connection gets one stream and a small receive window.
+    unauthenticated
+        .max_concurrent_bidi_streams(VarInt::from_u32(1))
+        .receive_window(VarInt::from_u32(UNAUTHENTICATED_WINDOW_BYTES));
+    server.transport_config(Arc::new(unauthenticated)).max_incoming(HANDSHAKES_MAX);
     let mut client = quinn::ClientConfig::new(Arc::new(setup::peer_client(credentials)?));
     client.transport_config(Arc::new(transport()));
     let mut fork_client = quinn::ClientConfig::new(Arc::new(setup::fork_client(credentials)?));
@@ -325,8 +329,8 @@ pub fn start<H: Handler>(
         cluster_id: credentials.cluster_id.clone(),
         removed: watch::Sender::new(None),
         superseded: watch::Sender::new(None),
-        acquaintance,
-        lives: Arc::default(),
+        registry,
+        incarnations: Arc::default(),
         arrivals: Arc::new(Arrivals::new(changed.clone())),
         handshakes: Arc::default(),
         changed,
@@ -338,30 +342,30 @@ pub fn start<H: Handler>(
 }
 
 async fn accept<H: Handler>(peers: Arc<Peers>, handler: Arc<H>) {
-    let newcomers = Arc::new(Semaphore::new(JOIN_CONNECTIONS_MAX));
-    let (handshakes, mut rates) = (&peers.dialler.handshakes, Buckets::new(PEER_HANDSHAKE_RATE));
+    let join_permits = Arc::new(Semaphore::new(JOIN_CONNECTIONS_MAX));
+    let (handshakes, mut rates) = (&peers.dialler.handshakes, TokenBuckets::new(PEER_HANDSHAKE_RATE));
     while let Some(incoming) = peers.dialler.endpoint.accept().await {
         let remote = unmapped(incoming.remote_address());
         let is_member = peers.is_of_member(remote.ip());
-        // Nobody beyond the cable can use a link-local address. And quinn's token has no room for the interface that
-        // such an address needs, so it would never match.
+        // A link-local address cannot be used from outside the local link. Also, quinn's retry token omits the
+        // interface that such an address needs, so it would never match.
         let is_known = is_member || handshakes.has_answered(remote.ip()) || is_link_local(remote.ip());
         if !incoming.remote_address_validated() && !is_known {
-            // A stranger proves its address first. Until then it costs no handshake, and is sent no more bytes than it
-            // has sent itself. An error means that the proof is there already.
+            // An unknown source must validate its address first (QUIC Retry). Until then it costs no handshake and is
+            // sent no more bytes than it sent. An error means that it is validated already.
             let _ = incoming.retry();
             continue;
         }
         let now = peers.dialler.clock.monotonic();
         let mut is_within_rate = || is_member || rates.take(Network::from(remote.ip()), 1, now).is_ok();
-        let Some((seat, displaced)) = handshakes.take(remote.ip(), is_member).filter(|_| is_within_rate()) else {
+        let Some((slot, displaced)) = handshakes.take(remote.ip(), is_member).filter(|_| is_within_rate()) else {
             incoming.refuse();
             continue;
         };
-        let (handler, us, newcomers) = (handler.clone(), peers.dialler.clone(), newcomers.clone());
+        let (handler, us, join_permits) = (handler.clone(), peers.dialler.clone(), join_permits.clone());
         tokio::spawn(async move {
-            let ended = unless_displaced(displaced, serve(incoming, seat, &us, handler, &newcomers)).await;
-            let ended = ended.unwrap_or_else(|| Err(io::Error::other("others that came later needed its place")));
+            let ended = unless_displaced(displaced, serve(incoming, slot, &us, handler, &join_permits)).await;
+            let ended = ended.unwrap_or_else(|| Err(io::Error::other("evicted to free a handshake slot")));
             if let Err(reason) = ended {
                 tracing::debug!(%remote, %reason, "link ended");
             }
@@ -369,13 +373,13 @@ async fn accept<H: Handler>(peers: Arc<Peers>, handler: Arc<H>) {
     }
 }
 
-/// Serves one connection until it ends. `seat` is held until the other side is known.
+/// Serves one connection until it ends. `slot` is held until the peer is authenticated.
 async fn serve<H: Handler>(
     incoming: Incoming,
-    seat: HandshakeSeat,
+    slot: HandshakeSlot,
     us: &Dialler,
     handler: Arc<H>,
-    newcomers: &Semaphore,
+    join_permits: &Semaphore,
 ) -> io::Result<()> {
     let connection = tokio::time::timeout(DIAL_TIMEOUT, incoming).await??;
     let protocol = connection
@@ -385,13 +389,13 @@ async fn serve<H: Handler>(
         .unwrap_or_default();
     if protocol == ALPN_JOIN || protocol == ALPN_JOIN_KEYED {
         if certificate_of(&connection).is_some() {
-            // Newcomers have no certificate.
-            turn_away(&connection, &Admission::Stranger);
+            // Joining nodes have no certificate.
+            reject(&connection, &Admission::Unknown);
             return Ok(());
         }
-        // A newcomer keeps its seat, and loses it if a member needs one. It takes one of the turns only after a
-        // complete request.
-        let visit = serve_newcomer(&connection, protocol == ALPN_JOIN_KEYED, newcomers, &*handler);
+        // A joining node keeps its slot, unless a member needs it. It takes a join permit only after a complete
+        // request.
+        let visit = serve_joiner(&connection, protocol == ALPN_JOIN_KEYED, join_permits, &*handler);
         return tokio::time::timeout(JOIN_TIMEOUT, visit).await?;
     }
     if protocol == ALPN_FORK {
@@ -400,44 +404,44 @@ async fn serve<H: Handler>(
     }
     debug_assert_eq!(protocol, ALPN_PEER, "TLS lets no other protocol through");
     let Some(certificate) = certificate_of(&connection) else {
-        turn_away(&connection, &Admission::Stranger);
+        reject(&connection, &Admission::Unknown);
         return Ok(());
     };
     let (mut send, hello, mut more) = tokio::time::timeout(DIAL_TIMEOUT, greeted(&connection)).await??;
-    if let Some(restored_ms) = us.acquaintance.restored_ms().filter(|_| us.has_own_key(&connection)) {
+    if let Some(restored_ms) = us.registry.restored_ms().filter(|_| us.has_own_key(&connection)) {
         connection.close(VarInt::from_u32(close::RESTORED), &restored_ms.to_be_bytes());
         return Ok(());
     }
     if !certificate::is_node(&certificate, hello.node, &us.cluster_id) || hello.node == us.node {
-        turn_away(&connection, &Admission::Stranger);
+        reject(&connection, &Admission::Unknown);
         return Ok(());
     }
-    let endorsements = async {
-        let read = tokio::time::timeout(ENDORSEMENTS_TIMEOUT, read_message(&mut more, JOIN_FRAME_BYTES_MAX)).await;
+    let cross_signatures = async {
+        let read = tokio::time::timeout(CROSS_SIGNATURES_TIMEOUT, read_message(&mut more, JOIN_FRAME_BYTES_MAX)).await;
         read.ok().and_then(Result::ok).flatten().unwrap_or_default()
     };
-    let admission = handler.admits(hello.node, certificate.clone(), endorsements).await;
+    let admission = handler.admits(hello.node, certificate.clone(), cross_signatures).await;
     drop(more);
-    let Admission::Admitted { endorsers } = admission else {
+    let Admission::Admitted { cross_signers } = admission else {
         let (node, remote) = (format_args!("{:016x}", hello.node), unmapped(connection.remote_address()));
-        tracing::debug!(node, %remote, ?admission, "turned away");
-        turn_away(&connection, &admission);
+        tracing::debug!(node, %remote, ?admission, "rejected a peer");
+        reject(&connection, &admission);
         return Ok(());
     };
-    drop(seat);
+    drop(slot);
     connection.set_max_concurrent_bi_streams(VarInt::from_u32(PEER_STREAMS_MAX));
     connection.set_receive_window(VarInt::MAX);
-    // Made before the other's process is recorded, so that it contains what was remembered until now.
-    let answer = encode_frame(&us.acquaintance.hello(hello.node));
-    let _introduced = match us.lives.introduce(&*us.acquaintance, &hello, &connection).await {
-        Ok(introduced) => introduced,
-        Err(unwelcome) => {
-            if unwelcome == Unwelcome::Fallen {
+    // Built before the peer's incarnation is recorded, so that it reports the previous record.
+    let answer = encode_frame(&us.registry.hello(hello.node));
+    let _registration = match us.incarnations.register(&*us.registry, &hello, &connection).await {
+        Ok(registration) => registration,
+        Err(rejection) => {
+            if rejection == HelloRejection::RolledBack {
                 // The other node may be the one that has to stop, and learns it from this answer.
                 write_frame(&mut send, &answer).await?;
-                let _ = tokio::time::timeout(FAREWELL, connection.closed()).await;
+                let _ = tokio::time::timeout(FATAL_EXIT_DELAY, connection.closed()).await;
             }
-            unwelcome.close(&connection);
+            rejection.close(&connection);
             return Ok(());
         }
     };
@@ -445,13 +449,13 @@ async fn serve<H: Handler>(
     let _arrived = us.arrivals.arrive(hello.node, &connection);
     handler.arrived(hello.node);
     tokio::spawn(answer_datagrams(handler.clone(), connection.clone(), hello.node));
-    let mut shut_out = std::pin::pin!(handler.shut_out(hello.node, certificate, endorsers));
+    let mut revoked = std::pin::pin!(handler.revoked(hello.node, certificate, cross_signers));
     loop {
         let (send, recv) = tokio::select! {
             biased;
-            reason = &mut shut_out => {
+            reason = &mut revoked => {
                 // Closing ends its streams too: none of its requests is answered from here on.
-                turn_away(&connection, &reason);
+                reject(&connection, &reason);
                 return Ok(());
             }
             stream = connection.accept_bi() => stream?,
@@ -465,7 +469,7 @@ async fn serve<H: Handler>(
 }
 
 /// Closes the connection of a node that is not admitted, with the reason.
-fn turn_away(connection: &Connection, admission: &Admission) {
+fn reject(connection: &Connection, admission: &Admission) {
     match admission {
         Admission::Removed(by) => connection.close(VarInt::from_u32(close::REMOVED), by.as_bytes()),
         Admission::Superseded => connection.close(VarInt::from_u32(close::SUPERSEDED), b"superseded by a recovery"),
@@ -514,23 +518,23 @@ async fn serve_stream<H: Handler>(
     }
 }
 
-async fn serve_newcomer<H: Handler>(
+async fn serve_joiner<H: Handler>(
     connection: &Connection,
     keyed: bool,
-    turns: &Semaphore,
+    permits: &Semaphore,
     handler: &H,
 ) -> io::Result<()> {
     let (mut send, mut recv) = connection.accept_bi().await?;
     let request = read_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?;
     let request: JoinRequest = request.ok_or(io::ErrorKind::UnexpectedEof)?;
-    let (newcomer, csr) = (request.member.id, request.csr.clone());
-    let turn = turns.acquire().await.map_err(io::Error::other)?;
+    let (joiner, csr) = (request.member.id, request.csr.clone());
+    let permit = permits.acquire().await.map_err(io::Error::other)?;
     let reply = handler.join(unmapped(connection.remote_address()), request).await;
-    drop(turn);
+    drop(permit);
     write_frame(&mut send, &encode_frame(&reply)).await?;
     if keyed && matches!(reply, JoinReply::Admitted { .. }) {
-        write_frame(&mut send, &encode_frame(&handler.acquaintances(newcomer, &csr))).await?;
-        write_frame(&mut send, &encode_frame(&handler.authorities())).await?;
+        write_frame(&mut send, &encode_frame(&handler.known_peers(joiner, &csr))).await?;
+        write_frame(&mut send, &encode_frame(&handler.ca_certificates())).await?;
     }
     send.finish().map_err(io::Error::other)?;
     connection.closed().await;

@@ -1,7 +1,7 @@
-//! The probe for a fork: one frame in each direction, on a connection of its own.
+//! The fork probe: one frame in each direction, on a dedicated connection.
 //!
-//! A normal link will not do. Its hello would be compared with promises from a different history, and could stop either
-//! side.
+//! A normal link cannot be used: its hello would be compared with acknowledged indexes from a different history, and
+//! could fence either side.
 
 use std::io;
 use std::net::SocketAddr;
@@ -10,9 +10,9 @@ use quinn::{Connection, VarInt};
 use rustls::pki_types::CertificateDer;
 use serde::{Deserialize, Serialize};
 use wire::limits::JOIN_FRAME_BYTES_MAX;
-use wire::replication::rpc::Life;
+use wire::replication::rpc::Incarnation;
 
-use super::connection::{certificate_of, undialled};
+use super::connection::{certificate_of, explain_connect_error};
 use super::dialler::Dialler;
 use super::frame::{encode_frame, read_message, write_frame};
 use crate::host::unmapped;
@@ -21,8 +21,8 @@ use crate::trust::certificate;
 /// Request and reply. A node sends either only while it has a leader, that is, while it accepts writes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ForkProbe {
-    /// Process of the sender.
-    pub life: Life,
+    /// Incarnation of the sender.
+    pub incarnation: Incarnation,
     /// Addresses that the sender probes, so that the other members of its cluster do too. Empty in a reply.
     pub former_members: Vec<String>,
 }
@@ -43,7 +43,8 @@ pub struct Received {
 /// Sends a probe, and returns the reply.
 pub(super) async fn ask(us: &Dialler, remote: SocketAddr, probe: &ForkProbe) -> io::Result<Received> {
     let name = certificate::cluster_name(&us.cluster_id);
-    let connection = us.endpoint.connect_with(us.fork_client.clone(), remote, &name).map_err(undialled)?.await?;
+    let connection =
+        us.endpoint.connect_with(us.fork_client.clone(), remote, &name).map_err(explain_connect_error)?.await?;
     let (mut send, mut recv) = connection.open_bi().await?;
     write_frame(&mut send, &encode_frame(probe)).await?;
     let reply = receive(us, &connection, &mut recv).await;

@@ -1,10 +1,10 @@
-//! Bound on incoming connections whose other end is not known yet, and the choice of those that have to end for others.
+//! Limits unauthenticated incoming connections, and chooses which one to evict.
 //!
-//! A handshake takes milliseconds on a LAN, and an attacker can stretch it to seconds. So each network has a share of
-//! the seats. A handshake beyond it is refused, which costs next to nothing.
+//! A handshake takes milliseconds on a LAN, but an attacker can stretch it to seconds. So each subnet has a quota of
+//! the slots. Handshakes beyond it are refused, which costs almost nothing.
 //!
-//! The address of a member is never refused. Its handshake displaces the oldest one of its own network, or of the
-//! network with most seats. So a server is linked although another program on the same machine floods the cluster.
+//! A member's address is never refused. Its handshake displaces the oldest one of its own subnet, or of the subnet with
+//! the most slots. So a server can connect even if another program on its machine floods the cluster.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::future::Future;
@@ -16,12 +16,12 @@ use tokio::sync::oneshot;
 use crate::fairness::network::Network;
 use crate::limits::{ANSWERED_MAX, HANDSHAKES_MAX, HANDSHAKES_PER_NETWORK_MAX};
 
-/// All handshakes under way.
+/// All handshakes in progress.
 #[derive(Debug, Default)]
-pub(super) struct Handshakes(Mutex<UnderWay>);
+pub(super) struct Handshakes(Mutex<InFlight>);
 
 #[derive(Debug, Default)]
-struct UnderWay {
+struct InFlight {
     /// Handshakes by number, so that the oldest comes first.
     held: BTreeMap<u64, Handshake>,
     next: u64,
@@ -37,18 +37,18 @@ struct Handshake {
 }
 
 impl Handshakes {
-    fn lock(&self) -> MutexGuard<'_, UnderWay> {
+    fn lock(&self) -> MutexGuard<'_, InFlight> {
         self.0.lock().expect("nobody panics while holding this lock")
     }
 
     /// Records that a server answers at this address. It need not prove the address when it connects.
     pub(super) fn answered(&self, address: IpAddr) {
-        let mut under_way = self.lock();
-        under_way.answered.retain(|known| *known != address);
-        if under_way.answered.len() >= ANSWERED_MAX {
-            under_way.answered.pop_front();
+        let mut in_flight = self.lock();
+        in_flight.answered.retain(|known| *known != address);
+        if in_flight.answered.len() >= ANSWERED_MAX {
+            in_flight.answered.pop_front();
         }
-        under_way.answered.push_back(address);
+        in_flight.answered.push_back(address);
     }
 
     /// Whether a server has answered at this address lately.
@@ -56,32 +56,32 @@ impl Handshakes {
         self.lock().answered.contains(&address)
     }
 
-    /// Takes a seat for one more handshake, if need be by displacing another one for a member. Returns the seat, and the
-    /// signal for [`unless_displaced`].
+    /// Takes a slot for one more handshake, if need be by displacing another one for a member. Returns the slot, and
+    /// the signal for [`unless_displaced`].
     ///
-    /// `None` if this is no address of a member, and all seats or those of its network are taken.
+    /// `None` if this is no address of a member, and all slots or those of its network are taken.
     pub(super) fn take(
         self: &Arc<Self>,
         address: IpAddr,
         is_member: bool,
-    ) -> Option<(HandshakeSeat, oneshot::Receiver<()>)> {
+    ) -> Option<(HandshakeSlot, oneshot::Receiver<()>)> {
         let network = Network::from(address);
-        let mut under_way = self.lock();
-        if let Some(leaves) = under_way.leaving(network, is_member)? {
-            let held = under_way.held.remove(&leaves).expect("it was found there");
+        let mut in_flight = self.lock();
+        if let Some(leaves) = in_flight.leaving(network, is_member)? {
+            let held = in_flight.held.remove(&leaves).expect("it was found there");
             // The displaced task may be ending at this moment.
             let _ = held.displace.send(());
         }
-        let id = under_way.next;
-        under_way.next += 1;
+        let id = in_flight.next;
+        in_flight.next += 1;
         let (displace, displaced) = oneshot::channel();
-        under_way.held.insert(id, Handshake { network, is_member, displace });
-        drop(under_way);
-        Some((HandshakeSeat { all: self.clone(), id }, displaced))
+        in_flight.held.insert(id, Handshake { network, is_member, displace });
+        drop(in_flight);
+        Some((HandshakeSlot { all: self.clone(), id }, displaced))
     }
 }
 
-/// Serves a connection, unless its seat is needed for another one before it is left.
+/// Serves a connection, unless it is displaced before it releases its slot.
 pub(super) async fn unless_displaced<T>(displaced: oneshot::Receiver<()>, serve: impl Future<Output = T>) -> Option<T> {
     tokio::select! {
         // One more step could make a link of the connection. It would answer heartbeats, and never accept a stream.
@@ -91,7 +91,7 @@ pub(super) async fn unless_displaced<T>(displaced: oneshot::Receiver<()>, serve:
     }
 }
 
-impl UnderWay {
+impl InFlight {
     /// Number of the handshake that has to end before one of this network may begin. `Some(None)` if none has to,
     /// `None` if the new one may not begin.
     fn leaving(&self, network: Network, is_member: bool) -> Option<Option<u64>> {
@@ -99,28 +99,28 @@ impl UnderWay {
         for held in self.held.values() {
             *counts.entry(held.network).or_default() += 1;
         }
-        let is_greedy = counts.get(&network).is_some_and(|count| *count >= HANDSHAKES_PER_NETWORK_MAX);
-        if !is_greedy && self.held.len() < HANDSHAKES_MAX {
+        let is_over_quota = counts.get(&network).is_some_and(|count| *count >= HANDSHAKES_PER_NETWORK_MAX);
+        if !is_over_quota && self.held.len() < HANDSHAKES_MAX {
             return Some(None);
         }
         if !is_member {
             return None;
         }
-        let has_strangers = |network| self.held.values().any(|held| held.network == network && !held.is_member);
-        let most = counts.iter().max_by_key(|(network, count)| (has_strangers(**network), **count));
-        let displaced = if is_greedy { network } else { *most?.0 };
+        let has_non_members = |network| self.held.values().any(|held| held.network == network && !held.is_member);
+        let most = counts.iter().max_by_key(|(network, count)| (has_non_members(**network), **count));
+        let displaced = if is_over_quota { network } else { *most?.0 };
         Some(self.held.iter().find(|(_, held)| held.network == displaced).map(|(id, _)| *id))
     }
 }
 
-/// The right to one handshake, until it is dropped or displaced.
+/// A slot for one handshake, held until it is dropped or displaced.
 #[derive(Debug)]
-pub(super) struct HandshakeSeat {
+pub(super) struct HandshakeSlot {
     all: Arc<Handshakes>,
     id: u64,
 }
 
-impl Drop for HandshakeSeat {
+impl Drop for HandshakeSlot {
     fn drop(&mut self) {
         self.all.lock().held.remove(&self.id);
     }
@@ -134,38 +134,38 @@ mod tests {
         IpAddr::from([192, 0, 2, last])
     }
 
-    type Taken = (HandshakeSeat, oneshot::Receiver<()>);
+    type Taken = (HandshakeSlot, oneshot::Receiver<()>);
 
     fn is_displaced((_, displaced): &mut Taken) -> bool {
         displaced.try_recv().is_ok()
     }
 
-    fn displaced(seats: &mut [Taken]) -> usize {
-        seats.iter_mut().map(is_displaced).filter(|displaced| *displaced).count()
+    fn displaced(slots: &mut [Taken]) -> usize {
+        slots.iter_mut().map(is_displaced).filter(|displaced| *displaced).count()
     }
 
     #[tokio::test]
-    async fn a_displaced_handshake_takes_no_further_step() {
+    async fn displaced_handshake_is_not_polled_again() {
         let all = Arc::new(Handshakes::default());
         let mut flood: Vec<_> = (0..HANDSHAKES_MAX).map(|_| all.take(address(1), true).unwrap()).collect();
-        for (seat, displaced) in flood.split_off(HANDSHAKES_MAX - HANDSHAKES_PER_NETWORK_MAX) {
-            drop(seat);
-            assert_eq!(unless_displaced(displaced, async {}).await, Some(()), "it has left its seat in time");
+        for (slot, displaced) in flood.split_off(HANDSHAKES_MAX - HANDSHAKES_PER_NETWORK_MAX) {
+            drop(slot);
+            assert_eq!(unless_displaced(displaced, async {}).await, Some(()), "it released its slot in time");
         }
-        for (_seat, displaced) in flood {
+        for (_slot, displaced) in flood {
             assert_eq!(unless_displaced(displaced, async {}).await, None);
         }
     }
 
     #[test]
-    fn a_flood_from_one_address_has_its_share() {
+    fn flood_from_one_address_is_limited_to_its_quota() {
         let all = Arc::new(Handshakes::default());
         let mut others = [all.take(address(1), true).unwrap(), all.take(address(2), false).unwrap()];
         let flood: Vec<_> = (0..10 * HANDSHAKES_MAX).filter_map(|_| all.take(address(3), false)).collect();
         assert_eq!(flood.len(), HANDSHAKES_PER_NETWORK_MAX);
         assert_eq!(displaced(&mut others), 0);
         drop(flood);
-        assert_eq!(all.lock().held.len(), 2, "a seat that is left is free");
+        assert_eq!(all.lock().held.len(), 2, "a released slot is free");
     }
 
     #[test]
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_from_everywhere_leaves_room_for_members() {
+    fn distributed_flood_does_not_lock_out_members() {
         let all = Arc::new(Handshakes::default());
         let mut flood: Vec<_> = (10..250).filter_map(|last| all.take(address(last), false)).collect();
         assert_eq!(flood.len(), HANDSHAKES_MAX);

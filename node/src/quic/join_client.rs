@@ -1,5 +1,5 @@
-//! A newcomer's side of joining. It has no certificate, knows the pin of an authority, and asks one member to let it
-//! in.
+//! Client side of the join protocol. The joining node has no certificate, knows the CA's pin, and asks one member to
+//! admit it.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
@@ -8,18 +8,18 @@ use std::sync::{Arc, Mutex};
 use quinn::{Connection, ConnectionError, VarInt};
 use rustls::pki_types::CertificateDer;
 use wire::limits::PEER_FRAME_BYTES_MAX;
-use wire::replication::join::{Acquaintances, Authorities, JoinReply, JoinRequest};
+use wire::replication::join::{CaCertificates, JoinReply, JoinRequest, KnownPeers};
 
-use super::connection::{close_when_silent, speaks_otherwise, transport, undialled};
+use super::connection::{close_when_silent, explain_connect_error, is_alpn_mismatch, transport};
 use super::dial;
 use super::frame::{encode_frame, read_message, write_frame};
-use crate::limits::{FAREWELL, JOIN_DIAL_TIMEOUT, JOIN_TIMEOUT, ROUND_TRIP_MAX};
+use crate::limits::{FATAL_EXIT_DELAY, JOIN_DIAL_TIMEOUT, JOIN_TIMEOUT, ROUND_TRIP_MAX};
 use crate::trust::certificate;
 use crate::trust::chains::TlsError;
 use crate::trust::fingerprint::Pin;
 use crate::trust::setup;
 
-/// A connection to a member of the cluster with the pinned authority, from a node without a certificate.
+/// A connection to a member of the cluster with the pinned CA, from a node without a certificate.
 #[derive(Debug)]
 pub(super) struct Reached {
     endpoint: quinn::Endpoint,
@@ -31,7 +31,7 @@ pub(super) struct Reached {
 /// Connects to a member at the first of its addresses that answers. Nothing is sent yet.
 ///
 /// # Errors
-/// The node cannot be reached, or its authority is not the pinned one.
+/// The node cannot be reached, or its CA is not the pinned one.
 pub(super) async fn reach(address: &str, pin: Pin) -> Result<Reached, JoinError> {
     let mut client = quinn::ClientConfig::new(Arc::new(setup::join_client(pin)?));
     client.transport_config(Arc::new(transport()));
@@ -48,13 +48,13 @@ pub(super) async fn reach(address: &str, pin: Pin) -> Result<Reached, JoinError>
     }
 }
 
-/// Asks the node at `address` once to be let in.
+/// Sends one join request to the node at `address`.
 ///
 /// `request` receives the local address of the connection, and returns the request or the reason why there can be none.
 /// If `expected` names a cluster, nothing is sent to a server of another one.
 ///
-/// Returns the reply, the certificate of the authority, and the keys of the members if the newcomer was let in. The
-/// authority is the one that has signed the newcomer's certificate.
+/// Returns the reply, the certificate of the CA, and the keys of the members if the joining node was admitted. The CA
+/// is the one that has signed the joining node's certificate.
 ///
 /// # Errors
 /// The node cannot be reached, belongs to another cluster, or breaks off.
@@ -63,7 +63,7 @@ pub async fn ask_to_join(
     pin: Pin,
     expected: Option<&str>,
     request: impl FnOnce(IpAddr) -> Result<JoinRequest, String>,
-) -> Result<(JoinReply, CertificateDer<'static>, Acquaintances), JoinError> {
+) -> Result<(JoinReply, CertificateDer<'static>, KnownPeers), JoinError> {
     let Reached { endpoint, connection, local } = reach(address, pin).await?;
     let ca = connection
         .peer_identity()
@@ -85,9 +85,9 @@ pub async fn ask_to_join(
         write_frame(&mut send, &encode_frame(&request)).await?;
         let reply = read_message(&mut recv, PEER_FRAME_BYTES_MAX).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
         // A refusal ends here, and so does the reply of an earlier release.
-        let acquaintances = read_message(&mut recv, PEER_FRAME_BYTES_MAX).await?.unwrap_or_default();
-        let authorities: Authorities = read_message(&mut recv, PEER_FRAME_BYTES_MAX).await?.unwrap_or_default();
-        Ok((reply, acquaintances, authorities))
+        let known_peers = read_message(&mut recv, PEER_FRAME_BYTES_MAX).await?.unwrap_or_default();
+        let cas: CaCertificates = read_message(&mut recv, PEER_FRAME_BYTES_MAX).await?.unwrap_or_default();
+        Ok((reply, known_peers, cas))
     };
     let reply = tokio::select! {
         reply = exchange => reply,
@@ -95,20 +95,20 @@ pub async fn ask_to_join(
         // A server may keep the connection alive and never answer.
         () = tokio::time::sleep(JOIN_TIMEOUT) => Err(io::ErrorKind::TimedOut.into()),
     };
-    let (reply, acquaintances, authorities) = reply.map_err(JoinError::Unreachable)?;
+    let (reply, known_peers, cas) = reply.map_err(JoinError::Unreachable)?;
     connection.close(VarInt::from_u32(0), b"joined");
     // QUIC would wait for nine round trips, and the pause of a server that was stopped counts as one.
-    let _ = tokio::time::timeout(FAREWELL, endpoint.wait_idle()).await;
+    let _ = tokio::time::timeout(FATAL_EXIT_DELAY, endpoint.wait_idle()).await;
     let ca = match &reply {
         JoinReply::Admitted { certificate, .. } => {
             let certificate = CertificateDer::from(certificate.as_slice());
-            let mut authorities = authorities.certificates.into_iter().map(CertificateDer::from);
+            let mut cas = cas.certificates.into_iter().map(CertificateDer::from);
             // These certificates came over a connection that was checked by the pin of the code.
-            authorities.find(|authority| certificate::is_issued_by(&certificate, authority)).unwrap_or(ca)
+            cas.find(|ca| certificate::is_issued_by(&certificate, ca)).unwrap_or(ca)
         }
         JoinReply::Refused(_) => ca,
     };
-    Ok((reply, ca, acquaintances))
+    Ok((reply, ca, known_peers))
 }
 
 async fn reach_at(
@@ -124,7 +124,7 @@ async fn reach_at(
     let local = probe.local_addr()?.ip();
     let endpoint = quinn::Endpoint::client(any)?;
     let connecting =
-        endpoint.connect_with(client, remote, &certificate::pinned_name(pin, "join")).map_err(undialled)?;
+        endpoint.connect_with(client, remote, &certificate::pinned_name(pin, "join")).map_err(explain_connect_error)?;
     match tokio::time::timeout(JOIN_DIAL_TIMEOUT, connecting).await.unwrap_or(Err(ConnectionError::TimedOut)) {
         Ok(connection) => Ok(Reached { endpoint, connection, local }),
         Err(error) => {
@@ -149,14 +149,14 @@ fn unsent(error: io::Error) -> io::Error {
     io::Error::new(error.kind(), text)
 }
 
-/// Explains to the operator of a newcomer why a member cannot be reached.
+/// Explains to the operator of a joining node why a member cannot be reached.
 fn unreached(error: ConnectionError) -> String {
     match error {
         ConnectionError::TimedOut => {
             "no answer over UDP; see whether a server runs there, and whether a firewall lets UDP through".to_owned()
         }
-        // A newcomer answers only the probes of members.
-        error if speaks_otherwise(&error) => {
+        // A joining node answers only the probes of members.
+        error if is_alpn_mismatch(&error) => {
             "the server there is no member of a cluster itself yet, and only a member can let others in".to_owned()
         }
         error => error.to_string(),
@@ -171,8 +171,8 @@ pub enum JoinError {
     Unreachable(io::Error),
     /// The server there is not of the cluster that the code is for. Nothing was sent to it.
     #[error(
-        "the server there does not belong to the cluster this join code is for ({0}). If the cluster has another authority since \
-         the code was made, `node join-code` there makes one that is good"
+        "the server there does not belong to the cluster this join code is for ({0}). If the cluster has rotated its CA since \
+         the code was made, `node join-code` there prints a valid one"
     )]
     WrongCluster(String),
     /// The server there is of another cluster than `--expect-cluster` names. Nothing was sent to it.
@@ -201,12 +201,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_stands_in_a_newcomers_way_is_said_in_words_for_its_operator() {
+    fn join_errors_are_explained_to_the_operator() {
         assert_eq!(plain("unexpected error: this server does not belong"), "this server does not belong");
         // Error of a route of the type blackhole.
         let text = unsent(io::Error::from_raw_os_error(22)).to_string();
         assert!(text.starts_with("this machine sends no UDP there (Invalid argument"), "{text}");
-        let text = undialled(ConnectError::InvalidRemoteAddress(([0, 0, 0, 0], 5555).into())).to_string();
+        let text = explain_connect_error(ConnectError::InvalidRemoteAddress(([0, 0, 0, 0], 5555).into())).to_string();
         assert!(text.contains("no address to connect to") && !text.contains("0.0.0.0"), "{text}");
     }
 }

@@ -1,7 +1,6 @@
-//! Measurements of the line to a peer: its round trip, how much it carries, the peer's last vote and the state of its
-//! disk.
+//! Per-peer link statistics: round trip, append size, the peer's last vote and the state of its disk.
 //!
-//! They outlive the connections, so that a new connection begins with the knowledge of the last one.
+//! They outlive connections, so a new connection starts with the previous estimates.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
@@ -13,13 +12,13 @@ use wire::replication::rpc::Vote;
 
 use crate::limits::{APPEND_BYTES_MAX, APPEND_BYTES_MIN, APPEND_BYTES_START, APPEND_TIME, DISK_REPORT_VALIDITY};
 
-/// Measurements of the line to one peer.
+/// Measurements of the link to one peer.
 #[derive(Debug)]
-pub struct Line {
+pub struct LinkStats {
     round_trip_us: AtomicU64,
     append_bytes: Mutex<usize>,
     last_vote: watch::Sender<Option<LastVote>>,
-    /// Number of the newest sender of entries over this line. Senders with lower numbers have been replaced.
+    /// Number of the newest sender of entries over this link. Senders with lower numbers have been replaced.
     sender: AtomicU64,
     slow: AtomicBool,
     /// Fsync latency that the peer has reported as slow, with the arrival of the report.
@@ -36,9 +35,9 @@ pub struct LastVote {
     pub at: Instant,
 }
 
-impl Default for Line {
+impl Default for LinkStats {
     fn default() -> Self {
-        Line {
+        LinkStats {
             round_trip_us: AtomicU64::new(0),
             append_bytes: Mutex::new(APPEND_BYTES_START),
             last_vote: watch::Sender::new(None),
@@ -50,7 +49,7 @@ impl Default for Line {
     }
 }
 
-impl Line {
+impl LinkStats {
     /// Round trip as last measured; zero before the first measurement.
     pub fn round_trip(&self) -> Duration {
         Duration::from_micros(self.round_trip_us.load(Relaxed))
@@ -60,13 +59,13 @@ impl Line {
         self.round_trip_us.store(u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX), Relaxed);
     }
 
-    /// Records whether the line is slow. Returns true if it is, and was not at the last call.
+    /// Records whether the link is slow. Returns true if it is, and was not at the last call.
     pub fn is_slow_for_the_first_time(&self, slow: bool) -> bool {
         !self.slow.swap(slow, Relaxed) && slow
     }
 
-    /// Bytes of entries that the next append should have. The line takes so many in [`APPEND_TIME`], or in two round
-    /// trips where those are longer.
+    /// Target size of the next append in bytes: what the link carries in [`APPEND_TIME`], or in two round trips if that
+    /// is longer.
     pub fn append_bytes(&self) -> usize {
         *self.lock()
     }
@@ -134,13 +133,13 @@ impl Line {
         *self.last_vote.borrow()
     }
 
-    /// Records that entries are sent over this line by the sender with this number. Later senders have higher numbers.
+    /// Records that entries are sent over this link by the sender with this number. Later senders have higher numbers.
     pub fn send_as(&self, sender: u64) {
         self.sender.fetch_max(sender, Relaxed);
     }
 
-    /// Whether a later sender than this one sends entries over the line.
-    pub fn is_sent_over_by_a_newer(&self, sender: u64) -> bool {
+    /// Whether a later sender than this one sends entries over the link.
+    pub fn has_newer_sender(&self, sender: u64) -> bool {
         self.sender.load(Relaxed) > sender
     }
 }
@@ -150,56 +149,56 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_append_is_as_large_as_the_line_takes_in_a_fraction_of_a_second() {
-        let line = Line::default();
+    fn append_size_adapts_to_bandwidth_and_round_trip() {
+        let stats = LinkStats::default();
         // One megabit a second is 125 bytes in a millisecond.
         for _ in 0..10 {
-            let bytes = line.append_bytes();
-            line.took(bytes, Duration::from_millis(u64::try_from(bytes).unwrap() / 125));
+            let bytes = stats.append_bytes();
+            stats.took(bytes, Duration::from_millis(u64::try_from(bytes).unwrap() / 125));
         }
-        assert!((16 << 10..=40 << 10).contains(&line.append_bytes()), "{}", line.append_bytes());
+        assert!((16 << 10..=40 << 10).contains(&stats.append_bytes()), "{}", stats.append_bytes());
         // With a long round trip an append has to be larger, because each one waits for its answer.
-        line.measured(Duration::from_millis(300));
+        stats.measured(Duration::from_millis(300));
         for _ in 0..10 {
-            let bytes = line.append_bytes();
-            line.took(bytes, Duration::from_millis(300 + u64::try_from(bytes).unwrap() / 125));
+            let bytes = stats.append_bytes();
+            stats.took(bytes, Duration::from_millis(300 + u64::try_from(bytes).unwrap() / 125));
         }
-        assert!((40 << 10..=80 << 10).contains(&line.append_bytes()), "{}", line.append_bytes());
-        line.took_too_long();
-        assert!(line.append_bytes() <= 40 << 10);
-        // A line with a short round trip and room for the largest append.
-        line.measured(Duration::from_millis(1));
+        assert!((40 << 10..=80 << 10).contains(&stats.append_bytes()), "{}", stats.append_bytes());
+        stats.took_too_long();
+        assert!(stats.append_bytes() <= 40 << 10);
+        // A link with a short round trip and enough bandwidth for the largest append.
+        stats.measured(Duration::from_millis(1));
         for _ in 0..10 {
-            line.took(line.append_bytes(), Duration::from_millis(2));
+            stats.took(stats.append_bytes(), Duration::from_millis(2));
         }
-        assert_eq!(line.append_bytes(), APPEND_BYTES_MAX);
-        // Small appends are no evidence of how much the line carries.
-        line.took_too_long();
-        let before = line.append_bytes();
-        line.took(100, Duration::from_millis(2));
-        assert_eq!(line.append_bytes(), before);
+        assert_eq!(stats.append_bytes(), APPEND_BYTES_MAX);
+        // Small appends are no evidence of how much the link carries.
+        stats.took_too_long();
+        let before = stats.append_bytes();
+        stats.took(100, Duration::from_millis(2));
+        assert_eq!(stats.append_bytes(), before);
     }
 
     #[test]
     fn one_late_answer_does_not_make_appends_tiny() {
-        let line = Line::default();
-        let before = line.append_bytes();
-        line.took(100, Duration::from_secs(2));
-        assert_eq!(line.append_bytes(), before / 4);
+        let stats = LinkStats::default();
+        let before = stats.append_bytes();
+        stats.took(100, Duration::from_secs(2));
+        assert_eq!(stats.append_bytes(), before / 4);
         for _ in 0..20 {
-            line.took_too_long();
+            stats.took_too_long();
         }
-        assert_eq!(line.append_bytes(), APPEND_BYTES_MIN);
+        assert_eq!(stats.append_bytes(), APPEND_BYTES_MIN);
     }
 
     #[test]
-    fn whoever_sends_later_replaces_the_earlier() {
-        let line = Line::default();
-        line.send_as(3);
-        assert!(!line.is_sent_over_by_a_newer(3));
-        line.send_as(5);
-        assert!(line.is_sent_over_by_a_newer(3));
-        line.send_as(3);
-        assert!(!line.is_sent_over_by_a_newer(5));
+    fn newer_sender_replaces_the_older() {
+        let stats = LinkStats::default();
+        stats.send_as(3);
+        assert!(!stats.has_newer_sender(3));
+        stats.send_as(5);
+        assert!(stats.has_newer_sender(3));
+        stats.send_as(3);
+        assert!(!stats.has_newer_sender(5));
     }
 }

@@ -1,7 +1,7 @@
-//! Connections of the other members by process, and the check whether an earlier process still answers.
+//! Tracks peer connections by incarnation, and detects clones.
 //!
-//! A server is one process. A second one under the same identity is either its successor, or a clone: somebody copied a
-//! data directory and started both. The earlier process is asked before the later one is accepted.
+//! A second process with the same node identity is either a restart or a clone started from a copied data directory.
+//! The earlier incarnation is probed before the later one is accepted.
 
 use std::collections::HashMap;
 use std::fmt::Debug;
@@ -12,41 +12,41 @@ use std::sync::{Arc, Mutex};
 use quinn::{Connection, VarInt};
 use rustls::pki_types::CertificateDer;
 use tokio::task::JoinSet;
-use wire::replication::rpc::{Endorsements, Hello, Life};
+use wire::replication::rpc::{CrossSignatures, Hello, Incarnation};
 
 use crate::host::unmapped;
-use crate::limits::{PROBE_PATIENCE, PROBE_PAUSE};
+use crate::limits::{CLONE_PROBE_INTERVAL, CLONE_PROBE_TIMEOUT};
 
-/// Result of comparing a node's hello with the promises that are remembered.
+/// Result of checking a node's hello against its recorded incarnation and acknowledged index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Standing {
-    /// The process is the one that is already recorded.
+pub enum HelloCheck {
+    /// The incarnation is already recorded.
     Known,
-    /// The process is new, and its log contains everything that the node has promised.
+    /// The incarnation is new, and its log contains everything that the node has acknowledged.
     New,
-    /// One of the two nodes lacks entries that it has promised to have. It learns so from the other's hello, and no
-    /// request is answered.
-    Fallen,
+    /// One of the two nodes lacks entries that it has acknowledged. It learns so from the other's hello, and no request
+    /// is answered.
+    RolledBack,
 }
 
 /// Result of comparing a node's proven key with the key that is known for it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Recognition {
+pub enum KeyCheck {
     /// The key is that of the node. A member whose key is not known yet is accepted by its certificate.
     Known,
-    /// The node is known by another key, or its certificate is not from the cluster's authority.
+    /// The node is known by another key, or its certificate is not from the cluster's CA.
     Impostor,
     /// No such node is known here.
-    Stranger,
+    Unknown,
 }
 
-/// Memory of the other members' keys and promises, which outlives processes on both sides.
-pub trait Acquaintance: Debug + Send + Sync + 'static {
-    /// Judges `node` by the certificate whose key it has proven.
-    fn recognise(&self, node: u64, certificate: &CertificateDer<'_>) -> Recognition;
+/// Persistent record of the other members' keys, incarnations and acknowledged indexes.
+pub trait PeerRegistry: Debug + Send + Sync + 'static {
+    /// Checks `node` by the certificate whose key it has proven.
+    fn check_key(&self, node: u64, certificate: &CertificateDer<'_>) -> KeyCheck;
 
-    /// Other members' endorsements of this node's key, for a member that does not know it.
-    fn endorsements(&self) -> Endorsements;
+    /// Other members' cross-signatures of this node's key, for a member that does not know it.
+    fn cross_signatures(&self) -> CrossSignatures;
 
     /// Time at which this node was restored from a backup, in milliseconds since 1970; `None` if it never was.
     fn restored_ms(&self) -> Option<u64>;
@@ -54,10 +54,10 @@ pub trait Acquaintance: Debug + Send + Sync + 'static {
     /// The first frame to the member `to`.
     fn hello(&self, to: u64) -> Hello;
 
-    /// Compares the hello of a member that has proven its key with the promises that are remembered.
-    fn judge(&self, hello: &Hello, address: SocketAddr) -> Standing;
+    /// Checks the hello of an authenticated member against the record.
+    fn check_hello(&self, hello: &Hello, address: SocketAddr) -> HelloCheck;
 
-    /// Records the process of a member, on disk when this returns. False if that is not possible.
+    /// Durably records the incarnation of a member. Returns false on failure.
     fn note<'a>(&'a self, hello: &'a Hello) -> Pin<Box<dyn Future<Output = bool> + Send + 'a>>;
 
     /// Reports a second process of a member whose first process still answers.
@@ -69,33 +69,33 @@ pub trait Acquaintance: Debug + Send + Sync + 'static {
 
 /// Reasons why a connection cannot be used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Unwelcome {
-    /// One of the two nodes lacks entries ([`Standing::Fallen`]), or the process could not be recorded.
-    Fallen,
+pub(super) enum HelloRejection {
+    /// One of the two nodes lacks entries ([`HelloCheck::RolledBack`]), or the process could not be recorded.
+    RolledBack,
     /// Another process of the same node still answers, at this address.
     Clone(SocketAddr),
 }
 
-/// Connections of each member, with the process at the other end.
+/// Connections of each member, with the incarnation at the other end.
 #[derive(Debug, Default)]
-pub(super) struct Lives {
-    /// Held during an introduction, so that one of two processes of the same node comes first.
+pub(super) struct Incarnations {
+    /// Serializes registrations, so that two incarnations of one node cannot race.
     turn: tokio::sync::Mutex<()>,
-    links: Mutex<HashMap<u64, Vec<(Life, Connection)>>>,
+    links: Mutex<HashMap<u64, Vec<(Incarnation, Connection)>>>,
 }
 
-/// Keeps a connection in [`Lives`] until it is dropped. The entry has to go with it, or the connection would never be
-/// closed.
+/// Keeps a connection in [`Incarnations`] until it is dropped. The entry has to go with it, or the connection would
+/// never be closed.
 #[derive(Debug)]
-pub(super) struct Introduced {
-    lives: Arc<Lives>,
+pub(super) struct Registration {
+    incarnations: Arc<Incarnations>,
     node: u64,
     connection: usize,
 }
 
-impl Drop for Introduced {
+impl Drop for Registration {
     fn drop(&mut self) {
-        let mut links = self.lives.lock();
+        let mut links = self.incarnations.lock();
         if let Some(of_member) = links.get_mut(&self.node) {
             of_member.retain(|(_, connection)| connection.stable_id() != self.connection);
             if of_member.is_empty() {
@@ -105,21 +105,21 @@ impl Drop for Introduced {
     }
 }
 
-impl Lives {
-    /// Records a member's connection and its process, or returns why it cannot be used.
-    pub(super) async fn introduce(
+impl Incarnations {
+    /// Records a member's connection and incarnation, or returns why it is rejected.
+    pub(super) async fn register(
         self: &Arc<Self>,
-        book: &dyn Acquaintance,
+        registry: &dyn PeerRegistry,
         hello: &Hello,
         connection: &Connection,
-    ) -> Result<Introduced, Unwelcome> {
+    ) -> Result<Registration, HelloRejection> {
         let _turn = self.turn.lock().await;
         let address = unmapped(connection.remote_address());
-        let standing = book.judge(hello, address);
-        if standing != Standing::Known {
+        let check = registry.check_hello(hello, address);
+        if check != HelloCheck::Known {
             // Two processes cannot have one port. Late packets of the earlier one would pass for its answer.
             let (ended, elsewhere): (Vec<_>, Vec<_>) = self
-                .of_other_lives(hello)
+                .of_other_incarnations(hello)
                 .into_iter()
                 .partition(|earlier| unmapped(earlier.remote_address()) == address);
             let mut answers = JoinSet::new();
@@ -128,26 +128,30 @@ impl Lives {
             }
             while let Some(answered) = answers.join_next().await {
                 if let Ok(Some(first)) = answered {
-                    book.cloned(hello, first, address);
-                    return Err(Unwelcome::Clone(first));
+                    registry.cloned(hello, first, address);
+                    return Err(HelloRejection::Clone(first));
                 }
             }
-            if standing == Standing::Fallen || !book.note(hello).await {
-                return Err(Unwelcome::Fallen);
+            if check == HelloCheck::RolledBack || !registry.note(hello).await {
+                return Err(HelloRejection::RolledBack);
             }
             ended.iter().for_each(close_as_dead);
         }
-        self.lock().entry(hello.node).or_default().push((hello.life, connection.clone()));
-        Ok(Introduced { lives: self.clone(), node: hello.node, connection: connection.stable_id() })
+        self.lock().entry(hello.node).or_default().push((hello.incarnation, connection.clone()));
+        Ok(Registration { incarnations: self.clone(), node: hello.node, connection: connection.stable_id() })
     }
 
-    fn of_other_lives(&self, hello: &Hello) -> Vec<Connection> {
+    fn of_other_incarnations(&self, hello: &Hello) -> Vec<Connection> {
         let links = self.lock();
         let of_member = links.get(&hello.node).map(Vec::as_slice).unwrap_or_default();
-        of_member.iter().filter(|(life, _)| *life != hello.life).map(|(_, connection)| connection.clone()).collect()
+        of_member
+            .iter()
+            .filter(|(incarnation, _)| *incarnation != hello.incarnation)
+            .map(|(_, connection)| connection.clone())
+            .collect()
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<u64, Vec<(Life, Connection)>>> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<u64, Vec<(Incarnation, Connection)>>> {
         self.links.lock().expect("nobody panics while holding this lock")
     }
 }
@@ -174,13 +178,13 @@ pub(super) async fn answers_now(connection: &Connection) -> bool {
         while connection.close_reason().is_none() {
             let answered = connection.stats().udp_rx.datagrams > before;
             // Packets that a dead process had sent may still arrive. The reset follows them.
-            tokio::time::sleep(PROBE_PAUSE).await;
+            tokio::time::sleep(CLONE_PROBE_INTERVAL).await;
             if answered {
                 return connection.close_reason().is_none();
             }
         }
         false
     };
-    let patience = PROBE_PATIENCE.max(3 * connection.rtt()) + PROBE_PAUSE;
-    tokio::time::timeout(patience, answer).await.unwrap_or(false)
+    let timeout = CLONE_PROBE_TIMEOUT.max(3 * connection.rtt()) + CLONE_PROBE_INTERVAL;
+    tokio::time::timeout(timeout, answer).await.unwrap_or(false)
 }

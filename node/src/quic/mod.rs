@@ -1,22 +1,22 @@
-//! The owner of quinn: authenticated links between the nodes of a cluster.
+//! Authenticated QUIC links between the nodes of a cluster. Only this module uses quinn.
 //!
-//! A link is a QUIC connection after both sides have proven their keys and exchanged a hello. Each node dials every
-//! other one, so two links join each pair. Requests go over the link that the asking node has dialled.
+//! A link is a QUIC connection on which both sides have proven their keys and exchanged a hello. Each node dials every
+//! other one, so each pair has two links. Requests use the link that their sender dialled.
 //!
-//! * [`peer`]: the link to one peer, redialled in the background, with a stream for each purpose so that a snapshot
-//!   never delays a heartbeat.
-//! * [`dial`]: look-up of names, and attempts at all their addresses.
-//! * [`places`]: further addresses of members, beside the one in the list of members.
-//! * [`connection`], [`dialler`]: common parts of all connections, and the side that dials.
+//! * [`peer`]: the link to one peer, redialled in the background. Each lane has its own stream, so a snapshot never
+//!   delays a heartbeat.
+//! * [`dial`]: name resolution and staggered connection attempts.
+//! * [`places`]: the address book, with alternatives to a member's listed address.
+//! * [`connection`], [`dialler`]: shared connection settings, and the client side.
 //! * [`endpoint`]: the UDP socket, incoming connections and their streams.
-//! * [`handshakes`]: bound on connections whose other end is not known yet.
-//! * [`mod@line`], [`congestion`]: measurements of the line to a peer, and the bound on the bytes under way.
-//! * [`lives`]: the process at the other end of each link, and the check for clones.
-//! * [`join_client`], [`probe`]: a newcomer asks to be let in, and the leader dials it before its code is used up.
+//! * [`handshakes`]: the limit on unauthenticated connections.
+//! * [`mod@line`], [`congestion`]: link statistics and congestion control.
+//! * [`lives`]: the incarnation at the other end of each link, and clone detection.
+//! * [`join_client`], [`probe`]: the join request, and the reachability check before the join code is consumed.
 //! * [`fork_probe`]: finds servers of this cluster that serve a different history.
-//! * [`frame`]: a `u32` length and that many bytes.
+//! * [`frame`]: length-prefixed frames.
 //!
-//! The content of requests is not known here, with the exception of hello, join, heartbeat and the fork probe.
+//! Requests are opaque here, except for hello, join, heartbeat and the fork probe.
 
 mod congestion;
 mod connection;

@@ -1,4 +1,4 @@
-//! One peer, as this node dials it.
+//! The outgoing link to one peer, and calls over it.
 //!
 //! Dialling has a task of its own, so that a cancelled call never ends a connection attempt. Streams are long-lived: a
 //! call takes one out of its lane, and puts it back when the answer has come. A cancelled call drops its stream, which
@@ -19,17 +19,17 @@ use wire::replication::decode;
 use wire::replication::encode;
 use wire::replication::rpc::{Datagram, Hello, PeerReply, PeerRequest};
 
-use super::connection::{CLOSED, NEWCOMER, close_when_silent, is_starting, key_of};
+use super::connection::{CLOSED, NOT_A_MEMBER_YET, close_when_silent, is_starting, key_of};
 use super::dial;
 use super::dialler::Dialler;
 use super::frame::{encode_frame, read_frame, read_message, write_frame};
-use super::line::Line;
-use super::lives::{Introduced, Recognition, answers_now, close_as_dead};
-use super::places::Places;
+use super::line::LinkStats;
+use super::lives::{KeyCheck, Registration, answers_now, close_as_dead};
+use super::places::AddressBook;
 use crate::env::Clock;
 use crate::host::unmapped;
-use crate::limits::{DIAL_AGAIN, DIAL_PAUSE_MAX, DIAL_PAUSE_MIN, DIAL_TIMEOUT, DIALS_MAX};
-use crate::trust::ANOTHER;
+use crate::limits::{DIAL_AGAIN, DIAL_BACKOFF_MAX, DIAL_BACKOFF_MIN, DIAL_TIMEOUT, DIALS_MAX};
+use crate::trust::WRONG_SERVER;
 use crate::trust::fingerprint::Fingerprint;
 
 /// Purpose of a stream. A call in one lane never waits for one in another.
@@ -37,7 +37,7 @@ use crate::trust::fingerprint::Fingerprint;
 pub enum Lane {
     /// Votes and pre-votes: rare and urgent.
     Vote,
-    /// Appends without entries: heartbeats, and the question of a leader to a quorum before it answers a read.
+    /// Appends without entries: heartbeats, and the leader's quorum check before a read.
     Heartbeat,
     /// Appends with entries.
     Append,
@@ -50,7 +50,7 @@ pub enum Lane {
     /// Everything else: members, keys, addresses, clocks.
     Control,
     /// Presence and typing: frequent, never urgent.
-    Whisper,
+    Gossip,
 }
 
 impl Lane {
@@ -60,7 +60,7 @@ impl Lane {
             Lane::Vote | Lane::Heartbeat => 3,
             Lane::Append => 2,
             Lane::Forward | Lane::Read | Lane::Control => 1,
-            Lane::Snapshot | Lane::Whisper => 0,
+            Lane::Snapshot | Lane::Gossip => 0,
         }
     }
 }
@@ -74,7 +74,7 @@ pub enum CallError {
     /// The answer did not come in time. The request may have been carried out.
     #[error("no answer in time")]
     TimedOut,
-    /// The connection broke, or the answer makes no sense. The request may have been carried out.
+    /// The connection broke, or the answer is malformed. The request may have been carried out.
     #[error("connection lost: {0}")]
     Lost(#[from] io::Error),
 }
@@ -84,9 +84,9 @@ pub enum CallError {
 pub struct Peer {
     clock: Clock,
     id: u64,
-    places: Arc<watch::Sender<Places>>,
+    addresses: Arc<watch::Sender<AddressBook>>,
     connection: watch::Receiver<Option<Connection>>,
-    line: Arc<Line>,
+    stats: Arc<LinkStats>,
     lost: Arc<Mutex<Instant>>,
     arrived: Arc<Notify>,
     streams: Mutex<HashMap<Lane, Stream>>,
@@ -110,16 +110,17 @@ struct Stream {
 impl Peer {
     /// Starts dialling the peer. `reached` is its last working address from before this process started.
     pub(super) fn new(dialler: Arc<Dialler>, id: u64, address: &str, reached: Option<SocketAddr>) -> Self {
-        let mut places = Places::listed(address);
-        places.reached = reached;
-        let places = Arc::new(watch::Sender::new(places));
+        let mut addresses = AddressBook::listed(address);
+        addresses.reached = reached;
+        let addresses = Arc::new(watch::Sender::new(addresses));
         let (connected, connection) = watch::channel(None);
-        let (arrived, line) = (Arc::new(Notify::new()), Arc::new(Line::default()));
+        let (arrived, stats) = (Arc::new(Notify::new()), Arc::new(LinkStats::default()));
         let clock = dialler.clock;
         let lost = Arc::new(Mutex::new(clock.now()));
-        let keep = keep_connected(dialler, id, places.clone(), arrived.clone(), connected, line.clone(), lost.clone());
+        let keep =
+            keep_connected(dialler, id, addresses.clone(), arrived.clone(), connected, stats.clone(), lost.clone());
         let dialling = tokio::spawn(keep).abort_handle();
-        Peer { clock, id, places, connection, line, lost, arrived, streams: Mutex::default(), dialling }
+        Peer { clock, id, addresses, connection, stats, lost, arrived, streams: Mutex::default(), dialling }
     }
 
     /// Node id of the peer.
@@ -127,26 +128,25 @@ impl Peer {
         self.id
     }
 
-    /// Whether a link to the peer stands.
+    /// Whether a link to the peer is open.
     pub fn is_connected(&self) -> bool {
         self.connection.borrow().is_some()
     }
 
-    /// Measurements of the line to the peer.
-    pub fn line(&self) -> &Line {
-        &self.line
+    /// Measurements of the link to the peer.
+    pub fn stats(&self) -> &LinkStats {
+        &self.stats
     }
 
     /// Round trip to the peer, as last measured.
     pub fn round_trip(&self) -> Duration {
         if let Some(connection) = &*self.connection.borrow() {
-            self.line.measured(connection.rtt());
+            self.stats.measured(connection.rtt());
         }
-        self.line.round_trip()
+        self.stats.round_trip()
     }
 
-    /// STREAM frames sent on the present connection, repetitions included. The number grows as long as the other side
-    /// acknowledges.
+    /// STREAM frames sent on the current connection, including retransmissions. It grows while the peer acknowledges.
     pub fn moved(&self) -> u64 {
         self.connection.borrow().as_ref().map_or(0, |connection| connection.stats().frame_tx.stream)
     }
@@ -159,30 +159,30 @@ impl Peer {
         }
     }
 
-    /// Time since the last link ended, or since dialling began; `None` while a link stands.
+    /// Time since the last link ended, or since dialling began; `None` while a link is open.
     pub fn unreached_for(&self) -> Option<Duration> {
         let lost = *self.lost.lock().expect("nobody panics while holding this lock");
         (!self.is_connected()).then(|| self.clock.now() - lost)
     }
 
-    /// Returns once a link stands.
+    /// Returns once a link is open.
     pub async fn wait_connected(&self) {
         if self.connected().await.is_err() {
             std::future::pending::<()>().await;
         }
     }
 
-    /// Notes that the peer has dialled this node, so that the next attempt to reach it begins at once.
+    /// Records that the peer has dialled this node, so that the next attempt to reach it begins at once.
     pub fn arrived(&self) {
         self.arrived.notify_one();
     }
 
     /// Replaces the address in the list of members.
     pub fn set_address(&self, address: &str) {
-        self.places.send_if_modified(|places| {
-            let changed = places.listed != address;
+        self.addresses.send_if_modified(|addresses| {
+            let changed = addresses.listed != address;
             if changed {
-                address.clone_into(&mut places.listed);
+                address.clone_into(&mut addresses.listed);
             }
             changed
         });
@@ -190,7 +190,7 @@ impl Peer {
 
     /// Replaces the address at which the member `reporter` reaches this peer; `None` if it does not reach it.
     pub fn note_address(&self, reporter: u64, address: Option<&str>) {
-        self.places.send_if_modified(|places| places.report(reporter, address));
+        self.addresses.send_if_modified(|addresses| addresses.report(reporter, address));
     }
 
     /// Public key that the peer has proven over the present link.
@@ -198,8 +198,8 @@ impl Peer {
         key_of(self.connection.borrow().as_ref()?)
     }
 
-    /// Closes the link if its other end has proven another key than `key`, which the log has noted for this peer.
-    pub fn hold_to(&self, key: &Fingerprint) {
+    /// Closes the link if its other end has proven another key than `key`, which the log has recorded for this peer.
+    pub fn require_key(&self, key: &Fingerprint) {
         if let Some(connection) = &*self.connection.borrow()
             && key_of(connection) != Some(*key)
         {
@@ -233,10 +233,10 @@ impl Peer {
     }
 
     /// Address of the present or the last link, and the one in the list of members. Names are not looked up.
-    pub fn whereabouts(&self) -> Vec<SocketAddr> {
-        let places = self.places.borrow();
-        let listed = crate::host::literal(&places.listed).filter(|listed| places.reached != Some(*listed));
-        places.reached.into_iter().chain(listed).collect()
+    pub fn known_addresses(&self) -> Vec<SocketAddr> {
+        let addresses = self.addresses.borrow();
+        let listed = crate::host::literal(&addresses.listed).filter(|listed| addresses.reached != Some(*listed));
+        addresses.reached.into_iter().chain(listed).collect()
     }
 
     /// Sends a request and waits for the answer, for `timeout` at most. Waiting for a link counts.
@@ -341,35 +341,35 @@ fn is_stop(error: &io::Error) -> bool {
 async fn keep_connected(
     dialler: Arc<Dialler>,
     id: u64,
-    places: Arc<watch::Sender<Places>>,
+    addresses: Arc<watch::Sender<AddressBook>>,
     arrived: Arc<Notify>,
     connected: watch::Sender<Option<Connection>>,
-    line: Arc<Line>,
+    stats: Arc<LinkStats>,
     lost: Arc<Mutex<Instant>>,
 ) {
-    let mut known = places.subscribe();
-    let mut pause = DIAL_PAUSE_MIN;
+    let mut known = addresses.subscribe();
+    let mut backoff = DIAL_BACKOFF_MIN;
     let (mut last_error, mut new) = (String::new(), true);
     loop {
-        let dialled = dial_again_and_again(&dialler, id, &mut known, &arrived).await;
+        let dialled = dial_concurrently(&dialler, id, &mut known, &arrived).await;
         match dialled {
-            Ok(((connection, introduced), address)) => {
-                line.measured(connection.rtt());
+            Ok(((connection, registration), address)) => {
+                stats.measured(connection.rtt());
                 tracing::info!(peer = format_args!("{id:016x}"), %address, "connected");
-                (pause, last_error, new) = (DIAL_PAUSE_MIN, String::new(), false);
+                (backoff, last_error, new) = (DIAL_BACKOFF_MIN, String::new(), false);
                 // No notification: a new address of the present link is no reason to dial.
-                places.send_if_modified(|places| {
-                    places.reached = Some(address);
+                addresses.send_if_modified(|addresses| {
+                    addresses.reached = Some(address);
                     false
                 });
                 connected.send_replace(Some(connection.clone()));
                 dialler.changed.send_replace(());
                 let reason = tokio::select! {
-                    reason = read_datagrams(&connection, &line, dialler.clock) => reason,
-                    // On a long line, lost packets take some round trips to be repeated.
+                    reason = read_datagrams(&connection, &stats, dialler.clock) => reason,
+                    // On a high-latency link, lost packets take some round trips to be repeated.
                     () = close_when_silent(&connection, 6 * connection.rtt()) => ConnectionError::TimedOut,
                 };
-                drop(introduced);
+                drop(registration);
                 dialler.ended(id, address, &reason);
                 *lost.lock().expect("nobody panics while holding this lock") = dialler.clock.now();
                 connected.send_replace(None);
@@ -379,32 +379,32 @@ async fn keep_connected(
             Err(error) => {
                 let error = error.to_string();
                 if error != last_error {
-                    // The leader dials a newcomer before the newcomer knows that it was let in.
-                    if new && (error.contains(NEWCOMER) || error.contains(CLOSED)) {
+                    // The leader dials a joining node before that node knows that it was admitted.
+                    if new && (error.contains(NOT_A_MEMBER_YET) || error.contains(CLOSED)) {
                         tracing::debug!(peer = format_args!("{id:016x}"), error, "cannot connect yet");
                     } else {
-                        tracing::info!(peer = format_args!("{id:016x}"), error, "cannot connect, trying on");
+                        tracing::info!(peer = format_args!("{id:016x}"), error, "cannot connect, retrying");
                     }
                     last_error = error;
                 }
             }
         }
         tokio::select! {
-            () = tokio::time::sleep(pause) => pause = (pause * 2).min(DIAL_PAUSE_MAX),
-            () = arrived.notified() => pause = DIAL_PAUSE_MIN,
+            () = tokio::time::sleep(backoff) => backoff = (backoff * 2).min(DIAL_BACKOFF_MAX),
+            () = arrived.notified() => backoff = DIAL_BACKOFF_MIN,
             changed = known.changed() => if changed.is_err() { return },
         }
     }
 }
 
 /// Reads datagrams until the connection ends. Returns the reason for the end.
-async fn read_datagrams(connection: &Connection, line: &Line, clock: Clock) -> ConnectionError {
+async fn read_datagrams(connection: &Connection, stats: &LinkStats, clock: Clock) -> ConnectionError {
     loop {
         match connection.read_datagram().await {
             Ok(bytes) => {
                 if let Ok(Datagram::Acknowledged { vote }) = decode(&bytes) {
-                    line.measured(connection.rtt());
-                    line.note_vote(vote, clock.now());
+                    stats.measured(connection.rtt());
+                    stats.note_vote(vote, clock.now());
                 }
             }
             Err(reason) => return reason,
@@ -412,18 +412,18 @@ async fn read_datagrams(connection: &Connection, line: &Line, clock: Clock) -> C
     }
 }
 
-/// Dials until one attempt succeeds or fails, or [`DIAL_TIMEOUT`] is over.
+/// Dials until one attempt succeeds or fails, for at most [`DIAL_TIMEOUT`].
 ///
-/// Over a long line an attempt takes seconds. QUIC repeats packets to a dead port ever more slowly, and a new attempt
-/// gets through at once. So another attempt begins beside the first every [`DIAL_AGAIN`], when the peer has dialled
-/// this node, and when its addresses change. No attempt is given up for a later one: two nodes that dial each other
-/// over a long line would do so for ever.
-async fn dial_again_and_again(
+/// On a high-latency link an attempt takes seconds. QUIC backs off its retransmissions to a dead port, whereas a new
+/// attempt gets through at once. So a concurrent attempt starts at a fixed interval, when the peer dials this node, and
+/// when its addresses change. Earlier attempts are not cancelled: two distant nodes that dial each other would
+/// livelock.
+async fn dial_concurrently(
     dialler: &Arc<Dialler>,
     id: u64,
-    known: &mut watch::Receiver<Places>,
+    known: &mut watch::Receiver<AddressBook>,
     arrived: &Notify,
-) -> io::Result<((Connection, Introduced), SocketAddr)> {
+) -> io::Result<((Connection, Registration), SocketAddr)> {
     let mut attempts = JoinSet::new();
     let many = async {
         loop {
@@ -446,11 +446,11 @@ async fn dial_again_and_again(
     tokio::time::timeout(DIAL_TIMEOUT, many).await.unwrap_or_else(|_| Err(no_answer()))
 }
 
-async fn dial(dialler: Arc<Dialler>, id: u64, remote: SocketAddr) -> io::Result<(Connection, Introduced)> {
+async fn dial(dialler: Arc<Dialler>, id: u64, remote: SocketAddr) -> io::Result<(Connection, Registration)> {
     let attempt = async {
         let connection = dialler.connect_peer(id, remote).await?;
-        let introduced = greeted(&dialler, id, &connection).await?;
-        Ok((connection, introduced))
+        let registration = greeted(&dialler, id, &connection).await?;
+        Ok((connection, registration))
     };
     tokio::time::timeout(DIAL_TIMEOUT, attempt).await.unwrap_or_else(|_| Err(no_answer()))
 }
@@ -460,7 +460,7 @@ pub(super) async fn visit(dialler: Arc<Dialler>, remote: SocketAddr) -> io::Resu
     let attempt = async {
         let connection = dialler.connect_any(remote).await?;
         let id = dialler.member_at(&connection).ok_or_else(|| io::Error::other("its certificate names no server"))?;
-        let _introduced = greeted(&dialler, id, &connection).await?;
+        let _registration = greeted(&dialler, id, &connection).await?;
         Ok(id)
     };
     tokio::time::timeout(DIAL_TIMEOUT, attempt).await.unwrap_or_else(|_| Err(no_answer()))
@@ -471,28 +471,28 @@ fn no_answer() -> io::Error {
 }
 
 /// Exchanges hellos over a new connection. If it is closed instead, the reason may concern this node.
-async fn greeted(dialler: &Dialler, id: u64, connection: &Connection) -> io::Result<Introduced> {
+async fn greeted(dialler: &Dialler, id: u64, connection: &Connection) -> io::Result<Registration> {
     if dialler.has_own_key(connection) {
         // Such a hello is never answered. Only the reason for the refusal is of interest.
-        let _ = greet(dialler, dialler.node, connection, Recognition::Stranger).await;
+        let _ = greet(dialler, dialler.node, connection, KeyCheck::Unknown).await;
         if let Some(reason) = connection.close_reason() {
             dialler.ended_by_own_key(connection.remote_address(), &reason);
         }
         return Err(io::Error::other("this server itself answers there"));
     }
-    let recognition = dialler.recognise(id, connection);
-    if recognition == Recognition::Impostor {
+    let key_check = dialler.check_key(id, connection);
+    if key_check == KeyCheck::Impostor {
         // Nothing from an impostor is believed, not even its reason for closing.
-        return Err(io::Error::other(ANOTHER));
+        return Err(io::Error::other(WRONG_SERVER));
     }
-    let greeted = greet(dialler, id, connection, recognition).await;
-    if recognition == Recognition::Stranger {
+    let greeted = greet(dialler, id, connection, key_check).await;
+    if key_check == KeyCheck::Unknown {
         return greeted;
     }
     if let (Err(_), Some(reason)) = (&greeted, connection.close_reason()) {
         dialler.ended(id, connection.remote_address(), &reason);
         if is_starting(&reason) {
-            return Err(io::Error::other(NEWCOMER));
+            return Err(io::Error::other(NOT_A_MEMBER_YET));
         }
     }
     greeted
@@ -500,25 +500,20 @@ async fn greeted(dialler: &Dialler, id: u64, connection: &Connection) -> io::Res
 
 /// Sends this node's hello and checks the answer.
 ///
-/// A stranger may be a member that this node does not know yet. It learns this node's address from the connection, and
-/// its hello is ignored.
-async fn greet(
-    dialler: &Dialler,
-    id: u64,
-    connection: &Connection,
-    recognition: Recognition,
-) -> io::Result<Introduced> {
+/// An unknown node may be a member that this node has not learnt of yet. It learns this node's address from the
+/// connection, and its hello is ignored.
+async fn greet(dialler: &Dialler, id: u64, connection: &Connection, key_check: KeyCheck) -> io::Result<Registration> {
     let (mut send, mut recv) = connection.open_bi().await?;
-    write_frame(&mut send, &encode_frame(&dialler.acquaintance.hello(id))).await?;
+    write_frame(&mut send, &encode_frame(&dialler.registry.hello(id))).await?;
     // A member that knows this node stops reading after the hello.
-    let _ = write_frame(&mut send, &encode_frame(&dialler.acquaintance.endorsements())).await;
+    let _ = write_frame(&mut send, &encode_frame(&dialler.registry.cross_signatures())).await;
     let answer = read_message(&mut recv, wire::limits::JOIN_FRAME_BYTES_MAX).await?;
     let answer: Hello = answer.ok_or(io::ErrorKind::UnexpectedEof)?;
     if answer.node != id {
         return Err(io::Error::other(format!("node {:016x} answered", answer.node)));
     }
-    if recognition == Recognition::Stranger {
+    if key_check == KeyCheck::Unknown {
         return Err(io::Error::other(format!("node {id:016x} answered, which is not known here")));
     }
-    dialler.introduce(&answer, connection).await
+    dialler.register(&answer, connection).await
 }

@@ -1,7 +1,7 @@
-//! Further addresses of members, beside those in the list of members. They come from the members' own links, from
-//! earlier connections, and from the reports of other members.
+//! Address book: alternatives to a member's listed address. They come from its incoming links, from earlier
+//! connections, and from other members' reports.
 //!
-//! None of them is trusted. Whatever answers at such an address has to prove the key of the member.
+//! None of them is trusted. Whatever answers there must prove the member's key.
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::SocketAddr;
@@ -15,7 +15,7 @@ use crate::limits::ARRIVALS_MAX;
 
 /// Known addresses of one member.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Places {
+pub(super) struct AddressBook {
     /// Address in the list of members: `HOST:PORT`.
     pub(super) listed: String,
     /// Address at which this node reached the member last.
@@ -24,10 +24,10 @@ pub(super) struct Places {
     reported: BTreeMap<u64, String>,
 }
 
-impl Places {
-    /// Begins with the address in the list of members.
+impl AddressBook {
+    /// Starts with the address in the list of members.
     pub(super) fn listed(address: &str) -> Self {
-        Places { listed: address.to_owned(), ..Places::default() }
+        AddressBook { listed: address.to_owned(), ..AddressBook::default() }
     }
 
     /// Replaces the report of the member `reporter`; `None` withdraws it. Returns false if nothing has changed.
@@ -66,19 +66,19 @@ pub(super) struct Arrivals {
 
 #[derive(Debug)]
 struct Arrival {
-    /// The connections that stand, oldest first. A short visit must not hide the member's lasting link. The address of
-    /// a connection's other end may change.
+    /// Open connections, oldest first. A short-lived one must not hide the member's permanent link. The remote address
+    /// of a connection may change.
     links: Vec<Connection>,
     from: SocketAddr,
 }
 
 impl Arrivals {
-    /// Begins empty. `changed` is notified of each arrival and each end.
+    /// Starts empty. `changed` is notified of each arrival and each end.
     pub(super) fn new(changed: Arc<watch::Sender<()>>) -> Self {
         Arrivals { links: Mutex::default(), changed }
     }
 
-    /// Records a link of an admitted member. It counts as standing until the returned guard is dropped.
+    /// Records a link of an admitted member. It counts as open until the returned guard is dropped.
     pub(super) fn arrive(self: &Arc<Self>, node: u64, link: &Connection) -> Arrived {
         let mut links = self.lock();
         if links.len() >= ARRIVALS_MAX {
@@ -140,16 +140,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_listed_is_tried_first_and_nothing_twice() {
-        let mut places = Places::listed("name:1");
-        assert_eq!(places.candidates(None), ["name:1"]);
+    fn candidates_start_with_the_listed_address_and_have_no_duplicates() {
+        let mut addresses = AddressBook::listed("name:1");
+        assert_eq!(addresses.candidates(None), ["name:1"]);
         let at = |text: &str| Some(text.parse().unwrap());
-        places.reached = at("10.0.0.1:1");
-        assert!(places.report(7, Some("10.0.0.3:1")) && !places.report(7, Some("10.0.0.3:1")));
-        assert!(places.report(8, Some("10.0.0.2:1")));
+        addresses.reached = at("10.0.0.1:1");
+        assert!(addresses.report(7, Some("10.0.0.3:1")) && !addresses.report(7, Some("10.0.0.3:1")));
+        assert!(addresses.report(8, Some("10.0.0.2:1")));
         let expected = ["name:1", "10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1"];
-        assert_eq!(places.candidates(at("10.0.0.2:1")), expected);
-        assert!(places.report(7, None) && !places.report(7, None));
-        assert_eq!(places.candidates(at("10.0.0.1:1")), ["name:1", "10.0.0.1:1", "10.0.0.2:1"]);
+        assert_eq!(addresses.candidates(at("10.0.0.2:1")), expected);
+        assert!(addresses.report(7, None) && !addresses.report(7, None));
+        assert_eq!(addresses.candidates(at("10.0.0.1:1")), ["name:1", "10.0.0.1:1", "10.0.0.2:1"]);
     }
 }

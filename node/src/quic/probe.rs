@@ -1,11 +1,10 @@
-//! Probe of the way back to a newcomer, before its join code is used up.
+//! Reachability check for a joining node, before its join code is consumed.
 //!
-//! A newcomer reaches the cluster, or it could not ask. The cluster may still not reach the newcomer: a firewall, a
-//! router or a wrong `--advertise` can stand in the way. So the leader dials the address that the list of members would
-//! show. The newcomer answers there ([`Answering`]), on the port that it will serve, and proves the key of its
-//! certificate request.
+//! A joining node can reach the cluster, but a firewall, a router or a wrong `--advertise` may block the other
+//! direction. So the leader dials the advertised address. The joining node answers there ([`ProbeResponder`]), on the
+//! port that it will serve, and proves the key of its certificate request.
 //!
-//! The newcomer also dials the leader at its listed address, which may differ from the one where it asked.
+//! The joining node also dials the leader's listed address, which may differ from the one that it first used.
 
 use std::io;
 use std::net::UdpSocket;
@@ -28,17 +27,18 @@ use crate::limits::{JOIN_CONNECTIONS_MAX, PROBE_BACK_TIMEOUT, PROBE_TIMEOUT};
 use crate::trust::fingerprint::Pin;
 use crate::trust::setup;
 
-/// Reasons why a newcomer cannot be let in under its address.
+/// Reasons why cannot admit a joining node under its address.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ProbeError {
-    /// The leader does not reach the newcomer. The text names the protocol and the error.
+    /// The leader does not reach the joining node. The text names the protocol and the error.
     Unreached(String),
-    /// The newcomer does not reach the leader. The text is the newcomer's error.
+    /// The joining node does not reach the leader. The text is the joining node's error.
     OneWay(String),
 }
 
 impl Peers {
-    /// Dials a newcomer at `address`, where it has to prove `key`, and lets it dial `leader`, the address of this node.
+    /// Dials a joining node at `address`, where it has to prove `key`, and lets it dial `leader`, the address of this
+    /// node.
     ///
     /// # Errors
     /// One of the two does not reach the other.
@@ -57,9 +57,9 @@ impl Peers {
     async fn ask_back(&self, address: &str, key: Pin, leader: &str) -> Result<Option<String>, ProbeError> {
         let unreached = |error: &dyn std::fmt::Display| ProbeError::Unreached(format!("over UDP: {error}"));
         let config = setup::probe_client(key).map_err(|error| unreached(&error))?;
-        let dialled = timeout(PROBE_TIMEOUT, self.dial_newcomer(address, config)).await;
+        let dialled = timeout(PROBE_TIMEOUT, self.dial_joiner(address, config)).await;
         let connection = dialled.map_err(|_| unreached(&"no answer"))?.map_err(|error| unreached(&error))?;
-        // The newcomer's attempt to reach the leader takes part of this time.
+        // The joining node's attempt to reach the leader takes part of this time.
         let answer = timeout(PROBE_TIMEOUT, ask(&connection, leader)).await;
         connection.close(VarInt::from_u32(0), b"asked");
         answer.map_err(|_| unreached(&"no answer to a question"))?.map_err(|error| unreached(&error))
@@ -74,20 +74,20 @@ async fn ask(connection: &Connection, leader: &str) -> io::Result<Option<String>
     Ok(reply.failed.map(|text| text.chars().filter(|c| !c.is_control()).take(200).collect()))
 }
 
-/// Connects to the port over TCP. Over UDP the newcomer proves its key on the same port.
+/// Connects to the port over TCP. Over UDP the joining node proves its key on the same port.
 async fn accepts_tcp(address: &str) -> io::Result<()> {
     dial::first(&[address.to_owned()], TcpStream::connect).await.map(drop)
 }
 
-/// A newcomer that answers probes on the port that it will serve.
+/// A joining node that answers probes on the port that it will serve.
 #[derive(Debug)]
-pub struct Answering {
+pub struct ProbeResponder {
     endpoint: quinn::Endpoint,
     task: AbortHandle,
 }
 
-impl Answering {
-    /// Starts answering. The newcomer dials only servers that prove `authority`, the pin of the cluster.
+impl ProbeResponder {
+    /// Starts answering. The joining node dials only servers certified by the CA with `ca_pin`.
     ///
     /// # Errors
     /// The socket or the key does not work.
@@ -95,7 +95,7 @@ impl Answering {
         socket: UdpSocket,
         certificate: CertificateDer<'static>,
         key: PrivateKeyDer<'static>,
-        authority: Pin,
+        ca_pin: Pin,
     ) -> Result<Self, EndpointError> {
         let mut server = quinn::ServerConfig::with_crypto(Arc::new(setup::probe_server(certificate, key)?));
         let mut transport = transport();
@@ -104,8 +104,8 @@ impl Answering {
         socket.set_nonblocking(true)?;
         let runtime = Arc::new(quinn::TokioRuntime);
         let endpoint = quinn::Endpoint::new(EndpointConfig::default(), Some(server), socket, runtime)?;
-        let task = tokio::spawn(answer_all(endpoint.clone(), authority)).abort_handle();
-        Ok(Answering { endpoint, task })
+        let task = tokio::spawn(answer_all(endpoint.clone(), ca_pin)).abort_handle();
+        Ok(ProbeResponder { endpoint, task })
     }
 
     /// Stops answering, so that the port can be served.
@@ -117,20 +117,20 @@ impl Answering {
     }
 }
 
-async fn answer_all(endpoint: quinn::Endpoint, authority: Pin) {
-    // One connection at a time is enough, because only the leader asks a newcomer.
+async fn answer_all(endpoint: quinn::Endpoint, ca_pin: Pin) {
+    // One connection at a time is enough, because only the leader asks a joining node.
     while let Some(incoming) = endpoint.accept().await {
-        if let Err(error) = timeout(2 * PROBE_TIMEOUT, answer(incoming, authority)).await.unwrap_or(Ok(())) {
+        if let Err(error) = timeout(2 * PROBE_TIMEOUT, answer(incoming, ca_pin)).await.unwrap_or(Ok(())) {
             tracing::debug!(%error, "a probe was not answered");
         }
     }
 }
 
-async fn answer(incoming: quinn::Incoming, authority: Pin) -> io::Result<()> {
+async fn answer(incoming: quinn::Incoming, ca_pin: Pin) -> io::Result<()> {
     let connection = incoming.await?;
     let (mut send, mut recv) = connection.accept_bi().await?;
     let probe: Probe = read_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
-    let failed = match timeout(PROBE_BACK_TIMEOUT, reach(&probe.leader, authority)).await {
+    let failed = match timeout(PROBE_BACK_TIMEOUT, reach(&probe.leader, ca_pin)).await {
         Ok(Ok(_)) => None,
         Ok(Err(error)) => Some(error.to_string()),
         Err(_) => Some("no answer".into()),

@@ -1,9 +1,9 @@
-//! Addresses that change. A node follows its own and announces it, and members report to each other where they reach
-//! the rest.
+//! Address changes. A node tracks and announces its own address, and members report to each other where they reach the
+//! rest.
 //!
-//! The list of members holds one address of each, and changing it takes a majority. So a member that has moved is found
-//! by other means first. These are the source addresses of its own links, the reports of members that reach it, and the
-//! addresses from `--peers`. The list follows once there is a leader.
+//! The membership holds one address per member, and changing it needs a majority. So a member that has moved is first
+//! found by other means: the source address of its links, reports from members that reach it, and `--peers`. The
+//! membership is updated once there is a leader.
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::SocketAddr;
@@ -21,11 +21,13 @@ use super::types::Raft;
 use crate::cluster::addresses::address_now;
 use crate::cluster::identity::DataDir;
 use crate::host::{is_link_local, literal};
-use crate::limits::{ADDRESS_CHECK, CALL_TIMEOUT, MEMBERSHIP_PAUSE, VISIT_PAUSE_MAX, VISIT_PAUSE_MIN};
+use crate::limits::{
+    ADDRESS_CHECK, CALL_TIMEOUT, MEMBERSHIP_CHECK_INTERVAL, SEED_DIAL_BACKOFF_MAX, SEED_DIAL_BACKOFF_MIN,
+};
 use crate::quic::peer::Lane;
 
-/// Follows the address of a machine whose operator has chosen none. When the machine loses the address that the others
-/// know, the one towards the others takes its place.
+/// Tracks this machine's address when `--advertise` is not set. If the machine loses the known address, the source
+/// address towards the other members replaces it.
 pub(super) async fn follow(own: watch::Sender<Member>, listen: SocketAddr, leadership: Leadership, data: Arc<DataDir>) {
     let mut links = leadership.peers().links();
     loop {
@@ -38,8 +40,8 @@ pub(super) async fn follow(own: watch::Sender<Member>, listen: SocketAddr, leade
             continue;
         }
         tracing::info!(before, address, "this machine's address has changed");
-        if let Err(error) = data.keep_address(&address) {
-            tracing::warn!(%error, "the new address cannot be kept");
+        if let Err(error) = data.save_address(&address) {
+            tracing::warn!(%error, "cannot save the new address");
         }
         own.send_modify(|me| me.address = address);
     }
@@ -65,7 +67,7 @@ pub(super) async fn announce(raft: Raft, mut leadership: Leadership, mut own: wa
             announce_to_others(&leadership, &me).await
         };
         if !done {
-            let _ = tokio::time::timeout(MEMBERSHIP_PAUSE, leadership.changed()).await;
+            let _ = tokio::time::timeout(MEMBERSHIP_CHECK_INTERVAL, leadership.changed()).await;
         } else if leadership.members().iter().all(|(member, _)| *member != *own.borrow()) {
             // The leader has changed the list, and the entry is not applied here yet.
             let _ = tokio::time::timeout(CALL_TIMEOUT, leadership.changed()).await;
@@ -95,8 +97,8 @@ pub(super) async fn remember(mut leadership: Leadership, data: Arc<DataDir>) {
         let others = leadership.members().into_iter().filter(|(member, _)| member.id != me);
         let others: Vec<String> = others.map(|(member, _)| member.address).collect();
         if others != kept {
-            if let Err(error) = data.keep_peers(&others) {
-                tracing::warn!(%error, "the addresses of the other servers are not kept");
+            if let Err(error) = data.save_peers(&others) {
+                tracing::warn!(%error, "cannot save the addresses of the other servers");
             }
             kept = others;
         }
@@ -123,7 +125,7 @@ pub(super) async fn remember_reached(mut leadership: Leadership, data: Arc<DataD
             kept.clone_from(&reached);
             let data = data.clone();
             // On a slow disk the fsync would delay heartbeats.
-            if let Ok(Err(error)) = tokio::task::spawn_blocking(move || data.keep_reached(&reached)).await {
+            if let Ok(Err(error)) = tokio::task::spawn_blocking(move || data.save_reached(&reached)).await {
                 tracing::warn!(%error, "cannot save the IP addresses of the other servers; a restart will need DNS");
             }
         }
@@ -135,8 +137,8 @@ pub(super) async fn remember_reached(mut leadership: Leadership, data: Arc<DataD
     }
 }
 
-/// Reports to every linked member where this node is reached, and where it reaches the others, whenever that changes.
-/// Only addresses of standing links are reported, so an old one does not circulate.
+/// Sends every linked member this node's address and the addresses at which it reaches the others, whenever they
+/// change. Only open links are reported, so stale addresses do not circulate.
 pub(super) async fn report(leadership: Leadership, mut own: watch::Receiver<Member>) {
     let mut links = leadership.peers().links();
     let mut sent: HashMap<u64, (usize, Vec<KnownAddress>)> = HashMap::new();
@@ -194,51 +196,52 @@ fn helps(address: &str, at: SocketAddr) -> bool {
 /// sides then know each other's address.
 pub(super) async fn visit(leadership: Leadership, given: Vec<String>) {
     let mut logged: HashMap<String, String> = HashMap::new();
-    let (mut pause, mut links) = (VISIT_PAUSE_MIN, leadership.peers().links());
+    let (mut backoff, mut links) = (SEED_DIAL_BACKOFF_MIN, leadership.peers().links());
     while !given.is_empty() {
         // Most members are at their old addresses, and one that was just found needs a moment to connect.
-        tokio::time::sleep(pause).await;
+        tokio::time::sleep(backoff).await;
         if leadership.members().iter().all(|(member, _)| leadership.reaches(member.id)) {
-            pause = VISIT_PAUSE_MIN;
+            backoff = SEED_DIAL_BACKOFF_MIN;
             if links.changed().await.is_err() {
                 return;
             }
             continue;
         }
-        pause = (pause * 2).min(VISIT_PAUSE_MAX);
+        backoff = (backoff * 2).min(SEED_DIAL_BACKOFF_MAX);
         for address in &given {
             let outcome = match leadership.peers().visit(address).await {
                 Ok(Some(node)) => format!("server {node:016x} answers there"),
-                // A link to this address stands already.
+                // A link to this address is open already.
                 Ok(None) => continue,
                 Err(error) => format!("no member answers there: {error}"),
             };
             if logged.get(address) != Some(&outcome) {
-                tracing::info!(address, outcome, "looked for the others");
+                tracing::info!(address, outcome, "dialled an address from --peers");
                 logged.insert(address.clone(), outcome);
             }
         }
     }
 }
 
-/// Dials the address under which this node was `listed` at its start. A server that was restored from this node's backup
-/// answers there, and refuses this node as superseded; see [`super::forks`].
+/// Dials the address under which this node was `listed` at its start. A server that was restored from this node's
+/// backup answers there, and refuses this node as superseded; see [`super::forks`].
 ///
-/// A node that has moved asks at once, because it may be a majority by itself. Every node asks until it reaches a majority.
+/// A node that has moved asks at once, because it may be a majority by itself. Every node asks until it reaches a
+/// majority.
 pub(super) async fn visit_own(leadership: Leadership, listed: String, present: String) {
     // The outcome that matters arrives as a refusal.
     let visit = || async { drop(leadership.peers().visit(&listed).await) };
     if listed != present {
         visit().await;
     }
-    let mut pause = VISIT_PAUSE_MIN;
+    let mut backoff = SEED_DIAL_BACKOFF_MIN;
     loop {
-        tokio::time::sleep(pause).await;
+        tokio::time::sleep(backoff).await;
         if leadership.reaches_majority() {
             return;
         }
         visit().await;
-        pause = (pause * 2).min(VISIT_PAUSE_MAX);
+        backoff = (backoff * 2).min(SEED_DIAL_BACKOFF_MAX);
     }
 }
 
@@ -247,7 +250,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_addresses_that_mean_the_same_elsewhere_are_passed_on() {
+    fn loopback_and_link_local_addresses_are_not_sent_to_remote_peers() {
         let at = |text: &str| text.parse().unwrap();
         let (far, here) = (at("10.0.0.2:5555"), at("127.0.0.1:5556"));
         for (address, expected) in [

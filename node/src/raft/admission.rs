@@ -1,13 +1,13 @@
-//! Conditions that a newcomer has to meet before its join code is used up.
+//! Checks on a joining node before its join code is consumed.
 //!
-//! The code is good, no running member has the newcomer's name or address, and newcomer and leader reach each other.
-//! They are checked in this order. So nothing is dialled for a stranger without a good code. And an operator who
-//! removes an obstacle can use the same code again.
+//! In this order: the code is valid, no running member has the same name or address, and the joining node and the
+//! leader reach each other. So nothing is dialled without a valid code, and an operator who fixes the problem can reuse
+//! the code.
 
 use wire::replication::command::Command;
 use wire::replication::decode;
 use wire::replication::entry::Member;
-use wire::replication::join::{Endorsement, JoinRefusal, JoinRequest};
+use wire::replication::join::{CrossSignature, JoinRefusal, JoinRequest};
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::key_notes::key_of_member;
@@ -21,11 +21,11 @@ use crate::quic::peer::Lane;
 use crate::quic::probe::ProbeError;
 use crate::storage::query::StateReader;
 use crate::trust::ca;
-use crate::trust::endorsement::endorser;
+use crate::trust::endorsement::cross_signer;
 use crate::trust::join_code::JoinCode;
 
-/// State of a member whose place a newcomer wants.
-enum Found {
+/// Liveness of a member that a joining node would replace.
+enum Liveness {
     Runs,
     Gone,
     /// Not certain yet. The text explains why.
@@ -33,39 +33,39 @@ enum Found {
 }
 
 impl MemberAdmission {
-    /// Checks a newcomer, on the leader. Returns the members whose place it takes.
+    /// Checks a joining node, on the leader. Returns the members whose place it takes.
     pub(super) async fn check(&self, request: &JoinRequest) -> Result<Vec<Member>, JoinRefusal> {
-        let newcomer = &request.member;
-        let former = self.former_self(request);
-        let again = self.look_at_code(request, former.is_some()).await?;
+        let joiner = &request.member;
+        let former = self.former_member(request);
+        let again = self.check_code(request, former.is_some()).await?;
         // Apply would refuse this too, but a removed node could then add a log entry with each replay of its code.
-        if self.roster.borrow().removed.contains_key(&newcomer.id) {
+        if self.roster.borrow().removed.contains_key(&joiner.id) {
             return Err(JoinRefusal::Removed);
         }
         let mut replaced = Vec::new();
         for (member, _) in self.leadership.members() {
             let is_former = former == Some(member.id);
-            if !is_former && !takes_place_of(newcomer, request.named, &member) {
+            if !is_former && !takes_place_of(joiner, request.named, &member) {
                 continue;
             }
-            match look_for(&self.leadership, &member, is_former).await {
-                Found::Gone => replaced.push(member),
-                // The newcomer was let in at an earlier attempt, when the place was free.
-                Found::Runs if again => {}
-                Found::Runs => return Err(JoinRefusal::Taken { name: member.name, address: member.address }),
-                Found::Unsure(reason) => return Err(JoinRefusal::Busy { reason }),
+            match check_liveness(&self.leadership, &member, is_former).await {
+                Liveness::Gone => replaced.push(member),
+                // The joining node was admitted at an earlier attempt, when the place was free.
+                Liveness::Runs if again => {}
+                Liveness::Runs => return Err(JoinRefusal::Taken { name: member.name, address: member.address }),
+                Liveness::Unsure(reason) => return Err(JoinRefusal::Busy { reason }),
             }
         }
         if !again {
-            self.try_the_way(request).await?;
+            self.probe_joiner(request).await?;
         }
         Ok(replaced)
     }
 
-    /// Explains to a newcomer why this cluster cannot decide anything.
+    /// Explains to a joining node why this cluster cannot decide anything.
     pub(super) fn missing_for(&self, request: &JoinRequest) -> String {
         let missing = self.leadership.missing();
-        if self.leadership.quorum().voters != 2 || self.former_self(request).is_none() {
+        if self.leadership.quorum().voters != 2 || self.former_member(request).is_none() {
             return missing;
         }
         let name = &self.identity.name;
@@ -75,13 +75,13 @@ impl MemberAdmission {
         )
     }
 
-    /// The member that this newcomer was before it lost its data. In place of a join code it shows an endorsement by that
-    /// member's key, see [`crate::cluster::healing`].
-    fn former_self(&self, request: &JoinRequest) -> Option<u64> {
-        let endorsement = decode::<Endorsement>(&request.secret).ok()?;
+    /// The member that this joining node was before it lost its data. In place of a join code it shows a
+    /// cross-signature by that member's key, see [`crate::cluster::healing`].
+    fn former_member(&self, request: &JoinRequest) -> Option<u64> {
+        let cross_signature = decode::<CrossSignature>(&request.secret).ok()?;
         let key = ca::key_of_request(&request.csr)?;
-        let (node, by) = endorser(&endorsement, (request.member.id, &key), &self.identity.cluster_id)?;
-        let known = self.leadership.introductions().keys().of(node);
+        let (node, by) = cross_signer(&cross_signature, (request.member.id, &key), &self.identity.cluster_id)?;
+        let known = self.leadership.rollback_guard().keys().of(node);
         let known = known.or_else(|| key_of_member(&self.leadership, node));
         if self.roster.borrow().removed.contains_key(&node) {
             return None;
@@ -90,9 +90,9 @@ impl MemberAdmission {
         (is_member && known == Some(by)).then_some(node)
     }
 
-    /// Checks the join code without using it up. Returns true if this newcomer has used it before, and only the answer
-    /// was lost. What a former member shows becomes a code now.
-    async fn look_at_code(&self, request: &JoinRequest, is_former: bool) -> Result<bool, JoinRefusal> {
+    /// Checks the join code without consuming it. Returns true if this node has used it before and is retrying. A
+    /// former member's cross-signature is registered as a code here.
+    async fn check_code(&self, request: &JoinRequest, is_former: bool) -> Result<bool, JoinRefusal> {
         let busy = |reason: String| JoinRefusal::Busy { reason };
         if self.reads.barrier().await == Freshness::Stale {
             return Err(busy(self.missing_for(request)));
@@ -127,13 +127,13 @@ impl MemberAdmission {
         }
     }
 
-    async fn try_the_way(&self, request: &JoinRequest) -> Result<(), JoinRefusal> {
+    async fn probe_joiner(&self, request: &JoinRequest) -> Result<(), JoinRefusal> {
         let address = request.member.address.clone();
         let key = ca::key_of_request(&request.csr).ok_or(JoinRefusal::BadRequest)?;
         let probed = self.leadership.peers().probe(&address, key.pin(), &self.identity.address).await;
         probed.map_err(|error| {
             let node = format_args!("{:016x}", request.member.id);
-            tracing::warn!(node, name = request.member.name, address, ?error, "a newcomer cannot be let in");
+            tracing::warn!(node, name = request.member.name, address, ?error, "cannot admit a joining node");
             match error {
                 ProbeError::Unreached(reason) => JoinRefusal::Unreached { address, reason },
                 ProbeError::OneWay(reason) => JoinRefusal::OneWay {
@@ -148,15 +148,15 @@ impl MemberAdmission {
 
 /// Finds out whether a member runs, as far as this node and its linked members know. One that `says_so` itself need not
 /// have been gone for long.
-async fn look_for(leadership: &Leadership, member: &Member, says_so: bool) -> Found {
+async fn check_liveness(leadership: &Leadership, member: &Member, says_so: bool) -> Liveness {
     if member.id == leadership.node() || answers(leadership, member.id).await {
-        return Found::Runs;
+        return Liveness::Runs;
     }
     let called = format!("a server called {} at {}", member.name, member.address);
     let gone_after = Time(GONE_AFTER);
     let away = leadership.peers().find(member.id).and_then(|peer| peer.unreached_for());
     if !says_so && away.is_none_or(|away| away < GONE_AFTER) {
-        return Found::Unsure(format!(
+        return Liveness::Unsure(format!(
             "{called} was there a moment ago; its place is free once it is gone for {gone_after}"
         ));
     }
@@ -165,8 +165,8 @@ async fn look_for(leadership: &Leadership, member: &Member, says_so: bool) -> Fo
         let Some(link) = link else { continue };
         let asked = link.call(Lane::Control, &PeerRequest::Reaches { node: member.id }, CALL_TIMEOUT).await;
         if matches!(asked, Ok(PeerReply::Reaches { linked: true })) {
-            return Found::Unsure(format!("{called} is reached by {}, though not by the leader", other.name));
+            return Liveness::Unsure(format!("{called} is reached by {}, though not by the leader", other.name));
         }
     }
-    Found::Gone
+    Liveness::Gone
 }

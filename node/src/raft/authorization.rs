@@ -4,7 +4,7 @@
 //! checks keep such a thief from leaving anything behind that the removal would miss: a key for another node id, or an
 //! epoch that blocks another node's writes.
 
-use wire::replication::command::{AuthorityStage, Command, Run};
+use wire::replication::command::{CaStage, Command, Run};
 
 use super::collect::OwnedRun;
 
@@ -37,7 +37,7 @@ fn is_leader_only(command: &Command<'_>) -> bool {
         Command::ConsumeJoinCode { .. }
             | Command::SetNodeKey { .. }
             | Command::RemoveNode { .. }
-            | Command::SetAuthority { stage: AuthorityStage::Adopted, .. }
+            | Command::SetCaStage { stage: CaStage::Adopted, .. }
     )
 }
 
@@ -57,18 +57,18 @@ mod tests {
     fn leader_only_commands_are_voided_and_their_neighbours_kept() {
         let send = Command::SendTo { user: 1, username: "bob", text: "hello" };
         let between = |command: &Command<'_>| encode_commands(&[send.clone(), command.clone(), send.clone()]);
-        let authority = |stage| Command::SetAuthority { certificate: b"ca", stage };
+        let ca = |stage| Command::SetCaStage { certificate: b"ca", stage };
         for command in [
             Command::ConsumeJoinCode { hash: [1; 32], node: 7 },
             Command::SetNodeKey { node: 7, key: [7; 32] },
             Command::RemoveNode { node: 2, name: "b", by: "a" },
-            authority(AuthorityStage::Adopted),
+            ca(CaStage::Adopted),
         ] {
             assert_eq!(forward(1, &between(&command)), Some(between(&Command::Void)), "{command:?}");
         }
         // An operator may ask any member for these.
         let add_code = Command::AddJoinCode { hash: [1; 32], expires_ms: 1 };
-        for command in [add_code, authority(AuthorityStage::Offered), authority(AuthorityStage::Sole)] {
+        for command in [add_code, ca(CaStage::Offered), ca(CaStage::Sole)] {
             assert_eq!(forward(1, &between(&command)), Some(between(&command)), "{command:?}");
         }
     }

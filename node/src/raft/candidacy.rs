@@ -1,15 +1,15 @@
-//! Elections: a node stands only after a majority has answered that it would vote for it.
+//! Elections with pre-vote and backoff.
 //!
-//! A node that is cut off receives nothing from the leader. If it stood for election after each timeout, its term would
-//! have risen far when it is back. Its first message would then depose a leader that everybody else follows.
+//! A partitioned node hears nothing from the leader. If it started an election after each timeout, it would return with
+//! a much higher term and depose a healthy leader.
 //!
-//! So a node raises its term only after a pre-vote (Ongaro's thesis, 9.6). A voter refuses if a leader's message has
-//! reached it a moment ago. A leader refuses if a majority has answered it a moment ago. openraft 0.9 has no pre-vote,
-//! and its own election timer is switched off.
+//! So a node raises its term only after a successful pre-vote (Ongaro's thesis, 9.6). A voter refuses if it has
+//! recently heard from a leader, and a leader refuses if a majority has recently answered it. openraft 0.9 has no
+//! pre-vote, so its election timer is disabled.
 //!
-//! A vote is fsynced before it is sent, which can take longer than any fixed timeout. So a node also refuses while it is
-//! persisting a vote: an election is not restarted while it only waits for a disk. If elections fail for another reason,
-//! the election timeout backs off exponentially.
+//! A vote is fsynced before it is sent, which can take longer than any fixed timeout. So a node also refuses while it
+//! is persisting a vote, and an election that only waits for a disk is not restarted. If elections fail for another
+//! reason, the election timeout backs off exponentially.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -22,7 +22,9 @@ use super::contact::LeaderContact;
 use super::leader::Leadership;
 use super::types::{Raft, log_id_out};
 use crate::env::Entropy;
-use crate::limits::{CORE_PATIENCE, ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, RETRY_PAUSE, VOTE_PATIENCE};
+use crate::limits::{
+    ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, LEADER_RETRY_INTERVAL, RAFT_CORE_TIMEOUT, VOTE_GRACE_PERIOD,
+};
 use crate::quic::peer::Lane;
 
 /// Most times that the election timeout doubles after failed elections, to between 3.2 and 4.8 s.
@@ -61,7 +63,7 @@ impl Candidate {
 
     /// Whether this node is persisting a vote, or has voted a moment ago. That candidate may be about to win.
     pub(super) fn has_just_voted(&self) -> bool {
-        self.contact.voted_within(VOTE_PATIENCE + self.leadership.round_trip())
+        self.contact.voted_within(VOTE_GRACE_PERIOD + self.leadership.round_trip())
     }
 
     /// Whether this node has taken no part in electing a successor of `leader` yet. Waits for a vote that is being
@@ -110,11 +112,11 @@ impl Candidate {
         let _voting = self.contact.voting();
         tracing::info!("standing for election");
         let elected = match self.raft.trigger().elect().await {
-            // openraft's core works in order, so this is answered after the vote is flushed.
+            // openraft's core works in order, so this is answered after the vote is fsynced.
             Ok(()) => self.raft.with_raft_state(|_| ()).await,
             Err(error) => Err(error),
         };
-        self.contact.standing();
+        self.contact.record_candidacy();
         match elected {
             Ok(()) => true,
             Err(error) => {
@@ -125,24 +127,24 @@ impl Candidate {
     }
 
     /// Stands for election whenever the leader has been silent for long enough and a majority would vote for this node.
-    pub(super) async fn stand_when_due(self) {
+    pub(super) async fn run_election_timer(self) {
         let mut leadership = self.leadership.clone();
-        let mut patience = patience(self.entropy);
+        let mut election_timeout = election_timeout(self.entropy);
         // Elections that this task has begun since there was a leader.
         let mut attempts = 0;
         loop {
-            if leadership.holds_office() || !self.contact.stood_in_vain() {
+            if leadership.has_leader_role() || !self.contact.has_failed_election() {
                 attempts = 0;
             }
             // A node that is only among the new voters stands too: it may have the longest log.
             let voters = leadership.voters();
             let is_alone = voters.len() == 1;
-            if !voters.contains(&leadership.node()) || leadership.holds_office() {
+            if !voters.contains(&leadership.node()) || leadership.has_leader_role() {
                 leadership.changed().await;
                 continue;
             }
             let delay = leadership.fsync_latency().slow().unwrap_or_default().min(SLOW_DISK_DELAY_MAX);
-            let timeout = backed_off(patience, attempts) + delay;
+            let timeout = backed_off(election_timeout, attempts) + delay;
             let due = |contact: &LeaderContact| contact.quiet_since(leadership.round_trip()) + timeout;
             let due_at = due(&self.contact);
             // A single voter has no leader to wait for.
@@ -157,24 +159,23 @@ impl Candidate {
                 continue;
             }
             if would_win {
-                (patience, attempts) = (self::patience(self.entropy), attempts + 1);
+                (election_timeout, attempts) = (self::election_timeout(self.entropy), attempts + 1);
                 if !self.elect().await {
                     return;
                 }
                 if is_alone {
                     // Another election before it has counted its own vote would discard that vote.
-                    let _ = tokio::time::timeout(CORE_PATIENCE, leadership.elected()).await;
+                    let _ = tokio::time::timeout(RAFT_CORE_TIMEOUT, leadership.elected()).await;
                 }
             } else {
-                let _ = tokio::time::timeout(RETRY_PAUSE, leadership.changed()).await;
+                let _ = tokio::time::timeout(LEADER_RETRY_INTERVAL, leadership.changed()).await;
             }
         }
     }
 }
 
-/// Silence after which an election is due. Drawn anew for each election, so that two nodes do not keep standing at the
-/// same time.
-fn patience(entropy: Entropy) -> Duration {
+/// Randomized election timeout. It is drawn for each election, to avoid repeated split votes.
+fn election_timeout(entropy: Entropy) -> Duration {
     let span = (ELECTION_TIMEOUT_MAX - ELECTION_TIMEOUT_MIN).as_millis();
     // Without randomness two nodes may stand at the same time, and try again.
     let random = entropy.bytes().unwrap_or_default();

@@ -1,8 +1,8 @@
-//! Differences between the clocks of the other nodes and this node's.
+//! Measures clock skew between this node and the others.
 //!
-//! Nothing is ordered by a clock, but people see times, and join codes end by them. So a node asks another for its time
-//! when that one has connected, and again while an operator reads the status. An idle cluster sends nothing. An answer
-//! is taken for the time in the middle of its round trip.
+//! Ordering never depends on clocks, but users see timestamps and join codes expire. So a node asks a peer for its time
+//! when the peer connects, and again when an operator reads the status. An idle cluster sends nothing. A reply is
+//! assumed to date from the middle of its round trip.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -12,7 +12,7 @@ use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::leader::Leadership;
 use crate::env::ClusterTime;
-use crate::limits::{CALL_TIMEOUT, CLOCK_LOOK_PAUSE, CLOCK_SKEW_MAX, RETRY_PAUSE, WRITE_HOLD};
+use crate::limits::{CALL_TIMEOUT, CLOCK_CHECK_INTERVAL, CLOCK_SKEW_MAX, LEADER_RETRY_INTERVAL, WRITE_HOLD};
 use crate::quic::peer::Lane;
 
 /// Last known differences of the members' clocks. Clones share them.
@@ -52,25 +52,25 @@ impl Clocks {
         self.lock().ahead_ms.get(&member).copied()
     }
 
-    /// Asks all linked members for their time, in the background. Does nothing within [`CLOCK_LOOK_PAUSE`] of the last
-    /// time.
+    /// Asks all linked members for their time, in the background. Does nothing within [`CLOCK_CHECK_INTERVAL`] of the
+    /// last time.
     pub fn look_again(&self) {
         {
             let (mut known, now) = (self.lock(), self.leadership.clock().now());
-            if known.looked.is_some_and(|looked| now - looked < CLOCK_LOOK_PAUSE) {
+            if known.looked.is_some_and(|looked| now - looked < CLOCK_CHECK_INTERVAL) {
                 return;
             }
             known.looked = Some(now);
         }
         for (member, _) in self.leadership.members() {
             if member.id != self.leadership.node() && self.leadership.reaches(member.id) {
-                self.look_at(member.id);
+                self.measure(member.id);
             }
         }
     }
 
     /// Asks one member for its time, in the background.
-    pub(super) fn look_at(&self, member: u64) {
+    pub(super) fn measure(&self, member: u64) {
         let clocks = self.clone();
         tokio::spawn(async move {
             let Some(answer) = clocks.ask(member).await else { return };
@@ -105,7 +105,7 @@ impl Clocks {
                     }
                     None => {}
                 }
-                let _ = tokio::time::timeout(RETRY_PAUSE, leadership.changed()).await;
+                let _ = tokio::time::timeout(LEADER_RETRY_INTERVAL, leadership.changed()).await;
             }
         };
         tokio::time::timeout(WRITE_HOLD, asked).await.ok()
@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_seconds_are_borne_and_more_is_told_either_way() {
+    fn skew_above_two_seconds_is_reported_in_both_directions() {
         for (ahead_ms, skewed) in
             [(0, false), (2000, false), (-2000, false), (2001, true), (-2001, true), (i64::MIN, true)]
         {

@@ -1,9 +1,9 @@
-//! Comparison of the replicas while they run: at the same entry they must have the same state.
+//! Divergence check: replicas must have the same state at the same log index.
 //!
-//! Every node sends the others the hashes of its state after certain entries,
-//! [`STATE_COMPARED_ENTRIES`](crate::limits::STATE_COMPARED_ENTRIES) apart, and after the last one applied. If two
-//! differ, the one that differs from a majority of the voters stops. Without such a majority it is not known which is
-//! right. Then the follower that differs from its leader stops, and all nodes report it.
+//! Every node sends the others its state hashes at fixed intervals of the log
+//! ([`STATE_COMPARED_ENTRIES`](crate::limits::STATE_COMPARED_ENTRIES)) and at its last applied entry. A node that
+//! differs from a majority of the voters stops. Without such a majority it is unknown which is right, so a follower
+//! that differs from its leader stops, and all nodes report it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -13,9 +13,11 @@ use tokio::time::Instant;
 use wire::replication::rpc::PeerRequest;
 
 use super::leader::Leadership;
-use crate::limits::{CALL_TIMEOUT, COMPARISON_PATIENCE, COMPARISON_PAUSE, COMPARISON_REPEAT, STATE_HASHES_KEPT};
+use crate::limits::{
+    CALL_TIMEOUT, DIVERGENCE_CHECK_INTERVAL, DIVERGENCE_RESEND_INTERVAL, DIVERGENCE_TIMEOUT, STATE_HASHES_KEPT,
+};
 use crate::quic::peer::Lane;
-use crate::storage::disk_trouble::{Alarm, Damage};
+use crate::storage::disk_trouble::{Damage, FaultLatch};
 use crate::storage::hashes::{Hashes, StateHash};
 
 /// Hashes that the other nodes have sent last.
@@ -95,24 +97,24 @@ fn compare(
 
 /// Sends this node's hashes and compares the others', until consensus ends.
 ///
-/// If a majority has another state than the database at `state`, the `alarm` is raised.
-pub(super) async fn keep_comparing(
+/// If a majority disagrees with the database at `state`, a storage fault is raised.
+pub(super) async fn run_divergence_check(
     leadership: Leadership,
     hashes: Hashes,
     received: ReceivedHashes,
     state: &Path,
-    alarm: Alarm,
+    fault_latch: FaultLatch,
 ) {
     let (me, clock) = (leadership.node(), leadership.clock());
-    let introductions = leadership.introductions().clone();
+    let rollback_guard = leadership.rollback_guard().clone();
     let (mut last_sent, mut last_time) = (Vec::new(), clock.now());
     let mut since: Option<Instant> = None;
     let mut flagged = BTreeSet::new();
     loop {
-        tokio::time::sleep(COMPARISON_PAUSE).await;
-        let mine = hashes.places();
+        tokio::time::sleep(DIVERGENCE_CHECK_INTERVAL).await;
+        let mine = hashes.recent();
         let members = leadership.members();
-        if mine != last_sent || clock.now() - last_time >= COMPARISON_REPEAT {
+        if mine != last_sent || clock.now() - last_time >= DIVERGENCE_RESEND_INTERVAL {
             (last_sent, last_time) = (mine.clone(), clock.now());
             for (member, _) in members.iter().filter(|(member, _)| member.id != me) {
                 let Some(peer) = leadership.peers().find(member.id).filter(|peer| peer.is_connected()) else {
@@ -121,7 +123,7 @@ pub(super) async fn keep_comparing(
                 let places = mine.clone();
                 tokio::spawn(async move {
                     // If the request is lost, the next one contains the same hashes and newer ones.
-                    let _ = peer.call(Lane::Control, &PeerRequest::States { places }, CALL_TIMEOUT).await;
+                    let _ = peer.call(Lane::Control, &PeerRequest::StateHashes { hashes: places }, CALL_TIMEOUT).await;
                 });
             }
         }
@@ -129,8 +131,8 @@ pub(super) async fn keep_comparing(
         let voters: Vec<u64> = members.iter().filter(|(_, voter)| *voter).map(|(member, _)| member.id).collect();
         let found = compare(me, &mine, &others, &voters);
         let differing = found.as_ref().map(|found| found.others.clone()).unwrap_or_default();
-        for healed in flagged.difference(&differing) {
-            introductions.set_trouble(*healed, None);
+        for resolved in flagged.difference(&differing) {
+            rollback_guard.set_fault(*resolved, None);
         }
         flagged.retain(|member| differing.contains(member));
         let Some(Difference { index, majority, .. }) = found else {
@@ -142,22 +144,22 @@ pub(super) async fn keep_comparing(
             let detail = format!(
                 "its state at entry {index} differs from that of the other servers, which agree with each other"
             );
-            return alarm.raise("the replicas were compared", &Damage::new(state, detail));
+            return fault_latch.raise("the divergence check ran", &Damage::new(state, detail));
         }
         // Further voters may not have sent their hashes yet.
-        if majority.is_none() && clock.now() - first < COMPARISON_PATIENCE {
+        if majority.is_none() && clock.now() - first < DIVERGENCE_TIMEOUT {
             continue;
         }
         for &member in differing.difference(&flagged.clone()) {
             let name = members.iter().find(|(other, _)| other.id == member).map_or("?", |(other, _)| &other.name);
-            let trouble = format!("its state differs from that of this server at entry {index}");
-            tracing::error!(peer = format_args!("{member:016x}"), server = name, trouble, "replicas differ");
-            introductions.set_trouble(member, Some(trouble));
+            let fault = format!("its state differs from that of this server at entry {index}");
+            tracing::error!(peer = format_args!("{member:016x}"), server = name, fault, "replicas differ");
+            rollback_guard.set_fault(member, Some(fault));
             flagged.insert(member);
         }
         let leader = leadership.leader().filter(|&leader| leader != me);
         if majority.is_none() && leader.is_some_and(|leader| differing.contains(&leader)) {
-            introductions.verdict().pass(format!(
+            rollback_guard.self_fence().trip(format!(
                 "its state at entry {index} differs from that of the leader, and no majority says which of them is right. \
                  Keep the data directories of both. If what the leader shows is right, move this one away, let this server \
                  join as a new one with the line that `node join-code` prints there, and remove the old one with `node \

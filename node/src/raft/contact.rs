@@ -43,7 +43,7 @@ impl LeaderContact {
         LeaderContact { clock, times: Arc::new(Mutex::new(times)), revived: Arc::default() }
     }
 
-    /// Clock of these times, and of this room.
+    /// Clock that these times come from.
     pub(super) fn clock(&self) -> Clock {
         self.clock
     }
@@ -79,7 +79,7 @@ impl LeaderContact {
     }
 
     /// Records that this node stands for election.
-    pub(super) fn standing(&self) {
+    pub(super) fn record_candidacy(&self) {
         self.lock().stood = Some(self.clock.now());
     }
 
@@ -103,7 +103,7 @@ impl LeaderContact {
     }
 
     /// Whether this node has stood for election since the last message of a leader.
-    pub(super) fn stood_in_vain(&self) -> bool {
+    pub(super) fn has_failed_election(&self) -> bool {
         let times = *self.lock();
         times.stood > times.leader
     }

@@ -9,7 +9,7 @@ use crate::storage::snapshot::{CopyError, SnapshotFile, StateFiles};
 pub enum SnapshotContent {
     /// The state database of this node. It is copied only when the content is needed.
     Live(Arc<StateFiles>),
-    /// A received copy; see [`crate::storage::snapshot`] for how long its file stays.
+    /// A received snapshot; see [`crate::storage::snapshot`] for how long its file is kept.
     File(SnapshotFile),
 }
 

@@ -1,15 +1,16 @@
-//! The part of the log that is on disk, and waits for it.
+//! Tracks how much of the log is fsynced, and lets tasks wait for it.
 //!
-//! openraft counts entries as appended when the log thread has received them, so that a leader's disk works while those
-//! of its followers do. An entry that could still be lost here must have no effect. So these wait for its flush:
+//! openraft counts entries as appended once the log thread has received them, so that the leader's fsync runs in
+//! parallel with those of its followers. An entry that could still be lost must have no effect, so these wait for its
+//! fsync:
 //!
-//! * the answer to a leader's append ([`Flushes::all`]), because the leader counts it as a copy;
-//! * apply, and so every answer to a client ([`Flushes::upto`]);
-//! * an append that names committed entries ([`Flushes::upto`]), because followers apply them then.
+//! * the reply to a leader's append ([`FsyncTracker::all`]), because the leader counts it as a replica;
+//! * apply, and therefore every reply to a client ([`FsyncTracker::upto`]);
+//! * an append that announces committed entries ([`FsyncTracker::upto`]), because followers then apply them.
 //!
-//! A vote is flushed after all earlier entries, because the log thread works in order. After a restart a leader does
-//! not go on leading in the same term (`RaftLog::read_vote`).
-//! `docs/adr/0008-parallel-leader-fsync.md` shows why that is enough.
+//! A vote is fsynced after all earlier entries, because the log thread works in order. After a restart a leader does
+//! not resume leading in the same term (`RaftLog::read_vote`). `docs/adr/0008-parallel-leader-fsync.md` shows why that
+//! is enough.
 
 use std::io;
 use std::sync::Arc;
@@ -20,36 +21,36 @@ use tokio::sync::watch;
 
 use crate::limits::LOG_QUEUE_BYTES_MAX;
 
-/// State of the flushes. Clones share it.
+/// Fsync progress of the log. Clones share it.
 #[derive(Debug, Clone)]
-pub struct Flushes {
-    state: Arc<watch::Sender<FlushState>>,
-    /// Bytes of entries that the log thread has received and not yet flushed.
+pub struct FsyncTracker {
+    state: Arc<watch::Sender<FsyncState>>,
+    /// Bytes of entries that the log thread has received and not yet fsynced.
     queued: Arc<AtomicUsize>,
-    /// First index of the newest append. It has a channel of its own, because other tasks wait for it than for flushes.
+    /// First index of the newest append. It has a channel of its own, because other tasks wait for it than for fsyncs.
     newest: Arc<watch::Sender<u64>>,
-    /// Reason for which nothing will be flushed any more. It has a channel of its own, so that a task that waits for it
-    /// does not wake at each flush.
+    /// Reason for which nothing will be fsynced any more. It has a channel of its own, so that a task that waits for it
+    /// does not wake at each fsync.
     failed: Arc<watch::Sender<Option<String>>>,
 }
 
 #[derive(Debug, Default)]
-struct FlushState {
+struct FsyncState {
     /// Appends that the log thread has received since the start.
     begun: u64,
     /// Number of the last append that is on disk. The log thread works in order.
     done: u64,
     /// Index after the last entry that is on disk.
     end: u64,
-    /// Whether the log has failed: nothing will be flushed any more.
+    /// Whether the log has failed: nothing will be fsynced any more.
     failed: bool,
 }
 
-impl Flushes {
-    /// Begins with all entries below `end` on disk.
+impl FsyncTracker {
+    /// Starts with all entries below `end` on disk.
     pub fn new(end: u64) -> Self {
-        let state = Arc::new(watch::Sender::new(FlushState { end, ..FlushState::default() }));
-        Flushes { state, queued: Arc::default(), newest: Arc::default(), failed: Arc::default() }
+        let state = Arc::new(watch::Sender::new(FsyncState { end, ..FsyncState::default() }));
+        FsyncTracker { state, queued: Arc::default(), newest: Arc::default(), failed: Arc::default() }
     }
 
     /// Records that the log thread receives an append of entries from `first` on. Returns the number of the append.
@@ -76,15 +77,15 @@ impl Flushes {
         self.queued.fetch_add(bytes, Relaxed);
     }
 
-    /// Takes the bytes off again when they are flushed or have failed. Called before [`Flushes::finish`], which wakes
-    /// the tasks that wait for room.
+    /// Subtracts the bytes once they are fsynced or have failed. Called before [`FsyncTracker::finish`], which wakes
+    /// the tasks that wait for capacity.
     pub(super) fn unqueue(&self, bytes: usize) {
         self.queued.fetch_sub(bytes, Relaxed);
     }
 
-    /// Returns when fewer than [`LOG_QUEUE_BYTES_MAX`] bytes wait for the log thread, or when it has failed. The next
-    /// append then reports the failure.
-    pub(super) async fn room(&self) {
+    /// Backpressure: returns when at most [`LOG_QUEUE_BYTES_MAX`] bytes are queued for the log thread, or when it has
+    /// failed. The next append then reports the failure.
+    pub(super) async fn wait_for_capacity(&self) {
         let _ = self.wait(|_| self.queued.load(Relaxed) <= LOG_QUEUE_BYTES_MAX).await;
     }
 
@@ -116,8 +117,8 @@ impl Flushes {
         self.wait(|state| state.done >= begun).await
     }
 
-    /// Like [`Flushes::all`], but does not wait for entries after `index`. Unlike [`Flushes::upto`] it also returns if
-    /// the log does not reach `index`.
+    /// Like [`FsyncTracker::all`], but does not wait for entries after `index`. Unlike [`FsyncTracker::upto`] it also
+    /// returns if the log does not reach `index`.
     ///
     /// # Errors
     /// The log has failed, and the entries will never be on disk.
@@ -126,7 +127,7 @@ impl Flushes {
         self.wait(|state| state.done >= begun || index.is_none_or(|index| state.end > index)).await
     }
 
-    async fn wait(&self, enough: impl Fn(&FlushState) -> bool) -> io::Result<()> {
+    async fn wait(&self, enough: impl Fn(&FsyncState) -> bool) -> io::Result<()> {
         let mut changes = self.state.subscribe();
         let state = changes.wait_for(|state| state.failed || enough(state)).await.expect("we hold the sender");
         match enough(&state) {
@@ -135,7 +136,7 @@ impl Flushes {
         }
     }
 
-    /// Returns the reason once nothing will be flushed any more.
+    /// Returns the reason once nothing will be fsynced any more.
     pub async fn failed(&self) -> String {
         let mut failed = self.failed.subscribe();
         let failed = failed.wait_for(Option::is_some).await.expect("we hold the sender");
@@ -159,55 +160,55 @@ mod tests {
     }
 
     #[test]
-    fn nobody_passes_before_the_flush() {
-        let flushes = Flushes::new(5);
-        assert!(now(flushes.upto(4)).is_some_and(|it| it.is_ok()));
-        assert!(now(flushes.upto(5)).is_none());
-        assert!(now(flushes.all()).is_some_and(|it| it.is_ok()), "nothing is under way");
-        let (first, second) = (flushes.begin(5), flushes.begin(6));
-        assert!(now(flushes.all()).is_none());
-        flushes.finish(first, Ok(6));
-        assert!(now(flushes.upto(5)).is_some_and(|it| it.is_ok()));
-        assert!(now(flushes.all()).is_none(), "the second is under way");
-        assert!(now(flushes.all_upto(Some(5))).is_some() && now(flushes.all_upto(Some(6))).is_none());
-        flushes.finish(second, Ok(8));
-        assert!(now(flushes.all()).is_some_and(|it| it.is_ok()));
+    fn waiters_block_until_the_fsync() {
+        let fsyncs = FsyncTracker::new(5);
+        assert!(now(fsyncs.upto(4)).is_some_and(|it| it.is_ok()));
+        assert!(now(fsyncs.upto(5)).is_none());
+        assert!(now(fsyncs.all()).is_some_and(|it| it.is_ok()), "nothing is pending");
+        let (first, second) = (fsyncs.begin(5), fsyncs.begin(6));
+        assert!(now(fsyncs.all()).is_none());
+        fsyncs.finish(first, Ok(6));
+        assert!(now(fsyncs.upto(5)).is_some_and(|it| it.is_ok()));
+        assert!(now(fsyncs.all()).is_none(), "the second is pending");
+        assert!(now(fsyncs.all_upto(Some(5))).is_some() && now(fsyncs.all_upto(Some(6))).is_none());
+        fsyncs.finish(second, Ok(8));
+        assert!(now(fsyncs.all()).is_some_and(|it| it.is_ok()));
     }
 
     #[test]
     fn a_replaced_entry_counts_only_when_its_successor_is_on_disk() {
-        let flushes = Flushes::new(9);
-        let append = flushes.begin(5);
-        assert!(now(flushes.upto(4)).is_some());
-        assert!(now(flushes.upto(5)).is_none());
-        flushes.finish(append, Ok(6));
-        assert!(now(flushes.upto(5)).is_some());
-        assert!(now(flushes.upto(6)).is_none(), "cut off, although it was there once");
+        let fsyncs = FsyncTracker::new(9);
+        let append = fsyncs.begin(5);
+        assert!(now(fsyncs.upto(4)).is_some());
+        assert!(now(fsyncs.upto(5)).is_none());
+        fsyncs.finish(append, Ok(6));
+        assert!(now(fsyncs.upto(5)).is_some());
+        assert!(now(fsyncs.upto(6)).is_none(), "cut off, although it was there once");
     }
 
     #[test]
-    fn more_is_handed_over_when_enough_of_it_is_on_disk() {
-        let flushes = Flushes::new(0);
-        assert!(now(flushes.room()).is_some());
-        let append = flushes.begin(0);
-        flushes.queue(LOG_QUEUE_BYTES_MAX + 1);
-        let mut waits = pin!(flushes.room());
+    fn full_queue_applies_backpressure_until_the_fsync() {
+        let fsyncs = FsyncTracker::new(0);
+        assert!(now(fsyncs.wait_for_capacity()).is_some());
+        let append = fsyncs.begin(0);
+        fsyncs.queue(LOG_QUEUE_BYTES_MAX + 1);
+        let mut waits = pin!(fsyncs.wait_for_capacity());
         let mut context = Context::from_waker(Waker::noop());
         assert!(waits.as_mut().poll(&mut context).is_pending());
-        flushes.unqueue(LOG_QUEUE_BYTES_MAX + 1);
-        flushes.finish(append, Ok(1));
+        fsyncs.unqueue(LOG_QUEUE_BYTES_MAX + 1);
+        fsyncs.finish(append, Ok(1));
         assert!(waits.as_mut().poll(&mut context).is_ready());
     }
 
     #[test]
-    fn a_failed_log_answers_everybody() {
-        let flushes = Flushes::new(5);
-        let append = flushes.begin(5);
-        assert!(now(flushes.failed()).is_none());
-        flushes.finish(append, Err(io::Error::other("no space left")));
-        assert!(now(flushes.upto(5)).is_some_and(|it| it.is_err()));
-        assert!(now(flushes.all()).is_some_and(|it| it.is_err()));
-        assert!(now(flushes.upto(4)).is_some_and(|it| it.is_ok()), "what is on disk stays there");
-        assert_eq!(now(flushes.failed()).as_deref(), Some("no space left"));
+    fn log_failure_wakes_all_waiters() {
+        let fsyncs = FsyncTracker::new(5);
+        let append = fsyncs.begin(5);
+        assert!(now(fsyncs.failed()).is_none());
+        fsyncs.finish(append, Err(io::Error::other("no space left")));
+        assert!(now(fsyncs.upto(5)).is_some_and(|it| it.is_err()));
+        assert!(now(fsyncs.all()).is_some_and(|it| it.is_err()));
+        assert!(now(fsyncs.upto(4)).is_some_and(|it| it.is_ok()), "what is on disk stays there");
+        assert_eq!(now(fsyncs.failed()).as_deref(), Some("no space left"));
     }
 }

@@ -22,7 +22,7 @@ use super::leader::Leadership;
 use crate::cluster::fencing::add_addresses;
 use crate::cluster::identity::DataDir;
 use crate::quic::fork_probe::{ForkProbe, Received};
-use crate::quic::lives::Recognition;
+use crate::quic::lives::KeyCheck;
 use crate::storage::roster::Roster;
 
 /// Time between two probes of an address.
@@ -121,11 +121,11 @@ impl ForkDetector {
         confirmed.into_iter().map(|(node, address)| self.describe(node, address)).collect()
     }
 
-    /// Returns once this node should stop: a recovered or restored node refuses it, and it has not been part of a majority
-    /// since it started.
+    /// Returns once this node should stop: a recovered or restored node refuses it, and it has not been part of a
+    /// majority since it started.
     ///
-    /// Stopping keeps old servers that come back one by one from forming a second cluster. A node that has had a majority
-    /// never stops for this, or the reboot of one peer would take the rest down.
+    /// Stopping keeps old servers that come back one by one from forming a second cluster. A node that has had a
+    /// majority never stops for this, or the reboot of one peer would take the rest down.
     pub async fn superseded(&self) -> Fork {
         let (mut leadership, mut links) = (self.leadership.clone(), self.leadership.peers().links());
         let majority = async {
@@ -198,7 +198,7 @@ impl ForkDetector {
     /// Probes one address. Returns the id of the node that answers, if it belongs to this history.
     async fn probe(self, address: String, probe: ForkProbe) -> Option<u64> {
         let reply = self.leadership.peers().probe_for_fork(&address, probe).await.ok()?;
-        if self.leadership.introductions().knows_process(reply.node, reply.probe.life) {
+        if self.leadership.rollback_guard().knows_process(reply.node, reply.probe.incarnation) {
             return Some(reply.node);
         }
         // The issuer of its certificate is not checked, because a restore may have replaced the CA. This node chose the
@@ -210,12 +210,12 @@ impl ForkDetector {
     /// Handles the probe of another node, and returns the reply.
     pub(super) fn answer(&self, Received { node, certificate, address, probe }: Received) -> Option<ForkProbe> {
         let reply = self.own_probe(Vec::new())?;
-        let introductions = self.leadership.introductions();
-        // Anybody can send a probe. It counts only with a known key, or with a certificate of this cluster's CA. The key
-        // of a removed node may be stolen; nodes that a recovery has removed are found by this node's own probes.
+        let rollback_guard = self.leadership.rollback_guard();
+        // Anybody can send a probe. It counts only with a known key, or with a certificate of this cluster's CA. The
+        // key of a removed node may be stolen; nodes that a recovery has removed are found by this node's own probes.
         let is_removed = self.roster.borrow().removed.contains_key(&node);
-        if !is_removed && introductions.keys().recognise(node, &certificate, true) == Recognition::Known {
-            if introductions.knows_process(node, probe.life) {
+        if !is_removed && rollback_guard.keys().check_key(node, &certificate, true) == KeyCheck::Known {
+            if rollback_guard.knows_process(node, probe.incarnation) {
                 self.add_former(&probe.former_members);
             } else {
                 self.record(node, address, false);
@@ -225,7 +225,9 @@ impl ForkDetector {
     }
 
     fn own_probe(&self, former_members: Vec<String>) -> Option<ForkProbe> {
-        self.leadership.leader().map(|_| ForkProbe { life: self.leadership.introductions().life(), former_members })
+        self.leadership
+            .leader()
+            .map(|_| ForkProbe { incarnation: self.leadership.rollback_guard().incarnation(), former_members })
     }
 
     fn record(&self, node: u64, address: SocketAddr, is_certain: bool) {

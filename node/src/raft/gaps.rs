@@ -6,7 +6,7 @@
 
 use std::time::Instant;
 
-use wire::replication::command::{Command, RULE_LEVEL_SKIPS, Writer};
+use wire::replication::command::{Command, VERSION_SKIP_NUMBERS, Writer};
 
 use crate::env::{Clock, Entropy};
 
@@ -37,24 +37,28 @@ impl Gaps {
     ///
     /// # Errors
     /// The random source of the system failed.
-    pub(super) fn due(&mut self, term: u64, rule_level: u16) -> Result<Option<(Writer, Vec<u8>)>, getrandom::Error> {
+    pub(super) fn due(
+        &mut self,
+        term: u64,
+        cluster_version: u16,
+    ) -> Result<Option<(Writer, Vec<u8>)>, getrandom::Error> {
         let now = (self.clock.monotonic(), self.clock.unix_ms());
         let (before, before_ms) = std::mem::replace(&mut self.last_batch, now);
         let expected_ms = u128::from(before_ms) + (now.0 - before).as_millis();
         if expected_ms.abs_diff(now.1.into()) >= u128::from(CLOCK_STEP_MS_MIN) {
             self.settled = None;
         }
-        if self.settled == Some(term) || rule_level < RULE_LEVEL_SKIPS {
+        if self.settled == Some(term) || cluster_version < VERSION_SKIP_NUMBERS {
             return Ok(None);
         }
-        let commands = postcard::to_allocvec(&Command::SkipNumbers { life: self.entropy.bytes()? })
+        let commands = postcard::to_allocvec(&Command::SkipNumbers { gap_id: self.entropy.bytes()? })
             .expect("postcard writes every command into a growing buffer");
         // The node's own writer numbers its commands elsewhere. No other writer has this id, because it is random.
         let writer = Writer { device: u64::from_be_bytes(self.entropy.bytes()?) >> 1, epoch: 1 };
         Ok(Some((writer, commands)))
     }
 
-    /// Notes that a gap of `term` is applied.
+    /// Records that a gap of `term` is applied.
     pub(super) fn applied(&mut self, term: u64) {
         self.settled = Some(term);
     }
@@ -64,25 +68,25 @@ impl Gaps {
 mod tests {
     use std::time::Duration;
 
-    use wire::replication::command::RULE_LEVEL;
+    use wire::replication::command::CLUSTER_VERSION;
 
     use super::*;
 
     fn gaps() -> Gaps {
-        Gaps::new(Clock::by_hand(1 << 40), Entropy::seeded(1))
+        Gaps::new(Clock::manual(1 << 40), Entropy::seeded(1))
     }
 
     #[test]
     fn every_later_term_begins_with_a_gap_until_one_is_applied() {
         let mut gaps = gaps();
-        assert_eq!(gaps.due(FIRST_TERM, RULE_LEVEL).unwrap(), None);
-        assert_eq!(gaps.due(2, RULE_LEVEL_SKIPS - 1).unwrap(), None);
-        let [first, second] = [(); 2].map(|()| gaps.due(2, RULE_LEVEL).unwrap().unwrap());
+        assert_eq!(gaps.due(FIRST_TERM, CLUSTER_VERSION).unwrap(), None);
+        assert_eq!(gaps.due(2, VERSION_SKIP_NUMBERS - 1).unwrap(), None);
+        let [first, second] = [(); 2].map(|()| gaps.due(2, CLUSTER_VERSION).unwrap().unwrap());
         assert_ne!(first.1, second.1);
         gaps.applied(2);
         gaps.clock.advance(Duration::from_hours(24));
-        assert_eq!(gaps.due(2, RULE_LEVEL).unwrap(), None);
-        assert!(gaps.due(3, RULE_LEVEL).unwrap().is_some());
+        assert_eq!(gaps.due(2, CLUSTER_VERSION).unwrap(), None);
+        assert!(gaps.due(3, CLUSTER_VERSION).unwrap().is_some());
     }
 
     #[test]
@@ -90,7 +94,7 @@ mod tests {
         for (step_ms, is_due) in [(CLOCK_STEP_MS_MIN - 1, false), (CLOCK_STEP_MS_MIN, true)] {
             let mut gaps = gaps();
             gaps.last_batch.1 -= step_ms;
-            assert_eq!(gaps.due(FIRST_TERM, RULE_LEVEL).unwrap().is_some(), is_due);
+            assert_eq!(gaps.due(FIRST_TERM, CLUSTER_VERSION).unwrap().is_some(), is_due);
         }
     }
 }

@@ -10,15 +10,15 @@ use wire::replication::entry::{Entry, LogId};
 use wire::replication::rpc::{AppendOutcome, Datagram, PeerReply, SnapshotHeader, Vote as WireVote};
 
 use super::content::SnapshotContent;
-use super::flushes::Flushes;
-use super::introductions::Introductions;
+use super::flushes::FsyncTracker;
+use super::introductions::RollbackGuard;
 use super::log_adapter::RaftLog;
 use super::snapshot::meta_in;
 use super::types::{Raft, entry_in, log_id_in, log_id_out, vote_in, vote_out};
 use crate::limits::HEARTBEAT;
 use crate::quic::endpoint::Content;
 use crate::storage::entry::LogEntry;
-use crate::storage::snapshot::{Announced, ReceiveError, SnapshotFile, StateFiles};
+use crate::storage::snapshot::{ReceiveError, SnapshotFile, SnapshotMetadata, StateFiles};
 use crate::witness::{self, Step};
 
 pub(super) async fn vote(raft: &Raft, vote: WireVote, last_log_id: Option<LogId>) -> PeerReply {
@@ -32,7 +32,7 @@ pub(super) async fn vote(raft: &Raft, vote: WireVote, last_log_id: Option<LogId>
     }
 }
 
-/// Hands a heartbeat that came as a datagram to openraft. The answer counts as no copy, so it waits for no disk.
+/// Passes a datagram heartbeat to openraft. The reply acknowledges no entries, so it does not wait for an fsync.
 ///
 /// The request names no previous entry. That is safe, because openraft commits only entries that it has matched with
 /// this leader's log.
@@ -65,7 +65,7 @@ pub(super) async fn heartbeat(
 /// Appends entries. The answer waits until they are on disk; see [`super::flushes`].
 pub(super) async fn append(
     raft: &Raft,
-    flushes: &Flushes,
+    fsyncs: &FsyncTracker,
     vote: WireVote,
     prev_log_id: Option<LogId>,
     leader_commit: Option<LogId>,
@@ -80,11 +80,11 @@ pub(super) async fn append(
     };
     let answer = raft.append_entries(request).await;
     // An empty append acknowledges nothing after `prev_log_id`. Reads depend on it, and must not wait for later writes.
-    let flushed = match is_empty {
-        true => flushes.all_upto(prev_log_id.map(|prev| prev.index)).await,
-        false => flushes.all().await,
+    let synced = match is_empty {
+        true => fsyncs.all_upto(prev_log_id.map(|prev| prev.index)).await,
+        false => fsyncs.all().await,
     };
-    if let Err(error) = flushed {
+    if let Err(error) = synced {
         return PeerReply::Failed { reason: error.to_string() };
     }
     match answer {
@@ -98,13 +98,13 @@ pub(super) async fn append(
     }
 }
 
-/// Lets copies of the state in, one at a time.
+/// Admits one incoming snapshot at a time.
 ///
-/// A copy displaces an earlier one that is still arriving, unless that is of a later term. The earlier sender has given
-/// up or died, and its connection can take many seconds to show it.
+/// A snapshot displaces an earlier one that is still arriving, unless that is from a later term. The earlier sender has
+/// given up or died, and its connection can take many seconds to show it.
 pub(super) struct SnapshotGate {
     files: Arc<StateFiles>,
-    /// Latest term in which a copy was sent. Every copy of that term notifies.
+    /// Latest term in which a snapshot was sent. Every snapshot of that term notifies.
     newest: watch::Sender<u64>,
     turn: Mutex<()>,
 }
@@ -114,7 +114,7 @@ impl SnapshotGate {
         SnapshotGate { files, newest: watch::Sender::new(0), turn: Mutex::new(()) }
     }
 
-    /// Waits for the turn of a copy. The receiver is notified when another copy displaces it.
+    /// Waits until this snapshot may be received. The receiver is notified when another one displaces it.
     async fn enter(&self, term: u64) -> (MutexGuard<'_, ()>, watch::Receiver<u64>) {
         self.newest.send_if_modified(|newest| {
             *newest = term.max(*newest);
@@ -125,38 +125,37 @@ impl SnapshotGate {
     }
 }
 
-/// Installs a copy of the state. The answer waits until `state.db` holds it durably, or has the reason why the copy was
-/// refused.
+/// Installs a snapshot. The reply is sent once `state.db` holds it durably, or gives the reason for rejecting it.
 pub(super) async fn snapshot(
     raft: &Raft,
     gate: &SnapshotGate,
-    introductions: &Introductions,
+    rollback_guard: &RollbackGuard,
     vote: WireVote,
     header: SnapshotHeader,
     mut content: Content<'_>,
 ) -> PeerReply {
-    witness::show(Step::SnapshotSent);
+    witness::emit(Step::SnapshotSent);
     let (_turn, displaced) = gate.enter(vote.term).await;
     let received = receive(&gate.files, &header, &mut content, displaced).await;
-    // If the disk is full, this text appears in the status, so that an operator makes room.
+    // If the disk is full, this text appears in the status, so that an operator frees space.
     let full =
-        received.as_ref().err().filter(|error| matches!(error, ReceiveError::NoRoom(_))).map(ToString::to_string);
-    introductions.set_trouble(introductions.node(), full);
+        received.as_ref().err().filter(|error| matches!(error, ReceiveError::DiskFull(_))).map(ToString::to_string);
+    rollback_guard.set_fault(rollback_guard.node(), full);
     let file = match received {
         Ok(file) => file,
         Err(error) => {
             let reason = error.to_string();
-            tracing::error!(reason, "a copy of the cluster's state was not taken in");
+            tracing::error!(reason, "cannot receive a snapshot");
             content.abandon();
             return PeerReply::Failed { reason };
         }
     };
-    witness::show(Step::SnapshotReceived);
+    witness::emit(Step::SnapshotReceived);
     let kept = file.kept();
     let snapshot = Snapshot { meta: meta_in(header), snapshot: Box::new(SnapshotContent::File(file)) };
     match raft.install_full_snapshot(vote_in(vote), snapshot).await {
         Ok(reply) => {
-            // By now the state holds the copy, or openraft did not need it.
+            // By now the snapshot is installed, or openraft did not need it.
             gate.files.release(kept);
             PeerReply::Snapshot { vote: vote_out(&reply.vote) }
         }
@@ -164,14 +163,14 @@ pub(super) async fn snapshot(
     }
 }
 
-/// Writes a copy from its stream to the disk and checks it.
+/// Writes a snapshot from its stream to the disk and verifies it.
 async fn receive(
     files: &StateFiles,
     header: &SnapshotHeader,
     content: &mut Content<'_>,
     mut displaced: watch::Receiver<u64>,
 ) -> Result<SnapshotFile, ReceiveError> {
-    let mut file = files.receive(Announced {
+    let mut file = files.receive(SnapshotMetadata {
         bytes: header.bytes,
         sha256: header.sha256,
         applied: header.last_log_id,
@@ -188,6 +187,6 @@ async fn receive(
         file.write(part)?;
         left -= part.len() as u64;
     }
-    // The check reads the whole copy. On another thread it does not hold up heartbeats.
+    // Verification reads the whole snapshot. On another thread it does not delay heartbeats.
     tokio::task::spawn_blocking(move || file.finish()).await.map_err(std::io::Error::other)?
 }

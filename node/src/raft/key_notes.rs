@@ -1,35 +1,34 @@
-//! Keeps the knowledge of keys complete. The leader notes the keys of members in the log, and every node collects
-//! endorsements of its own key.
+//! Key distribution. The leader records the members' keys in the log, and every node collects cross-signatures of its
+//! own key.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tokio::sync::watch;
-use wire::limits::ENDORSEMENTS_MAX;
-use wire::replication::command::{Command, Outcome, RULE_LEVEL_NODE_KEYS};
-use wire::replication::join::Endorsement;
+use wire::limits::CROSS_SIGNATURES_MAX;
+use wire::replication::command::{Command, Outcome, VERSION_NODE_KEYS};
+use wire::replication::join::CrossSignature;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::leader::Leadership;
 use super::propose::Proposer;
 use crate::cluster::identity::DataDir;
-use crate::limits::{CALL_TIMEOUT, ENDORSEMENT_PAUSE, MEMBERSHIP_PAUSE};
+use crate::limits::{CALL_TIMEOUT, CROSS_SIGNATURE_RETRY_INTERVAL, MEMBERSHIP_CHECK_INTERVAL};
 use crate::quic::peer::Lane;
 use crate::storage::roster::Roster;
-use crate::trust::endorsement::endorsed_by;
+use crate::trust::endorsement::signer_id;
 use crate::trust::fingerprint::Fingerprint;
 
-/// Key of a member: the noted one, or the one that it has proven over a standing link. `None` for a node that is no
-/// member.
+/// Key of a member: the recorded one, or the one that it has proven on an open link. `None` for a non-member.
 pub(super) fn key_of_member(leadership: &Leadership, node: u64) -> Option<Fingerprint> {
     if !leadership.members().iter().any(|(member, _)| member.id == node) {
         return None;
     }
     let linked = || leadership.peers().find(node).and_then(|peer| peer.key());
-    leadership.introductions().keys().of(node).or_else(linked)
+    leadership.rollback_guard().keys().of(node).or_else(linked)
 }
 
-/// On the leader, notes the keys of members that have none in the log yet.
+/// On the leader, records the keys of members that have none in the log yet.
 ///
 /// These are its own at the first start. In a cluster of an earlier release, they are those of all members, each as
 /// soon as it is linked.
@@ -39,7 +38,7 @@ pub(super) async fn note(mut leadership: Leadership, proposer: Proposer, mut ros
         let noted: BTreeSet<u64> = roster.borrow_and_update().keys.keys().copied().collect();
         links.mark_unchanged();
         let mut refused = false;
-        if leadership.leader() == Some(leadership.node()) && leadership.rule_level() >= RULE_LEVEL_NODE_KEYS {
+        if leadership.leader() == Some(leadership.node()) && leadership.cluster_version() >= VERSION_NODE_KEYS {
             for (member, _) in leadership.members().iter().filter(|(member, _)| !noted.contains(&member.id)) {
                 let Some(Fingerprint(key)) = key_of_member(&leadership, member.id) else { continue };
                 let outcome = proposer.propose(&Command::SetNodeKey { node: member.id, key }).await;
@@ -47,8 +46,8 @@ pub(super) async fn note(mut leadership: Leadership, proposer: Proposer, mut ros
             }
         }
         if refused {
-            // This node does not lead any more, or a voter does not know the new rules yet.
-            leadership.pause(MEMBERSHIP_PAUSE).await;
+            // This node no longer leads, or a voter does not support the required cluster version yet.
+            leadership.pause(MEMBERSHIP_CHECK_INTERVAL).await;
             continue;
         }
         tokio::select! {
@@ -59,41 +58,41 @@ pub(super) async fn note(mut leadership: Leadership, proposer: Proposer, mut ros
     }
 }
 
-/// Asks each linked member once for an endorsement, and stores it.
+/// Asks each linked member once for a cross-signature, and stores it.
 pub(super) async fn gather(leadership: Leadership, data: Arc<DataDir>, cluster_id: String) {
-    let keys = leadership.introductions().keys();
+    let keys = leadership.rollback_guard().keys();
     let request = match data.certificate_request() {
         Ok(request) => request,
-        Err(error) => return tracing::warn!(%error, "nobody can be asked to speak for this server"),
+        Err(error) => return tracing::warn!(%error, "cannot request cross-signatures"),
     };
     let mut links = leadership.peers().links();
     loop {
         links.mark_unchanged();
-        let known: BTreeSet<u64> = keys.endorsements().iter().filter_map(|it| endorsed_by(it, &cluster_id)).collect();
+        let known: BTreeSet<u64> = keys.cross_signatures().iter().filter_map(|it| signer_id(it, &cluster_id)).collect();
         let mut missing = false;
         for linked in leadership.peers().linked() {
             let id = linked.peer.id();
-            if known.contains(&id) || leadership.introductions().level_of(id) < RULE_LEVEL_NODE_KEYS {
+            if known.contains(&id) || leadership.rollback_guard().cluster_version_of(id) < VERSION_NODE_KEYS {
                 continue;
             }
-            let asked = PeerRequest::Endorse { request: &request };
+            let asked = PeerRequest::CrossSign { request: &request };
             match linked.peer.call(Lane::Control, &asked, CALL_TIMEOUT).await {
-                Ok(PeerReply::Endorsed(endorsement)) if endorsed_by(&endorsement, &cluster_id) == Some(id) => {
+                Ok(PeerReply::CrossSigned(cross_signature)) if signer_id(&cross_signature, &cluster_id) == Some(id) => {
                     let kept = {
                         let mut kept = keys.lock();
-                        if kept.len() >= ENDORSEMENTS_MAX {
-                            let gone = |it: &Endorsement| {
-                                endorsed_by(it, &cluster_id).is_none_or(|by| key_of_member(&leadership, by).is_none())
+                        if kept.len() >= CROSS_SIGNATURES_MAX {
+                            let gone = |it: &CrossSignature| {
+                                signer_id(it, &cluster_id).is_none_or(|by| key_of_member(&leadership, by).is_none())
                             };
                             kept.retain(|it| !gone(it));
                         }
-                        if kept.len() < ENDORSEMENTS_MAX {
-                            kept.push(endorsement);
+                        if kept.len() < CROSS_SIGNATURES_MAX {
+                            kept.push(cross_signature);
                         }
                         kept.clone()
                     };
-                    if let Err(error) = data.keep_endorsements(kept) {
-                        tracing::warn!(%error, "what members say for this server is not kept");
+                    if let Err(error) = data.save_cross_signatures(kept) {
+                        tracing::warn!(%error, "cannot save the cross-signatures");
                     }
                 }
                 _ => missing = true,
@@ -101,7 +100,7 @@ pub(super) async fn gather(leadership: Leadership, data: Arc<DataDir>, cluster_i
         }
         let again = async {
             match missing {
-                true => tokio::time::sleep(ENDORSEMENT_PAUSE).await,
+                true => tokio::time::sleep(CROSS_SIGNATURE_RETRY_INTERVAL).await,
                 false => std::future::pending().await,
             }
         };

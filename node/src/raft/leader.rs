@@ -1,4 +1,4 @@
-//! The present leader, and the reasons why there is none.
+//! Tracks the current leader, and explains why there is none.
 //!
 //! No other place decides who leads. openraft remembers the last leader until something contradicts it, so it is
 //! believed only with recent proof:
@@ -25,13 +25,13 @@ use wire::replication::entry::{LogId, Member};
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::contact::LeaderContact;
-use super::introductions::Introductions;
+use super::introductions::RollbackGuard;
 use super::types::{Peer, Raft, Vote, vote_out};
 use crate::env::Clock;
 use crate::limits::{HEARTBEAT, LEADER_SILENCE, ROUND_TRIP_MAX};
 use crate::quic::endpoint::Peers;
 use crate::quic::peer::Lane;
-use crate::storage::disk_trouble::Alarm;
+use crate::storage::disk_trouble::FaultLatch;
 use crate::storage::latency::FsyncLatency;
 
 /// View of the cluster from this node. Clones share it.
@@ -43,20 +43,20 @@ pub struct Leadership {
     changes: watch::Receiver<u64>,
     peers: Arc<Peers>,
     contact: LeaderContact,
-    introductions: Introductions,
+    rollback_guard: RollbackGuard,
     won: Arc<Mutex<Option<(Vote, Instant)>>>,
-    /// Number of [`Resignation`]s in force.
+    /// Number of [`Resignation`]s in effect.
     resignations: Arc<AtomicUsize>,
     latency: FsyncLatency,
     /// Whether the leader withholds entries from this node; see [`super::space`].
     paused: Arc<watch::Sender<bool>>,
 }
 
-/// Makes a node count as one without an office until it is dropped, so that writes and reads wait for the next leader.
+/// While this guard lives, the node does not count as leader, so that writes and reads wait for the next one.
 pub(super) struct Resignation<'a>(&'a AtomicUsize);
 
 impl Resignation<'_> {
-    /// Keeps it in force until the process ends.
+    /// Keeps it in effect until the process ends.
     pub(super) fn make_final(self) {
         std::mem::forget(self);
     }
@@ -85,9 +85,9 @@ impl Leadership {
         raft: &Raft,
         peers: Arc<Peers>,
         contact: LeaderContact,
-        introductions: Introductions,
+        rollback_guard: RollbackGuard,
         latency: FsyncLatency,
-        alarm: &Alarm,
+        fault_latch: &FaultLatch,
     ) -> Self {
         let (changed, changes) = watch::channel(0);
         let metrics = raft.server_metrics();
@@ -97,13 +97,13 @@ impl Leadership {
             changes,
             peers,
             contact,
-            introductions,
+            rollback_guard,
             won: Arc::default(),
             resignations: Arc::default(),
             latency,
             paused: Arc::default(),
         };
-        alarm.guard("watching who leads", leadership.clone().observe(changed));
+        fault_latch.guard("tracking the leader", leadership.clone().observe(changed));
         leadership
     }
 
@@ -116,7 +116,7 @@ impl Leadership {
             let expiry = match (shown, self.proof()) {
                 (Some(_), Proof::Since(at)) => Some(at + LEADER_SILENCE),
                 // Acknowledgements of the others wake no task here, so this looks again after each heartbeat.
-                (None, _) if self.holds_office() => Some(self.clock().now() + HEARTBEAT),
+                (None, _) if self.has_leader_role() => Some(self.clock().now() + HEARTBEAT),
                 // While no node leads, only an event can change that.
                 _ => None,
             };
@@ -144,23 +144,23 @@ impl Leadership {
         }
     }
 
-    /// Promises that this node and the others remember of each other.
-    pub fn introductions(&self) -> &Introductions {
-        &self.introductions
+    /// The rollback guard, with the members' acknowledged indexes.
+    pub fn rollback_guard(&self) -> &RollbackGuard {
+        &self.rollback_guard
     }
 
-    /// Whether this node may vote for a candidate whose log ends at `end`; see [`Introductions::may_vote`].
+    /// Whether this node may vote for a candidate whose log ends at `end`; see [`RollbackGuard::may_vote`].
     ///
-    /// A leader that has resigned votes only if the others need it. It would otherwise stand again itself, or help one
-    /// of its successors to an office that another takes over a moment later.
+    /// A leader that has resigned votes only if the others need it. Otherwise it would stand again itself, or help
+    /// elect a successor that is replaced a moment later.
     pub(super) fn may_vote(&self, end: Option<LogId>) -> bool {
         let abstains = self.has_resigned() && self.is_dispensable();
-        !abstains && self.introductions.may_vote(self.voters(), end)
+        !abstains && self.rollback_guard.may_vote(self.voters(), end)
     }
 
-    /// The newest rule level that every voter can apply.
-    pub fn rule_level(&self) -> u16 {
-        self.introductions.rule_level(self.voters())
+    /// The newest cluster version that every voter can apply.
+    pub fn cluster_version(&self) -> u16 {
+        self.rollback_guard.cluster_version(self.voters())
     }
 
     /// All voters; during a change of the members those of both sets.
@@ -190,7 +190,7 @@ impl Leadership {
         &self.peers
     }
 
-    /// Gives up this node's office.
+    /// Gives up this node's leadership.
     pub(super) fn resign(&self) -> Resignation<'_> {
         self.resignations.fetch_add(1, Relaxed);
         Resignation(&self.resignations)
@@ -228,7 +228,7 @@ impl Leadership {
 
     /// Whether this node receives no entries, because its disk is nearly full and the others can commit without it.
     pub fn is_paused(&self) -> bool {
-        *self.paused.borrow() && !self.holds_office()
+        *self.paused.borrow() && !self.has_leader_role()
     }
 
     pub(super) fn set_paused(&self, paused: bool) {
@@ -247,7 +247,7 @@ impl Leadership {
                 true => self.latency.slow()?,
                 false => {
                     let peer = self.peers.find(member.id).filter(|peer| peer.is_connected())?;
-                    peer.line().slow_fsync(self.clock().now())?
+                    peer.stats().slow_fsync(self.clock().now())?
                 }
             };
             Some(format!(
@@ -271,7 +271,7 @@ impl Leadership {
             return self.contact.leader_at().map_or(Proof::Missing, Proof::Since);
         }
         let followed_at = |voter| {
-            let contact = self.peers.find(voter).and_then(|peer| peer.line().last_vote());
+            let contact = self.peers.find(voter).and_then(|peer| peer.stats().last_vote());
             contact.filter(|contact| contact.vote == vote_out(&vote)).map(|contact| contact.at)
         };
         match acknowledged_by_majority(&self.deciding(), self.node, followed_at) {
@@ -292,7 +292,7 @@ impl Leadership {
 
     /// Whether this node leads, and a majority of the voters has acknowledged or elected it within this time.
     pub fn is_followed_within(&self, time: Duration) -> bool {
-        self.holds_office()
+        self.has_leader_role()
             && match self.proof() {
                 Proof::Needless => true,
                 Proof::Since(at) => self.clock().now() - at < time,
@@ -301,7 +301,7 @@ impl Leadership {
     }
 
     /// Whether this node leads in its own view. Another node may lead in a later term.
-    pub(super) fn holds_office(&self) -> bool {
+    pub(super) fn has_leader_role(&self) -> bool {
         self.metrics.borrow().state == ServerState::Leader
     }
 
@@ -360,7 +360,7 @@ impl Leadership {
 
     /// Returns once this node leads in its own view.
     pub(super) async fn elected(&self) {
-        self.until(|_| self.holds_office()).await;
+        self.until(|_| self.has_leader_role()).await;
     }
 
     /// Returns once there is a leader.
@@ -380,7 +380,7 @@ impl Leadership {
         }
     }
 
-    /// Whether a link to this member stands. This node always reaches itself.
+    /// Whether a link to this member is open. This node always reaches itself.
     pub fn reaches(&self, member: u64) -> bool {
         member == self.node || self.peers.find(member).is_some_and(|peer| peer.is_connected())
     }
@@ -393,7 +393,8 @@ impl Leadership {
 
     /// Round trip to the nearest majority of the voters: the shortest time in which they can decide anything.
     ///
-    /// Voters without a link count as the farthest. They decide nothing, and their round trip may never have been measured.
+    /// Voters without a link count as the farthest. They decide nothing, and their round trip may never have been
+    /// measured.
     pub fn round_trip(&self) -> Duration {
         let time = |voter: u64| self.peers.find(voter).map_or(Duration::ZERO, |peer| peer.round_trip());
         let mut times: Vec<(bool, Duration)> =
@@ -412,7 +413,7 @@ impl Leadership {
         self.members().into_iter().filter_map(|(member, _)| slow(member)).collect()
     }
 
-    /// Ids of the voters. A change of the members needs a majority of two sets, and this is the one nearer to losing it.
+    /// Ids of the voters. In a joint configuration, the set that is closer to losing its majority.
     fn deciding(&self) -> Vec<u64> {
         let sets = self.metrics.borrow().membership_config.clone();
         let margin = |voters: &BTreeSet<u64>| {
@@ -438,7 +439,7 @@ impl Leadership {
     /// Whether another member is linked from this IP address, or listed with it.
     pub fn has_member_at(&self, address: IpAddr) -> bool {
         let members = self.members().into_iter().filter_map(|(member, _)| self.peers.find(member.id));
-        members.flat_map(|peer| peer.whereabouts()).any(|place| place.ip().to_canonical() == address.to_canonical())
+        members.flat_map(|peer| peer.known_addresses()).any(|place| place.ip().to_canonical() == address.to_canonical())
     }
 
     /// Numbers of voters that there are, that are needed, and that are reached from here.
@@ -457,13 +458,13 @@ impl Leadership {
     fn quorum_of(&self, voters: impl Iterator<Item = Member>) -> Quorum {
         let (here, away): (Vec<_>, Vec<_>) = voters.partition(|member| self.reaches(member.id));
         let all = here.len() + away.len();
-        let troubled = away.iter().filter(|member| self.introductions.trouble(member.id).is_some());
-        let troubled = troubled.map(|member| member.name.clone()).collect();
+        let faulty = away.iter().filter(|member| self.rollback_guard.fault(member.id).is_some());
+        let faulty = faulty.map(|member| member.name.clone()).collect();
         let away = away.into_iter().map(|member| format!("{} ({})", member.name, member.address)).collect();
-        Quorum { voters: all, needed: if all == 0 { 0 } else { all / 2 + 1 }, reached: here.len(), away, troubled }
+        Quorum { voters: all, needed: if all == 0 { 0 } else { all / 2 + 1 }, reached: here.len(), away, faulty }
     }
 
-    /// Time since the last link to a member ended; `None` while one stands.
+    /// Time since the last link to a member ended; `None` while one is open.
     pub fn unreached_for(&self, member: u64) -> Option<Duration> {
         if member == self.node {
             return None;
@@ -475,12 +476,12 @@ impl Leadership {
     pub fn waiting_for(&self) -> String {
         let members = self.members();
         let missing = self.missing();
-        let Quorum { away, troubled, .. } = self.quorum();
-        let is_hopeless = !troubled.is_empty() && away.len() == troubled.len();
-        let troubled = troubled.join(" and ");
-        let except = match troubled.is_empty() {
+        let Quorum { away, faulty, .. } = self.quorum();
+        let is_hopeless = !faulty.is_empty() && away.len() == faulty.len();
+        let faulty = faulty.join(" and ");
+        let except = match faulty.is_empty() {
             true => String::new(),
-            false => format!(", except {troubled}, which is of no use before what the warning about it says is done"),
+            false => format!(", except {faulty}, which is of no use before what the warning about it says is done"),
         };
         let slow_disks = self.slow_disks().join("; ");
         if members.is_empty() || self.is_paused() {
@@ -490,7 +491,7 @@ impl Leadership {
             format!("{missing}; {slow_disks}")
         } else if !self.reaches_majority() && is_hopeless {
             format!(
-                "{missing}. To start {troubled} is of no use before what the warnings say is done. If that cannot be done, stop this \
+                "{missing}. To start {faulty} is of no use before what the warnings say is done. If that cannot be done, stop this \
                  server and let it go on alone: `node recover --plan` shows what it holds"
             )
         } else if !self.reaches_majority() {
@@ -510,13 +511,13 @@ impl Leadership {
 
     /// Explains to a person why this cluster cannot decide anything.
     pub fn missing(&self) -> String {
-        if let Some(confirmation) = self.introductions.waits_for() {
+        if let Some(confirmation) = self.rollback_guard.waits_for() {
             return confirmation;
         }
         let members = self.members();
         let Quorum { voters: all, needed, reached: here, away, .. } = self.quorum();
-        if let Some(trouble) = self.introductions.trouble(self.node) {
-            trouble
+        if let Some(fault) = self.rollback_guard.fault(self.node) {
+            fault
         } else if self.is_paused() {
             "this server's disk is nearly full, so it takes no new entries; the other servers are up to date".to_owned()
         } else if all == 0 {
@@ -553,17 +554,17 @@ pub struct Quorum {
     /// Names and addresses of the voters that are not reached.
     pub away: Vec<String>,
     /// Names of those in `away` that would be refused if they connected.
-    pub troubled: Vec<String>,
+    pub faulty: Vec<String>,
 }
 
 impl Quorum {
     /// Warns an operator that nothing can be written, or that one more failure would have that effect. Clusters with a
     /// single voter get no warning.
     pub fn warning(&self) -> Option<String> {
-        let Quorum { voters, needed, reached, away, troubled } = self;
-        let all_troubled = away.len() == troubled.len();
+        let Quorum { voters, needed, reached, away, faulty } = self;
+        let all_faulty = away.len() == faulty.len();
         let away = away.join(", ");
-        let advice = match (troubled.join(" and "), all_troubled) {
+        let advice = match (faulty.join(" and "), all_faulty) {
             (names, _) if names.is_empty() => {
                 "Start it again, or put a new server in its place: one that joins under the same address or --name"
                     .to_owned()
@@ -635,14 +636,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slow_link_is_named_with_its_time_and_what_it_means() {
+    fn slow_link_warning_gives_round_trip_and_consequence() {
         let text = slow_link("n2", Duration::from_millis(1840));
         assert_eq!(text, "the link to n2 takes 1.8 s for a round trip; above 1.5 s writes may fail that need it");
     }
 
     #[test]
-    fn nobody_is_sent_to_start_a_server_that_would_not_be_listened_to() {
-        let warning = |away: &[&str], troubled: &[&str]| {
+    fn quorum_warning_does_not_advise_restarting_a_fenced_server() {
+        let warning = |away: &[&str], faulty: &[&str]| {
             let own = |names: &[&str]| names.iter().map(|&name| name.to_owned()).collect();
             let voters = 2 * away.len() + 1;
             let quorum = Quorum {
@@ -650,7 +651,7 @@ mod tests {
                 needed: away.len() + 1,
                 reached: voters - away.len(),
                 away: own(away),
-                troubled: own(troubled),
+                faulty: own(faulty),
             };
             quorum.warning().unwrap()
         };
@@ -662,7 +663,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_instant_by_which_a_majority_had_acknowledged_counts() {
+    fn finds_the_latest_acknowledgement_by_a_majority() {
         let start = Clock::system().now();
         let at = |second: u64| start + Duration::from_secs(second);
         let check = |voters: &[u64], times: &[(u64, u64)], expected| {

@@ -2,14 +2,14 @@
 //!
 //! The newest entries are also kept in memory. Followers that keep up are served from there, and an entry can be read
 //! as soon as the log thread has received it. Older entries are read from the file, so an entry leaves the memory only
-//! after its flush.
+//! after its fsync.
 //!
 //! openraft counts entries as appended when the log thread has received them. Whatever has to wait for the disk waits
-//! for [`Flushes`].
+//! for [`FsyncTracker`].
 //!
 //! openraft reads all entries between applied and committed at once, and queues them for the apply thread. After a long
-//! absence these are many. So entries carry their content only up to [`crate::limits::APPLY_BYTES_MAX`]. The content of the others is
-//! read again when their turn comes ([`super::state_machine`]).
+//! absence these are many. So entries carry their content only up to [`crate::limits::APPLY_BYTES_MAX`]. The content of
+//! the others is read again when their turn comes ([`super::state_machine`]).
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -25,14 +25,14 @@ use wire::replication::entry::LogId as WireLogId;
 use wire::replication::rpc::Vote as WireVote;
 use wire::replication::{decode, encode};
 
-use super::flushes::Flushes;
+use super::flushes::FsyncTracker;
 use super::types::{
     LogId, TypeConfig, Vote, content_bytes, entry_in, entry_out, failed, leave_in_log, log_id_in, log_id_out, vote_in,
     vote_out,
 };
-use super::verdict::Verdict;
+use super::verdict::SelfFence;
 use crate::limits::APPEND_BYTES_MAX;
-use crate::scale::scale;
+use crate::scale::tunables;
 use crate::storage::entry::LogEntry;
 use crate::storage::log::{LogStore, Value};
 
@@ -41,11 +41,11 @@ use crate::storage::log::{LogStore, Value};
 pub struct RaftLog {
     store: LogStore,
     tail: Arc<Mutex<Tail>>,
-    flushes: Flushes,
+    fsyncs: FsyncTracker,
     to_apply: Arc<Mutex<Vec<HandedOut>>>,
     /// Id of this node.
     node: u64,
-    verdict: Verdict,
+    self_fence: SelfFence,
 }
 
 /// Entries that openraft has read in order to apply them.
@@ -63,7 +63,7 @@ struct Tail {
     entries: VecDeque<LogEntry>,
     bytes: usize,
     /// Index after the last entry that is on disk.
-    flushed: u64,
+    synced: u64,
     last: Option<LogId>,
     purged: Option<LogId>,
     /// Furthest point at which a leader has truncated this log; see [`Value::Cut`].
@@ -74,7 +74,7 @@ struct Tail {
     start: u64,
     /// Number of times that entries were dropped, at either end.
     drops: u64,
-    /// Whether a truncation is under way: some entries are gone from the disk, and `last` still counts them.
+    /// Whether a truncation is in progress: some entries are gone from the disk, and `last` still counts them.
     dropping: bool,
 }
 
@@ -99,7 +99,7 @@ impl Tail {
         while let Some(last) = self.entries.pop_back_if(|last| last.log_id.index >= index) {
             self.bytes -= last.weight();
         }
-        self.flushed = self.flushed.min(index);
+        self.synced = self.synced.min(index);
     }
 
     fn clear(&mut self) {
@@ -109,8 +109,8 @@ impl Tail {
 
     /// Drops the oldest entries that exceed [`crate::limits::LOG_CACHE_BYTES`] and are on disk.
     fn trim(&mut self) {
-        while self.bytes > scale().log_cache_bytes
-            && let Some(first) = self.entries.pop_front_if(|first| first.log_id.index < self.flushed)
+        while self.bytes > tunables().log_cache_bytes
+            && let Some(first) = self.entries.pop_front_if(|first| first.log_id.index < self.synced)
         {
             self.bytes -= first.weight();
         }
@@ -150,43 +150,43 @@ impl RaftLog {
             None => None,
             Some(bytes) => match decode(&bytes) {
                 Ok(purged) => Some(log_id_in(purged)),
-                Err(error) => return Err(store.damaged(format!("its value `purged` makes no sense: {error}"))),
+                Err(error) => return Err(store.damaged(format!("its value `purged` is malformed: {error}"))),
             },
         };
         let last = store.last()?.map(|entry| log_id_in(entry.log_id)).or(purged);
         let cut = store.get(Value::Cut)?.map(|bytes| decode(&bytes)).transpose().map_err(io::Error::other)?;
-        let flushed = last.map_or(0, |last| last.index + 1);
+        let synced = last.map_or(0, |last| last.index + 1);
         let start = purged.map_or(0, |purged: LogId| purged.index + 1);
         if store.first_index()?.is_some_and(|first| first > start) {
             return Err(store.entry_missing(start));
         }
-        let tail = Arc::new(Mutex::new(Tail { last, purged, flushed, start, cut, ..Tail::default() }));
+        let tail = Arc::new(Mutex::new(Tail { last, purged, synced, start, cut, ..Tail::default() }));
         Ok(RaftLog {
             store,
             tail,
-            flushes: Flushes::new(flushed),
+            fsyncs: FsyncTracker::new(synced),
             to_apply: Arc::default(),
             node,
-            verdict: Verdict::default(),
+            self_fence: SelfFence::default(),
         })
     }
 
-    /// Writes the promises of the other members to the disk. If that fails, the next process lacks those of the last
+    /// Persists the other members' acknowledged indexes. If that fails, the next process lacks those of the last
     /// second.
-    pub async fn write_promises(&self) {
-        if let Some(bytes) = self.store.promises().take_changed() {
-            let _ = self.stored(|done| self.store.put(Value::Promises, bytes, done)).await;
+    pub async fn write_peer_acks(&self) {
+        if let Some(bytes) = self.store.peer_acks().take_changed() {
+            let _ = self.stored(|done| self.store.put(Value::PeerAcks, bytes, done)).await;
         }
     }
 
-    /// Times of the flushes to disk.
-    pub fn flush_times(&self) -> Histogram {
-        self.store.flushes().clone()
+    /// Histogram of fsync latencies.
+    pub fn fsync_times(&self) -> Histogram {
+        self.store.fsync_times().clone()
     }
 
-    /// Decision that this node must end. It is passed when a leader wants committed entries to be replaced.
-    pub fn verdict(&self) -> &Verdict {
-        &self.verdict
+    /// Self-fencing state. It trips when a leader tries to replace committed entries.
+    pub fn self_fence(&self) -> &SelfFence {
+        &self.self_fence
     }
 
     /// Records that the entries up to `committed` are committed, because the state contains them.
@@ -201,7 +201,7 @@ impl RaftLog {
     }
 
     /// Whether a leader's log lacks entries that are committed here. `claim` is an entry of the leader's log. If so,
-    /// the [`Verdict`] is passed.
+    /// the [`SelfFence`] trips.
     ///
     /// Within a log the leader ids never fall. So the logs differ if `claim` is of a later leader, and stands at or
     /// before the last committed entry here. They also differ if it is of an earlier leader, and stands at or after
@@ -214,7 +214,7 @@ impl RaftLog {
             || (claim.index >= committed.index && theirs < ours)
             || (claim.index == committed.index && theirs != ours);
         if contradicted {
-            self.verdict.pass(another_history(claim.index.min(committed.index), leader));
+            self.self_fence.trip(diverged_history(claim.index.min(committed.index), leader));
         }
         contradicted
     }
@@ -230,9 +230,9 @@ impl RaftLog {
         tail.last.as_ref().map(log_id_out).max(tail.cut)
     }
 
-    /// State of the log's flushes.
-    pub fn flushes(&self) -> &Flushes {
-        &self.flushes
+    /// Fsync progress of the log.
+    pub fn fsyncs(&self) -> &FsyncTracker {
+        &self.fsyncs
     }
 
     fn tail(&self) -> std::sync::MutexGuard<'_, Tail> {
@@ -311,10 +311,10 @@ impl RaftLog {
         self.to_apply.lock().expect("nobody panics while holding this lock")
     }
 
-    /// Reads entries in order to apply them. Those for which there is no room come without their content.
+    /// Reads entries to apply. Those beyond the memory budget come without their content.
     async fn entries_to_apply(&self, start: u64, end: u64) -> io::Result<Vec<Entry<TypeConfig>>> {
         let handed_out: usize = self.to_apply().iter().map(|range| range.bytes).sum();
-        let mut room = scale().apply_bytes_max.saturating_sub(handed_out);
+        let mut budget = tunables().apply_bytes_max.saturating_sub(handed_out);
         let (mut entries, mut bytes, mut next) = (Vec::new(), 0, start);
         while next < end {
             let read = self.entries(next, end, APPEND_BYTES_MAX).await?;
@@ -322,11 +322,11 @@ impl RaftLog {
             next = last.log_id.index + 1;
             for mut entry in read {
                 let content = content_bytes(&entry);
-                if content <= room {
-                    (room, bytes) = (room - content, bytes + content);
+                if content <= budget {
+                    (budget, bytes) = (budget - content, bytes + content);
                 } else {
                     // Later entries are applied after this one, so their content can wait too.
-                    room = 0;
+                    budget = 0;
                     leave_in_log(&mut entry);
                 }
                 entries.push(entry);
@@ -351,7 +351,7 @@ impl RaftLog {
         }
     }
 
-    /// Records that the entries up to this index are applied, which makes room for the content of others.
+    /// Records that the entries up to this index are applied, which frees their share of the memory budget.
     pub fn applied(&self, index: u64) {
         self.to_apply().retain(|range| range.end > index + 1);
     }
@@ -367,11 +367,11 @@ impl RaftLog {
 
 /// Explains to an operator that a committed entry is to be replaced. That happens only if a member has forgotten
 /// entries that it had acknowledged.
-fn another_history(index: u64, leader: u64) -> String {
+fn diverged_history(index: u64, leader: u64) -> String {
     format!(
         "the leader {leader:016x} has another history than this server: entry {index}, which was committed here, is not in \
-         its log. A server was started from an older copy of its data directory, and messages that people were told are \
-         stored are missing on the servers that follow that leader. This server keeps what it has and stops. Keep its data \
+         its log. A server was started from an older copy of its data directory, and acknowledged \
+         messages are missing on the servers that follow that leader. This server keeps what it has and stops. Keep its data \
          directory: it may be the only one that holds these messages. To go back to them, stop all servers and start each \
          one from the newest data directory there is of it"
     )
@@ -490,25 +490,25 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
         };
         let (first, end) = (first.log_id.index, last.log_id.index + 1);
         let bytes = entries.iter().map(LogEntry::weight).sum();
-        self.flushes.room().await;
+        self.fsyncs.wait_for_capacity().await;
         {
             let mut tail = self.tail();
             entries.iter().cloned().for_each(|entry| tail.push(entry));
         }
-        let (tail, flushes) = (self.tail.clone(), self.flushes.clone());
-        let number = flushes.begin(first);
-        flushes.queue(bytes);
+        let (tail, fsyncs) = (self.tail.clone(), self.fsyncs.clone());
+        let number = fsyncs.begin(first);
+        fsyncs.queue(bytes);
         self.store.append(
             entries,
             Box::new(move |result| {
-                let flushed = result.map(|()| {
+                let synced = result.map(|()| {
                     let mut tail = tail.lock().expect("nobody panics while holding this lock");
-                    tail.flushed = tail.flushed.max(end).min(tail.last.map_or(end, |last| last.index + 1));
+                    tail.synced = tail.synced.max(end).min(tail.last.map_or(end, |last| last.index + 1));
                     tail.trim();
-                    tail.flushed
+                    tail.synced
                 });
-                flushes.unqueue(bytes);
-                flushes.finish(number, flushed);
+                fsyncs.unqueue(bytes);
+                fsyncs.finish(number, synced);
             }),
         );
         callback.log_io_completed(Ok(()));
@@ -520,9 +520,9 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
             let mut tail = self.tail();
             if tail.committed.is_some_and(|committed| log_id.index <= committed.index) {
                 let leader = tail.vote.map_or(0, |vote| vote.leader_id.node_id);
-                let reason = another_history(log_id.index, leader);
+                let reason = diverged_history(log_id.index, leader);
                 let refused = failed(ErrorVerb::Delete, ErrorSubject::Logs)(io::Error::other(reason.clone()));
-                self.verdict.pass(reason);
+                self.self_fence.trip(reason);
                 return Err(refused);
             }
             tail.dropping = true;
@@ -572,11 +572,11 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
             while let Some(first) = tail.entries.pop_front_if(|first| first.log_id.index <= log_id.index) {
                 tail.bytes -= first.weight();
             }
-            tail.flushed = tail.flushed.max(log_id.index + 1);
+            tail.synced = tail.synced.max(log_id.index + 1);
         }
         let purged = encode(&log_id_out(&log_id));
         if !moves_the_end {
-            // A failure raises the alarm, which stops the node.
+            // A failure raises a storage fault, which stops the node.
             self.store.purge(log_id.index, purged, Box::new(drop));
             return Ok(());
         }
@@ -593,7 +593,7 @@ mod tests {
     use super::super::types::{Proposal, is_left_in_log};
     use super::*;
     use crate::limits::APPLY_BYTES_MAX;
-    use crate::storage::disk_trouble::Alarm;
+    use crate::storage::disk_trouble::FaultLatch;
 
     const ENTRIES: u64 = 400;
 
@@ -608,11 +608,11 @@ mod tests {
         let entry = entry_out(&entry);
         let index = entry.log_id.index;
         log.tail().push(entry.clone());
-        let number = log.flushes().begin(index);
+        let number = log.fsyncs().begin(index);
         log.stored(|done| log.store.append(vec![entry], done)).await.unwrap();
-        log.tail().flushed = index + 1;
+        log.tail().synced = index + 1;
         log.tail().trim();
-        log.flushes().finish(number, Ok(index + 1));
+        log.fsyncs().finish(number, Ok(index + 1));
     }
 
     fn held(entries: &[Entry<TypeConfig>]) -> usize {
@@ -620,21 +620,21 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_was_missed_is_handed_out_as_there_is_room() {
+    async fn apply_backlog_is_read_within_the_memory_budget() {
         let directory = tempfile::tempdir().unwrap();
-        let store = LogStore::open(&directory.path().join("log.db"), Alarm::default()).unwrap();
+        let store = LogStore::open(&directory.path().join("log.db"), FaultLatch::default()).unwrap();
         let mut log = RaftLog::open(store, 7).unwrap();
         for index in 0..ENTRIES {
             append(&log, entry(index)).await;
         }
-        log.flushes().all().await.unwrap();
+        log.fsyncs().all().await.unwrap();
         // The content has 25 MiB, and the memory of the log keeps a part of it too.
         let entries = log.try_get_log_entries(0..ENTRIES).await.unwrap();
         assert!(entries.iter().map(|entry| entry.log_id.index).eq(0..ENTRIES));
         assert!((APPLY_BYTES_MAX / 2..=APPLY_BYTES_MAX).contains(&held(&entries)), "{}", held(&entries));
         let first_left = entries.iter().find(|entry| is_left_in_log(entry)).unwrap().log_id.index;
         assert!(entries.iter().skip(usize::try_from(first_left).unwrap()).all(is_left_in_log));
-        // Nothing is applied yet, so there is no room for more.
+        // Nothing is applied yet, so the budget is still used up.
         let again = log.try_get_log_entries(0..ENTRIES).await.unwrap();
         assert!(held(&again) < 64 << 10, "{}", held(&again));
         // The turn of the entries without content has come.
@@ -661,11 +661,11 @@ mod tests {
     }
 
     /// Opens a log with the entries 0 to 19 on disk, and none of them in memory.
-    async fn opened(path: &std::path::Path, alarm: &Alarm) -> RaftLog {
-        let log = RaftLog::open(LogStore::open(path, alarm.clone()).unwrap(), NODE).unwrap();
+    async fn opened(path: &std::path::Path, fault_latch: &FaultLatch) -> RaftLog {
+        let log = RaftLog::open(LogStore::open(path, fault_latch.clone()).unwrap(), NODE).unwrap();
         store(&log, 0..20).await;
         drop(log);
-        RaftLog::open(LogStore::open(path, alarm.clone()).unwrap(), NODE).unwrap()
+        RaftLog::open(LogStore::open(path, fault_latch.clone()).unwrap(), NODE).unwrap()
     }
 
     fn indexes(entries: &[Entry<TypeConfig>]) -> Vec<u64> {
@@ -673,10 +673,10 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_read_is_consecutive_from_what_was_asked_for() {
+    async fn reads_return_consecutive_entries() {
         let directory = tempfile::tempdir().unwrap();
-        let alarm = Alarm::default();
-        let mut log = opened(&directory.path().join("log.db"), &alarm).await;
+        let fault_latch = FaultLatch::default();
+        let mut log = opened(&directory.path().join("log.db"), &fault_latch).await;
         assert_eq!(indexes(&log.try_get_log_entries(3..7).await.unwrap()), [3, 4, 5, 6]);
         assert_eq!(log.try_get_log_entries(..).await.unwrap().len(), 20);
         assert_eq!(indexes(&log.try_get_log_entries(18..100).await.unwrap()), [18, 19]);
@@ -688,21 +688,21 @@ mod tests {
         assert_eq!(indexes(&log.limited_get_log_entries(3, 7).await.unwrap()), [0; 0]);
         log.truncate(id(10)).await.unwrap();
         assert_eq!(indexes(&log.try_get_log_entries(8..).await.unwrap()), [8, 9]);
-        assert_eq!(alarm.reason(), None);
+        assert_eq!(fault_latch.reason(), None);
     }
 
     #[tokio::test]
-    async fn a_purge_that_has_not_reached_the_disk_is_no_damage() {
+    async fn pending_purge_is_not_reported_as_corruption() {
         let directory = tempfile::tempdir().unwrap();
-        let alarm = Alarm::default();
-        let mut log = opened(&directory.path().join("log.db"), &alarm).await;
+        let fault_latch = FaultLatch::default();
+        let mut log = opened(&directory.path().join("log.db"), &fault_latch).await;
         // The log thread waits in this callback, so the entries stay on disk.
         let (go_on, wait) = std::sync::mpsc::channel::<()>();
         log.store.put(Value::Epoch, Vec::new(), Box::new(move |_| assert!(wait.recv().is_err())));
         log.purge(id(9)).await.unwrap();
         assert_eq!(indexes(&log.limited_get_log_entries(3, 15).await.unwrap()), [0; 0]);
         assert_eq!(indexes(&log.try_get_log_entries(3..12).await.unwrap()), [10, 11]);
-        assert_eq!(alarm.reason(), None);
+        assert_eq!(fault_latch.reason(), None);
         drop(go_on);
         log.stored(|done| log.store.put(Value::Epoch, Vec::new(), done)).await.unwrap();
         assert_eq!(log.store.first_index().unwrap(), Some(10));
@@ -710,21 +710,24 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_hole_is_damage_wherever_it_is() {
+    async fn missing_entry_is_reported_as_corruption() {
         for (gone, asked, missing) in [("idx = 8", 5..12, 8), ("idx = 5", 5..12, 5), ("idx >= 11", 5..12, 11)] {
             let directory = tempfile::tempdir().unwrap();
             let path = directory.path().join("log.db");
-            let alarm = Alarm::default();
-            let mut log = opened(&path, &alarm).await;
+            let fault_latch = FaultLatch::default();
+            let mut log = opened(&path, &fault_latch).await;
             crate::storage::log::tamper(&path, &format!("DELETE FROM entry WHERE {gone}"));
             // Entries before the hole are unaffected.
             assert_eq!(indexes(&log.try_get_log_entries(0..missing).await.unwrap()).len() as u64, missing);
-            assert_eq!(alarm.reason(), None);
+            assert_eq!(fault_latch.reason(), None);
             let error = log.try_get_log_entries(asked.clone()).await.unwrap_err().to_string();
             assert!(error.contains(&format!("log entry {missing} is missing")), "{error}");
             log.limited_get_log_entries(asked.start, asked.end).await.unwrap_err();
-            let reason = alarm.reason().unwrap();
-            assert!(reason.contains("log.db is damaged") && reason.contains("joins its cluster anew"), "{reason}");
+            let reason = fault_latch.reason().unwrap();
+            assert!(
+                reason.contains("log.db is damaged") && reason.contains("rejoins its cluster automatically"),
+                "{reason}"
+            );
         }
     }
 }

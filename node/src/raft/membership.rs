@@ -1,43 +1,44 @@
-//! Changes of the members: a newcomer is a learner, a learner that has caught up becomes a voter, and
-//! [`super::removal`] ends both.
+//! Membership changes: a node joins as a learner and is promoted to voter once it has caught up. See [`super::removal`]
+//! for removals.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use openraft::ChangeMembers;
 use tokio::sync::watch;
-use wire::replication::command::{AuthorityStage, Command, Outcome, RULE_LEVEL_NODE_KEYS, Refusal};
+use wire::replication::command::{CaStage, Command, Outcome, Refusal, VERSION_NODE_KEYS};
 use wire::replication::entry::Member;
-use wire::replication::join::{Authorities, Endorsement, JoinRefusal, JoinReply, JoinRequest};
+use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest};
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::candidacy::Candidate;
 use super::clocks::Clocks;
 use super::key_notes::key_of_member;
 use super::leader::{Leadership, members};
-use super::office::in_office;
+use super::office::while_leader;
 use super::propose::Proposer;
 use super::read::Reads;
-use super::succession::{Watch, step_aside};
+use super::succession::{FailureDetector, transfer_leadership};
 use super::types::{Peer, Raft};
-use crate::chat::state::KnownAuthority;
+use crate::chat::state::KnownCa;
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::cluster::succession::pin_of;
 use crate::cluster::takes_place_of;
 use crate::host::is_host_port;
 use crate::host::valid_name;
 use crate::limits::{
-    CALL_TIMEOUT, CATCH_UP_ENTRIES, GUESS_REFUSED_AFTER, HAND_OVERS_MAX, MEMBERSHIP_PATIENCE, MEMBERSHIP_PAUSE,
+    AUTH_FAILURE_DELAY, CALL_TIMEOUT, CATCH_UP_ENTRIES, LEADER_TRANSFERS_MAX, MEMBERSHIP_CHANGE_TIMEOUT,
+    MEMBERSHIP_CHECK_INTERVAL,
 };
 use crate::quic::peer::Lane;
 use crate::storage::apply::ApplyThread;
 use crate::storage::roster::Roster;
 use crate::trust::ca;
-use crate::trust::ca::Authority;
+use crate::trust::ca::Ca;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 use crate::trust::join_code::JoinCode;
 
-/// Decides on the leader about newcomers, and passes authority keys on to voters.
+/// Admits joining nodes on the leader, and gives CA keys to voters.
 #[derive(Debug, Clone)]
 pub(super) struct MemberAdmission {
     pub(super) apply: ApplyThread,
@@ -51,7 +52,7 @@ pub(super) struct MemberAdmission {
 }
 
 impl MemberAdmission {
-    /// Lets a newcomer in as a learner.
+    /// Admits a joining node as a learner.
     ///
     /// A committed entry uses the join code up first, so the code works once in the whole cluster. The same node may
     /// repeat its request, because the answer may have been lost.
@@ -61,7 +62,7 @@ impl MemberAdmission {
             Err(refusal) => {
                 if !matches!(refusal, JoinRefusal::Busy { .. }) {
                     // Anybody can send a request. A flood would otherwise keep the leader busy and fill its log file.
-                    tokio::time::sleep(GUESS_REFUSED_AFTER).await;
+                    tokio::time::sleep(AUTH_FAILURE_DELAY).await;
                 }
                 JoinReply::Refused(refusal)
             }
@@ -76,15 +77,15 @@ impl MemberAdmission {
         }
         let key = ca::key_of_request(&request.csr).ok_or(JoinRefusal::BadRequest)?;
         self.refuse_impostor(&member, &key)?;
-        // A name that is taken, or a newcomer that is not reached, must not cost the code.
+        // A name that is taken, or a joining node that is not reached, must not cost the code.
         let replaced = self.check(&request).await?;
-        let authority = self
-            .authority_in_force()
+        let ca = self
+            .active_ca()
             .map_err(|error| busy(error.to_string()))?
             .ok_or_else(|| busy("the leader has not received the cluster's key yet".into()))?;
         // Signed before the code is used up: a damaged request must not cost the code either.
         let certificate =
-            authority.sign(&request.csr, member.id, &self.identity.cluster_id).map_err(|_| JoinRefusal::BadRequest)?;
+            ca.sign(&request.csr, member.id, &self.identity.cluster_id).map_err(|_| JoinRefusal::BadRequest)?;
         let consume = Command::ConsumeJoinCode { hash: JoinCode::hash(&request.secret), node: member.id };
         match self.proposer.propose(&consume).await {
             Ok(Outcome::Refused(Refusal::CodeUnknown)) => return Err(JoinRefusal::CodeUnknown),
@@ -95,7 +96,7 @@ impl MemberAdmission {
             Ok(other) => return Err(busy(format!("unexpected outcome {other:?}"))),
             Err(error) => return Err(busy(error.to_string())),
         }
-        if self.proposer.rules_in_force() >= RULE_LEVEL_NODE_KEYS {
+        if self.proposer.active_cluster_version() >= VERSION_NODE_KEYS {
             match self.proposer.propose(&Command::SetNodeKey { node: member.id, key: key.0 }).await {
                 Ok(Outcome::Done) => {}
                 Ok(Outcome::Refused(Refusal::OtherKey)) => return Err(JoinRefusal::BadRequest),
@@ -106,7 +107,7 @@ impl MemberAdmission {
         let known = |raft: &Raft| members(&raft.server_metrics().borrow().membership_config);
         if !known(raft).iter().any(|(other, _)| other.id == member.id) {
             let add = raft.add_learner(member.id, Peer::from_member(&member), false);
-            in_office(raft, MEMBERSHIP_PATIENCE, add)
+            while_leader(raft, MEMBERSHIP_CHANGE_TIMEOUT, add)
                 .await
                 .map_err(|unanswered| busy(unanswered.to_string()))?
                 .map_err(|error| busy(error.to_string()))?;
@@ -114,15 +115,20 @@ impl MemberAdmission {
         tracing::info!(node = format_args!("{:016x}", member.id), member.name, member.address, "a node joins");
         for old in replaced {
             // A removal is written to the log before it is carried out, so that any leader can complete it. It is
-            // written after the newcomer is listed. So the same change can take the old node's vote and give the
-            // newcomer one.
+            // written after the joining node is listed. So the same change can take the old node's vote and give the
+            // joining node one.
             let remove = Command::RemoveNode { node: old.id, name: &old.name, by: &self.identity.name };
             match self.proposer.propose(&remove).await {
                 Ok(Outcome::Done) => {}
                 Ok(other) => return Err(busy(format!("unexpected outcome {other:?}"))),
                 Err(error) => return Err(busy(error.to_string())),
             }
-            tracing::warn!(old = format_args!("{:016x}", old.id), old.name, old.address, "the node takes its place");
+            tracing::warn!(
+                old = format_args!("{:016x}", old.id),
+                old.name,
+                old.address,
+                "the joining node replaces a member"
+            );
         }
         Ok(JoinReply::Admitted {
             cluster_id: self.identity.cluster_id.clone(),
@@ -133,78 +139,78 @@ impl MemberAdmission {
         })
     }
 
-    /// Refuses a newcomer that uses the id of a node with another key. It would receive that node's certificate.
-    fn refuse_impostor(&self, newcomer: &Member, key: &Fingerprint) -> Result<(), JoinRefusal> {
+    /// Refuses a joining node that uses the id of a node with another key. It would receive that node's certificate.
+    fn refuse_impostor(&self, joiner: &Member, key: &Fingerprint) -> Result<(), JoinRefusal> {
         let members = self.leadership.members();
-        let member = members.iter().find(|(member, _)| member.id == newcomer.id);
-        let known = self.leadership.introductions().keys().of(newcomer.id);
-        let known = known.or_else(|| key_of_member(&self.leadership, newcomer.id));
-        // A voter without a noted key was let in by an earlier release. A learner may be repeating its request.
+        let member = members.iter().find(|(member, _)| member.id == joiner.id);
+        let known = self.leadership.rollback_guard().keys().of(joiner.id);
+        let known = known.or_else(|| key_of_member(&self.leadership, joiner.id));
+        // A voter without a recorded key was admitted by an earlier release. A learner may be repeating its request.
         if known.map_or_else(|| member.is_none_or(|(_, voter)| !voter), |known| known == *key) {
             return Ok(());
         }
-        let (node, name, address) = (format_args!("{:016x}", newcomer.id), &newcomer.name, &newcomer.address);
-        tracing::warn!(node, name, address, "refused: a newcomer claims the id of a server that has another key");
+        let (node, name, address) = (format_args!("{:016x}", joiner.id), &joiner.name, &joiner.address);
+        tracing::warn!(node, name, address, "refused: a joining node claims the id of a server that has another key");
         Err(member.map_or(JoinRefusal::BadRequest, |(member, _)| JoinRefusal::Taken {
             name: member.name.clone(),
             address: member.address.clone(),
         }))
     }
 
-    /// Endorses the key of another node, for which `request` is a certificate request.
-    pub(super) fn endorse(&self, node: u64, request: &[u8]) -> Result<Endorsement, IdentityError> {
-        self.data.endorse(&self.identity.cluster_id, node, request)
+    /// Cross-signs the key of another node, for which `request` is a certificate request.
+    pub(super) fn cross_sign(&self, node: u64, request: &[u8]) -> Result<CrossSignature, IdentityError> {
+        self.data.cross_sign(&self.identity.cluster_id, node, request)
     }
 
-    /// Whether this node has endorsed another one in the present history.
-    pub(super) fn has_endorsed(&self, node: u64) -> bool {
-        self.data.has_endorsed(node)
+    /// Whether this node has cross-signed another one in the present history.
+    pub(super) fn has_cross_signed(&self, node: u64) -> bool {
+        self.data.has_cross_signed(node)
     }
 
-    /// Private key of the first authority as PEM; `None` unless `node` votes.
+    /// Private key of the first CA as PEM; `None` unless `node` votes.
     pub(super) fn ca_key_for(&self, node: u64) -> Option<String> {
-        let authority = self.votes(node).then(|| self.data.authority().ok())??;
-        Some(authority?.key_pem())
+        let ca = self.votes(node).then(|| self.data.ca().ok())??;
+        Some(ca?.key_pem())
     }
 
-    /// Private key of the authority with this pin as PEM; `None` unless `node` votes.
-    pub(super) fn authority_key_for(&self, node: u64, pin: Pin) -> Option<String> {
-        let authority = self.votes(node).then(|| self.data.authority_of(pin).ok())??;
-        Some(authority?.key_pem())
+    /// Private key of the CA with this pin as PEM; `None` unless `node` votes.
+    pub(super) fn ca_key_by_pin_for(&self, node: u64, pin: Pin) -> Option<String> {
+        let ca = self.votes(node).then(|| self.data.ca_with_pin(pin).ok())??;
+        Some(ca?.key_pem())
     }
 
-    /// Certificates of the authorities in force, which sign newcomers.
-    pub(super) fn authorities(&self) -> Authorities {
-        let in_force = |known: KnownAuthority| (known.stage != AuthorityStage::Offered).then_some(known.certificate);
-        Authorities { certificates: self.roster.borrow().authorities.iter().cloned().filter_map(in_force).collect() }
+    /// Certificates of the active CAs, which sign joining nodes.
+    pub(super) fn ca_certificates(&self) -> CaCertificates {
+        let active = |known: KnownCa| (known.stage != CaStage::Offered).then_some(known.certificate);
+        CaCertificates { certificates: self.roster.borrow().known_cas.iter().cloned().filter_map(active).collect() }
     }
 
     fn votes(&self, node: u64) -> bool {
         self.leadership.members().iter().any(|(member, voter)| member.id == node && *voter)
     }
 
-    /// The newest authority in force of which this node has the key. A leader that was away may lack the newest key.
-    fn authority_in_force(&self) -> Result<Option<Authority>, IdentityError> {
-        let known = self.roster.borrow().authorities.clone();
-        for pin in known.iter().rev().filter(|known| known.stage != AuthorityStage::Offered).filter_map(pin_of) {
-            if let Some(authority) = self.data.authority_of(pin)? {
-                return Ok(Some(authority));
+    /// The newest active CA of which this node has the key. A leader that was away may lack the newest key.
+    fn active_ca(&self) -> Result<Option<Ca>, IdentityError> {
+        let known = self.roster.borrow().known_cas.clone();
+        for pin in known.iter().rev().filter(|known| known.stage != CaStage::Offered).filter_map(pin_of) {
+            if let Some(ca) = self.data.ca_with_pin(pin)? {
+                return Ok(Some(ca));
             }
         }
-        if known.is_empty() { self.data.authority() } else { Ok(None) }
+        if known.is_empty() { self.data.ca() } else { Ok(None) }
     }
 }
 
-/// Keeps this node in step with the members: its links, its watches, and the other nodes' keys.
+/// Keeps this node's links, failure detector and peer keys in sync with the membership.
 ///
-/// On the leader it also makes voters of learners that have caught up, and carries out removals.
-pub(super) async fn tend(
+/// On the leader it also promotes learners that have caught up, and carries out removals.
+pub(super) async fn reconcile(
     raft: Raft,
     mut leadership: Leadership,
     mut roster: watch::Receiver<Roster>,
     candidate: Candidate,
 ) {
-    let mut watch = Watch::new(candidate);
+    let mut watch = FailureDetector::new(candidate);
     let (mut logged, mut hand_overs) = (None, 0);
     loop {
         let (role, term) = leadership.role();
@@ -222,7 +228,7 @@ pub(super) async fn tend(
         let me = leadership.node();
         let is_member = |id| members.iter().any(|(member, _)| member.id == id);
         leadership.peers().retain(is_member);
-        leadership.introductions().set_members(&members);
+        leadership.rollback_guard().set_members(&members);
         watch.retain(is_member);
         for (member, _) in members.iter().filter(|(member, _)| member.id != me) {
             leadership.peers().get(member.id, &member.address);
@@ -234,10 +240,10 @@ pub(super) async fn tend(
         };
         for (&id, &key) in &keys {
             if let Some(peer) = leadership.peers().find(id) {
-                peer.hold_to(&Fingerprint(key));
+                peer.require_key(&Fingerprint(key));
             }
         }
-        leadership.introductions().promises().retain(|id| !written.contains(&id));
+        leadership.rollback_guard().peer_acks().retain(|id| !written.contains(&id));
         let written = sparing_the_last_vote(written, &members, me);
         let linked = |id| leadership.reaches(id);
         let next = if leadership.leader() == Some(me) { next_change(&raft, &members, &written, linked) } else { None };
@@ -247,15 +253,15 @@ pub(super) async fn tend(
                 changed = roster.changed() => if changed.is_err() { return },
             },
             Some(next) => {
-                if is_leaving(&raft, me, &written) && hand_overs < HAND_OVERS_MAX {
+                if is_leaving(&raft, me, &written) && hand_overs < LEADER_TRANSFERS_MAX {
                     hand_overs += 1;
-                    step_aside(&raft, &leadership).await;
+                    transfer_leadership(&raft, &leadership).await;
                 } else if let Some(change) = next
-                    && newcomer_answers(&leadership, &members, &change).await
+                    && new_voters_answer(&leadership, &members, &change).await
                 {
                     make(&raft, change).await;
                 }
-                let _ = tokio::time::timeout(MEMBERSHIP_PAUSE, leadership.changed()).await;
+                let _ = tokio::time::timeout(MEMBERSHIP_CHECK_INTERVAL, leadership.changed()).await;
             }
         }
     }
@@ -264,7 +270,7 @@ pub(super) async fn tend(
 /// Removals that a leader can carry out now.
 ///
 /// Each removal is checked before it is proposed, but one that timed out may still be committed after the next check.
-/// Together they may name every voter. The leader then keeps its vote until a newcomer has one.
+/// Together they may name every voter. The leader then keeps its vote until a joining node has one.
 fn sparing_the_last_vote(mut removed: BTreeSet<u64>, members: &[(Member, bool)], leader: u64) -> BTreeSet<u64> {
     if members.iter().all(|(member, voter)| !voter || removed.contains(&member.id)) {
         removed.remove(&leader);
@@ -300,12 +306,12 @@ fn next_change(
         return Some(Some(ChangeMembers::RemoveNodes(learners)));
     }
     if !voters.is_empty() {
-        return match heir(members, &voters, &linked) {
+        return match replacement(members, &voters, &linked) {
             None => Some(Some(ChangeMembers::RemoveVoters(voters))),
             // One change takes the old vote and gives the new one, so the number of votes that are needed never rises.
-            Some(heir) if caught_up(raft, heir) => {
+            Some(replacement) if caught_up(raft, replacement) => {
                 let staying = members.iter().filter(|(member, voter)| *voter && !voters.contains(&member.id));
-                let all = staying.map(|(member, _)| member.id).chain([heir]).collect();
+                let all = staying.map(|(member, _)| member.id).chain([replacement]).collect();
                 Some(Some(ChangeMembers::ReplaceAllVoters(all)))
             }
             Some(_) => Some(None),
@@ -324,20 +330,21 @@ fn next_change(
 ///
 /// There is none while the old voter is still reached, which then leaves at once. A learner that is not reached does
 /// not count.
-fn heir(members: &[(Member, bool)], leaving: &BTreeSet<u64>, linked: impl Fn(u64) -> bool) -> Option<u64> {
+fn replacement(members: &[(Member, bool)], leaving: &BTreeSet<u64>, linked: impl Fn(u64) -> bool) -> Option<u64> {
     let gone: Vec<&Member> =
         members.iter().map(|(member, _)| member).filter(|member| leaving.contains(&member.id)).collect();
     if gone.iter().any(|member| linked(member.id)) {
         return None;
     }
     let mut learners = members.iter().filter(|(_, voter)| !voter).map(|(member, _)| member);
-    let heir = learners.find(|learner| linked(learner.id) && gone.iter().any(|old| takes_place_of(learner, true, old)));
-    heir.map(|heir| heir.id)
+    let replacement =
+        learners.find(|learner| linked(learner.id) && gone.iter().any(|old| takes_place_of(learner, true, old)));
+    replacement.map(|replacement| replacement.id)
 }
 
 /// Whether the learners that a change makes voters answer a question now. A link may outlive its process for a moment,
 /// and entries that were replicated before are no proof.
-async fn newcomer_answers(
+async fn new_voters_answer(
     leadership: &Leadership,
     members: &[(Member, bool)],
     change: &ChangeMembers<u64, Peer>,
@@ -358,10 +365,10 @@ async fn newcomer_answers(
 async fn make(raft: &Raft, change: ChangeMembers<u64, Peer>) {
     // A voter that loses its vote here leaves the cluster altogether. Other changes drop no member.
     let retain = !matches!(change, ChangeMembers::RemoveVoters(_) | ChangeMembers::ReplaceAllVoters(_));
-    match in_office(raft, MEMBERSHIP_PATIENCE, raft.change_membership(change.clone(), retain)).await {
+    match while_leader(raft, MEMBERSHIP_CHANGE_TIMEOUT, raft.change_membership(change.clone(), retain)).await {
         Ok(Ok(_)) => tracing::info!(?change, "the members have changed"),
         Ok(Err(error)) => tracing::debug!(%error, ?change, "the members cannot be changed yet"),
-        Err(reason) => tracing::debug!(%reason, ?change, "it is not known whether the members will change"),
+        Err(reason) => tracing::debug!(%reason, ?change, "the outcome of the membership change is unknown"),
     }
 }
 
@@ -392,7 +399,7 @@ pub(super) async fn update_member(raft: &Raft, member: Member) -> Result<(), Str
     }
     let nodes = BTreeMap::from([(member.id, Peer::from_member(&member))]);
     let change = raft.change_membership(ChangeMembers::SetNodes(nodes), true);
-    match in_office(raft, MEMBERSHIP_PATIENCE, change).await {
+    match while_leader(raft, MEMBERSHIP_CHANGE_TIMEOUT, change).await {
         Ok(Ok(_)) => Ok(()),
         Ok(Err(error)) => Err(error.to_string()),
         Err(unanswered) => Err(unanswered.to_string()),
@@ -419,6 +426,6 @@ mod tests {
         };
         assert_eq!(due(&[1], &[1, 2]), [1]);
         assert_eq!(due(&[1, 2], &[1, 2]), [2], "a learner is no voter that remains");
-        assert_eq!(due(&[1, 2], &[1, 2, 3]), [1, 2], "the newcomer has its vote");
+        assert_eq!(due(&[1, 2], &[1, 2, 3]), [1, 2], "the new member has its vote");
     }
 }

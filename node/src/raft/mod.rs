@@ -1,27 +1,27 @@
-//! The owner of openraft: the replicated log, its leader and its members.
+//! Raft consensus: the replicated log, leadership and membership. Only this module uses openraft.
 //!
-//! openraft is the algorithm. `docs/consensus.md` has the terms, the requests between nodes and the order of flushes.
+//! `docs/consensus.md` describes the terms, the requests between nodes and the order of fsyncs.
 //!
 //! Below openraft:
 //!
-//! * [`log_adapter`], [`flushes`]: the log, and waits for the disk.
-//! * [`state_machine`], [`snapshot`]: committed entries on their way into the state, and copies of the state.
-//! * [`network`], [`runtime`]: requests of a leader or candidate, with waits that suit the line.
-//! * [`types`]: conversions. openraft's types reach no other room.
+//! * [`log_adapter`], [`flushes`]: log storage and fsync tracking.
+//! * [`state_machine`], [`snapshot`]: applying committed entries, and snapshots.
+//! * [`network`], [`runtime`]: RPCs of a leader or candidate, with timeouts adapted to the link.
+//! * [`types`]: conversions. openraft's types do not leave this module.
 //!
 //! Above openraft:
 //!
-//! * [`propose`], [`collect`], [`authorization`]: writes, applied exactly once, and the leader's checks of them.
+//! * [`propose`], [`collect`], [`authorization`]: idempotent writes, group commit, and checks on forwarded writes.
 //! * [`gaps`]: skipped numbers, by which a cursor identifies its history.
 //! * [`read`]: linearizable reads on any node.
-//! * [`leader`], [`office`]: proof of the leader, and an end to every wait on openraft.
-//! * [`candidacy`], [`succession`]: elections, and fast detection of a dead leader.
-//! * [`membership`], [`admission`], [`removal`]: changes of the members.
-//! * [`introductions`], [`comparison`]: detection of nodes that have lost entries, or have another state.
+//! * [`leader`], [`office`]: leader tracking, and waits that end with the leadership term.
+//! * [`candidacy`], [`succession`]: pre-vote and elections, leader transfer and the failure detector.
+//! * [`membership`], [`admission`], [`removal`]: membership changes.
+//! * [`introductions`], [`comparison`]: the rollback guard and the divergence check.
 //! * [`forks`]: detection of a second cluster with this one's identity, after a recovery or a restore.
-//! * [`keys`], [`rotation`]: the nodes' keys, and replacement of the authority.
-//! * [`server`], [`incoming`]: answers to other nodes.
-//! * [`addresses`], [`clocks`], [`settings`], [`space`], [`whisper`]: reports between nodes that are not logged.
+//! * [`keys`], [`rotation`]: node keys and CA rotation.
+//! * [`server`], [`incoming`]: handlers for requests from other nodes.
+//! * [`addresses`], [`clocks`], [`settings`], [`space`], [`whisper`]: reports and gossip that bypass the log.
 //! * [`write_check`]: the test write of `node doctor`.
 
 mod addresses;
@@ -65,7 +65,6 @@ pub mod whisper;
 pub mod write_check;
 
 use std::collections::BTreeMap;
-use std::io;
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::Arc;
 
@@ -78,11 +77,11 @@ use wire::replication::rpc::ClusterSettings;
 
 use self::candidacy::Candidate;
 use self::clocks::Clocks;
-use self::collect::Collector;
+use self::collect::Batcher;
 use self::comparison::ReceivedHashes;
 use self::contact::LeaderContact;
 use self::forks::ForkDetector;
-use self::introductions::Introductions;
+use self::introductions::RollbackGuard;
 use self::keys::Keys;
 use self::leader::Leadership;
 use self::log_adapter::RaftLog;
@@ -98,16 +97,16 @@ use self::snapshot::SnapshotBuilder;
 use self::space::Space;
 use self::state_machine::ChatStateMachine;
 use self::types::{Peer, Raft};
-use self::whisper::Whispers;
+use self::whisper::Gossip;
 use crate::chat::effect::Listener;
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::env::{Clock, ClusterTime, Entropy};
 use crate::limits::{CALL_TIMEOUT, ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, HEARTBEAT};
 use crate::quic::endpoint::{self, EndpointError, Peers};
-use crate::scale::scale;
+use crate::scale::tunables;
 use crate::storage;
 use crate::storage::apply::ApplyThread;
-use crate::storage::disk_trouble::{Alarm, Damage};
+use crate::storage::disk_trouble::{Damage, FaultLatch};
 use crate::storage::hashes::Hashes;
 use crate::storage::log::{self, LogStore};
 use crate::storage::roster::Roster;
@@ -130,8 +129,8 @@ pub enum StartError {
     /// `state.db` cannot be opened.
     #[error(transparent)]
     State(#[from] state::OpenError),
-    /// A copy of the state that an earlier process had received cannot be installed.
-    #[error("cannot take in the copy of the cluster's state that has arrived")]
+    /// A snapshot that an earlier process received cannot be installed.
+    #[error("cannot install the received snapshot")]
     Received(#[from] state::CopyError),
     /// `log.db` and `state.db` do not fit together.
     #[error(transparent)]
@@ -141,7 +140,7 @@ pub enum StartError {
     Endpoint(#[from] EndpointError),
     /// A file or a thread does not work.
     #[error(transparent)]
-    Io(#[from] io::Error),
+    Io(#[from] std::io::Error),
     /// openraft refused its configuration or its storage.
     #[error("consensus cannot start: {0}")]
     Raft(String),
@@ -171,14 +170,14 @@ pub struct Parts {
     pub clock: Clock,
     /// Random bytes for epochs, elections and the identity of this process.
     pub entropy: Entropy,
-    /// Certificates that this node shows.
+    /// Certificates that this node presents.
     pub chains: Arc<Chains>,
-    /// Alarm that is raised when the storage fails or a task of consensus panics.
-    pub alarm: Alarm,
+    /// Reports storage faults and panics of consensus tasks.
+    pub fault_latch: FaultLatch,
     /// Receives the effects of applied entries, from the first one on.
     pub listener: Listener,
     /// Whether the operator gave `--trust-data`: the directory counts, although it may lack entries that this node has
-    /// promised to have.
+    /// acknowledged.
     pub trust_data: bool,
     /// Address that this node listens on, with its real port.
     pub listen: SocketAddr,
@@ -204,10 +203,10 @@ pub struct Consensus {
     pub clocks: Clocks,
     /// Cluster-wide settings of this node and of the other members.
     pub settings: Settings,
-    /// Queue of messages to the other nodes that are never stored.
-    pub whispers: Whispers,
-    /// Promises that this node and the other members remember of each other.
-    pub introductions: Introductions,
+    /// Queue of gossip for the other nodes.
+    pub gossip: Gossip,
+    /// The rollback guard, with the members' acknowledged indexes.
+    pub rollback_guard: RollbackGuard,
     /// Detector of servers that serve a different history of this cluster.
     pub forks: ForkDetector,
     /// Free space on the voters' disks.
@@ -256,10 +255,10 @@ fn config() -> Config {
         election_timeout_min: ms(ELECTION_TIMEOUT_MIN),
         election_timeout_max: ms(ELECTION_TIMEOUT_MAX),
         max_payload_entries: 128,
-        replication_lag_threshold: scale().log_kept_entries,
-        snapshot_policy: SnapshotPolicy::LogsSinceLast(scale().snapshot_entries),
-        max_in_snapshot_log_to_keep: scale().log_kept_entries,
-        purge_batch_size: scale().purged_entries_min,
+        replication_lag_threshold: tunables().log_kept_entries,
+        snapshot_policy: SnapshotPolicy::LogsSinceLast(tunables().snapshot_entries),
+        max_in_snapshot_log_to_keep: tunables().log_kept_entries,
+        purge_batch_size: tunables().purged_entries_min,
         // Elections begin in [`candidacy`].
         enable_elect: false,
         ..Config::default()
@@ -268,14 +267,14 @@ fn config() -> Config {
 
 impl Consensus {
     /// Opens the databases and starts all tasks. `completions` receives the outcomes of the service's writes, and
-    /// `whispered` the whispers of other nodes.
+    /// `gossip_sink` the gossip from other nodes.
     ///
     /// # Errors
     /// See [`StartError`].
     pub async fn start(
         parts: Parts,
         completions: mpsc::Sender<Vec<Completion>>,
-        whispered: mpsc::Sender<whisper::Received>,
+        gossip_sink: mpsc::Sender<whisper::Received>,
     ) -> Result<Self, StartError> {
         let Parts {
             data,
@@ -284,7 +283,7 @@ impl Consensus {
             clock,
             entropy,
             chains,
-            alarm,
+            fault_latch,
             listener,
             trust_data,
             listen,
@@ -293,31 +292,31 @@ impl Consensus {
             quota,
             settings,
         } = parts;
-        witness::show(Step::Began(identity.node));
+        witness::emit(Step::Began(identity.node));
         let credentials = data.credentials(&identity)?;
         // Read here, so that a damaged key is reported before anything is served.
-        let _ = data.authority()?;
+        let _ = data.ca()?;
         let (log_path, state_path) = (data.file("log.db"), data.file("state.db"));
         storage::check_files(&log_path, &state_path)?;
-        let store = LogStore::open_as(&log_path, alarm.clone(), trust_data, clock, entropy)?;
+        let store = LogStore::open_as(&log_path, fault_latch.clone(), trust_data, clock, entropy)?;
         let mut state = StateDb::open(&state_path)?;
         finish_received(&mut state, &state_path, &store)?;
         let log = RaftLog::open(store.clone(), identity.node)?;
         storage::check_positions(&state_path, state.applied(), log.purged_index())?;
         log.set_committed(state.applied());
-        log.verdict().persist_in(&data);
+        log.self_fence().persist_in(&data);
         let (roster_changed, roster) = watch::channel(Roster::default());
         state.observe_roster(move |roster| drop(roster_changed.send_replace(roster.clone())));
-        let introductions = Introductions::new(
+        let rollback_guard = RollbackGuard::new(
             clock,
             Keys::new(
                 (identity.node, credentials.fingerprint().map_err(EndpointError::from)?),
                 credentials.ca.clone(),
                 roster.clone(),
-                identity.acquaintances.clone(),
+                identity.known_peers.clone(),
             )
             .restored(identity.restored_ms)
-            .endorsed(data.endorsements()?),
+            .cross_signed(data.cross_signatures()?),
             identity.name.clone(),
             store.clone(),
             log.clone(),
@@ -326,8 +325,8 @@ impl Consensus {
         );
         let listed = state.membership().1.nodes.into_iter().find(|member| member.id == identity.node);
         state.set_listener(listener);
-        state.count_texts(quota)?;
-        let files = Arc::new(StateFiles::open(&state_path, alarm.clone())?);
+        state.set_quota(quota)?;
+        let files = Arc::new(StateFiles::open(&state_path, fault_latch.clone())?);
         let builder = SnapshotBuilder::new(files.clone());
         let applied = Arc::new(watch::Sender::new(state.applied().map(|id| id.index)));
         let (hashes, received_hashes) = (state.hashes().clone(), ReceivedHashes::default());
@@ -335,29 +334,23 @@ impl Consensus {
         if let Some(newest) = state.newest_message_ms()? {
             time.observe(newest);
         }
-        let apply = ApplyThread::start(state, alarm.clone(), clock)?;
-        let (flushes, stamped) = (log.flushes().clone(), time.clone());
-        let machine = ChatStateMachine::new(apply.clone(), builder, applied.clone(), flushes, log.clone(), stamped);
+        let apply = ApplyThread::start(state, fault_latch.clone(), clock)?;
+        let (fsyncs, stamped) = (log.fsyncs().clone(), time.clone());
+        let machine = ChatStateMachine::new(apply.clone(), builder, applied.clone(), fsyncs, log.clone(), stamped);
 
         let server = Arc::new(PeerServer::default());
-        let acquaintance = Arc::new(introductions.clone());
-        let peers = endpoint::start(
-            clock,
-            socket,
-            (&credentials, chains.clone()),
-            identity.node,
-            server.clone(),
-            acquaintance,
-        )?;
+        let registry = Arc::new(rollback_guard.clone());
+        let peers =
+            endpoint::start(clock, socket, (&credentials, chains.clone()), identity.node, server.clone(), registry)?;
         peers.set_reached_before(data.reached());
         let contact = LeaderContact::new(clock);
         let network = Network::new(
             clock,
             peers.clone(),
             identity.node,
-            log.flushes().clone(),
+            log.fsyncs().clone(),
             store.latency().clone(),
-            introductions.promises().clone(),
+            rollback_guard.peer_acks().clone(),
         );
         let raft_error = |error: &dyn std::fmt::Display| StartError::Raft(error.to_string());
         let config = Arc::new(config().validate().map_err(|error| raft_error(&error))?);
@@ -378,14 +371,14 @@ impl Consensus {
             &raft,
             peers.clone(),
             contact.clone(),
-            introductions.clone(),
+            rollback_guard.clone(),
             store.latency().clone(),
-            &alarm,
+            &fault_latch,
         );
-        let collector = Collector::start(raft.clone(), time.clone(), entropy, leadership.clone(), &alarm);
+        let batcher = Batcher::start(raft.clone(), time.clone(), entropy, leadership.clone(), &fault_latch);
         let proposer =
-            ProposerTask::start(entropy, leadership.clone(), collector.clone(), store, completions, &alarm).await?;
-        let reads = Reads::start(raft.clone(), leadership.clone(), applied.subscribe(), &alarm);
+            ProposerTask::start(entropy, leadership.clone(), batcher.clone(), store, completions, &fault_latch).await?;
+        let reads = Reads::start(raft.clone(), leadership.clone(), applied.subscribe(), &fault_latch);
         if let Some(listed) = listed {
             tokio::spawn(addresses::visit_own(leadership.clone(), listed.address, me.address.clone()));
         }
@@ -393,9 +386,9 @@ impl Consensus {
         // An address that an operator has chosen is not followed.
         if identity.advertise.is_none() && listen.ip().is_unspecified() {
             let follow = addresses::follow(own.clone(), listen, leadership.clone(), data.clone());
-            alarm.guard("following this machine's address", follow);
+            fault_latch.guard("following this machine's address", follow);
         }
-        let space = Space::new(clock, data.path().to_owned(), disk_reserve, alarm.clone());
+        let space = Space::new(clock, data.path().to_owned(), disk_reserve, fault_latch.clone());
         let clocks = Clocks::new(leadership.clone(), time.clone());
         let settings = Settings::new(leadership.clone(), settings);
         let admission = MemberAdmission {
@@ -416,23 +409,26 @@ impl Consensus {
             roster: roster.clone(),
             chains,
         };
-        alarm.guard("keeping up with the authority", rotation::follow(rotator.clone()));
-        alarm.guard("replacing the authority", rotator.clone().lead());
+        fault_latch.guard("syncing the CA files", rotation::follow(rotator.clone()));
+        fault_latch.guard("rotating the CA", rotator.clone().lead());
         let candidate = Candidate { raft: raft.clone(), leadership: leadership.clone(), contact, entropy };
-        alarm.guard("standing for election", candidate.clone().stand_when_due());
-        let tend = membership::tend(raft.clone(), leadership.clone(), roster.clone(), candidate.clone());
-        alarm.guard("tending the members", tend);
-        alarm.guard("noting the members' keys", key_notes::note(leadership.clone(), proposer.clone(), roster.clone()));
+        fault_latch.guard("standing for election", candidate.clone().run_election_timer());
+        let reconcile = membership::reconcile(raft.clone(), leadership.clone(), roster.clone(), candidate.clone());
+        fault_latch.guard("reconciling the membership", reconcile);
+        fault_latch.guard(
+            "recording the members' keys",
+            key_notes::note(leadership.clone(), proposer.clone(), roster.clone()),
+        );
         tokio::spawn(key_notes::gather(leadership.clone(), data.clone(), credentials.cluster_id.clone()));
         let announce = addresses::announce(raft.clone(), leadership.clone(), own.subscribe());
-        alarm.guard("announcing this server's address", announce);
-        alarm.guard("reporting addresses", addresses::report(leadership.clone(), own.subscribe()));
+        fault_latch.guard("announcing this server's address", announce);
+        fault_latch.guard("reporting addresses", addresses::report(leadership.clone(), own.subscribe()));
         tokio::spawn(addresses::remember(leadership.clone(), data.clone()));
         tokio::spawn(addresses::remember_reached(leadership.clone(), data.clone()));
         tokio::spawn(addresses::visit(leadership.clone(), given));
         let forks = ForkDetector::new(leadership.clone(), roster.clone(), data.clone());
-        alarm.guard("probing for forks", forks.clone().keep_probing());
-        alarm.guard("recording forks", forks.clone().record_refusals());
+        fault_latch.guard("probing for forks", forks.clone().keep_probing());
+        fault_latch.guard("recording forks", forks.clone().record_refusals());
         let remover = Remover {
             leadership: leadership.clone(),
             proposer: proposer.clone(),
@@ -447,31 +443,31 @@ impl Consensus {
             raft: raft.clone(),
             log: log.clone(),
             leadership: leadership.clone(),
-            collector,
+            batcher,
             admission,
             remover: remover.clone(),
             forks: forks.clone(),
             candidate,
             snapshots: incoming::SnapshotGate::new(files),
-            whispered,
+            gossip_sink,
             received_hashes: received_hashes.clone(),
             space: space.clone(),
         });
-        alarm.guard("looking at the disk", space.clone().keep_looking(raft.clone(), leadership.clone()));
-        let (compared, failed) = (leadership.clone(), alarm.clone());
+        fault_latch.guard("monitoring disk space", space.clone().monitor(raft.clone(), leadership.clone()));
+        let (compared, failed) = (leadership.clone(), fault_latch.clone());
         let (ours, theirs) = (hashes.clone(), received_hashes.clone());
         tokio::spawn(async move {
-            comparison::keep_comparing(compared, ours, theirs, &state_path, failed).await;
+            comparison::run_divergence_check(compared, ours, theirs, &state_path, failed).await;
         });
-        let whispers = Whispers::start(leadership.clone());
+        let gossip = Gossip::start(leadership.clone());
         Ok(Consensus {
             proposer,
             reads,
             leadership,
             clocks,
             settings,
-            whispers,
-            introductions,
+            gossip,
+            rollback_guard,
             forks,
             space,
             apply,
@@ -486,7 +482,7 @@ impl Consensus {
         })
     }
 
-    /// Removes a member for good. `who` is its name, or its id in hexadecimal. `by` is the name of this server.
+    /// Removes a member permanently. `who` is its name, or its id in hexadecimal. `by` is the name of this server.
     ///
     /// # Errors
     /// The text explains to an operator why the member was not removed.
@@ -494,20 +490,20 @@ impl Consensus {
         self.remover.remove(who, by).await
     }
 
-    /// Makes a new authority and puts it in force beside the present one. With the pin that it `replaces`, an earlier
-    /// call is continued.
+    /// Generates a new CA and activates it beside the current one. Passing the pin that it `replaces` resumes an
+    /// earlier call.
     ///
     /// # Errors
     /// The text explains to an operator why this is not done.
-    pub async fn rotate_authority(&self, replaces: Option<Pin>) -> Result<Rotation, String> {
+    pub async fn rotate_ca(&self, replaces: Option<Pin>) -> Result<Rotation, String> {
         self.rotator.begin(replaces).await
     }
 
-    /// Withdraws the older of two authorities. Returns the pin of the one that is left.
+    /// Retires the older of two CAs. Returns the pin of the remaining one.
     ///
     /// # Errors
     /// The text explains to an operator why this is not done.
-    pub async fn retire_authority(&self) -> Result<Pin, String> {
+    pub async fn retire_ca(&self) -> Result<Pin, String> {
         self.rotator.finish().await
     }
 
@@ -548,9 +544,9 @@ impl Consensus {
         Indexes { last_log: self.log.last_index(), committed: committed.map(index) }
     }
 
-    /// Times of the flushes of this node's log.
-    pub fn flushes(&self) -> Histogram {
-        self.log.flush_times()
+    /// Histogram of this node's log fsync latencies.
+    pub fn fsync_times(&self) -> Histogram {
+        self.log.fsync_times()
     }
 
     /// Returns the reason when consensus has stopped by itself. The process must end.
@@ -568,18 +564,18 @@ impl Consensus {
         tokio::select! {
             reason = raft => reason,
             // openraft notices this failure only at its next append.
-            reason = self.log.flushes().failed() => Failure::Storage(reason),
+            reason = self.log.fsyncs().failed() => Failure::Storage(reason),
         }
     }
 
-    /// Lets another node lead, if this one does. Called before the process stops, while clients are still served.
+    /// Transfers leadership, if this node leads. Called before the process stops, while clients are still served.
     pub async fn resign(&self) {
         succession::resign(&self.raft, &self.leadership).await;
     }
 
     /// Stops voting and leading, then closes the links.
     pub async fn stop(&self) {
-        self.log.write_promises().await;
+        self.log.write_peer_acks().await;
         if let Err(error) = self.raft.shutdown().await {
             tracing::warn!(%error, "consensus did not end cleanly");
         }

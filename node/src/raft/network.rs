@@ -1,7 +1,7 @@
 //! openraft's network over [`crate::quic`], for leaders and candidates.
 //!
-//! A [`Link`] ends every wait by itself ([`super::runtime`] explains why), after a time that suits the line. Appends
-//! without entries get some round trips. Appends with entries and snapshots go on as long as data moves.
+//! A [`Link`] applies its own timeouts ([`super::runtime`] explains why), adapted to the connection. Empty appends get
+//! a few round trips. Appends with entries and snapshots continue as long as they make progress.
 //!
 //! While a call takes longer than a heartbeat, the follower receives heartbeats as datagrams ahead of the data. So it
 //! does not take a busy leader for a lost one. docs/adr/0018 has the reasons.
@@ -27,22 +27,22 @@ use wire::limits::SNAPSHOT_CHUNK_BYTES;
 use wire::replication::entry::LogId as WireLogId;
 use wire::replication::rpc::{AppendOutcome, Datagram, PeerReply, PeerRequest};
 
-use super::flushes::Flushes;
-use super::notices::Notices;
+use super::flushes::FsyncTracker;
+use super::notices::CommitNotifications;
 use super::snapshot::header_out;
 use super::types::{Peer as Node, Raft, TypeConfig, Vote, entry_out, log_id_in, log_id_out, vote_in, vote_out};
 use crate::env::Clock;
 use crate::limits::{
-    APPEND_STALL, CALL_BACKSTOP, CORE_PATIENCE, ELECTION_TIMEOUT_MIN, HEARTBEAT, LEADER_FSYNC_TIMEOUT, LONG_ROUND_TRIP,
-    NOTICE_HOLD, RAFT_BACKOFF, ROUND_TRIP_MAX, SNAPSHOT_PAUSE_MAX, SNAPSHOT_PAUSE_MIN, SNAPSHOT_STALL,
-    SNAPSHOT_TIME_MAX, VOTE_TIMEOUT,
+    APPEND_STALL, CALL_BACKSTOP, COMMIT_NOTIFICATION_DELAY, ELECTION_TIMEOUT_MIN, HEARTBEAT, LEADER_FSYNC_TIMEOUT,
+    LONG_ROUND_TRIP, RAFT_BACKOFF, RAFT_CORE_TIMEOUT, ROUND_TRIP_MAX, SNAPSHOT_BACKOFF_MAX, SNAPSHOT_BACKOFF_MIN,
+    SNAPSHOT_STALL, SNAPSHOT_TIME_MAX, VOTE_TIMEOUT,
 };
 use crate::quic::endpoint::Peers;
 use crate::quic::line::LastVote;
 use crate::quic::peer::{CallError, Lane, Peer};
 use crate::storage::entry::LogEntry;
 use crate::storage::latency::FsyncLatency;
-use crate::storage::peer_promises::Promises;
+use crate::storage::peer_promises::PeerAcks;
 use crate::witness::{self, Step};
 
 type RpcError<E = openraft::error::Infallible> = RPCError<u64, Node, RaftError<u64, E>>;
@@ -51,7 +51,7 @@ type RpcError<E = openraft::error::Infallible> = RPCError<u64, Node, RaftError<u
 struct Core {
     raft: Raft,
     /// openraft's metrics, which show whether this node leads and under which vote.
-    office: watch::Receiver<RaftServerMetrics<u64, Node>>,
+    metrics: watch::Receiver<RaftServerMetrics<u64, Node>>,
 }
 
 impl fmt::Debug for Core {
@@ -66,30 +66,30 @@ pub struct Network {
     clock: Clock,
     peers: Arc<Peers>,
     node: u64,
-    flushes: Flushes,
+    fsyncs: FsyncTracker,
     latency: FsyncLatency,
-    promises: Promises,
+    peer_acks: PeerAcks,
     core: Arc<OnceLock<Core>>,
     links: Arc<AtomicU64>,
 }
 
 impl Network {
-    /// Begins for this node, with the links to its peers.
+    /// Starts for this node, with the links to its peers.
     pub fn new(
         clock: Clock,
         peers: Arc<Peers>,
         node: u64,
-        flushes: Flushes,
+        fsyncs: FsyncTracker,
         latency: FsyncLatency,
-        promises: Promises,
+        peer_acks: PeerAcks,
     ) -> Self {
-        Network { clock, peers, node, flushes, latency, promises, core: Arc::default(), links: Arc::default() }
+        Network { clock, peers, node, fsyncs, latency, peer_acks, core: Arc::default(), links: Arc::default() }
     }
 
     /// Sets the openraft that uses this network. openraft needs the network first.
     pub fn know(&self, raft: &Raft) {
         // A second call changes nothing: there is one openraft.
-        let _ = self.core.set(Core { raft: raft.clone(), office: raft.server_metrics() });
+        let _ = self.core.set(Core { raft: raft.clone(), metrics: raft.server_metrics() });
     }
 }
 
@@ -101,36 +101,36 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             clock: self.clock,
             peer: self.peers.get(target, &node.address),
             node: self.node,
-            flushes: self.flushes.clone(),
+            fsyncs: self.fsyncs.clone(),
             latency: self.latency.clone(),
-            promises: self.promises.clone(),
+            peer_acks: self.peer_acks.clone(),
             core: self.core.clone(),
             number: self.links.fetch_add(1, Relaxed) + 1,
             used: false,
-            notices: Notices::default(),
-            snapshot_pause: SNAPSHOT_PAUSE_MIN,
+            notifications: CommitNotifications::default(),
+            snapshot_backoff: SNAPSHOT_BACKOFF_MIN,
         }
     }
 }
 
-/// openraft's way to one member.
+/// openraft's connection to one member.
 #[derive(Debug)]
 pub struct Link {
     clock: Clock,
     peer: Arc<Peer>,
     node: u64,
-    flushes: Flushes,
+    fsyncs: FsyncTracker,
     latency: FsyncLatency,
-    promises: Promises,
+    peer_acks: PeerAcks,
     core: Arc<OnceLock<Core>>,
     /// Number of this link. Later links have higher numbers.
     number: u64,
     /// Whether an append has been answered over this link. openraft sends several appends only over a link for
     /// replication. For the question before a read it makes a new link.
     used: bool,
-    notices: Notices,
-    /// Pause before the next copy of the state, if this one is refused.
-    snapshot_pause: Duration,
+    notifications: CommitNotifications,
+    /// Backoff before the next snapshot, if this one is rejected.
+    snapshot_backoff: Duration,
 }
 
 /// Reasons for which a wait ended without an answer.
@@ -146,7 +146,7 @@ enum Ended {
 }
 
 /// Time that a call may take.
-enum Patience {
+enum CallTimeout {
     /// The call ends at this moment.
     Until(Instant),
     /// The call goes on as long as data moves, with pauses of at most this length.
@@ -168,11 +168,11 @@ impl Link {
     }
 
     /// Whether this node still leads under this vote, and the peer is a member.
-    fn holds_office(&self, vote: &Vote) -> bool {
+    fn has_leader_role(&self, vote: &Vote) -> bool {
         self.core.get().is_none_or(|core| {
-            let office = core.office.borrow();
-            let is_member = office.membership_config.nodes().any(|(id, _)| *id == self.peer.id());
-            office.state == ServerState::Leader && office.vote == *vote && is_member
+            let metrics = core.metrics.borrow();
+            let is_member = metrics.membership_config.nodes().any(|(id, _)| *id == self.peer.id());
+            metrics.state == ServerState::Leader && metrics.vote == *vote && is_member
         })
     }
 
@@ -185,13 +185,13 @@ impl Link {
 
     /// The newer vote that the peer has reported in a datagram, if there is one.
     fn higher_vote(&self, vote: &Vote) -> Option<Vote> {
-        let seen = vote_in(self.peer.line().last_vote()?.vote);
+        let seen = vote_in(self.peer.stats().last_vote()?.vote);
         (seen > *vote).then_some(seen)
     }
 
     /// Fsync latency of the peer if its disk is slow, and zero otherwise.
     fn peer_fsync(&self) -> Duration {
-        self.peer.line().slow_fsync(self.clock.now()).unwrap_or_default()
+        self.peer.stats().slow_fsync(self.clock.now()).unwrap_or_default()
     }
 
     /// Sends a heartbeat in place of data to a peer whose disk is nearly full ([`super::space`]). Returns the peer's
@@ -210,12 +210,12 @@ impl Link {
 
     /// Waits for the answer to a leader's call. After each [`HEARTBEAT`] without an answer, the peer is sent a
     /// heartbeat as a datagram.
-    async fn attend<T>(
+    async fn await_with_heartbeats<T>(
         &self,
         call: impl Future<Output = Result<T, CallError>>,
         vote: &Vote,
         leader_commit: Option<WireLogId>,
-        patience: Patience,
+        timeout: CallTimeout,
     ) -> Result<T, Ended> {
         let mut call = pin!(call);
         let (mut moved, mut moved_at) = (self.peer.moved(), self.clock.now());
@@ -226,23 +226,24 @@ impl Link {
             }
             let now = self.clock.now();
             next = (next + HEARTBEAT).max(now);
-            if !self.holds_office(vote) {
+            if !self.has_leader_role(vote) {
                 return Err(Ended::Replaced);
             }
             if let Some(higher) = self.higher_vote(vote) {
                 return Err(Ended::HigherVote(higher));
             }
-            match patience {
-                Patience::Until(end) if now >= end => return Err(Ended::TimedOut),
-                Patience::Until(_) => {}
-                Patience::WhileMoving(pause) => {
-                    if self.peer.line().is_sent_over_by_a_newer(self.number) {
+            match timeout {
+                CallTimeout::Until(end) if now >= end => return Err(Ended::TimedOut),
+                CallTimeout::Until(_) => {}
+                CallTimeout::WhileMoving(pause) => {
+                    if self.peer.stats().has_newer_sender(self.number) {
                         return Err(Ended::Replaced);
                     }
                     if self.peer.moved() != moved {
                         (moved, moved_at) = (self.peer.moved(), now);
                     } else if now - moved_at >= pause {
-                        // A connection can live on while its streams are stuck. Each further call would wait in vain too.
+                        // A connection can live on while its streams are stuck. Each further call would wait for
+                        // nothing too.
                         self.peer.redial();
                         return Err(Ended::TimedOut);
                     }
@@ -252,12 +253,12 @@ impl Link {
         }
     }
 
-    /// Waits until openraft's core has processed the earlier answers of this link, for [`CORE_PATIENCE`] at most.
+    /// Waits, with a timeout, until openraft's core has processed the earlier answers of this link.
     ///
     /// After an answer with a newer vote, openraft ends its task for the peer. The core may still want to send a
     /// snapshot through that task, because of an earlier answer. openraft 0.9.25 takes the missing task for a failed
-    /// disk and stops for good ("replication channel closed"). So an answer with a newer vote waits here. It waits for
-    /// two questions to the core, because a single one may overtake the reports of openraft's tasks.
+    /// disk and stops permanently ("replication channel closed"). So an answer with a newer vote waits here. It waits
+    /// for two questions to the core, because a single one may overtake the reports of openraft's tasks.
     async fn settle(&self) {
         let Some(Core { raft, .. }) = self.core.get() else { return };
         let settled = async {
@@ -268,42 +269,43 @@ impl Link {
             }
         };
         // A leader that was deposed has no reason to hurry.
-        let _ = tokio::time::timeout(CORE_PATIENCE, settled).await;
+        let _ = tokio::time::timeout(RAFT_CORE_TIMEOUT, settled).await;
     }
 
     /// Whether an append without entries is sent as a datagram, and taken for answered at once.
     ///
-    /// That is so on a long line, if the peer has followed this leader a moment ago. Otherwise each entry would wait
-    /// for the answer to the heartbeat before it, which is a second round trip. openraft takes the answer for a match
-    /// at the previous entry. That is correct, because a heartbeat names the last entry that has matched.
-    fn goes_in_passing(&self, vote: &Vote) -> bool {
+    /// That is so on a high-latency link, if the peer has followed this leader a moment ago. Otherwise each entry would
+    /// wait for the answer to the heartbeat before it, which is a second round trip. openraft takes the answer for a
+    /// match at the previous entry. That is correct, because a heartbeat names the last entry that has matched.
+    fn sends_as_datagram(&self, vote: &Vote) -> bool {
         self.is_followed(vote, HEARTBEAT * 3) && self.peer.round_trip() > LONG_ROUND_TRIP
     }
 
     /// Whether this is a link for replication, and the peer has followed this leader within this time.
     fn is_followed(&self, vote: &Vote, within: Duration) -> bool {
         let follows = |last: LastVote| vote_in(last.vote) == *vote && self.clock.now() - last.at < within;
-        self.used && self.peer.line().last_vote().is_some_and(follows)
+        self.used && self.peer.stats().last_vote().is_some_and(follows)
     }
 
-    /// Holds an append that only reports a commit, if that seems worth it ([`super::notices`]). Returns whether an entry
-    /// has come meanwhile. It is then not sent, and taken for answered as in [`Link::goes_in_passing`].
+    /// Delays an append that only reports a commit, if that is likely to help ([`super::notices`]). Returns whether an
+    /// entry arrived meanwhile. The append is then dropped and treated as answered, as in [`Link::sends_as_datagram`].
     async fn is_overtaken(&mut self, rpc: &AppendEntriesRequest<TypeConfig>) -> bool {
-        // On a long line no entry waits for a notice.
-        let Some(matched) = rpc.prev_log_id.filter(|_| !self.goes_in_passing(&rpc.vote)) else { return false };
+        // On a high-latency link no entry waits for a commit notification.
+        let Some(matched) = rpc.prev_log_id.filter(|_| !self.sends_as_datagram(&rpc.vote)) else { return false };
         // A peer that has been silent for longer needs the append as a heartbeat.
-        if !self.is_followed(&rpc.vote, HEARTBEAT / 2) || !self.notices.is_worth_holding() {
+        if !self.is_followed(&rpc.vote, HEARTBEAT / 2) || !self.notifications.is_worth_holding() {
             return false;
         }
-        let is_overtaken = tokio::time::timeout(NOTICE_HOLD, self.flushes.begun_after(matched.index)).await.is_ok();
-        self.notices.held(is_overtaken);
+        let is_overtaken =
+            tokio::time::timeout(COMMIT_NOTIFICATION_DELAY, self.fsyncs.begun_after(matched.index)).await.is_ok();
+        self.notifications.held(is_overtaken);
         is_overtaken
     }
 
-    /// Takes as many of the entries as the line carries in a moment, and at least one. The second value is their weight
+    /// Takes as many of the entries as the link carries in a moment, and at least one. The second value is their weight
     /// in bytes.
     fn portion(&self, entries: &[Entry<TypeConfig>]) -> (Vec<LogEntry>, usize) {
-        let most = self.peer.line().append_bytes();
+        let most = self.peer.stats().append_bytes();
         let (mut portion, mut bytes) = (Vec::with_capacity(entries.len()), 0);
         for entry in entries.iter().map(entry_out) {
             if bytes + entry.weight() > most && !portion.is_empty() {
@@ -316,8 +318,8 @@ impl Link {
     }
 
     async fn append(&self, rpc: &AppendEntriesRequest<TypeConfig>) -> Result<AppendEntriesResponse<u64>, Ended> {
-        witness::show(Step::Led(vote_out(&rpc.vote)));
-        let line = self.peer.line();
+        witness::emit(Step::Led(vote_out(&rpc.vote)));
+        let stats = self.peer.stats();
         let leader_commit = rpc.leader_commit.as_ref().map(log_id_out);
         let (entries, bytes) = self.portion(&rpc.entries);
         let request = PeerRequest::Append {
@@ -327,30 +329,30 @@ impl Link {
             entries: entries.iter().map(LogEntry::as_wire).collect(),
         };
         let round_trip = self.peer.round_trip();
-        if line.is_slow_for_the_first_time(round_trip > ROUND_TRIP_MAX) {
+        if stats.is_slow_for_the_first_time(round_trip > ROUND_TRIP_MAX) {
             let peer = format_args!("{:016x}", self.peer.id());
-            tracing::warn!(peer, ?round_trip, "the link is too long for writes to work as they should");
+            tracing::warn!(peer, ?round_trip, "the round trip to a peer is too long; writes may time out");
         }
         let begin = self.clock.now();
-        let (lane, patience) = if entries.is_empty() {
-            (Lane::Heartbeat, Patience::Until(begin + ELECTION_TIMEOUT_MIN + 3 * round_trip))
+        let (lane, timeout) = if entries.is_empty() {
+            (Lane::Heartbeat, CallTimeout::Until(begin + ELECTION_TIMEOUT_MIN + 3 * round_trip))
         } else {
-            line.send_as(self.number);
-            (Lane::Append, Patience::WhileMoving(APPEND_STALL + 3 * round_trip + 2 * self.peer_fsync()))
+            stats.send_as(self.number);
+            (Lane::Append, CallTimeout::WhileMoving(APPEND_STALL + 3 * round_trip + 2 * self.peer_fsync()))
         };
-        if bytes * 2 > line.append_bytes() {
+        if bytes * 2 > stats.append_bytes() {
             // This append will take a while. A heartbeat that is sent later would not arrive sooner.
             self.peer.send_datagram(&Datagram::Heartbeat { vote: vote_out(&rpc.vote), leader_commit });
         }
         let call = self.peer.call(lane, &request, CALL_BACKSTOP);
-        let answer = self.attend(call, &rpc.vote, leader_commit, patience).await;
+        let answer = self.await_with_heartbeats(call, &rpc.vote, leader_commit, timeout).await;
         if let (Err(Ended::TimedOut), Lane::Append) = (&answer, lane) {
-            line.took_too_long();
+            stats.took_too_long();
             tracing::info!(
                 peer = format_args!("{:016x}", self.peer.id()),
                 bytes,
                 ?round_trip,
-                "nothing of an append has moved for long, sending less"
+                "an append has stalled; reducing the append size"
             );
         }
         let outcome = match answer? {
@@ -359,19 +361,19 @@ impl Link {
         };
         if !entries.is_empty() {
             // Smaller appends do not make a disk faster. An append may wait for an earlier fsync and for its own.
-            line.took(bytes, (self.clock.now() - begin).saturating_sub(2 * self.peer_fsync()));
+            stats.took(bytes, (self.clock.now() - begin).saturating_sub(2 * self.peer_fsync()));
         }
         let vote = match outcome {
             AppendOutcome::HigherVote(vote) => vote,
             _ => vote_out(&rpc.vote),
         };
-        line.note_vote(vote, self.clock.now());
+        stats.note_vote(vote, self.clock.now());
         if let AppendOutcome::Success = outcome {
             // The entries are on the follower's disk. An answer that does not wait for the disk must not be recorded
             // here.
             let sent = entries.last().map(|entry| entry.log_id);
             if let Some(upto) = sent.or(rpc.prev_log_id.as_ref().map(log_id_out)) {
-                self.promises.promised(self.peer.id(), upto);
+                self.peer_acks.record_ack(self.peer.id(), upto);
             }
         }
         Ok(match outcome {
@@ -393,7 +395,7 @@ fn replaced() -> io::Error {
 fn unexpected(reply: &PeerReply) -> io::Error {
     match reply {
         PeerReply::Failed { reason } => io::Error::other(reason.clone()),
-        _ => io::Error::other("the peer answered another question"),
+        _ => io::Error::other("unexpected reply from the peer"),
     }
 }
 
@@ -406,9 +408,9 @@ impl RaftNetwork<TypeConfig> for Link {
         if let Some(commit) = rpc.leader_commit {
             // openraft counts this node's copy as soon as the log thread has received it. The peer applies an entry
             // when it learns that it is committed, so this copy has to be on disk first. It nearly always is, because
-            // the followers' flushes came later.
-            match tokio::time::timeout(HEARTBEAT, self.flushes.upto(commit.index)).await {
-                Ok(flushed) => flushed.map_err(|error| RPCError::Network(NetworkError::new(&error)))?,
+            // the followers' fsyncs came later.
+            match tokio::time::timeout(HEARTBEAT, self.fsyncs.upto(commit.index)).await {
+                Ok(synced) => synced.map_err(|error| RPCError::Network(NetworkError::new(&error)))?,
                 // A leader with a hanging disk becomes silent here, and another node takes over.
                 Err(_) if self.latency.busy_for() > LEADER_FSYNC_TIMEOUT + 2 * self.peer_fsync() => {
                     return Err(self.error(Ended::TimedOut, RPCTypes::AppendEntries, &option));
@@ -417,17 +419,17 @@ impl RaftNetwork<TypeConfig> for Link {
                 Err(_) => rpc.leader_commit = None,
             }
         }
-        if !rpc.entries.is_empty() && self.peer.line().is_paused() {
+        if !rpc.entries.is_empty() && self.peer.stats().is_paused() {
             let higher = self.heartbeat_while_paused(&rpc.vote, rpc.leader_commit.as_ref().map(log_id_out)).await;
             return higher.map(AppendEntriesResponse::HigherVote).map_err(RPCError::Unreachable);
         }
-        let is_news = self.notices.is_news(rpc.leader_commit.as_ref().map(log_id_out));
-        if is_news && rpc.entries.is_empty() && self.is_overtaken(&rpc).await {
+        let is_new_commit = self.notifications.is_new_commit(rpc.leader_commit.as_ref().map(log_id_out));
+        if is_new_commit && rpc.entries.is_empty() && self.is_overtaken(&rpc).await {
             return Ok(AppendEntriesResponse::Success);
         }
         let failed = |ended| self.error(ended, RPCTypes::AppendEntries, &option);
         self.connected().await.map_err(failed)?;
-        if rpc.entries.is_empty() && self.goes_in_passing(&rpc.vote) {
+        if rpc.entries.is_empty() && self.sends_as_datagram(&rpc.vote) {
             let leader_commit = rpc.leader_commit.as_ref().map(log_id_out);
             self.peer.send_datagram(&Datagram::Heartbeat { vote: vote_out(&rpc.vote), leader_commit });
             return Ok(AppendEntriesResponse::Success);
@@ -447,7 +449,7 @@ impl RaftNetwork<TypeConfig> for Link {
     async fn vote(&mut self, rpc: VoteRequest<u64>, option: RPCOption) -> Result<VoteResponse<u64>, RpcError> {
         let request =
             PeerRequest::Vote { vote: vote_out(&rpc.vote), last_log_id: rpc.last_log_id.as_ref().map(log_id_out) };
-        witness::show(Step::Voted(vote_out(&rpc.vote)));
+        witness::emit(Step::Voted(vote_out(&rpc.vote)));
         // Without a link the request is dropped soon. Otherwise it would reach a node that returns much later.
         let link = tokio::time::timeout(ELECTION_TIMEOUT_MIN + 2 * self.peer.round_trip(), self.peer.wait_connected());
         link.await.map_err(|_| self.error(Ended::Call(CallError::Unreachable), RPCTypes::Vote, &option))?;
@@ -470,17 +472,17 @@ impl RaftNetwork<TypeConfig> for Link {
         let failed = |error: &(dyn std::error::Error + 'static)| {
             StreamingError::Network(NetworkError::from(AnyError::error(error.to_string())))
         };
-        if self.peer.line().is_paused() {
+        if self.peer.stats().is_paused() {
             let higher = self.heartbeat_while_paused(&vote, None).await;
             return higher.map(SnapshotResponse::new).map_err(StreamingError::Unreachable);
         }
-        let (pause, refused) = (self.snapshot_pause, AtomicBool::new(false));
+        let (pause, refused) = (self.snapshot_backoff, AtomicBool::new(false));
         let transfer = async {
             let file = tokio::task::spawn_blocking(move || snapshot.snapshot.into_file())
                 .await
                 .map_err(|error| failed(&error))?
                 .map_err(|error| failed(&error))?;
-            // The copy may be newer than the snapshot that openraft asked for, so it has a header of its own.
+            // The file may be newer than the snapshot that openraft asked for, so it has its own header.
             let meta = super::snapshot::meta(
                 file.applied().map(log_id_in),
                 super::types::stored_membership_in(file.membership()),
@@ -490,7 +492,7 @@ impl RaftNetwork<TypeConfig> for Link {
             tracing::info!(peer = format_args!("{:016x}", self.peer.id()), bytes = file.bytes(), "sending a snapshot");
             let request = PeerRequest::Snapshot { vote: vote_out(&vote), header };
             let call = self.peer.call_with_content(&request, content, SNAPSHOT_CHUNK_BYTES, SNAPSHOT_TIME_MAX);
-            match self.attend(call, &vote, None, Patience::WhileMoving(SNAPSHOT_STALL)).await {
+            match self.await_with_heartbeats(call, &vote, None, CallTimeout::WhileMoving(SNAPSHOT_STALL)).await {
                 Ok(PeerReply::Snapshot { vote }) => Ok(SnapshotResponse::new(vote_in(vote))),
                 Ok(other) => {
                     refused.store(true, Relaxed);
@@ -522,8 +524,8 @@ impl RaftNetwork<TypeConfig> for Link {
         if result.as_ref().is_ok_and(|response| response.vote > vote) {
             self.settle().await;
         }
-        self.snapshot_pause =
-            if refused.load(Relaxed) { (pause * 2).min(SNAPSHOT_PAUSE_MAX) } else { SNAPSHOT_PAUSE_MIN };
+        self.snapshot_backoff =
+            if refused.load(Relaxed) { (pause * 2).min(SNAPSHOT_BACKOFF_MAX) } else { SNAPSHOT_BACKOFF_MIN };
         result
     }
 

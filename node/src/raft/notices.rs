@@ -1,42 +1,43 @@
-//! Notices of a commit, which can often travel with the next entry.
+//! Commit notifications, which can often be piggybacked on the next entry.
 //!
-//! After each commit openraft sends every follower an append without entries. The next entry then waits for its answer.
-//! So a link holds a notice for a millisecond, and drops it if an entry follows, because that carries the same news.
+//! After each commit openraft sends every follower an empty append, and the next entry waits for its reply. So a link
+//! delays the notification by a millisecond, and drops it if an entry follows, because that carries the commit index
+//! too.
 //!
-//! Holding is in vain when nothing follows, or when the next writer waits for this very notice. After each such time
-//! the link lets twice as many notices pass before it holds one again (ADR 39).
+//! The delay is wasted if nothing follows, or if the next writer waits for this very notification. Each such miss
+//! doubles the number of notifications sent without delay (exponential backoff, ADR 39).
 
 use wire::replication::entry::LogId;
 
-use crate::limits::NOTICES_UNHELD_MAX;
+use crate::limits::COMMIT_NOTIFICATION_BACKOFF_MAX;
 
-/// Experience of one link with its notices.
+/// Backoff state of one link.
 #[derive(Debug, Default)]
-pub(super) struct Notices {
+pub(super) struct CommitNotifications {
     /// Commit in the last append of this link.
     last: Option<LogId>,
-    /// Notices that pass before the next one is held.
+    /// Notifications to send at once before the next one is delayed.
     unheld: u32,
-    /// Value that `unheld` got when the last notice was held in vain; 0 if an entry followed it.
+    /// Current backoff, in notifications; 0 if the last delay helped.
     penalty: u32,
 }
 
-impl Notices {
+impl CommitNotifications {
     /// Records the commit of an append, and returns whether it is another one than before.
-    pub(super) fn is_news(&mut self, commit: Option<LogId>) -> bool {
+    pub(super) fn is_new_commit(&mut self, commit: Option<LogId>) -> bool {
         std::mem::replace(&mut self.last, commit) != commit
     }
 
-    /// Counts a notice, and returns whether to hold it.
+    /// Counts a notification, and returns whether to delay it.
     pub(super) fn is_worth_holding(&mut self) -> bool {
         let is_due = self.unheld == 0;
         self.unheld = self.unheld.saturating_sub(1);
         is_due
     }
 
-    /// Records whether an entry followed a notice that was held.
+    /// Records whether an entry followed a delayed notification.
     pub(super) fn held(&mut self, was_followed: bool) {
-        self.penalty = if was_followed { 0 } else { (2 * self.penalty).clamp(1, NOTICES_UNHELD_MAX) };
+        self.penalty = if was_followed { 0 } else { (2 * self.penalty).clamp(1, COMMIT_NOTIFICATION_BACKOFF_MAX) };
         self.unheld = self.penalty;
     }
 }
@@ -45,26 +46,27 @@ impl Notices {
 mod tests {
     use super::*;
 
-    /// Number of notices that are held, of so many.
-    fn held(notices: &mut Notices, count: u32, is_followed: impl Fn(u32) -> bool) -> usize {
-        let is_held = |number: &u32| notices.is_worth_holding().then(|| notices.held(is_followed(*number))).is_some();
+    /// Number of delayed notifications out of `count`.
+    fn held(notifications: &mut CommitNotifications, count: u32, is_followed: impl Fn(u32) -> bool) -> usize {
+        let is_held =
+            |number: &u32| notifications.is_worth_holding().then(|| notifications.held(is_followed(*number))).is_some();
         (0..count).filter(is_held).count()
     }
 
     #[test]
-    fn in_a_conversation_fewer_than_one_message_in_a_hundred_waits_for_its_notice() {
-        assert!(held(&mut Notices::default(), 2000, |_| false) < 20);
+    fn isolated_writes_delay_under_one_percent_of_notifications() {
+        assert!(held(&mut CommitNotifications::default(), 2000, |_| false) < 20);
     }
 
     #[test]
-    fn in_a_stream_a_pause_costs_one_notice() {
-        assert_eq!(held(&mut Notices::default(), 1000, |number| number % 100 != 0), 990);
+    fn gap_in_a_stream_costs_one_notification() {
+        assert_eq!(held(&mut CommitNotifications::default(), 1000, |number| number % 100 != 0), 990);
     }
 
     #[test]
-    fn a_stream_after_a_long_conversation_is_noticed() {
-        let mut notices = Notices::default();
-        held(&mut notices, 100_000, |_| false);
-        assert!(held(&mut notices, NOTICES_UNHELD_MAX + 10, |_| true) >= 10);
+    fn backoff_ends_when_a_stream_starts() {
+        let mut notifications = CommitNotifications::default();
+        held(&mut notifications, 100_000, |_| false);
+        assert!(held(&mut notifications, COMMIT_NOTIFICATION_BACKOFF_MAX + 10, |_| true) >= 10);
     }
 }

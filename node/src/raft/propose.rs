@@ -1,14 +1,14 @@
-//! Writes of this node: commands in, outcomes out, each applied exactly once.
+//! Idempotent writes: commands in, outcomes out, each applied exactly once.
 //!
-//! All writes go through one queue, in order. Those that arrive while a run is in flight become the next run, numbered
-//! as writes of this node ([`Writer`]). A run is handed to the [`Collector`] if this node leads, and to the leader over
-//! a link otherwise.
+//! All writes of this node pass through one queue, in order. Those that arrive while a run is in flight form the next
+//! run, with this node's sequence numbers ([`Writer`]). A run goes to the [`Batcher`] if this node leads, and is
+//! forwarded to the leader otherwise.
 //!
-//! If the answer is lost, the run is handed over again under the same numbers, to the leader of that time. So apply
-//! takes it once. If a run is given up, this node begins a new epoch. A late copy of that run can then not be applied
-//! after newer writes.
+//! If the answer is lost, the run is retried with the same numbers at the current leader, and apply deduplicates it. If
+//! a run is abandoned, this node begins a new epoch, which fences a late copy of that run from being applied after
+//! newer writes.
 //!
-//! The collector puts the runs of all nodes that wait into the next log entry, so that one flush serves them all.
+//! The batcher packs the waiting runs of all nodes into the next log entry, so that they share one fsync.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -20,15 +20,15 @@ use tokio::time::Instant;
 use wire::limits::RUN_BYTES_MAX;
 use wire::replication::command::{Command, Outcome, Refusal, Writer};
 
-use super::collect::{Collector, NotCollected, OwnedRun};
-use super::introductions::Introductions;
+use super::collect::{BatchError, Batcher, OwnedRun};
+use super::introductions::RollbackGuard;
 use super::leader::Leadership;
 use crate::env::{Clock, Entropy};
-use crate::fairness::rate::UsedUp;
-use crate::limits::{PROPOSALS_MAX, PROPOSED_RUNS_MAX, RETRY_PAUSE, WRITE_HOLD};
+use crate::fairness::rate::RateLimited;
+use crate::limits::{LEADER_RETRY_INTERVAL, PROPOSALS_MAX, PROPOSED_RUNS_MAX, WRITE_HOLD};
 use crate::quic::peer::{CallError, Lane};
-use crate::scale::scale;
-use crate::storage::disk_trouble::Alarm;
+use crate::scale::tunables;
+use crate::storage::disk_trouble::FaultLatch;
 use crate::storage::log::{LogStore, Value};
 use crate::times::times;
 use wire::replication::rpc::{PeerReply, PeerRequest};
@@ -58,12 +58,12 @@ pub enum ProposeError {
     /// Too many writes wait already. Nothing was queued.
     #[error("too many writes are waiting")]
     Overloaded,
-    /// The writer has exceeded a rate. Nothing was queued.
+    /// The writer has exceeded a rate limit. Nothing was queued.
     #[error(transparent)]
-    UsedUp(#[from] UsedUp),
+    RateLimited(#[from] RateLimited),
     /// No majority has free disk space, and this write would make the databases grow. Nothing was queued.
     #[error("the disk of a server is nearly full")]
-    NoRoom,
+    DiskFull,
     /// The sender has stored as much text as one account may. Nothing was queued.
     #[error("the sender has stored as much text as one account may")]
     QuotaReached,
@@ -85,7 +85,7 @@ pub enum ProposeError {
 }
 
 impl ProposeError {
-    /// Error for a write whose rules a voter does not know.
+    /// Error for a write that needs a cluster version which some voter lacks.
     pub(crate) fn not_known_by_all() -> ProposeError {
         let missing = "not every server of this cluster knows this kind of write yet; start all of them with the newest release \
                        that one of them runs";
@@ -116,7 +116,7 @@ pub struct Proposer {
     clock: Clock,
     queue: Arc<Mutex<Queue>>,
     filled: Arc<Notify>,
-    introductions: Introductions,
+    rollback_guard: RollbackGuard,
     /// This node as a writer, with the epoch in which this process began.
     began: Writer,
     times: Histogram,
@@ -139,8 +139,8 @@ impl Proposer {
     /// [`ProposeError::Overloaded`] if the queue is full, [`ProposeError::Stopping`] at the end,
     /// [`ProposeError::NotStored`] if a voter does not know the command.
     pub fn submit(&self, command: &Command<'_>, ticket: Ticket) -> Result<(), ProposeError> {
-        if command.rule_level() > self.introductions.rules_in_force() {
-            let older = self.introductions.older_releases();
+        if command.cluster_version() > self.rollback_guard.active_cluster_version() {
+            let older = self.rollback_guard.older_releases();
             return Err(
                 older.map_or_else(ProposeError::not_known_by_all, |missing| ProposeError::NotStored { missing })
             );
@@ -154,9 +154,10 @@ impl Proposer {
                 return Err(ProposeError::Overloaded);
             }
             queue.writes += 1;
-            let room =
-                |run: &Packed| run.tickets.len() < scale().run_commands_max && run.commands.len() < RUN_BYTES_MAX / 2;
-            if !queue.runs.back().is_some_and(room) {
+            let has_capacity = |run: &Packed| {
+                run.tickets.len() < tunables().run_commands_max && run.commands.len() < RUN_BYTES_MAX / 2
+            };
+            if !queue.runs.back().is_some_and(has_capacity) {
                 let since = self.clock.now();
                 queue.runs.push_back(Packed { tickets: Vec::new(), commands: Vec::new(), since });
             }
@@ -169,9 +170,9 @@ impl Proposer {
         Ok(())
     }
 
-    /// The newest rule level that every voter can apply, as far as the voters have reported it.
-    pub fn rules_in_force(&self) -> u16 {
-        self.introductions.rules_in_force()
+    /// The newest cluster version that every voter can apply, as far as the voters have reported it.
+    pub fn active_cluster_version(&self) -> u16 {
+        self.rollback_guard.active_cluster_version()
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, Queue> {
@@ -195,7 +196,7 @@ pub(super) struct ProposerTask {
     entropy: Entropy,
     proposer: Proposer,
     leadership: Leadership,
-    collector: Collector,
+    batcher: Batcher,
     store: LogStore,
     completions: mpsc::Sender<Vec<Completion>>,
     writer: Writer,
@@ -231,24 +232,24 @@ impl ProposerTask {
     pub(super) async fn start(
         entropy: Entropy,
         leadership: Leadership,
-        collector: Collector,
+        batcher: Batcher,
         store: LogStore,
         completions: mpsc::Sender<Vec<Completion>>,
-        alarm: &Alarm,
+        fault_latch: &FaultLatch,
     ) -> std::io::Result<Proposer> {
-        let introductions = leadership.introductions().clone();
+        let rollback_guard = leadership.rollback_guard().clone();
         let epoch = match store.get(Value::Epoch)? {
             Some(bytes) => decode::<u64>(&bytes).map_err(std::io::Error::other)?,
             None => 0,
         };
         let writer = Writer { device: leadership.node(), epoch };
         let (clock, queue, filled) = (leadership.clock(), Arc::default(), Arc::default());
-        let proposer = Proposer { clock, queue, filled, introductions, began: writer, times: times() };
+        let proposer = Proposer { clock, queue, filled, rollback_guard, began: writer, times: times() };
         let mut task = ProposerTask {
             entropy,
             proposer: proposer.clone(),
             leadership,
-            collector,
+            batcher,
             store,
             completions,
             writer,
@@ -257,7 +258,7 @@ impl ProposerTask {
         };
         task.begin_epoch().await?;
         let began = task.writer;
-        alarm.guard("handing over writes", task.run());
+        fault_latch.guard("proposing writes", task.run());
         Ok(Proposer { began, ..proposer })
     }
 
@@ -266,12 +267,12 @@ impl ProposerTask {
         let unix_s = self.proposer.clock.unix_ms() / 1000;
         self.writer.epoch = next_epoch(self.writer.epoch, self.leap, unix_s, u32::from_be_bytes(random));
         self.next_seq = 1;
-        let (done, flushed) = oneshot::channel();
+        let (done, synced) = oneshot::channel();
         let tell = Box::new(move |result| {
             let _ = done.send(result);
         });
         self.store.put(Value::Epoch, encode(&self.writer.epoch), tell);
-        flushed.await.map_err(std::io::Error::other)?
+        synced.await.map_err(std::io::Error::other)?
     }
 
     async fn run(mut self) {
@@ -345,7 +346,7 @@ impl ProposerTask {
                 }
                 Ok(_) if self.proposer.clock.now() < deadline => {
                     // There is no leader, or it is not ready yet.
-                    self.leadership.pause(RETRY_PAUSE).await;
+                    self.leadership.pause(LEADER_RETRY_INTERVAL).await;
                 }
                 _ => {
                     let missing = self.leadership.missing();
@@ -369,8 +370,8 @@ impl ProposerTask {
                 *handed_over = before;
                 return None;
             }
-            let answer = self.collector.collect(run.clone()).await;
-            if answer == Err(NotCollected::Refused) {
+            let answer = self.batcher.submit(run.clone()).await;
+            if answer == Err(BatchError::Refused) {
                 *handed_over = before;
             }
             return answer.ok();
@@ -429,14 +430,14 @@ impl ProposerTask {
 /// Proposes runs that another node has forwarded.
 ///
 /// # Errors
-/// [`NotCollected::Refused`] means that none of them was proposed.
-pub(super) async fn forwarded(collector: &Collector, runs: Vec<OwnedRun>) -> Result<Vec<Vec<Outcome>>, NotCollected> {
+/// [`BatchError::Refused`] means that none of them was proposed.
+pub(super) async fn forwarded(batcher: &Batcher, runs: Vec<OwnedRun>) -> Result<Vec<Vec<Outcome>>, BatchError> {
     let mut outcomes = Vec::with_capacity(runs.len());
     for run in runs {
-        match collector.collect(Arc::new(run)).await {
+        match batcher.submit(Arc::new(run)).await {
             Ok(settled) => outcomes.push(settled),
-            Err(NotCollected::Refused) if outcomes.is_empty() => return Err(NotCollected::Refused),
-            Err(_) => return Err(NotCollected::Unknown),
+            Err(BatchError::Refused) if outcomes.is_empty() => return Err(BatchError::Refused),
+            Err(_) => return Err(BatchError::Unknown),
         }
     }
     Ok(outcomes)
@@ -447,7 +448,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_epoch_is_never_used_twice_although_the_last_one_was_forgotten() {
+    fn epoch_is_not_reused_after_a_rollback() {
         let now = 1_700_000_000;
         // Epochs of releases that counted by one, and of a node that never wrote.
         for old in [0, 1, 77] {

@@ -4,8 +4,8 @@
 //! that was acknowledged before. The leader answers after a quorum has confirmed that it still leads. The read waits
 //! until this node has applied that far, and then uses the local state.
 //!
-//! One question is under way at a time, and readers that arrive meanwhile share the next. There are no lease reads:
-//! after a failover a new leader would have to wait for the end of the old lease.
+//! One read-index request is in flight at a time, and readers that arrive meanwhile share the next. There are no lease
+//! reads: after a failover the new leader would have to wait for the old lease to expire.
 
 use std::sync::{Arc, Mutex};
 
@@ -16,9 +16,9 @@ use wire::replication::rpc::{PeerReply, PeerRequest};
 use super::leader::Leadership;
 use super::types::Raft;
 use crate::env::Clock;
-use crate::limits::{RETRY_PAUSE, STALE_AFTER, STALE_AGAIN_AFTER};
+use crate::limits::{LEADER_RETRY_INTERVAL, STALE_AFTER, STALE_AGAIN_AFTER};
 use crate::quic::peer::Lane;
-use crate::storage::disk_trouble::Alarm;
+use crate::storage::disk_trouble::FaultLatch;
 
 /// Guarantee of a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,17 +54,17 @@ impl Reads {
         raft: Raft,
         leadership: Leadership,
         applied: watch::Receiver<Option<u64>>,
-        alarm: &Alarm,
+        fault_latch: &FaultLatch,
     ) -> Self {
         let reads = Reads { clock: leadership.clock(), waiting: Arc::default(), arrived: Arc::default() };
-        alarm.guard("asking how far to read", serve(reads.clone(), raft, leadership, applied));
+        fault_latch.guard("requesting read indexes", serve(reads.clone(), raft, leadership, applied));
         reads
     }
 }
 
 async fn serve(reads: Reads, raft: Raft, leadership: Leadership, applied: watch::Receiver<Option<u64>>) {
     // Time that readers wait for an answer. It is shorter after a question without an answer.
-    let mut patience = STALE_AFTER;
+    let mut timeout = STALE_AFTER;
     loop {
         reads.arrived.notified().await;
         let readers = std::mem::take(&mut *reads.waiting.lock().expect("nobody panics while holding this lock"));
@@ -78,9 +78,9 @@ async fn serve(reads: Reads, raft: Raft, leadership: Leadership, applied: watch:
         // All of them arrived before the question is asked, so one answer serves all, and the longest deadline counts.
         // The question takes two round trips, to the leader and from there to a quorum. Twice that time is allowed.
         let travel = 4 * leadership.round_trip();
-        let Some(deadline) = readers.iter().map(|(_, since)| *since + patience + travel).max() else { continue };
+        let Some(deadline) = readers.iter().map(|(_, since)| *since + timeout + travel).max() else { continue };
         let index = tokio::time::timeout_at(deadline, ask_until_answered(&raft, leadership.clone())).await;
-        patience = if index.is_ok() { STALE_AFTER } else { STALE_AGAIN_AFTER };
+        timeout = if index.is_ok() { STALE_AFTER } else { STALE_AGAIN_AFTER };
         match index {
             Err(_) => release(readers, Freshness::Stale),
             Ok(index) if reached(*applied.borrow(), index) => release(readers, Freshness::Linearizable),
@@ -132,7 +132,7 @@ async fn ask_until_answered(raft: &Raft, mut leadership: Leadership) -> u64 {
             }
             None => {}
         }
-        let _ = tokio::time::timeout(RETRY_PAUSE, leadership.changed()).await;
+        let _ = tokio::time::timeout(LEADER_RETRY_INTERVAL, leadership.changed()).await;
     }
 }
 

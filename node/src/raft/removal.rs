@@ -1,9 +1,9 @@
-//! Removal of members for good.
+//! Permanent removal of members.
 //!
-//! A removal is first written to the log (`Command::RemoveNode`). Then the leader changes the members, which may still
-//! need the removed node's vote. Every leader completes the removals in the log ([`super::membership::tend`]), so the
-//! loss of a leader leaves none half done. After that the node is shut out: the others close its links with the reason,
-//! and it ends by itself.
+//! A removal is first written to the log (`Command::RemoveNode`). Then the leader changes the membership, which may
+//! still need the removed node's vote. Every leader completes the removals in the log
+//! ([`super::membership::reconcile`]), so a failover leaves none half done. Afterwards the others close the node's
+//! links with the reason, and it exits.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use super::propose::Proposer;
 use super::read::{Freshness, Reads};
 use super::rotation::holds_key;
 use crate::cluster::identity::DataDir;
-use crate::limits::{MEMBERSHIP_PAUSE, REMOVAL_PATIENCE};
+use crate::limits::{MEMBERSHIP_CHECK_INTERVAL, REMOVAL_TIMEOUT};
 use crate::storage::roster::Roster;
 
 /// Result of a removal.
@@ -45,7 +45,7 @@ impl Remover {
     /// Removes a member, on any node. `who` is its name, or its id in hexadecimal. `by` is the name of the server that
     /// the operator asked.
     pub(super) async fn remove(&self, who: &str, by: &str) -> Result<RemovedMember, String> {
-        let deadline = self.leadership.clock().now() + REMOVAL_PATIENCE;
+        let deadline = self.leadership.clock().now() + REMOVAL_TIMEOUT;
         // In an old list of members the name could belong to a node that was replaced.
         if self.reads.barrier().await == Freshness::Stale {
             return Err(format!("nothing can be changed now: {}", self.leadership.waiting_for()));
@@ -54,7 +54,7 @@ impl Remover {
         loop {
             let attempt = tokio::select! {
                 attempt = tokio::time::timeout_at(deadline, self.attempt(member.id, by)) => attempt,
-                // A node that removes itself learns of its success when it is shut out.
+                // A node that removes itself learns of its success when it is locked out.
                 _ = self.removed(), if member.id == self.leadership.node() => {
                     return Ok(RemovedMember { voters: self.voters_without(member.id), member });
                 }
@@ -63,7 +63,7 @@ impl Remover {
                 Ok(Some(Ok(voters))) => return Ok(RemovedMember { member, voters }),
                 Ok(Some(Err(reason))) => return Err(reason),
                 Ok(None) if self.leadership.clock().now() < deadline => {
-                    self.leadership.pause(MEMBERSHIP_PAUSE).await;
+                    self.leadership.pause(MEMBERSHIP_CHECK_INTERVAL).await;
                 }
                 Ok(None) | Err(_) => {
                     return Err(format!(
@@ -111,7 +111,7 @@ impl Remover {
         if leader == self.leadership.node() {
             return self.remove_as_leader(node, by).await;
         }
-        match self.leadership.ask(leader, &PeerRequest::Remove { node, by }, REMOVAL_PATIENCE).await? {
+        match self.leadership.ask(leader, &PeerRequest::Remove { node, by }, REMOVAL_TIMEOUT).await? {
             PeerReply::Removed { voters } => Some(Ok(voters)),
             PeerReply::Failed { reason } => Some(Err(reason)),
             _ => None,
@@ -123,7 +123,7 @@ impl Remover {
     pub(super) async fn remove_as_leader(&self, node: u64, by: &str) -> Option<Result<u32, String>> {
         let turn = self.turn.lock().await;
         // A new leader may not have applied the removals of the one before.
-        if self.reads.barrier().await == Freshness::Stale || !self.leadership.holds_office() {
+        if self.reads.barrier().await == Freshness::Stale || !self.leadership.has_leader_role() {
             return None;
         }
         let written = self.roster.borrow().removed.contains_key(&node);
@@ -147,10 +147,10 @@ impl Remover {
         let mut roster = self.roster.clone();
         tokio::select! {
             biased;
-            gone = roster.wait_for(|roster| roster.outcast(node).is_some()) => gone.ok()?,
+            gone = roster.wait_for(|roster| roster.completed_removal(node).is_some()) => gone.ok()?,
             () = self.leadership.not_any_more(self.leadership.node()) => return None,
             // The operator's request has ended by then. The removal goes on.
-            () = tokio::time::sleep(REMOVAL_PATIENCE) => return None,
+            () = tokio::time::sleep(REMOVAL_TIMEOUT) => return None,
         };
         Some(Ok(self.voters_without(node)))
     }
@@ -161,12 +161,12 @@ impl Remover {
         u32::try_from(voters).unwrap_or(u32::MAX)
     }
 
-    /// Returns once this replica has applied that `node` is shut out. The text is the name of the server on which an
+    /// Returns once this replica has applied that `node` is locked out. The text is the name of the server on which an
     /// operator asked for it.
-    pub(super) async fn shut_out(&self, node: u64) -> String {
+    pub(super) async fn revoked(&self, node: u64) -> String {
         let mut roster = self.roster.clone();
-        let by = match roster.wait_for(|roster| roster.outcast(node).is_some()).await {
-            Ok(roster) => roster.outcast(node).map(|removed| removed.by.clone()),
+        let by = match roster.wait_for(|roster| roster.completed_removal(node).is_some()).await {
+            Ok(roster) => roster.completed_removal(node).map(|removed| removed.by.clone()),
             Err(_) => None,
         };
         match by {
@@ -176,10 +176,10 @@ impl Remover {
         }
     }
 
-    /// Returns once this node is shut out, as [`Remover::shut_out`]. It usually learns so from the other nodes.
+    /// Returns once this node is locked out, as [`Remover::revoked`]. It usually learns so from the other nodes.
     pub(super) async fn removed(&self) -> String {
         tokio::select! {
-            by = self.shut_out(self.leadership.node()) => by,
+            by = self.revoked(self.leadership.node()) => by,
             by = self.refused_without_majority() => by,
         }
     }
@@ -201,7 +201,7 @@ impl Remover {
         }
     }
 
-    /// Checks that the other voters can decide without this one, and that one of them can sign newcomers.
+    /// Checks that the other voters can decide without this one, and that one of them can sign joining nodes.
     async fn could_go_on_without(&self, leaving: &Member, members: &[(Member, bool)]) -> Result<(), String> {
         let name = &leaving.name;
         let staying: Vec<&Member> = members
@@ -230,7 +230,7 @@ impl Remover {
             ));
         }
         for member in &staying {
-            let pin = self.leadership.introductions().keys().pin();
+            let pin = self.leadership.rollback_guard().keys().pin();
             if holds_key(&self.leadership, &self.data, member.id, pin).await {
                 return Ok(());
             }

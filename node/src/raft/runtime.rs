@@ -1,8 +1,8 @@
 //! The runtime of openraft: tokio's, with two timeouts switched off.
 //!
 //! openraft allows a peer one heartbeat to answer an append, and the shortest election timeout to answer a vote. It
-//! then cancels the call and sends everything again. That never ends over a line with a longer round trip, or with
-//! entries that take longer. A [`super::network::Link`] knows its line and ends its waits by itself, so these two
+//! then cancels the call and sends everything again. That never ends over a link with a longer round trip, or with
+//! entries that take longer. A [`super::network::Link`] knows its link and ends its waits by itself, so these two
 //! timeouts do not fire here. All others do.
 
 use std::future::Future;
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn openraft_ends_no_wait_for_a_peer_and_every_other() {
+    fn only_peer_timeouts_are_overridden() {
         for peers in [HEARTBEAT, ELECTION_TIMEOUT_MIN] {
             assert_eq!(time_for(peers), CALL_BACKSTOP);
         }

@@ -1,4 +1,4 @@
-//! Answers to the requests of other nodes. `docs/consensus.md` has a table of them.
+//! Handlers for the requests of other nodes. `docs/consensus.md` has a table of them.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -9,14 +9,14 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use wire::limits::ADDRESSES_MAX;
 use wire::replication::entry::Member;
-use wire::replication::join::{Acquaintances, Authorities, JoinRefusal, JoinReply, JoinRequest};
-use wire::replication::rpc::{AppendOutcome, Datagram, Endorsements, PeerReply, PeerRequest, Vote};
+use wire::replication::join::{CaCertificates, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
+use wire::replication::rpc::{AppendOutcome, CrossSignatures, Datagram, PeerReply, PeerRequest, Vote};
 use wire::replication::{decode, encode};
 
 use super::authorization::authorize;
 use super::candidacy::Candidate;
 use super::clocks::Clocks;
-use super::collect::{Collector, NotCollected};
+use super::collect::{BatchError, Batcher};
 use super::comparison::ReceivedHashes;
 use super::forks::ForkDetector;
 use super::incoming::{self, SnapshotGate};
@@ -29,10 +29,10 @@ use super::space::Space;
 use super::types::Raft;
 use super::{key_notes, propose, read, succession, whisper};
 use crate::host::is_host_port;
-use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, RETRY_PAUSE, STRANGERS_LOG_PAUSE};
+use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL, REJECTED_PEERS_LOG_INTERVAL};
 use crate::quic::endpoint::{Admission, Content, Handler};
 use crate::quic::fork_probe::{ForkProbe, Received};
-use crate::quic::lives::{Acquaintance as _, Recognition};
+use crate::quic::lives::{KeyCheck, PeerRegistry as _};
 use crate::trust::ca;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 use crate::witness::{self, Step};
@@ -45,13 +45,13 @@ pub(super) struct AnswerParts {
     pub(super) leadership: Leadership,
     pub(super) clocks: Clocks,
     pub(super) settings: Settings,
-    pub(super) collector: Collector,
+    pub(super) batcher: Batcher,
     pub(super) admission: MemberAdmission,
     pub(super) remover: Remover,
     pub(super) forks: ForkDetector,
     pub(super) candidate: Candidate,
     pub(super) snapshots: SnapshotGate,
-    pub(super) whispered: mpsc::Sender<whisper::Received>,
+    pub(super) gossip_sink: mpsc::Sender<whisper::Received>,
     pub(super) received_hashes: ReceivedHashes,
     pub(super) space: Space,
 }
@@ -60,7 +60,7 @@ pub(super) struct AnswerParts {
 #[derive(Default)]
 pub(super) struct PeerServer {
     parts: OnceLock<AnswerParts>,
-    /// Time of the last log line about a node that was turned away.
+    /// Time of the last log line about a node that was rejected.
     logged: Mutex<Option<Instant>>,
 }
 
@@ -76,58 +76,60 @@ impl Handler for PeerServer {
         &self,
         node: u64,
         certificate: CertificateDer<'static>,
-        endorsements: impl Future<Output = Endorsements> + Send,
+        cross_signatures: impl Future<Output = CrossSignatures> + Send,
     ) -> Admission {
         let Some(parts) = self.parts.get() else { return Admission::NotYet };
-        if let Some(removed) = parts.remover.roster.borrow().outcast(node) {
+        if let Some(removed) = parts.remover.roster.borrow().completed_removal(node) {
             let is_superseded = parts.admission.identity.superseded.contains(&node);
             return if is_superseded { Admission::Superseded } else { Admission::Removed(removed.by.clone()) };
         }
-        let (introductions, cluster_id) = (parts.leadership.introductions(), &parts.admission.identity.cluster_id);
-        match (introductions.recognise(node, &certificate), Fingerprint::of_certificate(&certificate)) {
-            (Recognition::Known, _) => return Admission::Admitted { endorsers: BTreeSet::new() },
-            (Recognition::Stranger, Some(key)) => {
-                let endorsements = endorsements.await.all;
-                let endorsers = introductions.keys().endorsers(node, &key, &endorsements, cluster_id);
+        let (rollback_guard, cluster_id) = (parts.leadership.rollback_guard(), &parts.admission.identity.cluster_id);
+        match (rollback_guard.check_key(node, &certificate), Fingerprint::of_certificate(&certificate)) {
+            (KeyCheck::Known, _) => return Admission::Admitted { cross_signers: BTreeSet::new() },
+            (KeyCheck::Unknown, Some(key)) => {
+                let cross_signatures = cross_signatures.await.all;
+                let cross_signers = rollback_guard.keys().cross_signers(node, &key, &cross_signatures, cluster_id);
                 let own = parts.admission.identity.node;
-                if endorsers.iter().eq([&own]) && !parts.admission.has_endorsed(node) {
+                if cross_signers.iter().eq([&own]) && !parts.admission.has_cross_signed(node) {
                     // The node joined in a history that is lost here, so no entry has removed it.
                     return Admission::Superseded;
                 }
-                if !endorsers.is_empty() {
-                    return Admission::Admitted { endorsers };
+                if !cross_signers.is_empty() {
+                    return Admission::Admitted { cross_signers };
                 }
             }
             _ => {}
         }
         let now = parts.leadership.clock().now();
         let mut logged = self.logged.lock().expect("nobody panics while holding this lock");
-        if logged.is_none_or(|logged| now - logged >= STRANGERS_LOG_PAUSE) {
+        if logged.is_none_or(|logged| now - logged >= REJECTED_PEERS_LOG_INTERVAL) {
             *logged = Some(now);
             let node = format_args!("{node:016x}");
-            tracing::warn!(
-                node,
-                "turned away: it calls itself a server of this cluster, and does not have the key of one"
-            );
+            tracing::warn!(node, "rejected a peer that claims to be a member of this cluster but has no member's key");
         }
-        Admission::Stranger
+        Admission::Unknown
     }
 
-    async fn shut_out(&self, node: u64, certificate: CertificateDer<'static>, endorsers: BTreeSet<u64>) -> Admission {
+    async fn revoked(
+        &self,
+        node: u64,
+        certificate: CertificateDer<'static>,
+        cross_signers: BTreeSet<u64>,
+    ) -> Admission {
         let Some(parts) = self.parts.get() else { return std::future::pending().await };
         let mut roster = parts.remover.roster.clone();
         loop {
-            let is_endorsed = {
+            let is_cross_signed = {
                 let roster = roster.borrow_and_update();
-                if let Some(removed) = roster.outcast(node) {
+                if let Some(removed) = roster.completed_removal(node) {
                     return Admission::Removed(removed.by.clone());
                 }
-                endorsers.iter().any(|by| !roster.removed.contains_key(by))
+                cross_signers.iter().any(|by| !roster.removed.contains_key(by))
             };
-            match parts.leadership.introductions().recognise(node, &certificate) {
-                Recognition::Known => {}
-                Recognition::Stranger if is_endorsed => {}
-                Recognition::Stranger | Recognition::Impostor => return Admission::Stranger,
+            match parts.leadership.rollback_guard().check_key(node, &certificate) {
+                KeyCheck::Known => {}
+                KeyCheck::Unknown if is_cross_signed => {}
+                KeyCheck::Unknown | KeyCheck::Impostor => return Admission::Unknown,
             }
             if roster.changed().await.is_err() {
                 // The apply thread has ended, and the process is about to.
@@ -140,36 +142,36 @@ impl Handler for PeerServer {
         let Some(parts) = self.parts.get() else { return };
         if let Some(peer) = parts.leadership.peers().find(node) {
             peer.arrived();
-            parts.clocks.look_at(node);
+            parts.clocks.measure(node);
             parts.settings.exchange_in_background(node);
         }
     }
 
     async fn handle(&self, from: u64, request: &[u8], content: Content<'_>) -> Option<PeerReply> {
         let parts = self.parts.get()?;
-        if parts.leadership.introductions().verdict().is_passed() {
-            // This node has forgotten promises and is about to end. It makes no new ones.
+        if parts.leadership.rollback_guard().self_fence().is_tripped() {
+            // This node has fenced itself and is about to exit. It acknowledges nothing more.
             return None;
         }
         let reply = match decode(request) {
             Ok(request) => parts.answer(from, request, content).await,
-            Err(error) => PeerReply::Failed { reason: format!("the request makes no sense: {error}") },
+            Err(error) => PeerReply::Failed { reason: format!("the request is malformed: {error}") },
         };
-        // The verdict may have been passed during the request. Then the answer would promise something that is not
+        // The node may have fenced itself during the request. The reply would then acknowledge something that is not
         // kept.
-        (!parts.leadership.introductions().verdict().is_passed()).then_some(reply)
+        (!parts.leadership.rollback_guard().self_fence().is_tripped()).then_some(reply)
     }
 
     async fn datagram(&self, from: u64, datagram: Datagram) -> Option<Datagram> {
         let parts = self.parts.get()?;
-        if parts.leadership.introductions().verdict().is_passed() {
+        if parts.leadership.rollback_guard().self_fence().is_tripped() {
             return None;
         }
         match datagram {
-            Datagram::Heartbeat { vote, .. } if parts.leadership.introductions().is_deposed(vote) => None,
+            Datagram::Heartbeat { vote, .. } if parts.leadership.rollback_guard().is_deposed(vote) => None,
             Datagram::Heartbeat { vote, leader_commit } if vote.node == from => {
                 parts.note_leader(vote);
-                if parts.leadership.introductions().is_contradicted(vote, None, leader_commit) {
+                if parts.leadership.rollback_guard().is_contradicted(vote, None, leader_commit) {
                     return None;
                 }
                 incoming::heartbeat(&parts.raft, &parts.log, vote, leader_commit).await
@@ -198,7 +200,7 @@ impl Handler for PeerServer {
                 if let Some(reply) = parts.try_join(&request).await {
                     return reply;
                 }
-                let _ = tokio::time::timeout(RETRY_PAUSE, leadership.changed()).await;
+                let _ = tokio::time::timeout(LEADER_RETRY_INTERVAL, leadership.changed()).await;
             }
         };
         match tokio::time::timeout(JOIN_TIMEOUT / 2, attempts).await {
@@ -207,27 +209,29 @@ impl Handler for PeerServer {
         }
     }
 
-    fn acquaintances(&self, newcomer: u64, request: &[u8]) -> Acquaintances {
-        let Some(parts) = self.parts.get() else { return Acquaintances::default() };
+    fn known_peers(&self, joiner: u64, request: &[u8]) -> KnownPeers {
+        let Some(parts) = self.parts.get() else { return KnownPeers::default() };
         let leadership = &parts.leadership;
         let key = |member: Member| Some((member.id, key_notes::key_of_member(leadership, member.id)?.0));
-        let endorsement = parts.admission.endorse(newcomer, request);
-        Acquaintances {
+        let cross_signature = parts.admission.cross_sign(joiner, request);
+        KnownPeers {
             keys: leadership.members().into_iter().filter_map(|(member, _)| key(member)).collect(),
-            endorsement: endorsement.inspect_err(|error| tracing::warn!(%error, "no word for a newcomer")).ok(),
+            cross_signature: cross_signature
+                .inspect_err(|error| tracing::warn!(%error, "cannot cross-sign the key of a joining node"))
+                .ok(),
         }
     }
 
-    fn authorities(&self) -> Authorities {
-        self.parts.get().map(|parts| parts.admission.authorities()).unwrap_or_default()
+    fn ca_certificates(&self) -> CaCertificates {
+        self.parts.get().map(|parts| parts.admission.ca_certificates()).unwrap_or_default()
     }
 }
 
 impl AnswerParts {
     async fn answer(&self, from: u64, request: PeerRequest<'_>, content: Content<'_>) -> PeerReply {
         match request {
-            // A link proves no membership, because an endorsement opens one too. The leader knows all members, and leads
-            // nobody else.
+            // A link proves no membership, because a cross-signature opens one too. The leader knows all members, and
+            // leads nobody else.
             PeerRequest::Forward { .. }
             | PeerRequest::ReadIndex
             | PeerRequest::Join { .. }
@@ -243,7 +247,7 @@ impl AnswerParts {
                 let _voting = self.candidate.contact.voting();
                 let reply = incoming::vote(&self.raft, vote, last_log_id).await;
                 if matches!(reply, PeerReply::Vote { granted: true, .. }) {
-                    witness::show(Step::Voted(vote));
+                    witness::emit(Step::Voted(vote));
                     self.candidate.contact.voted();
                 }
                 reply
@@ -252,40 +256,40 @@ impl AnswerParts {
                 PeerReply::PreVote { granted: self.candidate.would_vote(last_log_id, dead) }
             }
             PeerRequest::Append { vote, .. } | PeerRequest::Snapshot { vote, .. }
-                if self.leadership.introductions().is_deposed(vote) =>
+                if self.leadership.rollback_guard().is_deposed(vote) =>
             {
                 PeerReply::Failed { reason: "another member has entries of a later term".into() }
             }
             PeerRequest::Append { vote, prev_log_id, leader_commit, entries } => {
                 // Recorded on arrival, because the answer waits for the disk, which may be slow.
                 self.note_leader(vote);
-                let introductions = self.leadership.introductions();
-                if introductions.is_contradicted(vote, prev_log_id, leader_commit) {
+                let rollback_guard = self.leadership.rollback_guard();
+                if rollback_guard.is_contradicted(vote, prev_log_id, leader_commit) {
                     return PeerReply::Failed { reason: "the entries contradict what is committed here".into() };
                 }
                 let reply =
-                    incoming::append(&self.raft, self.log.flushes(), vote, prev_log_id, leader_commit, entries).await;
+                    incoming::append(&self.raft, self.log.fsyncs(), vote, prev_log_id, leader_commit, entries).await;
                 if matches!(reply, PeerReply::Append(AppendOutcome::Success)) {
-                    introductions.caught_up(vote.term, leader_commit);
+                    rollback_guard.caught_up(vote.term, leader_commit);
                     if let Some(commit) = leader_commit.filter(|_| vote.node == from) {
                         // The leader has this entry on its own disk before it calls it committed.
-                        introductions.promises().promised(from, commit);
+                        rollback_guard.peer_acks().record_ack(from, commit);
                     }
                 }
                 reply
             }
             PeerRequest::Snapshot { vote, header } => {
-                let introductions = self.leadership.introductions();
-                incoming::snapshot(&self.raft, &self.snapshots, introductions, vote, header, content).await
+                let rollback_guard = self.leadership.rollback_guard();
+                incoming::snapshot(&self.raft, &self.snapshots, rollback_guard, vote, header, content).await
             }
             PeerRequest::Forward { runs } => {
                 let Some(runs) = runs.iter().map(|run| authorize(from, run)).collect() else {
                     return PeerReply::Failed { reason: "a node may forward only its own writes".into() };
                 };
-                match propose::forwarded(&self.collector, runs).await {
+                match propose::forwarded(&self.batcher, runs).await {
                     Ok(outcomes) => PeerReply::Forwarded { outcomes },
-                    Err(NotCollected::Refused) => PeerReply::Overloaded,
-                    Err(NotCollected::Unknown) => PeerReply::Failed { reason: "the outcome is not known".into() },
+                    Err(BatchError::Refused) => PeerReply::Overloaded,
+                    Err(BatchError::Unknown) => PeerReply::Failed { reason: "the outcome is not known".into() },
                 }
             }
             PeerRequest::ReadIndex => match read::read_index(&self.raft).await {
@@ -314,13 +318,13 @@ impl AnswerParts {
                 Ok(request) => PeerReply::Join { reply: encode(&self.admission.admit(&self.raft, request).await) },
                 Err(_) => PeerReply::Join { reply: encode(&JoinReply::Refused(JoinRefusal::BadRequest)) },
             },
-            PeerRequest::States { places } => {
+            PeerRequest::StateHashes { hashes: places } => {
                 self.received_hashes.note(from, places);
                 PeerReply::Done
             }
-            PeerRequest::Whispers { whispers } => {
-                // Whispers that find no room are dropped, and no request depends on them.
-                let _ = self.whispered.try_send((from, whispers));
+            PeerRequest::Gossip { events } => {
+                // Gossip is dropped if the queue is full. No request depends on it.
+                let _ = self.gossip_sink.try_send((from, events));
                 PeerReply::Done
             }
             PeerRequest::DiskLow { low } => {
@@ -330,7 +334,7 @@ impl AnswerParts {
             PeerRequest::DiskSlow { fsync_ms } => {
                 if let Some(peer) = self.leadership.peers().find(from) {
                     let latency = fsync_ms.map(|ms| Duration::from_millis(ms.into()));
-                    peer.line().note_slow_fsync(latency, self.leadership.clock().now());
+                    peer.stats().note_slow_fsync(latency, self.leadership.clock().now());
                 }
                 PeerReply::Done
             }
@@ -351,7 +355,7 @@ impl AnswerParts {
                 self.leadership.peers().note_addresses(from, &plausible.collect::<Vec<_>>());
                 PeerReply::Done
             }
-            PeerRequest::AuthorityKey { pin } => match self.admission.authority_key_for(from, Pin(pin)) {
+            PeerRequest::CaKeyByPin { pin } => match self.admission.ca_key_by_pin_for(from, Pin(pin)) {
                 Some(pem) => PeerReply::CaKey { pem },
                 None => PeerReply::Failed { reason: "not a voter, or the key is not here".into() },
             },
@@ -360,13 +364,13 @@ impl AnswerParts {
                 PeerReply::Done
             }
             PeerRequest::Resign => self.not_leader(),
-            PeerRequest::Endorse { request } => {
+            PeerRequest::CrossSign { request } => {
                 let known = key_notes::key_of_member(&self.leadership, from);
                 if known.is_none() || known != ca::key_of_request(request) {
                     return PeerReply::Failed { reason: "this is not the key that you are known by here".into() };
                 }
-                match self.admission.endorse(from, request) {
-                    Ok(endorsement) => PeerReply::Endorsed(endorsement),
+                match self.admission.cross_sign(from, request) {
+                    Ok(cross_signature) => PeerReply::CrossSigned(cross_signature),
                     Err(error) => PeerReply::Failed { reason: error.to_string() },
                 }
             }
@@ -385,7 +389,7 @@ impl AnswerParts {
         }
     }
 
-    /// Lets a newcomer in, or asks the leader to do so. `None` if there is no leader.
+    /// Admits a joining node, or asks the leader to do so. `None` if there is no leader.
     async fn try_join(&self, request: &JoinRequest) -> Option<JoinReply> {
         let leader = self.leadership.leader()?;
         if leader == self.leadership.node() {

@@ -30,7 +30,7 @@ pub fn meta(last_log_id: Option<LogId>, last_membership: StoredMembership) -> Me
     SnapshotMeta { last_log_id, last_membership, snapshot_id }
 }
 
-/// Converts the header in front of a received copy to openraft's description.
+/// Converts the header of a received snapshot to openraft's metadata.
 pub fn meta_in(header: SnapshotHeader) -> Meta {
     SnapshotMeta {
         last_log_id: header.last_log_id.map(log_id_in),
@@ -39,7 +39,7 @@ pub fn meta_in(header: SnapshotHeader) -> Meta {
     }
 }
 
-/// Makes the header for a copy with this description.
+/// Builds the header for a snapshot with this metadata.
 pub fn header_out(meta: &Meta, bytes: u64, sha256: [u8; 32]) -> SnapshotHeader {
     SnapshotHeader {
         id: meta.snapshot_id.clone(),
@@ -59,7 +59,7 @@ pub struct SnapshotBuilder {
 }
 
 impl SnapshotBuilder {
-    /// Begins for the state database of `files`. Nothing is known to be durable yet.
+    /// Starts for the state database of `files`. Nothing is known to be durable yet.
     pub fn new(files: Arc<StateFiles>) -> Self {
         SnapshotBuilder { files, durable: Arc::default() }
     }
@@ -112,15 +112,15 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::disk_trouble::Alarm;
+    use crate::storage::disk_trouble::FaultLatch;
     use crate::storage::state::StateDb;
 
     #[test]
-    fn what_is_durable_never_goes_back() {
+    fn durable_snapshot_is_monotonic() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
         drop(StateDb::open(&path).unwrap());
-        let builder = SnapshotBuilder::new(Arc::new(StateFiles::open(&path, Alarm::default()).unwrap()));
+        let builder = SnapshotBuilder::new(Arc::new(StateFiles::open(&path, FaultLatch::default()).unwrap()));
         let at = |index| {
             meta(Some(log_id_in(wire::replication::entry::LogId { term: 1, node: 1, index })), Default::default())
         };

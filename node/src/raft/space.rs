@@ -1,10 +1,10 @@
-//! Free space on the voters' disks. A full disk ends its server, and a flood of writes fills all disks at the same
-//! time.
+//! Monitors free space on the voters' disks. A full disk stops its server, and a flood of writes fills all disks at
+//! once.
 //!
 //! Each node measures its own disk, more often when less is left, and reports a low or slow disk to the others.
 //!
-//! * While the reachable voters with space are a majority, a voter with a low disk is *paused*: the leader sends it only
-//!   heartbeats, and it catches up when it has space again. A leader with a low disk transfers its leadership.
+//! * While the reachable voters with space are a majority, a voter with a low disk is *paused*: the leader sends it
+//!   only heartbeats, and it catches up when it has space again. A leader with a low disk transfers its leadership.
 //! * Otherwise writes that make the databases grow are refused, and no voter is paused. So deletions and logins still
 //!   commit; [ADR 26](../../../docs/adr/0026-rate-limits-disk-reserve-and-quotas.md) lists them.
 //!
@@ -22,15 +22,15 @@ use tokio::time::Instant;
 use wire::replication::rpc::PeerRequest;
 
 use super::leader::Leadership;
-use super::succession::step_aside;
+use super::succession::transfer_leadership;
 use super::types::Raft;
 use crate::env::Clock;
 use crate::limits::{
-    CALL_TIMEOUT, DISK_CHANGE_REPORT_PAUSE, DISK_FILLED_PER_S_MAX, DISK_LOOK_MAX, DISK_LOOK_MIN, DISK_REPORT_PAUSE,
-    DISK_REPORT_VALIDITY, LEADER_FSYNC_TIMEOUT, LOG_KEPT_ENTRIES_LOW,
+    CALL_TIMEOUT, DISK_CHANGE_REPORT_INTERVAL, DISK_CHECK_INTERVAL_MAX, DISK_CHECK_INTERVAL_MIN, DISK_FILLED_PER_S_MAX,
+    DISK_REPORT_INTERVAL, DISK_REPORT_VALIDITY, LEADER_FSYNC_TIMEOUT, LOG_KEPT_ENTRIES_LOW,
 };
 use crate::quic::peer::{Lane, Peer};
-use crate::storage::disk_trouble::Alarm;
+use crate::storage::disk_trouble::FaultLatch;
 use crate::storage::room::{self, Disk};
 
 /// State of the voters' disks. Clones share it.
@@ -42,7 +42,7 @@ struct Inner {
     clock: Clock,
     directory: PathBuf,
     /// Passes the state of this disk on to the threads of the databases.
-    alarm: Alarm,
+    fault_latch: FaultLatch,
     /// Whether writes that need space are refused.
     refuses: AtomicBool,
     disks: Mutex<Disks>,
@@ -78,9 +78,9 @@ impl Reports {
     /// outdated report of a low disk would keep this node paused.
     fn repeat_after(&self, now: Instant) -> Option<Duration> {
         if self.changed_at.is_some_and(|at| now - at < DISK_REPORT_VALIDITY) {
-            return Some(DISK_CHANGE_REPORT_PAUSE);
+            return Some(DISK_CHANGE_REPORT_INTERVAL);
         }
-        (self.low || self.slow).then_some(DISK_REPORT_PAUSE)
+        (self.low || self.slow).then_some(DISK_REPORT_INTERVAL)
     }
 
     /// Reports the state of this disk when it has changed, over each new link, and as [`Self::repeat_after`]
@@ -134,18 +134,18 @@ fn left(disk: u64, state: u64, reserve: u64) -> u64 {
 }
 
 /// Time until the disk is measured again. No disk fills in this time.
-fn until_next_look(free: u64, reserve: u64) -> Duration {
+fn check_interval(free: u64, reserve: u64) -> Duration {
     let filled_in = Duration::from_millis(free.saturating_sub(reserve).saturating_mul(1000) / DISK_FILLED_PER_S_MAX);
-    filled_in.clamp(DISK_LOOK_MIN, DISK_LOOK_MAX)
+    filled_in.clamp(DISK_CHECK_INTERVAL_MIN, DISK_CHECK_INTERVAL_MAX)
 }
 
 impl Space {
-    /// Begins for the databases in `directory`. `reserve` is the number of bytes that the operator wants to stay free.
-    pub(super) fn new(clock: Clock, directory: PathBuf, reserve: Option<u64>, alarm: Alarm) -> Space {
+    /// Starts for the databases in `directory`. `reserve` is the number of bytes that the operator wants to stay free.
+    pub(super) fn new(clock: Clock, directory: PathBuf, reserve: Option<u64>, fault_latch: FaultLatch) -> Space {
         Space(Arc::new(Inner {
             clock,
             directory,
-            alarm,
+            fault_latch,
             refuses: AtomicBool::new(false),
             disks: Mutex::new(Disks { reserve, ..Disks::default() }),
             reported: Notify::new(),
@@ -159,7 +159,7 @@ impl Space {
     }
 
     /// Whether the databases may grow.
-    pub fn is_left(&self) -> bool {
+    pub fn has_free_space(&self) -> bool {
         !self.0.refuses.load(Ordering::Relaxed)
     }
 
@@ -170,7 +170,7 @@ impl Space {
             false => self.lock().others.remove(&node).is_some(),
         };
         if changed {
-            self.weigh(leadership);
+            self.update_paused(leadership);
             self.0.reported.notify_one();
         }
     }
@@ -192,7 +192,7 @@ impl Space {
     }
 
     fn consequence(&self) -> &'static str {
-        match self.is_left() {
+        match self.has_free_space() {
             true => {
                 ", so that server takes no new entries while the others go on. Free some space there, and it catches up"
             }
@@ -204,7 +204,7 @@ impl Space {
     }
 
     /// Measures the disk, notifies the others and shortens the log, until consensus ends.
-    pub(super) async fn keep_looking(self, raft: Raft, leadership: Leadership) {
+    pub(super) async fn monitor(self, raft: Raft, leadership: Leadership) {
         let (mut reports, mut links) = (Reports::default(), leadership.peers().links());
         let mut transferred_at: Option<Instant> = None;
         let mut logged = None;
@@ -216,29 +216,29 @@ impl Space {
             let was_low = self.lock().here.is_some();
             let low = is_low(was_low, left, reserve);
             self.lock().here = low.then_some(free);
-            self.0.alarm.set_disk_low(low);
+            self.0.fault_latch.set_disk_low(low);
             links.mark_unchanged();
             reports.send(&leadership, low);
-            let is_dispensable = self.weigh(&leadership);
-            let state = low.then(|| self.is_left());
+            let is_dispensable = self.update_paused(&leadership);
+            let state = low.then(|| self.has_free_space());
             if std::mem::replace(&mut logged, state) != state {
                 match low {
                     true => tracing::warn!("{}", self.own_warning(free)),
-                    false => tracing::info!(free_mib = free >> 20, "the disk has room again"),
+                    false => tracing::info!(free_mib = free >> 20, "the disk has free space again"),
                 }
             }
             if low {
                 shorten_log(&raft, !was_low).await;
             }
             // Writes wait during a transfer, so one that has failed is not repeated at once.
-            let may_transfer = transferred_at.is_none_or(|at| self.0.clock.now() - at >= DISK_REPORT_PAUSE);
+            let may_transfer = transferred_at.is_none_or(|at| self.0.clock.now() - at >= DISK_REPORT_INTERVAL);
             if is_dispensable && may_transfer && leadership.leader() == Some(leadership.node()) {
-                step_aside(&raft, &leadership).await;
+                transfer_leadership(&raft, &leadership).await;
                 transferred_at = Some(self.0.clock.now());
             }
             // Nothing wakes this task when a report expires, or when the members or the leader change.
             let is_any_low = low || self.lock().others.keys().any(|&node| leadership.reaches(node));
-            let pause = if is_any_low { DISK_LOOK_MIN } else { until_next_look(left, reserve) };
+            let pause = if is_any_low { DISK_CHECK_INTERVAL_MIN } else { check_interval(left, reserve) };
             let pause = reports.repeat_after(self.0.clock.now()).map_or(pause, |repeat| repeat.min(pause));
             tokio::select! {
                 () = tokio::time::sleep(pause) => {}
@@ -249,7 +249,7 @@ impl Space {
     }
 
     /// Decides whether the databases may grow, and which voters are paused. Returns whether this node is among them.
-    fn weigh(&self, leadership: &Leadership) -> bool {
+    fn update_paused(&self, leadership: &Leadership) -> bool {
         let (members, now) = (leadership.members(), self.0.clock.now());
         let voters: BTreeSet<u64> = leadership.voters().into_iter().collect();
         let reached: BTreeSet<u64> = voters.iter().copied().filter(|&voter| leadership.reaches(voter)).collect();
@@ -266,7 +266,7 @@ impl Space {
         };
         // A voter whose disk hangs answers heartbeats, but cannot replace the low one.
         let hangs = |voter: &u64| {
-            let latency = leadership.peers().find(*voter).and_then(|peer| peer.line().slow_fsync(now));
+            let latency = leadership.peers().find(*voter).and_then(|peer| peer.stats().slow_fsync(now));
             latency.is_some_and(|latency| latency > LEADER_FSYNC_TIMEOUT)
         };
         let with_space = reached.difference(&low).copied().filter(|voter| !hangs(voter)).collect();
@@ -277,7 +277,7 @@ impl Space {
         let is_paused = |node: u64| has_space && low.contains(&node) && voters.contains(&node);
         for (member, _) in &members {
             if let Some(peer) = leadership.peers().find(member.id) {
-                peer.line().set_paused(is_paused(member.id));
+                peer.stats().set_paused(is_paused(member.id));
             }
         }
         leadership.set_paused(is_paused(leadership.node()));
@@ -316,7 +316,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_disk_is_low_until_there_is_clearly_more() {
+    fn low_disk_state_has_hysteresis() {
         let check = |was_low, free, expected| assert_eq!(is_low(was_low, free, 100), expected, "{was_low} {free}");
         check(false, 100, false);
         check(false, 99, true);
@@ -327,22 +327,22 @@ mod tests {
     }
 
     #[test]
-    fn what_was_deleted_makes_room_but_not_for_logs() {
+    fn free_pages_count_up_to_half_the_reserve() {
         assert_eq!(left(100, 20, 100), 120);
         assert_eq!(left(100, 1000, 100), 150);
     }
 
     #[test]
-    fn a_small_disk_keeps_less() {
+    fn small_disk_has_a_smaller_reserve() {
         let reserve = |bytes| Disk { free: 0, bytes }.default_reserve();
         assert_eq!((reserve(1 << 40), reserve(512 << 20)), (256 << 20, 64 << 20));
     }
 
     #[test]
-    fn a_disk_is_looked_at_before_it_can_be_full() {
-        assert_eq!(until_next_look(100, 100), DISK_LOOK_MIN);
-        assert_eq!(until_next_look(0, 100), DISK_LOOK_MIN);
-        assert_eq!(until_next_look(100 + DISK_FILLED_PER_S_MAX, 100), Duration::from_secs(1));
-        assert_eq!(until_next_look(u64::MAX, 100), DISK_LOOK_MAX);
+    fn disk_is_checked_before_it_can_fill() {
+        assert_eq!(check_interval(100, 100), DISK_CHECK_INTERVAL_MIN);
+        assert_eq!(check_interval(0, 100), DISK_CHECK_INTERVAL_MIN);
+        assert_eq!(check_interval(100 + DISK_FILLED_PER_S_MAX, 100), Duration::from_secs(1));
+        assert_eq!(check_interval(u64::MAX, 100), DISK_CHECK_INTERVAL_MAX);
     }
 }

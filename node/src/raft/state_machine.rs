@@ -9,7 +9,7 @@ use tokio::sync::{oneshot, watch};
 use wire::replication::decode_prefix;
 
 use super::content::SnapshotContent;
-use super::flushes::Flushes;
+use super::flushes::FsyncTracker;
 use super::log_adapter::RaftLog;
 use super::snapshot::{Meta, SnapshotBuilder};
 use super::types::{
@@ -25,7 +25,7 @@ pub struct ChatStateMachine {
     apply: ApplyThread,
     builder: SnapshotBuilder,
     applied: Arc<watch::Sender<Option<u64>>>,
-    flushes: Flushes,
+    fsyncs: FsyncTracker,
     log: RaftLog,
     time: ClusterTime,
     /// Whether entries were left out, because the snapshot that is installed next contains them.
@@ -33,7 +33,7 @@ pub struct ChatStateMachine {
 }
 
 impl ChatStateMachine {
-    /// Begins with a running apply thread.
+    /// Starts with a running apply thread.
     ///
     /// `log` has the content of entries that came without it. `applied` receives the index of each applied entry, for
     /// readers that wait. `flushes` shows when entries are on disk. `time` receives the times in the entries.
@@ -41,11 +41,11 @@ impl ChatStateMachine {
         apply: ApplyThread,
         builder: SnapshotBuilder,
         applied: Arc<watch::Sender<Option<u64>>>,
-        flushes: Flushes,
+        fsyncs: FsyncTracker,
         log: RaftLog,
         time: ClusterTime,
     ) -> Self {
-        ChatStateMachine { apply, builder, applied, flushes, log, time, awaits_snapshot: false }
+        ChatStateMachine { apply, builder, applied, fsyncs, log, time, awaits_snapshot: false }
     }
 
     /// Takes the next entries, which are applied in one job. They are those with their content, up to the first
@@ -90,7 +90,7 @@ impl RaftStateMachine<TypeConfig> for ChatStateMachine {
         if let Some(last) = last {
             // The state must not be ahead of the log on disk, and a client is answered only after this node's copy is
             // on disk.
-            self.flushes.upto(last).await.map_err(failed(ErrorVerb::Write, ErrorSubject::Logs))?;
+            self.fsyncs.upto(last).await.map_err(failed(ErrorVerb::Write, ErrorSubject::Logs))?;
         }
         let mut outcomes = Vec::with_capacity(entries.len());
         while !entries.is_empty() && !self.awaits_snapshot {
@@ -99,7 +99,7 @@ impl RaftStateMachine<TypeConfig> for ChatStateMachine {
                 self.awaits_snapshot = true;
                 break;
             };
-            // A batch begins with its rule level and its time.
+            // A batch begins with its cluster version and its time.
             let stamps = part.iter().filter_map(|entry| match &entry.payload {
                 LogPayload::Batch(batch) => decode_prefix::<(u16, u64)>(batch).ok(),
                 LogPayload::Blank | LogPayload::Membership(_) => None,

@@ -1,16 +1,16 @@
-//! Fast succession of a leader that stops, and of one whose process has died.
+//! Fast failover: leader transfer, and a failure detector for dead processes.
 //!
-//! A leader that is about to stop lets its last entries become committed, and then asks all members to stand for
-//! election. So nobody has to notice its end.
+//! A leader that is about to stop lets its last entries commit, and then asks all members to stand for election. So
+//! nobody has to detect its exit.
 //!
-//! Election timeouts must be long enough for a busy machine, so failover by timeouts alone is slow. But when a process
-//! dies, its kernel closes its connections. So every node holds one silent TCP connection to every other
+//! Election timeouts must be long enough for a busy machine, so they alone give a slow failover. But when a process
+//! dies, its kernel closes its connections. So every node holds one idle TCP connection to every other
 //! ([`wire::limits::WATCH_PREFACE`]). If the connection breaks and the port refuses a new one, the process is certainly
 //! gone.
 //!
-//! If that process led, all survivors stand for election at once instead of waiting for a timeout. Its QUIC link is
-//! closed too, before the idle timeout, so that the status does not show the node as reached. A machine that loses
-//! power or network closes nothing; the timeouts are for those.
+//! If that process was the leader, all survivors stand for election at once. Its QUIC link is closed too, before the
+//! idle timeout, so that the status does not show it as reachable. A machine that loses power or network closes
+//! nothing; the timeouts cover that case.
 
 use std::collections::HashMap;
 use std::io;
@@ -27,25 +27,27 @@ use wire::replication::rpc::PeerRequest;
 use super::candidacy::Candidate;
 use super::leader::Leadership;
 use super::types::Raft;
-use crate::limits::{RESIGN_PATIENCE, SUCCESSION_ROUNDS, SUCCESSION_STEP, WATCH_CONNECT_TIMEOUT, WATCH_PAUSE};
+use crate::limits::{
+    FAST_ELECTION_ROUNDS, FAST_ELECTION_STEP, LEADER_TRANSFER_TIMEOUT, WATCH_CONNECT_TIMEOUT, WATCH_RETRY_INTERVAL,
+};
 use crate::quic::peer::{Lane, Peer};
 
-/// Watches all other members, each with a task.
-pub(super) struct Watch {
+/// Monitors all other members, with one task each.
+pub(super) struct FailureDetector {
     candidate: Candidate,
     watched: HashMap<u64, AbortHandle>,
 }
 
-impl Drop for Watch {
+impl Drop for FailureDetector {
     fn drop(&mut self) {
         self.watched.values().for_each(AbortHandle::abort);
     }
 }
 
-impl Watch {
-    /// Begins without members to watch.
+impl FailureDetector {
+    /// Starts without members to watch.
     pub(super) fn new(candidate: Candidate) -> Self {
-        Watch { candidate, watched: HashMap::new() }
+        FailureDetector { candidate, watched: HashMap::new() }
     }
 
     /// Stops watching all members but those to `keep`.
@@ -74,7 +76,7 @@ async fn watch(candidate: Candidate, peer: u64) {
     'watch: loop {
         // Only the port that accepted the connection can show whether its process is gone. The member may also be at
         // another address by now.
-        let known = whereabouts(leadership, peer).into_iter().filter(|address| broken != Some(*address));
+        let known = known_addresses(leadership, peer).into_iter().filter(|address| broken != Some(*address));
         let targets: Vec<SocketAddr> = broken.into_iter().chain(known).collect();
         for address in targets {
             match connect(address, leadership.peers().find(peer)).await {
@@ -91,10 +93,10 @@ async fn watch(candidate: Candidate, peer: u64) {
                             continue 'watch;
                         }
                     }
-                    if leadership.clock().now() - since < WATCH_PAUSE {
+                    if leadership.clock().now() - since < WATCH_RETRY_INTERVAL {
                         // The connection was accepted by a dying process, or refused by a full one. The next attempt
                         // comes soon, but not at once.
-                        tokio::time::sleep(WATCH_PAUSE / 4).await;
+                        tokio::time::sleep(WATCH_RETRY_INTERVAL / 4).await;
                     }
                     continue 'watch;
                 }
@@ -107,7 +109,7 @@ async fn watch(candidate: Candidate, peer: u64) {
                         }
                         if leadership.leader() == Some(peer) {
                             tracing::info!(peer = format_args!("{peer:016x}"), %address, "the leader is gone");
-                            succeed(&candidate, peer).await;
+                            campaign(&candidate, peer).await;
                         }
                     }
                 }
@@ -122,15 +124,15 @@ async fn watch(candidate: Candidate, peer: u64) {
     }
 }
 
-fn whereabouts(leadership: &Leadership, peer: u64) -> Vec<SocketAddr> {
-    leadership.peers().find(peer).map(|link| link.whereabouts()).unwrap_or_default()
+fn known_addresses(leadership: &Leadership, peer: u64) -> Vec<SocketAddr> {
+    leadership.peers().find(peer).map(|link| link.known_addresses()).unwrap_or_default()
 }
 
 /// Returns once a member is known to be at another address.
 async fn moved(leadership: &Leadership, peer: u64, address: SocketAddr) {
     let mut links = leadership.peers().links();
     while links.changed().await.is_ok() {
-        let known = whereabouts(leadership, peer);
+        let known = known_addresses(leadership, peer);
         if !known.is_empty() && !known.contains(&address) {
             return;
         }
@@ -138,7 +140,7 @@ async fn moved(leadership: &Leadership, peer: u64, address: SocketAddr) {
     std::future::pending().await
 }
 
-/// Waits before a member is tried again: until it is linked again, or for [`WATCH_PAUSE`].
+/// Waits before a member is tried again: until it is linked again, or for [`WATCH_RETRY_INTERVAL`].
 async fn pause(leadership: &Leadership, peer: u64) {
     let away = leadership.peers().find(peer).filter(|link| !link.is_connected());
     let back = async {
@@ -148,7 +150,7 @@ async fn pause(leadership: &Leadership, peer: u64) {
         }
     };
     // The next attempt follows in both cases.
-    let _ = tokio::time::timeout(WATCH_PAUSE, back).await;
+    let _ = tokio::time::timeout(WATCH_RETRY_INTERVAL, back).await;
 }
 
 /// Returns when the connection has ended.
@@ -168,26 +170,26 @@ async fn connect(address: SocketAddr, link: Option<Arc<Peer>>) -> io::Result<Tcp
     tokio::time::timeout(WATCH_CONNECT_TIMEOUT + 2 * round_trip, open).await?
 }
 
-/// Gives up this node's office before it stops, and returns once another node leads or after [`RESIGN_PATIENCE`]. Does
-/// nothing unless this node leads and the others can decide without it.
+/// Transfers leadership before this node stops. Returns once another node leads, or after a timeout. Does nothing
+/// unless this node leads and the others have a majority without it.
 pub(super) async fn resign(raft: &Raft, leadership: &Leadership) {
     if leadership.leader() == Some(leadership.node()) && leadership.is_dispensable() {
         leadership.resign().make_final();
-        hand_over(raft, leadership, RESIGN_PATIENCE).await;
+        hand_over(raft, leadership, LEADER_TRANSFER_TIMEOUT).await;
     }
 }
 
-/// Gives up the office of a leader that keeps running: its disk is nearly full, or it is being removed.
+/// Transfers the leadership of a node that keeps running: its disk is nearly full, or it is being removed.
 ///
-/// A removal is left to the successor, or the entry that takes this node's vote could be in its log alone. After a crash it could not stand for election any
-/// more, and would refuse its vote to all shorter logs.
-pub(super) async fn step_aside(raft: &Raft, leadership: &Leadership) {
+/// A removal is left to the successor, or the entry that takes this node's vote could be in its log alone. After a
+/// crash it could not stand for election any more, and would refuse its vote to all shorter logs.
+pub(super) async fn transfer_leadership(raft: &Raft, leadership: &Leadership) {
     let _resignation = leadership.resign();
     // The last entries, the request, the votes and the first append each take a round trip.
-    hand_over(raft, leadership, RESIGN_PATIENCE + 4 * leadership.round_trip()).await;
+    hand_over(raft, leadership, LEADER_TRANSFER_TIMEOUT + 4 * leadership.round_trip()).await;
 }
 
-async fn hand_over(raft: &Raft, leadership: &Leadership, patience: Duration) {
+async fn hand_over(raft: &Raft, leadership: &Leadership, timeout: Duration) {
     let me = leadership.node();
     let handing_over = async {
         // Writes that are in the log already are answered from here, so that nobody has to repeat them.
@@ -196,30 +198,30 @@ async fn hand_over(raft: &Raft, leadership: &Leadership, patience: Duration) {
         let voters = leadership.members().into_iter().filter(|(member, voter)| *voter && member.id != me);
         let peers = voters.filter_map(|(member, _)| leadership.peers().find(member.id));
         let mut asked: JoinSet<_> = peers
-            .map(|peer| async move { peer.call(Lane::Vote, &PeerRequest::Resign, patience).await.is_ok() })
+            .map(|peer| async move { peer.call(Lane::Vote, &PeerRequest::Resign, timeout).await.is_ok() })
             .collect();
         // An earlier release does not know the request. It notices the end of the process instead.
         while asked.join_next().await.is_some() {}
         leadership.led_by_another(me).await;
     };
-    match tokio::time::timeout(patience, handing_over).await {
+    match tokio::time::timeout(timeout, handing_over).await {
         Ok(()) => tracing::info!("another server leads now"),
-        Err(_) => tracing::warn!("no other server has taken over the lead yet"),
+        Err(_) => tracing::warn!("leader transfer timed out"),
     }
 }
 
-/// Stands for election because the leader gives up its office.
+/// Stands for election because the leader is resigning.
 pub(super) fn take_over(candidate: Candidate, leader: u64) {
-    tokio::spawn(async move { succeed(&candidate, leader).await });
+    tokio::spawn(async move { campaign(&candidate, leader).await });
 }
 
-/// Stands for election until another node leads, or [`SUCCESSION_ROUNDS`] are over.
+/// Stands for election until another node leads, or [`FAST_ELECTION_ROUNDS`] are over.
 ///
 /// All survivors stand at once. None can vote for another before it has stood itself, because its lease still protects
 /// the dead leader. Among votes of one term the greater node id wins, unless its log is shorter, and that usually
 /// decides the election. Otherwise the survivors go on in turn. Then a node stands only if it could win and has not
 /// just voted for another.
-async fn succeed(candidate: &Candidate, dead: u64) {
+async fn campaign(candidate: &Candidate, dead: u64) {
     let leadership = &candidate.leadership;
     let members = leadership.members();
     let survivors: Vec<u64> =
@@ -229,9 +231,10 @@ async fn succeed(candidate: &Candidate, dead: u64) {
         return;
     }
     let steps = u32::try_from(survivors.len() + turn).unwrap_or(u32::MAX);
-    for round in 0..SUCCESSION_ROUNDS {
+    for round in 0..FAST_ELECTION_ROUNDS {
         // Each round waits twice as long as the one before, because an election takes longer on a busy machine.
-        if led_by_another(leadership, dead, SUCCESSION_STEP * steps * (1 << round) + 2 * leadership.round_trip()).await
+        if led_by_another(leadership, dead, FAST_ELECTION_STEP * steps * (1 << round) + 2 * leadership.round_trip())
+            .await
         {
             return;
         }
@@ -241,7 +244,7 @@ async fn succeed(candidate: &Candidate, dead: u64) {
     }
 }
 
-/// Whether another node leads within `patience`.
-async fn led_by_another(leadership: &Leadership, dead: u64, patience: Duration) -> bool {
-    tokio::time::timeout(patience, leadership.led_by_another(dead)).await.is_ok()
+/// Whether another node leads within `timeout`.
+async fn led_by_another(leadership: &Leadership, dead: u64, timeout: Duration) -> bool {
+    tokio::time::timeout(timeout, leadership.led_by_another(dead)).await.is_ok()
 }

@@ -13,15 +13,15 @@ use openraft::{OptionalSend, Snapshot, StorageError};
 use tokio::sync::watch;
 use wire::replication::entry::{LogId, Member};
 
-use super::flushes::Flushes;
+use super::flushes::FsyncTracker;
 use super::log_adapter::RaftLog;
-use super::office::{Unanswered, in_office};
+use super::office::{Unanswered, while_leader};
 use super::snapshot::SnapshotBuilder;
 use super::state_machine::ChatStateMachine;
 use super::types::{Peer, Proposal, Raft, TypeConfig, Vote, log_id_in};
 use crate::env::{Clock, ClusterTime};
 use crate::storage::apply::ApplyThread;
-use crate::storage::disk_trouble::Alarm;
+use crate::storage::disk_trouble::FaultLatch;
 use crate::storage::log::LogStore;
 use crate::storage::snapshot::StateFiles;
 use crate::storage::state::StateDb;
@@ -35,20 +35,20 @@ struct Builder;
 impl StoreBuilder<TypeConfig, RaftLog, ChatStateMachine, tempfile::TempDir> for Builder {
     async fn build(&self) -> Result<(tempfile::TempDir, RaftLog, ChatStateMachine), StorageError<u64>> {
         let directory = tempfile::tempdir().unwrap();
-        let alarm = Alarm::default();
-        let store = LogStore::open(&directory.path().join("log.db"), alarm.clone()).unwrap();
+        let fault_latch = FaultLatch::default();
+        let store = LogStore::open(&directory.path().join("log.db"), fault_latch.clone()).unwrap();
         let log = RaftLog::open(store, NODE).unwrap();
         let path = directory.path().join("state.db");
         let state = StateDb::open(&path).unwrap();
-        let builder = SnapshotBuilder::new(Arc::new(StateFiles::open(&path, alarm.clone()).unwrap()));
+        let builder = SnapshotBuilder::new(Arc::new(StateFiles::open(&path, fault_latch.clone()).unwrap()));
         // The suite applies entries that it never appended.
-        let flushes = Flushes::new(u64::MAX);
+        let fsyncs = FsyncTracker::new(u64::MAX);
         let applied = Arc::new(watch::Sender::new(None));
         let machine = ChatStateMachine::new(
-            ApplyThread::start(state, alarm, Clock::system()).unwrap(),
+            ApplyThread::start(state, fault_latch, Clock::system()).unwrap(),
             builder,
             applied,
-            flushes,
+            fsyncs,
             log.clone(),
             ClusterTime::new(Clock::system()),
         );
@@ -105,12 +105,12 @@ impl RaftNetwork<TypeConfig> for Voters {
 }
 
 /// Writes on a leader that is cut off.
-async fn write(raft: &Raft, patience: Duration) -> Result<(), Unanswered> {
-    in_office(raft, patience, raft.client_write(Proposal(b"any".as_slice().into()))).await.map(drop)
+async fn write(raft: &Raft, timeout: Duration) -> Result<(), Unanswered> {
+    while_leader(raft, timeout, raft.client_write(Proposal(b"any".as_slice().into()))).await.map(drop)
 }
 
 #[tokio::test]
-async fn what_a_deposed_leader_asked_for_is_not_waited_for() {
+async fn pending_write_returns_when_the_leader_is_deposed() {
     const LONG: Duration = Duration::from_secs(600);
     let (directory, log, machine) = Builder.build().await.unwrap();
     let config = Arc::new(openraft::Config { enable_elect: false, ..openraft::Config::default() });

@@ -39,8 +39,8 @@ pub type StoredMembership = openraft::StoredMembership<u64, Peer>;
 
 /// An encoded [`wire::replication::command::Batch`], shared by log, links and apply.
 ///
-/// It is empty where an entry waits to be applied and there is no room for its content. The content is then read from
-/// the log again. An encoded batch is never empty.
+/// It is empty if the entry waits to be applied and its content exceeds the memory budget. The content is then read
+/// from the log again. An encoded batch is never empty.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Proposal(pub Arc<[u8]>);
 

@@ -1,4 +1,4 @@
-//! Decision that this node must end, with its reason.
+//! Self-fencing: a fatal error after which this node acknowledges nothing and exits.
 
 use std::sync::{Arc, OnceLock, Weak};
 
@@ -6,39 +6,39 @@ use tokio::sync::watch;
 
 use crate::cluster::identity::DataDir;
 
-/// The reason for which this node must end, if there is one. Clones share it, and the first reason stays.
+/// The reason why this node has fenced itself, if it has. Clones share it, and the first reason wins.
 #[derive(Debug, Clone)]
-pub struct Verdict {
+pub struct SelfFence {
     reason: Arc<watch::Sender<Option<String>>>,
     /// Weak, so that a start that fails releases the directory's lock.
     data: Arc<OnceLock<Weak<DataDir>>>,
 }
 
-impl Default for Verdict {
+impl Default for SelfFence {
     fn default() -> Self {
-        Verdict { reason: Arc::new(watch::Sender::new(None)), data: Arc::default() }
+        SelfFence { reason: Arc::new(watch::Sender::new(None)), data: Arc::default() }
     }
 }
 
-impl Verdict {
-    /// Sets the directory that [`Verdict::pass_as_stale`] marks.
+impl SelfFence {
+    /// Sets the directory that [`SelfFence::trip_as_stale`] marks.
     pub fn persist_in(&self, data: &Arc<DataDir>) {
         self.data.get_or_init(|| Arc::downgrade(data));
     }
 
-    /// Like [`Verdict::pass`], for a data directory that is a stale copy. The reason is on disk first, and also refuses
-    /// every later start.
-    pub fn pass_as_stale(&self, reason: String) {
+    /// Like [`SelfFence::trip`], for a data directory that is a stale copy. The reason is on disk first, and also
+    /// refuses every later start.
+    pub fn trip_as_stale(&self, reason: String) {
         if let Some(data) = self.data.get().and_then(Weak::upgrade)
             && let Err(error) = data.mark_stale(&reason)
         {
             tracing::error!(%error, "cannot mark the data directory as stale; do not start this server again");
         }
-        self.pass(reason);
+        self.trip(reason);
     }
 
-    /// Decides that this node must end, and logs the reason.
-    pub fn pass(&self, reason: String) {
+    /// Fences this node, and logs the reason.
+    pub fn trip(&self, reason: String) {
         self.reason.send_if_modified(|first| {
             let is_first = first.is_none();
             if is_first {
@@ -49,20 +49,20 @@ impl Verdict {
         });
     }
 
-    /// The reason, if this node must end.
+    /// The reason, if this node is fenced.
     pub fn reason(&self) -> Option<String> {
         self.reason.borrow().clone()
     }
 
-    /// Whether this node must end.
-    pub fn is_passed(&self) -> bool {
+    /// Whether this node is fenced.
+    pub fn is_tripped(&self) -> bool {
         self.reason.borrow().is_some()
     }
 
-    /// Returns the reason once this node must end.
-    pub async fn passed(&self) -> String {
+    /// Returns the reason once this node is fenced.
+    pub async fn tripped(&self) -> String {
         let mut reason = self.reason.subscribe();
-        let passed = reason.wait_for(Option::is_some).await.expect("the sender is in self");
-        passed.clone().expect("that was waited for")
+        let tripped = reason.wait_for(Option::is_some).await.expect("the sender is in self");
+        tripped.clone().expect("that was waited for")
     }
 }

@@ -9,8 +9,8 @@ use wire::replication::command::Command;
 
 use super::Consensus;
 
-/// Time in which every member must have applied the write. It allows for fsyncs of a second, and for the interval of the
-/// members' reports.
+/// Time in which every member must have applied the write. It allows for fsyncs of a second, and for the interval of
+/// the members' reports.
 pub const WRITE_CHECK_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Interval at which the members' reports are read.
@@ -27,7 +27,7 @@ impl Consensus {
         let write = async {
             self.proposer.propose(&Command::Void).await.ok()?;
             let is_applied = self.is_current().await;
-            self.hashes.places().last().map(|&(index, _)| index).filter(|_| is_applied)
+            self.hashes.recent().last().map(|&(index, _)| index).filter(|_| is_applied)
         };
         let Ok(Some(index)) = tokio::time::timeout_at(deadline, write).await else {
             return Err(format!(

@@ -1,10 +1,10 @@
-//! A backup: a consistent copy of `state.db` with a manifest behind it, in one file.
+//! The backup file: a consistent snapshot of `state.db`, followed by a manifest.
 //!
 //! ```text
 //! state.db, as SQLite writes it | manifest, JSON | its SHA-256 | length of both, 8 bytes, big endian | "SAMIRA BACKUP 2\n"
 //! ```
 //!
-//! The first form had no SHA-256 of the manifest, and is still read.
+//! Format 1 had no SHA-256 of the manifest, and can still be read.
 //!
 //! SQLite ignores what follows its last page, so its tools can read a backup too. The process that asks for a backup makes
 //! the copy, over a connection of its own. The node need not run.
@@ -22,12 +22,12 @@ use data_encoding::HEXLOWER;
 use rcgen::{KeyPair, PublicKeyData};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use wire::replication::command::AuthorityStage;
+use wire::replication::command::CaStage;
 use zeroize::Zeroizing;
 
 use super::destination::{self, Temporary};
 use super::sealed::Sealed;
-use super::{RescueError, names};
+use super::{BackupError, names};
 use crate::causes::causes;
 use crate::cluster::export::{self, Exported};
 use crate::cluster::succession::pin_of;
@@ -35,14 +35,14 @@ use crate::env::{Clock, Entropy, day};
 use crate::host::valid_name;
 use crate::storage::disk_trouble::{self, DAMAGED};
 use crate::storage::inspect::{Inspector, MessageStamp};
-use crate::storage::state::{CopyError, OpenError, copy_gently};
+use crate::storage::state::{CopyError, OpenError, copy_throttled};
 use crate::trust::ca::CaError;
 use crate::trust::fingerprint::Pin;
 
-/// Last bytes of every backup, with the version of its form.
+/// Last bytes of every backup, with its format version.
 const MAGIC: &[u8; 16] = b"SAMIRA BACKUP 2\n";
 
-/// Last bytes of a backup in the first form. They differ from [`MAGIC`] in two bits.
+/// Last bytes of a backup in format 1. They differ from [`MAGIC`] in two bits.
 const FIRST_MAGIC: &[u8; 16] = b"SAMIRA BACKUP 1\n";
 
 /// Longest manifest. Its longest part are the names of the members.
@@ -51,7 +51,7 @@ const MANIFEST_BYTES_MAX: u64 = 1 << 20;
 /// Bytes that are copied at a time.
 const PIECE_BYTES: usize = 256 << 10;
 
-/// Facts about a backup.
+/// Metadata of a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Manifest {
     /// Time at which the backup was made, in milliseconds since 1970, UTC.
@@ -65,9 +65,9 @@ pub struct Manifest {
     pub cluster_id: String,
     /// Name of the cluster.
     pub cluster: String,
-    /// Pin of the cluster's authority.
+    /// Pin of the cluster's CA.
     pub pin: String,
-    /// Pins of earlier authorities, which old join codes have.
+    /// Pins of earlier CAs, which old join codes carry.
     #[serde(default)]
     pub former_pins: Vec<String>,
     /// [`Identity::superseded`](crate::cluster::identity::Identity::superseded) of the server that made the backup.
@@ -95,15 +95,15 @@ pub struct Manifest {
     pub bytes: u64,
     /// SHA-256 of these bytes, hexadecimal.
     pub sha256: String,
-    /// Certificate and key of the authority, and the key of the server that made the backup, as PEM and encrypted. During
-    /// a CA rotation the certificate and key of the new CA follow.
+    /// Certificate and key of the CA, and the key of the server that made the backup, as encrypted PEM. During a CA
+    /// rotation the certificate and key of the new CA follow.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keys: Option<Sealed>,
 }
 
 impl Manifest {
-    /// Whether the names are such as a server accepts. They are printed, and become part of certificates.
-    fn is_harmless(&self) -> bool {
+    /// Whether all names are valid server names. They are printed, and become part of certificates.
+    fn has_valid_names(&self) -> bool {
         let is_id = self.cluster_id.len() == 16 && self.cluster_id.bytes().all(|byte| byte.is_ascii_hexdigit());
         let mut names = self.members.iter().chain(&self.name).chain([&self.cluster]);
         is_id && names.all(|name| valid_name(name))
@@ -111,7 +111,7 @@ impl Manifest {
 
     /// Reason why deleting this backup would lose something, given a backup of `source` that ends at the log `index`.
     /// `None` if nothing would be lost. No clock is involved.
-    pub(super) fn loss(&self, source: &Source, index: u64) -> Result<Option<&'static str>, RescueError> {
+    pub(super) fn loss(&self, source: &Source, index: u64) -> Result<Option<&'static str>, BackupError> {
         Ok(if self.cluster_id != source.cluster_id {
             Some("belongs to another cluster. If this server has lost its data, restore that backup")
         } else if self.index > index {
@@ -121,7 +121,7 @@ impl Manifest {
         } else if self.messages.unwrap_or(0) > 2 * source.state.messages()? {
             Some("has more than twice as many messages as this server. Check that they were deleted on purpose")
         } else if self.keys.is_some() && !source.with_keys {
-            Some("holds the CA key, and the new backup would not (--with-authority)")
+            Some("holds the CA key, and the new backup would not (--with-ca)")
         } else {
             None
         })
@@ -137,13 +137,13 @@ pub(super) struct Source {
 
 impl Source {
     /// Opens the state in a data directory. `with_keys` says whether its backups hold the keys.
-    pub(super) fn open(data: &Path, with_keys: bool) -> Result<Source, RescueError> {
+    pub(super) fn open(data: &Path, with_keys: bool) -> Result<Source, BackupError> {
         let cluster_id = export::identity(data)?.cluster_id;
         Ok(Source { cluster_id, state: Inspector::of_state(&data.join("state.db"))?, with_keys })
     }
 
     /// Index of the last entry in the state now.
-    pub(super) fn index(&self) -> Result<u64, RescueError> {
+    pub(super) fn index(&self) -> Result<u64, BackupError> {
         Ok(self.state.progress()?.applied().map_or(0, |applied| applied.index))
     }
 }
@@ -162,17 +162,17 @@ pub struct Options<'p> {
 /// Makes a backup of the node in the directory `data`, and replaces `file` when it is complete and checked.
 ///
 /// # Errors
-/// [`RescueError`] if there is no node, if its state cannot be read, if the file cannot be written, or if replacing it
+/// [`BackupError`] if there is no node, if its state cannot be read, if the file cannot be written, or if replacing it
 /// would lose something. An old backup in its place is then still there.
-pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, RescueError> {
+pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, BackupError> {
     let (source, directory) = (Source::open(data, options.passphrase.is_some())?, parent(file));
     destination::check(directory, data)?;
     // Checked before the copy, to refuse early, and after it, because another backup may have finished meanwhile.
     check_replaceable(file, &source, source.index()?, options)?;
     let (part, manifest) = write(data, directory, options)?;
     check_replaceable(file, &source, manifest.index, options)?;
-    fs::rename(&part.path, file).map_err(RescueError::write(file))?;
-    destination::sync_directory(directory).map_err(RescueError::file(directory))?;
+    fs::rename(&part.path, file).map_err(BackupError::write(file))?;
+    destination::sync_directory(directory).map_err(BackupError::file(directory))?;
     if let Err(error) = destination::remember_mount(directory, data) {
         tracing::warn!(%error, "cannot record the mount point of the backup disk");
     }
@@ -183,10 +183,10 @@ pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, 
 /// a temporary copy.
 ///
 /// # Errors
-/// [`RescueError`] if there is no node, if its state cannot be read, or if the copy or `output` cannot be written.
-pub fn stream(data: &Path, mut output: File, options: Options<'_>) -> Result<Manifest, RescueError> {
+/// [`BackupError`] if there is no node, if its state cannot be read, or if the copy or `output` cannot be written.
+pub fn stream(data: &Path, mut output: File, options: Options<'_>) -> Result<Manifest, BackupError> {
     let (part, manifest) = write(data, data, options)?;
-    let mut backup = File::open(&part.path).map_err(RescueError::file(&part.path))?;
+    let mut backup = File::open(&part.path).map_err(BackupError::file(&part.path))?;
     // Unlinked first, so that nothing is left if the pipeline is killed.
     drop(part);
     let mut send = || -> io::Result<()> {
@@ -194,33 +194,33 @@ pub fn stream(data: &Path, mut output: File, options: Options<'_>) -> Result<Man
         if output.metadata()?.is_file() { output.sync_all() } else { Ok(()) }
     };
     let incomplete = |error| format!("{error}. The backup there is incomplete");
-    send().map_err(|error| RescueError::unusable(Path::new("standard output"), &incomplete(error)))?;
+    send().map_err(|error| BackupError::unusable(Path::new("standard output"), &incomplete(error)))?;
     Ok(manifest)
 }
 
 /// Writes a backup to a temporary file in `directory`, and checks it.
-fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Temporary, Manifest), RescueError> {
+fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Temporary, Manifest), BackupError> {
     let (identity, exported, state) = (export::identity(data)?, export::export(data)?, data.join("state.db"));
     let keys = options.passphrase.map(|_| Keys::read(data, &exported)).transpose()?;
     let mut part = Temporary::for_backup(directory, data, identity.node)?;
     destination::check_space(&state, directory)?;
-    copy_gently(&state, &part.path).map_err(|error| match error {
+    copy_throttled(&state, &part.path).map_err(|error| match error {
         error if matches!(error, CopyError::Unusable(_)) || disk_trouble::remedy(&error) == Some(DAMAGED) => {
             error.into()
         }
-        error => RescueError::write(directory)(error),
+        error => BackupError::write(directory)(error),
     })?;
     let unreadable =
-        |error: OpenError| RescueError::Write { path: directory.to_owned(), cause: without_advice(&error) };
+        |error: OpenError| BackupError::Write { path: directory.to_owned(), cause: without_advice(&error) };
     let copy = Inspector::of_copy(&part.path).map_err(unreadable)?;
     let progress = copy.progress().map_err(unreadable)?;
-    let applied = progress.applied().ok_or(RescueError::Empty { path: state })?;
+    let applied = progress.applied().ok_or(BackupError::Empty { path: state })?;
     if let Some(keys) = &keys {
         keys.check_complete(&copy)?;
     }
     let (bytes, sha256) = digest(&part.path, u64::MAX, |_| Ok(()))?;
     let sealed = keys.zip(options.passphrase).map(|(keys, passphrase)| {
-        Sealed::new(&keys.pem, &sha256, passphrase, Entropy::system()).map_err(RescueError::write(directory))
+        Sealed::new(&keys.pem, &sha256, passphrase, Entropy::system()).map_err(BackupError::write(directory))
     });
     let manifest = Manifest {
         time_ms: Clock::system().unix_ms(),
@@ -252,28 +252,28 @@ fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Tempora
         part.file.write_all(&text)?;
         part.file.sync_all()
     };
-    finish().map_err(RescueError::write(directory))?;
+    finish().map_err(BackupError::write(directory))?;
     // The check should read the medium, and not the page cache. This is only advice to the kernel.
     let _ = rustix::fs::fadvise(&part.file, 0, None, rustix::fs::Advice::DontNeed);
-    verify(&part.path).map_err(RescueError::write(directory))?;
+    verify(&part.path).map_err(BackupError::write(directory))?;
     Ok((part, manifest))
 }
 
 /// Checks that a backup of `source` up to the log `index` may take the name `file`. Even with `force` it replaces nothing
 /// but a backup or an empty file.
-fn check_replaceable(file: &Path, source: &Source, index: u64, options: Options<'_>) -> Result<(), RescueError> {
+fn check_replaceable(file: &Path, source: &Source, index: u64, options: Options<'_>) -> Result<(), BackupError> {
     let existing = match fs::symlink_metadata(file) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        Err(error) => return Err(RescueError::file(file)(error)),
+        Err(error) => return Err(BackupError::file(file)(error)),
         Ok(found) if found.is_file() && found.len() == 0 => return Ok(()),
         Ok(found) => found.is_file().then(|| manifest(file)),
     };
     let existing = match existing {
         Some(Ok(existing)) => existing,
-        None | Some(Err(RescueError::Unusable { .. })) => {
+        None | Some(Err(BackupError::Unusable { .. })) => {
             let why =
                 "something is there that is no backup, and it was not replaced: choose another name, or `-` for a pipe";
-            return Err(RescueError::unusable(file, why));
+            return Err(BackupError::unusable(file, why));
         }
         Some(Err(error)) => return Err(error),
     };
@@ -289,7 +289,7 @@ fn check_replaceable(file: &Path, source: &Source, index: u64, options: Options<
     let Manifest { cluster, cluster_id, time_ms, index, messages, .. } = existing;
     let messages = messages.map(|count| format!(", with {count} messages")).unwrap_or_default();
     let existing = format!("cluster {cluster} (id {cluster_id}) from {}, up to entry {index}{messages}", day(time_ms));
-    Err(RescueError::WouldLose { path: file.to_owned(), why, existing })
+    Err(BackupError::WouldLose { path: file.to_owned(), why, existing })
 }
 
 /// Reason why the keys cannot be in a backup at this moment.
@@ -305,28 +305,28 @@ struct Keys {
 }
 
 impl Keys {
-    fn read(data: &Path, exported: &Exported) -> Result<Keys, RescueError> {
+    fn read(data: &Path, exported: &Exported) -> Result<Keys, BackupError> {
         let read = |name: &str| match fs::read_to_string(data.join(name)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            read => read.map(|text| Some(Zeroizing::new(text))).map_err(RescueError::file(data.join(name))),
+            read => read.map(|text| Some(Zeroizing::new(text))).map_err(BackupError::file(data.join(name))),
         };
         // Large enough never to move, which would leave a copy that is not erased.
         let mut keys = Keys { pem: Zeroizing::new(String::with_capacity(16 << 10)), pins: Vec::new() };
-        keys.add_ca(exported, &read("ca.key")?.ok_or(RescueError::NoVote)?)?;
+        keys.add_ca(exported, &read("ca.key")?.ok_or(BackupError::NoVote)?)?;
         let path = data.join("node.key");
-        keys.pem.push_str(&Zeroizing::new(fs::read_to_string(&path).map_err(RescueError::file(&path))?));
+        keys.pem.push_str(&Zeroizing::new(fs::read_to_string(&path).map_err(BackupError::file(&path))?));
         // A CA that is only offered is left out. A restored leader offers another one.
         if let Some(second) = &exported.second {
-            keys.add_ca(second, &read("next-ca.key")?.ok_or(RescueError::Authority(KEYS_CHANGING))?)?;
+            keys.add_ca(second, &read("next-ca.key")?.ok_or(BackupError::CaKey(KEYS_CHANGING))?)?;
         }
         Ok(keys)
     }
 
-    fn add_ca(&mut self, ca: &Exported, key: &str) -> Result<(), RescueError> {
+    fn add_ca(&mut self, ca: &Exported, key: &str) -> Result<(), BackupError> {
         let pair = KeyPair::from_pem(key).map_err(CaError::from)?;
         let pin = Pin::of_key(&pair.subject_public_key_info());
         if pin.to_string() != ca.pin {
-            return Err(RescueError::Authority(KEYS_CHANGING));
+            return Err(BackupError::CaKey(KEYS_CHANGING));
         }
         self.pem.push_str(&ca.certificate);
         self.pem.push_str(key);
@@ -334,12 +334,12 @@ impl Keys {
         Ok(())
     }
 
-    /// Checks that the key of every CA in force in `copy` is here. The files follow the log with a delay.
-    fn check_complete(&self, copy: &Inspector) -> Result<(), RescueError> {
-        let known = copy.authorities()?;
-        let mut in_force = known.iter().filter(|ca| ca.stage != AuthorityStage::Offered);
+    /// Checks that the key of every active CA in `copy` is included. The key files lag behind the log.
+    fn check_complete(&self, copy: &Inspector) -> Result<(), BackupError> {
+        let known = copy.known_cas()?;
+        let mut in_force = known.iter().filter(|ca| ca.stage != CaStage::Offered);
         let is_complete = in_force.all(|ca| pin_of(ca).is_some_and(|pin| self.pins.contains(&pin)));
-        if is_complete { Ok(()) } else { Err(RescueError::Authority(KEYS_CHANGING)) }
+        if is_complete { Ok(()) } else { Err(BackupError::CaKey(KEYS_CHANGING)) }
     }
 }
 
@@ -355,11 +355,11 @@ impl Input {
     ///
     /// # Errors
     /// The pipe cannot be read, or the directory for temporary files (`TMPDIR`) cannot be written.
-    pub fn open(path: &Path) -> Result<Input, RescueError> {
+    pub fn open(path: &Path) -> Result<Input, BackupError> {
         let mut pipe: Box<dyn Read> = if path == Path::new("-") {
             Box::new(io::stdin())
         } else if fs::metadata(path).is_ok_and(|found| found.file_type().is_fifo()) {
-            Box::new(File::open(path).map_err(RescueError::file(path))?)
+            Box::new(File::open(path).map_err(BackupError::file(path))?)
         } else {
             return Ok(Input { path: path.to_owned(), spooled: None });
         };
@@ -368,7 +368,7 @@ impl Input {
             .and_then(|mut spooled| io::copy(&mut pipe, &mut spooled.file).map(|_| spooled));
         let spooled = spooled.map_err(|error| {
             let why = format!("copying the piped backup there failed: {error}. TMPDIR chooses another directory");
-            RescueError::unusable(&directory, &why)
+            BackupError::unusable(&directory, &why)
         })?;
         Ok(Input { path: path.to_owned(), spooled: Some(spooled) })
     }
@@ -382,9 +382,9 @@ impl Input {
 /// Reads the manifest of a backup.
 ///
 /// # Errors
-/// [`RescueError::Unusable`] if the file is no backup.
-pub fn manifest(file: &Path) -> Result<Manifest, RescueError> {
-    let mut backup = File::open(file).map_err(RescueError::file(file))?;
+/// [`BackupError::Unusable`] if the file is not a backup.
+pub fn manifest(file: &Path) -> Result<Manifest, BackupError> {
+    let mut backup = File::open(file).map_err(BackupError::file(file))?;
     let mut read = || {
         let end = backup.seek(SeekFrom::End(0))?;
         let mut tail = [0; 24];
@@ -401,11 +401,11 @@ pub fn manifest(file: &Path) -> Result<Manifest, RescueError> {
         (&mut backup).take(length).read_to_end(&mut text)?;
         let json = if tail.ends_with(MAGIC) { without_checksum(&text) } else { Some(&text[..]) };
         let manifest = json.and_then(|json| serde_json::from_slice::<Manifest>(json).ok());
-        Ok(manifest.filter(|manifest| manifest.bytes == tail_at - length && manifest.is_harmless()))
+        Ok(manifest.filter(|manifest| manifest.bytes == tail_at - length && manifest.has_valid_names()))
     };
-    let manifest = read().map_err(RescueError::file(file))?;
+    let manifest = read().map_err(BackupError::file(file))?;
     manifest.ok_or_else(|| {
-        RescueError::unusable(file, "it is no backup of `node backup`, or its end is missing or damaged")
+        BackupError::unusable(file, "it is no backup of `node backup`, or its end is missing or damaged")
     })
 }
 
@@ -418,21 +418,21 @@ fn without_checksum(bytes: &[u8]) -> Option<&[u8]> {
 /// Writes the state in a backup to the empty or new file `state`, and checks all of it.
 ///
 /// # Errors
-/// [`RescueError`] if the backup is damaged, or if the file cannot be written.
-pub(super) fn extract(file: &Path, manifest: &Manifest, state: &Path) -> Result<(), RescueError> {
+/// [`BackupError`] if the backup is damaged, or if the file cannot be written.
+pub(super) fn extract(file: &Path, manifest: &Manifest, state: &Path) -> Result<(), BackupError> {
     let mut options = OpenOptions::new();
     let opened = options.write(true).create(true).truncate(true).mode(0o600).open(state);
-    let mut to = opened.map_err(RescueError::file(state))?;
-    let (_, sha256) = digest(file, manifest.bytes, |piece| to.write_all(piece).map_err(RescueError::file(state)))?;
-    to.sync_all().map_err(RescueError::file(state))?;
+    let mut to = opened.map_err(BackupError::file(state))?;
+    let (_, sha256) = digest(file, manifest.bytes, |piece| to.write_all(piece).map_err(BackupError::file(state)))?;
+    to.sync_all().map_err(BackupError::file(state))?;
     check_state(file, manifest, &sha256, state)
 }
 
 /// Checks all of a backup in place. Nothing is written, so the medium may be read-only or full.
 ///
 /// # Errors
-/// [`RescueError`] if the backup cannot be read or is damaged.
-pub fn verify(file: &Path) -> Result<Manifest, RescueError> {
+/// [`BackupError`] if the backup cannot be read or is damaged.
+pub fn verify(file: &Path) -> Result<Manifest, BackupError> {
     let manifest = manifest(file)?;
     let (_, sha256) = digest(file, manifest.bytes, |_| Ok(()))?;
     check_state(file, &manifest, &sha256, file)?;
@@ -440,8 +440,8 @@ pub fn verify(file: &Path) -> Result<Manifest, RescueError> {
 }
 
 /// Checks the database at `state`, which has this `sha256`, against the manifest of the backup `file`.
-fn check_state(file: &Path, manifest: &Manifest, sha256: &str, state: &Path) -> Result<(), RescueError> {
-    let unusable = |why: &str| RescueError::unusable(file, why);
+fn check_state(file: &Path, manifest: &Manifest, sha256: &str, state: &Path) -> Result<(), BackupError> {
+    let unusable = |why: &str| BackupError::unusable(file, why);
     if sha256 != manifest.sha256 {
         return Err(unusable("its content has changed since it was made: use another backup"));
     }
@@ -449,7 +449,7 @@ fn check_state(file: &Path, manifest: &Manifest, sha256: &str, state: &Path) -> 
     let copy = copy.map_err(|error| unusable(&without_advice(&error)))?;
     let place = copy.applied().map(|applied| (applied.term, applied.index));
     if place != Some((manifest.term, manifest.index)) || HEXLOWER.encode(&copy.state_hash()) != manifest.state_hash {
-        return Err(unusable("its state is another one than its manifest says: use another backup"));
+        return Err(unusable("its state does not match its manifest: use another backup"));
     }
     Ok(())
 }
@@ -463,9 +463,9 @@ fn without_advice(error: &OpenError) -> String {
 fn digest(
     path: &Path,
     bytes: u64,
-    mut take: impl FnMut(&[u8]) -> Result<(), RescueError>,
-) -> Result<(u64, String), RescueError> {
-    let unreadable = |error: io::Error| RescueError::unusable(path, &format!("reading it failed: {error}"));
+    mut take: impl FnMut(&[u8]) -> Result<(), BackupError>,
+) -> Result<(u64, String), BackupError> {
+    let unreadable = |error: io::Error| BackupError::unusable(path, &format!("reading it failed: {error}"));
     let mut file = BufReader::new(File::open(path).map_err(unreadable)?.take(bytes));
     let (mut hash, mut piece, mut count) = (Sha256::new(), vec![0; PIECE_BYTES], 0);
     loop {

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER;
 use rustix::fs::OFlags;
 
-use super::RescueError;
+use super::BackupError;
 use crate::env::Entropy;
 use crate::storage::room;
 
@@ -20,24 +20,24 @@ const MOUNTS: &str = "backup-mounts";
 ///
 /// An unmounted disk leaves a directory that takes files like any other. It is recognised by its entry in `/etc/fstab`,
 /// or because an earlier backup was written there ([`remember_mount`]).
-pub(super) fn check(directory: &Path, data: &Path) -> Result<(), RescueError> {
+pub(super) fn check(directory: &Path, data: &Path) -> Result<(), BackupError> {
     let directory = directory.canonicalize().map_err(|error| match error.kind() {
-        io::ErrorKind::NotFound => RescueError::unusable(
+        io::ErrorKind::NotFound => BackupError::unusable(
             directory,
             "there is no such directory. Mount its disk, or create it for the user that runs the server",
         ),
-        _ => RescueError::file(directory)(error),
+        _ => BackupError::file(directory)(error),
     })?;
     if data.canonicalize().is_ok_and(|data| directory.starts_with(data)) {
         let why = "a backup would be in the server's own data directory, and be lost with it";
-        return Err(RescueError::unusable(&directory, why));
+        return Err(BackupError::unusable(&directory, why));
     }
     let Some(actual) = mount_point(&directory) else { return Ok(()) };
     let unmounted = |point: &Path, list: &Path| {
         let (point, list) = (point.display(), list.display());
         let why =
             format!("the disk at {point} is not mounted. Mount it. If it is gone for good, remove it from {list}");
-        Err(RescueError::unusable(&directory, &why))
+        Err(BackupError::unusable(&directory, &why))
     };
     let (fstab, list) = (Path::new("/etc/fstab"), data.join(MOUNTS));
     let configured = deepest(mount_points(&fs::read_to_string(fstab).unwrap_or_default()), &directory);
@@ -95,32 +95,32 @@ fn deepest(points: impl Iterator<Item = PathBuf>, path: &Path) -> Option<PathBuf
 
 /// Checks that `directory` has space for a copy of the database at `state`. On the same disk, the server's reserve stays
 /// free.
-pub(super) fn check_space(state: &Path, directory: &Path) -> Result<(), RescueError> {
-    let bytes = fs::metadata(state).map_err(RescueError::file(state))?.len();
+pub(super) fn check_space(state: &Path, directory: &Path) -> Result<(), BackupError> {
+    let bytes = fs::metadata(state).map_err(BackupError::file(state))?.len();
     // Some network file systems report no size. Writing will show whether there is enough space.
     let Some(disk) = room::disk(directory).filter(|disk| disk.bytes > 0) else { return Ok(()) };
     let kept = if is_on_data_disk(directory, state) { disk.default_reserve() } else { 0 };
     match (bytes + kept).saturating_sub(disk.free) {
         0 => Ok(()),
-        missing => Err(RescueError::NoRoom { path: directory.to_owned(), missing }),
+        missing => Err(BackupError::DiskFull { path: directory.to_owned(), missing }),
     }
 }
 
 /// Creates `directory` if it is missing, and checks that no other user can replace a file while it is being written.
-pub(super) fn make_private_directory(directory: &Path) -> Result<(), RescueError> {
+pub(super) fn make_private_directory(directory: &Path) -> Result<(), BackupError> {
     match fs::DirBuilder::new().mode(0o700).create(directory) {
-        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(RescueError::write(directory)(error)),
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(BackupError::write(directory)(error)),
         _ => {}
     }
-    let found = fs::symlink_metadata(directory).map_err(RescueError::file(directory))?;
+    let found = fs::symlink_metadata(directory).map_err(BackupError::file(directory))?;
     if found.is_dir() {
-        let probe = Temporary::probe(directory)?.file.metadata().map_err(RescueError::file(directory))?;
+        let probe = Temporary::probe(directory)?.file.metadata().map_err(BackupError::file(directory))?;
         if is_private((found.uid(), found.mode()), (probe.uid(), probe.mode())) {
             return Ok(());
         }
     }
     let why = "it belongs to somebody else, or others can write there. Give it to the user that runs the server, with mode 700";
-    Err(RescueError::unusable(directory, why))
+    Err(BackupError::unusable(directory, why))
 }
 
 /// Whether a directory is as private as its file system allows. Both arguments are an owner and a mode, and `probe` is
@@ -159,8 +159,8 @@ impl Temporary {
     }
 
     /// Creates a file to find out whether `directory` takes files.
-    pub(super) fn probe(directory: &Path) -> Result<Temporary, RescueError> {
-        Temporary::new(directory, ".samira-probe-").map_err(RescueError::write(directory))
+    pub(super) fn probe(directory: &Path) -> Result<Temporary, BackupError> {
+        Temporary::new(directory, ".samira-probe-").map_err(BackupError::write(directory))
     }
 
     /// Creates the file for a backup of `node`, and removes those that killed backups of this node have left.
@@ -168,18 +168,18 @@ impl Temporary {
     /// Each backup holds a shared lock on the data directory, because locks at the destination may not work. Files that
     /// were listed before an exclusive lock succeeds belong to no running backup. No backup waits for another one, which
     /// may hang on a network share.
-    pub(super) fn for_backup(directory: &Path, data: &Path, node: u64) -> Result<Temporary, RescueError> {
+    pub(super) fn for_backup(directory: &Path, data: &Path, node: u64) -> Result<Temporary, BackupError> {
         let prefix = format!(".samira-backup-{node:016x}-");
         let mut leftovers: Vec<_> = fs::read_dir(directory).into_iter().flatten().flatten().collect();
         leftovers.retain(|entry| entry.file_name().to_string_lossy().starts_with(&prefix));
-        let lock = File::open(data).map_err(RescueError::file(data))?;
+        let lock = File::open(data).map_err(BackupError::file(data))?;
         let is_alone = lock.try_lock().is_ok();
-        lock.lock_shared().map_err(RescueError::file(data))?;
+        lock.lock_shared().map_err(BackupError::file(data))?;
         if is_alone {
             // The next backup tries again.
             leftovers.iter().for_each(|entry| drop(fs::remove_file(entry.path())));
         }
-        let mut temporary = Temporary::new(directory, &prefix).map_err(RescueError::write(directory))?;
+        let mut temporary = Temporary::new(directory, &prefix).map_err(BackupError::write(directory))?;
         temporary._in_progress = Some(lock);
         Ok(temporary)
     }

@@ -1,12 +1,12 @@
-//! Backups, and the ways out of a disaster in which a majority of the servers is lost for good.
+//! Backup, restore, and disaster recovery after the permanent loss of a majority.
 //!
-//! * [`backup`]: a file with the whole state, made beside a running node.
-//! * [`schedule`]: backups that a server makes by itself.
-//! * [`destination`]: the directory for backups, on a removable disk or a network share.
-//! * [`sealed`]: keys in such a file, encrypted with a passphrase.
-//! * [`restore`]: a new server with the state of a backup.
-//! * [`recover`]: a survivor that goes on alone.
-//! * [`successor`]: the entries by which either becomes the only member of its cluster.
+//! * [`backup`]: the backup file, which can be made while the node runs.
+//! * [`schedule`]: scheduled backups and their retention.
+//! * [`destination`]: the backup directory, on a removable disk or a network share.
+//! * [`sealed`]: passphrase encryption of the keys in a backup.
+//! * [`restore`]: creates a new server from a backup.
+//! * [`recover`]: turns a surviving server into a single-node cluster.
+//! * [`successor`]: the log entries that make a restored or recovered server the only member.
 //!
 //! `docs/adr/0031-disaster-recovery-and-restore.md` has the reasons.
 
@@ -29,7 +29,7 @@ pub mod schedule;
 pub mod sealed;
 mod successor;
 
-/// Facts for the decision whether one server may replace its whole cluster.
+/// What an operator needs to decide whether one server may replace its whole cluster.
 #[derive(Debug, Clone)]
 pub struct Takeover {
     /// Name of the cluster.
@@ -46,9 +46,9 @@ pub struct Takeover {
     pub complete_until_ms: Option<u64>,
 }
 
-/// Reasons why a backup, a restoration or a recovery was not made.
+/// Errors of a backup, a restore or a recovery.
 #[derive(Debug, thiserror::Error)]
-pub enum RescueError {
+pub enum BackupError {
     /// The data directory cannot be used.
     #[error(transparent)]
     Identity(#[from] IdentityError),
@@ -75,7 +75,7 @@ pub enum RescueError {
         /// Error of the system.
         source: io::Error,
     },
-    /// The file is no backup, or it is damaged.
+    /// The file is not a backup, or it is corrupt.
     #[error("{path} cannot be used: {why}")]
     Unusable {
         /// Path of the file.
@@ -118,8 +118,8 @@ pub enum RescueError {
         path: PathBuf,
     },
     /// The disk is too full for a backup.
-    #[error("{path} has no room for a backup: free {} MB more there, or choose another disk", missing.div_ceil(1_000_000))]
-    NoRoom {
+    #[error("{path} has too little free space for a backup: free {} MB more there, or choose another disk", missing.div_ceil(1_000_000))]
+    DiskFull {
         /// Directory for the backup.
         path: PathBuf,
         /// Bytes that are missing.
@@ -131,11 +131,11 @@ pub enum RescueError {
         /// Directory that was to be filled.
         path: PathBuf,
     },
-    /// The authority's key is not in the data directory, or there are two authorities.
+    /// The CA key is not in the data directory, or a CA rotation is in progress.
     #[error("{0}")]
-    Authority(&'static str),
-    /// This server does not vote yet, so it has no key of the authority.
-    #[error("this server does not keep the key of the authority, because it does not vote: ask another one")]
+    CaKey(&'static str),
+    /// This server is not a voter yet, so it has no CA key.
+    #[error("this server does not hold the CA key, because it does not vote: ask another one")]
     NoVote,
     /// The passphrase is missing or wrong.
     #[error("{0}")]
@@ -144,34 +144,34 @@ pub enum RescueError {
     #[error("{0}")]
     Declined(String),
     /// The rules refused an entry that makes this server the only member.
-    #[error("the state refuses to begin anew ({0}); that is a defect in this program")]
+    #[error("the state machine refused the recovery entries ({0}). This is a bug; please report it")]
     Refused(String),
 }
 
-impl RescueError {
-    fn file(path: impl Into<PathBuf>) -> impl FnOnce(io::Error) -> RescueError {
+impl BackupError {
+    fn file(path: impl Into<PathBuf>) -> impl FnOnce(io::Error) -> BackupError {
         let path = path.into();
-        |source| RescueError::File { path, source }
+        |source| BackupError::File { path, source }
     }
 
-    fn write<E: std::error::Error>(path: impl Into<PathBuf>) -> impl FnOnce(E) -> RescueError {
+    fn write<E: std::error::Error>(path: impl Into<PathBuf>) -> impl FnOnce(E) -> BackupError {
         let path = path.into();
-        |error| RescueError::Write { path, cause: causes(&error) }
+        |error| BackupError::Write { path, cause: causes(&error) }
     }
 
-    fn unusable(path: &Path, why: &str) -> RescueError {
-        RescueError::Unusable { path: path.to_owned(), why: why.to_owned() }
+    fn unusable(path: &Path, why: &str) -> BackupError {
+        BackupError::Unusable { path: path.to_owned(), why: why.to_owned() }
     }
 }
 
-/// Names of members in a list for people.
+/// Names of the members, for display.
 fn names(members: &[Member]) -> Vec<String> {
     members.iter().map(|member| member.name.clone()).collect()
 }
 
-/// Gives the files in a data directory to the directory's owner. An administrator often runs these commands as root, and
-/// the server as somebody else.
-pub(crate) fn give_to_owner(directory: &Path) -> Result<(), RescueError> {
+/// Changes the owner of the files in a data directory to the directory's owner. An administrator often runs these
+/// commands as root, and the server as another user.
+pub(crate) fn chown_to_directory_owner(directory: &Path) -> Result<(), BackupError> {
     let give = || {
         let owner = fs::metadata(directory)?;
         for file in fs::read_dir(directory)? {
@@ -183,5 +183,5 @@ pub(crate) fn give_to_owner(directory: &Path) -> Result<(), RescueError> {
         }
         Ok(())
     };
-    give().map_err(RescueError::file(directory))
+    give().map_err(BackupError::file(directory))
 }

@@ -1,7 +1,7 @@
-//! A server that goes on alone after a majority was lost for good.
+//! Disaster recovery: turns one server into a single-node cluster after the permanent loss of a majority.
 //!
-//! It keeps its id, and its authority if it has the key, so client links stay good. It refuses the former members, and probes
-//! them for a fork; see [`crate::raft::forks`].
+//! The server keeps its id, and its CA if it has the key, so client links stay valid. It rejects the former members,
+//! and probes them for a fork; see [`crate::raft::forks`].
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,21 +12,21 @@ use wire::replication::decode;
 use wire::replication::entry::{LogId, Member, Membership};
 
 use super::successor::{self, Successor};
-use super::{RescueError, Takeover, give_to_owner, names};
+use super::{BackupError, Takeover, chown_to_directory_owner, names};
 use crate::cluster::identity::{DataDir, Identity, IdentityError, Names};
 use crate::env::{Clock, Entropy};
 use crate::limits::APPLY_BYTES_MAX;
 use crate::storage;
-use crate::storage::disk_trouble::Alarm;
+use crate::storage::disk_trouble::FaultLatch;
 use crate::storage::entry::LogPayload;
 use crate::storage::log::{LogStore, Value};
 use crate::storage::snapshot::finish_received;
 use crate::storage::state::StateDb;
-use crate::trust::ca::Authority;
+use crate::trust::ca::Ca;
 
-/// Content of a stopped server. The one with the greatest term, and among these the greatest index, has the most.
+/// What a stopped server holds. The best one to recover has the highest term, and among those the highest index.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Held {
+pub struct RecoveryPlan {
     /// Name of the server.
     pub name: String,
     /// Name of its cluster.
@@ -39,13 +39,13 @@ pub struct Held {
     pub index: u64,
     /// Time of the newest message in the state, in milliseconds since 1970, UTC.
     pub newest_message_ms: Option<u64>,
-    /// Hash of the state, hexadecimal, at [`Held::applied`].
+    /// Hash of the state, hexadecimal, at [`RecoveryPlan::applied`].
     pub state_hash: String,
     /// Index of the last entry in the state. A recovery applies the rest of the log first.
     pub applied: Option<u64>,
     /// Names of the members.
     pub members: Vec<String>,
-    /// Whether this server was recovered and has not started since. Its term is then new, and says nothing.
+    /// Whether this server was recovered and has not started since. Its term is then new, and not comparable.
     pub recovered: bool,
     /// Data directory of the server.
     pub data_dir: PathBuf,
@@ -60,8 +60,9 @@ pub struct Recovered {
     pub data_dir: PathBuf,
     /// Names of the members that were removed.
     pub removed: Vec<String>,
-    /// Whether the cluster keeps its authority, so that client links stay good.
-    pub same_authority: bool,
+    /// Whether the cluster keeps its CA, so that client links stay valid.
+    #[serde(rename = "same_authority")]
+    pub same_ca: bool,
 }
 
 struct Survivor {
@@ -73,7 +74,7 @@ struct Survivor {
 
 impl Survivor {
     /// Opens the directory of a stopped server. With `trusted`, a log that lacks entries is accepted as it is.
-    fn open(directory: &Path, trusted: bool) -> Result<Survivor, RescueError> {
+    fn open(directory: &Path, trusted: bool) -> Result<Survivor, BackupError> {
         // A missing directory would otherwise be made.
         let path = directory.join("node.json");
         match path.try_exists() {
@@ -84,30 +85,30 @@ impl Survivor {
         let data = DataDir::open(directory, Entropy::system())?;
         let identity = data.identity()?.ok_or_else(|| IdentityError::Nobody { path: directory.to_owned() })?;
         let (log_path, state_path) = (data.file("log.db"), data.file("state.db"));
-        let damaged = |error: storage::disk_trouble::Damage| RescueError::Log(error.into());
+        let damaged = |error: storage::disk_trouble::Damage| BackupError::Log(error.into());
         storage::check_files(&log_path, &state_path).map_err(damaged)?;
-        let log = LogStore::open_as(&log_path, Alarm::default(), trusted, Clock::system(), Entropy::system())?;
+        let log = LogStore::open_as(&log_path, FaultLatch::default(), trusted, Clock::system(), Entropy::system())?;
         let mut state = StateDb::open(&state_path)?;
         finish_received(&mut state, &state_path, &log)?;
-        let purged = log.get(Value::Purged).map_err(RescueError::file(&log_path))?;
+        let purged = log.get(Value::Purged).map_err(BackupError::file(&log_path))?;
         let purged = purged.and_then(|bytes| decode::<LogId>(&bytes).ok()).map(|purged| purged.index);
         storage::check_positions(&state_path, state.applied(), purged).map_err(damaged)?;
         Ok(Survivor { data, identity, log, state })
     }
 
     /// Last entry in the log, or in the state if the log is empty.
-    fn end(&self) -> Result<Option<LogId>, RescueError> {
-        let last = self.log.last().map_err(RescueError::file(self.data.file("log.db")))?;
+    fn end(&self) -> Result<Option<LogId>, BackupError> {
+        let last = self.log.last().map_err(BackupError::file(self.data.file("log.db")))?;
         Ok(last.map(|entry| entry.log_id).max(self.state.applied()))
     }
 
     /// Newest membership, which may be in an entry that is not applied yet.
-    fn membership(&self) -> Result<Membership, RescueError> {
+    fn membership(&self) -> Result<Membership, BackupError> {
         let mut membership = self.state.membership().1;
         let mut next = self.state.applied().map_or(0, |applied| applied.index + 1);
         loop {
             let read = self.log.read(next..u64::MAX, APPLY_BYTES_MAX);
-            let (entries, _) = read.map_err(RescueError::file(self.data.file("log.db")))?;
+            let (entries, _) = read.map_err(BackupError::file(self.data.file("log.db")))?;
             let Some(last) = entries.last() else { return Ok(membership) };
             next = last.log_id.index + 1;
             for entry in entries {
@@ -122,12 +123,12 @@ impl Survivor {
 /// Describes what the stopped server in a directory holds. Its files are opened as at a start.
 ///
 /// # Errors
-/// [`RescueError`] if there is no server, if it runs, or if its data is damaged.
-pub fn plan(directory: &Path) -> Result<Held, RescueError> {
+/// [`BackupError`] if there is no server, if it runs, or if its data is damaged.
+pub fn plan(directory: &Path) -> Result<RecoveryPlan, BackupError> {
     let survivor = Survivor::open(directory, false)?;
     let end = survivor.end()?;
     let Survivor { data, identity, state, .. } = survivor;
-    Ok(Held {
+    Ok(RecoveryPlan {
         name: identity.name,
         cluster: identity.cluster_name,
         cluster_id: identity.cluster_id,
@@ -148,13 +149,13 @@ pub fn plan(directory: &Path) -> Result<Held, RescueError> {
 /// one of them. Nothing is changed unless `approve` agrees.
 ///
 /// # Errors
-/// [`RescueError`] if there is no server, if it runs, if its data is damaged or stale, or with the error of `approve`.
+/// [`BackupError`] if there is no server, if it runs, if its data is damaged or stale, or with the error of `approve`.
 pub fn recover(
     directory: &Path,
     trust_data: bool,
     approve: impl FnOnce(&Takeover) -> Result<(), String>,
-) -> Result<Recovered, RescueError> {
-    // Opening a trusted log resets its mark. A declined recovery must leave that guard against an old log in place.
+) -> Result<Recovered, BackupError> {
+    // Opening a trusted log resets its end marker. A declined recovery must leave that rollback guard in place.
     let mark_path = directory.join("log.mark");
     let mark = std::fs::read(&mark_path).ok().filter(|_| trust_data);
     let survivor = Survivor::open(directory, trust_data)?;
@@ -170,34 +171,34 @@ pub fn recover(
         complete_until_ms: survivor.state.newest_message_ms()?,
     };
     if let Err(reason) = approve(&takeover) {
-        mark.map(|mark| std::fs::write(&mark_path, mark)).transpose().map_err(RescueError::file(&mark_path))?;
-        return Err(RescueError::Declined(reason));
+        mark.map(|mark| std::fs::write(&mark_path, mark)).transpose().map_err(BackupError::file(&mark_path))?;
+        return Err(BackupError::Declined(reason));
     }
     let Survivor { data, mut identity, log, mut state } = survivor;
     // Stored first: after a crash in between, the former members would be refused as if a majority had removed them.
     identity.superseded.extend(successor::remember_former(&data, &takeover.membership.nodes, identity.node)?);
     data.keep(&identity)?;
-    data.finish_succession()?;
+    data.finish_ca_rotation()?;
     loop {
         let next = state.applied().map_or(0, |applied| applied.index + 1);
-        let (entries, _) = log.read(next..u64::MAX, APPLY_BYTES_MAX).map_err(RescueError::file(data.file("log.db")))?;
+        let (entries, _) = log.read(next..u64::MAX, APPLY_BYTES_MAX).map_err(BackupError::file(data.file("log.db")))?;
         let Some(first) = entries.first() else { break };
         if first.log_id.index != next {
-            return Err(RescueError::file(data.file("log.db"))(log.entry_missing(next)));
+            return Err(BackupError::file(data.file("log.db"))(log.entry_missing(next)));
         }
         state.apply(entries.iter().map(storage::entry::LogEntry::as_wire))?;
     }
     // A server that has never voted does not keep the key, and one that was removed has deleted it.
-    let new = match data.authority()? {
+    let new = match data.ca()? {
         Some(_) => None,
-        None => Some(Authority::found(&identity.cluster_id)?),
+        None => Some(Ca::generate(&identity.cluster_id)?),
     };
     let successor = Successor {
         member: Member { id: identity.node, address: identity.address.clone(), name: identity.name.clone() },
         key: data.key()?,
-        authority: new.as_ref().map(Authority::certificate),
+        ca: new.as_ref().map(Ca::certificate),
     };
-    data.void_endorsements()?;
+    data.revoke_cross_signatures()?;
     let removed = successor::begin(&mut state, &log, &successor)?;
     let mut former_pins = identity.former_pins.clone();
     if let Some(new) = &new {
@@ -210,13 +211,13 @@ pub fn recover(
         };
         data.certify(names, &identity.cluster_id, new, Some((identity.node, data.key_pair("node.key")?)))?;
     }
-    let (acquaintances, removed_by) = (BTreeMap::new(), None);
-    data.keep(&Identity { acquaintances, removed_by, former_pins, recovered: true, stale: None, ..identity.clone() })?;
-    give_to_owner(data.path())?;
+    let (known_peers, removed_by) = (BTreeMap::new(), None);
+    data.keep(&Identity { known_peers, removed_by, former_pins, recovered: true, stale: None, ..identity.clone() })?;
+    chown_to_directory_owner(data.path())?;
     Ok(Recovered {
         name: identity.name,
         data_dir: data.path().to_owned(),
         removed: names(&removed),
-        same_authority: new.is_none(),
+        same_ca: new.is_none(),
     })
 }

@@ -1,7 +1,7 @@
-//! Backups that a server makes by itself, as its operator has planned them.
+//! Scheduled backups and their retention.
 //!
-//! Each server has a directory of its own below the planned one, with its name and id, so that all servers of a cluster
-//! may use one disk. The time of the newest backup there decides when the next is due, also after a restart.
+//! Each server has its own subdirectory, named after its name and id, so that all servers of a cluster can share one
+//! disk. The time of the newest backup there decides when the next is due, also after a restart.
 //!
 //! Clocks can be wrong, so backups are ordered by their log index. Only a backup that the newest one supersedes is
 //! counted and deleted: never a damaged one, nor one of another history.
@@ -15,17 +15,17 @@ use serde::{Deserialize, Serialize};
 
 use super::backup::{self, Manifest, Options, Source};
 use super::destination::{self, Temporary};
-use super::{RescueError, sealed};
+use super::{BackupError, sealed};
 use crate::causes::causes;
 use crate::config::resolved::BackupPlan;
 use crate::env::{Clock, civil};
-use crate::limits::{BACKUP_FIRST_LOOK, BACKUP_NICE, BACKUP_RETRY};
-use crate::storage::make_way;
+use crate::limits::{BACKUP_FIRST_CHECK_INTERVAL, BACKUP_NICE, BACKUP_RETRY};
+use crate::storage::lower_thread_priority;
 
 /// End of a backup's name. The rest is its time.
 const ENDING: &str = "Z.backup";
 
-/// Backups of a running server. Clones share them.
+/// Handle to the backup scheduler of a running server.
 #[derive(Debug, Clone)]
 pub struct Schedule(Arc<Inner>);
 
@@ -39,11 +39,11 @@ struct Inner {
     state: Mutex<BackupStatus>,
 }
 
-/// State of the backups that a server makes by itself.
+/// Status of the scheduled backups.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupStatus {
     /// The newest backup.
-    pub newest: Option<MadeBackup>,
+    pub newest: Option<CompletedBackup>,
     /// Reason why the last attempt has failed.
     pub failure: Option<String>,
     /// Seconds from one backup to the next, as planned.
@@ -68,7 +68,7 @@ impl BackupStatus {
 
 /// A backup on disk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MadeBackup {
+pub struct CompletedBackup {
     /// Path of the file.
     pub file: PathBuf,
     /// Time at which the backup was made, in milliseconds since 1970, UTC.
@@ -107,14 +107,14 @@ impl Schedule {
     }
 
     fn run(&self, is_current: &dyn Fn() -> bool) {
-        make_way(BACKUP_NICE);
+        lower_thread_priority(BACKUP_NICE);
         let newest = self.0.superseded(None).ok().and_then(|mut backups| backups.pop());
         let mut wait = self.0.until_due(newest.as_ref());
         if let Some(newest) = newest {
             self.record(newest);
         }
         loop {
-            pause(self.0.clock, wait);
+            sleep(self.0.clock, wait);
             wait = match self.0.back_up(is_current) {
                 Ok(backup) => {
                     tracing::info!(file = %backup.file.display(), bytes = backup.bytes, "backup made");
@@ -122,7 +122,7 @@ impl Schedule {
                     self.0.plan.every
                 }
                 // A server that has just joined has no state or no vote yet.
-                Err(RescueError::Empty { .. } | RescueError::NoVote) => BACKUP_FIRST_LOOK,
+                Err(BackupError::Empty { .. } | BackupError::NoVote) => BACKUP_FIRST_CHECK_INTERVAL,
                 Err(error) => {
                     let failure = causes(&error);
                     let before = self.lock().failure.replace(failure.clone());
@@ -130,14 +130,14 @@ impl Schedule {
                         tracing::error!(error = failure, "no backup was made");
                     }
                     // Waiting for a majority is cheap, and usual for some seconds after a start.
-                    let is_stale = matches!(error, RescueError::Stale);
-                    if is_stale { BACKUP_FIRST_LOOK } else { BACKUP_RETRY.min(self.0.plan.every) }
+                    let is_stale = matches!(error, BackupError::Stale);
+                    if is_stale { BACKUP_FIRST_CHECK_INTERVAL } else { BACKUP_RETRY.min(self.0.plan.every) }
                 }
             };
         }
     }
 
-    fn record(&self, newest: MadeBackup) {
+    fn record(&self, newest: CompletedBackup) {
         // Not under the lock, which `node status` needs: a network share may hang.
         let on_data_disk = destination::is_on_data_disk(&newest.file, &self.0.data);
         let every_s = self.0.plan.every.as_secs();
@@ -153,7 +153,7 @@ impl Schedule {
 ///
 /// # Errors
 /// The planned directory is missing, unmounted or not writable, or the passphrase cannot be read.
-pub fn check(plan: &BackupPlan, data: &Path) -> Result<(), RescueError> {
+pub fn check(plan: &BackupPlan, data: &Path) -> Result<(), BackupError> {
     destination::check(&plan.directory, data)?;
     Temporary::probe(&plan.directory)?;
     plan.passphrase_file.as_deref().map(sealed::passphrase).transpose().map(drop)
@@ -162,14 +162,14 @@ pub fn check(plan: &BackupPlan, data: &Path) -> Result<(), RescueError> {
 impl Inner {
     /// Time until the next backup is due, by the date of the newest. A date in the future does not count, because a clock
     /// was wrong then.
-    fn until_due(&self, newest: Option<&MadeBackup>) -> Duration {
+    fn until_due(&self, newest: Option<&CompletedBackup>) -> Duration {
         let age = newest.and_then(|newest| self.clock.unix_ms().checked_sub(newest.time_ms));
         self.plan.every.saturating_sub(age.map_or(Duration::MAX, Duration::from_millis))
     }
 
-    fn back_up(&self, is_current: &dyn Fn() -> bool) -> Result<MadeBackup, RescueError> {
+    fn back_up(&self, is_current: &dyn Fn() -> bool) -> Result<CompletedBackup, BackupError> {
         if !is_current() {
-            return Err(RescueError::Stale);
+            return Err(BackupError::Stale);
         }
         destination::check(&self.plan.directory, &self.data)?;
         destination::make_private_directory(&self.directory)?;
@@ -177,7 +177,7 @@ impl Inner {
         let options = Options { passphrase: passphrase.as_deref().map(String::as_str), ..Options::default() };
         let file = self.directory.join(format!("{}{ENDING}", stamp(self.clock.unix_ms())));
         let manifest = backup::make(&self.data, &file, options)?;
-        let made = MadeBackup::new(file, &manifest);
+        let made = CompletedBackup::new(file, &manifest);
         if let Err(error) = self.prune(&made, manifest.index) {
             tracing::warn!(error = causes(&error), "an old backup cannot be deleted");
         }
@@ -185,18 +185,18 @@ impl Inner {
     }
 
     /// Deletes one older backup if there are too many beside `new`, which ends at the log `index`.
-    fn prune(&self, new: &MadeBackup, index: u64) -> Result<(), RescueError> {
+    fn prune(&self, new: &CompletedBackup, index: u64) -> Result<(), BackupError> {
         let mut backups = self.superseded(Some(index))?;
         backups.retain(|backup| backup.file != new.file);
         backups.push(new.clone());
         let times: Vec<u64> = backups.iter().map(|backup| backup.time_ms).collect();
         let Some(surplus) = surplus(&times, &self.plan) else { return Ok(()) };
         let file = &backups[surplus].file;
-        fs::remove_file(file).map_err(RescueError::file(file))
+        fs::remove_file(file).map_err(BackupError::file(file))
     }
 
     /// Backups that have nothing that a backup up to the log `index` lacks, or one that is made now. The oldest is first.
-    fn superseded(&self, index: Option<u64>) -> Result<Vec<MadeBackup>, RescueError> {
+    fn superseded(&self, index: Option<u64>) -> Result<Vec<CompletedBackup>, BackupError> {
         let source = Source::open(&self.data, self.plan.passphrase_file.is_some())?;
         let index = index.map_or_else(|| source.index(), Ok)?;
         let mut found = Vec::new();
@@ -204,7 +204,7 @@ impl Inner {
             if let Ok(manifest) = backup::manifest(&file)
                 && manifest.loss(&source, index)?.is_none()
             {
-                found.push((manifest.index, MadeBackup::new(file, &manifest)));
+                found.push((manifest.index, CompletedBackup::new(file, &manifest)));
             }
         }
         found.sort_by_key(|(index, backup)| (*index, backup.time_ms));
@@ -232,13 +232,13 @@ fn surplus(times_ms: &[u64], plan: &BackupPlan) -> Option<usize> {
     (times_ms.len() > plan.keep).then(|| times_ms.windows(2).position(is_early).unwrap_or(0))
 }
 
-impl MadeBackup {
-    fn new(file: PathBuf, manifest: &Manifest) -> MadeBackup {
-        MadeBackup { file, time_ms: manifest.time_ms, bytes: manifest.bytes }
+impl CompletedBackup {
+    fn new(file: PathBuf, manifest: &Manifest) -> CompletedBackup {
+        CompletedBackup { file, time_ms: manifest.time_ms, bytes: manifest.bytes }
     }
 }
 
-fn pause(clock: Clock, length: Duration) {
+fn sleep(clock: Clock, length: Duration) {
     let began = clock.monotonic();
     while let Some(rest) = length.checked_sub(clock.monotonic() - began).filter(|rest| !rest.is_zero()) {
         thread::park_timeout(rest);
@@ -262,7 +262,7 @@ mod tests {
             keep: 2,
             passphrase_file: None,
         };
-        let clock = Clock::by_hand(1_797_759_000_000);
+        let clock = Clock::manual(1_797_759_000_000);
         Inner { clock, plan, data: PathBuf::new(), directory: directory.to_owned(), state: Mutex::default() }
     }
 
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn backups_are_named_by_their_time_and_nothing_else_is_taken_for_one() {
+    fn only_files_with_timestamp_names_count_as_backups() {
         let directory = tempfile::tempdir().unwrap();
         let inner = inner(directory.path());
         assert_eq!(stamp(inner.clock.unix_ms()), "20261220T093000");

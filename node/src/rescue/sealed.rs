@@ -1,4 +1,4 @@
-//! The authority's key in a backup, encrypted with a key that Argon2id derives from a passphrase.
+//! Encryption of the CA key in a backup, with a key that Argon2id derives from a passphrase.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader};
@@ -10,17 +10,17 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundK
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::RescueError;
+use super::BackupError;
 use crate::env::Entropy;
 
-/// Cost of the derived key: KiB of memory, passes, lanes. It is needed twice in the life of a backup, so a guess may
-/// take a second.
+/// Argon2id cost: KiB of memory, passes, lanes. The key is derived only twice per backup, so a derivation may take a
+/// second.
 const COST: (u32, u32, u32) = (64 * 1024, 8, 1);
 
 /// Bytes of the salt.
 const SALT_BYTES: usize = 16;
 
-/// Greatest cost that a file may ask for. A damaged one would otherwise take all memory, or end never.
+/// Highest cost that a file may specify. A corrupt one could otherwise exhaust memory, or never finish.
 const COST_MAX: (u32, u32, u32) = (256 << 10, 16, 4);
 
 /// Text that is readable only with its passphrase.
@@ -35,7 +35,7 @@ pub struct Sealed {
 }
 
 impl Sealed {
-    /// Encrypts a text. It can be decrypted only beside the same `content`.
+    /// Encrypts a text, with `content` as associated data. Decryption needs the same `content`.
     ///
     /// # Errors
     /// The random source failed.
@@ -47,7 +47,7 @@ impl Sealed {
         Ok(Sealed { cost: COST, salt: BASE64.encode(&salt), text: BASE64.encode(&bytes) })
     }
 
-    /// Decrypts the text; `None` if the passphrase is wrong, or if the text or the `content` beside it has changed.
+    /// Decrypts the text; `None` if the passphrase is wrong, or if the text or the associated `content` has changed.
     pub fn open(&self, content: &str, passphrase: &str) -> Option<Zeroizing<String>> {
         let salt = BASE64.decode(self.salt.as_bytes()).ok()?;
         let mut bytes = Zeroizing::new(BASE64.decode(self.text.as_bytes()).ok()?);
@@ -60,15 +60,15 @@ impl Sealed {
 ///
 /// # Errors
 /// The file cannot be read, or the line is empty.
-pub fn passphrase(path: &Path) -> Result<Zeroizing<String>, RescueError> {
+pub fn passphrase(path: &Path) -> Result<Zeroizing<String>, BackupError> {
     let mut line = Zeroizing::new(String::new());
     let read = match path.to_str() {
         Some("-") => io::stdin().lock().read_line(&mut line),
         _ => File::open(path).and_then(|file| BufReader::new(file).read_line(&mut line)),
     };
-    read.map_err(RescueError::file(path))?;
+    read.map_err(BackupError::file(path))?;
     match line.trim_end_matches(['\r', '\n']) {
-        "" => Err(RescueError::Passphrase("the passphrase is empty: write it into the first line of its file")),
+        "" => Err(BackupError::Passphrase("the passphrase is empty: write it into the first line of its file")),
         line => Ok(Zeroizing::new(line.to_owned())),
     }
 }
@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_passphrase_opens_it_and_only_beside_its_content() {
+    fn decryption_needs_the_passphrase_and_the_associated_data() {
         let seal = || Sealed::new("the key", "state", "correct horse", Entropy::system()).unwrap();
         let sealed = seal();
         assert!(!serde_json::to_string(&sealed).unwrap().contains("the key"));

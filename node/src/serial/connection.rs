@@ -1,4 +1,4 @@
-//! The frames of one device that has proved its key, to the service and back.
+//! Relays frames between an authenticated serial device and the service.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,16 +8,16 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use wire::codec::Codec;
 use wire::frame::Splitter;
-use wire::limits::{LINE_PIECE_BYTES_MAX, PIPELINE_MAX, SILENCE_MS_MAX};
+use wire::limits::{IDLE_TIMEOUT_MS_MAX, PIPELINE_MAX, SERIAL_SEGMENT_BYTES_MAX};
 use wire::samira2::PREFACE;
 
 use crate::bridge::{CallReplies, ConnId, ConnKey, Event, Origin, Outgoing, OutgoingKind, Turn};
 use crate::env::{Clock, Entropy};
 use crate::fairness::network::Network;
-use crate::limits::{SERIAL_FRAMES_MAX, SERIAL_LOGIN_PATIENCE};
+use crate::limits::{SERIAL_FRAMES_MAX, SERIAL_LOGIN_TIMEOUT};
 use crate::storage::Queries;
 
-/// Parts of the node that lines need.
+/// Parts of the node that serial links need.
 #[derive(Debug)]
 pub struct Parts {
     /// Clock of all deadlines.
@@ -39,7 +39,7 @@ static NEXT: AtomicU64 = AtomicU64::new(1 << 62);
 pub(super) struct Connection<'p> {
     parts: &'p Parts,
     conn: ConnId,
-    /// Room for the last message to the service, so that it is never lost.
+    /// Reserved channel capacity for the close event, so that it is never lost.
     end: Option<mpsc::Permit<'p, Turn>>,
     frames: mpsc::Receiver<Outgoing>,
     /// Whether the service has sent its last frame.
@@ -50,10 +50,10 @@ pub(super) struct Connection<'p> {
     received: Vec<u8>,
     /// Number of requests whose replies have not begun to leave, at most [`PIPELINE_MAX`].
     open: usize,
-    /// Replies pass the events that wait. Otherwise a burst of messages on a slow line would look like a dead node.
+    /// Replies overtake queued events. Otherwise a burst of messages on a slow link would look like a dead node.
     replies: VecDeque<Outgoing>,
     events: VecDeque<Outgoing>,
-    /// Frame that is leaving, and the number of its bytes that have left.
+    /// Frame being sent, and the number of its bytes already sent.
     leaving: Option<(Outgoing, usize)>,
     last_frame: Instant,
     /// Time by which the device must be logged in; `None` while it is.
@@ -79,19 +79,19 @@ impl<'p> Connection<'p> {
             events: VecDeque::new(),
             leaving: None,
             last_frame: now,
-            login_by: Some(now + SERIAL_LOGIN_PATIENCE),
+            login_by: Some(now + SERIAL_LOGIN_TIMEOUT),
         };
         parts
             .turns
-            .send(Turn { events: vec![Event::LineOpened { conn, origin, device }], ..Turn::default() })
+            .send(Turn { events: vec![Event::SerialOpened { conn, origin, device }], ..Turn::default() })
             .await
             .ok()?;
         Some(connection)
     }
 
-    /// Moment at which the connection ends for silence, or for want of a login.
+    /// Deadline of the login timeout or, once logged in, of the idle timeout.
     pub(super) fn deadline(&self) -> Instant {
-        self.login_by.unwrap_or(self.last_frame + Duration::from_millis(SILENCE_MS_MAX))
+        self.login_by.unwrap_or(self.last_frame + Duration::from_millis(IDLE_TIMEOUT_MS_MAX))
     }
 
     /// Passes whole frames to the service. Returns `None` if the bytes are no frames, or too many.
@@ -125,7 +125,7 @@ impl<'p> Connection<'p> {
         };
         match frame.logged_in {
             Some(true) => self.login_by = None,
-            Some(false) => _ = self.login_by.get_or_insert(self.parts.clock.now() + SERIAL_LOGIN_PATIENCE),
+            Some(false) => _ = self.login_by.get_or_insert(self.parts.clock.now() + SERIAL_LOGIN_TIMEOUT),
             None => {}
         }
         if frame.close {
@@ -139,17 +139,17 @@ impl<'p> Connection<'p> {
     /// Takes the bytes for the next packet. A frame counts against the bounds of memory until its last byte is taken.
     pub(super) fn next_piece(&mut self) -> Vec<u8> {
         let mut piece = Vec::new();
-        // The preface waits for the welcome, and saves a packet so.
+        // Hold the preface back until the welcome is ready, which saves a packet.
         if self.replies.is_empty()
             && self.events.is_empty()
             && self.leaving.as_ref().is_some_and(|(_, left)| *left == 0)
         {
             return piece;
         }
-        while piece.len() < LINE_PIECE_BYTES_MAX
+        while piece.len() < SERIAL_SEGMENT_BYTES_MAX
             && let Some((frame, left)) = self.leaving.take().or_else(|| Some((self.next_to_leave()?, 0)))
         {
-            let end = frame.bytes.len().min(left + LINE_PIECE_BYTES_MAX - piece.len());
+            let end = frame.bytes.len().min(left + SERIAL_SEGMENT_BYTES_MAX - piece.len());
             piece.extend(&frame.bytes[left..end]);
             if end < frame.bytes.len() {
                 self.leaving = Some((frame, end));

@@ -1,4 +1,5 @@
-//! One line, which carries one connection after another. Without a valid key it gets no byte, and no session.
+//! One serial link, which carries one connection after another. A peer without a valid key gets no reply and no
+//! session.
 
 use std::convert::Infallible;
 use std::io;
@@ -6,15 +7,15 @@ use std::time::Duration;
 
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
-use wire::line::{Call, Heard, LinkKey, Listener, Packet};
+use wire::line::{Call, LinkEvent, LinkKey, Listener, Packet};
 use wire::time::Millis;
 
 use super::connection::{Connection, Parts};
 use super::port::Port;
 use crate::fairness::network::Network;
-use crate::limits::{SERIAL_CALL_PAUSE, SERIAL_READ_BYTES, SERIAL_READ_PAUSE};
+use crate::limits::{SERIAL_CALL_INTERVAL, SERIAL_READ_BYTES, SERIAL_READ_INTERVAL};
 
-struct Line<'p> {
+struct SerialLink<'p> {
     parts: &'p Parts,
     port: Port,
     network: Network,
@@ -29,7 +30,7 @@ struct Line<'p> {
     next_call: Instant,
 }
 
-/// Serves a line until it fails, or has carried no connection for `unused_max`.
+/// Serves a link until it fails, or has carried no connection for `unused_max`.
 pub(super) async fn serve(
     port: Port,
     network: Network,
@@ -37,32 +38,32 @@ pub(super) async fn serve(
     parts: &Parts,
 ) -> io::Result<Infallible> {
     let (began, listener) = (parts.clock.now(), Listener::default());
-    let mut line =
-        Line { parts, port, network, listener, connection: None, began, unused_since: began, next_call: began };
+    let mut link =
+        SerialLink { parts, port, network, listener, connection: None, began, unused_since: began, next_call: began };
     let (mut packet, mut bytes, mut read) = (Packet::default(), [0; SERIAL_READ_BYTES], 0);
     loop {
-        let deadline = line.transmit().await?.or(unused_max.map(|max| line.unused_since + max));
-        if line.connection.is_none() && deadline.is_some_and(|at| at <= parts.clock.now()) {
+        let deadline = link.transmit().await?.or(unused_max.map(|max| link.unused_since + max));
+        if link.connection.is_none() && deadline.is_some_and(|at| at <= parts.clock.now()) {
             return Err(io::ErrorKind::TimedOut.into());
         }
         let len = tokio::select! {
-            len = line.port.read(&mut bytes[read..]) => len?,
-            Some(()) = async { line.connection.as_mut()?.next_frame().await } => continue,
+            len = link.port.read(&mut bytes[read..]) => len?,
+            Some(()) = async { link.connection.as_mut()?.next_frame().await } => continue,
             () = tokio::time::sleep_until(deadline.unwrap_or(began)), if deadline.is_some() => continue,
         };
         for byte in &bytes[read..read + len] {
             if let Some(content) = packet.handle_byte(*byte) {
-                line.handle_packet(content).await?;
+                link.handle_packet(content).await?;
             }
         }
         read = (read + len) % SERIAL_READ_BYTES;
         if read == 0 {
-            tokio::time::sleep(SERIAL_READ_PAUSE).await;
+            tokio::time::sleep(SERIAL_READ_INTERVAL).await;
         }
     }
 }
 
-impl Line<'_> {
+impl SerialLink<'_> {
     fn now(&self) -> Millis {
         Millis::from_ms((self.parts.clock.now() - self.began).as_millis() as u64)
     }
@@ -91,13 +92,13 @@ impl Line<'_> {
 
     async fn handle_packet(&mut self, content: &mut [u8]) -> io::Result<()> {
         let bytes = match self.listener.handle_packet(content, self.now()) {
-            Heard::Nothing => return Ok(()),
-            Heard::Call(call) => return self.answer(call).await,
-            Heard::Opened(device, bytes) => {
+            LinkEvent::Nothing => return Ok(()),
+            LinkEvent::Call(call) => return self.answer(call).await,
+            LinkEvent::Opened(device, bytes) => {
                 self.connection = Connection::open(self.parts, self.network, device).await;
                 bytes
             }
-            Heard::Bytes(bytes) => bytes,
+            LinkEvent::Bytes(bytes) => bytes,
         };
         if async { self.connection.as_mut()?.handle_bytes(bytes).await }.await.is_none() {
             self.hang_up();
@@ -111,7 +112,7 @@ impl Line<'_> {
         if self.parts.clock.now() < self.next_call {
             return Ok(());
         }
-        self.next_call = self.parts.clock.now() + SERIAL_CALL_PAUSE;
+        self.next_call = self.parts.clock.now() + SERIAL_CALL_INTERVAL;
         // A read that fails is like a call that was lost.
         let hashes =
             self.parts.queries.run(move |reader| reader.valid_token_hashes(call.device)).await.unwrap_or_default();

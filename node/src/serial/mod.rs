@@ -1,10 +1,11 @@
-//! Serial lines to boards, on ports of this machine and over TCP (docs/wire.md, section 22, and docs/adr/0038).
+//! Serial links to boards, on local ports and over TCP (docs/wire.md, section 22, and docs/adr/0038).
 //!
-//! * `port`: a terminal device or a socket, as bytes in both directions.
-//! * `line`: packets of one line, and the lookup of keys.
-//! * `connection`: frames of one device, on the same way to the service as those of a gRPC call.
+//! * `port`: a terminal device or a socket, as a byte stream.
+//! * `link`: packets of one link, and key lookup.
+//! * `connection`: frames of one device, which reach the service like those of a gRPC call.
 //!
-//! All lines share one thread, so that a flood on them takes no time from consensus. A node without lines has none.
+//! All links share one thread, so that a flood on them takes no time from Raft. It is not started if there are no
+//! links.
 
 mod connection;
 mod line;
@@ -21,10 +22,10 @@ pub use self::connection::Parts;
 use self::port::Port;
 use crate::config::serial::Serial;
 use crate::fairness::network::Network;
-use crate::fairness::shares::Shares;
-use crate::limits::{SERIAL_CALL_PAUSE, SERIAL_LINES_MAX, SERIAL_REOPEN_PAUSE, SERIAL_UNUSED_MAX};
+use crate::fairness::shares::FairQuota;
+use crate::limits::{SERIAL_CALL_INTERVAL, SERIAL_LINKS_MAX, SERIAL_REOPEN_INTERVAL, SERIAL_UNUSED_MAX};
 
-/// Failure to listen for lines over TCP.
+/// Failure to listen for serial links over TCP.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot listen at --serial {serial}: {source}")]
 pub struct BindError {
@@ -32,23 +33,23 @@ pub struct BindError {
     source: io::Error,
 }
 
-/// Lines that are not served yet.
+/// Configured serial links that are not served yet.
 #[derive(Debug, Default)]
-pub struct Lines {
+pub struct SerialLinks {
     ports: Vec<(PathBuf, u32)>,
     listeners: Vec<std::net::TcpListener>,
 }
 
-impl Lines {
+impl SerialLinks {
     /// Listens at the addresses. Ports are opened later, because an unplugged adapter must not keep a server down.
     ///
     /// # Errors
     /// [`BindError`] if an address is taken, or none of this machine.
-    pub fn bind(wanted: &[Serial]) -> Result<Lines, BindError> {
-        let mut lines = Lines::default();
+    pub fn bind(wanted: &[Serial]) -> Result<SerialLinks, BindError> {
+        let mut links = SerialLinks::default();
         for serial in wanted {
             match serial {
-                Serial::Port(path, baud) => lines.ports.push((path.clone(), *baud)),
+                Serial::Port(path, baud) => links.ports.push((path.clone(), *baud)),
                 Serial::Tcp(address) => {
                     let listener = std::net::TcpListener::bind(address).and_then(|listener| {
                         listener.set_nonblocking(true)?;
@@ -56,14 +57,14 @@ impl Lines {
                         tracing::info!("boards are served at tcp:{address}");
                         Ok(listener)
                     });
-                    lines.listeners.push(listener.map_err(|source| BindError { serial: serial.clone(), source })?);
+                    links.listeners.push(listener.map_err(|source| BindError { serial: serial.clone(), source })?);
                 }
             }
         }
-        Ok(lines)
+        Ok(links)
     }
 
-    /// Serves the lines until the service ends.
+    /// Serves the links until the service ends.
     ///
     /// # Errors
     /// When the system refuses a thread or a poller.
@@ -72,13 +73,13 @@ impl Lines {
             return Ok(());
         }
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let (parts, seats) = (Arc::new(parts), Shares::new(SERIAL_LINES_MAX));
+        let (parts, slots) = (Arc::new(parts), FairQuota::new(SERIAL_LINKS_MAX));
         for (path, baud) in self.ports {
             runtime.spawn(keep_open(path, baud, parts.clone()));
         }
         for listener in self.listeners {
             let _inside = runtime.enter();
-            runtime.spawn(accept(TcpListener::from_std(listener)?, seats.clone(), parts.clone()));
+            runtime.spawn(accept(TcpListener::from_std(listener)?, slots.clone(), parts.clone()));
         }
         std::thread::Builder::new()
             .name("serial".into())
@@ -101,29 +102,29 @@ async fn keep_open(path: PathBuf, baud: u32, parts: Arc<Parts>) {
         if logged.replace(error.kind()) != Some(error.kind()) {
             tracing::warn!(port = %path.display(), %error, "this serial port cannot be used; it is tried again every second");
         }
-        tokio::time::sleep(SERIAL_REOPEN_PAUSE).await;
+        tokio::time::sleep(SERIAL_REOPEN_INTERVAL).await;
     }
 }
 
-async fn accept(listener: TcpListener, seats: Shares<Network>, parts: Arc<Parts>) {
+async fn accept(listener: TcpListener, slots: FairQuota<Network>, parts: Arc<Parts>) {
     loop {
         let Ok((socket, peer)) =
-            listener.accept().await.inspect_err(|error| tracing::warn!(%error, "no line was accepted"))
+            listener.accept().await.inspect_err(|error| tracing::warn!(%error, "cannot accept a serial link"))
         else {
-            tokio::time::sleep(SERIAL_REOPEN_PAUSE).await;
+            tokio::time::sleep(SERIAL_REOPEN_INTERVAL).await;
             continue;
         };
         let (network, parts) = (peer.ip().into(), parts.clone());
-        let (Some(seat), Ok(port)) = (seats.take(network, 1), Port::socket(socket)) else {
-            tracing::debug!(%peer, "a line has found no seat");
+        let (Some(slot), Ok(port)) = (slots.take(network, 1), Port::socket(socket)) else {
+            tracing::debug!(%peer, "serial link refused: connection limit reached");
             continue;
         };
         tokio::spawn(async move {
             let Err(error) = line::serve(port, network, Some(SERIAL_UNUSED_MAX), &parts).await;
-            tracing::debug!(%peer, %error, "a line has ended");
-            // A new line has its first lookup at once, so reconnecting must not be faster than waiting.
-            tokio::time::sleep(SERIAL_CALL_PAUSE).await;
-            drop(seat);
+            tracing::debug!(%peer, %error, "serial link closed");
+            // A new link gets its first key lookup at once, so reconnecting must not bypass the rate limit.
+            tokio::time::sleep(SERIAL_CALL_INTERVAL).await;
+            drop(slot);
         });
     }
 }

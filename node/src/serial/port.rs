@@ -10,12 +10,12 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tokio::net::TcpStream;
 
-use crate::limits::SERIAL_WRITE_PATIENCE;
+use crate::limits::SERIAL_WRITE_TIMEOUT;
 
 pub(super) struct Port(AsyncFd<OwnedFd>);
 
 impl Port {
-    /// Opens a serial port for this process alone: eight bits, no parity, one stop bit, and no control of the flow.
+    /// Opens a serial port exclusively: 8N1, no flow control.
     pub(super) fn terminal(path: &Path, baud: u32) -> io::Result<Port> {
         let file =
             rustix::fs::open(path, OFlags::RDWR | OFlags::NOCTTY | OFlags::NONBLOCK | OFlags::CLOEXEC, Mode::empty())?;
@@ -40,7 +40,7 @@ impl Port {
         AsyncFd::new(file).map(Port)
     }
 
-    /// Reads at least one byte. The end of the line is an error.
+    /// Reads at least one byte. End of file is an error.
     pub(super) async fn read(&self, buffer: &mut [u8]) -> io::Result<usize> {
         match self.0.async_io(Interest::READABLE, |file| Ok(rustix::io::read(file, &mut *buffer)?)).await? {
             0 => Err(io::ErrorKind::UnexpectedEof.into()),
@@ -51,7 +51,7 @@ impl Port {
     pub(super) async fn write(&self, mut bytes: &[u8]) -> io::Result<()> {
         while !bytes.is_empty() {
             let write = self.0.async_io(Interest::WRITABLE, |file| Ok(rustix::io::write(file, bytes)?));
-            let written = tokio::time::timeout(SERIAL_WRITE_PATIENCE, write).await??;
+            let written = tokio::time::timeout(SERIAL_WRITE_TIMEOUT, write).await??;
             bytes = &bytes[written..];
         }
         Ok(())

@@ -1,52 +1,52 @@
 //! Retention: deletion of old messages, as far as the settings of all voters allow it ([`Settings`]).
 //!
-//! The entry has the leader's time, and a message is deleted only if it is old by that time too. So the other nodes look
-//! for old messages, and not the leader: one clock that is wrong deletes nothing. A server that is alone
-//! has only its own clock.
+//! The log entry carries the leader's time, and a message is deleted only if it has expired by that time too. So the
+//! other nodes scan for expired messages, not the leader: one wrong clock deletes nothing. A single-node cluster has
+//! only its own clock.
 
 use std::time::Duration;
 
-use wire::limits::OLD_MESSAGES_PER_COMMAND_MAX;
-use wire::replication::command::{Command, Outcome, RULE_LEVEL_AGES};
+use wire::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX;
+use wire::replication::command::{Command, Outcome, VERSION_RETENTION};
 
 use super::backend::{Backend, Cluster};
-use crate::limits::{AGES_LOOK, AGES_LOOK_PAUSE};
+use crate::limits::{RETENTION_BATCH_INTERVAL, RETENTION_INTERVAL};
 use crate::raft::settings::Settings;
 
-/// Deletes messages that are older than [`Settings::message_age_max`], as long as the node runs. The first look comes
-/// after [`AGES_LOOK`], when the clocks have had time to be set, or when an operator has changed the settings.
-pub(super) async fn keep_deleting<C: Cluster>(backend: Backend<C>, settings: Settings) {
-    let mut looks = tokio::time::interval_at(backend.clock.now() + AGES_LOOK, AGES_LOOK);
+/// Deletes messages that are older than [`Settings::message_age_max`], as long as the node runs. The first scan comes
+/// after [`RETENTION_INTERVAL`], when the clocks have had time to be set, or when an operator has changed the settings.
+pub(super) async fn enforce_retention<C: Cluster>(backend: Backend<C>, settings: Settings) {
+    let mut ticks = tokio::time::interval_at(backend.clock.now() + RETENTION_INTERVAL, RETENTION_INTERVAL);
     let mut after = 0;
     loop {
         tokio::select! {
-            _ = looks.tick() => {}
+            _ = ticks.tick() => {}
             () = settings.changed() => {}
         }
-        while let Some(kept) = settings.message_age_max().await
-            && look(&backend, kept, &mut after).await
+        while let Some(max_age) = settings.message_age_max().await
+            && delete_batch(&backend, max_age, &mut after).await
         {
-            tokio::time::sleep(AGES_LOOK_PAUSE).await;
+            tokio::time::sleep(RETENTION_BATCH_INTERVAL).await;
         }
     }
 }
 
 /// Deletes one batch of old messages, and moves `after` to the last message that is done. Returns whether to go on.
-pub(super) async fn look<C: Cluster>(backend: &Backend<C>, kept: Duration, after: &mut u64) -> bool {
-    if backend.cluster.rules() < RULE_LEVEL_AGES || !backend.cluster.is_second_clock() {
+pub(super) async fn delete_batch<C: Cluster>(backend: &Backend<C>, max_age: Duration, after: &mut u64) -> bool {
+    if backend.cluster.cluster_version() < VERSION_RETENTION || !backend.cluster.is_second_clock() {
         return false;
     }
-    let (age_ms, from) = (kept.as_millis() as u64, *after);
+    let (age_ms, from) = (max_age.as_millis() as u64, *after);
     let before = backend.clock.unix_ms().saturating_sub(age_ms);
     let found =
-        backend.queries.run(move |reader| reader.old_messages(from, before, OLD_MESSAGES_PER_COMMAND_MAX)).await;
+        backend.queries.run(move |reader| reader.old_messages(from, before, EXPIRED_MESSAGES_PER_COMMAND_MAX)).await;
     let Ok(found) = found else { return false };
     if !found.messages.is_empty() {
         let wanted = found.messages.len();
-        match backend.write(&Command::DeleteOld { messages: found.messages, age_ms }).await {
+        match backend.write(&Command::ExpireMessages { messages: found.messages, age_ms }).await {
             Ok(Outcome::Deleted { count }) => {
-                tracing::info!(count, days = kept.as_secs() / (24 * 60 * 60), "old messages were deleted");
-                // By the leader's clock some of them are still young.
+                tracing::info!(count, days = max_age.as_secs() / (24 * 60 * 60), "retention: deleted expired messages");
+                // By the leader's clock some of them have not expired yet.
                 if (count as usize) < wanted {
                     return false;
                 }

@@ -1,7 +1,8 @@
 //! The queue of applied effects from the apply thread to the service.
 //!
-//! The apply thread never waits for it. When the queue is full, effects are dropped, and every session then reads again
-//! from its cursor. A later effect would move that cursor past the dropped ones, so none is queued until the reads begin.
+//! The apply thread never blocks on it. When the queue is full, effects are dropped, and every session then reads again
+//! from its cursor. A later effect would move that cursor past the dropped ones, so none is queued until the reads
+//! begin.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -45,12 +46,12 @@ pub fn applied_queue() -> (Listener, AppliedQueue) {
     let (sender, queue) = mpsc::channel(EFFECTS_MAX);
     let applied = AppliedQueue { audience: Audience::default(), queue, gap: Arc::default() };
     let gap = applied.gap.clone();
-    let tell = Box::new(move |report| {
+    let notify = Box::new(move |report| {
         if !gap.is_open.load(SeqCst) && sender.try_send(report).is_err() {
             gap.open();
         }
     });
-    (Listener { audience: applied.audience.clone(), tell }, applied)
+    (Listener { audience: applied.audience.clone(), notify }, applied)
 }
 
 #[cfg(test)]
@@ -59,13 +60,13 @@ mod tests {
 
     #[tokio::test]
     async fn no_report_overtakes_one_that_was_dropped() {
-        let (Listener { tell, .. }, AppliedQueue { mut queue, gap, .. }) = applied_queue();
-        (0..=EFFECTS_MAX).for_each(|_| tell(Applied::Replaced));
+        let (Listener { notify, .. }, AppliedQueue { mut queue, gap, .. }) = applied_queue();
+        (0..=EFFECTS_MAX).for_each(|_| notify(Applied::Replaced));
         while queue.try_recv().is_ok() {}
-        tell(Applied::Replaced);
+        notify(Applied::Replaced);
         assert!(queue.is_empty(), "the sessions do not know of the gap yet");
         gap.take().await;
-        tell(Applied::Replaced);
+        notify(Applied::Replaced);
         assert_eq!(queue.len(), 1);
     }
 }

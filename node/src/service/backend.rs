@@ -3,12 +3,12 @@
 use std::future::Future;
 
 use tokio::sync::{oneshot, watch};
-use wire::replication::command::{Command, Outcome, RULE_LEVEL_ENDS, Writer};
-use wire::replication::rpc::Whisper;
+use wire::replication::command::{Command, Outcome, VERSION_SESSION_DEVICES, Writer};
+use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
 
-use super::allowances::{Allowances, Greedy};
-use super::guesses::{AccountHash, Giver, Guess, Guesses};
+use super::allowances::{Offenders, RateLimits};
+use super::guesses::{AccountHash, AttemptSource, LoginAttempt, LoginThrottle};
 use super::look_alikes::LookAlikeLogins;
 use super::passwords::{PasswordError, Passwords};
 use crate::bridge::{Answers, Origin};
@@ -21,7 +21,7 @@ use crate::storage::query::people::{Person, Search};
 use crate::storage::query::{Account, QueryError, StateReader};
 use crate::storage::usage::Quota;
 
-/// Cluster as the service uses it. Tests put their own implementation in place of consensus.
+/// The cluster interface that the service uses. Tests replace consensus with a fake.
 pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// Queues one write, see [`crate::raft::propose::Proposer::submit`].
     fn submit(&self, command: &Command<'_>, ticket: Ticket) -> Result<(), ProposeError>;
@@ -29,30 +29,31 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// Waits until reads see everything acknowledged before; see [`crate::raft::read::Reads::barrier`].
     fn barrier(&self) -> impl Future<Output = Freshness> + Send;
 
-    /// Newest rule level that every voter knows. Apply refuses a write of a higher level.
-    fn rules(&self) -> u16;
+    /// Newest cluster version that every voter supports. Apply refuses a write that needs a higher one.
+    fn cluster_version(&self) -> u16;
 
     /// Whether the databases may grow; see [`crate::raft::space`].
-    fn has_room(&self) -> bool;
+    fn has_free_space(&self) -> bool;
 
     /// Whether this process made a write.
     fn made(&self, by: Writer) -> bool;
 
-    /// Whether the process that made a write may still serve clients. For another node that means: this node has a link
-    /// to it now.
-    fn may_live(&self, process: Writer) -> bool;
+    /// Whether the process that made a write may still serve clients. For another node, that means this node currently
+    /// has a link to it.
+    fn may_be_alive(&self, process: Writer) -> bool;
 
-    /// Whether the leader, whose clock stamps the entries, is another node than this one, or there is no other node.
+    /// Whether this node's clock is independent of the leader's, which stamps the entries. Also true without other
+    /// nodes.
     fn is_second_clock(&self) -> bool;
 
     /// Members of the cluster, as clients receive them.
     fn nodes(&self) -> Vec<NodeAddress>;
 
-    /// Pin by which clients recognise the cluster; empty while the cluster has its first authority.
+    /// Pin by which clients recognise the cluster; empty while the cluster has its first CA.
     fn pin(&self) -> watch::Receiver<String>;
 
-    /// Sends whispers to the other nodes. Delivery is best effort, and nothing is stored.
-    fn whisper(&self, whispers: Vec<Whisper>);
+    /// Sends gossip to the other nodes. Delivery is best effort, and nothing is stored.
+    fn send_gossip(&self, gossip: Vec<GossipEvent>);
 }
 
 /// Member of the cluster, as clients receive it.
@@ -66,7 +67,7 @@ pub(crate) struct NodeAddress {
 
 /// Names of this node and its cluster, as clients receive them.
 #[derive(Debug, Clone)]
-pub struct Whom {
+pub struct NodeNames {
     /// Id of the cluster.
     pub cluster: String,
     /// Name of this node.
@@ -83,9 +84,9 @@ pub(crate) struct Backend<C> {
     pub(super) passwords: Passwords,
     /// Memory that is reserved for the answer before a read begins.
     pub(super) answers: Answers,
-    pub(super) guesses: Guesses,
+    pub(super) login_throttle: LoginThrottle,
     pub(super) look_alikes: LookAlikeLogins,
-    pub(super) allowances: Allowances,
+    pub(super) rate_limits: RateLimits,
     pub(super) quota: Quota,
     /// Network and connection of the request; [`Origin::NODE`] for work of the node itself.
     pub(super) origin: Origin,
@@ -125,19 +126,19 @@ impl<C: Cluster> Backend<C> {
             clock: self.clock,
             entropy: self.entropy,
             cluster: self.cluster.clone(),
-            queries: self.queries.asked_by(origin.network, origin.connection.number()),
+            queries: self.queries.for_connection(origin.network, origin.connection.number()),
             passwords: self.passwords.asked_from(origin),
-            guesses: self.guesses.clone(),
+            login_throttle: self.login_throttle.clone(),
             look_alikes: self.look_alikes.clone(),
             answers: self.answers.clone(),
-            allowances: self.allowances.clone(),
+            rate_limits: self.rate_limits.clone(),
             quota: self.quota.clone(),
             origin,
         }
     }
 
-    /// Checks the password of a login, for every dialect. `device` is the device that the client claims, or 0. The value
-    /// is `None` for an unknown name and for a wrong password, which take the same steps.
+    /// Checks the password of a login, for every dialect. `device` is the device that the client claims, or 0. The
+    /// value is `None` for an unknown name and for a wrong password, which take the same steps.
     ///
     /// # Errors
     /// The errors of the queries and of [`Passwords::verify`].
@@ -153,25 +154,26 @@ impl<C: Cluster> Backend<C> {
         let is_own =
             account.as_ref().zip(known).is_some_and(|(account, known)| known.user == account.id && !known.revoked);
         // Throttling goes by the typed name, so that it does not depend on whether an account exists.
-        let mut guess = self.guess_on(name, if is_own { device } else { 0 });
-        guess.name = account.as_ref().map(|account| account.name.as_str().into());
+        let mut attempt = self.login_attempt(name, if is_own { device } else { 0 });
+        attempt.name = account.as_ref().map(|account| account.name.as_str().into());
         let hash = account.as_ref().map(|account| account.password_hash.clone());
-        let right = self.passwords.verify(guess, password, hash).await?;
+        let right = self.passwords.verify(attempt, password, hash).await?;
         Ok(Read { value: account.filter(|_| right), stale })
     }
 
     /// Begins a password check for the account `name`. `device` is one of its devices, or 0.
-    pub(super) fn guess_on(&self, name: &str, device: u64) -> Guess {
-        let mut guess = self.guesses.guess(AccountHash::of(name), Giver { origin: self.origin, device });
-        guess.name = Some(name.into());
-        guess
+    pub(super) fn login_attempt(&self, name: &str, device: u64) -> LoginAttempt {
+        let mut attempt =
+            self.login_throttle.attempt(AccountHash::of(name), AttemptSource { origin: self.origin, device });
+        attempt.name = Some(name.into());
+        attempt
     }
 
     /// Logs which accounts and networks were refused, at most once a minute. The service calls this every second.
     pub(super) fn report_refusals(&self) {
         let now = self.clock.monotonic();
-        self.guesses.report(now);
-        let Some(Greedy { refused, users, networks }) = self.allowances.report(now) else { return };
+        self.login_throttle.report(now);
+        let Some(Offenders { refused, users, networks }) = self.rate_limits.report(now) else { return };
         let queries = self.queries.clone();
         tokio::spawn(async move {
             let names = queries.run(move |reader| users.into_iter().map(|user| reader.person(user)).collect());
@@ -181,7 +183,7 @@ impl<C: Cluster> Backend<C> {
                 refused,
                 ?accounts,
                 ?networks,
-                "requests were refused, because somebody asks for more than the rates of this server allow"
+                "requests were refused because clients exceeded the rate limits"
             );
         });
     }
@@ -196,7 +198,7 @@ impl<C: Cluster> Backend<C> {
         query: impl FnOnce(&StateReader, bool) -> Result<T, QueryError> + Send + 'static,
     ) -> Result<Read<T>, ReadError> {
         let stale = self.cluster.barrier().await == Freshness::Stale;
-        let devices = self.cluster.rules() >= RULE_LEVEL_ENDS;
+        let devices = self.cluster.cluster_version() >= VERSION_SESSION_DEVICES;
         let value = self.queries.run(move |reader| {
             Ok(match ended(reader, who, stale, devices)? {
                 Some(why) => Err(why),
@@ -219,40 +221,40 @@ impl<C: Cluster> Backend<C> {
     /// Checks whether an account may be created now, before a password is hashed for it.
     ///
     /// # Errors
-    /// [`ProposeError::NoRoom`] when a disk is almost full, [`ProposeError::UsedUp`] when the network has signed up too
-    /// often.
+    /// [`ProposeError::DiskFull`] when a disk is almost full, [`ProposeError::RateLimited`] when the network has signed
+    /// up too often.
     pub(super) fn may_sign_up(&self) -> Result<(), ProposeError> {
-        if !self.cluster.has_room() {
-            return Err(ProposeError::NoRoom);
+        if !self.cluster.has_free_space() {
+            return Err(ProposeError::DiskFull);
         }
-        Ok(self.allowances.may_sign_up(self.origin.network)?)
+        Ok(self.rate_limits.may_sign_up(self.origin.network)?)
     }
 
     /// Checks whether `user` may make this write now, in a conversation that exists.
     ///
     /// # Errors
-    /// [`ProposeError::UsedUp`] when the account writes too often. [`ProposeError::NoRoom`] when a disk is almost full.
-    /// [`ProposeError::QuotaReached`] when the account has stored as much text as it may.
+    /// [`ProposeError::RateLimited`] when the account writes too often. [`ProposeError::DiskFull`] when a disk is
+    /// almost full. [`ProposeError::QuotaReached`] when the account has stored as much text as it may.
     pub(super) fn admit(&self, user: u64, command: &Command<'_>) -> Result<(), ProposeError> {
-        self.allowances.write(user, command)?;
+        self.rate_limits.write(user, command)?;
         let sends = matches!(command, Command::Send { .. } | Command::SendTo { .. } | Command::SendToAccount { .. });
-        if (sends || matches!(command, Command::OpenConversation { .. })) && !self.cluster.has_room() {
-            return Err(ProposeError::NoRoom);
+        if (sends || matches!(command, Command::OpenConversation { .. })) && !self.cluster.has_free_space() {
+            return Err(ProposeError::DiskFull);
         }
         if sends && self.quota.is_reached(user) { Err(ProposeError::QuotaReached) } else { Ok(()) }
     }
 
-    /// Proposes a write that the session's user has requested, after the checks of [`Backend::admit`]. A new conversation
-    /// counts towards the user's rate of them.
+    /// Proposes a write that the session's user has requested, after the checks of [`Backend::admit`]. A new
+    /// conversation counts towards the user's rate limit.
     pub(super) async fn write_for(&self, who: Identity, command: &Command<'_>) -> Result<Outcome, ProposeError> {
         if matches!(command, Command::OpenConversation { .. }) {
             let user = who.user;
-            self.allowances.may_open(user).inspect_err(|_| self.allowances.note_refused(user))?;
+            self.rate_limits.may_open(user).inspect_err(|_| self.rate_limits.note_refused(user))?;
         }
         self.admit(who.user, command)?;
         let outcome = self.write_as(who, command).await?;
         if let (Command::OpenConversation { .. }, Outcome::Conversation { id, .. }) = (command, &outcome) {
-            self.allowances.opened(who.user, *id);
+            self.rate_limits.opened(who.user, *id);
         }
         Ok(outcome)
     }

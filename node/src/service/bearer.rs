@@ -1,6 +1,6 @@
-//! Tokens in gRPC calls: one text with the device id and the token that proves it.
+//! Bearer tokens for gRPC calls: one string with the device id and its token.
 //!
-//! The token is that of the device's session, and a call does not use it up. A call could not return a successor, and
+//! The token is that of the device's session, and a call does not rotate it. A call could not return the new token, and
 //! several calls may run at the same time.
 
 use std::fmt;
@@ -9,7 +9,7 @@ use std::str::FromStr;
 use sha2::{Digest, Sha256};
 use wire::legacy::text;
 use wire::limits::TOKEN_BYTES;
-use wire::replication::command::{Command, RULE_LEVEL_EVICTION, RULE_LEVEL_KEYED};
+use wire::replication::command::{Command, VERSION_NAME_KEYS, VERSION_TOKEN_FAMILIES};
 use wire::session::server::Identity;
 use wire::v2::item::Token;
 
@@ -17,7 +17,7 @@ use super::backend::{Backend, Cluster, Read};
 use super::legacy::answer::{Answer, ErrorText};
 use crate::bridge::Origin;
 use crate::chat::state::TokenRole;
-use crate::limits::GUESS_REFUSED_AFTER;
+use crate::limits::AUTH_FAILURE_DELAY;
 use crate::raft::read::Freshness;
 use crate::storage::query::{QueryError, StateReader};
 
@@ -71,8 +71,8 @@ impl FromStr for Bearer {
     }
 }
 
-/// Leading bytes that a successor inherits from its predecessor. Guessing these 64 bits could only log a device out. The
-/// other 128 bits are new in every token.
+/// Leading bytes that a successor inherits from its predecessor. Guessing these 64 bits could only log a device out.
+/// The other 128 bits are new in every token.
 pub(super) const FAMILY_BYTES: usize = 8;
 
 /// Hash under which the state keeps a token.
@@ -87,25 +87,31 @@ fn family_hash(device: u64, token: &Token) -> [u8; 32] {
     digest.chain_update(&token.0[..FAMILY_BYTES]).finalize().into()
 }
 
-/// Command that replaces the token `old` by the one with `new_hash`, in the newest form that rule level `rules` knows.
+/// Command that rotates the token `old` to the one with `new_hash`, in the newest form that `cluster_version` supports.
 pub(super) fn resume_command(
-    rules: u16,
+    cluster_version: u16,
     device: u64,
     old: &Token,
     new_hash: [u8; 32],
-    life_hash: Option<[u8; 32]>,
+    incarnation_hash: Option<[u8; 32]>,
 ) -> Command<'static> {
     let old_hash = token_hash(old);
-    match life_hash {
-        _ if rules >= RULE_LEVEL_EVICTION => {
-            Command::ResumeInFamily { device, old_hash, new_hash, life_hash, family_hash: family_hash(device, old) }
+    match incarnation_hash {
+        _ if cluster_version >= VERSION_TOKEN_FAMILIES => Command::ResumeInFamily {
+            device,
+            old_hash,
+            new_hash,
+            incarnation_hash,
+            family_hash: family_hash(device, old),
+        },
+        Some(incarnation_hash) if cluster_version >= VERSION_NAME_KEYS => {
+            Command::ResumeWithIncarnation { device, old_hash, new_hash, incarnation_hash }
         }
-        Some(life_hash) if rules >= RULE_LEVEL_KEYED => Command::ResumeInLife { device, old_hash, new_hash, life_hash },
         _ => Command::ResumeDevice { device, old_hash, new_hash },
     }
 }
 
-/// Judgement of a token that a client has sent.
+/// Result of checking a token that a client has sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum TokenStatus {
     /// The token is valid.
@@ -126,8 +132,8 @@ pub(super) enum TokenStatus {
 }
 
 impl TokenStatus {
-    /// Judges a token by this node's state. A revocation found here is final; an unknown token may still arrive with a
-    /// later entry.
+    /// Checks a token against this node's state. A revocation found here is final; an unknown token may still arrive
+    /// with a later entry.
     pub(super) fn look(reader: &StateReader, device: u64, token: &Token) -> Result<TokenStatus, QueryError> {
         let role = match reader.token_role(device, &token_hash(token))? {
             None => reader.token_role(device, &family_hash(device, token))?,
@@ -148,7 +154,7 @@ impl TokenStatus {
 impl<C: Cluster> Backend<C> {
     /// Checks a token after a read barrier, without a log entry. A stale read that finds neither a valid token nor a
     /// revocation returns [`TokenStatus::Unknown`], so a lagging node never rejects a valid token for good; no other
-    /// read returns it. [`TokenStatus::Void`] is logged, and returned only after [`GUESS_REFUSED_AFTER`].
+    /// read returns it. [`TokenStatus::Void`] is logged, and returned only after [`AUTH_FAILURE_DELAY`].
     ///
     /// # Errors
     /// [`QueryError`] when the state cannot be read.
@@ -160,16 +166,16 @@ impl<C: Cluster> Backend<C> {
             status => status,
         };
         if status == TokenStatus::Void {
-            self.guesses.note_invalid_token(self.origin.network);
-            tokio::time::sleep(GUESS_REFUSED_AFTER).await;
+            self.login_throttle.note_invalid_token(self.origin.network);
+            tokio::time::sleep(AUTH_FAILURE_DELAY).await;
         }
         Ok(Read { value: status, stale })
     }
 }
 
-/// Reason why a gRPC call is refused before its request is looked at.
+/// Reason why a gRPC call fails authentication or authorization.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Rejection {
+pub(crate) enum AuthError {
     /// No login counts for the origin of the call.
     Unauthenticated(ErrorText),
     /// The token is not valid.
@@ -182,11 +188,11 @@ pub(crate) enum Rejection {
     NotNow(ErrorText),
 }
 
-impl From<QueryError> for Rejection {
-    fn from(error: QueryError) -> Rejection {
+impl From<QueryError> for AuthError {
+    fn from(error: QueryError) -> AuthError {
         match Answer::from(error) {
-            Answer::NotNow(why) => Rejection::NotNow(why),
-            _ => Rejection::NotNow(text::READ_FAILED.into()),
+            Answer::NotNow(why) => AuthError::NotNow(why),
+            _ => AuthError::NotNow(text::READ_FAILED.into()),
         }
     }
 }
@@ -197,13 +203,13 @@ impl From<QueryError> for Rejection {
 /// still fails then: apply refuses its write, and its read checks the device again.
 ///
 /// # Errors
-/// [`Rejection`] when the token is not valid, or when this node cannot decide now.
+/// [`AuthError`] when the token is not valid, or when this node cannot decide now.
 pub(crate) async fn verify<C: Cluster>(
     backend: &Backend<C>,
     origin: Origin,
     bearer: Bearer,
-) -> Result<Identity, Rejection> {
-    let queries = backend.queries.asked_by(origin.network, origin.connection.number());
+) -> Result<Identity, AuthError> {
+    let queries = backend.queries.for_connection(origin.network, origin.connection.number());
     let mut status = queries.run(move |reader| TokenStatus::look(reader, bearer.device, &bearer.token)).await?;
     if !matches!(status, TokenStatus::Valid { .. }) {
         // Another node may have issued the token a moment ago.
@@ -215,23 +221,24 @@ pub(crate) async fn verify<C: Cluster>(
             Ok(who)
         }
         TokenStatus::Replaced => {
-            let allowed = backend.allowances.resume(origin.network, bearer.device, true);
-            allowed.map_err(|_| Rejection::NotNow(text::BUSY.into()))?;
-            log_out_thief(backend, bearer).await;
-            Err(Rejection::UsedToken(REPLACED))
+            let allowed = backend.rate_limits.resume(origin.network, bearer.device, true);
+            allowed.map_err(|_| AuthError::NotNow(text::BUSY.into()))?;
+            revoke_on_token_reuse(backend, bearer).await;
+            Err(AuthError::UsedToken(REPLACED))
         }
-        TokenStatus::Void => Err(Rejection::BadToken(UNKNOWN)),
-        TokenStatus::Unknown => Err(Rejection::NotNow(UNCONFIRMED.into())),
+        TokenStatus::Void => Err(AuthError::BadToken(UNKNOWN)),
+        TokenStatus::Unknown => Err(AuthError::NotNow(UNCONFIRMED.into())),
     }
 }
 
 /// Proposes to resume the session with a used token, which makes apply log the device out. If the write fails, nothing
 /// is repeated: the token either comes again or is no longer in use.
-async fn log_out_thief<C: Cluster>(backend: &Backend<C>, Bearer { device, token }: Bearer) {
+async fn revoke_on_token_reuse<C: Cluster>(backend: &Backend<C>, Bearer { device, token }: Bearer) {
     // The command needs a successor, but apply never issues it for a used token.
     let new_hash = Sha256::digest(token_hash(&token)).into();
-    let logged_out = backend.write(&resume_command(backend.cluster.rules(), device, &token, new_hash, None)).await;
-    tracing::warn!(device = format_args!("{device:x}"), ?logged_out, "a used token was shown");
+    let logged_out =
+        backend.write(&resume_command(backend.cluster.cluster_version(), device, &token, new_hash, None)).await;
+    tracing::warn!(device = format_args!("{device:x}"), ?logged_out, "token reuse detected");
 }
 
 #[cfg(test)]
@@ -239,7 +246,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tokens_are_read_back_and_nothing_else_is() {
+    fn tokens_round_trip_and_malformed_ones_are_rejected() {
         let bearer = Bearer { device: 0x1f_ffff_ffff_ffff, token: Token([0xab; TOKEN_BYTES]) };
         let text = bearer.text();
         assert_eq!(text.parse(), Ok(bearer));

@@ -1,12 +1,12 @@
-//! Writes that carry their permission, for every dialect: the device of the session, or the hash of the password that
-//! was checked.
+//! Authorization of writes, for every dialect. A write carries its credential: the session's device, or a digest of the
+//! password hash that was checked.
 //!
-//! Apply compares the permission with the state. Therefore any node may propose the write, however much of the log it
-//! has applied.
+//! Apply checks the credential against the state. Any node may therefore propose the write, however far its own state
+//! lags.
 //!
-//! While a voter runs a release without these checks, writes go out without their permission.
+//! While a voter runs a release without these checks, writes are proposed without the credential.
 
-use wire::replication::command::{Command, Outcome, RULE_LEVEL_ENDS};
+use wire::replication::command::{Command, Outcome, VERSION_SESSION_DEVICES};
 use wire::session::server::Identity;
 
 use super::backend::{Backend, Cluster};
@@ -34,7 +34,7 @@ impl<C: Cluster> Backend<C> {
     /// [`ProposeError`] when the write cannot be queued.
     pub(super) fn submit_as(&self, who: Identity, command: &Command<'_>, ticket: Ticket) -> Result<(), ProposeError> {
         // A `ByDevice` write has no user here, and names its device itself.
-        if who.device == 0 || command.user().is_none() || self.cluster.rules() < RULE_LEVEL_ENDS {
+        if who.device == 0 || command.user().is_none() || self.cluster.cluster_version() < VERSION_SESSION_DEVICES {
             return self.cluster.submit(command, ticket);
         }
         self.cluster.submit(&Command::AsDevice { device: who.device, command: &encoded(command) }, ticket)
@@ -45,7 +45,7 @@ impl<C: Cluster> Backend<C> {
     /// # Errors
     /// [`ProposeError`] when there is no outcome, or none that is known.
     pub(super) async fn write_as(&self, who: Identity, command: &Command<'_>) -> Result<Outcome, ProposeError> {
-        if who.device == 0 || self.cluster.rules() < RULE_LEVEL_ENDS {
+        if who.device == 0 || self.cluster.cluster_version() < VERSION_SESSION_DEVICES {
             return self.write(command).await;
         }
         self.write(&Command::AsDevice { device: who.device, command: &encoded(command) }).await
@@ -62,7 +62,7 @@ impl<C: Cluster> Backend<C> {
         password: [u8; 32],
         command: &Command<'_>,
     ) -> Result<Outcome, ProposeError> {
-        if self.cluster.rules() < RULE_LEVEL_ENDS {
+        if self.cluster.cluster_version() < VERSION_SESSION_DEVICES {
             return self.write(command).await;
         }
         self.write(&Command::WithPassword { user, password, command: &encoded(command) }).await

@@ -3,14 +3,14 @@
 //! Each user name has one token bucket for wrong passwords ([`WRONG_PASSWORD_RATE`]). While it is empty, attempts wait
 //! for the next check. Nothing is limited by address, and a name without an account is treated like any other.
 //!
-//! Waiting attempts compete for the next check through a short extra delay, see [`Table::handicap`]. A guesser cannot
-//! take every check by being the first to ask.
+//! Waiting attempts compete for the next check through a short extra delay, see [`Table::priority_delay`]. An attacker
+//! cannot take every check by being the first to ask.
 //!
-//! The delay is checked again right before the password, on the one thread that hashes. Otherwise a thousand guesses at
-//! the same moment would all pass.
+//! The delay is checked again right before hashing, on the single password thread. Otherwise a thousand concurrent
+//! guesses would all pass.
 //!
-//! Nodes gossip wrong passwords ([`Whisper`]), so the rate holds for the whole cluster. Nothing is stored: a node that
-//! restarts begins with full buckets.
+//! Nodes gossip failed logins ([`GossipEvent`]), so the rate limit holds for the whole cluster. Nothing is stored: a
+//! node that restarts begins with full buckets.
 
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -21,15 +21,15 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use wire::limits::NAME_CHARS_MAX;
 use wire::names::{found_by, plain_punctuation};
-use wire::replication::rpc::Whisper;
+use wire::replication::rpc::GossipEvent;
 
 use crate::bridge::{ConnKey, Origin};
 use crate::env::{Clock, Entropy};
 use crate::fairness::network::Network;
-use crate::fairness::rate::{Buckets, Rate};
-use crate::fairness::recent::Recent;
-use crate::fairness::refused::{Refused, ReportTimer};
-use crate::limits::{GUESSED_ACCOUNTS_MAX, LOGINS_REMEMBERED_FOR, WHISPERED_GUESSES_MAX};
+use crate::fairness::rate::{Rate, TokenBuckets};
+use crate::fairness::recent::ExpiringMap;
+use crate::fairness::refused::{RefusalCounts, ReportTimer};
+use crate::limits::{GOSSIPED_LOGIN_ATTEMPTS_MAX, LOGIN_THROTTLE_ENTRIES_MAX, LOGINS_REMEMBERED_FOR};
 
 /// Wrong passwords for one user name: five at once, then one every 1.5 seconds. A lower rate would slow guessing
 /// further, but the owner of an attacked account waits for the same checks.
@@ -38,8 +38,8 @@ const WRONG_PASSWORD_RATE: Rate = Rate::over(5, 2, 3);
 /// Wrong passwords from one network, for any names, above which they are logged. They are not limited.
 const UNLOGGED_RATE: Rate = Rate::over(100, 10, 60);
 
-/// Longest pause between two checks for one user name on one node. Attacks on twenty nodes at once would reach it.
-const PAUSE_MAX: Duration = Duration::from_secs(30);
+/// Longest lockout between two checks for one user name on one node. Attacks on twenty nodes at once would reach it.
+const LOCKOUT_MAX: Duration = Duration::from_secs(30);
 
 /// Time for which a wrong password lowers the priority of its source. It ends, so that nobody starves after a typo.
 const PENALTY_TIME: Duration = Duration::from_secs(30);
@@ -65,26 +65,26 @@ impl AccountHash {
     }
 }
 
-/// Origin of a password, as far as a node can identify it.
+/// Source of a login attempt, as far as a node can identify it.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Giver {
+pub(super) struct AttemptSource {
     pub(super) origin: Origin,
     /// Device that belongs to the account; 0 if there is none.
     pub(super) device: u64,
 }
 
-/// Source of a recent wrong password.
+/// What is penalized after a wrong password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum Source {
+enum PenaltyKey {
     /// Any device of the account. They count as one, because whoever has one of them can list the others.
     Device(AccountHash),
     Network(AccountHash, Network),
     Connection(ConnKey),
 }
 
-/// Counts of wrong passwords for all accounts. Clones share them.
+/// Login throttling state for all accounts. Clones share it.
 #[derive(Clone)]
-pub(crate) struct Guesses {
+pub(crate) struct LoginThrottle {
     clock: Clock,
     entropy: Entropy,
     table: Arc<Mutex<Table>>,
@@ -97,50 +97,56 @@ pub struct Counts {
     /// Passwords that were checked and wrong.
     #[serde(rename = "failed_logins")]
     pub wrong: u64,
-    /// Attempts that waited for a throttled account in vain, and were refused without a check of the password.
+    /// Attempts that timed out on a throttled account, and were refused without a password check.
     #[serde(rename = "refused_guesses")]
     pub refused: u64,
 }
 
 /// One attempt to give the password of an account.
 #[derive(Clone)]
-pub(super) struct Guess {
-    guesses: Guesses,
+pub(super) struct LoginAttempt {
+    login_throttle: LoginThrottle,
     target: AccountHash,
-    giver: Giver,
+    source: AttemptSource,
     /// Name of the account; `None` if there is no such account.
     pub(super) name: Option<Box<str>>,
 }
 
-impl Guess {
+impl LoginAttempt {
     /// Time until this attempt may be checked. A wrong password of somebody else may extend it.
     pub(super) fn delay(&self) -> Duration {
-        self.guesses.lock().delay(self.target, self.giver, self.guesses.clock.monotonic())
+        self.login_throttle.lock().delay(self.target, self.source, self.login_throttle.clock.monotonic())
     }
 
     /// Whether the connection gave a wrong password, for any name, within [`PENALTY_TIME`].
     pub(super) fn connection_has_failed(&self) -> bool {
-        let source = Source::Connection(self.giver.origin.connection);
-        self.guesses.lock().failed.get(&source, self.guesses.clock.monotonic()).is_some()
+        let key = PenaltyKey::Connection(self.source.origin.connection);
+        self.login_throttle.lock().failed.get(&key, self.login_throttle.clock.monotonic()).is_some()
     }
 
     /// Counts this attempt as wrong.
     pub(super) fn was_wrong(&self) {
         // Without randomness the order of waiting attempts is predictable, and the rate still holds.
-        let seed = self.guesses.entropy.bytes().map_or(0, u64::from_le_bytes);
-        self.guesses.lock().wrong(self.target, self.giver, self.name.as_deref(), seed, self.guesses.clock.monotonic());
+        let seed = self.login_throttle.entropy.bytes().map_or(0, u64::from_le_bytes);
+        self.login_throttle.lock().wrong(
+            self.target,
+            self.source,
+            self.name.as_deref(),
+            seed,
+            self.login_throttle.clock.monotonic(),
+        );
     }
 
     /// Counts this attempt as refused without a check.
     pub(super) fn was_refused(&self) {
-        self.guesses.lock().counts.refused += 1;
+        self.login_throttle.lock().counts.refused += 1;
     }
 }
 
-impl Guesses {
-    /// Begins without any count.
-    pub(super) fn new(clock: Clock, entropy: Entropy) -> Guesses {
-        Guesses { clock, entropy, table: Arc::default() }
+impl LoginThrottle {
+    /// Creates a throttle with no recorded attempts.
+    pub(super) fn new(clock: Clock, entropy: Entropy) -> LoginThrottle {
+        LoginThrottle { clock, entropy, table: Arc::default() }
     }
 
     fn lock(&self) -> MutexGuard<'_, Table> {
@@ -148,8 +154,8 @@ impl Guesses {
     }
 
     /// Begins an attempt. Nothing is counted yet.
-    pub(super) fn guess(&self, target: AccountHash, giver: Giver) -> Guess {
-        Guess { guesses: self.clone(), target, giver, name: None }
+    pub(super) fn attempt(&self, target: AccountHash, source: AttemptSource) -> LoginAttempt {
+        LoginAttempt { login_throttle: self.clone(), target, source, name: None }
     }
 
     /// Records an invalid token for the log.
@@ -163,14 +169,14 @@ impl Guesses {
         self.lock().take_missed(target)
     }
 
-    /// Takes the whispers for the other nodes.
-    pub(super) fn take_whispers(&self) -> Vec<Whisper> {
-        std::mem::take(&mut self.lock().whispers)
+    /// Takes the pending gossip for the other nodes.
+    pub(super) fn take_gossip(&self) -> Vec<GossipEvent> {
+        std::mem::take(&mut self.lock().gossip)
     }
 
-    /// Applies whispers of another node; those about other subjects are ignored.
-    pub(super) fn handle_whispers(&self, whispers: &[Whisper]) {
-        self.lock().handle_whispers(whispers, self.clock.monotonic());
+    /// Applies gossip from another node; messages about other subjects are ignored.
+    pub(super) fn handle_gossip(&self, gossip: &[GossipEvent]) {
+        self.lock().handle_gossip(gossip, self.clock.monotonic());
     }
 
     /// Returns the numbers since the start of this process.
@@ -209,23 +215,23 @@ fn octets(network: Network) -> [u8; 16] {
 
 struct Table {
     /// Wrong passwords on all nodes.
-    buckets: Buckets<AccountHash>,
-    /// Pauses after wrong passwords on this node.
-    pauses: Recent<AccountHash, Option<Pause>>,
-    failed: Recent<Source, ()>,
-    unlogged: Buckets<Network>,
+    buckets: TokenBuckets<AccountHash>,
+    /// Lockouts after wrong passwords on this node.
+    lockouts: ExpiringMap<AccountHash, Option<Lockout>>,
+    failed: ExpiringMap<PenaltyKey, ()>,
+    unlogged: TokenBuckets<Network>,
     /// Wrong passwords that the owners have not been notified of.
-    missed: Recent<AccountHash, Missed>,
-    whispers: Vec<Whisper>,
+    missed: ExpiringMap<AccountHash, Missed>,
+    gossip: Vec<GossipEvent>,
     counts: Counts,
-    suspicious_accounts: Refused<AccountHash>,
+    suspicious_accounts: RefusalCounts<AccountHash>,
     suspicious_networks: NetworkLog,
     invalid_tokens: NetworkLog,
 }
 
 /// Time in which this node checks no password for a user name.
 #[derive(Clone, Copy)]
-struct Pause {
+struct Lockout {
     until: Instant,
     /// Random number that orders the attempts of the same priority.
     seed: u64,
@@ -241,14 +247,14 @@ struct Missed {
 impl Default for Table {
     fn default() -> Table {
         Table {
-            buckets: Buckets::new(WRONG_PASSWORD_RATE),
-            pauses: Recent::new(2 * PAUSE_MAX, GUESSED_ACCOUNTS_MAX),
-            failed: Recent::new(PENALTY_TIME, GUESSED_ACCOUNTS_MAX),
-            unlogged: Buckets::new(UNLOGGED_RATE),
-            missed: Recent::new(LOGINS_REMEMBERED_FOR, GUESSED_ACCOUNTS_MAX),
-            whispers: Vec::new(),
+            buckets: TokenBuckets::new(WRONG_PASSWORD_RATE),
+            lockouts: ExpiringMap::new(2 * LOCKOUT_MAX, LOGIN_THROTTLE_ENTRIES_MAX),
+            failed: ExpiringMap::new(PENALTY_TIME, LOGIN_THROTTLE_ENTRIES_MAX),
+            unlogged: TokenBuckets::new(UNLOGGED_RATE),
+            missed: ExpiringMap::new(LOGINS_REMEMBERED_FOR, LOGIN_THROTTLE_ENTRIES_MAX),
+            gossip: Vec::new(),
             counts: Counts::default(),
-            suspicious_accounts: Refused::default(),
+            suspicious_accounts: RefusalCounts::default(),
             suspicious_networks: NetworkLog::default(),
             invalid_tokens: NetworkLog::default(),
         }
@@ -256,51 +262,51 @@ impl Default for Table {
 }
 
 impl Table {
-    fn delay(&self, target: AccountHash, giver: Giver, now: Instant) -> Duration {
-        let Some((_, &Some(Pause { until, seed }))) = self.pauses.get(&target, now) else { return Duration::ZERO };
-        (until + self.handicap(target, giver, seed, now)).saturating_duration_since(now)
+    fn delay(&self, target: AccountHash, source: AttemptSource, now: Instant) -> Duration {
+        let Some((_, &Some(Lockout { until, seed }))) = self.lockouts.get(&target, now) else { return Duration::ZERO };
+        (until + self.priority_delay(target, source, seed, now)).saturating_duration_since(now)
     }
 
-    /// Extra delay after a pause. A device of the account comes first, then other networks than those of recent wrong
-    /// passwords, then other connections.
+    /// Extra delay after a lockout. A device of the account comes first, then subnets without a recent wrong password,
+    /// then connections without one.
     ///
-    /// Among equals the order is random, with one draw for each connection and pause. With first come, first served and
-    /// a bounded wait, a few guessers could time their requests so that one of them is always the oldest.
-    fn handicap(&self, target: AccountHash, giver: Giver, seed: u64, now: Instant) -> Duration {
-        let has_failed = |source| self.failed.get(&source, now).is_some();
-        if giver.device != 0 && !has_failed(Source::Device(target)) {
+    /// Ties are broken randomly, with one draw for each connection and lockout. With first come, first served and a
+    /// bounded wait, a few attackers could time their requests so that one of them is always the oldest.
+    fn priority_delay(&self, target: AccountHash, source: AttemptSource, seed: u64, now: Instant) -> Duration {
+        let has_failed = |key| self.failed.get(&key, now).is_some();
+        if source.device != 0 && !has_failed(PenaltyKey::Device(target)) {
             return Duration::ZERO;
         }
-        let Origin { network, connection } = giver.origin;
+        let Origin { network, connection } = source.origin;
         let level = 1
-            + u32::from(has_failed(Source::Network(target, network)))
-            + u32::from(has_failed(Source::Connection(connection)));
+            + u32::from(has_failed(PenaltyKey::Network(target, network)))
+            + u32::from(has_failed(PenaltyKey::Connection(connection)));
         let mut draw = DefaultHasher::new();
         (seed, connection).hash(&mut draw);
         // Half of each step stays free, so that a late timer does not mix up the levels.
         PRIORITY_STEP * level + PRIORITY_STEP / 2 * u32::from(draw.finish() as u8) / 256
     }
 
-    fn wrong(&mut self, target: AccountHash, giver: Giver, name: Option<&str>, seed: u64, now: Instant) {
-        let Giver { origin: Origin { network, connection }, device } = giver;
+    fn wrong(&mut self, target: AccountHash, source: AttemptSource, name: Option<&str>, seed: u64, now: Instant) {
+        let AttemptSource { origin: Origin { network, connection }, device } = source;
         self.counts.wrong += 1;
-        self.buckets.owe(target, 1, now);
-        // Only a wrong password on this node starts a pause here; those on other nodes make it longer. If they started
-        // one too, a guesser at a node with slightly earlier checks would starve everybody at this node.
-        let pause = self.buckets.look(&target, now).err();
-        if let Some(pause) = pause {
-            *self.pauses.touch(target, now) = Some(Pause { until: now + pause.min(PAUSE_MAX), seed });
+        self.buckets.force_take(target, 1, now);
+        // Only a wrong password on this node starts a lockout here; those on other nodes make it longer. If they
+        // started one too, an attacker at a node with slightly earlier checks would starve everybody at this node.
+        let lockout = self.buckets.check(&target, now).err();
+        if let Some(lockout) = lockout {
+            *self.lockouts.touch(target, now) = Some(Lockout { until: now + lockout.min(LOCKOUT_MAX), seed });
         }
-        self.failed.touch(Source::Network(target, network), now);
-        self.failed.touch(Source::Connection(connection), now);
+        self.failed.touch(PenaltyKey::Network(target, network), now);
+        self.failed.touch(PenaltyKey::Connection(connection), now);
         if device != 0 {
-            self.failed.touch(Source::Device(target), now);
+            self.failed.touch(PenaltyKey::Device(target), now);
         }
-        if self.unlogged.take(network, 1, now).is_err() || pause.is_some() {
+        if self.unlogged.take(network, 1, now).is_err() || lockout.is_some() {
             self.suspicious_accounts.note(target);
             self.suspicious_networks.note(network);
         }
-        self.whisper(Whisper::Guessed { account: target.0, network: octets(network), device });
+        self.queue_gossip(GossipEvent::LoginFailed { account: target.0, network: octets(network), device });
         if let Some(name) = name {
             let missed = self.missed.touch(target, now);
             missed.count += 1;
@@ -310,14 +316,14 @@ impl Table {
         }
     }
 
-    fn handle_whispers(&mut self, whispers: &[Whisper], now: Instant) {
-        for whisper in whispers {
-            match *whisper {
-                Whisper::Guessed { account, .. } => {
-                    self.buckets.owe(AccountHash(account), 1, now);
+    fn handle_gossip(&mut self, gossip: &[GossipEvent], now: Instant) {
+        for item in gossip {
+            match *item {
+                GossipEvent::LoginFailed { account, .. } => {
+                    self.buckets.force_take(AccountHash(account), 1, now);
                     self.missed.touch(AccountHash(account), now).count += 1;
                 }
-                Whisper::Notified { account } => drop(self.missed.remove(&AccountHash(account))),
+                GossipEvent::Notified { account } => drop(self.missed.remove(&AccountHash(account))),
                 _ => {}
             }
         }
@@ -326,15 +332,15 @@ impl Table {
     fn take_missed(&mut self, target: AccountHash) -> u32 {
         let missed = self.missed.remove(&target).unwrap_or_default().count;
         if missed > 0 {
-            self.whisper(Whisper::Notified { account: target.0 });
+            self.queue_gossip(GossipEvent::Notified { account: target.0 });
         }
         missed
     }
 
-    fn whisper(&mut self, whisper: Whisper) {
-        // A full queue drops the whisper, so the other nodes count a little less.
-        if self.whispers.len() < WHISPERED_GUESSES_MAX {
-            self.whispers.push(whisper);
+    fn queue_gossip(&mut self, item: GossipEvent) {
+        // A full queue drops the message, so the other nodes count a little less.
+        if self.gossip.len() < GOSSIPED_LOGIN_ATTEMPTS_MAX {
+            self.gossip.push(item);
         }
     }
 
@@ -350,7 +356,7 @@ impl Table {
 #[derive(Default)]
 struct NetworkLog {
     report_timer: ReportTimer,
-    networks: Refused<Network>,
+    networks: RefusalCounts<Network>,
 }
 
 impl NetworkLog {
@@ -373,9 +379,9 @@ struct Report {
     networks: Vec<Network>,
 }
 
-impl fmt::Debug for Guesses {
+impl fmt::Debug for LoginThrottle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Guesses(..)")
+        f.write_str("LoginThrottle(..)")
     }
 }
 

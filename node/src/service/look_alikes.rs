@@ -3,10 +3,10 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::fairness::recent::Recent;
+use crate::fairness::recent::ExpiringMap;
 
-/// Logins to one account under look-alike spellings that a node checks before [`LOOK_ALIKE_WINDOW`] has to pass. That is
-/// enough for a user who mistypes the password, and keeps five nodes together below one guess a second.
+/// Logins to one account under look-alike spellings that a node checks before [`LOOK_ALIKE_WINDOW`] has to pass. That
+/// is enough for a user who mistypes the password, and keeps five nodes together below one guess a second.
 const LOOK_ALIKE_LOGINS_MAX: u32 = 5;
 
 /// Time after the last counted attempt at which the count starts again.
@@ -20,11 +20,11 @@ const LOOK_ALIKE_ACCOUNTS_MAX: usize = 65_536;
 /// Login throttling counts by the typed name, so that it does not reveal which accounts exist. But a name has countless
 /// look-alikes, and each would get its own rate limit.
 #[derive(Debug, Clone)]
-pub(super) struct LookAlikeLogins(Arc<Mutex<Recent<u64, u32>>>);
+pub(super) struct LookAlikeLogins(Arc<Mutex<ExpiringMap<u64, u32>>>);
 
 impl Default for LookAlikeLogins {
     fn default() -> Self {
-        Self(Arc::new(Mutex::new(Recent::new(LOOK_ALIKE_WINDOW, LOOK_ALIKE_ACCOUNTS_MAX))))
+        Self(Arc::new(Mutex::new(ExpiringMap::new(LOOK_ALIKE_WINDOW, LOOK_ALIKE_ACCOUNTS_MAX))))
     }
 }
 

@@ -1,5 +1,4 @@
-//! The operator's view of the service: counts, policy, and changes of somebody's account, for which an operator needs no
-//! password.
+//! Administrative interface of the service: login statistics, policy reload, and account changes that need no password.
 
 use data_encoding::{BASE32_NOPAD, HEXLOWER};
 use sha2::{Digest, Sha256};
@@ -7,11 +6,11 @@ use wire::replication::command::{Command, Outcome};
 use zeroize::Zeroizing;
 
 use super::backend::{Backend, Cluster};
-use super::{GuessCounts, Policy, RealCluster};
+use super::{LoginFailureCounts, Policy, RealCluster};
 use crate::raft::read::Freshness;
 
-/// Bytes of a password that an operator hands out. With login throttling 50 bits take ages to guess, and
-/// ten letters can be read out on the telephone.
+/// Random bytes of a temporary password. With login throttling 50 bits are impractical to guess, and ten letters can be
+/// read out on the telephone.
 const SECRET_BYTES: usize = 7;
 
 /// Letters of such a password.
@@ -19,17 +18,17 @@ const LETTERS: usize = 10;
 
 /// The running service, for reports and commands of an operator.
 #[derive(Debug)]
-pub struct Managed(pub(crate) Backend<RealCluster>);
+pub struct AdminHandle(pub(crate) Backend<RealCluster>);
 
-impl Managed {
+impl AdminHandle {
     /// Counts of wrong passwords and refused attempts.
-    pub(crate) fn guesses(&self) -> GuessCounts {
-        self.0.guesses.counts()
+    pub(crate) fn login_failures(&self) -> LoginFailureCounts {
+        self.0.login_throttle.counts()
     }
 
-    /// Puts other settings in force.
+    /// Replaces the reloadable settings.
     pub(crate) fn set_policy(&self, policy: Policy) {
-        self.0.allowances.set_policy(policy);
+        self.0.rate_limits.set_policy(policy);
     }
 }
 
@@ -37,9 +36,9 @@ impl<C: Cluster> Backend<C> {
     /// Gives an account a new password and logs out all its devices. Returns the account's exact name and the password.
     ///
     /// # Errors
-    /// A sentence for the operator.
+    /// An error message for the operator.
     pub(crate) async fn reset_password(&self, name: &str) -> Result<(String, Zeroizing<String>), String> {
-        let (user, name) = self.managed(name).await?;
+        let (user, name) = self.find_account(name).await?;
         let secret = Zeroizing::new(self.entropy.bytes::<SECRET_BYTES>().map_err(|error| error.to_string())?);
         let letters = Zeroizing::new(BASE32_NOPAD.encode(&*secret).to_lowercase());
         let password = Zeroizing::new(format!("{}-{}", &letters[..LETTERS / 2], &letters[LETTERS / 2..LETTERS]));
@@ -54,9 +53,9 @@ impl<C: Cluster> Backend<C> {
     /// Deletes an account, and returns its exact name.
     ///
     /// # Errors
-    /// A sentence for the operator.
+    /// An error message for the operator.
     pub(crate) async fn delete_account_of(&self, name: &str) -> Result<String, String> {
-        let (user, name) = self.managed(name).await?;
+        let (user, name) = self.find_account(name).await?;
         self.manage(&Command::DeleteAccount { user }).await?;
         tracing::info!(account = name, "an operator has deleted an account");
         Ok(name)
@@ -65,7 +64,7 @@ impl<C: Cluster> Backend<C> {
     /// Counts the devices that are logged in, over all accounts. With `confirm` they are logged out.
     ///
     /// # Errors
-    /// A sentence for the operator.
+    /// An error message for the operator.
     pub(crate) async fn log_out_all(&self, confirm: bool) -> Result<u64, String> {
         self.require_majority().await?;
         let devices = self.queries.run(|reader| reader.logged_in_devices()).await.map_err(|error| error.to_string())?;
@@ -86,8 +85,8 @@ impl<C: Cluster> Backend<C> {
     /// Id and exact name of the account that an operator has named.
     ///
     /// # Errors
-    /// A sentence for the operator.
-    pub(crate) async fn managed(&self, name: &str) -> Result<(u64, String), String> {
+    /// An error message for the operator.
+    pub(crate) async fn find_account(&self, name: &str) -> Result<(u64, String), String> {
         self.require_majority().await?;
         let wanted = name.to_owned();
         let found = self.queries.run(move |reader| reader.found(&wanted)).await.map_err(|error| error.to_string())?;

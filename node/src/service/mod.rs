@@ -1,4 +1,4 @@
-//! The service: it takes requests and sends replies and events, in two dialects.
+//! The client service: handles requests and sends replies and events, in the v2 and legacy dialects.
 //!
 //! One task owns all client sessions. Turns of the poll thread, outcomes of writes, jobs that have ended, applied
 //! changes, other nodes and deadlines wake the task. Each wake-up sends its replies and events as one batch. An idle
@@ -12,14 +12,14 @@
 //! * [`applied`]: the queue by which applied changes reach the sessions.
 //! * [`v2`]: the v2 dialect, in SAMIRA/2 and JSON/2, with pipelined requests and pushed events.
 //! * [`legacy`]: the dialect of the original system, for legacy clients.
-//! * [`allowances`]: rates for requests and writes that cost everybody something.
-//! * [`entitled`]: writes that carry the device or the password that permits them.
-//! * [`bearer`]: tokens in gRPC calls.
-//! * [`uses`]: notes which devices are in use and logs out the others.
-//! * [`managed`]: changes by an operator.
-//! * [`passwords`]: Argon2id on a thread of its own.
+//! * [`allowances`]: per-account and per-subnet rate limits.
+//! * [`entitled`]: authorization of writes.
+//! * [`bearer`]: bearer tokens in gRPC calls.
+//! * [`uses`]: device expiry.
+//! * [`managed`]: administrative commands.
+//! * [`passwords`]: Argon2id on a dedicated thread.
 //! * [`guesses`]: login throttling.
-//! * [`standstill`]: detects that this process was stopped for a while.
+//! * [`standstill`]: process stall detection.
 //!
 //! In both dialects the permissions of a client follow from the account that is logged in on its connection.
 
@@ -54,17 +54,17 @@ use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
 use wire::codec::Codec;
 use wire::replication::command::{Command, Writer};
-use wire::replication::rpc::Whisper;
+use wire::replication::rpc::GossipEvent;
 
-use self::allowances::Allowances;
 pub use self::allowances::Policy;
+use self::allowances::RateLimits;
 pub use self::applied::{AppliedQueue, applied_queue};
-pub use self::backend::Whom;
+pub use self::backend::NodeNames;
 use self::backend::{Backend, Cluster, NodeAddress};
-pub use self::guesses::Counts as GuessCounts;
-use self::guesses::Guesses;
+pub use self::guesses::Counts as LoginFailureCounts;
+use self::guesses::LoginThrottle;
 use self::legacy::Legacy;
-pub use self::managed::Managed;
+pub use self::managed::AdminHandle;
 use self::passwords::Passwords;
 use self::sessions::{Session, Sessions};
 use self::v2::V2;
@@ -72,7 +72,7 @@ use self::work::{Client, SessionTicket};
 use crate::bridge::{Answers, CallReplies, ConnId, Event, Origin, Outgoing, Replies, Security, Turn};
 use crate::chat::effect::Audience;
 use crate::env::{Clock, Entropy};
-use crate::limits::{DEVICES_LOOK, FRAMES_PER_TURN, STANDSTILL_LOOK};
+use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_TURN, PROCESS_STALL_CHECK_INTERVAL};
 use crate::raft::Consensus;
 use crate::raft::leader::Leadership;
 use crate::raft::propose::{Completion, ProposeError, Ticket};
@@ -84,7 +84,7 @@ use crate::storage::usage::Quota;
 /// Dependencies and settings of the service, for [`start`].
 #[derive(Debug)]
 pub struct Parts {
-    /// Clock for deadlines, rates and expiry.
+    /// Clock for deadlines, rate limits and expiry.
     pub clock: Clock,
     /// Random bytes for tokens, device ids and salts.
     pub entropy: Entropy,
@@ -96,12 +96,12 @@ pub struct Parts {
     pub replies: Replies,
     /// Queues of replies and events to gRPC calls.
     pub call_replies: CallReplies,
-    /// Pin by which clients recognise the cluster; empty while the cluster has its first authority.
+    /// Pin by which clients recognise the cluster; empty while the cluster has its first CA.
     pub pin: watch::Receiver<String>,
     /// Accounts that have stored as much text as one account may.
     pub quota: Quota,
     /// Names that clients receive in the greeting.
-    pub whom: Whom,
+    pub node_names: NodeNames,
     /// Memory that is reserved for the answer before a read begins.
     pub answers: Answers,
     /// Settings that may change while the node runs.
@@ -119,8 +119,8 @@ pub struct Inputs {
     pub completions: mpsc::Receiver<Vec<Completion>>,
     /// Effects of applied entries.
     pub applied: AppliedQueue,
-    /// Whispers of other nodes.
-    pub whispered: mpsc::Receiver<Received>,
+    /// Gossip from other nodes.
+    pub gossip_rx: mpsc::Receiver<Received>,
 }
 
 /// Starts the service as a task of the running runtime. The task ends when the channel from the transport or from the
@@ -138,22 +138,22 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
         cluster: RealCluster { consensus: parts.consensus, pin: parts.pin },
         queries: parts.queries,
         passwords: Passwords::start(parts.clock, parts.entropy)?,
-        allowances: Allowances::new(parts.policy, parts.clock),
+        rate_limits: RateLimits::new(parts.policy, parts.clock),
         quota: parts.quota,
-        guesses: Guesses::new(parts.clock, parts.entropy),
+        login_throttle: LoginThrottle::new(parts.clock, parts.entropy),
         answers: parts.answers,
         origin: Origin::NODE,
     };
-    tokio::spawn(uses::end_unused(backend.clone(), settings.clone()));
-    tokio::spawn(ages::keep_deleting(backend.clone(), settings));
+    tokio::spawn(uses::expire_idle_devices(backend.clone(), settings.clone()));
+    tokio::spawn(ages::enforce_retention(backend.clone(), settings));
     let legacy_calls = LegacyCalls(legacy::calls::Calls::new(backend.clone()));
     let verifier = Verifier(backend.clone());
-    let managed = Managed(backend.clone());
+    let managed = AdminHandle(backend.clone());
     let send = move |mut batch: Vec<Outgoing>| {
         batch.extract_if(.., |outgoing| outgoing.conn.is_call()).for_each(|outgoing| parts.call_replies.send(outgoing));
         parts.replies.send(batch);
     };
-    let service = Service::new(backend, parts.whom, inputs.applied.audience.clone(), send);
+    let service = Service::new(backend, parts.node_names, inputs.applied.audience.clone(), send);
     Ok(Started { task: tokio::spawn(service.run(inputs, Some(leadership))), legacy_calls, verifier, managed })
 }
 
@@ -164,10 +164,10 @@ pub struct Started {
     pub task: JoinHandle<()>,
     /// Handler of calls of the legacy gRPC package.
     pub legacy_calls: LegacyCalls,
-    /// Access to the state that proves the tokens of v2 calls.
+    /// Backend that verifies the tokens of v2 calls.
     pub verifier: Verifier,
     /// Reports and changes for an operator.
-    pub managed: Managed,
+    pub managed: AdminHandle,
 }
 
 /// Handler of calls of the legacy gRPC package, over the real cluster.
@@ -194,19 +194,19 @@ impl Cluster for RealCluster {
         self.consensus.reads.barrier().await
     }
 
-    fn rules(&self) -> u16 {
-        self.consensus.proposer.rules_in_force()
+    fn cluster_version(&self) -> u16 {
+        self.consensus.proposer.active_cluster_version()
     }
 
-    fn has_room(&self) -> bool {
-        self.consensus.space.is_left()
+    fn has_free_space(&self) -> bool {
+        self.consensus.space.has_free_space()
     }
 
     fn made(&self, by: Writer) -> bool {
         self.consensus.proposer.made(by)
     }
 
-    fn may_live(&self, process: Writer) -> bool {
+    fn may_be_alive(&self, process: Writer) -> bool {
         if process.device == self.consensus.leadership.node() {
             self.made(process)
         } else {
@@ -235,8 +235,8 @@ impl Cluster for RealCluster {
         self.pin.clone()
     }
 
-    fn whisper(&self, whispers: Vec<Whisper>) {
-        self.consensus.whispers.send(whispers);
+    fn send_gossip(&self, gossip: Vec<GossipEvent>) {
+        self.consensus.gossip.send(gossip);
     }
 }
 
@@ -250,28 +250,28 @@ struct Service<C, S> {
 }
 
 impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
-    fn new(backend: Backend<C>, whom: Whom, audience: Audience, send: S) -> Self {
+    fn new(backend: Backend<C>, node_names: NodeNames, audience: Audience, send: S) -> Self {
         Service {
             sessions: Sessions::new(backend.clock),
             legacy: Legacy::new(backend.clone()),
-            v2: V2::new(backend.clone(), whom, audience),
+            v2: V2::new(backend.clone(), node_names, audience),
             backend,
             send,
         }
     }
 
     async fn run(mut self, inputs: Inputs, mut leadership: Option<Leadership>) {
-        let Inputs { mut turns, mut called, mut completions, applied, mut whispered } = inputs;
+        let Inputs { mut turns, mut called, mut completions, applied, mut gossip_rx } = inputs;
         let AppliedQueue { mut queue, gap, .. } = applied;
         let mut pin = self.backend.cluster.pin();
-        let mut looks = tokio::time::interval(STANDSTILL_LOOK);
-        looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut uses = tokio::time::interval(DEVICES_LOOK);
+        let mut ticks = tokio::time::interval(PROCESS_STALL_CHECK_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut uses = tokio::time::interval(DEVICE_EXPIRY_INTERVAL);
         loop {
             let (deadline, clock) = (self.v2.deadline(), self.backend.clock);
             let mut was_long = false;
             tokio::select! {
-                // Completed writes come first, because they make room for new ones.
+                // Completed writes come first, because they free capacity for new ones.
                 biased;
                 completed = completions.recv() => match completed {
                     Some(completed) => completed.into_iter().for_each(|one| self.written(one)),
@@ -290,7 +290,7 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                 Ok(()) = pin.changed() => self.v2.cluster_changed(&mut self.sessions),
                 () = until(deadline, clock) => self.v2.due(&mut self.sessions, clock.monotonic()),
                 _ = uses.tick() => self.backend.note_uses(self.sessions.devices().into_iter().collect()),
-                _ = looks.tick() => {
+                _ = ticks.tick() => {
                     self.v2.note_time(clock.monotonic());
                     self.backend.report_refusals();
                 }
@@ -307,15 +307,15 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                         self.turn(more);
                     }
                 }
-                Some((node, whispers)) = whispered.recv() => {
-                    self.v2.handle_whispers(&mut self.sessions, node, &whispers);
-                    self.backend.guesses.handle_whispers(&whispers);
+                Some((node, gossip)) = gossip_rx.recv() => {
+                    self.v2.handle_gossip(&mut self.sessions, node, &gossip);
+                    self.backend.login_throttle.handle_gossip(&gossip);
                 }
             }
-            let mut whispers = self.v2.take_whispers(&mut self.sessions);
-            whispers.extend(self.backend.guesses.take_whispers());
-            if !whispers.is_empty() {
-                self.backend.cluster.whisper(whispers);
+            let mut gossip = self.v2.take_gossip(&mut self.sessions);
+            gossip.extend(self.backend.login_throttle.take_gossip());
+            if !gossip.is_empty() {
+                self.backend.cluster.send_gossip(gossip);
             }
             let mut batch = mem::take(&mut self.legacy.work.out);
             batch.append(&mut self.v2.work.out);
@@ -342,8 +342,8 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                     let client = Client::new(conn, origin, Codec::Samira2);
                     self.sessions.add_call(self.v2.called(client, secure != Security::Plain, who, listens));
                 }
-                Event::LineOpened { conn, origin, device } => {
-                    self.sessions.add_call(self.v2.on_line(Client::new(conn, origin, Codec::Samira2), device));
+                Event::SerialOpened { conn, origin, device } => {
+                    self.sessions.add_call(self.v2.on_serial_link(Client::new(conn, origin, Codec::Samira2), device));
                 }
                 Event::Frame { conn, range } => {
                     let frame = &mut bytes[range];

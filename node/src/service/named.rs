@@ -3,10 +3,10 @@
 //! While a voter runs a release without these keys, writes go out without them. An account that was created so is found
 //! only by its exact name.
 
-use wire::limits::NAME_REST_MS;
+use wire::limits::NAME_RESERVATION_MS;
 use wire::names::{Keys, found_by, looks_like, search_key};
 use wire::replication::command::{
-    Addressee, Command, NameKeys, Outcome, RULE_LEVEL_COLLISIONS, RULE_LEVEL_KEYED, Refusal,
+    Addressee, Command, NameKeys, Outcome, Refusal, VERSION_NAME_COLLISIONS, VERSION_NAME_KEYS,
 };
 
 use super::backend::{Backend, Cluster};
@@ -31,7 +31,7 @@ impl<C: Cluster> Backend<C> {
     /// Creates an account. The caller has already checked that the name is allowed.
     ///
     /// A name that is known to be taken causes no log entry. Only a request with an outcome in the log counts towards
-    /// the sign-up rate of its network.
+    /// the sign-up rate limit of its subnet.
     pub(super) async fn register(
         &self,
         username: &str,
@@ -42,21 +42,21 @@ impl<C: Cluster> Backend<C> {
         let (name, Keys { fold, skeleton, .. }) = (username.to_owned(), keys.clone());
         // No barrier is needed: a name stays taken for weeks after its account is deleted. Apply uses the leader's
         // clock, so a node whose clock is behind refuses such a name for that much longer.
-        let since_ms = self.clock.unix_ms().saturating_sub(NAME_REST_MS);
+        let since_ms = self.clock.unix_ms().saturating_sub(NAME_RESERVATION_MS);
         let owners = self.queries.run(move |reader| reader.users_colliding(&name, (&fold, &skeleton), since_ms)).await;
         if !owners.map_err(|_| ProposeError::Overloaded)?.is_empty() {
             return Ok(Outcome::Refused(Refusal::NameTaken));
         }
         let Keys { fold, skeleton, search } = &keys;
         let nickname_search = &search_key(nickname);
-        let command = if self.cluster.rules() < RULE_LEVEL_KEYED {
+        let command = if self.cluster.cluster_version() < VERSION_NAME_KEYS {
             Command::Signup { username, nickname, password_hash }
         } else {
             let keys = NameKeys { fold, skeleton, search };
             Command::Register { username, nickname, password_hash, keys, nickname_search }
         };
-        self.allowances.sign_up(self.origin.network)?;
-        self.write(&command).await.inspect_err(|_| self.allowances.refund_sign_up(self.origin.network))
+        self.rate_limits.sign_up(self.origin.network)?;
+        self.write(&command).await.inspect_err(|_| self.rate_limits.refund_sign_up(self.origin.network))
     }
 }
 
@@ -64,8 +64,8 @@ impl<C: Cluster> Backend<C> {
 ///
 /// # Errors
 /// [`ProposeError`] when a voter does not know this kind of write.
-pub(super) fn encoded(command: &Command<'_>, rules: u16) -> Result<Vec<u8>, ProposeError> {
-    if command.rule_level() > rules {
+pub(super) fn encoded(command: &Command<'_>, cluster_version: u16) -> Result<Vec<u8>, ProposeError> {
+    if command.cluster_version() > cluster_version {
         return Err(ProposeError::not_known_by_all());
     }
     let (key, skeleton) = match *command {
@@ -74,8 +74,8 @@ pub(super) fn encoded(command: &Command<'_>, rules: u16) -> Result<Vec<u8>, Prop
         _ => Default::default(),
     };
     let keyed = match *command {
-        _ if rules < RULE_LEVEL_KEYED => None,
-        Command::SendTo { user, username: name, text } if rules >= RULE_LEVEL_COLLISIONS => {
+        _ if cluster_version < VERSION_NAME_KEYS => None,
+        Command::SendTo { user, username: name, text } if cluster_version >= VERSION_NAME_COLLISIONS => {
             Some(Command::SendToAccount { user, to: Addressee::Typed { name, fold: &key, skeleton: &skeleton }, text })
         }
         Command::SendTo { user, username: name, text } => {

@@ -3,14 +3,14 @@
 //! Clients send the SHA-256 of the password in lowercase hexadecimal, and this text is the secret that is hashed here.
 //! The service hashes on only one thread, so that consensus always has a core of a small machine to itself.
 //!
-//! The queue is bounded. Networks take turns in it, and so do the connections within a network ([`Turns`]). A client
-//! with many hashes therefore waits for its own, and is the first to be refused when the queue is full. Connections
-//! that recently gave a wrong password share a turn of their own, so guessers do not crowd out their neighbours. A job
-//! that has not begun after [`PASSWORD_WAIT_MAX`] is refused.
+//! The queue is bounded and fair, by subnet and then by connection ([`FairQueue`]). A client with many hashes therefore
+//! waits for its own, and is the first to be refused when the queue is full. Connections that recently sent a wrong
+//! password form a separate group, so attackers do not starve the rest of their subnet. A job that has not begun after
+//! [`PASSWORD_WAIT_MAX`] is refused.
 //!
-//! An impatient client hangs up and returns with the same password. If the queue served abandoned jobs in their turn,
-//! waiting clients would get no answer and hang up as well, without end. Therefore abandoned jobs come last
-//! ([`Passwords::while_here`]), and a full queue drops them first.
+//! A client that times out disconnects and retries with the same password. If the queue served abandoned jobs in order,
+//! waiting clients would get no answer and time out as well, without end. Abandoned jobs therefore come last
+//! ([`Passwords::while_connected`]), and a full queue drops them first.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -29,13 +29,13 @@ use zeroize::Zeroizing;
 use crate::bridge::{ConnKey, Origin};
 use crate::env::{Clock, Entropy};
 use crate::fairness::network::Network;
-use crate::fairness::turns::{Bounds, Turns};
+use crate::fairness::turns::{Bounds, FairQueue};
 use crate::limits::{
-    GUESS_REFUSED_AFTER, PASSWORD_NICE, PASSWORD_WAIT_MAX, PASSWORDS_PER_CONNECTION_MAX, PASSWORDS_WAITING_MAX,
+    AUTH_FAILURE_DELAY, PASSWORD_NICE, PASSWORD_WAIT_MAX, PASSWORDS_PER_CONNECTION_MAX, PASSWORDS_WAITING_MAX,
 };
-use crate::scale::scale;
-use crate::service::guesses::Guess;
-use crate::storage::make_way;
+use crate::scale::tunables;
+use crate::service::guesses::LoginAttempt;
+use crate::storage::lower_thread_priority;
 
 /// Highest cost of a stored hash, in the same units. No release has made a more expensive one.
 const COST_MAX: (u32, u32, u32) = (64 * 1024, 16, 4);
@@ -49,7 +49,8 @@ const RESERVED_BLOCKS: usize = 33 * 1024;
 
 /// Hash that fits no password, with the same cost as real ones. An unknown name is checked against it, so that the time
 /// does not reveal that the name is unknown.
-const NOBODY: &str = "$argon2id$v=19$m=9216,t=4,p=1$bm9ib2R5IGlzIG5hbWVk$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
+const DUMMY_HASH: &str =
+    "$argon2id$v=19$m=9216,t=4,p=1$bm9ib2R5IGlzIG5hbWVk$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 
 /// Error text for a password that [`is_digest`] refuses.
 pub(super) const NO_DIGEST: &str = "a password is sent as 64 lowercase hexadecimal digits: the SHA-256 of its UTF-8 text in \
@@ -68,7 +69,7 @@ pub(super) enum PasswordError {
     Busy,
     /// The account was throttled for the whole wait. The next check is possible after this time.
     #[error("too many passwords were wrong")]
-    Paused(Duration),
+    Throttled(Duration),
     /// The thread has stopped, a stored hash is damaged, or the operating system has no randomness for a salt.
     #[error("passwords cannot be hashed")]
     Failed,
@@ -80,26 +81,26 @@ type Work = Box<dyn FnOnce(&mut Hasher) + Send>;
 struct PasswordJob {
     id: u64,
     work: Work,
-    asker: Asker,
+    requester: Requester,
 }
 
 /// Client that waits for a hash.
 #[derive(Clone)]
-struct Asker {
-    /// Network and connection, which decide the turn.
+struct Requester {
+    /// Subnet and connection, the keys in the fair queue.
     origin: Origin,
-    /// Reference to a value that is dropped when the client hangs up; `None` if nothing reports that.
-    here: Option<Weak<()>>,
+    /// Reference to a value that is dropped when the client disconnects; `None` if nothing reports that.
+    connected: Option<Weak<()>>,
     /// Whether the connection recently gave a wrong password.
     has_failed: bool,
 }
 
-impl Asker {
-    const NODE: Asker = Asker { origin: Origin::NODE, here: None, has_failed: false };
+impl Requester {
+    const NODE: Requester = Requester { origin: Origin::NODE, connected: None, has_failed: false };
 
-    /// Whether the client has hung up.
-    fn is_left(&self) -> bool {
-        self.here.as_ref().is_some_and(|here| here.strong_count() == 0)
+    /// Whether the client has disconnected.
+    fn has_disconnected(&self) -> bool {
+        self.connected.as_ref().is_some_and(|connected| connected.strong_count() == 0)
     }
 
     fn group(&self) -> Group {
@@ -107,7 +108,7 @@ impl Asker {
     }
 }
 
-/// Connections that share a turn: a network, and [`Asker::has_failed`].
+/// Group in the fair queue: a subnet, and [`Requester::has_failed`].
 type Group = (Network, bool);
 
 /// Queue in front of the password thread.
@@ -118,8 +119,8 @@ struct Queue {
 }
 
 struct QueueState {
-    jobs: Turns<Group, ConnKey, PasswordJob>,
-    /// Jobs whose clients had left when their turn came.
+    jobs: FairQueue<Group, ConnKey, PasswordJob>,
+    /// Jobs whose clients had disconnected when they reached the head of the queue.
     left: VecDeque<PasswordJob>,
     last_id: u64,
     closed: bool,
@@ -130,27 +131,31 @@ impl Default for QueueState {
         let bounds = Bounds {
             waiting_max: PASSWORDS_WAITING_MAX,
             waiting_per_key_max: PASSWORDS_PER_CONNECTION_MAX,
-            under_way_per_key_max: 1,
+            in_flight_per_key_max: 1,
         };
-        QueueState { jobs: Turns::new(bounds), left: VecDeque::new(), last_id: 0, closed: false }
+        QueueState { jobs: FairQueue::new(bounds), left: VecDeque::new(), last_id: 0, closed: false }
     }
 }
 
 impl QueueState {
     /// Adds a job and returns its id. When the queue is full, this job or another one is dropped, and the dropped one's
     /// client receives [`PasswordError::Busy`].
-    fn push(&mut self, work: Work, asker: Asker) -> u64 {
+    fn push(&mut self, work: Work, requester: Requester) -> u64 {
         if self.jobs.len() + self.left.len() >= PASSWORDS_WAITING_MAX && self.left.pop_front().is_none() {
-            self.jobs.take_if(|job| job.asker.is_left());
+            self.jobs.take_if(|job| job.requester.has_disconnected());
         }
         self.last_id += 1;
-        self.jobs.push(asker.group(), asker.origin.connection, PasswordJob { id: self.last_id, work, asker });
+        self.jobs.push(
+            requester.group(),
+            requester.origin.connection,
+            PasswordJob { id: self.last_id, work, requester },
+        );
         self.last_id
     }
 
     /// Drops a job, unless it has begun.
-    fn cancel(&mut self, id: u64, asker: &Asker) {
-        if self.jobs.take_of(asker.group(), asker.origin.connection, |job| job.id == id).is_none() {
+    fn cancel(&mut self, id: u64, requester: &Requester) {
+        if self.jobs.take_of(requester.group(), requester.origin.connection, |job| job.id == id).is_none() {
             self.left.retain(|job| job.id != id);
         }
     }
@@ -160,7 +165,7 @@ impl QueueState {
         while let Some((group, connection, job)) = begun {
             // The job is reported as done at once: with one thread, no other job begins before it ends.
             self.jobs.done(group, connection);
-            if !job.asker.is_left() {
+            if !job.requester.has_disconnected() {
                 return Some(job);
             }
             self.left.push_back(job);
@@ -176,12 +181,12 @@ impl Queue {
         self.state.lock().expect("nobody panics while holding this lock")
     }
 
-    fn push(&self, work: Work, asker: Asker) -> Result<u64, PasswordError> {
+    fn push(&self, work: Work, requester: Requester) -> Result<u64, PasswordError> {
         let mut state = self.lock();
         if state.closed {
             return Err(PasswordError::Failed);
         }
-        let id = state.push(work, asker);
+        let id = state.push(work, requester);
         drop(state);
         self.changed.notify_one();
         Ok(id)
@@ -203,7 +208,7 @@ impl Drop for Handle {
 pub(super) struct Passwords {
     clock: Clock,
     handle: Arc<Handle>,
-    asker: Asker,
+    requester: Requester,
 }
 
 impl fmt::Debug for Passwords {
@@ -221,17 +226,21 @@ impl Passwords {
         let queue = Arc::new(Queue::default());
         let served = Arc::clone(&queue);
         thread::Builder::new().name("password".into()).spawn(move || serve(&served, entropy))?;
-        Ok(Passwords { clock, handle: Arc::new(Handle(queue)), asker: Asker::NODE })
+        Ok(Passwords { clock, handle: Arc::new(Handle(queue)), requester: Requester::NODE })
     }
 
     /// Returns a handle for a request from `origin`.
     pub(super) fn asked_from(&self, origin: Origin) -> Passwords {
-        Passwords { clock: self.clock, handle: Arc::clone(&self.handle), asker: Asker { origin, ..Asker::NODE } }
+        Passwords {
+            clock: self.clock,
+            handle: Arc::clone(&self.handle),
+            requester: Requester { origin, ..Requester::NODE },
+        }
     }
 
-    /// Returns a handle for a client that may hang up. Once `here` is dropped, all other jobs come first.
-    pub(super) fn while_here(mut self, here: &Arc<()>) -> Passwords {
-        self.asker.here = Some(Arc::downgrade(here));
+    /// Returns a handle for a client that may disconnect. Once `connected` is dropped, all other jobs come first.
+    pub(super) fn while_connected(mut self, connected: &Arc<()>) -> Passwords {
+        self.requester.connected = Some(Arc::downgrade(connected));
         self
     }
 
@@ -242,7 +251,7 @@ impl Passwords {
     pub(super) async fn hash(&self, password: String) -> Result<String, PasswordError> {
         let password = Zeroizing::new(password);
         let work = move |hasher: &mut Hasher| hasher.hash(&password).ok_or(PasswordError::Failed);
-        self.run(&self.asker, self.deadline(), work).await
+        self.run(&self.requester, self.deadline(), work).await
     }
 
     /// Checks `password` against `hash`. Without a hash (no account has that name) the answer is `false`, after the
@@ -252,27 +261,27 @@ impl Passwords {
     /// See [`PasswordError`].
     pub(super) async fn verify(
         &self,
-        guess: Guess,
+        attempt: LoginAttempt,
         password: String,
         hash: Option<String>,
     ) -> Result<bool, PasswordError> {
-        let asker = Asker { has_failed: guess.connection_has_failed(), ..self.asker.clone() };
-        let attempt = Arc::new((guess, Zeroizing::new(password), hash));
-        let (guess, deadline) = (&attempt.0, self.deadline());
+        let requester = Requester { has_failed: attempt.connection_has_failed(), ..self.requester.clone() };
+        let shared = Arc::new((attempt, Zeroizing::new(password), hash));
+        let (attempt, deadline) = (&shared.0, self.deadline());
         loop {
-            let delay = guess.delay();
+            let delay = attempt.delay();
             if delay.is_zero() {
-                let attempt = Arc::clone(&attempt);
-                let work = move |hasher: &mut Hasher| hasher.check(&attempt.0, &attempt.1, attempt.2.as_deref());
-                if let Some(right) = self.run(&asker, deadline, work).await? {
+                let shared = Arc::clone(&shared);
+                let work = move |hasher: &mut Hasher| hasher.check(&shared.0, &shared.1, shared.2.as_deref());
+                if let Some(right) = self.run(&requester, deadline, work).await? {
                     return Ok(right);
                 }
                 continue;
             }
             // A client that has left gives up too, so that only open connections compete for the next check.
-            if timeout_at(deadline, sleep(delay)).await.is_err() || asker.is_left() {
-                guess.was_refused();
-                return Err(PasswordError::Paused(guess.delay()));
+            if timeout_at(deadline, sleep(delay)).await.is_err() || requester.has_disconnected() {
+                attempt.was_refused();
+                return Err(PasswordError::Throttled(attempt.delay()));
             }
         }
     }
@@ -284,7 +293,7 @@ impl Passwords {
     /// Runs `work` on the thread, unless `deadline` comes before its start.
     async fn run<T: Send + 'static>(
         &self,
-        asker: &Asker,
+        requester: &Requester,
         deadline: Instant,
         work: impl FnOnce(&mut Hasher) -> Result<T, PasswordError> + Send + 'static,
     ) -> Result<T, PasswordError> {
@@ -296,23 +305,23 @@ impl Passwords {
             }
         });
         let queue = &self.handle.0;
-        let id = queue.push(work, asker.clone())?;
+        let id = queue.push(work, requester.clone())?;
         if let Ok(answer) = timeout_at(deadline, &mut answered).await {
             // The channel closes without an answer when the job was dropped from the full queue.
             let Ok(result) = answer else {
-                sleep(GUESS_REFUSED_AFTER).await;
+                sleep(AUTH_FAILURE_DELAY).await;
                 return Err(PasswordError::Busy);
             };
             return result;
         }
         // A hash that has begun is awaited. Under overload every job begins just before its deadline.
-        queue.lock().cancel(id, asker);
+        queue.lock().cancel(id, requester);
         answered.await.unwrap_or(Err(PasswordError::Busy))
     }
 }
 
 fn serve(queue: &Queue, entropy: Entropy) {
-    make_way(PASSWORD_NICE);
+    lower_thread_priority(PASSWORD_NICE);
     let mut hasher = Hasher { entropy, memory: Vec::new() };
     let mut state = queue.lock();
     loop {
@@ -337,7 +346,7 @@ struct Hasher {
 
 impl Hasher {
     fn hash(&mut self, password: &str) -> Option<String> {
-        let (memory, passes, lanes) = scale().password_cost;
+        let (memory, passes, lanes) = tunables().password_cost;
         let params = Params::new(memory, passes, lanes, None).ok()?;
         let salt = self.entropy.bytes::<16>().ok()?;
         let output = self.derive(&params, password, &salt)?;
@@ -352,14 +361,19 @@ impl Hasher {
     }
 
     /// Checks and counts one attempt. `None` if another attempt has throttled the account since this one was queued.
-    fn check(&mut self, guess: &Guess, password: &str, hash: Option<&str>) -> Result<Option<bool>, PasswordError> {
-        if !guess.delay().is_zero() {
+    fn check(
+        &mut self,
+        attempt: &LoginAttempt,
+        password: &str,
+        hash: Option<&str>,
+    ) -> Result<Option<bool>, PasswordError> {
+        if !attempt.delay().is_zero() {
             return Ok(None);
         }
-        let fits = self.verify(password, hash.unwrap_or(NOBODY)).ok_or(PasswordError::Failed)?;
+        let fits = self.verify(password, hash.unwrap_or(DUMMY_HASH)).ok_or(PasswordError::Failed)?;
         let right = fits && hash.is_some();
         if !right {
-            guess.was_wrong();
+            attempt.was_wrong();
         }
         Ok(Some(right))
     }
@@ -399,15 +413,15 @@ mod tests {
     use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 
     use super::*;
-    use crate::service::guesses::{AccountHash, Giver, Guesses};
+    use crate::service::guesses::{AccountHash, AttemptSource, LoginThrottle};
 
     fn block_on<F: Future>(future: F) -> F::Output {
         tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap().block_on(future)
     }
 
-    fn guess() -> Guess {
-        Guesses::new(Clock::system(), Entropy::system())
-            .guess(AccountHash::of("alice"), Giver { origin: Origin::NODE, device: 0 })
+    fn attempt() -> LoginAttempt {
+        LoginThrottle::new(Clock::system(), Entropy::system())
+            .attempt(AccountHash::of("alice"), AttemptSource { origin: Origin::NODE, device: 0 })
     }
 
     /// Keeps the thread busy until the returned sender is dropped.
@@ -418,13 +432,13 @@ mod tests {
             begun.send(()).unwrap();
             let _ = busy.recv();
         });
-        queue.push(work, Asker::NODE).unwrap();
+        queue.push(work, Requester::NODE).unwrap();
         has_begun.recv().unwrap();
         free
     }
 
     #[test]
-    fn nothing_of_a_password_stays_in_memory() {
+    fn passwords_are_zeroized() {
         let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         let digest = "0123456789abcdef".repeat(4);
         let at = digest.as_ptr().addr() as u64;
@@ -440,98 +454,94 @@ mod tests {
     }
 
     #[test]
-    fn only_the_right_password_fits_its_hash() {
+    fn only_the_right_password_verifies() {
         let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         block_on(async {
             let hash = passwords.hash("secret".into()).await.unwrap();
             assert!(hash.starts_with("$argon2id$v=19$m=9216,t=4,p=1$"), "{hash}");
             assert_ne!(hash, passwords.hash("secret".into()).await.unwrap(), "salts differ");
-            assert_eq!(passwords.verify(guess(), "secret".into(), Some(hash.clone())).await, Ok(true));
-            assert_eq!(passwords.verify(guess(), "Secret".into(), Some(hash)).await, Ok(false));
-            assert_eq!(passwords.verify(guess(), "secret".into(), None).await, Ok(false));
-            let damaged = passwords.verify(guess(), "secret".into(), Some("damaged".into()));
+            assert_eq!(passwords.verify(attempt(), "secret".into(), Some(hash.clone())).await, Ok(true));
+            assert_eq!(passwords.verify(attempt(), "Secret".into(), Some(hash)).await, Ok(false));
+            assert_eq!(passwords.verify(attempt(), "secret".into(), None).await, Ok(false));
+            let damaged = passwords.verify(attempt(), "secret".into(), Some("damaged".into()));
             assert_eq!(damaged.await, Err(PasswordError::Failed));
         });
     }
 
     /// A client with a connection of its own.
-    fn asker(network: u8, line: u64, here: &Arc<()>) -> Asker {
+    fn requester(network: u8, connection: u64, connected: &Arc<()>) -> Requester {
         let network = Network::V4([192, 0, 2, network]);
-        let origin = Origin { network, connection: ConnKey::Channel(line) };
-        Asker { origin, here: Some(Arc::downgrade(here)), has_failed: false }
+        let origin = Origin { network, connection: ConnKey::Channel(connection) };
+        Requester { origin, connected: Some(Arc::downgrade(connected)), has_failed: false }
     }
 
     /// Returns the order in which the thread does jobs that were queued while it was busy.
-    fn order(ask: impl FnOnce(&dyn Fn(u64, Asker))) -> Vec<u64> {
+    fn order(ask: impl FnOnce(&dyn Fn(u64, Requester))) -> Vec<u64> {
         let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         let queue = &passwords.handle.0;
         let free = kept_busy(queue);
         let (order, done) = std::sync::mpsc::channel();
-        ask(&|name, asker| {
+        ask(&|name, requester| {
             let order = order.clone();
-            queue.push(Box::new(move |_| order.send(name).unwrap()), asker).unwrap();
+            queue.push(Box::new(move |_| order.send(name).unwrap()), requester).unwrap();
         });
         drop((free, order));
         done.iter().collect()
     }
 
     #[test]
-    fn who_has_left_comes_last_and_makes_room() {
-        let (here, gone) = (Arc::new(()), Arc::new(()));
+    fn abandoned_jobs_run_last_and_are_dropped_first() {
+        let (connected, gone) = (Arc::new(()), Arc::new(()));
         let count = PASSWORDS_WAITING_MAX as u64;
         let order = order(|ask| {
             for name in 0..count {
-                ask(name, asker(1, name, if name < 3 { &gone } else { &here }));
+                ask(name, requester(1, name, if name < 3 { &gone } else { &connected }));
             }
-            ask(count, asker(1, count, &here));
+            ask(count, requester(1, count, &connected));
             drop(gone);
-            ask(count + 1, asker(1, count + 1, &here));
+            ask(count + 1, requester(1, count + 1, &connected));
         });
         let expected = (3..count).chain([count + 1, 1, 2]);
-        assert_eq!(
-            order,
-            expected.collect::<Vec<_>>(),
-            "a full queue takes nobody, but in the place of one who has left"
-        );
+        assert_eq!(order, expected.collect::<Vec<_>>(), "a full queue accepts a job only in place of an abandoned one");
     }
 
     #[test]
-    fn a_greedy_connection_waits_for_itself() {
-        let here = Arc::new(());
+    fn greedy_connection_delays_only_itself() {
+        let connected = Arc::new(());
         let order = order(|ask| {
             for name in 0..400 {
-                ask(name, asker(1, 1, &here));
+                ask(name, requester(1, 1, &connected));
             }
-            ask(1000, asker(1, 2, &here));
-            ask(2000, asker(2, 1, &here));
+            ask(1000, requester(1, 2, &connected));
+            ask(2000, requester(2, 1, &connected));
         });
         assert_eq!(order[..3], [0, 2000, 1000]);
         assert_eq!(order.len(), PASSWORDS_PER_CONNECTION_MAX + 2);
     }
 
     #[test]
-    fn a_crowd_from_one_network_waits_for_itself() {
-        let here = Arc::new(());
+    fn flood_from_one_subnet_delays_only_itself() {
+        let connected = Arc::new(());
         let order = order(|ask| {
             for name in 0..4000 {
-                ask(name, asker(1, name, &here));
+                ask(name, requester(1, name, &connected));
             }
-            ask(5000, asker(2, 1, &here));
-            ask(5001, asker(2, 2, &here));
+            ask(5000, requester(2, 1, &connected));
+            ask(5001, requester(2, 2, &connected));
         });
         assert_eq!(order[..4], [0, 5000, 1, 5001]);
         assert_eq!(order.len(), PASSWORDS_WAITING_MAX);
     }
 
     #[test]
-    fn guessers_and_abandoned_jobs_do_not_crowd_out_their_neighbours() {
-        let (here, gone) = (Arc::new(()), Arc::new(()));
+    fn attackers_and_abandoned_jobs_do_not_starve_their_subnet() {
+        let (connected, gone) = (Arc::new(()), Arc::new(()));
         let order = order(|ask| {
             for name in 0..300 {
-                ask(name, Asker { has_failed: true, ..asker(1, name, &here) });
-                ask(name + 300, asker(1, name + 300, &gone));
+                ask(name, Requester { has_failed: true, ..requester(1, name, &connected) });
+                ask(name + 300, requester(1, name + 300, &gone));
             }
-            ask(1000, asker(1, 1000, &here));
+            ask(1000, requester(1, 1000, &connected));
             drop(gone);
         });
         assert_eq!(order[..3], [0, 1000, 1]);
@@ -541,13 +551,13 @@ mod tests {
     fn a_job_that_has_not_begun_by_its_deadline_is_dropped() {
         let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         let _free = kept_busy(&passwords.handle.0);
-        let answer = block_on(async { passwords.run(&Asker::NODE, passwords.clock.now(), |_| Ok(())).await });
+        let answer = block_on(async { passwords.run(&Requester::NODE, passwords.clock.now(), |_| Ok(())).await });
         assert_eq!(answer, Err(PasswordError::Busy));
         assert!(passwords.handle.0.lock().jobs.is_empty());
     }
 
     #[test]
-    fn hashes_are_those_of_the_library() {
+    fn hashes_are_compatible_with_the_argon2_crate() {
         let mut hasher = Hasher { entropy: Entropy::system(), memory: Vec::new() };
         let ours = hasher.hash("secret").unwrap();
         let library = Argon2::default();
@@ -564,31 +574,35 @@ mod tests {
     }
 
     #[test]
-    fn the_hash_of_nobody_costs_what_a_real_one_does() {
-        let parsed = PasswordHash::new(NOBODY).unwrap();
+    fn dummy_hash_costs_as_much_as_a_real_one() {
+        let parsed = PasswordHash::new(DUMMY_HASH).unwrap();
         let params = Params::try_from(&parsed).unwrap();
-        assert_eq!((params.m_cost(), params.t_cost(), params.p_cost()), scale().password_cost);
+        assert_eq!((params.m_cost(), params.t_cost(), params.p_cost()), tunables().password_cost);
         assert_eq!(parsed.hash.unwrap().len(), Params::DEFAULT_OUTPUT_LEN);
-        assert_eq!(Hasher { entropy: Entropy::system(), memory: Vec::new() }.verify("anything", NOBODY), Some(false));
+        assert_eq!(
+            Hasher { entropy: Entropy::system(), memory: Vec::new() }.verify("anything", DUMMY_HASH),
+            Some(false)
+        );
     }
 
     #[test]
     fn concurrent_guesses_do_not_overtake_the_throttle() {
         let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         // The clock of the throttle stands still, and clients that have left do not wait for it.
-        let (guesses, passwords) =
-            (Guesses::new(Clock::by_hand(0), Entropy::system()), passwords.while_here(&Arc::new(())));
-        let guess = guesses.guess(AccountHash::of("alice"), Giver { origin: Origin::NODE, device: 0 });
+        let (login_throttle, passwords) =
+            (LoginThrottle::new(Clock::manual(0), Entropy::system()), passwords.while_connected(&Arc::new(())));
+        let attempt =
+            login_throttle.attempt(AccountHash::of("alice"), AttemptSource { origin: Origin::NODE, device: 0 });
         let answers = block_on(async {
             let mut attempts = tokio::task::JoinSet::new();
             for _ in 0..PASSWORDS_PER_CONNECTION_MAX {
-                let (passwords, guess) = (passwords.clone(), guess.clone());
-                attempts.spawn(async move { passwords.verify(guess, "guess".into(), None).await });
+                let (passwords, attempt) = (passwords.clone(), attempt.clone());
+                attempts.spawn(async move { passwords.verify(attempt, "guess".into(), None).await });
             }
             attempts.join_all().await
         });
-        let refused = answers.iter().filter(|answer| matches!(answer, Err(PasswordError::Paused(_)))).count();
-        assert_eq!((guesses.counts().wrong, guesses.counts().refused, refused), (5, 3, 3), "{answers:?}");
+        let refused = answers.iter().filter(|answer| matches!(answer, Err(PasswordError::Throttled(_)))).count();
+        assert_eq!((login_throttle.counts().wrong, login_throttle.counts().refused, refused), (5, 3, 3), "{answers:?}");
     }
 
     #[test]
@@ -597,8 +611,8 @@ mod tests {
         let queue = &passwords.handle.0;
         let _free = kept_busy(queue);
         for _ in 0..PASSWORDS_PER_CONNECTION_MAX {
-            queue.push(Box::new(|_| {}), Asker::NODE).unwrap();
+            queue.push(Box::new(|_| {}), Requester::NODE).unwrap();
         }
-        assert_eq!(block_on(passwords.verify(guess(), "x".into(), None)), Err(PasswordError::Busy));
+        assert_eq!(block_on(passwords.verify(attempt(), "x".into(), None)), Err(PasswordError::Busy));
     }
 }

@@ -1,7 +1,7 @@
 //! Table of all client connections and gRPC calls, with the session of each.
 //!
-//! A session belongs to one dialect for as long as its connection lasts. The codec decides the dialect, except for JSON,
-//! which both dialects speak. There the first message decides.
+//! A session belongs to one dialect for as long as its connection lasts. The codec decides the dialect, except for
+//! JSON, which both dialects speak. There the first message decides.
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::Instant;
@@ -17,7 +17,7 @@ use super::work::Client;
 use crate::bridge::ConnId;
 use crate::env::Clock;
 
-/// Session of one connection or gRPC call. Its state is boxed, because a hash table keeps up to half of its places
+/// Session of one connection or gRPC call. Its state is boxed, because a hash table keeps up to half of its slots
 /// empty.
 pub(super) enum Session {
     /// Connection that speaks JSON, before its first message.
@@ -104,8 +104,8 @@ impl Sessions {
     /// Handles the end of a client's sending side. Most such clients have left, so their passwords are hashed last.
     pub(super) fn ended(&mut self, conn: ConnId) {
         match self.by_conn.get_mut(&conn) {
-            Some(Session::Legacy(session)) => session.client.asking = None,
-            Some(Session::V2(session)) => session.client.asking = None,
+            Some(Session::Legacy(session)) => session.client.connected = None,
+            Some(Session::V2(session)) => session.client.connected = None,
             Some(Session::Undecided(_)) | None => {}
         }
     }
@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_sends_a_hello_speaks_v2() {
+    fn hello_key_selects_v2() {
         for (message, expected) in [
             (r#"{"id":1,"hello":{}}"#, true),
             (r#"{"id":1,"hello":null}"#, true),

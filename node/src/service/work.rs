@@ -1,4 +1,4 @@
-//! Parts that are the same in both dialects: the client of a session, and the writes and jobs that are under way.
+//! Parts that both dialects share: the client of a session, and the writes and jobs in flight.
 
 use std::collections::HashMap;
 use std::future::Future;
@@ -15,7 +15,7 @@ use super::backend::{Backend, Cluster};
 use crate::bridge::{AnswerMemory, ConnId, ConnKey, Origin, Outgoing};
 use crate::fairness::network::Network;
 use crate::fairness::reservation::Busy;
-use crate::fairness::turns::{Bounds, Turns};
+use crate::fairness::turns::{Bounds, FairQueue};
 use crate::limits::{ANSWERS_PER_CONNECTION_MAX, ANSWERS_WAITING_MAX};
 use crate::raft::propose::{ProposeError, Ticket};
 
@@ -23,17 +23,17 @@ use crate::raft::propose::{ProposeError, Ticket};
 #[derive(Debug, Clone)]
 pub(super) struct Client {
     pub(super) conn: ConnId,
-    /// Network and connection, which decide the turns of its requests.
+    /// Subnet and connection, the keys of its requests in fair queues.
     pub(super) origin: Origin,
     pub(super) codec: Codec,
     /// Proof for the password queue that the client is still connected, see
-    /// [`Passwords::while_here`](super::passwords::Passwords::while_here).
-    pub(super) asking: Option<Arc<()>>,
+    /// [`Passwords::while_connected`](super::passwords::Passwords::while_connected).
+    pub(super) connected: Option<Arc<()>>,
 }
 
 impl Client {
     pub(super) fn new(conn: ConnId, origin: Origin, codec: Codec) -> Client {
-        Client { conn, origin, codec, asking: None }
+        Client { conn, origin, codec, connected: None }
     }
 }
 
@@ -60,7 +60,7 @@ impl SessionTicket {
     }
 }
 
-/// Writes and jobs of one dialect that are under way, and the messages that wait to be sent.
+/// In-flight writes and jobs of one dialect, and the messages that wait to be sent.
 ///
 /// `W` finds the request that waits for a write, and `D` is the result of a job.
 pub(super) struct Work<C, W, D> {
@@ -69,9 +69,9 @@ pub(super) struct Work<C, W, D> {
     ticket: fn(u64) -> SessionTicket,
     next_write: u64,
     writes: HashMap<u64, W>,
-    /// Jobs of connections that have [`ANSWERS_PER_CONNECTION_MAX`] under way. They are no tasks yet, because a
-    /// connection may ask for hundreds of answers and take none.
-    waiting: Turns<Network, ConnKey, Job<C, D>>,
+    /// Jobs of connections that have [`ANSWERS_PER_CONNECTION_MAX`] in flight. They are not tasks yet, because a
+    /// connection may request hundreds of replies and read none.
+    waiting: FairQueue<Network, ConnKey, Job<C, D>>,
     jobs: JoinSet<Ended<D>>,
     pub(super) out: Vec<Outgoing>,
 }
@@ -80,26 +80,26 @@ pub(super) struct Work<C, W, D> {
 struct Job<C, D> {
     answer_bytes: usize,
     /// Proof that the client is still connected, for a job that hashes a password.
-    asking: Option<Arc<()>>,
+    connected: Option<Arc<()>>,
     run: Run<C, D>,
 }
 
 type Run<C, D> = Box<dyn FnOnce(Result<Backend<C>, Busy>) -> Pin<Box<dyn Future<Output = D> + Send>> + Send>;
 
-/// Result of a job, with the memory of its answer, and with its place among the jobs of its connection.
+/// Result of a job, with the memory of its reply and the fair-queue key under which it is in flight.
 type Ended<D> = (D, Option<AnswerMemory>, Option<Origin>);
 
 impl<C: Cluster, W, D: Send + 'static> Work<C, W, D> {
     pub(super) fn new(backend: Backend<C>, ticket: fn(u64) -> SessionTicket) -> Self {
-        let waiting = Turns::new(Bounds {
+        let waiting = FairQueue::new(Bounds {
             waiting_max: ANSWERS_WAITING_MAX,
             waiting_per_key_max: ANSWERS_WAITING_MAX,
-            under_way_per_key_max: ANSWERS_PER_CONNECTION_MAX,
+            in_flight_per_key_max: ANSWERS_PER_CONNECTION_MAX,
         });
         Work { backend, ticket, next_write: 0, writes: HashMap::new(), waiting, jobs: JoinSet::new(), out: Vec::new() }
     }
 
-    /// Time for deadlines and pauses.
+    /// Time for deadlines and delays.
     pub(super) fn now(&self) -> Instant {
         self.backend.clock.monotonic()
     }
@@ -131,11 +131,11 @@ impl<C: Cluster, W, D: Send + 'static> Work<C, W, D> {
         answer_bytes: usize,
         run: impl FnOnce(Result<Backend<C>, Busy>) -> F + Send + 'static,
     ) {
-        let asking = hashes.then(|| client.asking.get_or_insert_default().clone());
-        let job = Job { answer_bytes, asking, run: Box::new(|backend| Box::pin(run(backend))) };
+        let connected = hashes.then(|| client.connected.get_or_insert_default().clone());
+        let job = Job { answer_bytes, connected, run: Box::new(|backend| Box::pin(run(backend))) };
         if client.conn.is_call() {
             // A gRPC call has already reserved memory for its answer, and keeps it for longer.
-            let running = (job.run)(Ok(self.backend_for(client.origin, job.asking.as_ref())));
+            let running = (job.run)(Ok(self.backend_for(client.origin, job.connected.as_ref())));
             self.jobs.spawn(async move { (running.await, None, None) });
             return;
         }
@@ -146,11 +146,11 @@ impl<C: Cluster, W, D: Send + 'static> Work<C, W, D> {
         self.begin();
     }
 
-    /// Begins the waiting jobs whose turn it is, each as a task of its own.
+    /// Begins the waiting jobs that the fair queue releases, each as a task of its own.
     fn begin(&mut self) {
-        while let Some((network, connection, Job { answer_bytes, asking, run })) = self.waiting.begin() {
+        while let Some((network, connection, Job { answer_bytes, connected, run })) = self.waiting.begin() {
             let origin = Origin { network, connection };
-            let backend = self.backend_for(origin, asking.as_ref());
+            let backend = self.backend_for(origin, connected.as_ref());
             self.jobs.spawn(async move {
                 let (admitted, held) = match backend.answers.reserve(network, connection, answer_bytes).await {
                     Ok(reserved) => (Ok(backend), Some(Box::new(reserved))),
@@ -161,10 +161,10 @@ impl<C: Cluster, W, D: Send + 'static> Work<C, W, D> {
         }
     }
 
-    fn backend_for(&self, origin: Origin, asking: Option<&Arc<()>>) -> Backend<C> {
+    fn backend_for(&self, origin: Origin, connected: Option<&Arc<()>>) -> Backend<C> {
         let mut backend = self.backend.asked_from(origin);
-        if let Some(asking) = asking {
-            backend.passwords = backend.passwords.while_here(asking);
+        if let Some(connected) = connected {
+            backend.passwords = backend.passwords.while_connected(connected);
         }
         backend
     }

@@ -1,8 +1,9 @@
 //! The apply thread: the only writer of `state.db`.
 //!
-//! An entry is answered as soon as it is applied, because the log has it on disk. Its transaction stays open for the
-//! entries of the next [`UNPUBLISHED_FOR`], which mostly change the same pages. The commit *publishes* them to other
-//! connections. A reader that must see everything that anybody was answered calls [`ApplyThread::publish`] first (ADR 39).
+//! An entry is acknowledged as soon as it is applied, because it is already durable in the Raft log. Its transaction
+//! stays open for the entries of the next [`UNPUBLISHED_FOR`], which mostly change the same pages (group commit). The
+//! commit *publishes* them to other connections. A reader that must see every acknowledged write calls
+//! [`ApplyThread::publish`] first (ADR 39).
 
 use std::io;
 use std::sync::Arc;
@@ -11,29 +12,29 @@ use std::time::Duration;
 
 use wire::replication::command::Outcome;
 
-use super::disk_trouble::Alarm;
+use super::disk_trouble::FaultLatch;
 use super::entry::LogEntry;
 use super::entry::Position;
-use super::make_way;
-use super::publishing::Publishing;
+use super::lower_thread_priority;
+use super::publishing::CommitWait;
 use super::snapshot::SnapshotFile;
 use super::state::{ApplyError, CopyError, OpenState, StateDb};
 use crate::env::Clock;
-use crate::limits::{APPLY_JOBS_MAX, APPLY_NICE, UNPUBLISHED_FOR};
+use crate::limits::{APPLY_COMMIT_DELAY, APPLY_JOBS_MAX, APPLY_NICE};
 
 const CANNOT_APPLY: &str = "cannot apply to state.db";
 
 /// Callback that receives the result of a job. It is dropped if the thread fails before that.
 pub type Done<T> = Box<dyn FnOnce(Result<T, ApplyFailed>) + Send>;
 
-/// Errors of a job. The state is then as it was last published. The node must stop, because a replica that is unsure of
-/// its state must not vote.
+/// Errors of a job. The state is left as of the last commit. The node must stop, because a replica whose state is in
+/// doubt must not vote.
 #[derive(Debug, thiserror::Error)]
 pub enum ApplyFailed {
     /// The snapshot could not be installed.
     #[error(transparent)]
     Install(#[from] CopyError),
-    /// The apply thread has ended, and has raised the alarm.
+    /// The apply thread has exited after raising a storage fault.
     #[error("the apply thread is gone")]
     Gone,
 }
@@ -56,32 +57,37 @@ enum ApplyJob {
 #[derive(Debug, Clone)]
 pub struct ApplyThread {
     jobs: SyncSender<ApplyJob>,
-    publishing: Arc<Publishing>,
+    commit_wait: Arc<CommitWait>,
 }
 
 impl ApplyThread {
-    /// Starts the thread with an open database. The thread reports failures to `alarm`.
+    /// Starts the thread with an open database. The thread reports failures to `fault_latch`.
     ///
     /// # Errors
     /// The error of the system when a thread cannot be started, or that of SQLite.
-    pub fn start(state: StateDb, alarm: Alarm, clock: Clock) -> io::Result<Self> {
-        Self::publishing_after(UNPUBLISHED_FOR, state, alarm, clock)
+    pub fn start(state: StateDb, fault_latch: FaultLatch, clock: Clock) -> io::Result<Self> {
+        Self::with_commit_interval(APPLY_COMMIT_DELAY, state, fault_latch, clock)
     }
 
-    fn publishing_after(unpublished_for: Duration, mut state: StateDb, alarm: Alarm, clock: Clock) -> io::Result<Self> {
-        state.keep_log_short(alarm.clone())?;
+    fn with_commit_interval(
+        commit_interval: Duration,
+        mut state: StateDb,
+        fault_latch: FaultLatch,
+        clock: Clock,
+    ) -> io::Result<Self> {
+        state.start_checkpoint_thread(fault_latch.clone())?;
         let (jobs, queue) = sync_channel(APPLY_JOBS_MAX);
-        let publishing = Arc::<Publishing>::default();
-        let worker = Applier { queue, publishing: publishing.clone(), unpublished_for, alarm, clock };
+        let commit_wait = Arc::<CommitWait>::default();
+        let worker = Applier { queue, commit_wait: commit_wait.clone(), commit_interval, fault_latch, clock };
         std::thread::Builder::new().name("apply".into()).spawn(move || worker.run(state))?;
-        Ok(ApplyThread { jobs, publishing })
+        Ok(ApplyThread { jobs, commit_wait })
     }
 
-    /// Returns once other connections see every entry that was answered before the call. Returns `false` if the disk has
-    /// failed, or hangs for [`crate::limits::PUBLISH_PATIENCE`].
+    /// Waits until other connections see every entry acknowledged before the call. Returns `false` if the disk has
+    /// failed, or stalls for longer than the commit wait timeout.
     pub async fn publish(&self) -> bool {
-        // If the queue is full, the transaction ends by its age.
-        self.publishing.wait(|| drop(self.jobs.try_send(ApplyJob::Publish))).await
+        // If the queue is full, the transaction still commits when its interval expires.
+        self.commit_wait.wait(|| drop(self.jobs.try_send(ApplyJob::Publish))).await
     }
 
     /// Passes the last applied entry and the members to `done`, once they are published.
@@ -111,37 +117,38 @@ impl ApplyThread {
     }
 }
 
-/// The thread's own side.
+/// State of the apply thread.
 struct Applier {
     queue: Receiver<ApplyJob>,
-    publishing: Arc<Publishing>,
-    unpublished_for: Duration,
-    alarm: Alarm,
+    commit_wait: Arc<CommitWait>,
+    commit_interval: Duration,
+    fault_latch: FaultLatch,
     clock: Clock,
 }
 
 impl Applier {
     fn run(self, mut state: StateDb) {
-        make_way(APPLY_NICE);
+        lower_thread_priority(APPLY_NICE);
         let mut next = None;
         while let Some(job) = next.take().or_else(|| self.wait(&mut state)) {
             match job {
                 ApplyJob::Position(done) => done(Ok((state.applied(), state.membership()))),
                 ApplyJob::Apply(first) => {
-                    self.publishing.begin();
+                    self.commit_wait.begin();
                     let ended = state.in_transaction(|open| self.apply_from(first, open));
-                    let ended = ended.inspect_err(|error| self.alarm.raise(CANNOT_APPLY, error));
-                    self.publishing.end(ended.is_ok());
-                    // After a failure the state lacks entries that were answered, so no later one may follow them.
+                    let ended = ended.inspect_err(|error| self.fault_latch.raise(CANNOT_APPLY, error));
+                    self.commit_wait.end(ended.is_ok());
+                    // After a failure the state lacks acknowledged entries, so no later entry may be applied.
                     let Ok(other) = ended else { return };
                     next = other;
-                    self.report(state.tend());
+                    self.report(state.checkpoint_if_due());
                 }
                 ApplyJob::Install(file, done) => {
                     let installed = state.install_checked(file.path()).map_err(ApplyFailed::from);
                     done(
-                        installed
-                            .inspect_err(|error| self.alarm.raise("cannot install a snapshot into state.db", error)),
+                        installed.inspect_err(|error| {
+                            self.fault_latch.raise("cannot install a snapshot into state.db", error)
+                        }),
                     );
                 }
                 ApplyJob::Publish => {}
@@ -149,27 +156,27 @@ impl Applier {
         }
     }
 
-    /// Sweeps until a job comes. Returns `None` when the last handle is gone.
+    /// Runs secure erase steps until a job arrives. Returns `None` when the last handle is dropped.
     fn wait(&self, state: &mut StateDb) -> Option<ApplyJob> {
-        while let Some(pause) = state.sweep_due(self.clock.monotonic()) {
-            match self.queue.recv_timeout(pause) {
-                Err(RecvTimeoutError::Timeout) => self.report(state.sweep(&self.alarm)),
+        while let Some(delay) = state.next_erase_in(self.clock.monotonic()) {
+            match self.queue.recv_timeout(delay) {
+                Err(RecvTimeoutError::Timeout) => self.report(state.secure_erase(&self.fault_latch)),
                 job => return job.ok(),
             }
         }
         self.queue.recv().ok()
     }
 
-    /// Applies entries for the time of one transaction. Another job ends that time, and is returned.
+    /// Applies entries for one commit interval. Any other job ends the interval early, and is returned.
     fn apply_from(&self, first: Entries, open: &mut OpenState<'_, '_>) -> Result<Option<ApplyJob>, ApplyError> {
-        let until = self.clock.monotonic() + self.unpublished_for;
+        let until = self.clock.monotonic() + self.commit_interval;
         let mut next = Some(ApplyJob::Apply(first));
         while let Some(ApplyJob::Apply(Entries { entries, done })) = next {
             let applied = open.apply(entries.iter().map(LogEntry::as_wire));
-            // The alarm comes before `done` is dropped, so that the node ends with the true reason.
-            let applied = applied.inspect_err(|error| self.alarm.raise(CANNOT_APPLY, error))?;
+            // Raise the fault before `done` is dropped, so that the node exits with the root cause.
+            let applied = applied.inspect_err(|error| self.fault_latch.raise(CANNOT_APPLY, error))?;
             done(Ok(applied.into_iter().map(|entry| entry.outcomes).collect()));
-            open.work_ahead()?;
+            open.write_pending_rows()?;
             let left = until.checked_duration_since(self.clock.monotonic());
             next = left.and_then(|left| self.queue.recv_timeout(left).ok());
         }
@@ -178,7 +185,7 @@ impl Applier {
 
     fn report(&self, written: Result<(), ApplyError>) {
         if let Err(error) = written {
-            self.alarm.raise("cannot write state.db", &error);
+            self.fault_latch.raise("cannot write state.db", &error);
         }
     }
 }
@@ -194,23 +201,23 @@ mod tests {
     use crate::storage::entry::LogPayload;
     use crate::storage::query::StateReader;
 
-    struct Scene {
+    struct Fixture {
         thread: ApplyThread,
         reader: StateReader,
-        alarm: Alarm,
+        fault_latch: FaultLatch,
         _directory: TempDir,
     }
 
-    impl Scene {
-        fn publishing_after(time: Duration) -> Scene {
-            let (directory, alarm) = (tempfile::tempdir().unwrap(), Alarm::default());
+    impl Fixture {
+        fn with_commit_interval(time: Duration) -> Fixture {
+            let (directory, fault_latch) = (tempfile::tempdir().unwrap(), FaultLatch::default());
             let path = directory.path().join("state.db");
             let state = StateDb::open(&path).unwrap();
-            let thread = ApplyThread::publishing_after(time, state, alarm.clone(), Clock::system()).unwrap();
-            Scene { thread, reader: StateReader::open(&path).unwrap(), alarm, _directory: directory }
+            let thread = ApplyThread::with_commit_interval(time, state, fault_latch.clone(), Clock::system()).unwrap();
+            Fixture { thread, reader: StateReader::open(&path).unwrap(), fault_latch, _directory: directory }
         }
 
-        /// Applies an entry, and returns whether that was answered with success.
+        /// Applies an entry, and returns whether it was acknowledged.
         fn apply(&self, index: u64) -> bool {
             let (done, answer) = channel();
             let entry = LogEntry { log_id: log_id(index), payload: LogPayload::Blank };
@@ -226,31 +233,31 @@ mod tests {
     const NEVER: Duration = Duration::from_hours(1);
 
     #[tokio::test]
-    async fn entries_are_answered_before_the_commit_and_visible_to_a_reader_that_asks() {
-        let scene = Scene::publishing_after(NEVER);
-        assert!(scene.thread.publish().await, "with nothing to publish");
+    async fn entries_are_acked_before_commit_and_visible_after_publish() {
+        let fixture = Fixture::with_commit_interval(NEVER);
+        assert!(fixture.thread.publish().await, "with nothing to publish");
         for (first, before) in [(1, None), (3, Some(2))] {
-            assert!(scene.apply(first) && scene.apply(first + 1));
-            assert_eq!(scene.visible(), before);
-            assert!(scene.thread.publish().await);
-            assert_eq!(scene.visible(), Some(first + 1));
+            assert!(fixture.apply(first) && fixture.apply(first + 1));
+            assert_eq!(fixture.visible(), before);
+            assert!(fixture.thread.publish().await);
+            assert_eq!(fixture.visible(), Some(first + 1));
         }
     }
 
     #[test]
-    fn a_transaction_ends_by_its_age_although_entries_keep_coming() {
-        let scene = Scene::publishing_after(Duration::from_millis(1));
-        assert!((1..100_000).any(|index| scene.apply(index) && scene.visible().is_some()));
+    fn transaction_commits_after_its_interval_under_constant_load() {
+        let fixture = Fixture::with_commit_interval(Duration::from_millis(1));
+        assert!((1..100_000).any(|index| fixture.apply(index) && fixture.visible().is_some()));
     }
 
     #[tokio::test]
-    async fn after_a_failure_no_reader_is_shown_a_state_without_the_answered_entries() {
-        let scene = Scene::publishing_after(NEVER);
-        assert!(scene.apply(1));
-        assert!(!scene.apply(1), "it is out of order");
-        assert!(scene.alarm.reason().is_some());
-        assert!(!scene.thread.publish().await);
-        assert!(!scene.apply(2), "it would follow an entry that was rolled back");
-        assert_eq!(scene.visible(), None);
+    async fn readers_fail_after_acked_entries_are_rolled_back() {
+        let fixture = Fixture::with_commit_interval(NEVER);
+        assert!(fixture.apply(1));
+        assert!(!fixture.apply(1), "it is out of order");
+        assert!(fixture.fault_latch.reason().is_some());
+        assert!(!fixture.thread.publish().await);
+        assert!(!fixture.apply(2), "it would follow an entry that was rolled back");
+        assert_eq!(fixture.visible(), None);
     }
 }

@@ -1,10 +1,10 @@
-//! Checkpoints, which keep a write-ahead log short without delaying its writer.
+//! Background WAL checkpoints, which keep the write-ahead log short without blocking its writer.
 //!
-//! A second thread moves the log into the database while commits go on, so it never reaches the end by itself. When it
-//! has moved nearly everything, the writer moves the small rest between two transactions.
+//! A second thread copies the WAL into the database while commits continue, so it never catches up completely. Once it
+//! has copied nearly everything, the writer checkpoints the remainder between two transactions.
 //!
-//! Then SQLite starts over at the beginning of the file, and the file keeps its length. From then on a flush changes no
-//! metadata of the file system, and reads search few pages.
+//! SQLite then restarts the WAL at the beginning of the file, which keeps its length. From then on an fsync changes no
+//! file system metadata, and reads search few pages.
 
 use std::io;
 use std::sync::Arc;
@@ -15,11 +15,11 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use rusqlite::Connection;
 
-use super::disk_trouble::Alarm;
-use super::make_way;
+use super::disk_trouble::FaultLatch;
+use super::lower_thread_priority;
 use super::state_copy::passive_checkpoint;
 use crate::limits::CHECKPOINT_NICE;
-use crate::scale::scale;
+use crate::scale::tunables;
 
 /// The writer's side of the checkpoints.
 #[derive(Debug)]
@@ -27,17 +27,17 @@ pub(super) struct Checkpoints {
     /// Pages in the write-ahead log after the last commit.
     pages: Arc<AtomicU32>,
     /// Number of pages at which a checkpoint begins.
-    enough: u32,
-    /// Whether the other thread has just moved nearly everything.
+    threshold_pages: u32,
+    /// Whether the checkpoint thread has just finished a pass.
     moved: Arc<AtomicBool>,
-    move_it: SyncSender<()>,
+    trigger: SyncSender<()>,
 }
 
 impl Checkpoints {
     /// Counts the pages that `writer` commits, and starts a thread called `name` for the checkpoints.
     ///
-    /// The thread uses `mover`, another connection to the same database, and ends with this handle. It reports a
-    /// failure of `database` to `alarm`.
+    /// The thread uses `checkpointer`, a second connection to the same database, and exits when this handle is dropped.
+    /// It reports a failure of `database` to `fault_latch`.
     ///
     /// # Errors
     /// The error of the system when the thread cannot be started, or that of SQLite.
@@ -45,11 +45,11 @@ impl Checkpoints {
         name: &str,
         database: &'static str,
         writer: &mut Connection,
-        mover: Connection,
-        alarm: Alarm,
+        checkpointer: Connection,
+        fault_latch: FaultLatch,
     ) -> io::Result<Self> {
         let page_bytes = writer.pragma_query_value(None, "page_size", |row| row.get::<_, u32>(0));
-        let enough = scale().checkpoint_bytes / page_bytes.map_err(io::Error::other)?;
+        let threshold_pages = tunables().checkpoint_bytes / page_bytes.map_err(io::Error::other)?;
         let pages = Arc::new(AtomicU32::new(0));
         let seen = pages.clone();
         writer
@@ -58,25 +58,26 @@ impl Checkpoints {
                 Ok(())
             }))
             .map_err(io::Error::other)?;
-        let (move_it, orders) = sync_channel(1);
+        let (trigger, triggers) = sync_channel(1);
         let moved = Arc::new(AtomicBool::new(false));
         let done = moved.clone();
-        let on_failure = move |error: &rusqlite::Error| alarm.raise(&format!("cannot write {database}"), error);
-        std::thread::Builder::new().name(name.into()).spawn(move || run(&mover, &orders, &done, on_failure))?;
-        Ok(Self { pages, enough, moved, move_it })
+        let on_failure = move |error: &rusqlite::Error| fault_latch.raise(&format!("cannot write {database}"), error);
+        std::thread::Builder::new()
+            .name(name.into())
+            .spawn(move || run(&checkpointer, &triggers, &done, on_failure))?;
+        Ok(Self { pages, threshold_pages, moved, trigger })
     }
 
     /// Begins or completes a checkpoint if one is due. The writer must call this between two transactions.
     ///
     /// # Errors
-    /// The error of SQLite when the rest cannot be moved.
-    pub(super) fn tend(&self, writer: &Connection) -> rusqlite::Result<()> {
+    /// The SQLite error if the remainder cannot be checkpointed.
+    pub(super) fn checkpoint_if_due(&self, writer: &Connection) -> rusqlite::Result<()> {
         if self.moved.swap(false, AcqRel) {
             passive_checkpoint(writer)?;
-        } else if self.pages.load(Relaxed) >= self.enough {
-            // A full channel means that the thread is at work. A closed one means that it has failed, and has raised
-            // the alarm.
-            let _ = self.move_it.try_send(());
+        } else if self.pages.load(Relaxed) >= self.threshold_pages {
+            // A full channel means that the thread is busy. A closed one means that it has failed and raised a fault.
+            let _ = self.trigger.try_send(());
         }
         Ok(())
     }
@@ -88,14 +89,14 @@ impl Checkpoints {
     }
 }
 
-fn run(mover: &Connection, orders: &Receiver<()>, moved: &AtomicBool, on_failure: impl Fn(&rusqlite::Error)) {
-    make_way(CHECKPOINT_NICE);
-    while orders.recv().is_ok() {
+fn run(checkpointer: &Connection, triggers: &Receiver<()>, moved: &AtomicBool, on_failure: impl Fn(&rusqlite::Error)) {
+    lower_thread_priority(CHECKPOINT_NICE);
+    while triggers.recv().is_ok() {
         if moved.load(Acquire) {
-            // This order arrived while the last checkpoint was under way. The writer has yet to move the rest.
+            // This trigger arrived during the last checkpoint. The writer has yet to checkpoint the remainder.
             continue;
         }
-        match passive_checkpoint(mover) {
+        match passive_checkpoint(checkpointer) {
             Ok(_) => moved.store(true, Release),
             Err(error) => return on_failure(&error),
         }

@@ -6,13 +6,13 @@ use rusqlite::{Connection, params};
 use super::rows::{Prepared as _, sql, u64_at};
 use crate::chat::state::{Device, Token, TokenRole};
 
-/// The number that stands for a role in its column.
+/// Encodes a role for the `role` column.
 pub(super) const fn role_to_sql(role: TokenRole) -> i64 {
     match role {
         TokenRole::Current => 0,
         TokenRole::Pending => 1,
         TokenRole::Retired => 2,
-        TokenRole::Life => 3,
+        TokenRole::Incarnation => 3,
         TokenRole::Family => 4,
     }
 }
@@ -22,10 +22,10 @@ pub(super) fn role_from_sql(column: usize, role: i64) -> rusqlite::Result<TokenR
         0 => Ok(TokenRole::Current),
         1 => Ok(TokenRole::Pending),
         2 => Ok(TokenRole::Retired),
-        3 => Ok(TokenRole::Life),
+        3 => Ok(TokenRole::Incarnation),
         4 => Ok(TokenRole::Family),
         other => {
-            let error = format!("{other} is no role of a token");
+            let error = format!("{other} is not a valid token role");
             Err(rusqlite::Error::FromSqlConversionFailure(column, Type::Integer, error.into()))
         }
     }
@@ -39,7 +39,7 @@ pub(super) fn device(connection: &Connection, id: u64) -> rusqlite::Result<Optio
     )
 }
 
-/// Id of the user's device with this name that stands for legacy clients, if it is not logged out.
+/// Id of the user's legacy-client device with this name, if it is not logged out.
 pub(super) fn legacy_device(connection: &Connection, user: u64, name: &str) -> rusqlite::Result<Option<u64>> {
     connection.find_one(
         "SELECT id FROM devices WHERE user = ?1 AND revoked_ms IS NULL AND legacy = 1 AND name = ?2",
@@ -55,7 +55,7 @@ pub(super) fn password_hash(connection: &Connection, user: u64) -> rusqlite::Res
         .map(Option::flatten)
 }
 
-/// Ids of the devices on which a user is logged in, the longest silent one first.
+/// Ids of the devices on which a user is logged in, least recently used first.
 pub(super) fn live_devices(connection: &Connection, user: u64) -> rusqlite::Result<Vec<u64>> {
     connection.find_all(
         "SELECT id FROM devices WHERE user = ?1 AND revoked_ms IS NULL ORDER BY seen_ms, id",
@@ -64,7 +64,7 @@ pub(super) fn live_devices(connection: &Connection, user: u64) -> rusqlite::Resu
     )
 }
 
-/// Ids of the users who have a device that is logged in, or a login that is bound to an address, rising.
+/// Ids of the users with a logged-in device or an address-bound login, in ascending order.
 pub(super) fn logged_in_users(connection: &Connection) -> rusqlite::Result<Vec<u64>> {
     connection.find_all(
         "SELECT user FROM devices WHERE revoked_ms IS NULL UNION SELECT user FROM bound_addresses ORDER BY user",
@@ -92,7 +92,7 @@ pub(super) fn long_revoked_devices(
     )
 }
 
-/// Tokens of a device by rising rank.
+/// Tokens of a device by ascending rank.
 pub(super) fn tokens(connection: &Connection, device: u64) -> rusqlite::Result<Vec<Token>> {
     connection.find_all(
         "SELECT hash, role, rank FROM device_tokens WHERE device = ?1 ORDER BY rank",

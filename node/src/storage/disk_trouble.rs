@@ -1,8 +1,8 @@
-//! Failures of a disk: the advice for the operator, and the alarm that ends the process.
+//! Storage faults: their classification, the advice for the operator, and the latch that stops the process (fail-stop).
 //!
-//! A node that cannot write, or that finds its data damaged, must not vote, answer or acknowledge any more. The thread
-//! that notices this raises the [`Alarm`]. After that nothing is answered, and [`crate::run`] ends the process with the
-//! reason.
+//! A node that cannot write, or that finds corrupt data, must not vote, reply or acknowledge any more. The thread that
+//! detects the fault raises it on the [`FaultLatch`]. After that nothing is acknowledged, and [`crate::run`] exits with
+//! the reason.
 
 use std::error::Error;
 use std::future::Future;
@@ -15,64 +15,64 @@ use rusqlite::ErrorCode;
 use rusqlite::ffi::{SQLITE_ERROR, SQLITE_IOERR_SHMSIZE};
 use tokio::sync::watch;
 
-/// Advice for damaged data.
-pub const DAMAGED: &str = "start this server again: it joins its cluster anew by itself if the other servers have a majority. \
-                           If it does not, move this data directory away, and start with the line that `node join-code` prints \
+/// Advice for corrupt data.
+pub const DAMAGED: &str = "restart this server: it rejoins its cluster automatically if the other servers have a majority. \
+                           If it does not, move this data directory away, and start with the command that `node join-code` prints \
                            on another server, or with a backup (`node restore`) if there is none";
 
 /// Advice for a full disk.
-pub const FULL: &str = "the disk is full: free some space, then start this server again; it catches up by itself";
+pub const FULL: &str = "the disk is full: free some space, then restart this server; it catches up automatically";
 
-/// Advice for a disk that fails.
-const FAILING: &str = "the disk has failed: look into the system's log, and start this server again once the disk is sound; \
-                       if it stays doubtful, use another --data-dir and join as a new server";
+/// Advice for a failing disk.
+const FAILING: &str = "the disk has failed: check the system log, and restart this server once the disk is healthy; \
+                       if in doubt, use another --data-dir and join as a new server";
 
-/// Kinds of trouble, as far as the advice depends on them.
+/// Kinds of storage fault. Each has its own advice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Trouble {
+enum FaultKind {
     Full,
     Failing,
     Damaged,
 }
 
-impl Trouble {
-    fn of(error: &(dyn Error + 'static)) -> Option<Trouble> {
+impl FaultKind {
+    fn of(error: &(dyn Error + 'static)) -> Option<FaultKind> {
         if let Some(error) = error.downcast_ref::<rusqlite::Error>() {
-            if is_foreign_content(error) {
-                return Some(Trouble::Damaged);
+            if is_invalid_value(error) {
+                return Some(FaultKind::Damaged);
             }
             let extended = error.sqlite_error().map(|error| error.extended_code.get());
             return match error.sqlite_error_code() {
-                Some(ErrorCode::DiskFull) => Some(Trouble::Full),
-                // The index of a write-ahead log could not grow.
-                Some(_) if extended == Some(SQLITE_IOERR_SHMSIZE) => Some(Trouble::Full),
+                Some(ErrorCode::DiskFull) => Some(FaultKind::Full),
+                // The WAL index (shared memory file) could not grow.
+                Some(_) if extended == Some(SQLITE_IOERR_SHMSIZE) => Some(FaultKind::Full),
                 Some(ErrorCode::SystemIoFailure | ErrorCode::CannotOpen | ErrorCode::ReadOnly) => {
-                    Some(Trouble::Failing)
+                    Some(FaultKind::Failing)
                 }
-                Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase) => Some(Trouble::Damaged),
+                Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase) => Some(FaultKind::Damaged),
                 _ => None,
             };
         }
         if error.is::<Damage>() {
-            return Some(Trouble::Damaged);
+            return Some(FaultKind::Damaged);
         }
         let error = error.downcast_ref::<io::Error>()?;
         match error.kind() {
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge => {
-                Some(Trouble::Full)
+                Some(FaultKind::Full)
             }
-            io::ErrorKind::InvalidData => Some(Trouble::Damaged),
+            io::ErrorKind::InvalidData => Some(FaultKind::Damaged),
             // EIO has no error kind of its own.
-            _ if error.raw_os_error() == Some(5) => Some(Trouble::Failing),
-            _ => error.get_ref().and_then(|inner| Trouble::of(inner)),
+            _ if error.raw_os_error() == Some(5) => Some(FaultKind::Failing),
+            _ => error.get_ref().and_then(|inner| FaultKind::of(inner)),
         }
     }
 
-    fn in_chain(error: &(dyn Error + 'static)) -> Option<Trouble> {
+    fn in_chain(error: &(dyn Error + 'static)) -> Option<FaultKind> {
         let mut next = Some(error);
         while let Some(error) = next {
-            if let Some(trouble) = Trouble::of(error) {
-                return Some(trouble);
+            if let Some(kind) = FaultKind::of(error) {
+                return Some(kind);
             }
             next = error.source();
         }
@@ -81,22 +81,22 @@ impl Trouble {
 
     fn remedy(self) -> &'static str {
         match self {
-            Trouble::Full => FULL,
-            Trouble::Failing => FAILING,
-            Trouble::Damaged => DAMAGED,
+            FaultKind::Full => FULL,
+            FaultKind::Failing => FAILING,
+            FaultKind::Damaged => DAMAGED,
         }
     }
 }
 
-/// Whether SQLite has read a value that this program never writes, with another type or out of its range.
-pub(super) fn is_foreign_content(error: &rusqlite::Error) -> bool {
+/// Whether SQLite read a value that this program never writes: of the wrong type, or out of range.
+pub(super) fn is_invalid_value(error: &rusqlite::Error) -> bool {
     use rusqlite::Error::{FromSqlConversionFailure, IntegralValueOutOfRange, InvalidColumnType, Utf8Error};
     matches!(error, FromSqlConversionFailure(..) | IntegralValueOutOfRange(..) | InvalidColumnType(..) | Utf8Error(..))
 }
 
-/// Whether a database lacks a table or a column when it is opened. Every statement here fits the tables that this
-/// program creates.
-pub(super) fn is_other_shape(error: &rusqlite::Error) -> bool {
+/// Whether a table or column is missing. Every statement matches the schema that this program creates, so the file is
+/// at fault.
+pub(super) fn is_schema_mismatch(error: &rusqlite::Error) -> bool {
     let message = match error {
         rusqlite::Error::SqlInputError { msg, .. } => msg,
         rusqlite::Error::SqliteFailure(error, Some(message)) if error.extended_code.get() == SQLITE_ERROR => message,
@@ -107,15 +107,15 @@ pub(super) fn is_other_shape(error: &rusqlite::Error) -> bool {
 
 /// Whether a full disk is the cause of an error.
 pub(super) fn is_full(error: &(dyn Error + 'static)) -> bool {
-    Trouble::in_chain(error) == Some(Trouble::Full)
+    FaultKind::in_chain(error) == Some(FaultKind::Full)
 }
 
 /// Advice for the operator, if a disk or damaged data is the cause of an error.
 pub fn remedy(error: &(dyn Error + 'static)) -> Option<&'static str> {
-    Trouble::in_chain(error).map(Trouble::remedy)
+    FaultKind::in_chain(error).map(FaultKind::remedy)
 }
 
-/// Error for a file whose content this node cannot have written.
+/// Error for a corrupt file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{path} is damaged: {detail}; {DAMAGED}")]
 pub struct Damage {
@@ -132,30 +132,29 @@ impl Damage {
     }
 }
 
-/// The first failure after which this node must not go on. The failure is one of the storage, or of a task that others
-/// wait for. Clones share the alarm.
+/// Latches the first fatal error, either of the storage or of a critical task. Clones share the latch.
 #[derive(Debug, Clone)]
-pub struct Alarm {
-    first: Arc<watch::Sender<Option<Raised>>>,
+pub struct FaultLatch {
+    first: Arc<watch::Sender<Option<Fault>>>,
     /// Whether the disk is nearly full.
     disk_low: Arc<AtomicBool>,
     /// Whether fsync is slow.
     disk_slow: Arc<AtomicBool>,
 }
 
-/// A failure after which a node must not go on.
+/// A fatal error, after which the node must stop.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Raised {
+pub struct Fault {
     /// Description for an operator, with the next step.
     pub reason: Arc<str>,
     /// Cause of the failure.
     pub cause: Cause,
 }
 
-/// Causes of a failure, as far as the next step of this node depends on them.
+/// Cause of a fault, which decides what the node does next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
-    /// The data is damaged, and the other servers have it.
+    /// Local data is corrupt. The other servers still have it.
     Damage,
     /// The storage failed in another way.
     Storage,
@@ -163,17 +162,17 @@ pub enum Cause {
     Defect,
 }
 
-impl Default for Alarm {
+impl Default for FaultLatch {
     fn default() -> Self {
-        Alarm { first: Arc::new(watch::Sender::new(None)), disk_low: Arc::default(), disk_slow: Arc::default() }
+        FaultLatch { first: Arc::new(watch::Sender::new(None)), disk_low: Arc::default(), disk_slow: Arc::default() }
     }
 }
 
-impl Alarm {
-    /// Raises the alarm because `what` has failed with `error`. Only the first call counts, because later failures
-    /// follow from the first.
+impl FaultLatch {
+    /// Raises a fault: `what` failed with `error`. Only the first call counts, because later failures follow from the
+    /// first.
     pub fn raise(&self, what: &str, error: &(dyn Error + 'static)) {
-        let is_damage = Trouble::in_chain(error) == Some(Trouble::Damaged);
+        let is_damage = FaultKind::in_chain(error) == Some(FaultKind::Damaged);
         self.raise_as(if is_damage { Cause::Damage } else { Cause::Storage }, what, error);
     }
 
@@ -186,33 +185,33 @@ impl Alarm {
         self.first.send_if_modified(|first| {
             let is_first = first.is_none();
             if is_first {
-                tracing::error!(reason, "this server stops");
-                *first = Some(Raised { reason: reason.as_str().into(), cause });
+                tracing::error!(reason, "fatal error; shutting down");
+                *first = Some(Fault { reason: reason.as_str().into(), cause });
             }
             is_first
         });
     }
 
-    /// Raises the alarm if a disk is the cause of `error`. A query, for example, can also fail for other reasons.
+    /// Raises a fault only if the disk caused `error`. A query, for example, can also fail for other reasons.
     pub fn raise_if_disk(&self, what: &str, error: &(dyn Error + 'static)) {
-        if Trouble::in_chain(error).is_some() {
+        if FaultKind::in_chain(error).is_some() {
             self.raise(what, error);
         }
     }
 
-    /// Runs a task that others wait for. If the task panics they would wait for ever, so the alarm is raised.
+    /// Spawns a critical task. A panic raises a fault, because other tasks would otherwise wait for it forever.
     pub fn guard(&self, what: &'static str, task: impl Future<Output = ()> + Send + 'static) {
-        let (alarm, task) = (self.clone(), tokio::spawn(task));
+        let (fault_latch, task) = (self.clone(), tokio::spawn(task));
         tokio::spawn(async move {
             if let Err(error) = task.await
                 && error.is_panic()
             {
-                alarm.raise_as(Cause::Defect, what, &error);
+                fault_latch.raise_as(Cause::Defect, what, &error);
             }
         });
     }
 
-    /// Sets whether the disk is nearly full. The node goes on then, but gives free pages back faster.
+    /// Sets whether the disk is nearly full. The node keeps running, but releases free pages faster.
     pub fn set_disk_low(&self, low: bool) {
         self.disk_low.store(low, Ordering::Relaxed);
     }
@@ -232,21 +231,21 @@ impl Alarm {
         self.disk_low.load(Ordering::Relaxed)
     }
 
-    /// Reason that this node must not go on, if there is one.
+    /// Description of the latched fault, if any.
     pub fn reason(&self) -> Option<Arc<str>> {
         self.first.borrow().as_ref().map(|raised| raised.reason.clone())
     }
 
-    /// The failure after which this node must not go on, if there is one.
-    pub fn first(&self) -> Option<Raised> {
+    /// The latched fault, if any.
+    pub fn first(&self) -> Option<Fault> {
         self.first.borrow().clone()
     }
 
-    /// Waits until this node must not go on, and returns the failure.
-    pub async fn raised(&self) -> Raised {
+    /// Waits until a fault is raised, and returns it.
+    pub async fn raised(&self) -> Fault {
         let mut first = self.first.subscribe();
         let raised = first.wait_for(Option::is_some).await.expect("the sender is in self");
-        raised.clone().expect("that was waited for")
+        raised.clone().expect("wait_for saw a fault")
     }
 }
 
@@ -259,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn what_helps_depends_on_what_is_behind_it() {
+    fn advice_depends_on_the_root_cause() {
         let check =
             |error: &(dyn Error + 'static), expected: Option<&str>| assert_eq!(remedy(error), expected, "{error}");
         check(&sqlite(rusqlite::ffi::SQLITE_FULL), Some(FULL));
@@ -278,16 +277,16 @@ mod tests {
     }
 
     #[test]
-    fn the_first_alarm_stays() {
-        let alarm = Alarm::default();
-        assert_eq!(alarm.reason(), None);
-        alarm.raise_if_disk("a query failed", &sqlite(rusqlite::ffi::SQLITE_BUSY));
-        assert_eq!(alarm.reason(), None);
-        alarm.raise("cannot write log.db", &sqlite(rusqlite::ffi::SQLITE_FULL));
-        alarm.raise("cannot write state.db", &sqlite(rusqlite::ffi::SQLITE_IOERR));
-        let reason = alarm.reason().unwrap();
+    fn only_the_first_fault_is_latched() {
+        let fault_latch = FaultLatch::default();
+        assert_eq!(fault_latch.reason(), None);
+        fault_latch.raise_if_disk("a query failed", &sqlite(rusqlite::ffi::SQLITE_BUSY));
+        assert_eq!(fault_latch.reason(), None);
+        fault_latch.raise("cannot write log.db", &sqlite(rusqlite::ffi::SQLITE_FULL));
+        fault_latch.raise("cannot write state.db", &sqlite(rusqlite::ffi::SQLITE_IOERR));
+        let reason = fault_latch.reason().unwrap();
         assert!(reason.starts_with("cannot write log.db: ") && reason.ends_with(FULL), "{reason}");
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        assert_eq!(runtime.block_on(alarm.raised()), Raised { reason, cause: Cause::Storage });
+        assert_eq!(runtime.block_on(fault_latch.raised()), Fault { reason, cause: Cause::Storage });
     }
 }

@@ -1,4 +1,5 @@
-//! Log entries in memory. They are cheap to clone, because one entry is flushed, sent to every follower, and applied.
+//! In-memory Raft log entries. They are cheap to clone, because each is written to disk, sent to every follower, and
+//! applied.
 
 use std::sync::Arc;
 
@@ -6,7 +7,7 @@ use wire::DecodeError;
 use wire::replication::entry::{Entry, LogId, Membership, Payload};
 use wire::replication::{decode, encode};
 
-/// The last applied entry, and the members with the entry that named them.
+/// The last applied log id, and the membership with its log id.
 pub type Position = (Option<LogId>, (Option<LogId>, Membership));
 
 /// A log entry that owns its content.

@@ -1,4 +1,4 @@
-//! Hashes of the state at certain entries, which replicas compare with each other.
+//! Recent state hashes, which replicas compare in the divergence check.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -14,7 +14,7 @@ pub struct Hashes(Arc<Mutex<RecentHashes>>);
 
 #[derive(Debug, Default)]
 struct RecentHashes {
-    places: VecDeque<StateHash>,
+    history: VecDeque<StateHash>,
     last: Option<StateHash>,
 }
 
@@ -28,9 +28,9 @@ impl Hashes {
     /// last entry.
     pub(super) fn applied(&self, kept: Vec<StateHash>, last: Option<StateHash>) {
         let mut state = self.lock();
-        state.places.extend(kept);
-        while state.places.len() > STATE_HASHES_KEPT {
-            state.places.pop_front();
+        state.history.extend(kept);
+        while state.history.len() > STATE_HASHES_KEPT {
+            state.history.pop_front();
         }
         state.last = last;
     }
@@ -38,15 +38,15 @@ impl Hashes {
     /// Drops all kept hashes, because a snapshot has replaced the state. `last` belongs to the new state.
     pub(super) fn replaced(&self, last: Option<StateHash>) {
         let mut state = self.lock();
-        state.places.clear();
+        state.history.clear();
         state.last = last;
     }
 
     /// The hashes that can be compared, oldest first.
-    pub fn places(&self) -> Vec<StateHash> {
+    pub fn recent(&self) -> Vec<StateHash> {
         let state = self.lock();
-        let last = state.last.filter(|last| state.places.back() != Some(last));
-        state.places.iter().copied().chain(last).collect()
+        let last = state.last.filter(|last| state.history.back() != Some(last));
+        state.history.iter().copied().chain(last).collect()
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, RecentHashes> {

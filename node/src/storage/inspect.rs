@@ -1,5 +1,5 @@
-//! Read-only questions about a whole state database, for backups and for previews of deletions. They use a connection of
-//! their own, and may scan a whole table.
+//! Read-only queries over a whole state database, for backups and retention previews. They use their own connection,
+//! and may scan a whole table.
 
 use std::path::{Path, PathBuf};
 
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::schema::{self, OpenError};
 use super::state_tx::Progress;
 use super::{roster, state_copy};
-use crate::chat::state::KnownAuthority;
+use crate::chat::state::KnownCa;
 
 /// Identifies a message across histories. After a restore or a rollback, its id may belong to a message of another time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,8 +33,8 @@ impl Inspector {
         Ok(Inspector { connection: schema::open_reader(path)?, path: path.to_owned() })
     }
 
-    /// Opens a backup, or another copy that nobody changes. This takes no locks and writes nothing, so it works on
-    /// read-only media and on network file systems without locking.
+    /// Opens a backup or another immutable copy. This takes no locks and writes nothing, so it works on read-only media
+    /// and on network file systems without locking.
     pub fn of_copy(path: &Path) -> Result<Inspector, OpenError> {
         let connection = schema::open_reader_at(path, Path::new(&schema::uri(path, "immutable=1")))?;
         Ok(Inspector { connection, path: path.to_owned() })
@@ -56,7 +56,7 @@ impl Inspector {
         self.result(count.map(i64::unsigned_abs))
     }
 
-    /// Number of those from before a time in milliseconds since 1970.
+    /// Number of messages that are not deleted and are older than `time_ms`, in milliseconds since 1970.
     pub fn messages_before(&self, time_ms: u64) -> Result<u64, OpenError> {
         // Without `NOT INDEXED` SQLite walks the index of live messages, and reads the table in random order.
         let query = "SELECT count(*) FROM messages NOT INDEXED WHERE deleted = 0 AND time_ms < ?1";
@@ -78,9 +78,9 @@ impl Inspector {
         self.result(self.connection.query_row(query, [stamp.id, stamp.time_ms], |row| row.get(0)))
     }
 
-    /// The CAs that the log has named, the oldest first. There are none before the first rotation.
-    pub fn authorities(&self) -> Result<Vec<KnownAuthority>, OpenError> {
-        self.result(roster::authorities(&self.connection))
+    /// The CAs recorded in the log, oldest first. Empty before the first CA rotation.
+    pub fn known_cas(&self) -> Result<Vec<KnownCa>, OpenError> {
+        self.result(roster::known_cas(&self.connection))
     }
 
     fn result<T>(&self, result: rusqlite::Result<T>) -> Result<T, OpenError> {

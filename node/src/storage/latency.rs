@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_disk_is_slow_after_two_slow_fsyncs_or_one_that_hangs() {
+    fn disk_is_slow_after_two_slow_fsyncs_or_one_stall() {
         let (mut samples, now, slow) = (Samples::default(), Clock::system().monotonic(), Duration::from_millis(800));
         samples.record(slow, now);
         assert_eq!(samples.slow(now), None);

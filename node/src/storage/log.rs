@@ -1,17 +1,17 @@
-//! `log.db`: Raft's log and the few values that must survive beside it. Only the log thread writes to it.
+//! `log.db`: the Raft log and its persistent metadata, such as the vote. Only the log thread writes to it.
 //!
-//! All jobs that arrive during a flush are written in the next transaction, so one flush serves all of them. The
-//! callback of a job runs only after its transaction is on disk (`synchronous=FULL`). Every record and value carries a
-//! CRC-32 of its content. So damage is found when it is read, and not when replicas disagree.
+//! Group commit: all jobs that arrive during an fsync are written in the next transaction, and share its fsync. A job's
+//! callback runs only after its transaction is durable (`synchronous=FULL`). Every record and value carries a CRC-32,
+//! so corruption is detected on read, before replicas can diverge.
 //!
-//! [`super::checkpoints`] keeps the write-ahead log short.
+//! [`super::checkpoints`] keeps the write-ahead log (WAL) short.
 //!
-//! The first error is final, wherever in the storage it occurs. The thread raises the [`Alarm`], and answers every
-//! later job with that error. A log that failed to flush once cannot promise anything any more. The kernel may have
-//! dropped unwritten pages, and may call the next flush a success.
+//! The first storage error anywhere is fatal. The thread raises it on the [`FaultLatch`], and fails every later job
+//! with it. After one failed fsync nothing is known to be durable: the kernel may have dropped the dirty pages, and may
+//! report success for the next fsync.
 //!
-//! For the same reason each start first moves the whole write-ahead log into the database. That writes and flushes
-//! again what an earlier process may have left in the kernel's memory only.
+//! For the same reason, start-up first checkpoints the whole WAL. That rewrites and fsyncs whatever an earlier process
+//! may have left only in the page cache.
 
 use std::io;
 use std::ops::Range;
@@ -24,48 +24,48 @@ use prometheus_client::metrics::histogram::Histogram;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, params};
 use wire::replication::entry::LogId;
-use wire::replication::rpc::{Life, Vote};
+use wire::replication::rpc::{Incarnation, Vote};
 use wire::replication::{decode, encode};
 
 use super::checkpoints::Checkpoints;
-use super::disk_trouble::{Alarm, DAMAGED, Damage, is_foreign_content, is_other_shape};
+use super::disk_trouble::{DAMAGED, Damage, FaultLatch, is_invalid_value, is_schema_mismatch};
 use super::entry::LogEntry;
 use super::latency::FsyncLatency;
-use super::mark::{FileId, Mark};
-use super::peer_promises::Promises;
+use super::mark::{EndMarker, FileId};
+use super::peer_promises::PeerAcks;
 use super::rows::Prepared as _;
 use super::schema;
-use super::sweep::Sweep;
+use super::sweep::SecureErase;
 use super::transaction::Transaction;
 use super::wal;
 use super::wal::wal_path;
 use crate::env::{Clock, Entropy};
-use crate::limits::{FLUSHES_PER_COMMITTED, HINTS_PAUSE, LOG_JOBS_MAX};
+use crate::limits::{FSYNCS_PER_COMMIT_INDEX, HINTS_INTERVAL, LOG_JOBS_MAX};
 use crate::times::times;
 use crate::witness::{self, Step};
 
 /// Callback of a job. It runs once the effects of the job are on disk, or with the error that prevented that.
 pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
 
-/// Values beside the entries, by their key in table `value`.
+/// Persistent metadata, by its key in table `value`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Value {
-    /// Vote that this node has given.
+    /// The vote that this node has cast.
     Vote,
-    /// Last log id known to be committed. It is a hint for restarts, and written with one flush in many.
+    /// Last log id known to be committed. Only a hint for restarts, so it is persisted once every N fsyncs.
     Committed,
     /// The last purged log id.
     Purged,
     /// Epoch of this node as a writer.
     Epoch,
-    /// Identity of the process that has the log open.
-    Life,
+    /// Incarnation of the process that has the log open.
+    Incarnation,
     /// Identity of the file `log.db`; see [`super::mark`].
     File,
-    /// Place at which a leader's log has replaced this one: the leader's id, and the last index before the cut.
+    /// The last truncation by a leader: the leader's id, and the last index that was kept.
     Cut,
-    /// Promises of the other members; see [`super::peer_promises`].
-    Promises,
+    /// What the other members have acknowledged; see [`PeerAcks`].
+    PeerAcks,
 }
 
 impl Value {
@@ -75,10 +75,10 @@ impl Value {
             Value::Committed => "committed",
             Value::Purged => "purged",
             Value::Epoch => "epoch",
-            Value::Life => "life",
+            Value::Incarnation => "life",
             Value::File => "file",
             Value::Cut => "cut",
-            Value::Promises => "promises",
+            Value::PeerAcks => "promises",
         }
     }
 }
@@ -124,7 +124,7 @@ pub enum OpenError {
     /// The log lacks entries that were on disk before.
     #[error(
         "the log {path} ends at {}, though this server had it on disk up to entry {}: a file here was replaced by an \
-         older one, or log.db-wal was removed. Messages may be missing that people were told are stored. Nothing was \
+         older one, or log.db-wal was removed. Acknowledged messages may be missing. Nothing was \
          changed. Put the newest files back; if there are none, {LOST}",
         place(.end), .was.index
     )]
@@ -136,7 +136,7 @@ pub enum OpenError {
         /// Last log id that was on disk before.
         was: LogId,
     },
-    /// The system refused a thread.
+    /// The log thread could not be spawned.
     #[error("cannot start the log thread: {0}")]
     Thread(io::Error),
 }
@@ -147,7 +147,7 @@ pub const LOST: &str = "and a majority of the other servers runs, remove this on
                         cluster serves again. `--trust-data` starts from it all the same. It gives up what this directory lacks, and what only \
                         this directory has, so copy it before";
 
-/// The end of a log in words.
+/// Formats the end of a log for a message.
 pub fn place(end: &Option<LogId>) -> String {
     end.map_or_else(|| "its beginning".to_owned(), |end| format!("entry {}", end.index))
 }
@@ -155,7 +155,7 @@ pub fn place(end: &Option<LogId>) -> String {
 impl OpenError {
     /// Converts an error of SQLite about `path`. Damage has a variant of its own.
     fn from_sqlite(path: &Path, source: rusqlite::Error) -> Self {
-        if is_foreign_content(&source) || is_other_shape(&source) {
+        if is_invalid_value(&source) || is_schema_mismatch(&source) {
             return Damage::new(path, source.to_string()).into();
         }
         match source.sqlite_error_code() {
@@ -179,19 +179,19 @@ enum Write {
 
 /// Handle to the log thread and to a connection for reading.
 ///
-/// Methods that read return the error of SQLite, or an error of kind `InvalidData` for damaged content. Either raises
-/// the alarm.
+/// Read methods return the SQLite error, or an error of kind `InvalidData` for corrupt content. Either raises a storage
+/// fault.
 #[derive(Debug, Clone)]
 pub struct LogStore {
     jobs: SyncSender<LogJob>,
     committed: Arc<Mutex<Option<Vec<u8>>>>,
     reader: Arc<Mutex<Connection>>,
-    promises: Promises,
-    life: Life,
+    peer_acks: PeerAcks,
+    incarnation: Incarnation,
     is_copy: bool,
     path: PathBuf,
-    alarm: Alarm,
-    flushes: Histogram,
+    fault_latch: FaultLatch,
+    fsync_times: Histogram,
     latency: FsyncLatency,
 }
 
@@ -204,15 +204,15 @@ const VALUES: &str =
      PRAGMA user_version = 2;";
 
 impl LogStore {
-    /// Opens or creates `log.db`, and starts its thread. The thread reports failures to `alarm`, and stops writing when
-    /// anybody has raised it. With `trusted`, a log that lacks entries is accepted as it is.
+    /// Opens or creates `log.db`, and starts its thread. The thread reports failures to `fault_latch`, and stops
+    /// writing once any fault is raised. With `trusted`, a log that lacks entries is accepted as it is.
     ///
     /// # Errors
     /// [`OpenError`] if the file cannot be opened, is damaged, lacks entries that were on disk (unless `trusted`), or
     /// was written by a newer release.
     pub fn open_as(
         path: &Path,
-        alarm: Alarm,
+        fault_latch: FaultLatch,
         trusted: bool,
         clock: Clock,
         entropy: Entropy,
@@ -232,7 +232,7 @@ impl LogStore {
             return Err(OpenError::Foreign { path: path.to_owned() });
         }
         if tables == 0 {
-            give_back_free_pages(&writer).map_err(sqlite)?;
+            enable_incremental_vacuum(&writer).map_err(sqlite)?;
         }
         configure(&writer).map_err(sqlite)?;
         // The module's documentation gives the reason for this checkpoint. No other connection exists yet, so nothing
@@ -244,12 +244,12 @@ impl LogStore {
             FORMAT => check_records(path, &writer)?,
             found => return Err(OpenError::Newer { path: path.to_owned(), found, known: FORMAT }),
         }
-        give_back_free_pages(&writer).map_err(sqlite)?;
-        let Begun { life, is_copy, promises, end } = begin(path, &mut writer, entropy)?;
-        let (mut mark, was) = Mark::open(path);
+        enable_incremental_vacuum(&writer).map_err(sqlite)?;
+        let StartupState { incarnation, is_copy, peer_acks, end } = begin(path, &mut writer, entropy)?;
+        let (mut mark, was) = EndMarker::open(path);
         match was.filter(|was| end < Some(*was)) {
             Some(was) if !trusted => return Err(OpenError::Older { path: path.to_owned(), end, was }),
-            // The old mark is not true any more.
+            // The old end marker is no longer valid.
             Some(_) => mark.set(end.unwrap_or(LogId { term: 0, node: 0, index: 0 })),
             None => {}
         }
@@ -257,37 +257,49 @@ impl LogStore {
         configure(&reader).map_err(sqlite)?;
         let checkpointer = Connection::open(path).map_err(sqlite)?;
         configure(&checkpointer).map_err(sqlite)?;
-        // The names of new files must survive a loss of power, too.
+        // The directory entries of new files must survive a power loss too.
         schema::sync_directory(path).map_err(file)?;
         let committed = Arc::new(Mutex::new(None));
         let (jobs, queue) = sync_channel(LOG_JOBS_MAX);
-        let checkpoints = Checkpoints::start("log-checkpoint", "log.db", &mut writer, checkpointer, alarm.clone());
+        let checkpoints =
+            Checkpoints::start("log-checkpoint", "log.db", &mut writer, checkpointer, fault_latch.clone());
         let checkpoints = checkpoints.map_err(OpenError::Thread)?;
-        let (flushes, latency) = (times(), FsyncLatency::new(clock));
-        // The threads are detached. They end with the last handle, and everything that was answered by then is on disk.
+        let (fsync_times, latency) = (times(), FsyncLatency::new(clock));
+        // The threads are detached. They exit with the last handle, and every acknowledged job is durable by then.
         let writer = Writer {
             clock,
             connection: writer,
             committed: committed.clone(),
-            promises: promises.clone(),
-            unhinted: 0,
-            hinted: clock.monotonic(),
+            peer_acks: peer_acks.clone(),
+            fsyncs_since_hints: 0,
+            hints_written_at: clock.monotonic(),
             mark,
             end,
             checkpoints,
-            sweep: Sweep::new(),
-            alarm: alarm.clone(),
-            flushes: flushes.clone(),
+            erase: SecureErase::new(),
+            fault_latch: fault_latch.clone(),
+            fsync_times: fsync_times.clone(),
             latency: latency.clone(),
         };
         std::thread::Builder::new().name("log".into()).spawn(move || writer.run(&queue)).map_err(OpenError::Thread)?;
         let (reader, path) = (Arc::new(Mutex::new(reader)), path.to_owned());
-        Ok(LogStore { jobs, committed, reader, promises, life, is_copy, path, alarm, flushes, latency })
+        Ok(LogStore {
+            jobs,
+            committed,
+            reader,
+            peer_acks,
+            incarnation,
+            is_copy,
+            path,
+            fault_latch,
+            fsync_times,
+            latency,
+        })
     }
 
-    /// Times of the flushes to disk.
-    pub fn flushes(&self) -> &Histogram {
-        &self.flushes
+    /// Histogram of fsync durations.
+    pub fn fsync_times(&self) -> &Histogram {
+        &self.fsync_times
     }
 
     /// Recent fsync latency.
@@ -295,23 +307,23 @@ impl LogStore {
         &self.latency
     }
 
-    /// The promises of the other members, as this node remembers them.
-    pub fn promises(&self) -> &Promises {
-        &self.promises
+    /// What the other members have acknowledged, as recorded by this node.
+    pub fn peer_acks(&self) -> &PeerAcks {
+        &self.peer_acks
     }
 
-    /// Identity of the process that has this log open.
-    pub fn life(&self) -> Life {
-        self.life
+    /// Incarnation of the process that has this log open.
+    pub fn incarnation(&self) -> Incarnation {
+        self.incarnation
     }
 
-    /// Whether `log.db` is another file than the one that last held all promises. That is so after a copy.
+    /// Whether `log.db` is a copy, and not the file last known to hold all acknowledged entries.
     pub fn is_copy(&self) -> bool {
         self.is_copy
     }
 
-    /// Notes that the open file holds all promises.
-    pub fn settle(&self, done: Done) {
+    /// Records that the open file holds all acknowledged entries, so that it no longer counts as a copy.
+    pub fn mark_complete(&self, done: Done) {
         match FileId::of(&self.path) {
             Ok(file) => self.put(Value::File, encode(&file), done),
             Err(error) => done(Err(error)),
@@ -323,13 +335,12 @@ impl LogStore {
         self.send(Write::Append { entries }, done);
     }
 
-    /// Stores a value beside the entries.
+    /// Stores a metadata value.
     pub fn put(&self, value: Value, bytes: Vec<u8>, done: Done) {
         self.send(Write::Put { value, bytes }, done);
     }
 
-    /// Notes the committed log id. It is written with one flush in [`FLUSHES_PER_COMMITTED`], and lost if the process
-    /// ends before that.
+    /// Sets the committed log id. It is persisted once every N fsyncs, and lost if the process exits before that.
     pub fn remember_committed(&self, bytes: Vec<u8>) {
         *self.committed.lock().expect("nobody panics while holding this lock") = Some(bytes);
     }
@@ -351,18 +362,18 @@ impl LogStore {
         }
     }
 
-    /// Reads a value as it was last flushed.
+    /// Reads the last durable version of a value.
     pub fn get(&self, value: Value) -> io::Result<Option<Vec<u8>>> {
         let checked = self.with_reader(|reader| get(reader, value))?;
-        checked.inspect_err(|error| self.alarm.raise("log.db", error))
+        checked.inspect_err(|error| self.fault_latch.raise("log.db", error))
     }
 
-    /// The last flushed entry.
+    /// The last durable entry.
     pub fn last(&self) -> io::Result<Option<LogEntry>> {
-        self.with_reader(last_entry)?.inspect_err(|error| self.alarm.raise("log.db", error))
+        self.with_reader(last_entry)?.inspect_err(|error| self.fault_latch.raise("log.db", error))
     }
 
-    /// Index of the oldest flushed entry.
+    /// Index of the oldest durable entry.
     pub fn first_index(&self) -> io::Result<Option<u64>> {
         let first = self.with_reader(|reader| {
             reader.prepare_cached("SELECT min(idx) FROM entry")?.query_row([], |row| row.get::<_, Option<i64>>(0))
@@ -371,8 +382,8 @@ impl LogStore {
         Ok(first.and_then(|first| u64::try_from(first).ok()))
     }
 
-    /// Reads flushed entries in order, up to `bytes_max` of weight but at least one. Returns whether it stopped at that
-    /// bound.
+    /// Reads durable entries in order, up to `bytes_max` of weight but at least one. Also returns whether it stopped at
+    /// that limit.
     pub fn read(&self, range: Range<u64>, bytes_max: usize) -> io::Result<(Vec<LogEntry>, bool)> {
         let mut entries = Vec::new();
         let (mut damage, mut stopped) = (None, false);
@@ -402,63 +413,63 @@ impl LogStore {
         match damage {
             None => Ok((entries, stopped)),
             Some(error) => {
-                self.alarm.raise("log.db", &error);
+                self.fault_latch.raise("log.db", &error);
                 Err(error)
             }
         }
     }
 
-    /// Starts the log anew after `applied` if it holds another entry at that index.
+    /// Resets the log to start after `applied` if it holds a conflicting entry at that index.
     ///
-    /// That is so when a copy of the state was installed at the start. The entry here was then never committed, and
-    /// openraft would have dropped it.
-    pub fn agree_with(&self, applied: Option<LogId>) -> io::Result<()> {
+    /// That happens when a snapshot was installed at start-up. The local entry was then never committed, and openraft
+    /// would have dropped it.
+    pub fn reset_if_conflicting(&self, applied: Option<LogId>) -> io::Result<()> {
         let Some(applied) = applied else { return Ok(()) };
         let index = applied.index;
         let (here, _) = self.read(index..index.saturating_add(1), usize::MAX)?;
         if here.first().is_none_or(|entry| entry.log_id == applied) {
             return Ok(());
         }
-        tracing::warn!(index, "the log held another entry than the state: it begins anew after it");
+        tracing::warn!(index, "log conflicts with the applied state; resetting the log after this index");
         self.stored(|done| self.purge(u64::MAX, encode(&applied), done))
     }
 
-    /// Starts the log anew after an entry that the state contains, with a vote of its term. Blocks on the disk.
-    pub fn begin_anew(&self, after: LogId, vote: Vote) -> io::Result<()> {
+    /// Resets the log to start after an applied entry, with a vote of its term. Blocks on the disk.
+    pub fn reset(&self, after: LogId, vote: Vote) -> io::Result<()> {
         self.stored(|done| self.put(Value::Vote, encode(&vote), done))?;
         self.stored(|done| self.purge(u64::MAX, encode(&after), done))
     }
 
-    /// Begins a job and waits until its effects are on disk.
+    /// Submits a job and waits until it is durable.
     fn stored(&self, begin: impl FnOnce(Done)) -> io::Result<()> {
         let (done, answer) = sync_channel(1);
         begin(Box::new(move |result| drop(done.send(result))));
         answer.recv().map_err(io::Error::other)?
     }
 
-    /// Raises the alarm because the log lacks an entry that it must hold, and returns the error.
+    /// Raises a storage fault for a missing entry, and returns the error.
     pub fn entry_missing(&self, index: u64) -> io::Error {
         self.damaged(format!("log entry {index} is missing"))
     }
 
-    /// Raises the alarm because the content is not what was written, and returns the error.
+    /// Raises a storage fault for corrupt content, and returns the error.
     pub fn damaged(&self, detail: String) -> io::Error {
         let damage = Damage::new(&self.path, detail);
-        self.alarm.raise("log.db", &damage);
+        self.fault_latch.raise("log.db", &damage);
         io::Error::new(io::ErrorKind::InvalidData, damage)
     }
 
     fn with_reader<T>(&self, read: impl FnOnce(&Connection) -> rusqlite::Result<T>) -> io::Result<T> {
         read(&self.reader.lock().expect("nobody panics while holding this lock")).map_err(|error| {
-            self.alarm.raise("cannot read log.db", &error);
+            self.fault_latch.raise("cannot read log.db", &error);
             io::Error::other(error)
         })
     }
 }
 
-/// Makes SQLite give free pages back in steps. The log of an earlier release is rewritten once for that, which is fast
-/// because it is short.
-fn give_back_free_pages(connection: &Connection) -> rusqlite::Result<()> {
+/// Enables incremental vacuum. A log from an earlier release is rewritten once for this, which is fast because it is
+/// short.
+fn enable_incremental_vacuum(connection: &Connection) -> rusqlite::Result<()> {
     const INCREMENTAL: i64 = 2;
     if connection.pragma_query_value(None, "auto_vacuum", |row| row.get::<_, i64>(0))? != INCREMENTAL {
         // For an empty file the first statement is enough.
@@ -470,15 +481,15 @@ fn give_back_free_pages(connection: &Connection) -> rusqlite::Result<()> {
 fn configure(connection: &Connection) -> rusqlite::Result<()> {
     connection.pragma_update(None, "journal_mode", "wal")?;
     connection.pragma_update(None, "synchronous", "full")?;
-    // On macOS an ordinary flush leaves data in the drive's memory. Elsewhere these settings have no effect.
+    // On macOS a plain fsync leaves data in the drive's cache. Elsewhere these settings have no effect.
     connection.pragma_update(None, "fullfsync", 1)?;
     connection.pragma_update(None, "checkpoint_fullfsync", 1)?;
-    // The log thread runs checkpoints itself, between flushes and never inside one.
+    // The log thread runs checkpoints itself, between transactions and never inside one.
     connection.pragma_update(None, "wal_autocheckpoint", 0)?;
     connection.pragma_update(None, "cache_size", -1024)?;
-    // Purged content is overwritten in pages that are written anyway. [`super::sweep`] removes whole pages.
+    // Purged content is overwritten in pages that are written anyway. Secure erase removes whole pages.
     connection.pragma_update(None, "secure_delete", "fast")?;
-    // There is no checkpoint at the end either, because the last flush may have failed.
+    // No checkpoint on close either, because the last fsync may have failed.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
     connection.busy_timeout(std::time::Duration::from_secs(5))
 }
@@ -501,16 +512,16 @@ fn checked(index: i64, crc: u32, record: &[u8]) -> io::Result<LogEntry> {
     Ok(entry)
 }
 
-/// Facts that a start reads, and writes, before anything else.
-struct Begun {
-    life: Life,
+/// What start-up reads from the log, or writes to it, first.
+struct StartupState {
+    incarnation: Incarnation,
     is_copy: bool,
-    promises: Promises,
+    peer_acks: PeerAcks,
     end: Option<LogId>,
 }
 
-/// Begins a new life of this log, and reads its end. The life is on disk when this returns.
-fn begin(path: &Path, connection: &mut Connection, entropy: Entropy) -> Result<Begun, OpenError> {
+/// Starts a new incarnation, and reads the end of the log. The incarnation is durable when this returns.
+fn begin(path: &Path, connection: &mut Connection, entropy: Entropy) -> Result<StartupState, OpenError> {
     let sqlite = |source| OpenError::from_sqlite(path, source);
     let damaged = |error: &dyn std::fmt::Display| OpenError::from(Damage::new(path, error.to_string()));
     let file = FileId::of(path).map_err(|source| OpenError::File { path: path.to_owned(), source })?;
@@ -519,18 +530,22 @@ fn begin(path: &Path, connection: &mut Connection, entropy: Entropy) -> Result<B
     let log_id = |value| get(value)?.map(|bytes| decode::<LogId>(&bytes)).transpose().map_err(|error| damaged(&error));
     let last = last_entry(&transaction).map_err(sqlite)?.map_err(|error| damaged(&error))?.map(|entry| entry.log_id);
     let end = last.max(log_id(Value::Purged)?).max(log_id(Value::Cut)?);
-    let life = get(Value::Life)?.map(|bytes| decode::<Life>(&bytes)).transpose().map_err(|error| damaged(&error))?;
+    let incarnation = get(Value::Incarnation)?
+        .map(|bytes| decode::<Incarnation>(&bytes))
+        .transpose()
+        .map_err(|error| damaged(&error))?;
     let known = get(Value::File)?.map(|bytes| decode::<FileId>(&bytes)).transpose().map_err(|error| damaged(&error))?;
-    let promises = get(Value::Promises)?.map(|bytes| Promises::from_bytes(&bytes)).transpose();
-    let promises = promises.map_err(|error| damaged(&error))?.unwrap_or_default();
+    let peer_acks = get(Value::PeerAcks)?.map(|bytes| PeerAcks::from_bytes(&bytes)).transpose();
+    let peer_acks = peer_acks.map_err(|error| damaged(&error))?.unwrap_or_default();
     let id = entropy.bytes().map_err(|error| OpenError::File { path: path.to_owned(), source: error.into() })?;
-    let life = Life { incarnation: life.map_or(0, |life| life.incarnation).saturating_add(1), id };
-    put(&transaction, Value::Life, &encode(&life)).map_err(sqlite)?;
+    let incarnation =
+        Incarnation { number: incarnation.map_or(0, |incarnation| incarnation.number).saturating_add(1), id };
+    put(&transaction, Value::Incarnation, &encode(&incarnation)).map_err(sqlite)?;
     if known.is_none() {
         put(&transaction, Value::File, &encode(&file)).map_err(sqlite)?;
     }
     transaction.commit().map_err(sqlite)?;
-    Ok(Begun { life, is_copy: known.is_some_and(|known| !known.is_same(&file)), promises, end })
+    Ok(StartupState { incarnation, is_copy: known.is_some_and(|known| !known.is_same(&file)), peer_acks, end })
 }
 
 /// Upgrades format 1, whose values had no checksums.
@@ -563,8 +578,8 @@ fn value_crc(key: &str, bytes: &[u8]) -> u32 {
     crc.finalize()
 }
 
-/// Reads everything once, so that damage is found before this node votes, and not when a follower needs an entry. The
-/// log is purged, so this takes milliseconds, or a second after the heaviest load.
+/// Verifies every checksum, so that corruption is found before this node votes, and not when a follower needs an entry.
+/// The log is purged regularly, so this takes milliseconds, or a second after the heaviest load.
 fn check_records(path: &Path, connection: &Connection) -> Result<(), OpenError> {
     let sqlite = |source| OpenError::from_sqlite(path, source);
     let mut statement = connection.prepare("SELECT idx, crc, record FROM entry ORDER BY idx").map_err(sqlite)?;
@@ -593,18 +608,18 @@ struct Writer {
     clock: Clock,
     connection: Connection,
     committed: Arc<Mutex<Option<Vec<u8>>>>,
-    promises: Promises,
-    /// Flushes since the committed log id and the promises were written.
-    unhinted: u32,
+    peer_acks: PeerAcks,
+    /// Number of fsyncs since the hints (the committed log id and the peer acknowledgements) were written.
+    fsyncs_since_hints: u32,
     /// Time at which both were last written.
-    hinted: Instant,
-    mark: Mark,
+    hints_written_at: Instant,
+    mark: EndMarker,
     /// Last log id on disk.
     end: Option<LogId>,
     checkpoints: Checkpoints,
-    sweep: Sweep,
-    alarm: Alarm,
-    flushes: Histogram,
+    erase: SecureErase,
+    fault_latch: FaultLatch,
+    fsync_times: Histogram,
     latency: FsyncLatency,
 }
 
@@ -612,25 +627,25 @@ impl Writer {
     fn run(mut self, queue: &Receiver<LogJob>) {
         let (mut jobs, latency) = (Vec::new(), self.latency.clone());
         loop {
-            let wait = self.sweep.wait(self.clock.monotonic());
-            match queue.recv_timeout(wait.map_or(HINTS_PAUSE, |wait| wait.min(HINTS_PAUSE))) {
+            let wait = self.erase.wait(self.clock.monotonic());
+            match queue.recv_timeout(wait.map_or(HINTS_INTERVAL, |wait| wait.min(HINTS_INTERVAL))) {
                 Ok(first) => {
-                    self.sweep.worked();
+                    self.erase.worked();
                     jobs.push(first);
                 }
                 Err(RecvTimeoutError::Timeout) => {
-                    if self.sweep.wait(self.clock.monotonic()).is_some_and(|wait| wait.is_zero()) {
-                        latency.while_busy(|| self.sweep_up());
+                    if self.erase.wait(self.clock.monotonic()).is_some_and(|wait| wait.is_zero()) {
+                        latency.while_busy(|| self.erase_step());
                     }
                     // On a slow disk the next entry is likely to come during an extra fsync, and would wait for it.
-                    let since_hints = self.clock.monotonic().duration_since(self.hinted);
-                    if latency.slow().is_some_and(|fsync| since_hints < HINTS_PAUSE + 3 * fsync) {
+                    let since_hints = self.clock.monotonic().duration_since(self.hints_written_at);
+                    if latency.slow().is_some_and(|fsync| since_hints < HINTS_INTERVAL + 3 * fsync) {
                         continue;
                     }
-                    // No job is under way, so the promises of the others can be written now.
-                    match self.promises.take_changed() {
+                    // The thread is idle, so persist the peer acknowledgements now.
+                    match self.peer_acks.take_changed() {
                         Some(bytes) => jobs
-                            .push(LogJob { write: Write::Put { value: Value::Promises, bytes }, done: Box::new(drop) }),
+                            .push(LogJob { write: Write::Put { value: Value::PeerAcks, bytes }, done: Box::new(drop) }),
                         None => continue,
                     }
                 }
@@ -638,39 +653,39 @@ impl Writer {
             }
             jobs.extend(queue.try_iter().take(LOG_JOBS_MAX));
             let began = self.clock.monotonic();
-            if self.alarm.reason().is_none()
-                && let Err(error) = latency.while_busy(|| self.flush(&jobs))
+            if self.fault_latch.reason().is_none()
+                && let Err(error) = latency.while_busy(|| self.write_batch(&jobs))
             {
-                self.alarm.raise("cannot write log.db", &error);
+                self.fault_latch.raise("cannot write log.db", &error);
             }
             let took = self.clock.monotonic() - began;
-            self.flushes.observe(took.as_secs_f64());
+            self.fsync_times.observe(took.as_secs_f64());
             latency.record(took);
-            self.alarm.set_disk_slow(latency.slow().is_some());
-            // The alarm is checked again after the flush, because nothing may be promised once any part of the storage
-            // has failed.
-            let failed = self.alarm.reason();
+            self.fault_latch.set_disk_slow(latency.slow().is_some());
+            // Check for a fault again after the fsync: nothing may be acknowledged once any part of the storage has
+            // failed.
+            let failed = self.fault_latch.reason();
             for job in jobs.drain(..) {
                 (job.done)(failed.as_deref().map_or(Ok(()), |reason| Err(io::Error::other(reason))));
             }
             if failed.is_none()
-                && let Err(error) = latency.while_busy(|| self.checkpoints.tend(&self.connection))
+                && let Err(error) = latency.while_busy(|| self.checkpoints.checkpoint_if_due(&self.connection))
             {
-                self.alarm.raise("cannot write log.db", &error);
+                self.fault_latch.raise("cannot write log.db", &error);
             }
         }
     }
 
-    fn sweep_up(&mut self) {
-        if self.alarm.reason().is_some() {
+    fn erase_step(&mut self) {
+        if self.fault_latch.reason().is_some() {
             // Nothing is written any more, so no step is due. Jobs are still answered.
-            self.sweep = Sweep::idle();
-        } else if let Err(error) = self.sweep.step(&self.connection, &self.alarm) {
-            self.alarm.raise("cannot write log.db", &error);
+            self.erase = SecureErase::idle();
+        } else if let Err(error) = self.erase.step(&self.connection, &self.fault_latch) {
+            self.fault_latch.raise("cannot write log.db", &error);
         }
     }
 
-    fn flush(&mut self, jobs: &[LogJob]) -> rusqlite::Result<()> {
+    fn write_batch(&mut self, jobs: &[LogJob]) -> rusqlite::Result<()> {
         let transaction = Transaction::begin(&mut self.connection)?;
         let mut end = self.end;
         for job in jobs {
@@ -680,46 +695,48 @@ impl Writer {
                         .prepare_cached("INSERT OR REPLACE INTO entry (idx, crc, record) VALUES (?1, ?2, ?3)")?;
                     for entry in entries {
                         let record = entry.to_record();
-                        witness::show(Step::Logged(&record));
+                        witness::emit(Step::Logged(&record));
                         insert.execute(params![sql(entry.log_id.index), crc32fast::hash(&record), record])?;
                     }
                     end = end.max(entries.last().map(|entry| entry.log_id));
                 }
                 Write::Put { value, bytes } => {
                     if *value == Value::Vote {
-                        witness::show(Step::VoteLogged(bytes));
+                        witness::emit(Step::VoteLogged(bytes));
                     }
                     put(&transaction, *value, bytes)?;
                 }
                 Write::Truncate { from, cut } => {
-                    witness::show(Step::Truncated);
+                    witness::emit(Step::Truncated);
                     transaction.write("DELETE FROM entry WHERE idx >= ?1", [sql(*from)])?;
                     if let Some(cut) = cut {
                         put(&transaction, Value::Cut, &encode(cut))?;
                         end = end.max(Some(*cut));
                     }
-                    self.sweep.stir();
+                    self.erase.schedule();
                 }
                 Write::Purge { upto, purged } => {
-                    witness::show(Step::Purged);
+                    witness::emit(Step::Purged);
                     transaction.write("DELETE FROM entry WHERE idx <= ?1", [sql(*upto)])?;
                     put(&transaction, Value::Purged, purged)?;
                     end = end.max(decode(purged).ok());
-                    self.sweep.stir();
+                    self.erase.schedule();
                 }
             }
         }
-        self.unhinted += 1;
+        self.fsyncs_since_hints += 1;
         let now = self.clock.monotonic();
-        if self.unhinted >= FLUSHES_PER_COMMITTED || now.duration_since(self.hinted) >= HINTS_PAUSE {
+        if self.fsyncs_since_hints >= FSYNCS_PER_COMMIT_INDEX
+            || now.duration_since(self.hints_written_at) >= HINTS_INTERVAL
+        {
             let committed = self.committed.lock().expect("nobody panics while holding this lock").take();
             if let Some(bytes) = committed {
                 put(&transaction, Value::Committed, &bytes)?;
             }
-            if let Some(bytes) = self.promises.take_changed() {
-                put(&transaction, Value::Promises, &bytes)?;
+            if let Some(bytes) = self.peer_acks.take_changed() {
+                put(&transaction, Value::PeerAcks, &bytes)?;
             }
-            (self.unhinted, self.hinted) = (0, now);
+            (self.fsyncs_since_hints, self.hints_written_at) = (0, now);
         }
         transaction.commit()?;
         if end != self.end

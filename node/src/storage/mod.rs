@@ -5,16 +5,17 @@
 //! | `log.db`   | `log`   | `synchronous=FULL`: a job that [`log::LogStore`] has answered is on disk              |
 //! | `state.db` | `apply` | `synchronous=NORMAL`: changes and applied index together, on disk after a checkpoint   |
 //!
-//! After a loss of power the state may be older than the log, but it is never inconsistent. Its applied index is in the
-//! same transaction as the changes, and the log keeps everything above the last checkpoint.
+//! After a power loss the state may lag behind the log, but it is never inconsistent. Its applied index is committed in
+//! the same transaction as the changes, and the log keeps everything after the last checkpoint.
 //!
-//! The two databases share no connection, because the log would then be as weak as the state. They share no file,
-//! because an append would then wait for apply's lock.
+//! The two databases share no connection, because the log would then be no more durable than the state. They share no
+//! file, because appends would then wait for the apply thread's lock.
 //!
-//! When a disk fails or returns wrong data, [`disk_trouble`] finds the cause and the remedy. Every thread raises the same
-//! alarm, and the process ends.
+//! Disk errors and corruption are fatal. Every thread reports them to the same
+//! [`FaultLatch`](disk_trouble::FaultLatch), which adds advice for the operator, and the process exits.
 //!
-//! Readers have connections of their own, and see the last committed transaction. [`apply`] commits when they ask.
+//! Readers have their own connections, and see the last committed transaction. The apply thread commits early when a
+//! reader is waiting.
 
 pub mod apply;
 mod checkpoints;
@@ -55,10 +56,10 @@ use wire::replication::entry::LogId;
 
 use disk_trouble::Damage;
 
-/// Lowers the priority of the calling thread. With fewer processors than threads, the work on one entry would otherwise
-/// hold up the flush and the answers of the next.
-pub(crate) fn make_way(nice: i32) {
-    // On Linux this concerns the thread, elsewhere the whole process. A refusal only costs speed.
+/// Lowers the priority of the calling thread. With fewer cores than threads, work on one entry would otherwise delay
+/// the fsync and the replies of the next.
+pub(crate) fn lower_thread_priority(nice: i32) {
+    // On Linux this affects the thread, elsewhere the whole process. A failure only costs performance.
     if cfg!(target_os = "linux") {
         let _ = rustix::process::nice(nice);
     }
@@ -67,7 +68,7 @@ pub(crate) fn make_way(nice: i32) {
 /// Checks that neither database is missing, before either is opened.
 ///
 /// # Errors
-/// [`Damage`] if only the state has content. A new log would have forgotten this node's votes and promises.
+/// [`Damage`] if only the state has content. A new log would lack this node's votes and acknowledged entries.
 pub fn check_files(log: &Path, state: &Path) -> Result<(), Damage> {
     let has_content = |path: &Path| std::fs::metadata(path).is_ok_and(|file| file.len() > 0);
     // The log is always created first.
@@ -87,8 +88,8 @@ pub fn check_positions(state: &Path, applied: Option<LogId>, purged: Option<u64>
         let place =
             |index: Option<u64>| index.map_or_else(|| "the beginning".to_owned(), |index| format!("entry {index}"));
         let detail = format!(
-            "it stands at {}, and the log goes on after {}: it was put back from a copy, or an earlier release ended while it \
-             took in the cluster's state. The other servers of the cluster have what is missing",
+            "it is applied up to {}, but the log starts after {}: it was restored from a copy, or an earlier release exited while \
+             installing a snapshot. The other servers of the cluster have what is missing",
             place(applied),
             place(purged)
         );
@@ -102,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_database_that_has_vanished_is_not_made_anew() {
+    fn missing_log_is_not_recreated() {
         let directory = tempfile::tempdir().unwrap();
         let (log, state) = (directory.path().join("log.db"), directory.path().join("state.db"));
         check_files(&log, &state).unwrap();
@@ -122,7 +123,7 @@ mod tests {
         check_positions(state, at(7), None).unwrap();
         check_positions(state, at(7), Some(7)).unwrap();
         let error = check_positions(state, at(6), Some(7)).unwrap_err().to_string();
-        assert!(error.contains("stands at entry 6") && error.contains("goes on after entry 7"), "{error}");
+        assert!(error.contains("applied up to entry 6") && error.contains("starts after entry 7"), "{error}");
         check_positions(state, None, Some(0)).unwrap_err();
     }
 }

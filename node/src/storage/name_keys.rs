@@ -1,7 +1,7 @@
-//! The keys of names, in table `users`.
+//! Normalized name keys (fold, skeleton and search) in table `users`.
 //!
-//! Commands bring the keys. Rows from before names had keys get them when the database is upgraded, on each node by
-//! itself. All nodes of a cluster take that step with one release, whose Unicode tables are pinned
+//! Commands carry the keys. Older rows get theirs in a schema migration, on each node independently. All nodes of a
+//! cluster run that migration with the same release, whose Unicode tables are pinned
 //! (`docs/adr/0023-unicode-name-keys.md`).
 
 use rusqlite::{Connection, params};
@@ -9,7 +9,7 @@ use wire::names::{Keys, Pattern, differ_by_capital_i_and_l, punctuation_variants
 
 use super::rows::{self, Prepared as _};
 
-/// Version of the schema from which on rows have keys.
+/// Schema version that introduced the keys.
 pub(super) const SINCE_VERSION: u32 = 6;
 
 pub(super) fn set(

@@ -1,14 +1,14 @@
-//! Messages that are applied and in no row yet.
+//! Insert buffer for applied messages.
 //!
-//! Their senders are answered without the rows, which the apply thread writes afterwards. One statement then adds many
-//! rows, so SQLite opens the table and its index once for all of them.
+//! Senders are acknowledged before the apply thread writes the rows. One statement then inserts many rows, so SQLite
+//! opens the table and its index once for all of them.
 
 use std::ops::Range;
 use std::sync::LazyLock;
 
 use rusqlite::Connection;
 
-/// Rows that one statement adds. With more of them a row costs hardly less.
+/// Rows per `INSERT` statement. Larger groups hardly lower the cost per row.
 const GROUP: usize = 32;
 
 /// Bytes of text above which the rows are written at once, because each text is a copy.
@@ -20,7 +20,7 @@ pub(super) type Numbers = [i64; 8];
 static INSERT_ONE: LazyLock<String> = LazyLock::new(|| insert(1));
 static INSERT_GROUP: LazyLock<String> = LazyLock::new(|| insert(GROUP));
 
-/// Statement that adds so many rows. With `OR FAIL` SQLite keeps no journal to undo half of it; an error ends the whole
+/// An `INSERT` statement for `rows` rows. With `OR FAIL` SQLite keeps no statement journal; an error aborts the whole
 /// transaction anyway.
 fn insert(rows: usize) -> String {
     let values = vec!["(?,?,?,?,?,?,?,?,?)"; rows].join(",");
@@ -46,7 +46,7 @@ impl NewMessages {
         if self.texts.len() > TEXTS_BYTES_MAX { self.write_all(connection) } else { Ok(()) }
     }
 
-    /// Writes as many rows as fill whole statements. The others wait for more.
+    /// Writes all full groups. The remaining rows stay buffered.
     pub(super) fn write_groups(&mut self, connection: &Connection) -> rusqlite::Result<()> {
         self.write(connection, &INSERT_GROUP, GROUP)
     }
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn every_message_gets_its_row_whenever_they_are_written() {
+    fn every_buffered_message_is_inserted() {
         for (count, bytes) in [(1, 1), (GROUP, 1), (3 * GROUP + 1, 1), (GROUP + 1, TEXTS_BYTES_MAX / 10)] {
             let texts: Vec<String> = (0..count).map(|number| format!("{number}{}", "é".repeat(bytes / 2))).collect();
             assert_eq!(stored(&texts, |_, _| Ok(())), texts);

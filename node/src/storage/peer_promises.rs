@@ -1,12 +1,11 @@
-//! Memory of the other members: their latest process, and the entries that they have promised to have on disk.
+//! The latest incarnation and the acknowledged index of every other member, for the rollback guard.
 //!
-//! A follower promises an entry when it acknowledges the append, and a leader when it reports the entry as committed. A
-//! member whose data directory was replaced by an older copy has forgotten its promises. The others have not, and
-//! report them when that member connects ([`crate::raft::introductions`]).
+//! A follower acknowledges an entry by confirming the append, and a leader by reporting it as committed. A member whose
+//! data directory was replaced by an older copy no longer knows what it acknowledged. The others do, and report it in
+//! the peer handshake ([`crate::raft::introductions`]).
 //!
-//! Every promise is noted in memory at once. The log thread writes the promises with one flush in
-//! [`FLUSHES_PER_COMMITTED`](crate::limits::FLUSHES_PER_COMMITTED), and at least every
-//! [`HINTS_PAUSE`](crate::limits::HINTS_PAUSE). So no write waits for them.
+//! Each acknowledgement is recorded in memory immediately. The log thread persists them together with the commit index:
+//! once every N fsyncs, and at least at a fixed interval. So no write waits for them.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,32 +13,32 @@ use std::sync::{Arc, Mutex};
 
 use serde::{Deserialize, Serialize};
 use wire::replication::entry::LogId;
-use wire::replication::rpc::Life;
+use wire::replication::rpc::Incarnation;
 use wire::replication::{decode, encode};
 
-/// Facts about one member.
+/// What is known about one member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberRecord {
-    /// Latest process of the member.
-    pub life: Life,
-    /// Last entry that the member has promised to have on disk.
-    pub promised: Option<LogId>,
-    /// Newest rule level that the member's latest process can apply.
-    pub rule_level: u16,
+    /// Latest incarnation of the member.
+    pub incarnation: Incarnation,
+    /// Last entry that the member has acknowledged as durable.
+    pub acked: Option<LogId>,
+    /// Highest cluster version that this incarnation supports.
+    pub cluster_version: u16,
 }
 
-/// The other members and their promises. Clones share them.
+/// The records of the other members. Clones share them.
 #[derive(Debug, Clone, Default)]
-pub struct Promises(Arc<Mutex<Book>>);
+pub struct PeerAcks(Arc<Mutex<Records>>);
 
 #[derive(Debug, Default)]
-struct Book {
+struct Records {
     known: BTreeMap<u64, MemberRecord>,
-    /// Whether the book differs from what is on disk.
+    /// Whether the records differ from what is on disk.
     changed: bool,
 }
 
-impl Book {
+impl Records {
     fn bytes(&mut self) -> Vec<u8> {
         self.changed = false;
         let rows: Vec<(u64, MemberRecord)> = self.known.iter().map(|(&node, &known)| (node, known)).collect();
@@ -47,54 +46,54 @@ impl Book {
     }
 }
 
-impl Promises {
-    /// Decodes the promises that were stored.
+impl PeerAcks {
+    /// Decodes stored records.
     ///
     /// # Errors
     /// An error if the bytes do not decode.
     pub(super) fn from_bytes(bytes: &[u8]) -> io::Result<Self> {
         let rows: Vec<(u64, MemberRecord)> = decode(bytes).map_err(io::Error::other)?;
-        Ok(Promises(Arc::new(Mutex::new(Book { known: rows.into_iter().collect(), changed: false }))))
+        Ok(PeerAcks(Arc::new(Mutex::new(Records { known: rows.into_iter().collect(), changed: false }))))
     }
 
-    /// The facts about a member, if it has introduced itself.
+    /// The record of a member, if it has completed a peer handshake.
     pub fn known(&self, node: u64) -> Option<MemberRecord> {
         self.lock().known.get(&node).copied()
     }
 
-    /// Notes that a member has promised to have everything up to `upto` on disk.
-    pub fn promised(&self, node: u64, upto: LogId) {
-        let mut book = self.lock();
-        if let Some(known) = book.known.get_mut(&node)
-            && known.promised < Some(upto)
+    /// Records that a member has acknowledged everything up to `upto` as durable.
+    pub fn record_ack(&self, node: u64, upto: LogId) {
+        let mut records = self.lock();
+        if let Some(known) = records.known.get_mut(&node)
+            && known.acked < Some(upto)
         {
-            known.promised = Some(upto);
-            book.changed = true;
+            known.acked = Some(upto);
+            records.changed = true;
         }
     }
 
-    /// Notes the latest process of a member. Returns the encoded promises of all members, which the caller must store.
-    pub fn introduce(&self, node: u64, known: MemberRecord) -> Vec<u8> {
-        let mut book = self.lock();
-        book.known.insert(node, known);
-        book.bytes()
+    /// Replaces the record of a member after a handshake. Returns all records encoded, which the caller must persist.
+    pub fn insert(&self, node: u64, known: MemberRecord) -> Vec<u8> {
+        let mut records = self.lock();
+        records.known.insert(node, known);
+        records.bytes()
     }
 
     /// Forgets the members that `keep` rejects.
     pub fn retain(&self, keep: impl Fn(u64) -> bool) {
-        let mut book = self.lock();
-        let before = book.known.len();
-        book.known.retain(|&node, _| keep(node));
-        book.changed |= book.known.len() != before;
+        let mut records = self.lock();
+        let before = records.known.len();
+        records.known.retain(|&node, _| keep(node));
+        records.changed |= records.known.len() != before;
     }
 
-    /// The encoded promises, if they have changed since they were last stored. The caller must store them.
+    /// The encoded records, if they have changed since they were last persisted. The caller must persist them.
     pub fn take_changed(&self) -> Option<Vec<u8>> {
-        let mut book = self.lock();
-        book.changed.then(|| book.bytes())
+        let mut records = self.lock();
+        records.changed.then(|| records.bytes())
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Book> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, Records> {
         self.0.lock().expect("nobody panics while holding this lock")
     }
 }
@@ -108,23 +107,23 @@ mod tests {
     }
 
     #[test]
-    fn promises_only_grow_and_are_written_once() {
-        let promises = Promises::default();
-        promises.promised(7, at(1, 5));
-        assert_eq!(promises.known(7), None, "nobody promises before it has introduced itself");
-        let life = Life { incarnation: 1, id: [1; 16] };
-        let bytes = promises.introduce(7, MemberRecord { life, promised: None, rule_level: 4 });
-        assert_eq!(promises.take_changed(), None);
-        assert_eq!(Promises::from_bytes(&bytes).unwrap().known(7), promises.known(7));
-        promises.promised(7, at(2, 9));
-        promises.promised(7, at(1, 50));
-        let bytes = promises.take_changed().unwrap();
-        assert_eq!(promises.take_changed(), None);
-        let read = Promises::from_bytes(&bytes).unwrap();
-        assert_eq!(read.known(7).unwrap().promised, Some(at(2, 9)));
-        promises.retain(|node| node != 7);
-        assert!(promises.take_changed().is_some());
-        assert_eq!(promises.known(7), None);
-        Promises::from_bytes(b"\x01\xff").unwrap_err();
+    fn acked_index_is_monotonic_and_persisted_once() {
+        let peer_acks = PeerAcks::default();
+        peer_acks.record_ack(7, at(1, 5));
+        assert_eq!(peer_acks.known(7), None, "acks before the handshake are ignored");
+        let incarnation = Incarnation { number: 1, id: [1; 16] };
+        let bytes = peer_acks.insert(7, MemberRecord { incarnation, acked: None, cluster_version: 4 });
+        assert_eq!(peer_acks.take_changed(), None);
+        assert_eq!(PeerAcks::from_bytes(&bytes).unwrap().known(7), peer_acks.known(7));
+        peer_acks.record_ack(7, at(2, 9));
+        peer_acks.record_ack(7, at(1, 50));
+        let bytes = peer_acks.take_changed().unwrap();
+        assert_eq!(peer_acks.take_changed(), None);
+        let read = PeerAcks::from_bytes(&bytes).unwrap();
+        assert_eq!(read.known(7).unwrap().acked, Some(at(2, 9)));
+        peer_acks.retain(|node| node != 7);
+        assert!(peer_acks.take_changed().is_some());
+        assert_eq!(peer_acks.known(7), None);
+        PeerAcks::from_bytes(b"\x01\xff").unwrap_err();
     }
 }

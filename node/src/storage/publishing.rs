@@ -1,15 +1,15 @@
-//! The readers that wait for the open transaction of the apply thread.
+//! Commit wait: lets readers wait until the apply thread commits its open transaction.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard};
 
 use tokio::sync::oneshot;
 
-use crate::limits::PUBLISH_PATIENCE;
+use crate::limits::COMMIT_WAIT_TIMEOUT;
 
-/// Meeting point of the apply thread and the readers.
+/// State shared by the apply thread and the waiting readers.
 #[derive(Debug, Default)]
-pub(super) struct Publishing(Mutex<Phase>);
+pub(super) struct CommitWait(Mutex<Phase>);
 
 #[derive(Debug, Default)]
 enum Phase {
@@ -18,17 +18,17 @@ enum Phase {
     Published,
     /// A transaction is open, and these readers wait for it, oldest first.
     Open(VecDeque<oneshot::Sender<()>>),
-    /// A transaction was rolled back, so the state lacks entries that were answered.
+    /// A transaction was rolled back, so the state lacks acknowledged entries.
     Failed,
 }
 
-impl Publishing {
-    /// Notes a transaction, before any outcome or effect of it leaves.
+impl CommitWait {
+    /// Marks a transaction as open. Must be called before any of its outcomes or effects is reported.
     pub(super) fn begin(&self) {
         *self.phase() = Phase::Open(VecDeque::new());
     }
 
-    /// Notes the end of that transaction, and lets the readers go on in their order, or refuses them.
+    /// Marks the transaction as ended, and wakes the readers in order, or fails them.
     pub(super) fn end(&self, is_committed: bool) {
         let next = if is_committed { Phase::Published } else { Phase::Failed };
         let ended = std::mem::replace(&mut *self.phase(), next);
@@ -49,14 +49,14 @@ impl Publishing {
                 if readers.is_empty() {
                     ask();
                 }
-                // Readers that have given up must not pile up behind a disk that hangs.
+                // Readers that timed out must not pile up behind a stalled disk.
                 while readers.pop_front_if(|reader| reader.is_closed()).is_some() {}
                 let (reader, committed) = oneshot::channel();
                 readers.push_back(reader);
                 committed
             }
         };
-        matches!(tokio::time::timeout(PUBLISH_PATIENCE, committed).await, Ok(Ok(())))
+        matches!(tokio::time::timeout(COMMIT_WAIT_TIMEOUT, committed).await, Ok(Ok(())))
     }
 
     fn phase(&self) -> MutexGuard<'_, Phase> {
@@ -71,14 +71,14 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn behind_a_disk_that_hangs_readers_give_up_side_by_side_and_ask_once() {
-        let (publishing, asked) = (Publishing::default(), Cell::new(0));
-        let wait = || publishing.wait(|| asked.set(asked.get() + 1));
-        publishing.begin();
+    async fn readers_time_out_concurrently_on_a_stalled_disk_and_request_one_commit() {
+        let (commit_wait, asked) = (CommitWait::default(), Cell::new(0));
+        let wait = || commit_wait.wait(|| asked.set(asked.get() + 1));
+        commit_wait.begin();
         assert_eq!(tokio::join!(wait(), wait(), wait()), (false, false, false));
         let commit = async {
-            assert!(matches!(&*publishing.phase(), Phase::Open(readers) if readers.len() == 1));
-            publishing.end(true);
+            assert!(matches!(&*commit_wait.phase(), Phase::Open(readers) if readers.len() == 1));
+            commit_wait.end(true);
         };
         assert_eq!(tokio::join!(biased; wait(), commit), (true, ()));
         assert_eq!(asked.get(), 1);

@@ -1,4 +1,4 @@
-//! Queries of the chat state, over connections that only read.
+//! Queries of the chat state, over read-only connections.
 //!
 //! A reader sees the last committed transaction. The caller makes sure with a read barrier that this is fresh enough.
 //!
@@ -26,13 +26,13 @@ use crate::chat::state::{Conversation, Lookup, User};
 
 pub use super::query_pool::Queries;
 
-/// Reasons that a query has no answer.
+/// Errors of a query.
 #[derive(Debug, thiserror::Error)]
 pub enum QueryError {
     /// SQLite cannot read the database.
     #[error("the state database failed")]
     Sqlite(#[from] rusqlite::Error),
-    /// Too many queries wait already, or the newest entries cannot be written.
+    /// The query queue is full, or the newest entries cannot be committed.
     #[error("too many queries are waiting, or the disk hangs")]
     Busy,
 }
@@ -70,7 +70,7 @@ pub struct ChatSummary {
     pub other: String,
     /// Whether the other member's account exists.
     pub other_live: bool,
-    /// Messages of the other member above the user's read mark. Deleted ones do not count.
+    /// Messages of the other member above the user's read receipt. Deleted ones do not count.
     pub unread: u64,
 }
 
@@ -90,8 +90,8 @@ pub struct Member {
 /// A message that is not deleted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PageMessage {
-    /// Id of the message in the whole cluster, less the skipped numbers below it. Legacy clients have only 31 bits for
-    /// it, and expect it to rise.
+    /// Cluster-wide id of the message, minus the skipped numbers below it. Legacy clients have only 31 bits for it, and
+    /// expect it to increase.
     pub id: u64,
     /// Number of the message in its conversation.
     pub number: u64,
@@ -110,7 +110,7 @@ pub struct Page {
     pub messages_max: u32,
     /// Largest number of characters from each text.
     pub text_chars_max: u32,
-    /// Bytes of all texts. The first message with which there are more is the last one returned.
+    /// Limit on the total bytes of text. The message that exceeds it is the last one returned.
     pub bytes_max: usize,
 }
 
@@ -135,7 +135,7 @@ impl StateReader {
         Ok(StateReader { connection: schema::open_reader(path)? })
     }
 
-    /// Runs several queries on one state, while other transactions are committed.
+    /// Runs several queries in one read transaction, isolated from concurrent commits.
     ///
     /// # Errors
     /// The error of `queries`, or [`QueryError::Sqlite`].
@@ -212,12 +212,12 @@ impl StateReader {
         )?)
     }
 
-    /// Everybody in a conversation with a user, the user included, by rising id.
-    pub fn acquaintances(&self, user: u64) -> Result<Vec<u64>, QueryError> {
-        Ok(rows::acquaintances(&self.connection, user)?)
+    /// Ids of all users who share a conversation with `user`, including `user`, in ascending order.
+    pub fn contacts(&self, user: u64) -> Result<Vec<u64>, QueryError> {
+        Ok(rows::contacts(&self.connection, user)?)
     }
 
-    /// The members of a conversation, by rising id.
+    /// The members of a conversation, by ascending id.
     pub fn members(&self, conversation: u64) -> Result<Vec<Member>, QueryError> {
         Ok(self.find_all(
             "SELECT user, name, deleted_ms IS NULL, read_mark FROM members JOIN users ON users.id = user
@@ -324,7 +324,7 @@ impl Lookup for StateReader {
         Ok(rows::direct(&self.connection, one, other)?)
     }
 
-    fn labelled(&self, legacy_id: &str) -> Result<Option<u64>, QueryError> {
-        Ok(rows::labelled(&self.connection, legacy_id)?)
+    fn conversation_by_legacy_id(&self, legacy_id: &str) -> Result<Option<u64>, QueryError> {
+        Ok(rows::conversation_by_legacy_id(&self.connection, legacy_id)?)
     }
 }

@@ -1,7 +1,7 @@
-//! Threads for queries, so that no read delays the async thread or the apply thread.
+//! Thread pool for queries, so that no read blocks the async thread or the apply thread.
 //!
-//! Networks take turns, and within a network its connections, each with one query at a time. So a connection with five
-//! hundred expensive queries holds up only itself.
+//! The queue is fair: round-robin over subnets, then over each subnet's connections, with one running query per
+//! connection. So a connection with five hundred expensive queries delays only itself.
 
 use std::fmt;
 use std::path::Path;
@@ -11,23 +11,23 @@ use std::thread;
 use tokio::sync::oneshot;
 
 use super::apply::ApplyThread;
-use super::disk_trouble::Alarm;
-use super::make_way;
+use super::disk_trouble::FaultLatch;
+use super::lower_thread_priority;
 use super::query::{QueryError, StateReader};
 use super::schema::OpenError;
 use crate::fairness::network::Network;
-use crate::fairness::turns::{Bounds, Turns};
+use crate::fairness::turns::{Bounds, FairQueue};
 use crate::limits::QUERY_NICE;
 
-/// Queries that may wait. At some tens of microseconds each, they take a fraction of a second. Further ones are refused
-/// as busy, beginning with those of whoever has most.
+/// Maximum number of queued queries. At some tens of microseconds each, they take a fraction of a second. Beyond that,
+/// queries are rejected as busy (load shedding), starting with the client that has the most.
 const QUEUE_MAX: usize = 4096;
 
 const BOUNDS: Bounds = Bounds {
     waiting_max: QUEUE_MAX,
     waiting_per_key_max: QUEUE_MAX,
     // The other threads stay free for other connections.
-    under_way_per_key_max: 1,
+    in_flight_per_key_max: 1,
 };
 
 type QueryJob = Box<dyn FnOnce(&StateReader) + Send>;
@@ -35,16 +35,16 @@ type QueryJob = Box<dyn FnOnce(&StateReader) + Send>;
 /// Number of a connection within its network.
 type ConnNumber = u64;
 
-/// Turn for the queries of the node itself.
-const OURSELVES: (Network, ConnNumber) = (Network::V4([0; 4]), 0);
+/// Fair queue key for the node's own queries.
+const INTERNAL_KEY: (Network, ConnNumber) = (Network::V4([0; 4]), 0);
 
 /// Handle to the query threads. The threads stop when the last handle is dropped.
 #[derive(Clone)]
 pub struct Queries {
     handle: Arc<Handle>,
-    alarm: Alarm,
+    fault_latch: FaultLatch,
     writer: Option<ApplyThread>,
-    turn: (Network, ConnNumber),
+    queue_key: (Network, ConnNumber),
     /// Reader of [`Queries::on_this_thread`].
     #[cfg(test)]
     reader: Option<Arc<Mutex<StateReader>>>,
@@ -66,7 +66,7 @@ struct Queue {
 }
 
 struct PoolState {
-    turns: Turns<Network, ConnNumber, QueryJob>,
+    turns: FairQueue<Network, ConnNumber, QueryJob>,
     closed: bool,
 }
 
@@ -78,18 +78,18 @@ impl Queue {
 
 impl fmt::Debug for Queries {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Queries").field("turn", &self.turn).finish_non_exhaustive()
+        f.debug_struct("Queries").field("queue_key", &self.queue_key).finish_non_exhaustive()
     }
 }
 
 impl Queries {
-    /// Opens `threads` readers of the database at `path`, each on a thread of its own. A read that shows a failing or
-    /// damaged disk raises `alarm`.
+    /// Opens `threads` readers of the database at `path`, each on its own thread. A read that hits a disk error or
+    /// corruption raises a fault on `fault_latch`.
     ///
     /// # Errors
     /// [`OpenError`] if the database cannot be opened, or a thread cannot be started.
-    pub fn start(path: &Path, threads: usize, alarm: Alarm) -> Result<Queries, OpenError> {
-        let state = Mutex::new(PoolState { turns: Turns::new(BOUNDS), closed: false });
+    pub fn start(path: &Path, threads: usize, fault_latch: FaultLatch) -> Result<Queries, OpenError> {
+        let state = Mutex::new(PoolState { turns: FairQueue::new(BOUNDS), closed: false });
         let handle = Handle(Arc::new(Queue { state, changed: Condvar::new() }));
         for number in 0..threads {
             let reader = StateReader::open(path)?;
@@ -101,35 +101,35 @@ impl Queries {
         }
         Ok(Queries {
             handle: Arc::new(handle),
-            alarm,
+            fault_latch,
             writer: None,
-            turn: OURSELVES,
+            queue_key: INTERNAL_KEY,
             #[cfg(test)]
             reader: None,
         })
     }
 
-    /// Makes each query see all entries that `writer` has answered before it.
+    /// Makes each query wait until all entries that `writer` has acknowledged are committed.
     #[must_use]
     pub fn beside(self, writer: ApplyThread) -> Queries {
         Queries { writer: Some(writer), ..self }
     }
 
     /// A handle to the same threads, whose queries do not wait for the writer. They may miss the newest entries.
-    pub fn ignoring_the_writer(&self) -> Queries {
+    pub fn without_commit_wait(&self) -> Queries {
         Queries { writer: None, ..self.clone() }
     }
 
-    /// Runs every query at once on the thread that asks, so that answers come in the same order every time.
+    /// Runs every query synchronously on the calling thread, so that results arrive in a deterministic order.
     #[cfg(test)]
     pub(crate) fn on_this_thread(path: &Path) -> Queries {
         let reader = Some(Arc::new(Mutex::new(StateReader::open(path).unwrap())));
-        Queries { reader, ..Queries::start(path, 0, Alarm::default()).unwrap() }
+        Queries { reader, ..Queries::start(path, 0, FaultLatch::default()).unwrap() }
     }
 
-    /// A handle to the same threads, whose queries take the turns of one connection.
-    pub fn asked_by(&self, network: Network, line: u64) -> Queries {
-        Queries { turn: (network, line), ..self.clone() }
+    /// A handle to the same threads, whose queries are queued under the key of one connection.
+    pub fn for_connection(&self, network: Network, connection: u64) -> Queries {
+        Queries { queue_key: (network, connection), ..self.clone() }
     }
 
     /// Runs `query` on one consistent state.
@@ -146,18 +146,18 @@ impl Queries {
             return Err(QueryError::Busy);
         }
         let (answer, answered) = oneshot::channel();
-        let alarm = self.alarm.clone();
+        let fault_latch = self.fault_latch.clone();
         self.push(Box::new(move |reader: &StateReader| {
             // Nobody needs the answer any more when the asking connection is gone.
             if !answer.is_closed() {
                 let result = reader.snapshot(query);
                 if let Err(error) = &result {
-                    alarm.raise_if_disk("cannot read state.db", error);
+                    fault_latch.raise_if_disk("cannot read state.db", error);
                 }
                 let _ = answer.send(result);
             }
         }));
-        // A dropped job has found no place in the queue, or has lost its place to another.
+        // A dropped job was rejected by the full queue, or evicted from it.
         answered.await.unwrap_or(Err(QueryError::Busy))
     }
 
@@ -166,22 +166,22 @@ impl Queries {
         if let Some(reader) = &self.reader {
             return job(&reader.lock().unwrap());
         }
-        let (network, line) = self.turn;
-        let displaced = self.handle.0.lock().turns.push(network, line, job);
+        let (network, connection) = self.queue_key;
+        let displaced = self.handle.0.lock().turns.push(network, connection, job);
         self.handle.0.changed.notify_one();
         drop(displaced);
     }
 }
 
 fn serve(reader: &StateReader, queue: &Queue) {
-    make_way(QUERY_NICE);
+    lower_thread_priority(QUERY_NICE);
     let mut state = queue.lock();
     loop {
-        if let Some((network, line, job)) = state.turns.begin() {
+        if let Some((network, connection, job)) = state.turns.begin() {
             drop(state);
             job(reader);
             state = queue.lock();
-            state.turns.done(network, line);
+            state.turns.done(network, connection);
         } else if state.closed {
             return;
         } else {
@@ -196,17 +196,17 @@ mod tests {
     use crate::storage::state::StateDb;
 
     #[test]
-    fn queries_run_beside_each_other_and_stop_with_the_last_handle() {
+    fn queries_run_concurrently_and_stop_with_the_last_handle() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
         let _db = StateDb::open(&path).unwrap();
-        let queries = Queries::start(&path, 2, Alarm::default()).unwrap();
+        let queries = Queries::start(&path, 2, FaultLatch::default()).unwrap();
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         runtime.block_on(async {
             // The first query waits for the second, so only two threads can answer both.
             let (first_tx, first_rx) = std::sync::mpsc::channel();
             let first = queries.run(move |_| Ok(first_rx.recv().is_ok()));
-            let other = queries.asked_by(Network::V4([127, 0, 0, 1]), 1);
+            let other = queries.for_connection(Network::V4([127, 0, 0, 1]), 1);
             let second = other.run(move |reader| {
                 let applied = reader.applied()?;
                 first_tx.send(()).map_err(|_| QueryError::Busy)?;
@@ -231,45 +231,45 @@ mod tests {
     }
 
     #[test]
-    fn a_full_queue_refuses() {
+    fn full_queue_sheds_load() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
         let _db = StateDb::open(&path).unwrap();
-        let queries = Queries::start(&path, 1, Alarm::default()).unwrap();
+        let queries = Queries::start(&path, 1, FaultLatch::default()).unwrap();
         let free = kept_busy(&queries);
         for _ in 0..QUEUE_MAX {
             queries.push(Box::new(|_| {}));
         }
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         assert!(matches!(runtime.block_on(queries.run(|reader| reader.applied())), Err(QueryError::Busy)));
-        let other = queries.asked_by(Network::V4([127, 0, 0, 1]), 1);
+        let other = queries.for_connection(Network::V4([127, 0, 0, 1]), 1);
         let asked = async {
             let answer = other.run(|reader| reader.applied());
             drop(free);
             answer.await
         };
-        assert!(runtime.block_on(asked).is_ok(), "one of the many gives way");
+        assert!(runtime.block_on(asked).is_ok(), "a query of the heaviest client is evicted");
     }
 
     #[test]
-    fn a_connection_that_asks_much_waits_for_itself() {
+    fn busy_connection_delays_only_itself() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
         let _db = StateDb::open(&path).unwrap();
-        let queries = Queries::start(&path, 1, Alarm::default()).unwrap();
+        let queries = Queries::start(&path, 1, FaultLatch::default()).unwrap();
         let free = kept_busy(&queries);
         let (order, done) = std::sync::mpsc::channel();
-        let ask = |last: u8, line, name: &'static str| {
+        let ask = |last: u8, connection, name: &'static str| {
             let order = order.clone();
-            let asker = queries.asked_by(Network::V4([127, 0, 0, last]), line);
+            let asker = queries.for_connection(Network::V4([127, 0, 0, last]), connection);
             asker.push(Box::new(move |_| order.send(name).unwrap()));
         };
         for _ in 0..3 {
-            ask(1, 1, "greedy");
+            ask(1, 1, "heavy");
         }
         ask(1, 2, "neighbour");
-        ask(2, 1, "stranger");
+        ask(2, 1, "other subnet");
         drop((free, order));
-        assert_eq!(done.iter().collect::<Vec<_>>(), ["greedy", "stranger", "neighbour", "greedy", "greedy"]);
+        assert_eq!(done.iter().collect::<Vec<_>>(), ["heavy", "other subnet", "neighbour", "heavy", "heavy"]);
     }
 }

@@ -1,8 +1,8 @@
-//! Checks whether a disk has room for a copy of the state that arrives.
+//! Free disk space, and how much of it an incoming snapshot needs.
 //!
-//! A copy takes room up to three times before its own file can go. Its pages are in that file, in the write-ahead log
-//! of `state.db`, and in `state.db`, as far as that grows. If an earlier release made the database with other pages, a
-//! fourth copy with such pages is needed.
+//! A snapshot occupies up to three times its size before its own file can be deleted: in that file, in the write-ahead
+//! log of `state.db`, and in `state.db`, as far as that grows. If an earlier release created the database with a
+//! different page size, a fourth, converted copy is needed.
 
 use std::path::{Path, PathBuf};
 
@@ -11,42 +11,42 @@ use rusqlite::{Connection, OpenFlags};
 use super::pages::Pages;
 use super::schema::{PAGE_BYTES, no_mutex};
 use super::wal::wal_path;
-use crate::limits::{DISK_RESERVE_BYTES, ROOM_KEPT_BYTES};
+use crate::limits::{DISK_RESERVE_BYTES, SNAPSHOT_RESERVE_BYTES};
 
-/// Error when there is no room for a copy. The node requests the copy again by itself.
+/// Error when the disk is too full for a snapshot. The node retries automatically.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the disk of {} is too full to take in a copy of the cluster's state: free {} more; it is asked for again by itself",
+    "the disk of {} is too full to receive a snapshot: free {} more; the transfer is retried automatically",
     directory.display(), bytes(*missing)
 )]
-pub struct NoRoom {
+pub struct DiskFull {
     directory: PathBuf,
     missing: u64,
 }
 
-impl NoRoom {
-    /// Reports that `directory` lacks room for `room` bytes. At least [`ROOM_KEPT_BYTES`] are missing, even if the disk
-    /// seems to have enough.
-    pub(super) fn new(directory: &Path, room: u64) -> Self {
-        let missing = room.saturating_sub(free(directory).unwrap_or(0)).max(ROOM_KEPT_BYTES);
-        NoRoom { directory: directory.to_owned(), missing }
+impl DiskFull {
+    /// Reports that `directory` lacks `needed` free bytes. The reported shortfall is at least the safety margin, even
+    /// if the disk seems to have enough.
+    pub(super) fn new(directory: &Path, needed: u64) -> Self {
+        let missing = needed.saturating_sub(free(directory).unwrap_or(0)).max(SNAPSHOT_RESERVE_BYTES);
+        DiskFull { directory: directory.to_owned(), missing }
     }
 }
 
-/// Bytes needed to receive a copy of `copy` bytes, and to install it into the database at `state`.
+/// Bytes needed to receive a snapshot of `copy` bytes, and to install it into the database at `state`.
 pub(super) fn to_receive(copy: u64, state: &Path) -> u64 {
     to_install(copy, state).saturating_add(copy)
 }
 
-/// Bytes needed to install a received copy of `copy` bytes into the database at `state`.
+/// Bytes needed to install a received snapshot of `copy` bytes into the database at `state`.
 pub(super) fn to_install(copy: u64, state: &Path) -> u64 {
     let length = |path: &Path| std::fs::metadata(path).map_or(0, |file| file.len());
     // Each page has a small header in the write-ahead log.
     let wal = (copy + copy / 32).saturating_sub(length(&wal_path(state)));
     let growth = copy.saturating_sub(length(state));
-    // A copy with other pages is converted first, see [`super::state_copy`].
+    // A snapshot with a different page size is converted first.
     let converted = if other_pages(state) { copy } else { 0 };
-    wal + growth + converted + ROOM_KEPT_BYTES
+    wal + growth + converted + SNAPSHOT_RESERVE_BYTES
 }
 
 /// Pages of the database at `path`.
@@ -57,7 +57,7 @@ fn pages(path: &Path) -> Option<Pages> {
     Pages::within(&Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_ONLY | no_mutex()).ok()?)
 }
 
-/// Whether the database at `state` has pages of another size than new ones have.
+/// Whether the page size of the database at `state` differs from that of new databases.
 fn other_pages(state: &Path) -> bool {
     pages(state).is_some_and(|pages| pages.bytes != PAGE_BYTES)
 }
@@ -67,22 +67,22 @@ pub fn within(state: &Path) -> u64 {
     pages(state).map_or(0, Pages::free_bytes)
 }
 
-/// Whether the next start will rewrite the database at `state` without its free pages, and has room for that.
-pub fn is_worth_rewriting(state: &Path) -> bool {
+/// Whether the next start-up will vacuum the database at `state`, and has the free space for that.
+pub fn is_worth_vacuuming(state: &Path) -> bool {
     pages(state).filter(|pages| pages.are_mostly_free()).is_some_and(|pages| {
         let used = pages.used_bytes();
         // The new content goes into a file of its own first, and then into the write-ahead log.
-        state.parent().and_then(free).is_some_and(|free| free > 2 * used + ROOM_KEPT_BYTES)
+        state.parent().and_then(free).is_some_and(|free| free > 2 * used + SNAPSHOT_RESERVE_BYTES)
     })
 }
 
-/// Checks that `directory` has room for `room` bytes.
+/// Checks that `directory` has `needed` bytes free.
 ///
 /// # Errors
-/// [`NoRoom`] if it has less.
-pub(super) fn check(directory: &Path, room: u64) -> Result<(), NoRoom> {
+/// [`DiskFull`] if it has less.
+pub(super) fn check(directory: &Path, needed: u64) -> Result<(), DiskFull> {
     match free(directory) {
-        Some(free) if free < room => Err(NoRoom::new(directory, room)),
+        Some(free) if free < needed => Err(DiskFull::new(directory, needed)),
         // If the free space is unknown, writing will show whether there is enough.
         _ => Ok(()),
     }
@@ -119,7 +119,7 @@ fn free(directory: &Path) -> Option<u64> {
     disk(directory).map(|disk| disk.free)
 }
 
-/// A number of bytes in whole mebibytes, rounded up, for people.
+/// Formats a size in whole mebibytes, rounded up.
 fn bytes(count: u64) -> String {
     format!("{} MiB", count.div_ceil(1 << 20))
 }
@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_missing_is_said_in_mebibytes() {
+    fn shortfall_is_reported_in_mebibytes() {
         let directory = tempfile::tempdir().unwrap();
         let state = directory.path().join("state.db");
         check(directory.path(), to_receive(1000, &state)).unwrap();
@@ -140,10 +140,10 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_needs_room_for_itself_the_pages_on_their_way_and_the_database() {
+    fn snapshot_needs_space_for_its_file_the_wal_and_the_database() {
         let directory = tempfile::tempdir().unwrap();
         let state = directory.path().join("state.db");
-        assert_eq!(to_receive(32 << 20, &state), (97 << 20) + ROOM_KEPT_BYTES);
+        assert_eq!(to_receive(32 << 20, &state), (97 << 20) + SNAPSHOT_RESERVE_BYTES);
         // Bytes that the database already has are written over.
         assert_eq!(within(&state), 0);
         let made_with_pages_of = |bytes: u32| {
@@ -153,13 +153,13 @@ mod tests {
             std::fs::OpenOptions::new().write(true).open(&state).unwrap().set_len(1 << 20).unwrap();
         };
         made_with_pages_of(PAGE_BYTES);
-        assert_eq!(to_install(32 << 20, &state), (64 << 20) + ROOM_KEPT_BYTES);
+        assert_eq!(to_install(32 << 20, &state), (64 << 20) + SNAPSHOT_RESERVE_BYTES);
         made_with_pages_of(4096);
-        assert_eq!(to_install(32 << 20, &state), (96 << 20) + ROOM_KEPT_BYTES);
+        assert_eq!(to_install(32 << 20, &state), (96 << 20) + SNAPSHOT_RESERVE_BYTES);
     }
 
     #[test]
-    fn deleted_rows_leave_room_within_a_database() {
+    fn deleted_rows_leave_free_pages() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
         let connection = rusqlite::Connection::open(&path).unwrap();
@@ -167,8 +167,8 @@ mod tests {
         assert_eq!(within(&path), 0);
         connection.execute_batch("DELETE FROM t").unwrap();
         assert!(within(&path) >= 1 << 20);
-        assert!(!is_worth_rewriting(&path));
+        assert!(!is_worth_vacuuming(&path));
         connection.execute_batch("INSERT INTO t VALUES (zeroblob(20 << 20)); DELETE FROM t").unwrap();
-        assert!(is_worth_rewriting(&path));
+        assert!(is_worth_vacuuming(&path));
     }
 }

@@ -4,9 +4,9 @@ use rusqlite::types::Type;
 use rusqlite::{Connection, OptionalExtension, Params, Row, params};
 use serde::Deserialize;
 
-use crate::chat::state::{Conversation, JoinCode, Standing, User};
+use crate::chat::state::{Conversation, JoinCode, MemberReceipts, User};
 
-/// Queries and writes whose statements stay prepared for the next time.
+/// Queries and writes with cached prepared statements.
 pub(super) trait Prepared {
     fn connection(&self) -> &Connection;
 
@@ -111,7 +111,7 @@ pub(super) fn direct(connection: &Connection, one: u64, other: u64) -> rusqlite:
     )
 }
 
-pub(super) fn labelled(connection: &Connection, legacy_id: &str) -> rusqlite::Result<Option<u64>> {
+pub(super) fn conversation_by_legacy_id(connection: &Connection, legacy_id: &str) -> rusqlite::Result<Option<u64>> {
     connection.find_one("SELECT id FROM conversations WHERE legacy_id = ?1", [legacy_id], |row| u64_at(row, 0))
 }
 
@@ -122,17 +122,21 @@ pub(super) fn join_code(connection: &Connection, hash: &[u8; 32]) -> rusqlite::R
     })
 }
 
-/// Marks of a member, or `None` for somebody who is no member.
-pub(super) fn standing(connection: &Connection, conversation: u64, user: u64) -> rusqlite::Result<Option<Standing>> {
+/// Receipts of a member, or `None` if the user is not a member.
+pub(super) fn member_receipts(
+    connection: &Connection,
+    conversation: u64,
+    user: u64,
+) -> rusqlite::Result<Option<MemberReceipts>> {
     connection.find_one(
         "SELECT delivered_mark, read_mark, cleared FROM members WHERE conversation = ?1 AND user = ?2",
         params![sql(conversation), sql(user)],
-        |row| Ok(Standing { delivered: u64_at(row, 0)?, read: u64_at(row, 1)?, cleared: u64_at(row, 2)? }),
+        |row| Ok(MemberReceipts { delivered: u64_at(row, 0)?, read: u64_at(row, 1)?, cleared: u64_at(row, 2)? }),
     )
 }
 
-/// Everybody in a conversation with a user, the user included, by rising id.
-pub(super) fn acquaintances(connection: &Connection, user: u64) -> rusqlite::Result<Vec<u64>> {
+/// Ids of all users who share a conversation with `user`, including `user`, in ascending order.
+pub(super) fn contacts(connection: &Connection, user: u64) -> rusqlite::Result<Vec<u64>> {
     let mut users = connection.find_all(
         "SELECT others.user FROM members AS own JOIN members AS others ON others.conversation = own.conversation
          WHERE own.user = ?1 UNION SELECT ?1",

@@ -1,4 +1,4 @@
-//! Format of `state.db`: its identity, its version, and the steps that upgrade an old file.
+//! Schema of `state.db`: its application id, its version, and its migrations.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 
-use super::disk_trouble::{DAMAGED, is_foreign_content, is_other_shape};
+use super::disk_trouble::{DAMAGED, is_invalid_value, is_schema_mismatch};
 use super::name_keys;
 use super::pages::Pages;
 use crate::limits::STATE_CHECK_BYTES_MAX;
@@ -15,8 +15,8 @@ use crate::limits::STATE_CHECK_BYTES_MAX;
 /// Identity of the file (`PRAGMA application_id`): "Smra".
 const APPLICATION_ID: i32 = 0x536d_7261;
 
-/// Steps to the newest format, one per version. `PRAGMA user_version` counts the steps that a file has taken. Released
-/// steps never change.
+/// Migrations, one per schema version. `PRAGMA user_version` counts those already applied. Released migrations never
+/// change.
 const MIGRATIONS: &[&str] = &[
     include_str!("migrations/0001_initial.sql"),
     include_str!("migrations/0002_removed_nodes.sql"),
@@ -38,9 +38,9 @@ pub(super) const VERSION: u32 = MIGRATIONS.len() as u32;
 
 /// Bytes in a page of a new database.
 ///
-/// A transaction writes every page that it changes to the write-ahead log as a whole. A lone message changes six pages,
-/// by some 20 bytes each. Small pages are a quarter of the bytes to write, check and flush. Databases of earlier
-/// releases keep their 4096.
+/// A transaction writes every changed page to the write-ahead log in full. A single message changes six pages, by some
+/// 20 bytes each. Small pages cut the bytes to write, checksum and fsync to a quarter. Databases of earlier releases
+/// keep their 4096.
 pub(super) const PAGE_BYTES: u32 = 1024;
 
 /// Cache of the writing connection in KiB: a batch of a megabyte with its index pages.
@@ -85,17 +85,17 @@ pub enum OpenError {
         /// Path of the file.
         path: PathBuf,
     },
-    /// The state follows rules that this release does not know.
+    /// The state has a cluster version that this release does not support.
     #[error(
-        "{path} follows rules of level {found}, and this release knows them up to level {known}: start this server with the \
+        "{path} requires cluster version {found}, but this release supports only up to {known}: start this server with the \
          release that the others run. Its data is complete; nothing has to be removed"
     )]
-    Rules {
+    ClusterVersion {
         /// Path of the file.
         path: PathBuf,
-        /// Rule level of the state.
+        /// Cluster version of the state.
         found: u16,
-        /// Newest rule level that this process applies.
+        /// Highest cluster version that this process supports.
         known: u16,
     },
     /// A newer release wrote the file.
@@ -112,7 +112,7 @@ impl OpenError {
     /// Converts an error of SQLite about `path`. Damage has a variant of its own.
     pub(super) fn from_sqlite(path: &Path, source: rusqlite::Error) -> OpenError {
         let path = path.to_owned();
-        if is_foreign_content(&source) || is_other_shape(&source) {
+        if is_invalid_value(&source) || is_schema_mismatch(&source) {
             return OpenError::Damaged { path, detail: source.to_string() };
         }
         match source.sqlite_error_code() {
@@ -145,7 +145,7 @@ pub(super) fn prepare_writer(path: &Path, connection: &mut Connection) -> Result
     check_version(path, connection)?;
     // Checkpoints are made explicitly. Inside a commit they would delay the slowest requests.
     //
-    // On macOS an ordinary flush leaves data in the drive's memory. Elsewhere `fullfsync` has no effect.
+    // On macOS a plain fsync leaves data in the drive's cache. Elsewhere `fullfsync` has no effect.
     //
     // Foreign keys only document the tables. The rules never break them, and a check would double the lookups.
     connection
@@ -164,8 +164,7 @@ pub(super) fn prepare_writer(path: &Path, connection: &mut Connection) -> Result
              PRAGMA cache_size = -{WRITER_CACHE_KIB};"
         ))
         .map_err(sqlite)?;
-    // There is no checkpoint at the end either, because the last flush may have failed. The next start moves
-    // everything.
+    // No checkpoint on close either, because the last fsync may have failed. The next start-up checkpoints everything.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(sqlite)?;
     connection.set_prepared_statement_cache_capacity(64);
     migrate(connection, MIGRATIONS).map_err(sqlite)
@@ -231,32 +230,32 @@ pub(super) fn check_structure(path: &Path, connection: &Connection) -> Result<()
     if std::fs::metadata(path).is_ok_and(|file| file.len() > STATE_CHECK_BYTES_MAX) {
         return Ok(());
     }
-    let verdict: String = connection
+    let report: String = connection
         .query_row("PRAGMA quick_check(1)", [], |row| row.get(0))
         .map_err(|error| OpenError::from_sqlite(path, error))?;
-    if verdict == "ok" {
+    if report == "ok" {
         return Ok(());
     }
     // The text has several lines, and the first only names the database.
-    Err(OpenError::Damaged { path: path.to_owned(), detail: verdict.lines().last().unwrap_or_default().to_owned() })
+    Err(OpenError::Damaged { path: path.to_owned(), detail: report.lines().last().unwrap_or_default().to_owned() })
 }
 
-/// Rewrites a database if more than half of it is free, as it is after very many deletions.
+/// Vacuums a database if more than half of it is free, as it is after mass deletion.
 ///
-/// To return pages in steps, the database would need an index of all pages, which costs each write a little
+/// Incremental vacuum would need an index of all pages, which slows every write a little
 /// (`docs/adr/0020-crash-safe-snapshot-install.md`).
-pub(super) fn give_back(path: &Path, connection: &Connection) {
+pub(super) fn vacuum_if_mostly_free(path: &Path, connection: &Connection) {
     let Some(pages) = Pages::within(connection).filter(|pages| pages.are_mostly_free()) else { return };
-    let written = vacuum(path, connection).and_then(|()| super::wal::begin_anew(connection));
+    let written = vacuum(path, connection).and_then(|()| super::wal::reset(connection));
     match written {
-        Ok(()) => tracing::info!(bytes = pages.free_bytes(), "state.db has given its free space back"),
-        // There may be no room or no time for the rewriting, and nothing depends on it.
-        Err(error) => tracing::warn!(%error, "state.db keeps its free space"),
+        Ok(()) => tracing::info!(bytes = pages.free_bytes(), "vacuumed state.db"),
+        // The vacuum may run out of space or time, and nothing depends on it.
+        Err(error) => tracing::warn!(%error, "cannot vacuum state.db"),
     }
 }
 
-/// Writes the database anew. Meanwhile the new content is in a file beside it, because a small machine has less memory than
-/// that, and perhaps no room elsewhere.
+/// Runs `VACUUM` with its temporary file next to the database, because a small machine has too little memory for it,
+/// and perhaps no free space elsewhere.
 fn vacuum(path: &Path, connection: &Connection) -> rusqlite::Result<()> {
     let directory = path.parent().unwrap_or(Path::new("")).to_string_lossy();
     connection.pragma_update(None, "temp_store", "FILE")?;
@@ -267,7 +266,7 @@ fn vacuum(path: &Path, connection: &Connection) -> rusqlite::Result<()> {
     written
 }
 
-/// Takes all steps that `connection` has not taken yet, or none of them.
+/// Applies all pending migrations atomically.
 fn migrate(connection: &mut Connection, steps: &[&str]) -> rusqlite::Result<()> {
     let transaction = connection.transaction_with_behavior(rusqlite::TransactionBehavior::Immediate)?;
     let taken: u32 = transaction.pragma_query_value(None, "user_version", |row| row.get(0))?;
@@ -310,7 +309,7 @@ mod tests {
     use crate::storage::query::people;
 
     #[test]
-    fn a_database_is_written_anew_in_a_file_beside_it() {
+    fn vacuum_uses_a_temporary_file_next_to_the_database() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("o'state.db");
         let connection = Connection::open(&path).unwrap();
@@ -346,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn migration_continues_where_the_file_stands() {
+    fn migration_resumes_from_the_stored_version() {
         let mut connection = Connection::open_in_memory().unwrap();
         migrate(&mut connection, MIGRATIONS).unwrap();
         connection.execute_batch("INSERT INTO writers VALUES (7, 1, 3)").unwrap();
@@ -360,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_the_first_format_comes_forward_with_its_content() {
+    fn migration_from_version_1_keeps_the_content() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
         let mut old = Connection::open(&path).unwrap();
@@ -375,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_there_before_changes_were_numbered_gets_its_place() {
+    fn migration_backfills_change_numbers() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
         let mut old = Connection::open(&path).unwrap();
@@ -403,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn the_texts_of_before_are_counted() {
+    fn migration_backfills_stored_text_usage() {
         let mut connection = Connection::open_in_memory().unwrap();
         migrate(&mut connection, &MIGRATIONS[..7]).unwrap();
         connection
@@ -420,7 +419,7 @@ mod tests {
     }
 
     #[test]
-    fn names_from_before_they_had_keys_are_found_and_rest() {
+    fn migration_backfills_name_keys() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
         let mut old = Connection::open(&path).unwrap();
@@ -462,7 +461,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failing_step_changes_nothing() {
+    fn failed_migration_is_rolled_back() {
         let mut connection = Connection::open_in_memory().unwrap();
         migrate(&mut connection, MIGRATIONS).unwrap();
         let steps = [MIGRATIONS, &["CREATE TABLE fresh (x); SELECT nonsense"]].concat();

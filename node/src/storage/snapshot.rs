@@ -1,11 +1,12 @@
-//! Copies of the state database on their way between nodes, and the checkpoint that serves as a local snapshot.
+//! Raft snapshot files: copies of the state database sent between nodes, and the checkpoint that serves as the local
+//! snapshot.
 //!
-//! A copy that arrives is written into `received.part`, checked in full, flushed, and renamed to `received.db`. Only
+//! An incoming snapshot is written to `received.part`, verified in full, fsynced, and renamed to `received.db`. Only
 //! then is openraft notified. openraft drops its log as soon as it has passed a snapshot on, and acknowledges later
-//! entries while the copy is still being installed.
+//! entries while the snapshot is still being installed.
 //!
-//! After the renaming a crash at any point loses nothing, because the next start installs the copy
-//! ([`finish_received`]). The file is deleted when the state holds its content durably. See
+//! After the rename a crash at any point loses nothing, because the next start-up installs the snapshot
+//! ([`finish_received`]). The file is deleted once its content is durable in the state. See
 //! `docs/adr/0020-crash-safe-snapshot-install.md`.
 
 use std::fs::{self, File, OpenOptions};
@@ -19,27 +20,27 @@ use sha2::{Digest, Sha256};
 use wire::limits::SNAPSHOT_CHUNK_BYTES;
 use wire::replication::entry::{LogId, Membership};
 
-use super::disk_trouble::{self, Alarm};
+use super::disk_trouble::{self, FaultLatch};
 use super::entry::Position;
 use super::log::LogStore;
-use super::room::{self, NoRoom};
+use super::room::{self, DiskFull};
 use super::schema;
 use super::state::{Checkpointer, OpenError, StateDb, copy_to};
-use super::state_copy::{self, Removed};
+use super::state_copy::{self, RemoveOnDrop};
 use super::state_tx::Progress;
 
 pub use super::state::CopyError;
 
-/// Prefix of the copies made here, by which a start finds those that a crash has left.
+/// File name prefix of outgoing snapshots, by which start-up finds those left by a crash.
 const PREFIX: &str = "snapshot-";
 
-/// File of a copy that is arriving.
+/// File of a snapshot that is being received.
 const PART: &str = "received.part";
 
-/// File of a copy that has arrived in full, and may not be in the state yet.
+/// File of a fully received snapshot, which may not be installed yet.
 const KEPT: &str = "received.db";
 
-const CANNOT_KEEP: &str = "cannot write a snapshot that arrives";
+const CANNOT_KEEP: &str = "cannot write an incoming snapshot";
 
 /// The state database as a source and a target of snapshots, beside the apply thread.
 #[derive(Debug)]
@@ -48,69 +49,69 @@ pub struct StateFiles {
     directory: PathBuf,
     checkpointer: Mutex<Checkpointer>,
     counter: AtomicU64,
-    arrivals: Arc<Mutex<Arrivals>>,
-    alarm: Alarm,
+    arrivals: Arc<Mutex<ReceiveState>>,
+    fault_latch: FaultLatch,
 }
 
-/// Bookkeeping of received copies. Only one copy arrives at a time and only one is kept, which bounds their space.
+/// Tracks incoming snapshots. Only one is received at a time and only one is kept, which bounds their disk space.
 #[derive(Debug, Default)]
-struct Arrivals {
-    /// Whether a copy is being received.
+struct ReceiveState {
+    /// Whether a snapshot is being received.
     arriving: bool,
-    /// The copy in [`KEPT`], if there is one.
-    kept: Option<KeptCopy>,
-    /// Number of the last copy that was kept.
+    /// The snapshot in [`KEPT`], if there is one.
+    kept: Option<ReceivedSnapshot>,
+    /// Id of the last snapshot that was kept.
     last_id: u64,
 }
 
 #[derive(Debug)]
-struct KeptCopy {
+struct ReceivedSnapshot {
     id: u64,
     applied: Option<LogId>,
     /// Whether somebody may still read the file.
     in_use: bool,
 }
 
-/// Reasons that a copy was not received.
+/// Errors of receiving a snapshot.
 #[derive(Debug, thiserror::Error)]
 pub enum ReceiveError {
-    /// Another copy is arriving, or is not in the state yet.
-    #[error("another copy of the state is being taken in")]
+    /// Another snapshot is being received, or is not installed yet.
+    #[error("another snapshot is being received or installed")]
     Busy,
-    /// The disk has no room for the copy.
+    /// The disk is too full for the snapshot.
     #[error(transparent)]
-    NoRoom(#[from] NoRoom),
-    /// The copy differs from its announcement.
-    #[error("the copy is not what was announced: {0}")]
+    DiskFull(#[from] DiskFull),
+    /// The snapshot does not match its header.
+    #[error("the snapshot does not match its header: {0}")]
     Differs(&'static str),
-    /// The copy is no state database that this release can use.
-    #[error("the copy cannot be used: {}", crate::causes::causes(.0))]
+    /// The snapshot is not a state database that this release can use.
+    #[error("the snapshot cannot be used: {}", crate::causes::causes(.0))]
     Unusable(#[source] OpenError),
     /// The file system or the link failed.
     #[error("{0}")]
     Io(#[from] io::Error),
 }
 
-/// Facts about a copy, sent in the header before its content.
+/// Metadata of a snapshot, sent in the header before its content.
 #[derive(Debug, Clone)]
-pub struct Announced {
-    /// Size of the copy in bytes.
+pub struct SnapshotMetadata {
+    /// Size of the snapshot in bytes.
     pub bytes: u64,
     /// SHA-256 of the content.
     pub sha256: [u8; 32],
-    /// Last entry applied to the copy.
+    /// Last entry included in the snapshot.
     pub applied: Option<LogId>,
-    /// Members in the copy, and the entry that named them.
+    /// Membership in the snapshot, with its log id.
     pub membership: (Option<LogId>, Membership),
 }
 
 impl StateFiles {
-    /// Opens the files beside an open database at `state`, and removes what a crash has left there. So
-    /// [`finish_received`] must run before. Failures of the disk raise `alarm`.
+    /// Opens the snapshot files of the open database at `state`, and removes leftovers of a crash, so
+    /// [`finish_received`] must run first. Disk errors raise a fault on `fault_latch`.
     ///
     /// # Errors
     /// [`OpenError`] if the database cannot be opened a second time.
-    pub fn open(state: &Path, alarm: Alarm) -> Result<Self, OpenError> {
+    pub fn open(state: &Path, fault_latch: FaultLatch) -> Result<Self, OpenError> {
         let directory = schema::directory_of(state).to_owned();
         for leftover in fs::read_dir(&directory).into_iter().flatten().flatten() {
             let name = leftover.file_name();
@@ -122,57 +123,58 @@ impl StateFiles {
         }
         let checkpointer = Mutex::new(Checkpointer::open(state)?);
         let (counter, arrivals) = (AtomicU64::new(0), Arc::default());
-        Ok(StateFiles { state: state.to_owned(), directory, checkpointer, counter, arrivals, alarm })
+        Ok(StateFiles { state: state.to_owned(), directory, checkpointer, counter, arrivals, fault_latch })
     }
 
     /// Makes everything published so far durable, and returns the last such entry and the members. Blocks on the disk.
     ///
     /// # Errors
-    /// [`CopyError`] if SQLite or the disk fails, which also raises the alarm.
+    /// [`CopyError`] if SQLite or the disk fails, which also raises a storage fault.
     pub fn checkpoint(&self) -> Result<Position, CopyError> {
         let checkpoint = self.checkpointer.lock().expect("nobody panics while holding this lock").checkpoint();
-        let progress = checkpoint.inspect_err(|error| self.alarm.raise("cannot write state.db", error))?;
+        let progress = checkpoint.inspect_err(|error| self.fault_latch.raise("cannot write state.db", error))?;
         Ok((progress.applied, (progress.membership_log_id, progress.membership)))
     }
 
-    /// Makes a consistent copy of the state. Blocks while the copy is written.
+    /// Creates a snapshot file. Blocks while it is written.
     ///
-    /// A failure does not stop the node, even if the disk is full. The follower that needs the copy waits longer.
+    /// A failure does not stop the node, even if the disk is full. The follower that needs the snapshot waits longer.
     ///
     /// # Errors
     /// [`CopyError`] if the database cannot be read, or the copy cannot be written.
     pub fn copy(&self) -> Result<SnapshotFile, CopyError> {
         self.try_copy().inspect_err(|error| {
             let error = crate::causes::causes(error);
-            tracing::error!(error, "cannot make a copy of state.db for a server that lacks it");
+            tracing::error!(error, "cannot create a snapshot of state.db for a follower");
         })
     }
 
     fn try_copy(&self) -> Result<SnapshotFile, CopyError> {
         let path = self.directory.join(format!("{PREFIX}{}.tmp", self.counter.fetch_add(1, Ordering::Relaxed)));
-        let removed = Removed(path.clone());
+        let removed = RemoveOnDrop(path.clone());
         let progress = copy_to(&self.state, &path)?.into();
         let io = |source| CopyError::Io { path: path.clone(), source };
         let (bytes, sha256) = digest(&path).map_err(io)?;
         Ok(SnapshotFile { path, held: CopyOwner::Made { _file: removed }, progress, bytes, sha256 })
     }
 
-    /// Prepares to receive the announced copy.
+    /// Prepares to receive a snapshot.
     ///
     /// # Errors
-    /// [`ReceiveError`] if another copy is arriving, if there is no room, or if the file cannot be created.
-    pub fn receive(&self, announced: Announced) -> Result<Receiving, ReceiveError> {
-        let arriving = Arriving::begin(&self.arrivals)?;
-        let room = room::to_receive(announced.bytes, &self.state);
-        room::check(&self.directory, room)?;
-        let path = Removed(self.directory.join(PART));
+    /// [`ReceiveError`] if another snapshot is being received, if the disk is too full, or if the file cannot be
+    /// created.
+    pub fn receive(&self, announced: SnapshotMetadata) -> Result<Receiving, ReceiveError> {
+        let arriving = ReceivePermit::begin(&self.arrivals)?;
+        let needed = room::to_receive(announced.bytes, &self.state);
+        room::check(&self.directory, needed)?;
+        let path = RemoveOnDrop(self.directory.join(PART));
         let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&path.0);
-        let file = file.map_err(|error| write_failed(&self.alarm, &self.directory, room, error))?;
-        let (kept, alarm) = (self.directory.join(KEPT), self.alarm.clone());
-        Ok(Receiving { file, path, hash: Sha256::new(), received: 0, room, announced, arriving, kept, alarm })
+        let file = file.map_err(|error| write_failed(&self.fault_latch, &self.directory, needed, error))?;
+        let (kept, fault_latch) = (self.directory.join(KEPT), self.fault_latch.clone());
+        Ok(Receiving { file, path, hash: Sha256::new(), received: 0, needed, announced, arriving, kept, fault_latch })
     }
 
-    /// Deletes the kept copy with this number, if it still exists. Its content is then durable in the state, or
+    /// Deletes the received snapshot with this id, if it still exists. Its content is then durable in the state, or
     /// openraft has not used it.
     pub fn release(&self, kept: Option<u64>) {
         let mut arrivals = self.arrivals.lock().expect("nobody panics while holding this lock");
@@ -184,23 +186,23 @@ impl StateFiles {
     }
 }
 
-/// Converts an error of writing a copy. A full disk does not stop the node, which has promised nothing about the copy
-/// yet. Any other error raises the alarm.
-fn write_failed(alarm: &Alarm, directory: &Path, room: u64, error: io::Error) -> ReceiveError {
+/// Converts an error of writing a snapshot. A full disk does not stop the node, which has not acknowledged the snapshot
+/// yet. Any other error raises a storage fault.
+fn write_failed(fault_latch: &FaultLatch, directory: &Path, needed: u64, error: io::Error) -> ReceiveError {
     if disk_trouble::is_full(&error) {
-        return NoRoom::new(directory, room).into();
+        return DiskFull::new(directory, needed).into();
     }
-    alarm.raise(CANNOT_KEEP, &error);
+    fault_latch.raise(CANNOT_KEEP, &error);
     error.into()
 }
 
-/// Owner of a copy's file.
+/// Owner of a snapshot's file.
 #[derive(Debug)]
 enum CopyOwner {
-    /// A copy made here, whose file is removed with this value.
-    Made { _file: Removed },
-    /// A received copy. Its file stays until it is released, even if the process ends before.
-    Kept { id: u64, arrivals: Arc<Mutex<Arrivals>> },
+    /// An outgoing snapshot, whose file is removed on drop.
+    Made { _file: RemoveOnDrop },
+    /// A received snapshot. Its file stays until it is released, even across a restart.
+    Kept { id: u64, arrivals: Arc<Mutex<ReceiveState>> },
 }
 
 impl Drop for CopyOwner {
@@ -214,7 +216,7 @@ impl Drop for CopyOwner {
     }
 }
 
-/// A complete copy in its own file.
+/// A complete snapshot file.
 #[derive(Debug)]
 pub struct SnapshotFile {
     path: PathBuf,
@@ -225,7 +227,7 @@ pub struct SnapshotFile {
 }
 
 impl SnapshotFile {
-    /// Number of a received copy for [`StateFiles::release`], and `None` for one made here.
+    /// Id of a received snapshot for [`StateFiles::release`], and `None` for an outgoing one.
     pub fn kept(&self) -> Option<u64> {
         match &self.held {
             CopyOwner::Made { .. } => None,
@@ -238,17 +240,17 @@ impl SnapshotFile {
         &self.path
     }
 
-    /// Last entry applied to the copy.
+    /// Last entry included in the snapshot.
     pub fn applied(&self) -> Option<LogId> {
         self.progress.applied
     }
 
-    /// Members in the copy, and the entry that named them.
+    /// Membership in the snapshot, with its log id.
     pub fn membership(&self) -> (Option<LogId>, Membership) {
         (self.progress.membership_log_id, self.progress.membership.clone())
     }
 
-    /// Size of the copy in bytes.
+    /// Size of the snapshot in bytes.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
@@ -258,7 +260,7 @@ impl SnapshotFile {
         self.sha256
     }
 
-    /// Opens the copy for reading.
+    /// Opens the snapshot for reading.
     ///
     /// # Errors
     /// The error of the system.
@@ -267,43 +269,43 @@ impl SnapshotFile {
     }
 }
 
-/// The right to receive a copy. Dropping it lets the next copy arrive.
+/// Exclusive permit to receive a snapshot, released on drop.
 #[derive(Debug)]
-struct Arriving(Arc<Mutex<Arrivals>>);
+struct ReceivePermit(Arc<Mutex<ReceiveState>>);
 
-impl Arriving {
-    fn begin(arrivals: &Arc<Mutex<Arrivals>>) -> Result<Self, ReceiveError> {
+impl ReceivePermit {
+    fn begin(arrivals: &Arc<Mutex<ReceiveState>>) -> Result<Self, ReceiveError> {
         let mut now = arrivals.lock().expect("nobody panics while holding this lock");
         if now.arriving || now.kept.as_ref().is_some_and(|kept| kept.in_use) {
             return Err(ReceiveError::Busy);
         }
         now.arriving = true;
-        Ok(Arriving(arrivals.clone()))
+        Ok(ReceivePermit(arrivals.clone()))
     }
 }
 
-impl Drop for Arriving {
+impl Drop for ReceivePermit {
     fn drop(&mut self) {
         self.0.lock().expect("nobody panics while holding this lock").arriving = false;
     }
 }
 
-/// A copy that is arriving. Its file is removed if this value is dropped before [`Receiving::finish`].
+/// A snapshot that is being received. Its file is removed if this value is dropped before [`Receiving::finish`].
 #[derive(Debug)]
 pub struct Receiving {
     file: File,
-    path: Removed,
+    path: RemoveOnDrop,
     hash: Sha256,
     received: u64,
-    room: u64,
-    announced: Announced,
-    arriving: Arriving,
+    needed: u64,
+    announced: SnapshotMetadata,
+    arriving: ReceivePermit,
     kept: PathBuf,
-    alarm: Alarm,
+    fault_latch: FaultLatch,
 }
 
 impl Receiving {
-    /// Writes the next part of the copy.
+    /// Writes the next chunk of the snapshot.
     ///
     /// # Errors
     /// [`ReceiveError`] if the disk is full or fails.
@@ -314,37 +316,37 @@ impl Receiving {
     }
 
     fn failed(&self, error: io::Error) -> ReceiveError {
-        write_failed(&self.alarm, schema::directory_of(&self.kept), self.room, error)
+        write_failed(&self.fault_latch, schema::directory_of(&self.kept), self.needed, error)
     }
 
-    /// Checks the whole copy, and keeps it durably under the name that the next start looks for. Blocks on the disk.
+    /// Verifies the whole snapshot, and stores it durably under the name that start-up looks for. Blocks on the disk.
     ///
     /// # Errors
-    /// [`ReceiveError`] if the copy differs from its announcement or cannot be used, or if the disk fails.
+    /// [`ReceiveError`] if the snapshot does not match its header or cannot be used, or if the disk fails.
     pub fn finish(mut self) -> Result<SnapshotFile, ReceiveError> {
         let sha256: [u8; 32] = std::mem::take(&mut self.hash).finalize().into();
         if self.received != self.announced.bytes || sha256 != self.announced.sha256 {
-            return Err(ReceiveError::Differs("it was damaged on its way"));
+            return Err(ReceiveError::Differs("its size or checksum differs"));
         }
         self.file.sync_all().map_err(|error| self.failed(error))?;
         let progress = state_copy::check(&self.path.0).map_err(ReceiveError::Unusable)?;
         if progress.applied != self.announced.applied {
-            return Err(ReceiveError::Differs("it stands at another entry"));
+            return Err(ReceiveError::Differs("its last applied entry differs"));
         }
         if (progress.membership_log_id, &progress.membership)
             != (self.announced.membership.0, &self.announced.membership.1)
         {
-            return Err(ReceiveError::Differs("it names other members"));
+            return Err(ReceiveError::Differs("its membership differs"));
         }
         let mut arrivals = self.arriving.0.lock().expect("nobody panics while holding this lock");
-        // The kept copy may be needed at the next start, if this process is about to end.
+        // The kept snapshot may be needed at the next start-up, if this process is about to exit.
         if arrivals.kept.as_ref().is_some_and(|kept| kept.applied > progress.applied) {
-            return Err(ReceiveError::Differs("it is older than one that came before"));
+            return Err(ReceiveError::Differs("it is older than a snapshot received earlier"));
         }
         fs::rename(&self.path.0, &self.kept).map_err(|error| self.failed(error))?;
         arrivals.last_id += 1;
         let id = arrivals.last_id;
-        arrivals.kept = Some(KeptCopy { id, applied: progress.applied, in_use: true });
+        arrivals.kept = Some(ReceivedSnapshot { id, applied: progress.applied, in_use: true });
         drop(arrivals);
         let held = CopyOwner::Kept { id, arrivals: self.arriving.0.clone() };
         schema::sync_directory(&self.kept).map_err(|error| self.failed(error))?;
@@ -358,18 +360,18 @@ impl Receiving {
     }
 }
 
-/// Finishes what an earlier process began. A complete copy that is newer than the state is installed, and the log is
-/// adapted to it. Any other copy is removed.
+/// Completes an interrupted snapshot installation. A fully received snapshot that is newer than the state is installed,
+/// and the log is adjusted to it. Any other snapshot is removed.
 ///
 /// # Errors
-/// [`CopyError`] if the copy is of a newer release, or cannot be installed.
+/// [`CopyError`] if the snapshot is from a newer release, or cannot be installed.
 pub fn finish_received(state: &mut StateDb, path: &Path, log: &LogStore) -> Result<(), CopyError> {
     let directory = schema::directory_of(path);
     let kept = directory.join(KEPT);
     if !kept.exists() {
         return Ok(());
     }
-    let removed = Removed(kept.clone());
+    let removed = RemoveOnDrop(kept.clone());
     let bytes = fs::metadata(&kept).map_or(0, |file| file.len());
     match state_copy::check(&kept) {
         Ok(copy) if copy.applied.map(|id| id.index) > state.applied().map(|id| id.index) => {
@@ -378,21 +380,21 @@ pub fn finish_received(state: &mut StateDb, path: &Path, log: &LogStore) -> Resu
                 // The next start needs the file again.
                 std::mem::forget(removed);
                 return Err(match disk_trouble::is_full(&error) {
-                    true => CopyError::NoRoom(NoRoom::new(directory, room::to_install(bytes, path))),
+                    true => CopyError::DiskFull(DiskFull::new(directory, room::to_install(bytes, path))),
                     false => error,
                 });
             }
-            tracing::info!(index = copy.applied.map(|id| id.index), "a copy of the state that had arrived is taken in");
+            tracing::info!(index = copy.applied.map(|id| id.index), "installed a snapshot received before the restart");
         }
         Ok(_) => {}
         Err(error @ (OpenError::Newer { .. } | OpenError::Io { .. } | OpenError::Sqlite { .. })) => {
             std::mem::forget(removed);
             return Err(CopyError::Unusable(error));
         }
-        // The copy is damaged, although it was flushed. The cluster has another one.
-        Err(error) => tracing::warn!(error = crate::causes::causes(&error), "a copy that had arrived is thrown away"),
+        // The snapshot is corrupt although it was fsynced. The cluster can send another one.
+        Err(error) => tracing::warn!(error = crate::causes::causes(&error), "discarded a corrupt snapshot"),
     }
-    if let Err(source) = log.agree_with(state.applied()) {
+    if let Err(source) = log.reset_if_conflicting(state.applied()) {
         std::mem::forget(removed);
         return Err(CopyError::Io { path: directory.join("log.db"), source });
     }

@@ -15,14 +15,14 @@ use rusqlite::Connection;
 use wire::replication::entry::{Entry, LogId, Membership, Payload};
 
 use super::checkpoints::Checkpoints;
-use super::disk_trouble::Alarm;
+use super::disk_trouble::FaultLatch;
 use super::hashes::{Hashes, StateHash};
 use super::roster::Roster;
 use super::rows::{Prepared as _, u64_at};
 use super::schema;
 use super::state_copy;
 use super::state_tx::{Progress, Tx};
-use super::sweep::Sweep;
+use super::sweep::SecureErase;
 use super::transaction::Transaction;
 use super::usage::{Quota, Usage};
 use super::wal;
@@ -31,7 +31,7 @@ use crate::chat::effect::{Applied, Effects, Listener};
 use crate::witness::{self, Step};
 
 pub use super::schema::OpenError;
-pub use super::state_copy::{Checkpointer, CopyError, check, copy_gently, copy_to};
+pub use super::state_copy::{Checkpointer, CopyError, check, copy_throttled, copy_to};
 pub use crate::chat::apply::AppliedEntry;
 
 /// Errors of applying entries. The state is then as it was before the transaction, and the node must stop.
@@ -68,7 +68,7 @@ pub struct StateDb {
     progress: Progress,
     watchers: Watchers,
     checkpoints: Option<Checkpoints>,
-    sweep: Sweep,
+    erase: SecureErase,
 }
 
 impl StateDb {
@@ -78,32 +78,32 @@ impl StateDb {
     /// [`OpenError`] if the database is damaged, newer or foreign, or cannot be accessed.
     pub fn open(path: &Path) -> Result<StateDb, OpenError> {
         let connection = schema::open_writer(path)?;
-        wal::begin_anew(&connection).map_err(|error| OpenError::from_sqlite(path, error))?;
+        wal::reset(&connection).map_err(|error| OpenError::from_sqlite(path, error))?;
         schema::check_structure(path, &connection)?;
-        schema::give_back(path, &connection);
+        schema::vacuum_if_mostly_free(path, &connection);
         let state =
             StateDb::around(connection, path.to_owned()).map_err(|error| OpenError::from_sqlite(path, error))?;
-        state.progress.refuse_unknown_rules(path)?;
+        state.progress.check_cluster_version(path)?;
         Ok(state)
     }
 
     fn around(connection: Connection, path: PathBuf) -> rusqlite::Result<StateDb> {
         let progress = Progress::load_or_begin(&connection)?;
-        let roster = Roster::load(&connection, &progress.membership, progress.rule_level)?;
+        let roster = Roster::load(&connection, &progress.membership, progress.cluster_version)?;
         let hashes = Hashes::default();
-        hashes.replaced(place(&progress));
+        hashes.replaced(applied_hash(&progress));
         let watchers = Watchers { roster, observer: None, listener: None, hashes, usage: Usage::default() };
-        Ok(StateDb { connection, path, progress, watchers, checkpoints: None, sweep: Sweep::new() })
+        Ok(StateDb { connection, path, progress, watchers, checkpoints: None, erase: SecureErase::new() })
     }
 
-    /// Starts the thread that keeps the write-ahead log short. The thread reports failures to `alarm`.
+    /// Starts the thread that keeps the write-ahead log short. The thread reports failures to `fault_latch`.
     ///
     /// # Errors
     /// The error of the system when the thread cannot be started, or that of SQLite.
-    pub fn keep_log_short(&mut self, alarm: Alarm) -> io::Result<()> {
-        let mover = state_copy::open_beside(&self.path).map_err(io::Error::other)?;
+    pub fn start_checkpoint_thread(&mut self, fault_latch: FaultLatch) -> io::Result<()> {
+        let checkpointer = state_copy::open_for_checkpoints(&self.path).map_err(io::Error::other)?;
         self.checkpoints =
-            Some(Checkpoints::start("state-checkpoint", "state.db", &mut self.connection, mover, alarm)?);
+            Some(Checkpoints::start("state-checkpoint", "state.db", &mut self.connection, checkpointer, fault_latch)?);
         Ok(())
     }
 
@@ -116,7 +116,7 @@ impl StateDb {
         StateDb::around(connection, path).unwrap()
     }
 
-    /// Time of the newest message in milliseconds since 1970, by the clock of the leader at that time.
+    /// Time of the newest message in milliseconds since 1970, by the clock of the then leader.
     ///
     /// # Errors
     /// [`OpenError`] if SQLite fails.
@@ -141,7 +141,7 @@ impl StateDb {
         self.progress.state_hash
     }
 
-    /// Hashes for the comparison with other replicas. The returned value is updated by later entries.
+    /// Hashes for the divergence check. The returned value is updated by later entries.
     pub fn hashes(&self) -> &Hashes {
         &self.watchers.hashes
     }
@@ -167,14 +167,15 @@ impl StateDb {
     ///
     /// # Errors
     /// [`OpenError`] if SQLite fails.
-    pub fn count_texts(&mut self, quota: Quota) -> Result<(), OpenError> {
+    pub fn set_quota(&mut self, quota: Quota) -> Result<(), OpenError> {
         self.watchers.usage.watch(&self.connection, quota).map_err(|error| OpenError::from_sqlite(&self.path, error))
     }
 
     /// Applies all entries in one transaction, or none of them.
     ///
     /// # Errors
-    /// [`ApplyError`] if an entry is out of order, follows unknown rules or does not decode, or if SQLite fails.
+    /// [`ApplyError`] if an entry is out of order, needs an unsupported cluster version or does not decode, or if
+    /// SQLite fails.
     pub fn apply<'e>(&mut self, entries: impl IntoIterator<Item = Entry<'e>>) -> Result<Vec<AppliedEntry>, ApplyError> {
         self.in_transaction(|open| open.apply(entries))
     }
@@ -191,44 +192,45 @@ impl StateDb {
         let mut tx = Tx::new(&transaction, self.progress.clone());
         let result = work(&mut OpenState { connection: &transaction, tx: &mut tx, watchers: &mut self.watchers })?;
         if tx.deleted {
-            self.sweep.stir();
+            self.erase.schedule();
         }
         let progress = tx.finish()?;
         transaction.commit()?;
         self.progress = progress;
-        self.sweep.worked();
+        self.erase.worked();
         Ok(result)
     }
 
-    /// Keeps the write-ahead log short. The caller does this between two transactions.
+    /// Runs a WAL checkpoint if one is due. Must be called between transactions.
     ///
     /// # Errors
     /// [`ApplyError`] if SQLite fails.
-    pub fn tend(&self) -> Result<(), ApplyError> {
+    pub fn checkpoint_if_due(&self) -> Result<(), ApplyError> {
         if let Some(checkpoints) = &self.checkpoints {
-            checkpoints.tend(&self.connection)?;
+            checkpoints.checkpoint_if_due(&self.connection)?;
         }
         Ok(())
     }
 
-    /// Time until [`StateDb::sweep`] is due, if the thread is idle. `None` if there is nothing to sweep.
-    pub fn sweep_due(&mut self, now: Instant) -> Option<Duration> {
-        self.sweep.wait(now)
+    /// Time until [`StateDb::secure_erase`] is due, if the thread is idle. `None` if there is nothing to erase.
+    pub fn next_erase_in(&mut self, now: Instant) -> Option<Duration> {
+        self.erase.wait(now)
     }
 
-    /// Removes deleted texts from the write-ahead log. Does nothing more once the storage has failed.
+    /// Runs one secure erase step, which removes deleted texts from the write-ahead log. Does nothing after a storage
+    /// fault.
     ///
     /// # Errors
     /// [`ApplyError`] if SQLite fails.
-    pub fn sweep(&mut self, alarm: &Alarm) -> Result<(), ApplyError> {
-        if alarm.reason().is_some() {
-            self.sweep = Sweep::idle();
+    pub fn secure_erase(&mut self, fault_latch: &FaultLatch) -> Result<(), ApplyError> {
+        if fault_latch.reason().is_some() {
+            self.erase = SecureErase::idle();
             return Ok(());
         }
         let transaction = Transaction::begin(&mut self.connection)?;
         self.watchers.usage.write_all(&transaction)?;
         transaction.commit()?;
-        Ok(self.sweep.step(&self.connection, alarm)?)
+        Ok(self.erase.step(&self.connection, fault_latch)?)
     }
 
     /// Makes everything applied durable, and returns the last applied entry.
@@ -243,33 +245,33 @@ impl StateDb {
         Ok(self.progress.applied)
     }
 
-    /// Replaces the whole state by a copy that [`copy_to`] has made.
+    /// Replaces the whole state with a snapshot made by [`copy_to`].
     ///
-    /// The copy is checked first, installed in one transaction, and durable when this returns. Readers on other
-    /// connections go on, and see the old content until then.
+    /// The snapshot is verified first, installed in one transaction, and durable when this returns. Readers on other
+    /// connections keep running, and see the old content until then.
     ///
     /// # Errors
-    /// [`CopyError`] if the disk fails, or if the copy is damaged, newer or unreadable. A copy that cannot be used
+    /// [`CopyError`] if the disk fails, or if the snapshot is corrupt, newer or unreadable. An unusable snapshot
     /// changes nothing.
     pub fn install(&mut self, copy: &Path) -> Result<(), CopyError> {
         state_copy::check(copy).map_err(CopyError::Unusable)?;
         self.install_checked(copy)
     }
 
-    /// Installs a copy like [`StateDb::install`], but without the check.
+    /// Installs a snapshot like [`StateDb::install`], but without verifying it.
     ///
     /// # Errors
     /// [`CopyError`], as for [`StateDb::install`].
     pub fn install_checked(&mut self, copy: &Path) -> Result<(), CopyError> {
         state_copy::install(&mut self.connection, &self.path, copy)?;
         self.progress = Progress::load_or_begin(&self.connection).map_err(CopyError::Sqlite)?;
-        witness::show(Step::Installed(self.progress.applied, self.progress.state_hash));
-        self.watchers.hashes.replaced(place(&self.progress));
+        witness::emit(Step::Installed(self.progress.applied, self.progress.state_hash));
+        self.watchers.hashes.replaced(applied_hash(&self.progress));
         self.watchers.reload_roster(&self.connection, &self.progress).map_err(CopyError::Sqlite)?;
         self.watchers.usage.reload(&self.connection).map_err(CopyError::Sqlite)?;
-        self.sweep.stir();
+        self.erase.schedule();
         if let Some(listener) = &self.watchers.listener {
-            (listener.tell)(Applied::Replaced);
+            (listener.notify)(Applied::Replaced);
         }
         state_copy::checkpoint(&self.connection, &self.path)
     }
@@ -294,41 +296,41 @@ impl OpenState<'_, '_> {
         let OpenState { connection, tx, watchers } = self;
         let present = watchers.listener.as_ref().map(|listener| listener.audience.present()).unwrap_or_default();
         let mut effects = Effects::new(present.clone());
-        let before = (tx.progress.membership_log_id, tx.progress.rule_level);
+        let before = (tx.progress.membership_log_id, tx.progress.cluster_version);
         let (mut applied, mut kept) = (Vec::new(), Vec::new());
         for entry in entries {
             applied.push(apply_one(tx, &entry, &mut effects)?);
-            kept.extend(place(&tx.progress).filter(|(index, _)| Hashes::is_kept(*index)));
+            kept.extend(applied_hash(&tx.progress).filter(|(index, _)| Hashes::is_kept(*index)));
         }
         watchers.usage.count(connection, &mem::take(&mut tx.texts))?;
-        watchers.hashes.applied(kept, place(&tx.progress));
-        if mem::take(&mut tx.nodes) || before != (tx.progress.membership_log_id, tx.progress.rule_level) {
+        watchers.hashes.applied(kept, applied_hash(&tx.progress));
+        if mem::take(&mut tx.nodes) || before != (tx.progress.membership_log_id, tx.progress.cluster_version) {
             watchers.reload_roster(connection, &tx.progress)?;
         }
-        if let Some(Listener { audience, tell }) = &watchers.listener {
+        if let Some(Listener { audience, notify }) = &watchers.listener {
             let effects = effects.into_vec();
             if !effects.is_empty() {
-                tell(Applied::Effects(effects));
+                notify(Applied::Effects(effects));
             }
-            // A session that begins after this look reads the changes that are applied by now.
+            // A session that begins after this check reads the changes that are applied by now.
             let missed = audience.present().since(&present);
             if !missed.is_empty() {
-                tell(Applied::Missed(missed));
+                notify(Applied::Missed(missed));
             }
         }
         Ok(applied)
     }
 
-    /// Writes rows that the commit would have to write otherwise. The caller does this once the outcomes are answered.
+    /// Writes buffered rows ahead of the commit. Called once the outcomes are reported.
     ///
     /// # Errors
     /// [`ApplyError`] if SQLite fails. The transaction must not be committed then.
-    pub(super) fn work_ahead(&mut self) -> Result<(), ApplyError> {
-        Ok(self.tx.work_ahead()?)
+    pub(super) fn write_pending_rows(&mut self) -> Result<(), ApplyError> {
+        Ok(self.tx.write_pending_rows()?)
     }
 }
 
-/// Everything in memory that follows the applied entries.
+/// In-memory state that tracks the applied entries.
 struct Watchers {
     roster: Roster,
     observer: Option<Observer>,
@@ -339,7 +341,7 @@ struct Watchers {
 
 impl Watchers {
     fn reload_roster(&mut self, connection: &Connection, progress: &Progress) -> rusqlite::Result<()> {
-        self.roster = Roster::load(connection, &progress.membership, progress.rule_level)?;
+        self.roster = Roster::load(connection, &progress.membership, progress.cluster_version)?;
         if let Some(observer) = &self.observer {
             observer(&self.roster);
         }
@@ -347,7 +349,7 @@ impl Watchers {
     }
 }
 
-fn place(progress: &Progress) -> Option<StateHash> {
+fn applied_hash(progress: &Progress) -> Option<StateHash> {
     progress.applied.map(|applied| (applied.index, progress.state_hash))
 }
 
@@ -362,13 +364,13 @@ fn apply_one(tx: &mut Tx<'_>, entry: &Entry<'_>, effects: &mut Effects) -> Resul
     let mut hash = tx.progress.state_hash;
     let applied = apply::apply_entry(tx, &mut hash, entry, effects).map_err(|error| match error {
         EntryError::Storage(error) => ApplyError::Sqlite(error),
-        EntryError::RuleLevel { got } => ApplyError::Entry { index, reason: EntryError::RuleLevel { got } },
+        EntryError::ClusterVersion { got } => ApplyError::Entry { index, reason: EntryError::ClusterVersion { got } },
         EntryError::Batch(error) => ApplyError::Entry { index, reason: EntryError::Batch(error) },
     })?;
-    witness::show(Step::Applied(entry.log_id, hash));
+    witness::emit(Step::Applied(entry.log_id, hash));
     tx.progress.state_hash = hash;
     tx.progress.applied = Some(entry.log_id);
-    tx.progress.rule_level = tx.progress.rule_level.max(applied.rule_level);
+    tx.progress.cluster_version = tx.progress.cluster_version.max(applied.cluster_version);
     if let Payload::Membership(membership) = &entry.payload {
         tx.progress.membership_log_id = Some(entry.log_id);
         tx.progress.membership = membership.clone();

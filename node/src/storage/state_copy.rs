@@ -1,11 +1,11 @@
-//! Checkpoints that make the state durable, copies of the state, and its replacement by a copy.
+//! Durable checkpoints of `state.db`, and the creation, verification and installation of snapshots.
 //!
-//! At `synchronous=NORMAL` a commit is written but not synced. A checkpoint syncs the write-ahead log, moves its pages
-//! into the database, and syncs the database. But a `PASSIVE` checkpoint stops, without any sync, at the first page
-//! whose old version a reader still needs.
+//! At `synchronous=NORMAL` a commit is written but not fsynced. A checkpoint fsyncs the write-ahead log, copies its
+//! pages into the database, and fsyncs the database. But a `PASSIVE` checkpoint stops, without any fsync, at the first
+//! page whose old version a reader still needs.
 //!
-//! So [`checkpoint`] looks how far SQLite has come, and syncs the write-ahead log itself if necessary. Then everything
-//! in that log survives a loss of power, whether it was moved or not.
+//! So [`checkpoint`] checks how far SQLite got, and fsyncs the write-ahead log itself if necessary. Everything in that
+//! log then survives a power loss, whether it was copied or not.
 
 use std::fs::File;
 use std::io;
@@ -16,25 +16,25 @@ use std::time::Duration;
 use rusqlite::backup::{Backup, StepResult};
 use rusqlite::{Connection, OpenFlags};
 
-use super::room::NoRoom;
+use super::room::DiskFull;
 use super::schema::{self, OpenError};
 use super::state_tx::Progress;
 use super::wal::{beside, wal_path};
 use crate::env::Clock;
 
 /// Time that an operation on its own connection waits for the apply thread's lock.
-const LOCK_PATIENCE: Duration = Duration::from_secs(5);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Time for which a gentle copy works before it rests.
-const COPY_TURN: Duration = Duration::from_millis(5);
+/// How long a throttled copy works before it sleeps.
+const COPY_SLICE: Duration = Duration::from_millis(5);
 
-/// Time that it rests, as a multiple of the time that it has worked.
-const COPY_REST: u32 = 9;
+/// How long it sleeps, as a multiple of the time that it has worked.
+const COPY_SLEEP_FACTOR: u32 = 9;
 
-/// Steps of SQLite's machine between two looks at the time. They take some microseconds.
+/// SQLite VM instructions between two clock checks. They take some microseconds.
 const COPY_STEPS: i32 = 1000;
 
-/// Reasons that a checkpoint, a copy or an installation failed.
+/// Errors of a checkpoint, or of creating or installing a snapshot.
 #[derive(Debug, thiserror::Error)]
 pub enum CopyError {
     /// SQLite failed during the operation.
@@ -49,11 +49,11 @@ pub enum CopyError {
         source: io::Error,
     },
     /// The file to be installed cannot be used. The state is unchanged.
-    #[error("the copy cannot be installed")]
+    #[error("the snapshot cannot be installed")]
     Unusable(#[source] OpenError),
-    /// The disk is too full for the copy.
+    /// The disk is too full for the snapshot.
     #[error(transparent)]
-    NoRoom(NoRoom),
+    DiskFull(DiskFull),
     /// Another connection kept the live database locked.
     #[error("the state database is locked by another connection")]
     Busy,
@@ -61,9 +61,9 @@ pub enum CopyError {
 
 /// A file that is removed when this value is dropped.
 #[derive(Debug)]
-pub(super) struct Removed(pub(super) PathBuf);
+pub(super) struct RemoveOnDrop(pub(super) PathBuf);
 
-impl Drop for Removed {
+impl Drop for RemoveOnDrop {
     fn drop(&mut self) {
         // The next start removes a file that stays.
         let _ = std::fs::remove_file(&self.0);
@@ -83,7 +83,7 @@ impl Checkpointer {
     /// # Errors
     /// [`OpenError`] if the database is damaged, has another format, or cannot be accessed.
     pub fn open(path: &Path) -> Result<Checkpointer, OpenError> {
-        Ok(Checkpointer { connection: open_beside(path)?, path: path.to_owned() })
+        Ok(Checkpointer { connection: open_for_checkpoints(path)?, path: path.to_owned() })
     }
 
     /// Makes everything committed before the call durable, and returns how far that is. The log may be purged up to
@@ -99,17 +99,17 @@ impl Checkpointer {
     }
 }
 
-/// Opens a connection beside the writer's that may make checkpoints.
-pub(super) fn open_beside(path: &Path) -> Result<Connection, OpenError> {
+/// Opens a second read-write connection, for checkpoints.
+pub(super) fn open_for_checkpoints(path: &Path) -> Result<Connection, OpenError> {
     let sqlite = |error| OpenError::from_sqlite(path, error);
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | schema::no_mutex();
     let mut connection = Connection::open_with_flags(path, flags).map_err(sqlite)?;
     schema::prepare_writer(path, &mut connection)?;
-    connection.busy_timeout(LOCK_PATIENCE).map_err(sqlite)?;
+    connection.busy_timeout(LOCK_TIMEOUT).map_err(sqlite)?;
     Ok(connection)
 }
 
-/// Moves what can be moved into the database, and returns whether that was everything.
+/// Checkpoints as much as possible without blocking, and returns whether that was everything.
 pub(super) fn passive_checkpoint(connection: &Connection) -> rusqlite::Result<bool> {
     connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |row| {
         let (busy, frames, moved): (i64, i64, i64) = (row.get(0)?, row.get(1)?, row.get(2)?);
@@ -127,10 +127,10 @@ pub(super) fn checkpoint(connection: &Connection, path: &Path) -> Result<(), Cop
     File::open(&path).and_then(|wal| wal.sync_data()).map_err(|source| CopyError::Io { path, source })
 }
 
-/// Writes a consistent copy of the database at `path` into the new file `copy`, and returns what the copy contains.
+/// Writes a snapshot of the database at `path` to the new file `copy`, and returns its progress.
 ///
-/// This runs beside the apply thread, over another connection. The copy is compact and on disk, and has no deleted
-/// content.
+/// This runs concurrently with the apply thread, over another connection. The snapshot is compact and durable, and has
+/// no deleted content.
 ///
 /// # Errors
 /// [`CopyError`] if the database cannot be read, or the copy cannot be written. The file at `copy` must not be used
@@ -139,35 +139,34 @@ pub fn copy_to(path: &Path, copy: &Path) -> Result<Progress, CopyError> {
     copy_over(&schema::open_reader(path).map_err(CopyError::Unusable)?, copy)
 }
 
-/// Does the same as [`copy_to`], but takes at most a tenth of the disk's time, so that a server that is busy with the same
-/// disk hardly notices. It takes no locks on `copy`, which may be on a network share, and leaves the last fsync to the
-/// caller.
+/// Like [`copy_to`], but throttled to a tenth of the disk's time, so that it hardly slows a server on the same disk. It
+/// takes no locks on `copy`, which may be on a network share, and leaves the last fsync to the caller.
 ///
 /// # Errors
 /// As [`copy_to`].
-pub fn copy_gently(path: &Path, copy: &Path) -> Result<(), CopyError> {
+pub fn copy_throttled(path: &Path, copy: &Path) -> Result<(), CopyError> {
     let io = |source| CopyError::Io { path: copy.to_owned(), source };
     let mut source = schema::open_reader(path).map_err(CopyError::Unusable)?;
     schema::make_private(copy).map_err(io)?;
     let (clock, written) = (Clock::system(), File::open(copy).map_err(io)?);
     let mut began = clock.monotonic();
-    let rest = move || {
-        if clock.monotonic() - began >= COPY_TURN {
-            // The content goes to disk piece by piece. All of it at the end would hold up every other flush.
+    let throttle = move || {
+        if clock.monotonic() - began >= COPY_SLICE {
+            // Fsync incrementally. One large fsync at the end would stall every other one.
             let _ = written.sync_data();
-            thread::park_timeout((clock.monotonic() - began) * COPY_REST);
+            thread::park_timeout((clock.monotonic() - began) * COPY_SLEEP_FACTOR);
             began = clock.monotonic();
         }
         false
     };
-    source.progress_handler(COPY_STEPS, Some(rest)).map_err(CopyError::Sqlite)?;
-    source.busy_timeout(LOCK_PATIENCE).map_err(CopyError::Sqlite)?;
+    source.progress_handler(COPY_STEPS, Some(throttle)).map_err(CopyError::Sqlite)?;
+    source.busy_timeout(LOCK_TIMEOUT).map_err(CopyError::Sqlite)?;
     source.execute("VACUUM INTO ?1", [schema::uri(copy, "nolock=1")]).map(drop).map_err(CopyError::Sqlite)
 }
 
 fn copy_over(source: &Connection, copy: &Path) -> Result<Progress, CopyError> {
     let io = |source| CopyError::Io { path: copy.to_owned(), source };
-    source.busy_timeout(LOCK_PATIENCE).map_err(CopyError::Sqlite)?;
+    source.busy_timeout(LOCK_TIMEOUT).map_err(CopyError::Sqlite)?;
     // `VACUUM INTO` accepts an empty file and keeps its mode, so the copy stays private.
     schema::make_private(copy).map_err(io)?;
     source.execute("VACUUM INTO ?1", [copy.to_string_lossy()]).map_err(CopyError::Sqlite)?;
@@ -183,7 +182,7 @@ fn with_pages_of(
     live: &Connection,
     source: Connection,
     copy: &Path,
-) -> Result<(Connection, Option<Removed>), CopyError> {
+) -> Result<(Connection, Option<RemoveOnDrop>), CopyError> {
     let page_bytes = |connection: &Connection| {
         connection.pragma_query_value(None, "page_size", |row| row.get::<_, u32>(0)).map_err(CopyError::Sqlite)
     };
@@ -192,7 +191,7 @@ fn with_pages_of(
         return Ok((source, None));
     }
     let path = beside(copy, "-pages");
-    let file = Removed(path.clone());
+    let file = RemoveOnDrop(path.clone());
     schema::make_private(&path).map_err(|source| CopyError::Io { path: path.clone(), source })?;
     source.pragma_update(None, "page_size", wanted).map_err(CopyError::Sqlite)?;
     source.execute("VACUUM INTO ?1", [path.to_string_lossy()]).map_err(CopyError::Sqlite)?;
@@ -200,7 +199,7 @@ fn with_pages_of(
     Ok((source, Some(file)))
 }
 
-/// Opens a copy and reads its progress, without a check for damage.
+/// Opens a snapshot and reads its progress, without checking for corruption.
 fn open_copy(copy: &Path) -> Result<(Connection, Progress), OpenError> {
     let connection = schema::open_reader(copy)?;
     let progress = read_progress(copy, &connection)?;
@@ -214,13 +213,13 @@ pub(super) fn read_progress(path: &Path, connection: &Connection) -> Result<Prog
         return Err(damaged("it is empty"));
     }
     let progress = Progress::load(connection).map_err(|error| OpenError::from_sqlite(path, error))?;
-    progress.ok_or_else(|| damaged("it does not say where it stands"))
+    progress.ok_or_else(|| damaged("its progress row is missing"))
 }
 
-/// Checks the whole of a copy, and returns what it contains.
+/// Verifies a whole snapshot, and returns its progress.
 ///
 /// # Errors
-/// [`OpenError`] if the copy is incomplete, has a format that this build does not know, or cannot be read.
+/// [`OpenError`] if the snapshot is incomplete, has a format that this build does not know, or cannot be read.
 pub fn check(copy: &Path) -> Result<Progress, OpenError> {
     check_open(copy, &schema::open_reader(copy)?)
 }
@@ -228,8 +227,8 @@ pub fn check(copy: &Path) -> Result<Progress, OpenError> {
 /// As [`check`], over an open connection.
 pub(super) fn check_open(copy: &Path, source: &Connection) -> Result<Progress, OpenError> {
     let progress = read_progress(copy, source)?;
-    progress.refuse_unknown_rules(copy)?;
-    // The hash of the state does not cover them, and they would run with every write.
+    progress.check_cluster_version(copy)?;
+    // The state hash does not cover triggers and views, and they would run with every write.
     let foreign = "SELECT count(*) FROM sqlite_schema WHERE type IN ('trigger', 'view')";
     let foreign: u32 =
         source.query_row(foreign, [], |row| row.get(0)).map_err(|error| OpenError::from_sqlite(copy, error))?;
@@ -237,12 +236,12 @@ pub(super) fn check_open(copy: &Path, source: &Connection) -> Result<Progress, O
         let detail = "it holds a trigger or a view, which no release makes".to_owned();
         return Err(OpenError::Damaged { path: copy.to_owned(), detail });
     }
-    let verdict: String = source
+    let report: String = source
         .query_row("PRAGMA quick_check(1)", [], |row| row.get(0))
         .map_err(|error| OpenError::from_sqlite(copy, error))?;
-    match verdict.as_str() {
+    match report.as_str() {
         "ok" => Ok(progress),
-        _ => Err(OpenError::Damaged { path: copy.to_owned(), detail: verdict }),
+        _ => Err(OpenError::Damaged { path: copy.to_owned(), detail: report }),
     }
 }
 
@@ -250,7 +249,7 @@ pub(super) fn check_open(copy: &Path, source: &Connection) -> Result<Progress, O
 pub(super) fn install(live: &mut Connection, path: &Path, copy: &Path) -> Result<(), CopyError> {
     let (source, _) = open_copy(copy).map_err(CopyError::Unusable)?;
     let (source, _converted) = with_pages_of(live, source, copy)?;
-    live.busy_timeout(LOCK_PATIENCE).map_err(CopyError::Sqlite)?;
+    live.busy_timeout(LOCK_TIMEOUT).map_err(CopyError::Sqlite)?;
     {
         let backup = Backup::new(&source, live).map_err(CopyError::Sqlite)?;
         // All pages in one step are one transaction of the live database.
@@ -259,6 +258,6 @@ pub(super) fn install(live: &mut Connection, path: &Path, copy: &Path) -> Result
             _ => return Err(CopyError::Busy),
         }
     }
-    // A copy from an older release takes the missing steps now.
+    // Migrate a snapshot from an older release.
     schema::prepare_writer(path, live).map_err(CopyError::Unusable)
 }

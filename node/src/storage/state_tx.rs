@@ -17,25 +17,25 @@ use super::schema::OpenError;
 use super::usage::Changes;
 use super::writers::{KeptOutcomes, Writers};
 use super::{device_rows, name_keys, roster, rows};
-use crate::chat::apply::rule_level;
+use crate::chat::apply::cluster_version;
 use crate::chat::state::{
-    Change, Conversation, Device, JoinCode, KeptRun, KnownAuthority, Lookup, NextIds, Placed, Position, Rows, Standing,
-    Token, User,
+    Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NextIds,
+    Position, Rows, Token, User,
 };
 
-/// How far a database is: the single row of its table `progress`.
+/// Apply progress of a database: the single row of table `progress`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Progress {
     /// Last applied entry.
     pub(super) applied: Option<LogId>,
-    /// Entry that named the members.
+    /// Log id of the membership entry.
     pub(super) membership_log_id: Option<LogId>,
     pub(super) membership: Membership,
     /// Chained hash of the state.
     pub(super) state_hash: [u8; 32],
     pub(super) next: NextIds,
-    /// Newest rule level of any applied entry.
-    pub(super) rule_level: u16,
+    /// Highest cluster version of any applied entry.
+    pub(super) cluster_version: u16,
 }
 
 impl Progress {
@@ -54,10 +54,10 @@ impl Progress {
         self.state_hash
     }
 
-    /// Refuses a state whose rules this process does not know. It would apply later entries by wrong ones.
-    pub(super) fn refuse_unknown_rules(&self, path: &Path) -> Result<(), OpenError> {
-        let (found, known) = (self.rule_level, rule_level());
-        if found > known { Err(OpenError::Rules { path: path.to_owned(), found, known }) } else { Ok(()) }
+    /// Rejects a state whose cluster version this process does not support. It would apply later entries incorrectly.
+    pub(super) fn check_cluster_version(&self, path: &Path) -> Result<(), OpenError> {
+        let (found, known) = (self.cluster_version, cluster_version());
+        if found > known { Err(OpenError::ClusterVersion { path: path.to_owned(), found, known }) } else { Ok(()) }
     }
 
     /// Reads the row, or writes the first one into a new database.
@@ -71,7 +71,7 @@ impl Progress {
             membership: Membership::default(),
             state_hash: [0; 32],
             next: NextIds { user: 1, conversation: 1, message: 1 },
-            rule_level: 0,
+            cluster_version: 0,
         };
         progress.store(connection)?;
         Ok(progress)
@@ -95,7 +95,7 @@ impl Progress {
                         conversation: rows::u64_at(row, 5)?,
                         message: rows::u64_at(row, 6)?,
                     },
-                    rule_level: row.get(7)?,
+                    cluster_version: row.get(7)?,
                 })
             },
         )
@@ -117,7 +117,7 @@ impl Progress {
                 rows::sql(self.next.user),
                 rows::sql(self.next.conversation),
                 rows::sql(self.next.message),
-                self.rule_level,
+                self.cluster_version,
             ],
         )
     }
@@ -135,7 +135,7 @@ struct CachedConversation {
 pub(super) struct Tx<'c> {
     connection: &'c Connection,
     pub(super) progress: Progress,
-    /// Whether the roster has changed: a removed node, a noted key, or an authority.
+    /// Whether the roster has changed: a removed node, a node key, or a CA.
     pub(super) nodes: bool,
     /// Whether a text was deleted.
     pub(super) deleted: bool,
@@ -167,8 +167,8 @@ impl<'c> Tx<'c> {
         }
     }
 
-    /// Does a part of the work of [`Tx::finish`], for a moment in which nobody waits.
-    pub(super) fn work_ahead(&mut self) -> rusqlite::Result<()> {
+    /// Writes buffered rows ahead of [`Tx::finish`], while no request is waiting.
+    pub(super) fn write_pending_rows(&mut self) -> rusqlite::Result<()> {
         self.new_messages.get_mut().write_groups(self.connection)
     }
 
@@ -178,7 +178,7 @@ impl<'c> Tx<'c> {
         Ok(self.connection)
     }
 
-    /// Writes the gathered messages and counters, and returns the new progress. The caller commits.
+    /// Writes the buffered messages and counters, and returns the new progress. The caller commits.
     pub(super) fn finish(self) -> rusqlite::Result<Progress> {
         self.messages()?;
         for (id, conversation) in self.conversations.into_inner() {
@@ -194,7 +194,7 @@ impl<'c> Tx<'c> {
         Ok(self.progress)
     }
 
-    /// Notes that a change has taken the number `changed`, or none if it is 0.
+    /// Records that a change has used the number `changed`, or none if it is 0.
     fn number(&mut self, changed: u64) {
         self.progress.next.message = self.progress.next.message.max(changed + 1);
     }
@@ -252,11 +252,11 @@ impl Lookup for Tx<'_> {
         rows::direct(self.connection, one, other)
     }
 
-    fn labelled(&self, legacy_id: &str) -> rusqlite::Result<Option<u64>> {
+    fn conversation_by_legacy_id(&self, legacy_id: &str) -> rusqlite::Result<Option<u64>> {
         if let Some(&id) = self.labels.borrow().get(legacy_id) {
             return Ok(Some(id));
         }
-        let found = rows::labelled(self.connection, legacy_id)?;
+        let found = rows::conversation_by_legacy_id(self.connection, legacy_id)?;
         if let Some(id) = found {
             self.labels.borrow_mut().insert(legacy_id.to_owned(), id);
         }
@@ -285,12 +285,12 @@ impl Rows for Tx<'_> {
         )
     }
 
-    fn placed(&self, id: u64) -> rusqlite::Result<Option<Placed>> {
+    fn locate_message(&self, id: u64) -> rusqlite::Result<Option<MessageLocation>> {
         self.messages()?.find_one(
             "SELECT conversation, number, time_ms FROM messages WHERE id = ?1 AND deleted = 0",
             [rows::sql(id)],
             |row| {
-                Ok(Placed {
+                Ok(MessageLocation {
                     conversation: rows::u64_at(row, 0)?,
                     number: rows::u64_at(row, 1)?,
                     time_ms: rows::u64_at(row, 2)?,
@@ -304,12 +304,12 @@ impl Rows for Tx<'_> {
         Ok(self.messages()?.find_one(query, params![rows::sql(id), text], |_| Ok(()))?.is_some())
     }
 
-    fn standing(&self, conversation: u64, user: u64) -> rusqlite::Result<Standing> {
-        Ok(rows::standing(self.connection, conversation, user)?.unwrap_or_default())
+    fn member_receipts(&self, conversation: u64, user: u64) -> rusqlite::Result<MemberReceipts> {
+        Ok(rows::member_receipts(self.connection, conversation, user)?.unwrap_or_default())
     }
 
-    fn acquaintances(&self, user: u64) -> rusqlite::Result<Vec<u64>> {
-        rows::acquaintances(self.connection, user)
+    fn contacts(&self, user: u64) -> rusqlite::Result<Vec<u64>> {
+        rows::contacts(self.connection, user)
     }
 
     fn device(&self, id: u64) -> rusqlite::Result<Option<Device>> {
@@ -377,12 +377,12 @@ impl Rows for Tx<'_> {
         self.connection.find_one("SELECT key FROM node_keys WHERE node = ?1", [rows::sql(node)], |row| row.get(0))
     }
 
-    fn has_skipped(&self, life: &[u8; 16]) -> rusqlite::Result<bool> {
-        self.connection.prepare_cached("SELECT 1 FROM skipped_numbers WHERE life = ?1")?.exists([life])
+    fn has_skipped(&self, gap_id: &[u8; 16]) -> rusqlite::Result<bool> {
+        self.connection.prepare_cached("SELECT 1 FROM skipped_numbers WHERE life = ?1")?.exists([gap_id])
     }
 
-    fn authorities(&self) -> rusqlite::Result<Vec<KnownAuthority>> {
-        roster::authorities(self.connection)
+    fn known_cas(&self) -> rusqlite::Result<Vec<KnownCa>> {
+        roster::known_cas(self.connection)
     }
 
     fn store(&mut self, change: &Change<'_>) -> rusqlite::Result<()> {
@@ -487,12 +487,12 @@ impl Rows for Tx<'_> {
                 )?;
                 self.number(changed);
             }
-            Change::ReadMarkRaised { conversation, user, upto } => db.write(
+            Change::ReadReceiptAdvanced { conversation, user, upto } => db.write(
                 "UPDATE members SET read_mark = ?3, delivered_mark = max(delivered_mark, ?3)
                  WHERE conversation = ?1 AND user = ?2",
                 params![sql(conversation), sql(user), sql(upto)],
             )?,
-            Change::MarksRaised { conversation, user, delivered, read, changed } => {
+            Change::ReceiptsAdvanced { conversation, user, delivered, read, changed } => {
                 db.write(
                     "UPDATE members SET delivered_mark = ?3, read_mark = ?4, changed = ?5
                      WHERE conversation = ?1 AND user = ?2",
@@ -571,15 +571,15 @@ impl Rows for Tx<'_> {
                 )?;
                 self.nodes = true;
             }
-            Change::NumbersSkipped { life, after, next } => {
+            Change::NumbersSkipped { gap_id, after, next } => {
                 db.write(
                     "INSERT INTO skipped_numbers (life, after, next) VALUES (?1, ?2, ?3)",
-                    params![life, sql(after), sql(next.message)],
+                    params![gap_id, sql(after), sql(next.message)],
                 )?;
                 self.progress.next = next;
             }
-            Change::AuthoritySet { certificate, stage } => {
-                roster::set_authority(db, certificate, stage)?;
+            Change::CaSet { certificate, stage } => {
+                roster::set_ca_stage(db, certificate, stage)?;
                 self.nodes = true;
             }
             Change::JoinCodesCleared => db.write("DELETE FROM join_codes", [])?,

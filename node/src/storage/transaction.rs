@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_committed_stays() {
+    fn uncommitted_transaction_is_rolled_back() {
         let mut connection = Connection::open_in_memory().unwrap();
         connection.execute_batch("CREATE TABLE t (x)").unwrap();
         for (text, kept) in [("one", true), ("two", false), ("three", true)] {

@@ -1,9 +1,9 @@
-//! Sums of the text that each account has stored, and the accounts that have reached their quota.
+//! Storage quota: the bytes of text stored by each account, and the accounts that have reached the limit.
 //!
-//! The thread that applies keeps the sums, and writes one only after some kilobytes. To write it with each message
-//! would change one page more. A crash forgets no more than those kilobytes, which is little beside a quota.
+//! The apply thread keeps the totals, and persists one only after it has changed by some kilobytes. Persisting it with
+//! each message would dirty one more page. A crash loses at most those kilobytes, which is negligible against a quota.
 //!
-//! No replica depends on another's sums, because they only decide what is proposed.
+//! The totals are not replicated state: they only decide what is proposed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,7 +13,7 @@ use rusqlite::{Connection, params};
 use super::rows::{Prepared as _, sql};
 use crate::limits::{STORED_TEXT_UNWRITTEN_MAX, STORED_TEXT_USERS_KNOWN_MAX};
 
-/// Accounts that have stored as much text as one may. Clones share them.
+/// The accounts that have reached the quota. Clones share them.
 #[derive(Debug, Clone, Default)]
 pub struct Quota(Arc<Inner>);
 
@@ -51,7 +51,7 @@ impl Quota {
 /// Bytes of text that entries have added, by sender. Deletions make the number negative.
 pub(super) type Changes = BTreeMap<u64, i64>;
 
-/// Sums of the accounts that were active lately, for the thread that applies.
+/// The apply thread's cache of the totals of recently active accounts.
 #[derive(Debug, Default)]
 pub(super) struct Usage {
     quota: Quota,
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn sums_are_written_now_and_then_and_found_again() {
+    fn totals_are_persisted_lazily_and_reloaded() {
         let directory = tempfile::tempdir().unwrap();
         let connection = schema::open_writer(&directory.path().join("state.db")).unwrap();
         let quota = Quota::new(Some(100_000));

@@ -1,15 +1,14 @@
-//! Detection of damage in a write-ahead log whose content was flushed.
+//! Detects corruption in the fsynced part of a write-ahead log (WAL).
 //!
-//! SQLite takes the first frame that does not fit for the end of the log, and silently ignores the frames after it.
-//! That is right after a crash, but wrong if a disk has damaged content that it had confirmed. Promised entries and
-//! votes would then be gone.
+//! SQLite treats the first frame with a bad checksum as the end of the WAL, and silently ignores later frames. That is
+//! right after a crash, but wrong if the disk has corrupted durable content: acknowledged entries and votes would be
+//! lost.
 //!
-//! The two cases can be distinguished, because the log thread flushes each transaction before it begins the next. So a
-//! crash can only tear the last transaction. A frame that does not fit, with a complete transaction after it, is
-//! damage.
+//! The two cases can be distinguished, because the log thread fsyncs each transaction before it begins the next. So a
+//! crash can only tear the last transaction. A bad frame followed by a complete transaction is corruption.
 //!
-//! This holds only for a file that is flushed like that and begins anew at each start; [`super::log`] does both. Damage
-//! to the very last transaction looks like a torn one, and is not found here.
+//! This holds only for a WAL that is fsynced that way and reset at each start-up, as that of `log.db` is. Corruption of
+//! the very last transaction looks like a torn write, and is not detected here.
 //!
 //! Format: <https://sqlite.org/fileformat2.html#the_write_ahead_log>.
 
@@ -58,9 +57,9 @@ pub(super) fn wal_path(path: &Path) -> PathBuf {
     beside(path, "-wal")
 }
 
-/// Moves the whole write-ahead log into the database, at a start. That writes and flushes again what an earlier process
-/// may have left in the kernel's memory only. After a failed flush nothing there is certain.
-pub(super) fn begin_anew(connection: &Connection) -> rusqlite::Result<()> {
+/// Checkpoints and truncates the whole WAL at start-up. That rewrites and fsyncs whatever an earlier process may have
+/// left only in the page cache, which cannot be trusted after a failed fsync.
+pub(super) fn reset(connection: &Connection) -> rusqlite::Result<()> {
     connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()))
 }
 
@@ -71,7 +70,7 @@ pub(super) fn beside(path: &Path, suffix: &str) -> PathBuf {
     PathBuf::from(name)
 }
 
-/// Fault in the write-ahead log at `path`, if there is one. A missing file has none.
+/// Describes the corruption in the WAL at `path`, if there is any. A missing file has none.
 ///
 /// # Errors
 /// The error of the system when the file cannot be read.
@@ -94,11 +93,11 @@ fn scan(mut wal: impl Read) -> io::Result<Option<String>> {
     let mut sum = Sum(0, 0).add(&header[..24], big_endian);
     if magic & !1 != MAGIC || !PAGE_BYTES.contains(&page_bytes) || sum != Sum::stored(&header[24..]) {
         // The header lies in one sector, which a crash leaves either old or new.
-        return Ok(Some("the header of its write-ahead log does not fit its checksum".into()));
+        return Ok(Some("the header of its write-ahead log does not match its checksum".into()));
     }
     let salts = &header[16..24];
     let mut frame = vec![0; FRAME_HEADER_BYTES + page_bytes];
-    // Number of the first frame that does not fit, and whether its transaction has ended since.
+    // Number of the first bad frame, and whether its transaction has ended since.
     let mut broken: Option<(u64, bool)> = None;
     for number in 1.. {
         if !fill(&mut wal, &mut frame)? {
@@ -115,7 +114,7 @@ fn scan(mut wal: impl Read) -> io::Result<Option<String>> {
             None => broken = Some((number, of_now && commits)),
             Some((first, true)) if whole => {
                 return Ok(Some(format!(
-                    "frame {first} of its write-ahead log does not fit its checksum, though later ones do"
+                    "frame {first} of its write-ahead log does not match its checksum, though later ones do"
                 )));
             }
             Some((_, ended)) => *ended |= of_now && commits,
@@ -160,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_log_and_each_torn_end_of_it_are_fine() {
+    fn intact_wal_and_torn_tail_are_accepted() {
         let (wal, frame) = sample();
         assert_eq!(scan(&wal[..]).unwrap(), None);
         for length in (0..wal.len()).step_by(97) {
@@ -168,7 +167,7 @@ mod tests {
                 assert_eq!(scan(&wal[..length]).unwrap(), None, "cut at {length}");
             }
         }
-        // This is the last transaction, whose flush never returned.
+        // The last transaction, whose fsync never returned.
         let mut torn = wal.clone();
         let last = wal.len() - frame + FRAME_HEADER_BYTES;
         torn[last] ^= 1;
@@ -183,16 +182,16 @@ mod tests {
     }
 
     #[test]
-    fn a_flipped_bit_in_what_was_flushed_is_found_wherever_it_is() {
+    fn any_bit_flip_in_fsynced_frames_is_detected() {
         let (wal, frame) = sample();
         let frames = (wal.len() - HEADER_BYTES) / frame;
         let per_transaction = frames / TRANSACTIONS;
         // The last transaction looks like a torn one. Damage in the one before it is found.
-        let flushed = HEADER_BYTES + (frames - 2 * per_transaction - 1) * frame;
-        for at in (0..HEADER_BYTES).chain((HEADER_BYTES..flushed).step_by(31)) {
+        let durable = HEADER_BYTES + (frames - 2 * per_transaction - 1) * frame;
+        for at in (0..HEADER_BYTES).chain((HEADER_BYTES..durable).step_by(31)) {
             let mut damaged = wal.clone();
             damaged[at] ^= 0x10;
-            assert!(scan(&damaged[..]).unwrap().is_some(), "bit {at} of {flushed} was flipped");
+            assert!(scan(&damaged[..]).unwrap().is_some(), "bit {at} of {durable} was flipped");
         }
     }
 }

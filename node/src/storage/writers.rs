@@ -1,5 +1,5 @@
-//! Positions and outcomes of writers, gathered during a transaction. So a device with five hundred writes in one entry
-//! costs one row for its position, and one for its outcomes.
+//! Deduplication state of writers: their positions and cached outcomes, buffered during a transaction. So a device with
+//! five hundred writes in one entry costs one row for its position, and one for its outcomes.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use wire::replication::command::{Outcome, Writer};
 
 use super::rows::{self, Prepared as _, sql, u64_at};
 use crate::chat::state::{KeptRun, Position};
-use crate::scale::scale;
+use crate::scale::tunables;
 
 /// Number of commands after which outcomes that nobody may need any more are deleted.
 const PRUNE_EVERY: u64 = 64;
@@ -19,7 +19,7 @@ pub(super) struct Writers {
     moved: BTreeMap<u64, Moved>,
 }
 
-/// Position of a writer, and its outcomes that are in no row yet. They belong to `count` numbers from `first` on.
+/// Position of a writer, and its buffered outcomes, which belong to `count` sequence numbers from `first` on.
 #[derive(Debug)]
 struct Moved {
     position: Position,
@@ -60,7 +60,7 @@ impl Writers {
         )
     }
 
-    /// Moves a writer to `last_seq` of its epoch, and gathers the outcomes in `kept`.
+    /// Advances a writer to `last_seq` of its epoch, and buffers the outcomes in `kept`.
     pub(super) fn moved(
         &mut self,
         connection: &Connection,
@@ -78,7 +78,7 @@ impl Writers {
             return Ok(());
         }
         // Numbers have no gaps, so new outcomes continue the gathered ones.
-        if moved.count as usize >= scale().outcomes_kept {
+        if moved.count as usize >= tunables().outcomes_kept {
             moved.write_row(connection, writer.device)?;
         }
         if moved.count == 0 {
@@ -118,7 +118,7 @@ impl Writers {
             if first.saturating_sub(1) / PRUNE_EVERY == last_seq / PRUNE_EVERY {
                 continue;
             }
-            let forgotten = sql(last_seq.saturating_sub(scale().outcomes_kept as u64));
+            let forgotten = sql(last_seq.saturating_sub(tunables().outcomes_kept as u64));
             connection.write(
                 "DELETE FROM kept_runs WHERE device = ?1 AND first_seq <= ?2 AND first_seq + count - 1 <= ?2",
                 params![sql(device), forgotten],

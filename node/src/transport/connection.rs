@@ -1,6 +1,6 @@
 //! One client connection: its socket, TLS, input and output. The code here moves bytes without interpreting messages.
 //!
-//! [`Phase`] shows the life of a connection. In every phase bytes take the same ways:
+//! [`Phase`] shows the lifecycle of a connection. The data path is the same in every phase:
 //!
 //! * Input: [`Connection::read`] takes bytes from the socket, `decrypt` opens the records of TLS, and `hand_on` gives
 //!   the plaintext to the phase. The first bytes are sniffed, and later ones are split into frames for the service.
@@ -22,20 +22,20 @@ use mio::net::TcpStream;
 use wire::codec::Codec;
 use wire::samira2::PREFACE;
 
-use super::end::Why;
+use super::end::CloseReason;
 use super::handshake_queue::{HandshakeQueue, Ticket};
-use super::listener::{Admission, Standing, Visitor};
+use super::listener::{Admission, ConnectionKind, Incoming};
 use super::outbox::Outbox;
-use super::phase::{Phase, Unused};
-use super::refusal::{Farewell, Refusal};
+use super::phase::{InputBuffer, Phase};
+use super::refusal::{CloseMessage, Refusal};
 use super::sniff::{Layer, Sniffed, sniff};
 use super::tls::{Tls, wants_http2};
 use crate::bridge::{AnswerMemory, ConnId, Event, HandedOver, Outgoing, OutgoingKind, Security, Turn};
 use crate::limits::{
-    BYE_PATIENCE, FRAME_TIMEOUT, LINGER, OUTBOX_PASSING_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, READ_BYTES_PER_TURN,
+    BYE_TIMEOUT, FRAME_TIMEOUT, LINGER, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, READ_BYTES_PER_TURN,
     TLS_RECORD_BYTES_MAX,
 };
-use crate::seating::HeldSeats;
+use crate::seating::HeldSlots;
 
 /// Resources of the poll loop that a connection uses during its turn.
 pub(super) struct Io<'a> {
@@ -43,7 +43,7 @@ pub(super) struct Io<'a> {
     pub(super) now: Instant,
     /// Turn that collects frames and events for the service.
     pub(super) turn: &'a mut Turn,
-    /// Seats, and the rules for who may have one.
+    /// Connection limits and admission policy.
     pub(super) admission: &'a mut Admission,
     /// Configuration for connections with TLS.
     pub(super) tls: &'a Arc<rustls::ServerConfig>,
@@ -92,9 +92,9 @@ enum Permit {
     Used,
 }
 
-/// Records of the poll loop about one connection.
+/// The poll loop's bookkeeping for one connection.
 #[derive(Debug, Default)]
-pub(super) struct Noted {
+pub(super) struct LoopState {
     /// Whether the connection is in the loop's ready queue.
     pub(super) scheduled: bool,
     /// Deadline of the connection in the loop's set.
@@ -107,7 +107,7 @@ pub(super) struct Noted {
 pub(super) struct Connection {
     id: ConnId,
     peer: SocketAddr,
-    standing: Standing,
+    kind: ConnectionKind,
     phase: Phase,
     socket: TcpStream,
     receiving: Receiving,
@@ -119,17 +119,23 @@ pub(super) struct Connection {
     outbox: Outbox,
     /// Whether the service knows the connection, and must be notified when it is closed.
     announced: bool,
-    pub(super) noted: Noted,
+    pub(super) noted: LoopState,
 }
 
 impl Connection {
     /// Creates the state of a connection that was just accepted. It has until `deadline` for its first whole frame.
-    pub(super) fn new(id: ConnId, socket: TcpStream, peer: SocketAddr, standing: Standing, deadline: Instant) -> Self {
+    pub(super) fn new(
+        id: ConnId,
+        socket: TcpStream,
+        peer: SocketAddr,
+        kind: ConnectionKind,
+        deadline: Instant,
+    ) -> Self {
         Self {
             id,
             peer,
-            standing,
-            phase: Phase::Sniffing { first: Unused::default(), deadline },
+            kind,
+            phase: Phase::Sniffing { first: InputBuffer::default(), deadline },
             socket,
             receiving: Receiving::Waiting,
             writable: true,
@@ -138,16 +144,16 @@ impl Connection {
             tls: None,
             outbox: Outbox::default(),
             announced: false,
-            noted: Noted::default(),
+            noted: LoopState::default(),
         }
     }
 
     /// Converts the connection for the gRPC thread, which serves it or reports the `refusal`. Returns `None` unless it
     /// has just shown that it speaks HTTP/2.
-    pub(super) fn into_handed_over(self, seats: HeldSeats, refusal: Option<Refusal>) -> Option<HandedOver> {
+    pub(super) fn into_handed_over(self, slots: HeldSlots, refusal: Option<Refusal>) -> Option<HandedOver> {
         let Phase::HandedOver { read, secure } = self.phase else { return None };
         let refused = refusal.map(|refusal| (refusal.code(), refusal.text()));
-        Some(HandedOver { socket: self.socket.into(), peer: self.peer, read, secure, refused, seats })
+        Some(HandedOver { socket: self.socket.into(), peer: self.peer, read, secure, refused, slots })
     }
 
     pub(super) fn id(&self) -> ConnId {
@@ -158,12 +164,12 @@ impl Connection {
         self.peer
     }
 
-    pub(super) fn visitor(&self) -> Visitor {
-        Visitor { conn: self.id, address: self.peer.ip() }
+    pub(super) fn incoming(&self) -> Incoming {
+        Incoming { conn: self.id, address: self.peer.ip() }
     }
 
-    pub(super) fn standing(&self) -> Standing {
-        self.standing
+    pub(super) fn kind(&self) -> ConnectionKind {
+        self.kind
     }
 
     pub(super) fn announced(&self) -> bool {
@@ -220,15 +226,15 @@ impl Connection {
     /// Queues a message of the service. Messages for a connection that is already ending are dropped.
     ///
     /// # Errors
-    /// [`Why::OutboxFull`] when too many bytes wait for the client. The caller must remove the connection then.
-    pub(super) fn handle_outgoing(&mut self, outgoing: Outgoing, now: Instant) -> Result<(), Why> {
+    /// [`CloseReason::OutboxFull`] when too many bytes wait for the client. The caller must remove the connection then.
+    pub(super) fn handle_outgoing(&mut self, outgoing: Outgoing, now: Instant) -> Result<(), CloseReason> {
         let Some(exchange) = self.phase.exchange() else { return Ok(()) };
         let waiting = self.outbox.bytes() + outgoing.bytes.len();
         match outgoing.kind {
             OutgoingKind::Reply => exchange.unanswered = exchange.unanswered.saturating_sub(1),
-            OutgoingKind::Push if waiting > OUTBOX_PUSH_BYTES_MAX => return Err(Why::OutboxFull),
-            OutgoingKind::Passing if waiting > OUTBOX_PASSING_BYTES_MAX => return Ok(()),
-            OutgoingKind::Push | OutgoingKind::Passing => {}
+            OutgoingKind::Push if waiting > OUTBOX_PUSH_BYTES_MAX => return Err(CloseReason::OutboxFull),
+            OutgoingKind::Ephemeral if waiting > OUTBOX_EPHEMERAL_BYTES_MAX => return Ok(()),
+            OutgoingKind::Push | OutgoingKind::Ephemeral => {}
         }
         exchange.handle_outgoing(&outgoing, now);
         self.send(outgoing.bytes, outgoing.held, now)?;
@@ -244,7 +250,7 @@ impl Connection {
         match &self.phase {
             Phase::Sniffing { .. } => false,
             Phase::Open(open) if open.exchange.unanswered == 0 && self.outbox.is_empty() => false,
-            // Other nodes that watch must notice the end only when it happens, because this node leads until its last
+            // Failure detector connections stay open until the process exits, because this node leads until its last
             // client is gone.
             _ => {
                 self.phase.end_input();
@@ -256,27 +262,27 @@ impl Connection {
     /// Closes the connection of a stopping server after the last reply, once the service owes nothing.
     pub(super) fn drain_if_answered(&mut self, now: Instant) {
         let answered = matches!(&self.phase, Phase::Answering(exchange) if exchange.unanswered == 0);
-        if answered && !self.say_why(Why::Stopping, now) {
+        if answered && !self.send_close_reason(CloseReason::Stopping, now) {
             self.drain(now);
         }
     }
 
-    /// Queues the reason for the end after all waiting replies, and gives the client [`BYE_PATIENCE`] to read it.
+    /// Queues the reason for the end after all waiting replies, and gives the client [`BYE_TIMEOUT`] to read it.
     /// Returns `false` if the reason cannot be sent; the caller must remove the connection then.
-    pub(super) fn say_why(&mut self, why: Why, now: Instant) -> bool {
+    pub(super) fn send_close_reason(&mut self, reason: CloseReason, now: Instant) -> bool {
         let codec = self.phase.exchange().and_then(|exchange| exchange.dialect);
-        let (Some(codec), Some(farewell)) = (codec, Farewell::of(why)) else { return false };
-        if self.send(farewell.encode(codec), None, now).is_err() {
+        let (Some(codec), Some(message)) = (codec, CloseMessage::of(reason)) else { return false };
+        if self.send(message.encode(codec), None, now).is_err() {
             return false;
         }
         self.drain(now);
-        self.phase = Phase::Draining { deadline: Some(now + BYE_PATIENCE) };
+        self.phase = Phase::Draining { deadline: Some(now + BYE_TIMEOUT) };
         true
     }
 
-    /// Whether the client has read none of its waiting replies for `patience`.
-    pub(super) fn is_stalled(&self, now: Instant, patience: Duration) -> bool {
-        self.outbox.untaken_since().is_some_and(|since| since + patience <= now)
+    /// Whether the client has read none of its pending replies for `timeout`.
+    pub(super) fn is_stalled(&self, now: Instant, timeout: Duration) -> bool {
+        self.outbox.untaken_since().is_some_and(|since| since + timeout <= now)
     }
 
     /// Returns the earliest deadline. The client may leave its replies unread for `stall_timeout`.
@@ -285,16 +291,16 @@ impl Connection {
     }
 
     /// Handles a deadline that may have passed. Returns the reason if the connection must be removed.
-    pub(super) fn handle_deadline(&mut self, now: Instant, stall_timeout: Duration) -> Option<Why> {
+    pub(super) fn handle_deadline(&mut self, now: Instant, stall_timeout: Duration) -> Option<CloseReason> {
         let mut deadlines = self.deadlines(stall_timeout).into_iter();
-        let (_, why) = deadlines.find(|(deadline, _)| deadline.is_some_and(|at| at <= now))?;
+        let (_, reason) = deadlines.find(|(deadline, _)| deadline.is_some_and(|at| at <= now))?;
         match self.phase.exchange() {
-            Some(exchange) => exchange.handle_deadline(why, now),
-            None => Some(why),
+            Some(exchange) => exchange.handle_deadline(reason, now),
+            None => Some(reason),
         }
     }
 
-    fn deadlines(&self, stall_timeout: Duration) -> [(Option<Instant>, Why); 4] {
+    fn deadlines(&self, stall_timeout: Duration) -> [(Option<Instant>, CloseReason); 4] {
         self.phase.deadlines(self.outbox.untaken_since().map(|since| since + stall_timeout))
     }
 
@@ -305,7 +311,7 @@ impl Connection {
 
     /// Sends `close_notify` before the socket is closed, if that is possible without waiting. This record shows the
     /// client that no attacker has cut the connection.
-    pub(super) fn farewell(&mut self) {
+    pub(super) fn send_close_notify(&mut self) {
         if let Some(tls) = &mut self.tls
             && self.outbox.is_empty()
         {
@@ -319,9 +325,9 @@ impl Connection {
     ///
     /// # Errors
     /// The reason for which the connection must be removed.
-    pub(super) fn pump(&mut self, scratch: &mut [u8], io: &mut Io<'_>) -> Result<Pumped, Why> {
+    pub(super) fn pump(&mut self, scratch: &mut [u8], io: &mut Io<'_>) -> Result<Pumped, CloseReason> {
         if self.receiving == Receiving::Reset {
-            return Err(Why::Reset);
+            return Err(CloseReason::Reset);
         }
         let had_ended = self.receiving == Receiving::Ended;
         self.flush(io.now)?;
@@ -335,21 +341,21 @@ impl Connection {
             Phase::HandedOver { .. } => return Ok(Pumped::Elsewhere),
             Phase::Draining { .. } if self.outbox.is_empty() => {
                 if has_ended || self.socket.shutdown(Shutdown::Write).is_err() {
-                    return Err(Why::Finished);
+                    return Err(CloseReason::Finished);
                 }
                 self.phase = Phase::Lingering { deadline: io.now + LINGER };
                 self.tls = None;
                 return Ok(Pumped::More);
             }
-            Phase::Lingering { .. } if has_ended => return Err(Why::Finished),
-            Phase::Sniffing { .. } | Phase::Watching if has_ended => return Err(Why::EndOfInput),
+            Phase::Lingering { .. } if has_ended => return Err(CloseReason::Finished),
+            Phase::Sniffing { .. } | Phase::Watching if has_ended => return Err(CloseReason::EndOfInput),
             // This client cannot finish its handshake, so it must not use up the rate of its network.
             Phase::Sniffing { .. } if self.read_closed && self.handshake_ticket().is_some() => {
-                return Err(Why::EndOfInput);
+                return Err(CloseReason::EndOfInput);
             }
             // A client that has ended its sending side still receives its replies.
             Phase::Open(open) if has_ended && open.exchange.unanswered == 0 && self.outbox.is_empty() => {
-                return Err(Why::EndOfInput);
+                return Err(CloseReason::EndOfInput);
             }
             Phase::Open(_) | Phase::Answering(_) if has_ended && !had_ended => {
                 io.turn.events.push(Event::Ended { conn: self.id });
@@ -361,7 +367,7 @@ impl Connection {
 
     /// Reads until the socket is empty, this side reads no more, or the budget is used up. Returns `true` in the last
     /// case.
-    fn read(&mut self, scratch: &mut [u8], io: &mut Io<'_>) -> Result<bool, Why> {
+    fn read(&mut self, scratch: &mut [u8], io: &mut Io<'_>) -> Result<bool, CloseReason> {
         self.phase.begin_turn();
         if self.phase.reads(self.outbox.bytes()) {
             // Whole frames may be left from the last turn, or from a time when the pipeline was full.
@@ -378,7 +384,7 @@ impl Connection {
             if budget == 0 || must_wait {
                 break true;
             }
-            // The room before these bytes is for the incomplete record, so that it becomes whole in one piece.
+            // Leave space for the partial record, so that it becomes contiguous with the new bytes.
             let held = self.tls.as_ref().map_or(0, |tls| tls.pending_len());
             match self.socket.read(&mut scratch[held..]) {
                 Ok(0) => self.receiving = Receiving::Ended,
@@ -391,7 +397,7 @@ impl Connection {
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => self.receiving = Receiving::Waiting,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(_) => return Err(Why::Reset),
+                Err(_) => return Err(CloseReason::Reset),
             }
         };
         if let Phase::Open(open) = &mut self.phase {
@@ -403,8 +409,8 @@ impl Connection {
         Ok(more)
     }
 
-    /// Decrypts bytes from the socket if the client uses TLS. They follow the room for an incomplete record.
-    fn decrypt(&mut self, bytes: &mut [u8], io: &mut Io<'_>) -> Result<(), Why> {
+    /// Decrypts bytes from the socket if the client uses TLS. They follow the space left for a partial record.
+    fn decrypt(&mut self, bytes: &mut [u8], io: &mut Io<'_>) -> Result<(), CloseReason> {
         let Some(tls) = &mut self.tls else { return self.hand_on(bytes, io) };
         let was_established = tls.is_established();
         let received = tls.receive(bytes);
@@ -426,7 +432,7 @@ impl Connection {
     }
 
     /// Gives plaintext to the phase that it belongs to. Phases that expect none discard it.
-    fn hand_on(&mut self, plain: &[u8], io: &mut Io<'_>) -> Result<(), Why> {
+    fn hand_on(&mut self, plain: &[u8], io: &mut Io<'_>) -> Result<(), CloseReason> {
         if let Phase::Sniffing { first, .. } = &mut self.phase {
             let first = first.take(plain);
             return self.sniff(first, io);
@@ -439,7 +445,7 @@ impl Connection {
     }
 
     /// Recognises the protocol by all bytes so far, and begins the phase that follows.
-    fn sniff(&mut self, first: Cow<'_, [u8]>, io: &mut Io<'_>) -> Result<(), Why> {
+    fn sniff(&mut self, first: Cow<'_, [u8]>, io: &mut Io<'_>) -> Result<(), CloseReason> {
         let layer = match &self.tls {
             Some(tls) => Layer::Inside { asks_for_v2: tls.has_alpn() },
             None => Layer::Outside,
@@ -458,17 +464,17 @@ impl Connection {
                 _ => {
                     self.permit = Permit::Used;
                     self.tls = Some(Tls::new(io.tls.clone()).map_err(|error| {
-                        tracing::error!(%error, "no TLS for clients");
-                        Why::Tls
+                        tracing::error!(%error, "cannot start a TLS session");
+                        CloseReason::Tls
                     })?);
                     // The plaintext inside comes back here, and shows the protocol.
                     self.decrypt(&mut first.into_owned(), io)?;
                 }
             },
             Sniffed::Http2 if io.serves_http2 => self.leave(first, self.security(), io)?,
-            Sniffed::Http2 | Sniffed::Refused => return Err(Why::Unrecognised),
+            Sniffed::Http2 | Sniffed::Refused => return Err(CloseReason::Unrecognised),
             Sniffed::Watcher => {
-                self.standing = io.admission.watch(self.visitor(), self.standing).ok_or(Why::Unrecognised)?;
+                self.kind = io.admission.watch(self.incoming(), self.kind).ok_or(CloseReason::Unrecognised)?;
                 self.phase = Phase::Watching;
             }
             Sniffed::Codec(codec) => self.open(codec, &first, layer, io)?,
@@ -477,23 +483,23 @@ impl Connection {
     }
 
     /// Marks the connection for the gRPC thread, unless it must be closed without an answer.
-    fn leave(&mut self, first: Cow<'_, [u8]>, secure: Security, io: &mut Io<'_>) -> Result<(), Why> {
-        self.standing = io.admission.decide(self.visitor(), self.standing, secure).ok_or(Why::Unrecognised)?;
+    fn leave(&mut self, first: Cow<'_, [u8]>, secure: Security, io: &mut Io<'_>) -> Result<(), CloseReason> {
+        self.kind = io.admission.decide(self.incoming(), self.kind, secure).ok_or(CloseReason::Unrecognised)?;
         self.phase = Phase::HandedOver { read: first.into_owned(), secure };
         Ok(())
     }
 
     /// Announces the connection to the service, or sends the reason if it is refused.
-    fn open(&mut self, codec: Codec, first: &[u8], layer: Layer, io: &mut Io<'_>) -> Result<(), Why> {
+    fn open(&mut self, codec: Codec, first: &[u8], layer: Layer, io: &mut Io<'_>) -> Result<(), CloseReason> {
         let secure = self.security();
-        self.standing = io.admission.decide(self.visitor(), self.standing, secure).ok_or(Why::Unrecognised)?;
+        self.kind = io.admission.decide(self.incoming(), self.kind, secure).ok_or(CloseReason::Unrecognised)?;
         let mut frames = first;
         if codec == Codec::Samira2 {
             frames = &first[PREFACE.len()..];
             self.send(PREFACE.to_vec(), None, io.now)?;
         }
         let asks_for_v2 = layer == Layer::Inside { asks_for_v2: true };
-        if let Standing::Refused(refusal, _) = self.standing {
+        if let ConnectionKind::Refused(refusal, _) = self.kind {
             let codec = if asks_for_v2 && codec == Codec::Json { Codec::Json2 } else { codec };
             self.send(refusal.encode(codec), None, io.now)?;
             self.drain(io.now);
@@ -522,7 +528,7 @@ impl Connection {
     }
 
     /// Queues a message for the client, with the memory that is reserved for it.
-    fn send(&mut self, message: Vec<u8>, held: Option<AnswerMemory>, now: Instant) -> Result<(), Why> {
+    fn send(&mut self, message: Vec<u8>, held: Option<AnswerMemory>, now: Instant) -> Result<(), CloseReason> {
         // Records are encrypted now, not when the socket accepts them. Their encryption depends on their order, and
         // that is the order of the outbox.
         let bytes = match &mut self.tls {
@@ -532,9 +538,9 @@ impl Connection {
         Ok(self.outbox.push(bytes, held, now)?)
     }
 
-    fn flush(&mut self, now: Instant) -> Result<(), Why> {
+    fn flush(&mut self, now: Instant) -> Result<(), CloseReason> {
         if self.writable && !self.outbox.is_empty() {
-            let flushed = self.outbox.flush(&mut self.socket, now).map_err(|_| Why::Reset)?;
+            let flushed = self.outbox.flush(&mut self.socket, now).map_err(|_| CloseReason::Reset)?;
             self.writable = !flushed.blocked;
         }
         Ok(())

@@ -4,7 +4,7 @@ use super::outbox::Overflow;
 
 /// Reason for which a connection is closed.
 #[derive(Debug, PartialEq, Eq, Clone, Copy)]
-pub(super) enum Why {
+pub(super) enum CloseReason {
     /// The client has closed the connection.
     EndOfInput,
     /// The client or the network has reset the connection.
@@ -25,9 +25,9 @@ pub(super) enum Why {
     Stalled,
     /// The connection had no login in time.
     NoLogin,
-    /// Another connection has taken the seat.
+    /// The connection was evicted to free its slot for another.
     Displaced,
-    /// The client was silent for longer than its dialect permits.
+    /// The idle timeout of the client's dialect has expired.
     Silent,
     /// All clients together hold too much memory, and this one holds the most.
     MemoryFull,
@@ -35,8 +35,8 @@ pub(super) enum Why {
     Stopping,
 }
 
-impl From<Overflow> for Why {
-    fn from(Overflow: Overflow) -> Why {
-        Why::OutboxFull
+impl From<Overflow> for CloseReason {
+    fn from(Overflow: Overflow) -> CloseReason {
+        CloseReason::OutboxFull
     }
 }

@@ -9,7 +9,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 use std::time::{Duration, Instant};
 
 use crate::fairness::network::Network;
-use crate::fairness::rate::{Buckets, Rate};
+use crate::fairness::rate::{Rate, TokenBuckets};
 
 /// TLS handshakes of one network. The burst covers a large site that fails over at once. The steady rate takes about a
 /// fifth of the poll thread. A lower one would make it easier for a flood to crowd out others at the same address.
@@ -28,12 +28,12 @@ pub(super) struct HandshakeQueue {
     arrivals: u32,
     /// Network that had the last turn.
     last: Option<Network>,
-    rates: Buckets<Network>,
+    rates: TokenBuckets<Network>,
 }
 
 impl HandshakeQueue {
     pub(super) fn new() -> Self {
-        HandshakeQueue { waiting: BTreeMap::new(), arrivals: 0, last: None, rates: Buckets::new(HANDSHAKE_RATE) }
+        HandshakeQueue { waiting: BTreeMap::new(), arrivals: 0, last: None, rates: TokenBuckets::new(HANDSHAKE_RATE) }
     }
 
     /// Queues the connection in `slot`.
@@ -68,7 +68,7 @@ impl HandshakeQueue {
     pub(super) fn delay(&self, now: Instant) -> Option<Duration> {
         let mut shortest = None;
         for network in self.waiting.keys() {
-            match self.rates.look(network, now) {
+            match self.rates.check(network, now) {
                 Ok(()) => return Some(Duration::ZERO),
                 Err(delay) => shortest = Some(delay.min(shortest.unwrap_or(delay))),
             }

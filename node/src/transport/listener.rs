@@ -1,4 +1,4 @@
-//! Acceptance of connections: which may have a seat, and what happens when the system has no more room.
+//! Admission control: connection limits, eviction, the plaintext policy, and handling of `accept` errors.
 
 use std::io;
 use std::net::{IpAddr, TcpListener};
@@ -15,30 +15,30 @@ use super::refusal::Refusal;
 use crate::bridge::{ConnId, Security};
 use crate::config::args::Plaintext;
 use crate::fairness::network::Network;
-use crate::fairness::seats::{Bounds, Full, Seat};
+use crate::fairness::seats::{Bounds, Full, SlotId};
 use crate::limits::{
-    ACCEPT_QUEUE, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_AGAIN, CLIENT_SEND_BUFFER_BYTES, CLIENT_VANISHED_AFTER,
+    ACCEPT_QUEUE, CLIENT_DEAD_AFTER, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES,
     FILES_RESERVED, GRPC_CONNECTIONS_MAX, NETWORK_SHARE, REFUSED_WAITING_MAX, WATCHERS_MAX,
 };
-use crate::seating::{HeldSeats, Holder, Seating};
+use crate::seating::{HeldSlots, Holder, SlotPool};
 
-/// Seats of all connections, and the decision which connection gets one or gives way. The gRPC thread shares these
-/// seats; apart from them this type has no side effects.
+/// The connection slots, and the decision which connection is admitted or evicted. The slots are shared with the gRPC
+/// thread; apart from them this type has no side effects.
 ///
-/// A connection is a *client*, a *watcher* (another node), or *refused*. A refused connection stays only until it has
-/// shown its codec and received the reason. Each kind has its own seats.
+/// A connection is a *client*, a *watcher* (another node's failure detector), or *refused*. A refused connection stays
+/// only until it has shown its codec and received the reason. Each kind has its own slots.
 ///
-/// Over the network, only the first byte shows whether a connection is encrypted. Until then, at most for the time of a
-/// handshake, the connection has a client's seat.
+/// Only the first byte shows whether a remote connection is encrypted. Until then, at most for the handshake timeout,
+/// it holds a client slot.
 #[derive(Debug)]
 pub(super) struct Admission {
     plaintext: Plaintext,
     members: Members,
-    clients: Seating,
-    /// Additional seats of clients that speak HTTP/2, because each of these costs much more.
-    http2: Seating,
-    refused: Seating,
-    watchers: Seating,
+    clients: SlotPool,
+    /// Additional slots for HTTP/2 clients, each of which costs much more.
+    http2: SlotPool,
+    refused: SlotPool,
+    watchers: SlotPool,
     /// Numbers of clients and refused connections on the poll thread.
     here: Here,
     /// Number of clients on the gRPC thread.
@@ -54,7 +54,7 @@ struct Here {
     refused: usize,
 }
 
-/// Connections that have lost their seats to others.
+/// Connections that were evicted for others.
 #[derive(Debug, Default)]
 struct Displaced {
     /// Connections on the poll thread that are still open.
@@ -64,15 +64,15 @@ struct Displaced {
 }
 
 impl Displaced {
-    /// Takes a seat. A connection that has lost its seat to this one is notified or listed for removal.
+    /// Acquires a slot. A connection evicted for it is notified or listed for removal.
     ///
     /// # Errors
-    /// [`Full`] when no seat is free and no connection gives way.
-    fn seat(&mut self, seating: &Seating, network: Network, holder: Holder) -> Result<Seat, Full> {
-        let (seat, displaced) = seating.lock().take(network, holder)?;
+    /// [`Full`] when no slot is free and no connection can be evicted.
+    fn acquire(&mut self, pool: &SlotPool, network: Network, holder: Holder) -> Result<SlotId, Full> {
+        let (slot, displaced) = pool.lock().take(network, holder)?;
         self.count += u64::from(displaced.is_some());
         self.end(displaced);
-        Ok(seat)
+        Ok(slot)
     }
 
     fn end(&mut self, holder: Option<Holder>) {
@@ -84,43 +84,43 @@ impl Displaced {
     }
 }
 
-/// Connection that asks for a seat.
+/// Connection that asks for a slot.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Visitor {
+pub(super) struct Incoming {
     /// Id of the connection.
     pub(super) conn: ConnId,
     /// Address of the client.
     pub(super) address: IpAddr,
 }
 
-impl Visitor {
+impl Incoming {
     fn network(self) -> Network {
         self.address.into()
     }
 }
 
-/// Kind of a connection, with its seat.
+/// Kind of a connection, with its slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum ConnectionKind {
     /// The connection is served, or has not shown its protocol yet.
-    Client(Seat),
-    /// The connection belongs to another node, which waits for it to break.
-    Watcher(Seat),
+    Client(SlotId),
+    /// Another node's failure detector, which waits for the connection to break.
+    Watcher(SlotId),
     /// The connection only waits for the reason of its refusal.
-    Refused(Refusal, Seat),
+    Refused(Refusal, SlotId),
 }
 
 impl Admission {
-    /// Creates the seats. `elsewhere` is the number of clients on the gRPC thread.
+    /// Creates the slot pools. `elsewhere` is the number of clients on the gRPC thread.
     pub(super) fn new(plaintext: Plaintext, max_clients: usize, members: Members, elsewhere: Arc<AtomicUsize>) -> Self {
-        let seating = |seats_max: usize| Seating::new(Bounds { seats_max, share: seats_max.div_ceil(NETWORK_SHARE) });
+        let pool = |slots_max: usize| SlotPool::new(Bounds { slots_max, share: slots_max.div_ceil(NETWORK_SHARE) });
         Self {
             plaintext,
             members,
-            clients: seating(max_clients),
-            http2: seating(GRPC_CONNECTIONS_MAX),
-            refused: seating(REFUSED_WAITING_MAX),
-            watchers: seating(WATCHERS_MAX),
+            clients: pool(max_clients),
+            http2: pool(GRPC_CONNECTIONS_MAX),
+            refused: pool(REFUSED_WAITING_MAX),
+            watchers: pool(WATCHERS_MAX),
             here: Here::default(),
             elsewhere,
             displaced: Displaced::default(),
@@ -138,125 +138,125 @@ impl Admission {
         self.refusals
     }
 
-    /// Number of connections that lost their seats to others since the start.
+    /// Number of connections evicted since the start.
     pub(super) fn displacements(&self) -> u64 {
         self.displaced.count
     }
 
     /// Whether only watchers are left.
-    pub(super) fn is_deserted(&self) -> bool {
+    pub(super) fn has_only_watchers(&self) -> bool {
         self.here.clients == 0 && self.here.refused == 0
     }
 
-    /// Takes a connection that has lost its seat, and must be closed at once.
+    /// Takes an evicted connection, which must be closed at once.
     pub(super) fn next_displaced(&mut self) -> Option<ConnId> {
         self.displaced.here.pop()
     }
 
-    /// Gives a new connection a seat. Returns `None` if it must be closed without an answer.
-    pub(super) fn enter(&mut self, who: Visitor) -> Option<Standing> {
-        self.seat_client(who).or_else(|Full| self.refuse(who, Refusal::Capacity)).ok()
+    /// Gives a new connection a slot. Returns `None` if it must be closed without an answer.
+    pub(super) fn enter(&mut self, who: Incoming) -> Option<ConnectionKind> {
+        self.admit_client(who).or_else(|Full| self.refuse(who, Refusal::Capacity)).ok()
     }
 
-    /// Decides about a connection that has shown its protocol, and so whether it is encrypted. A connection that was
-    /// refused before gets a seat if one is free now.
+    /// Applies the plaintext policy once a connection has shown its protocol. A connection that was refused before gets
+    /// a slot if one is free now.
     ///
-    /// Returns `None` if the connection must be closed without an answer. Its `standing` stays as it was then.
-    pub(super) fn decide(&mut self, who: Visitor, standing: Standing, security: Security) -> Option<Standing> {
+    /// Returns `None` if the connection must be closed without an answer. Its `kind` is then unchanged.
+    pub(super) fn decide(&mut self, who: Incoming, kind: ConnectionKind, security: Security) -> Option<ConnectionKind> {
         let refusal = match (security, self.plaintext) {
             (Security::Tls, _) => None,
             (_, Plaintext::Off) => Some(Refusal::PlaintextOff),
             (Security::Plain, Plaintext::Loopback) => Some(Refusal::PlaintextRemote),
             (Security::Plain, Plaintext::Any) | (Security::Loopback, _) => None,
         };
-        let decided = match (standing, refusal) {
-            (Standing::Client(_), Some(refusal)) => self.refuse(who, refusal).ok()?,
-            (Standing::Refused(_, seat), Some(refusal)) => return Some(Standing::Refused(refusal, seat)),
-            (Standing::Refused(..), None) => match self.seat_client(who) {
-                Ok(seated) => seated,
-                Err(Full) => return Some(standing),
+        let decided = match (kind, refusal) {
+            (ConnectionKind::Client(_), Some(refusal)) => self.refuse(who, refusal).ok()?,
+            (ConnectionKind::Refused(_, slot), Some(refusal)) => return Some(ConnectionKind::Refused(refusal, slot)),
+            (ConnectionKind::Refused(..), None) => match self.admit_client(who) {
+                Ok(admitted) => admitted,
+                Err(Full) => return Some(kind),
             },
-            (Standing::Client(_), None) | (Standing::Watcher(_), _) => return Some(standing),
+            (ConnectionKind::Client(_), None) | (ConnectionKind::Watcher(_), _) => return Some(kind),
         };
-        self.leave(standing);
+        self.leave(kind);
         Some(decided)
     }
 
-    /// Converts the connection of another node into a watcher, whatever the rules for clients are. Watchers that are
-    /// not members give way to members.
+    /// Converts another node's connection into a watcher, regardless of the policy for clients. Watchers that are not
+    /// members are evicted for members.
     ///
     /// Returns `None` if there are too many watchers already.
-    pub(super) fn watch(&mut self, who: Visitor, standing: Standing) -> Option<Standing> {
-        let seat = self.displaced.seat(&self.watchers, who.network(), Holder::Here(who.conn)).ok()?;
+    pub(super) fn watch(&mut self, who: Incoming, kind: ConnectionKind) -> Option<ConnectionKind> {
+        let slot = self.displaced.acquire(&self.watchers, who.network(), Holder::Here(who.conn)).ok()?;
         if self.members.include(who.address) {
-            self.watchers.lock().note_login(seat, true);
+            self.watchers.lock().note_login(slot, true);
         }
-        self.leave(standing);
-        Some(Standing::Watcher(seat))
+        self.leave(kind);
+        Some(ConnectionKind::Watcher(slot))
     }
 
     /// Records whether an account is logged in on a client's connection.
-    pub(super) fn note_login(&mut self, standing: Standing, logged_in: bool) {
-        if let Standing::Client(seat) = standing {
-            self.clients.lock().note_login(seat, logged_in);
+    pub(super) fn note_login(&mut self, kind: ConnectionKind, logged_in: bool) {
+        if let ConnectionKind::Client(slot) = kind {
+            self.clients.lock().note_login(slot, logged_in);
         }
     }
 
     /// Prepares a connection for the gRPC thread, which serves it or reports the returned refusal. The connection keeps
-    /// its seat, and a client also needs one for HTTP/2.
-    pub(super) fn hand_over(&mut self, who: Visitor, standing: Standing) -> (HeldSeats, Option<Refusal>) {
+    /// its slot, and a client also needs an HTTP/2 slot.
+    pub(super) fn hand_over(&mut self, who: Incoming, kind: ConnectionKind) -> (HeldSlots, Option<Refusal>) {
         let notice = Arc::new(Notify::new());
         let holder = || Holder::Elsewhere(notice.clone());
-        let (seating, seat, counter, mut refusal) = match standing {
-            Standing::Client(seat) => {
+        let (pool, slot, counter, mut refusal) = match kind {
+            ConnectionKind::Client(slot) => {
                 self.here.clients -= 1;
-                (&self.clients, seat, Some(self.elsewhere.clone()), None)
+                (&self.clients, slot, Some(self.elsewhere.clone()), None)
             }
-            Standing::Refused(refusal, seat) => {
+            ConnectionKind::Refused(refusal, slot) => {
                 self.here.refused -= 1;
-                (&self.refused, seat, None, Some(refusal))
+                (&self.refused, slot, None, Some(refusal))
             }
             // The input of a watcher is discarded, so a watcher is never handed over.
-            Standing::Watcher(seat) => (&self.watchers, seat, None, Some(Refusal::Capacity)),
+            ConnectionKind::Watcher(slot) => (&self.watchers, slot, None, Some(Refusal::Capacity)),
         };
-        seating.lock().hand_over(seat, holder());
-        let mut held = vec![(seating.clone(), seat)];
+        pool.lock().hand_over(slot, holder());
+        let mut held = vec![(pool.clone(), slot)];
         if refusal.is_none() {
-            match self.displaced.seat(&self.http2, who.network(), holder()) {
-                Ok(seat) => held.push((self.http2.clone(), seat)),
+            match self.displaced.acquire(&self.http2, who.network(), holder()) {
+                Ok(slot) => held.push((self.http2.clone(), slot)),
                 Err(Full) => refusal = Some(Refusal::Channels),
             }
         }
-        (HeldSeats::new(held, notice, counter), refusal)
+        (HeldSlots::new(held, notice, counter), refusal)
     }
 
-    /// Frees the seat of a connection that is closed.
-    pub(super) fn leave(&mut self, standing: Standing) {
-        match standing {
-            Standing::Client(seat) => {
+    /// Releases the slot of a closed connection.
+    pub(super) fn leave(&mut self, kind: ConnectionKind) {
+        match kind {
+            ConnectionKind::Client(slot) => {
                 self.here.clients -= 1;
-                self.clients.lock().leave(seat);
+                self.clients.lock().leave(slot);
             }
-            Standing::Watcher(seat) => self.watchers.lock().leave(seat),
-            Standing::Refused(_, seat) => {
+            ConnectionKind::Watcher(slot) => self.watchers.lock().leave(slot),
+            ConnectionKind::Refused(_, slot) => {
                 self.here.refused -= 1;
-                self.refused.lock().leave(seat);
+                self.refused.lock().leave(slot);
             }
         }
     }
 
-    fn seat_client(&mut self, who: Visitor) -> Result<Standing, Full> {
-        let seat = self.displaced.seat(&self.clients, who.network(), Holder::Here(who.conn))?;
+    fn admit_client(&mut self, who: Incoming) -> Result<ConnectionKind, Full> {
+        let slot = self.displaced.acquire(&self.clients, who.network(), Holder::Here(who.conn))?;
         self.here.clients += 1;
-        Ok(Standing::Client(seat))
+        Ok(ConnectionKind::Client(slot))
     }
 
-    fn refuse(&mut self, who: Visitor, refusal: Refusal) -> Result<Standing, Full> {
+    fn refuse(&mut self, who: Incoming, refusal: Refusal) -> Result<ConnectionKind, Full> {
         self.refusals += 1;
-        let (seat, displaced) = self.refused.lock().take(who.network(), Holder::Here(who.conn))?;
+        let (slot, displaced) = self.refused.lock().take(who.network(), Holder::Here(who.conn))?;
         self.displaced.end(displaced);
         self.here.refused += 1;
-        Ok(Standing::Refused(refusal, seat))
+        Ok(ConnectionKind::Refused(refusal, slot))
     }
 }
 
@@ -305,18 +305,18 @@ pub(super) fn lengthen_backlog(listener: &TcpListener) -> io::Result<()> {
     Ok(rustix::net::listen(listener, ACCEPT_QUEUE)?)
 }
 
-/// Makes the system detect clients that have vanished, such as a closed laptop or a pulled cable, and bounds what it
-/// holds for a client that does not read. Accepted connections inherit the settings of the listening socket.
+/// Enables TCP keep-alive to detect dead clients, such as a closed laptop or a pulled cable, and bounds the kernel send
+/// buffer. Accepted connections inherit the settings of the listening socket.
 ///
 /// # Errors
-/// The error of the system. Vanished clients then keep their seats until data is sent to them.
+/// The error of the system. Dead clients then keep their slots until data is sent to them.
 pub(super) fn set_options(listener: &TcpListener) -> io::Result<()> {
     sockopt::set_socket_send_buffer_size(listener, CLIENT_SEND_BUFFER_BYTES)?;
     sockopt::set_socket_keepalive(listener, true)?;
     sockopt::set_tcp_keepidle(listener, CLIENT_KEEP_ALIVE)?;
-    sockopt::set_tcp_keepintvl(listener, CLIENT_KEEP_ALIVE_AGAIN)?;
+    sockopt::set_tcp_keepintvl(listener, CLIENT_KEEP_ALIVE_INTERVAL)?;
     #[cfg(target_os = "linux")]
-    sockopt::set_tcp_user_timeout(listener, CLIENT_VANISHED_AFTER.as_millis() as u32)?;
+    sockopt::set_tcp_user_timeout(listener, CLIENT_DEAD_AFTER.as_millis() as u32)?;
     Ok(())
 }
 
@@ -352,22 +352,22 @@ mod tests {
     const HERE: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
     const THERE: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 2));
 
-    /// Seats for tests, with ids for new connections.
-    struct Door {
+    /// An [`Admission`] that assigns ids to new connections.
+    struct Fixture {
         admission: Admission,
         next: u32,
     }
 
-    impl Door {
-        fn new(plaintext: Plaintext, max_clients: usize) -> Door {
+    impl Fixture {
+        fn new(plaintext: Plaintext, max_clients: usize) -> Fixture {
             let members = Members::new(|address| address == THERE);
-            Door { admission: Admission::new(plaintext, max_clients, members, Arc::default()), next: 0 }
+            Fixture { admission: Admission::new(plaintext, max_clients, members, Arc::default()), next: 0 }
         }
 
-        fn enter(&mut self, address: IpAddr) -> (Visitor, Standing) {
-            let who = Visitor { conn: ConnId { slot: self.next, generation: 0 }, address };
+        fn enter(&mut self, address: IpAddr) -> (Incoming, ConnectionKind) {
+            let who = Incoming { conn: ConnId { slot: self.next, generation: 0 }, address };
             self.next += 1;
-            (who, self.admission.enter(who).expect("there is always room to be told no"))
+            (who, self.admission.enter(who).expect("a slot for refused connections is always available"))
         }
 
         fn displaced(&mut self) -> Vec<u32> {
@@ -375,19 +375,19 @@ mod tests {
         }
     }
 
-    fn refusal(standing: Standing) -> Option<Refusal> {
-        if let Standing::Refused(refusal, _) = standing { Some(refusal) } else { None }
+    fn refusal(kind: ConnectionKind) -> Option<Refusal> {
+        if let ConnectionKind::Refused(refusal, _) = kind { Some(refusal) } else { None }
     }
 
     #[test]
-    fn plaintext_policy_looks_at_what_protects_the_connection() {
+    fn plaintext_policy_depends_on_connection_security() {
         let check = |plaintext, security, expected| {
-            let mut door = Door::new(plaintext, 9);
-            let (who, standing) = door.enter(HERE);
-            let decided = door.admission.decide(who, standing, security).unwrap();
+            let mut fixture = Fixture::new(plaintext, 9);
+            let (who, kind) = fixture.enter(HERE);
+            let decided = fixture.admission.decide(who, kind, security).unwrap();
             assert_eq!(refusal(decided), expected, "{plaintext:?} {security:?}");
-            assert_eq!(door.admission.clients(), usize::from(expected.is_none()));
-            assert_eq!(door.admission.refusals(), u64::from(expected.is_some()));
+            assert_eq!(fixture.admission.clients(), usize::from(expected.is_none()));
+            assert_eq!(fixture.admission.refusals(), u64::from(expected.is_some()));
         };
         check(Plaintext::Loopback, Security::Loopback, None);
         check(Plaintext::Loopback, Security::Plain, Some(Refusal::PlaintextRemote));
@@ -401,74 +401,74 @@ mod tests {
     }
 
     #[test]
-    fn watchers_take_no_clients_seat_and_strangers_among_them_give_way_to_members() {
-        let mut door = Door::new(Plaintext::Loopback, 1);
+    fn watchers_use_no_client_slots_and_members_evict_non_members() {
+        let mut fixture = Fixture::new(Plaintext::Loopback, 1);
         let mut watch = |from| {
-            let (who, standing) = door.enter(from);
-            let watcher = door.admission.watch(who, standing);
-            assert_eq!(door.admission.clients(), usize::from(watcher.is_none()));
-            (watcher, door.displaced())
+            let (who, kind) = fixture.enter(from);
+            let watcher = fixture.admission.watch(who, kind);
+            assert_eq!(fixture.admission.clients(), usize::from(watcher.is_none()));
+            (watcher, fixture.displaced())
         };
         for _ in 0..WATCHERS_MAX {
-            assert!(matches!(watch(HERE), (Some(Standing::Watcher(_)), gone) if gone.is_empty()));
+            assert!(matches!(watch(HERE), (Some(ConnectionKind::Watcher(_)), gone) if gone.is_empty()));
         }
         for place in 0..WATCHERS_MAX as u32 {
             assert!(matches!(watch(THERE), (Some(_), gone) if gone == [place]), "a member is let in");
         }
         assert_eq!(watch(HERE).1.len(), 1, "more than the share of one machine");
-        assert_eq!(watch(THERE).1.len(), 1, "a stranger gives way again");
-        assert!(watch(THERE).0.is_none(), "nobody is left who would");
+        assert_eq!(watch(THERE).1.len(), 1, "a non-member is evicted again");
+        assert!(watch(THERE).0.is_none(), "no connection is left to evict");
     }
 
     #[test]
-    fn a_refused_connection_gives_its_clients_seat_back() {
-        let mut door = Door::new(Plaintext::Loopback, 1);
+    fn refused_connection_releases_its_client_slot() {
+        let mut fixture = Fixture::new(Plaintext::Loopback, 1);
         for number in 0..2 * REFUSED_WAITING_MAX {
-            let (who, stranger) = door.enter(HERE);
-            let decided = door.admission.decide(who, stranger, Security::Plain).unwrap();
-            assert_eq!((refusal(decided), door.admission.clients()), (Some(Refusal::PlaintextRemote), 0));
-            // The refused connection that has waited longest gives way.
+            let (who, anonymous) = fixture.enter(HERE);
+            let decided = fixture.admission.decide(who, anonymous, Security::Plain).unwrap();
+            assert_eq!((refusal(decided), fixture.admission.clients()), (Some(Refusal::PlaintextRemote), 0));
+            // The oldest refused connection is evicted.
             let gone = number.checked_sub(REFUSED_WAITING_MAX).map(|first| first as u32);
-            assert_eq!(door.displaced(), Vec::from_iter(gone));
+            assert_eq!(fixture.displaced(), Vec::from_iter(gone));
         }
-        assert_eq!(door.admission.displacements(), 0, "they were refused, and are counted there");
+        assert_eq!(fixture.admission.displacements(), 0, "they were refused, and are counted there");
     }
 
     #[test]
-    fn a_seat_that_became_free_is_given_to_whoever_waits() {
-        let mut door = Door::new(Plaintext::Loopback, 1);
-        let (_, first) = door.enter(HERE);
-        door.admission.note_login(first, true);
-        let (who, second) = door.enter(HERE);
+    fn waiting_connection_gets_a_freed_slot() {
+        let mut fixture = Fixture::new(Plaintext::Loopback, 1);
+        let (_, first) = fixture.enter(HERE);
+        fixture.admission.note_login(first, true);
+        let (who, second) = fixture.enter(HERE);
         assert_eq!(refusal(second), Some(Refusal::Capacity));
-        assert_eq!(door.admission.decide(who, second, Security::Tls), Some(second));
-        let refused = door.admission.decide(who, second, Security::Plain).unwrap();
+        assert_eq!(fixture.admission.decide(who, second, Security::Tls), Some(second));
+        let refused = fixture.admission.decide(who, second, Security::Plain).unwrap();
         assert_eq!(refusal(refused), Some(Refusal::PlaintextRemote), "the reason that stays");
-        door.admission.leave(first);
-        let second = door.admission.decide(who, refused, Security::Tls).unwrap();
-        assert_eq!((refusal(second), door.admission.clients()), (None, 1));
-        door.admission.leave(second);
-        assert!(door.admission.is_deserted());
+        fixture.admission.leave(first);
+        let second = fixture.admission.decide(who, refused, Security::Tls).unwrap();
+        assert_eq!((refusal(second), fixture.admission.clients()), (None, 1));
+        fixture.admission.leave(second);
+        assert!(fixture.admission.has_only_watchers());
     }
 
     #[test]
-    fn connections_that_others_serve_give_way_too() {
-        let mut door = Door::new(Plaintext::Loopback, 2);
-        let (who, standing) = door.enter(HERE);
-        let (channel, refusal) = door.admission.hand_over(who, standing);
-        assert_eq!((refusal, door.admission.clients()), (None, 0));
-        let (_, known) = door.enter(HERE);
-        door.admission.note_login(known, true);
+    fn handed_over_connections_can_be_evicted() {
+        let mut fixture = Fixture::new(Plaintext::Loopback, 2);
+        let (who, kind) = fixture.enter(HERE);
+        let (channel, refusal) = fixture.admission.hand_over(who, kind);
+        assert_eq!((refusal, fixture.admission.clients()), (None, 0));
+        let (_, known) = fixture.enter(HERE);
+        fixture.admission.note_login(known, true);
         let mut displaced = Box::pin(channel.displaced());
         let mut look = || displaced.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready();
         assert!(!look());
-        door.enter(THERE);
-        assert!(look() && door.displaced().is_empty());
+        fixture.enter(THERE);
+        assert!(look() && fixture.displaced().is_empty());
         drop(displaced);
         drop(channel);
-        assert_eq!(door.admission.displacements(), 1);
-        door.enter(THERE);
-        assert_eq!(door.displaced(), [2], "its seat was given away once");
+        assert_eq!(fixture.admission.displacements(), 1);
+        fixture.enter(THERE);
+        assert_eq!(fixture.displaced(), [2], "its slot was reassigned once");
     }
 
     #[test]
@@ -483,12 +483,12 @@ mod tests {
     }
 
     #[test]
-    fn the_file_limit_ends_at_the_hard_one() {
+    fn raises_the_file_limit_to_the_hard_limit() {
         assert_eq!(raise_file_limit(), getrlimit(Resource::Nofile).maximum);
     }
 
     #[test]
-    fn clients_leave_files_for_everything_else() {
+    fn connection_limit_reserves_file_descriptors() {
         let others = FILES_RESERVED + REFUSED_WAITING_MAX;
         let check = |limit: Option<usize>, wanted, expected| {
             assert_eq!(clients_within(limit.map(|limit| limit as u64), wanted), expected, "{limit:?} {wanted}");

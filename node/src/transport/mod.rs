@@ -4,8 +4,8 @@
 //!
 //! * [`poll_loop`](self): waits for readiness and gives each connection its turn.
 //! * `connection`: moves the bytes of one socket.
-//! * `phase`: life of a connection, with the state and the deadlines of each phase.
-//! * `tls`: encrypts and decrypts them, if the client uses TLS.
+//! * `phase`: the connection state machine, with the deadlines of each phase.
+//! * `tls`: encrypts and decrypts, if the client uses TLS.
 //! * `sniff`: recognises the protocol by the first bytes.
 //! * `listener`: accepts connections and decides which are served.
 //! * `refusal`: last messages to connections that are refused or closed.
@@ -65,7 +65,7 @@ pub struct Config {
     pub tls: Arc<rustls::ServerConfig>,
     /// Channel for connections that speak HTTP/2; without it they are refused.
     pub http2: Option<Handover>,
-    /// Test for addresses of cluster members, whose watchers keep their seats before others.
+    /// Recognises addresses of cluster members, whose watchers have priority for connection slots.
     pub members: Members,
 }
 
@@ -125,8 +125,8 @@ pub struct StartError {
 struct PollShared {
     clients: AtomicUsize,
     /// Number of clients that the gRPC thread serves.
-    seats: Arc<AtomicUsize>,
-    /// Connections since the start that were refused, and those that lost their seats.
+    grpc_clients: Arc<AtomicUsize>,
+    /// Connections refused, and connections evicted, since the start.
     refused: AtomicU64,
     displaced: AtomicU64,
     buffered_bytes: AtomicUsize,
@@ -144,7 +144,7 @@ pub struct Stats {
 impl Stats {
     /// Number of client connections that are open now, including gRPC connections.
     pub fn clients(&self) -> usize {
-        self.shared.clients.load(Relaxed) + self.shared.seats.load(Relaxed)
+        self.shared.clients.load(Relaxed) + self.shared.grpc_clients.load(Relaxed)
     }
 
     /// Number of connections that were refused since the start.
@@ -152,7 +152,7 @@ impl Stats {
         self.shared.refused.load(Relaxed)
     }
 
-    /// Number of connections that lost their seats to others since the start.
+    /// Number of connections evicted since the start.
     pub fn displaced(&self) -> u64 {
         self.shared.displaced.load(Relaxed)
     }
@@ -180,8 +180,8 @@ pub struct TransportHandle {
 
 /// Starts the poll thread on a listening socket.
 ///
-/// Turns go to `to_service`. While this channel is full, the thread waits, and all clients with it. The thread ends
-/// when the receiver is dropped.
+/// Turns go to `to_service`. While this channel is full the thread blocks, which applies backpressure to all clients.
+/// The thread ends when the receiver is dropped.
 ///
 /// # Errors
 /// [`StartError`] when the operating system refuses a poller, a waker or a thread, or when the socket cannot be used.
@@ -203,10 +203,10 @@ pub fn start(
     }
     let config = Config { max_clients, ..config };
     if let Err(error) = listener::lengthen_backlog(&listener) {
-        tracing::warn!(%error, "the accept queue stays short");
+        tracing::warn!(%error, "cannot enlarge the listen backlog");
     }
     if let Err(error) = listener::set_options(&listener) {
-        tracing::warn!(%error, "clients that vanish keep their seats, or others leave much unread");
+        tracing::warn!(%error, "cannot set TCP keep-alive or the send buffer size");
     }
     let address = listener.local_addr().map_err(at("local address"))?;
     listener.set_nonblocking(true).map_err(at("non-blocking mode"))?;
@@ -244,10 +244,10 @@ impl TransportHandle {
     /// Stops the thread, which accepts and reads nothing more. The thread still waits for the replies to earlier
     /// requests, writes them, and closes all connections.
     ///
-    /// Returns when all connections are closed, or after `patience`. The service must keep running meanwhile.
-    pub fn shutdown(self, patience: Duration) {
+    /// Returns when all connections are closed, or after `timeout`. The service must keep running meanwhile.
+    pub fn shutdown(self, timeout: Duration) {
         // Only this call sets the value, and it consumes the handle.
-        let _ = self.shared.stop.set(patience);
+        let _ = self.shared.stop.set(timeout);
         self.replies.wake();
         if self.thread.join().is_err() {
             tracing::error!("the poll thread had panicked");

@@ -148,28 +148,28 @@ mod tests {
         Clock::system().monotonic()
     }
 
-    /// Writer that takes at most `room` bytes in total and `gulp` in one call.
+    /// Writer that accepts at most `capacity` bytes in total and `chunk` bytes per call.
     struct Slow {
-        room: usize,
-        gulp: usize,
+        capacity: usize,
+        chunk: usize,
         calls: usize,
         got: Vec<u8>,
     }
 
     impl Slow {
-        fn new(room: usize, gulp: usize) -> Self {
-            Self { room, gulp, calls: 0, got: Vec::new() }
+        fn new(capacity: usize, chunk: usize) -> Self {
+            Self { capacity, chunk, calls: 0, got: Vec::new() }
         }
     }
 
     impl Write for Slow {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
             self.calls += 1;
-            let taken = bytes.len().min(self.gulp).min(self.room);
+            let taken = bytes.len().min(self.chunk).min(self.capacity);
             if taken == 0 {
                 return Err(io::ErrorKind::WouldBlock.into());
             }
-            self.room -= taken;
+            self.capacity -= taken;
             self.got.extend_from_slice(&bytes[..taken]);
             Ok(taken)
         }
@@ -203,15 +203,18 @@ mod tests {
 
     #[test]
     fn every_split_of_the_output_keeps_the_bytes_in_order() {
-        for gulp in 1..=11 {
-            for room in 0..=11 {
+        for chunk in 1..=11 {
+            for capacity in 0..=11 {
                 let mut outbox = filled(&[b"one", b"two", b"three"]);
-                let mut to = Slow::new(room, gulp);
-                assert_eq!(outbox.flush(&mut to, now()).unwrap(), Flushed { written: room, blocked: room < 11 });
-                assert_eq!(outbox.bytes(), 11 - room);
-                to.room = 11;
+                let mut to = Slow::new(capacity, chunk);
+                assert_eq!(
+                    outbox.flush(&mut to, now()).unwrap(),
+                    Flushed { written: capacity, blocked: capacity < 11 }
+                );
+                assert_eq!(outbox.bytes(), 11 - capacity);
+                to.capacity = 11;
                 outbox.flush(&mut to, now()).unwrap();
-                assert_eq!(to.got, b"onetwothree", "gulp {gulp} room {room}");
+                assert_eq!(to.got, b"onetwothree", "chunk {chunk} capacity {capacity}");
             }
         }
     }

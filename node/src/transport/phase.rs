@@ -25,11 +25,11 @@ use wire::DecodeError;
 use wire::codec::Codec;
 use wire::frame::Splitter;
 
-use super::end::Why;
+use super::end::CloseReason;
 use crate::bridge::{ConnId, Event, Outgoing, Security, Turn};
 use crate::limits::{
     FRAMES_PER_TURN, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, OUTBOX_BYTES_PAUSE, PIPELINE_FRAMES_MAX, PIPELINE_FRAMES_RESUME,
-    REFUSED_PAUSE, REFUSED_PAUSE_MAX,
+    REFUSED_BACKOFF, REFUSED_BACKOFF_MAX,
 };
 
 /// Phase of a connection, with its state.
@@ -37,7 +37,7 @@ use crate::limits::{
 #[expect(clippy::large_enum_variant, reason = "most connections are open, and a box would cost each of them more")]
 pub(super) enum Phase {
     /// The first bytes have not shown the protocol yet.
-    Sniffing { first: Unused, deadline: Instant },
+    Sniffing { first: InputBuffer, deadline: Instant },
     /// The service receives the client's frames.
     Open(Open),
     /// Nothing more is read. The service reports the error, or answers earlier requests, and closes the connection.
@@ -46,7 +46,7 @@ pub(super) enum Phase {
     Draining { deadline: Option<Instant> },
     /// The sending side is shut. Late input is read and discarded, because a reset would destroy the last reply.
     Lingering { deadline: Instant },
-    /// A node waits for this connection to break. Its input is discarded.
+    /// Another node's failure detector waits for this connection to break. Its input is discarded.
     Watching,
     /// The gRPC thread serves the connection from now on, and begins with the bytes that were read here.
     HandedOver { read: Vec<u8>, secure: Security },
@@ -91,20 +91,25 @@ impl Phase {
 
     /// Returns all deadlines, each with the reason for which the connection ends then. The first one that has passed
     /// gives the reason. `stalled` is the deadline of the outbox, which applies in every phase.
-    pub(super) fn deadlines(&self, stalled: Option<Instant>) -> [(Option<Instant>, Why); 4] {
+    pub(super) fn deadlines(&self, stalled: Option<Instant>) -> [(Option<Instant>, CloseReason); 4] {
         let (login, frame, last) = match self {
-            Phase::Sniffing { deadline, .. } => (Some(*deadline), None, (None, Why::Finished)),
+            Phase::Sniffing { deadline, .. } => (Some(*deadline), None, (None, CloseReason::Finished)),
             Phase::Open(open) => {
                 // Without reading there is no deadline for a frame, so both have the same place.
                 let frame = open.exchange.slowed_until.or(open.frame_deadline);
                 (open.exchange.login_deadline, frame, open.exchange.silence_deadline())
             }
             Phase::Answering(exchange) => (exchange.login_deadline, None, exchange.silence_deadline()),
-            Phase::Draining { deadline } => (None, None, (*deadline, Why::Finished)),
-            Phase::Lingering { deadline } => (None, None, (Some(*deadline), Why::Finished)),
-            Phase::Watching | Phase::HandedOver { .. } => (None, None, (None, Why::Finished)),
+            Phase::Draining { deadline } => (None, None, (*deadline, CloseReason::Finished)),
+            Phase::Lingering { deadline } => (None, None, (Some(*deadline), CloseReason::Finished)),
+            Phase::Watching | Phase::HandedOver { .. } => (None, None, (None, CloseReason::Finished)),
         };
-        [(login, Why::HandshakeTimeout), (frame, Why::FrameTimeout), (stalled, Why::Stalled), last]
+        [
+            (login, CloseReason::HandshakeTimeout),
+            (frame, CloseReason::FrameTimeout),
+            (stalled, CloseReason::Stalled),
+            last,
+        ]
     }
 
     /// Keeps the first bytes while they do not show the protocol yet.
@@ -139,11 +144,11 @@ impl Phase {
     }
 }
 
-/// Input that is not used yet. Without any it owns no memory.
+/// Buffered input that is not consumed yet. Allocates nothing when empty.
 #[derive(Debug, Default)]
-pub(super) struct Unused(Vec<u8>);
+pub(super) struct InputBuffer(Vec<u8>);
 
-impl Unused {
+impl InputBuffer {
     /// Takes the unused bytes, followed by the `fresh` ones. This copies nothing unless there are both.
     pub(super) fn take<'a>(&mut self, fresh: &'a [u8]) -> Cow<'a, [u8]> {
         if self.0.is_empty() {
@@ -173,7 +178,7 @@ pub(super) struct Open {
     pub(super) exchange: Exchange,
     splitter: Splitter,
     /// At most one incomplete frame, or the bytes after those that have filled the pipeline.
-    unused: Unused,
+    unused: InputBuffer,
     /// End of the time for the rest of an incomplete frame or record.
     frame_deadline: Option<Instant>,
     /// Number of frames that the service may still get in this turn.
@@ -196,13 +201,13 @@ impl Open {
         Open {
             exchange,
             splitter: Splitter::new(codec),
-            unused: Unused::default(),
+            unused: InputBuffer::default(),
             frame_deadline: None,
             frames_left: FRAMES_PER_TURN,
         }
     }
 
-    /// Adds the whole frames to the turn, as far as the turn and the pipeline have room, and keeps the rest.
+    /// Adds complete frames to the turn, up to the limits of the turn and the pipeline, and buffers the rest.
     fn split(&mut self, fresh: &[u8], conn: ConnId, turn: &mut Turn) -> Result<(), DecodeError> {
         let bytes = self.unused.take(fresh);
         let mut used = 0;
@@ -251,7 +256,7 @@ impl Open {
 pub(super) struct Exchange {
     /// Number of frames that the service has not answered yet.
     pub(super) unanswered: usize,
-    /// Whether reading is paused, because too many frames or replies wait.
+    /// Whether reading is paused (backpressure), because too many frames or replies are pending.
     paused: bool,
     /// Codec for the message that ends the connection; `None` in the legacy dialect, which has no such message.
     pub(super) dialect: Option<Codec>,
@@ -266,7 +271,7 @@ pub(super) struct Exchange {
     slowed_until: Option<Instant>,
 }
 
-/// Bound on the silence of a client.
+/// Idle timeout of a client.
 #[derive(Debug, Clone, Copy)]
 struct Silence {
     max: Duration,
@@ -296,8 +301,8 @@ impl Exchange {
             self.silence = Some(Silence { max, deadline: now + max });
         }
         if outgoing.slows {
-            let pause = self.slowed_until.map_or(now, |until| until.max(now)) + REFUSED_PAUSE;
-            self.slowed_until = Some(pause.min(now + REFUSED_PAUSE_MAX));
+            let until = self.slowed_until.map_or(now, |until| until.max(now)) + REFUSED_BACKOFF;
+            self.slowed_until = Some(until.min(now + REFUSED_BACKOFF_MAX));
         }
         self.dialect = outgoing.dialect.or(self.dialect);
         if self.logged_in {
@@ -312,32 +317,32 @@ impl Exchange {
         self.paused = self.unanswered >= limit || waiting_bytes >= OUTBOX_BYTES_PAUSE || self.slowed_until.is_some();
     }
 
-    fn silence_deadline(&self) -> (Option<Instant>, Why) {
-        (self.silence.map(|silence| silence.deadline), Why::Silent)
+    fn silence_deadline(&self) -> (Option<Instant>, CloseReason) {
+        (self.silence.map(|silence| silence.deadline), CloseReason::Silent)
     }
 
     /// Handles a deadline that has passed. Returns the reason if the connection must be removed.
     ///
     /// Arriving bytes do not move the deadline for silence, because each move would change the loop's set twice. Once
     /// this deadline has passed, it is compared with the time of the last byte and set again.
-    pub(super) fn handle_deadline(&mut self, why: Why, now: Instant) -> Option<Why> {
-        match (why, &mut self.silence) {
-            (Why::FrameTimeout, _) if self.slowed_until.take().is_some() => None,
-            (Why::HandshakeTimeout, _) if self.dialect.is_some() => {
+    pub(super) fn handle_deadline(&mut self, reason: CloseReason, now: Instant) -> Option<CloseReason> {
+        match (reason, &mut self.silence) {
+            (CloseReason::FrameTimeout, _) if self.slowed_until.take().is_some() => None,
+            (CloseReason::HandshakeTimeout, _) if self.dialect.is_some() => {
                 if self.unanswered == 0 {
-                    return Some(Why::NoLogin);
+                    return Some(CloseReason::NoLogin);
                 }
                 // The delay may be this node's own, while it checks the password.
                 self.login_deadline = Some(now + HANDSHAKE_TIMEOUT);
                 None
             }
-            (Why::Silent, Some(silence)) => {
+            (CloseReason::Silent, Some(silence)) => {
                 // While reading is paused, the client is not to blame for the silence.
                 let last = if self.paused { now } else { self.last_received };
                 silence.deadline = last + silence.max;
-                (silence.deadline <= now).then_some(why)
+                (silence.deadline <= now).then_some(reason)
             }
-            _ => Some(why),
+            _ => Some(reason),
         }
     }
 }

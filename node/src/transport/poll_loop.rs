@@ -5,14 +5,14 @@
 //! 1. wait for readiness, replies or a deadline;
 //! 2. queue the replies that have arrived;
 //! 3. accept new connections;
-//! 4. give each connection with work its turn, within a byte budget. Those without a login come last, and only some of
-//!    them, so that a crowd of strangers keeps nobody waiting;
+//! 4. give each connection with work its turn, within a byte budget. Unauthenticated connections come last, and only a
+//!    limited number, so that a flood of them delays nobody;
 //! 5. begin a few of the TLS handshakes that wait in the [`HandshakeQueue`];
 //! 6. close connections whose deadline has passed;
 //! 7. send the input to the service.
 //!
-//! Connections with unfinished work stay in their queue, and the next pass does not wait then. Sending blocks
-//! while the service is too slow. Nothing is read meanwhile, so TCP slows the clients down.
+//! Connections with unfinished work stay in their queue, and the next pass then does not wait. Sending blocks while the
+//! service is too slow. Nothing is read meanwhile, so TCP applies backpressure to the clients.
 //!
 //! Deadlines are an ordered set with at most one entry for each connection, and the earliest is the poller's timeout.
 //! An idle legacy connection has no deadline, so a process with only such clients sleeps without a timeout.
@@ -28,25 +28,25 @@ use mio::{Events, Interest, Poll, Token};
 use tokio::sync::mpsc;
 
 use super::connection::{Connection, Io, Pumped};
-use super::end::Why;
+use super::end::CloseReason;
 use super::handshake_queue::HandshakeQueue;
-use super::listener::{Admission, AfterError, Visitor, after_accept_error};
+use super::listener::{Admission, AfterError, Incoming, after_accept_error};
 use super::table::Table;
 use super::{Config, PollShared};
 use crate::bridge::{Event, Outgoing, Queue, Replies, Turn};
 use crate::fairness::network::Network;
 use crate::host::unmapped;
 use crate::limits::{
-    ACCEPT_PAUSE, ACCEPTS_PER_TURN, BUFFERED_BYTES_MAX, BUFFERED_BYTES_RESUME, BUFFERED_BYTES_TIGHT,
-    HANDSHAKES_PER_TURN, READ_BYTES_PER_TURN, RELIEF_PAUSE, STALL_TIMEOUT_TIGHT, STRANGERS_PER_TURN,
-    TLS_RECORD_BYTES_MAX, TURN_BYTES_MAX, TURN_EVENTS_MAX,
+    ACCEPT_BACKOFF, ACCEPTS_PER_TURN, BUFFERED_BYTES_MAX, BUFFERED_BYTES_RESUME, BUFFERED_BYTES_TIGHT,
+    HANDSHAKES_PER_TURN, MEMORY_PRESSURE_CHECK_INTERVAL, READ_BYTES_PER_TURN, STALL_TIMEOUT_TIGHT,
+    TLS_RECORD_BYTES_MAX, TURN_BYTES_MAX, TURN_EVENTS_MAX, UNAUTHENTICATED_PER_TURN,
 };
 
 pub(super) const LISTENER: Token = Token(usize::MAX);
 pub(super) const WAKER: Token = Token(usize::MAX - 1);
 
-/// Most readiness events that one poll returns. A user's event must not wait behind those of a crowd, so there is room
-/// for one of each connection that a node serves by default.
+/// Maximum readiness events per poll: one for each connection at the default limit, so that a user's event does not
+/// wait behind those of a flood.
 const EVENTS_PER_POLL: usize = 16_384;
 
 /// State of the poll thread.
@@ -60,16 +60,16 @@ pub(super) struct PollLoop {
     listener: Option<TcpListener>,
     /// Whether connections may wait to be accepted.
     accept_ready: bool,
-    /// Earliest time of the next `accept`, after the system had no room for a connection.
+    /// Earliest time of the next `accept`, after the system ran out of descriptors or memory.
     accept_after: Option<Instant>,
-    /// Whether the log already reports that the system has no room.
+    /// Whether that shortage has already been logged.
     starved: bool,
     admission: Admission,
     table: Table,
     /// Slots of connections with work on which somebody is logged in. A slot is at most once in both queues together.
     ready: VecDeque<u32>,
     /// Slots of all other connections with work.
-    strangers: VecDeque<u32>,
+    unauthenticated: VecDeque<u32>,
     deadlines: BTreeSet<(Instant, u32)>,
     scratch: Box<[u8]>,
     /// Number of TLS handshakes that may still continue in this pass.
@@ -78,7 +78,7 @@ pub(super) struct PollLoop {
     /// Heap bytes that all connections hold.
     buffered_bytes: usize,
     /// Time of the next search for clients that do not read; `None` while little memory is held.
-    relief_at: Option<Instant>,
+    stall_check_at: Option<Instant>,
     turn: Turn,
     to_service: mpsc::Sender<Turn>,
     replies: Replies,
@@ -108,7 +108,7 @@ impl PollLoop {
                 config.plaintext,
                 config.max_clients,
                 config.members.clone(),
-                shared.seats.clone(),
+                shared.grpc_clients.clone(),
             ),
             config,
             shared,
@@ -120,13 +120,13 @@ impl PollLoop {
             starved: false,
             table: Table::default(),
             ready: VecDeque::new(),
-            strangers: VecDeque::new(),
+            unauthenticated: VecDeque::new(),
             deadlines: BTreeSet::new(),
             scratch: vec![0; READ_BYTES_PER_TURN + TLS_RECORD_BYTES_MAX].into_boxed_slice(),
             handshakes_left: 0,
             handshakes: HandshakeQueue::new(),
             buffered_bytes: 0,
-            relief_at: None,
+            stall_check_at: None,
             turn: Turn::default(),
             to_service,
             replies,
@@ -160,14 +160,14 @@ impl PollLoop {
         }
         for conn in lost {
             if self.table.get(conn).is_some() {
-                self.part(conn.slot, Why::OutboxFull, now);
+                self.close_gracefully(conn.slot, CloseReason::OutboxFull, now);
             }
         }
         self.accept(now);
         self.handshakes_left = HANDSHAKES_PER_TURN;
-        let (known, strangers) = (self.ready.len(), self.strangers.len().min(STRANGERS_PER_TURN));
-        for place in 0..known + strangers {
-            let queue = if place < known { &mut self.ready } else { &mut self.strangers };
+        let (known, unauthenticated) = (self.ready.len(), self.unauthenticated.len().min(UNAUTHENTICATED_PER_TURN));
+        for place in 0..known + unauthenticated {
+            let queue = if place < known { &mut self.ready } else { &mut self.unauthenticated };
             let Some(slot) = queue.pop_front() else { continue };
             self.serve(slot, now);
             let is_full = self.turn.bytes.len() >= TURN_BYTES_MAX || self.turn.events.len() >= TURN_EVENTS_MAX;
@@ -181,24 +181,24 @@ impl PollLoop {
         }
         self.begin_handshakes(now);
         self.expire(now);
-        self.relieve(now);
+        self.close_stalled(now);
         if self.stop_at.is_some_and(|at| at <= now) {
-            self.say_last_words(now);
+            self.close_at_shutdown_timeout(now);
         }
         let service_lives = self.hand_over();
-        let done = self.stop_at.is_some_and(|at| at <= now || self.admission.is_deserted());
+        let done = self.stop_at.is_some_and(|at| at <= now || self.admission.has_only_watchers());
         Ok(if done || !service_lives { Flow::Stop } else { Flow::Continue })
     }
 
     /// Returns how long the poller may sleep; `None` means until the next event.
     pub(super) fn timeout(&self) -> Option<Duration> {
         let may_accept = self.accept_ready && self.accept_after.is_none();
-        if !self.ready.is_empty() || !self.strangers.is_empty() || may_accept {
+        if !self.ready.is_empty() || !self.unauthenticated.is_empty() || may_accept {
             return Some(Duration::ZERO);
         }
         let (deadlines, now) = (self.deadlines.first().map(|&(at, _)| at), self.config.clock.monotonic());
         let handshake = self.handshakes.delay(now).map(|delay| now + delay);
-        let next = [deadlines, handshake, self.accept_after, self.stop_at, self.relief_at];
+        let next = [deadlines, handshake, self.accept_after, self.stop_at, self.stall_check_at];
         Some(next.into_iter().flatten().min()?.saturating_duration_since(now))
     }
 
@@ -221,7 +221,7 @@ impl PollLoop {
                     if let Some(connection) = self.table.at(slot)
                         && connection.handle_readiness(event)
                     {
-                        enqueue(connection, &mut self.ready, &mut self.strangers);
+                        enqueue(connection, &mut self.ready, &mut self.unauthenticated);
                     }
                 }
             }
@@ -230,7 +230,7 @@ impl PollLoop {
 
     fn schedule(&mut self, slot: u32) {
         if let Some(connection) = self.table.at(slot) {
-            enqueue(connection, &mut self.ready, &mut self.strangers);
+            enqueue(connection, &mut self.ready, &mut self.unauthenticated);
         }
     }
 
@@ -241,7 +241,7 @@ impl PollLoop {
         if let Some(logged_in) = outgoing.logged_in
             && connection.note_login(logged_in)
         {
-            self.admission.note_login(connection.standing(), logged_in);
+            self.admission.note_login(connection.kind(), logged_in);
         }
         match connection.handle_outgoing(outgoing, now) {
             Ok(()) => {
@@ -250,7 +250,7 @@ impl PollLoop {
                 }
                 self.schedule(slot);
             }
-            Err(why) => self.part(slot, why, now),
+            Err(reason) => self.close_gracefully(slot, reason, now),
         }
     }
 
@@ -268,20 +268,20 @@ impl PollLoop {
                     // An IPv4 address arrives mapped into IPv6 if the socket serves both.
                     let peer = unmapped(peer);
                     let id = self.table.next_id();
-                    let Some(standing) = self.admission.enter(Visitor { conn: id, address: peer.ip() }) else {
-                        tracing::debug!(%peer, "refused without a word: too many refused connections wait already");
+                    let Some(kind) = self.admission.enter(Incoming { conn: id, address: peer.ip() }) else {
+                        tracing::debug!(%peer, "closed without a reply: too many refused connections are pending");
                         continue;
                     };
                     let deadline = now + self.config.handshake_timeout;
-                    let mut connection = Connection::new(id, socket, peer, standing, deadline);
+                    let mut connection = Connection::new(id, socket, peer, kind, deadline);
                     if let Err(error) = self.register(&mut connection) {
                         tracing::warn!(%peer, %error, "connection could not be registered");
-                        self.admission.leave(standing);
+                        self.admission.leave(kind);
                         continue;
                     }
                     self.table.insert(connection);
                     self.after_change(id.slot);
-                    self.make_way(now);
+                    self.close_evicted(now);
                 }
                 Err(error) => match after_accept_error(&error) {
                     AfterError::Drained => {
@@ -292,9 +292,9 @@ impl PollLoop {
                     AfterError::Next => {}
                     AfterError::Pause => {
                         if !std::mem::replace(&mut self.starved, true) {
-                            tracing::warn!(%error, "connections have to wait: the system has no room for them");
+                            tracing::warn!(%error, "cannot accept connections: out of file descriptors or memory");
                         }
-                        self.accept_after = Some(now + ACCEPT_PAUSE);
+                        self.accept_after = Some(now + ACCEPT_BACKOFF);
                         return;
                     }
                 },
@@ -334,20 +334,20 @@ impl PollLoop {
                 self.schedule(slot);
             }
             Ok(Pumped::Elsewhere) => self.hand_on(slot),
-            Err(why) => self.remove(slot, why),
+            Err(reason) => self.remove(slot, reason),
         }
-        self.make_way(now);
+        self.close_evicted(now);
     }
 
-    /// Closes connections that have lost their seats to others. Their last message gets no extra time, because a crowd
-    /// of such connections would use up descriptors.
-    fn make_way(&mut self, now: Instant) {
+    /// Closes evicted connections. Their last message gets no extra time, because many such connections would use up
+    /// descriptors.
+    fn close_evicted(&mut self, now: Instant) {
         while let Some(conn) = self.admission.next_displaced() {
-            if self.table.get(conn).is_some_and(|it| it.say_why(Why::Displaced, now)) {
+            if self.table.get(conn).is_some_and(|it| it.send_close_reason(CloseReason::Displaced, now)) {
                 self.serve(conn.slot, now);
             }
             if self.table.get(conn).is_some() {
-                self.remove(conn.slot, Why::Displaced);
+                self.remove(conn.slot, CloseReason::Displaced);
             }
         }
     }
@@ -370,13 +370,13 @@ impl PollLoop {
         self.buffered_bytes += bytes;
         self.publish();
         if bytes > 0 && self.buffered_bytes > BUFFERED_BYTES_MAX {
-            self.make_room();
+            self.shed_memory();
         }
     }
 
     /// Closes connections until enough memory is free again. The network that holds most loses connections first,
     /// beginning with the largest.
-    fn make_room(&mut self) {
+    fn shed_memory(&mut self) {
         while self.buffered_bytes > BUFFERED_BYTES_RESUME {
             let mut networks: HashMap<Network, (usize, Vec<(usize, u32)>)> = HashMap::new();
             for slot in self.table.slots() {
@@ -391,28 +391,28 @@ impl PollLoop {
                 return;
             };
             connections.sort_unstable();
-            tracing::warn!(%network, held = self.buffered_bytes, "clients leave too much lying: the worst are closed");
+            tracing::warn!(%network, held = self.buffered_bytes, "client buffers exceed the memory limit; closing the largest");
             while self.buffered_bytes > BUFFERED_BYTES_RESUME
                 && let Some((_, slot)) = connections.pop()
             {
-                self.remove(slot, Why::MemoryFull);
+                self.remove(slot, CloseReason::MemoryFull);
             }
         }
     }
 
-    /// Closes clients that do not read, after a shorter time than usual, while much memory is held.
-    pub(super) fn relieve(&mut self, now: Instant) {
+    /// Under memory pressure, closes clients that do not read after a shorter timeout than usual.
+    pub(super) fn close_stalled(&mut self, now: Instant) {
         if self.buffered_bytes < BUFFERED_BYTES_TIGHT {
-            self.relief_at = None;
+            self.stall_check_at = None;
             return;
         }
-        if *self.relief_at.get_or_insert(now + STALL_TIMEOUT_TIGHT) > now {
+        if *self.stall_check_at.get_or_insert(now + STALL_TIMEOUT_TIGHT) > now {
             return;
         }
-        self.relief_at = Some(now + RELIEF_PAUSE);
+        self.stall_check_at = Some(now + MEMORY_PRESSURE_CHECK_INTERVAL);
         for slot in self.table.slots() {
             if self.table.at(slot).is_some_and(|it| it.is_stalled(now, STALL_TIMEOUT_TIGHT)) {
-                self.remove(slot, Why::Stalled);
+                self.remove(slot, CloseReason::Stalled);
             }
         }
     }
@@ -420,7 +420,7 @@ impl PollLoop {
     /// Hands a connection over to the gRPC thread.
     fn hand_on(&mut self, slot: u32) {
         let Some(connection) = self.detach(slot) else { return };
-        let (place, refusal) = self.admission.hand_over(connection.visitor(), connection.standing());
+        let (place, refusal) = self.admission.hand_over(connection.incoming(), connection.kind());
         let peer = connection.peer();
         let handed_over = connection.into_handed_over(place, refusal);
         let handover = self.config.http2.as_ref().zip(handed_over);
@@ -455,20 +455,20 @@ impl PollLoop {
     }
 
     /// Closes a connection: after its last message if there is one, and otherwise at once.
-    fn part(&mut self, slot: u32, why: Why, now: Instant) {
-        if self.table.at(slot).is_some_and(|connection| connection.say_why(why, now)) {
+    fn close_gracefully(&mut self, slot: u32, reason: CloseReason, now: Instant) {
+        if self.table.at(slot).is_some_and(|connection| connection.send_close_reason(reason, now)) {
             self.after_change(slot);
             self.schedule(slot);
         } else {
-            self.remove(slot, why);
+            self.remove(slot, reason);
         }
     }
 
-    fn remove(&mut self, slot: u32, why: Why) {
+    fn remove(&mut self, slot: u32, reason: CloseReason) {
         let Some(mut connection) = self.detach(slot) else { return };
-        tracing::debug!(peer = %connection.peer(), ?why, "connection closed");
-        connection.farewell();
-        self.admission.leave(connection.standing());
+        tracing::debug!(peer = %connection.peer(), ?reason, "connection closed");
+        connection.send_close_notify();
+        self.admission.leave(connection.kind());
         if connection.announced() {
             self.turn.events.push(Event::Closed { conn: connection.id() });
             self.turn.untaken.extend(connection.into_memory());
@@ -484,7 +484,7 @@ impl PollLoop {
             && at <= now
         {
             match self.table.at(slot).map(|connection| connection.handle_deadline(now, self.config.stall_timeout)) {
-                Some(Some(why)) => self.part(slot, why, now),
+                Some(Some(reason)) => self.close_gracefully(slot, reason, now),
                 // The connection has a later deadline now, or may be read again.
                 Some(None) => {
                     self.after_change(slot);
@@ -497,7 +497,7 @@ impl PollLoop {
         }
     }
 
-    /// Sends the input to the service, and waits for room in the channel. Returns `false` if the service is gone.
+    /// Sends the input to the service, blocking while the channel is full. Returns `false` if the service is gone.
     fn hand_over(&mut self) -> bool {
         if self.turn.events.is_empty() {
             return true;
@@ -509,8 +509,8 @@ impl PollLoop {
         if self.stop_at.is_some() {
             return;
         }
-        let Some(&patience) = self.shared.stop.get() else { return };
-        self.stop_at = Some(now + patience);
+        let Some(&timeout) = self.shared.stop.get() else { return };
+        self.stop_at = Some(now + timeout);
         self.listener = None;
         self.accept_ready = false;
         self.accept_after = None;
@@ -520,15 +520,15 @@ impl PollLoop {
                 connection.drain_if_answered(now);
                 self.schedule(slot);
             } else {
-                self.part(slot, Why::Stopping, now);
+                self.close_gracefully(slot, CloseReason::Stopping, now);
             }
         }
     }
 
-    /// Sends the reason for the end to clients that still wait for replies, because the time for stopping is over.
-    fn say_last_words(&mut self, now: Instant) {
+    /// Sends the close reason to clients that still wait for replies when the shutdown timeout has expired.
+    fn close_at_shutdown_timeout(&mut self, now: Instant) {
         for slot in self.table.slots() {
-            if self.table.at(slot).is_some_and(|it| it.say_why(Why::Stopping, now)) {
+            if self.table.at(slot).is_some_and(|it| it.send_close_reason(CloseReason::Stopping, now)) {
                 self.serve(slot, now);
             }
         }
@@ -536,9 +536,9 @@ impl PollLoop {
 }
 
 /// Queues a connection for its turn, unless it waits for one already.
-fn enqueue(connection: &mut Connection, ready: &mut VecDeque<u32>, strangers: &mut VecDeque<u32>) {
+fn enqueue(connection: &mut Connection, ready: &mut VecDeque<u32>, unauthenticated: &mut VecDeque<u32>) {
     if !std::mem::replace(&mut connection.noted.scheduled, true) {
-        let queue = if connection.is_logged_in() { ready } else { strangers };
+        let queue = if connection.is_logged_in() { ready } else { unauthenticated };
         queue.push_back(connection.id().slot);
     }
 }

@@ -6,14 +6,14 @@ use wire::legacy::text;
 use wire::v2::event::{Bye, Event};
 use wire::v2::{Code, FromNode};
 
-use super::end::Why;
+use super::end::CloseReason;
 
 /// Reason for which a connection is not served.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Refusal {
-    /// All seats for clients are taken.
+    /// The client connection limit is reached.
     Capacity,
-    /// All seats for gRPC connections are taken.
+    /// The gRPC connection limit is reached.
     Channels,
     /// The connection is not encrypted and comes over the network. The configuration does not permit that.
     PlaintextRemote,
@@ -71,26 +71,26 @@ fn encode_bye(codec: Codec, code: Code, text: &str) -> Vec<u8> {
 /// Reason that a v2 client receives when its connection is closed. The legacy dialect has no such message, so its
 /// clients only see the end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Farewell {
+pub(super) struct CloseMessage {
     code: Code,
     text: &'static str,
 }
 
-impl Farewell {
+impl CloseMessage {
     /// Returns the message for a reason. Returns `None` if the client has caused the end itself, or reads no more.
-    pub(super) fn of(why: Why) -> Option<Self> {
-        let (code, text) = match why {
-            Why::Stopping => (Code::Stopping, "this server stops: go to another one"),
-            Why::Silent => (Code::Silent, "nothing came from this client for too long"),
-            Why::FrameTimeout => (Code::Silent, "a request from this client did not become whole in time"),
-            Why::NoLogin => (Code::NotLoggedIn, "nobody has logged in here in time: connect again to log in"),
-            Why::Displaced => {
+    pub(super) fn of(reason: CloseReason) -> Option<Self> {
+        let (code, text) = match reason {
+            CloseReason::Stopping => (Code::Stopping, "this server stops: go to another one"),
+            CloseReason::Silent => (Code::Silent, "nothing came from this client for too long"),
+            CloseReason::FrameTimeout => (Code::Silent, "a request from this client did not become whole in time"),
+            CloseReason::NoLogin => (Code::NotLoggedIn, "nobody has logged in here in time: connect again to log in"),
+            CloseReason::Displaced => {
                 (Code::Busy, "this server is full, and this seat goes to somebody who has come to log in")
             }
-            Why::OutboxFull => (Code::Busy, "more waits for this client than may: it reads too slowly"),
+            CloseReason::OutboxFull => (Code::Busy, "more waits for this client than may: it reads too slowly"),
             _ => return None,
         };
-        Some(Farewell { code, text })
+        Some(CloseMessage { code, text })
     }
 
     /// Encodes the message as one frame.

@@ -5,7 +5,7 @@
 //! | `7b`, or spacing | JSON: an object |
 //! | `07` | SAMIRA/1: a dictionary |
 //! | `16` | TLS: a handshake record; the bytes inside are examined as well |
-//! | `a1` | another node, which wants to notice the death of this one ([`WATCH_PREFACE`]) |
+//! | `a1` | another node's failure detector ([`WATCH_PREFACE`]) |
 //! | `a2 53 4d 32` | SAMIRA/2 ([`samira2::PREFACE`]); frames follow |
 //! | `50 52 49 20 2a` … | HTTP/2 (`PRI * HTTP/2.0` …) with gRPC; inside TLS, a client requests it by ALPN (`h2`) |
 //!

@@ -26,21 +26,21 @@ use crate::bridge::{ConnId, Event, Outgoing, Turn};
 use crate::cluster::identity::{DataDir, Names};
 use crate::env::Entropy;
 use crate::limits::{
-    CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_AGAIN, CLIENT_SEND_BUFFER_BYTES, CLIENT_VANISHED_AFTER, OUTBOX_BYTES_MAX,
+    CLIENT_DEAD_AFTER, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES, OUTBOX_BYTES_MAX,
     REFUSED_WAITING_MAX,
 };
 use crate::trust::chains::Chains;
 use crate::trust::setup::client_server;
 
 /// Longest wait in these tests, far more than anything here takes. A test that reaches it has failed.
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Request in SAMIRA/1: `{client_id: "c1", message: "connection_request"}`.
 const SAMIRA_REQUEST: &[u8] =
     b"\x07\0\0\0\x02\0\x09client_id\x01\0\0\0\x02c1\0\x07message\x01\0\0\0\x12connection_request";
 
 /// Request after which no account is logged in. After every other request one is.
-const STRANGER: &[u8] = br#"{"who":null}"#;
+const LOGOUT_REQUEST: &[u8] = br#"{"who":null}"#;
 
 fn now() -> Instant {
     Clock::system().monotonic()
@@ -48,9 +48,9 @@ fn now() -> Instant {
 
 fn config() -> Config {
     Config {
-        handshake_timeout: PATIENCE,
-        stall_timeout: PATIENCE,
-        ..Config::new(Clock::system(), authority().server.clone())
+        handshake_timeout: WAIT_TIMEOUT,
+        stall_timeout: WAIT_TIMEOUT,
+        ..Config::new(Clock::system(), cluster().server.clone())
     }
 }
 
@@ -61,12 +61,12 @@ struct Cluster {
     server: Arc<rustls::ServerConfig>,
 }
 
-fn authority() -> &'static Cluster {
+fn cluster() -> &'static Cluster {
     static CLUSTER: LazyLock<Cluster> = LazyLock::new(|| {
         let directory = tempfile::tempdir().unwrap();
         let data = DataDir::open(directory.path(), Entropy::system()).unwrap();
         let names = Names { node: "a", cluster: "lab", address: "h:1".into(), advertise: None };
-        let credentials = data.credentials(&data.found(names).unwrap()).unwrap();
+        let credentials = data.credentials(&data.bootstrap(names).unwrap()).unwrap();
         let server = client_server(Chains::new(std::slice::from_ref(&credentials)).unwrap()).unwrap();
         Cluster { ca: credentials.ca, id: credentials.cluster_id, server }
     });
@@ -98,15 +98,15 @@ impl Server {
 
     fn client(&self) -> TcpStream {
         let client = TcpStream::connect(self.address).unwrap();
-        client.set_read_timeout(Some(PATIENCE)).unwrap();
-        client.set_write_timeout(Some(PATIENCE)).unwrap();
+        client.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+        client.set_write_timeout(Some(WAIT_TIMEOUT)).unwrap();
         client.set_nodelay(true).unwrap();
         client
     }
 
     /// Stops the server. Returns the events that the service received, in order.
     fn stop(mut self) -> Vec<&'static str> {
-        self.handle.take().unwrap().shutdown(PATIENCE);
+        self.handle.take().unwrap().shutdown(WAIT_TIMEOUT);
         self.service.take().unwrap().join().unwrap()
     }
 }
@@ -117,11 +117,11 @@ fn echo(mut turns: mpsc::Receiver<Turn>, replies: &Replies, answer: Answer) -> V
         let mut batch = Vec::new();
         for event in turn.events {
             match event {
-                Event::Opened { .. } | Event::Called { .. } | Event::LineOpened { .. } => seen.push("opened"),
+                Event::Opened { .. } | Event::Called { .. } | Event::SerialOpened { .. } => seen.push("opened"),
                 Event::Frame { conn, range } => {
                     seen.push("frame");
                     let asked = &turn.bytes[range];
-                    batch.push(Outgoing::reply(conn, answer(asked)).noting_login(asked != STRANGER));
+                    batch.push(Outgoing::reply(conn, answer(asked)).noting_login(asked != LOGOUT_REQUEST));
                 }
                 Event::Malformed { conn, .. } => {
                     seen.push("malformed");
@@ -137,7 +137,7 @@ fn echo(mut turns: mpsc::Receiver<Turn>, replies: &Replies, answer: Answer) -> V
 }
 
 fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = now() + PATIENCE;
+    let deadline = now() + WAIT_TIMEOUT;
     while !condition() {
         assert!(now() < deadline, "{what}");
         thread::park_timeout(Duration::from_millis(1));
@@ -239,7 +239,7 @@ fn samira_2_begins_with_a_preface_on_both_sides() {
 }
 
 #[test]
-fn a_refused_client_of_samira_2_is_told_in_it() {
+fn samira2_client_is_refused_in_samira2() {
     let server = Server::start(Config { plaintext: Plaintext::Off, ..config() });
     let mut client = server.client();
     client.write_all(&PREFACE).unwrap();
@@ -255,7 +255,7 @@ fn a_refused_client_of_samira_2_is_told_in_it() {
 }
 
 #[test]
-fn a_line_feed_behind_a_request_begins_nothing() {
+fn trailing_line_feed_does_not_start_a_frame() {
     let mut rig = Rig::new();
     let mut client = TcpStream::connect(rig.address).unwrap();
     client.write_all(b" {}\r\n").unwrap();
@@ -265,7 +265,7 @@ fn a_line_feed_behind_a_request_begins_nothing() {
 }
 
 #[test]
-fn joined_requests_are_answered_one_by_one_in_order() {
+fn pipelined_requests_are_answered_in_order() {
     let server = Server::start(config());
     let mut client = server.client();
     let requests: Vec<u8> = (0..10_000).flat_map(|n| format!("{{\"n\":{n}}}").into_bytes()).collect();
@@ -298,7 +298,7 @@ fn a_request_of_the_largest_size_passes_and_one_byte_more_is_malformed() {
 const READ_SLACK: usize = 2 * crate::limits::READ_BYTES_PER_TURN;
 
 #[test]
-fn a_client_that_shuts_its_sending_side_still_gets_its_replies() {
+fn half_closed_client_still_gets_its_replies() {
     let server = Server::start(config());
     let mut client = server.client();
     client.write_all(br#"{"a":1}{"b":2}"#).unwrap();
@@ -308,18 +308,18 @@ fn a_client_that_shuts_its_sending_side_still_gets_its_replies() {
 }
 
 #[test]
-fn an_unknown_first_byte_is_closed_without_a_word() {
+fn unknown_protocol_is_closed_without_a_reply() {
     let server = Server::start(config());
     for first in [b"GET / HTTP/1.1\r\n".as_slice(), b"\xa2SM1", b"PRI * HTTP/1.1", b"\0"] {
         let mut client = server.client();
         client.write_all(first).unwrap();
         assert_eq!(rest(&mut client), b"", "{first:02x?}");
     }
-    assert_eq!(server.stop(), [""; 0], "the service heard of nobody");
+    assert_eq!(server.stop(), [""; 0], "the service saw no connection");
 }
 
 #[test]
-fn bad_bytes_are_answered_behind_the_good_ones_and_harm_nobody_else() {
+fn malformed_input_is_answered_in_order_and_closes_only_its_connection() {
     let server = Server::start(config());
     let mut other = server.client();
     round_trip(&mut other, SAMIRA_REQUEST);
@@ -330,7 +330,7 @@ fn bad_bytes_are_answered_behind_the_good_ones_and_harm_nobody_else() {
 }
 
 #[test]
-fn a_reset_connection_frees_its_place_and_harms_nobody() {
+fn reset_connection_releases_its_slot() {
     let server = Server::start(config());
     let mut other = server.client();
     round_trip(&mut other, SAMIRA_REQUEST);
@@ -340,12 +340,12 @@ fn a_reset_connection_frees_its_place_and_harms_nobody() {
     wait_until("the reply is there", || client.peek(&mut [0]).is_ok());
     // Closing a socket with an unread reply resets the connection.
     drop(client);
-    wait_until("the place is free", || server.stats.clients() == 1);
+    wait_until("the slot is free", || server.stats.clients() == 1);
     round_trip(&mut other, SAMIRA_REQUEST);
 }
 
 #[test]
-fn a_surplus_client_is_told_in_its_own_codec() {
+fn client_over_the_limit_is_refused_in_its_own_codec() {
     let server = Server::start(Config { max_clients: 1, ..config() });
     let mut first = server.client();
     round_trip(&mut first, SAMIRA_REQUEST);
@@ -356,40 +356,40 @@ fn a_surplus_client_is_told_in_its_own_codec() {
     }
     round_trip(&mut first, SAMIRA_REQUEST);
     drop(first);
-    wait_until("the place is free", || server.stats.clients() == 0);
+    wait_until("the slot is free", || server.stats.clients() == 0);
     round_trip(&mut server.client(), SAMIRA_REQUEST);
 }
 
 #[test]
-fn silent_surplus_connections_have_a_bound() {
+fn pending_refused_connections_are_bounded() {
     let server = Server::start(Config { max_clients: 1, ..config() });
     let mut first = server.client();
     round_trip(&mut first, SAMIRA_REQUEST);
     let mut waiting: Vec<_> = (0..=REFUSED_WAITING_MAX).map(|_| server.client()).collect();
-    assert_eq!(rest(&mut waiting[0]), b"", "closed although it had not said a word");
+    assert_eq!(rest(&mut waiting[0]), b"", "closed before it sent anything");
     drop(waiting);
     round_trip(&mut first, SAMIRA_REQUEST);
 }
 
 #[test]
-fn strangers_give_way_when_all_seats_are_taken() {
+fn unauthenticated_connections_are_evicted_at_the_connection_limit() {
     let server = Server::start(Config { max_clients: 3, ..config() });
     let mut first = server.client();
     round_trip(&mut first, SAMIRA_REQUEST);
-    let mut strangers = [server.client(), server.client()];
-    strangers.iter_mut().for_each(|stranger| round_trip(stranger, STRANGER));
-    let mut newcomers = [server.client(), server.client()];
-    for (stranger, newcomer) in strangers.iter_mut().zip(&mut newcomers) {
-        assert_eq!(rest(stranger), b"");
-        round_trip(newcomer, b"{}");
+    let mut unauthenticated = [server.client(), server.client()];
+    unauthenticated.iter_mut().for_each(|anonymous| round_trip(anonymous, LOGOUT_REQUEST));
+    let mut new_clients = [server.client(), server.client()];
+    for (anonymous, new_client) in unauthenticated.iter_mut().zip(&mut new_clients) {
+        assert_eq!(rest(anonymous), b"");
+        round_trip(new_client, b"{}");
     }
     assert_eq!((server.stats.clients(), server.stats.displaced(), server.stats.refused()), (3, 2, 0));
     let mut surplus = server.client();
     surplus.write_all(SAMIRA_REQUEST).unwrap();
     assert_eq!(rest(&mut surplus), Refusal::Capacity.encode(Codec::Samira1));
-    round_trip(&mut newcomers[0], STRANGER);
+    round_trip(&mut new_clients[0], LOGOUT_REQUEST);
     round_trip(&mut server.client(), SAMIRA_REQUEST);
-    assert_eq!(rest(&mut newcomers[0]), b"", "whoever logs out is a stranger again");
+    assert_eq!(rest(&mut new_clients[0]), b"", "a connection can be evicted again after a logout");
     round_trip(&mut first, SAMIRA_REQUEST);
 }
 
@@ -402,12 +402,12 @@ fn accepted_connections_have_the_options_of_the_listener() {
     assert!(sockopt::socket_send_buffer_size(&accepted).unwrap() <= 2 * CLIENT_SEND_BUFFER_BYTES);
     assert!(sockopt::socket_keepalive(&accepted).unwrap());
     assert_eq!(sockopt::tcp_keepidle(&accepted).unwrap(), CLIENT_KEEP_ALIVE);
-    assert_eq!(sockopt::tcp_keepintvl(&accepted).unwrap(), CLIENT_KEEP_ALIVE_AGAIN);
-    assert_eq!(u128::from(sockopt::tcp_user_timeout(&accepted).unwrap()), CLIENT_VANISHED_AFTER.as_millis());
+    assert_eq!(sockopt::tcp_keepintvl(&accepted).unwrap(), CLIENT_KEEP_ALIVE_INTERVAL);
+    assert_eq!(u128::from(sockopt::tcp_user_timeout(&accepted).unwrap()), CLIENT_DEAD_AFTER.as_millis());
 }
 
 #[test]
-fn plaintext_off_is_told_with_the_remedy() {
+fn plaintext_refusal_names_the_remedy() {
     let server = Server::start(Config { plaintext: Plaintext::Off, ..config() });
     let mut client = server.client();
     client.write_all(br#"{"client_id":"a"}"#).unwrap();
@@ -419,7 +419,7 @@ fn plaintext_off_is_told_with_the_remedy() {
 }
 
 #[test]
-fn silent_and_half_shaken_connections_are_closed_at_the_deadline() {
+fn handshake_timeout_closes_silent_and_partial_connections() {
     let server = Server::start(Config { handshake_timeout: Duration::from_millis(100), ..config() });
     let mut shaken = server.client();
     round_trip(&mut shaken, SAMIRA_REQUEST);
@@ -451,7 +451,7 @@ fn a_client_that_never_reads_is_paused_then_closed() {
 }
 
 #[test]
-fn shutdown_delivers_what_was_asked_and_closes_everybody() {
+fn shutdown_delivers_pending_replies_and_closes_all_connections() {
     let server = Server::start(config());
     let mut idle = server.client();
     round_trip(&mut idle, SAMIRA_REQUEST);
@@ -543,7 +543,7 @@ fn an_idle_server_sleeps_without_a_timeout() {
 }
 
 #[test]
-fn nodes_that_watch_see_the_end_only_when_the_last_client_is_gone() {
+fn failure_detector_connections_close_after_the_last_client() {
     let mut rig = Rig::new();
     let mut watcher = TcpStream::connect(rig.address).unwrap();
     watcher.write_all(&[wire::limits::WATCH_PREFACE]).unwrap();
@@ -551,7 +551,7 @@ fn nodes_that_watch_see_the_end_only_when_the_last_client_is_gone() {
     let mut client = TcpStream::connect(rig.address).unwrap();
     client.write_all(b"{}").unwrap();
     let conn = rig.turn_until(frame);
-    rig.shared.stop.set(PATIENCE).unwrap();
+    rig.shared.stop.set(WAIT_TIMEOUT).unwrap();
     rig.replies.wake();
     assert_eq!(rig.poll_loop.turn().unwrap(), poll_loop::Flow::Continue);
     watcher.set_nonblocking(true).unwrap();
@@ -597,7 +597,7 @@ fn expect_while(rig: &mut Rig, client: &mut TcpStream) {
 }
 
 #[test]
-fn more_than_the_outbox_holds_closes_the_connection() {
+fn outbox_overflow_closes_the_connection() {
     let mut rig = Rig::new();
     let mut client = TcpStream::connect(rig.address).unwrap();
     client.write_all(b"{}").unwrap();
@@ -625,15 +625,15 @@ fn a_thousand_idle_clients_cost_no_buffers_and_no_turns() {
 }
 
 #[test]
-fn a_service_that_is_gone_ends_the_thread() {
+fn poll_thread_exits_when_the_service_is_gone() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let (to_service, turns) = mpsc::channel(1);
     let (handle, _replies) = start(config(), listener, to_service).unwrap();
     drop(turns);
     let mut client = TcpStream::connect(handle.address()).unwrap();
     client.write_all(b"{}").unwrap();
-    client.set_read_timeout(Some(PATIENCE)).unwrap();
+    client.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     assert_eq!(rest(&mut client), b"");
     assert!(TcpStream::connect(handle.address()).is_err_and(|e| e.kind() == io::ErrorKind::ConnectionRefused));
-    handle.shutdown(PATIENCE);
+    handle.shutdown(WAIT_TIMEOUT);
 }

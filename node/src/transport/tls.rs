@@ -1,6 +1,6 @@
 //! TLS of one connection: converts records to plaintext and back, without a socket.
 //!
-//! This uses the unbuffered interface of rustls. The buffered one keeps a read buffer of 4 KiB for the life of a
+//! This uses the unbuffered interface of rustls. The buffered one keeps a read buffer of 4 KiB for the lifetime of a
 //! connection, but most connections are idle. Here records are decrypted in the poll thread's shared read buffer. At
 //! most the beginning of the next record is kept for the connection.
 //!
@@ -78,7 +78,7 @@ impl Tls {
         Ok(Box::new(Self { connection, pending: Vec::new(), over: false }))
     }
 
-    /// Number of bytes of an incomplete record. The next read must leave this much room before its bytes.
+    /// Length of the buffered partial record. The next read must leave this much space before its bytes.
     pub(super) fn pending_len(&self) -> usize {
         self.pending.len()
     }
@@ -98,8 +98,8 @@ impl Tls {
         self.connection.alpn_protocol().is_some()
     }
 
-    /// Decrypts the bytes in place. The first [`Tls::pending_len`] bytes are room for the incomplete record, which is
-    /// copied there.
+    /// Decrypts the bytes in place. The buffered partial record is first copied into the leading [`Tls::pending_len`]
+    /// bytes.
     pub(super) fn receive(&mut self, bytes: &mut [u8]) -> Received {
         let mut received = Received::default();
         bytes[..self.pending.len()].copy_from_slice(&self.pending);

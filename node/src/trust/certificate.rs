@@ -1,4 +1,4 @@
-//! Certificates of the cluster: the names in them, and the check that its authority issued them. No clock is read.
+//! Certificates of the cluster: the names in them, and the check that its CA issued them. No clock is read.
 
 use std::time::Duration;
 
@@ -10,9 +10,9 @@ use super::fingerprint::Pin;
 
 /// Moment as of which the validity of every certificate is checked: the first of January 2026.
 ///
-/// It lies within the years that the authority writes into certificates (1975 to 4096). They never expire, so a clock
-/// could only mislead: a board without a battery starts in 1970, with good data.
-pub(super) const LOOKED_AT: UnixTime = UnixTime::since_unix_epoch(Duration::from_secs(1_767_225_600));
+/// It lies within the years that the CA writes into certificates (1975 to 4096). They never expire, so a clock could
+/// only mislead: a board without a battery starts in 1970, with good data.
+pub(super) const VALIDATION_TIME: UnixTime = UnixTime::since_unix_epoch(Duration::from_secs(1_767_225_600));
 
 /// Name of the whole cluster in its certificates.
 pub fn cluster_name(cluster_id: &str) -> String {
@@ -24,10 +24,9 @@ pub fn node_name(node: u64, cluster_id: &str) -> String {
     format!("n{node:016x}.{cluster_id}.samira")
 }
 
-/// Name of the cluster with the pin of one authority in front.
+/// Name of the cluster with the pin of one CA in front.
 ///
-/// While two authorities are in force, a client names it in its handshake (SNI), and the node shows the certificate of
-/// that authority.
+/// While two CAs are active, a client names it in its handshake (SNI), and the node shows the certificate of that CA.
 pub fn pinned_name(pin: Pin, cluster_id: &str) -> String {
     format!("{pin}.{}", cluster_name(cluster_id))
 }
@@ -58,12 +57,12 @@ pub fn node_in(certificate: &CertificateDer<'_>, cluster_id: &str) -> Option<u64
     parsed.valid_dns_names().find_map(id).filter(|&id| is_node(certificate, id, cluster_id))
 }
 
-/// Whether the authority with the certificate `ca` issued this one.
+/// Whether the CA with the certificate `ca` issued this one.
 pub fn is_issued_by(certificate: &CertificateDer<'_>, ca: &CertificateDer<'_>) -> bool {
     let Ok(anchor) = anchor_from_trusted_cert(ca) else { return false };
     let algorithms = provider().signature_verification_algorithms.all;
     EndEntityCert::try_from(certificate).is_ok_and(|certificate| {
         let usage = KeyUsage::server_auth();
-        certificate.verify_for_usage(algorithms, &[anchor], &[], LOOKED_AT, usage, None, None).is_ok()
+        certificate.verify_for_usage(algorithms, &[anchor], &[], VALIDATION_TIME, usage, None, None).is_ok()
     })
 }

@@ -1,4 +1,4 @@
-//! The certificates that a node shows, and the key that proves them.
+//! The certificate chains that a node presents, and their key.
 
 use std::sync::{Arc, RwLock};
 
@@ -11,12 +11,12 @@ use tokio::sync::watch;
 
 use super::fingerprint::{Fingerprint, Pin};
 
-/// A node's proof of its identity under one authority.
+/// A node's certificate and key under one CA.
 #[derive(Debug)]
 pub struct Credentials {
     /// Id of the cluster, which every name in the certificate contains.
     pub cluster_id: String,
-    /// Certificate of the authority.
+    /// Certificate of the CA.
     pub ca: CertificateDer<'static>,
     /// This node's certificate, issued by `ca`.
     pub certificate: CertificateDer<'static>,
@@ -41,7 +41,7 @@ pub enum TlsError {
     #[error("the certificates in the data directory do not work: {0}")]
     Rustls(#[from] rustls::Error),
     /// The cipher suites that QUIC needs are missing.
-    #[error("the cryptography of this build cannot do QUIC: {0}")]
+    #[error("this build lacks the cipher suites that QUIC needs: {0}")]
     Quic(#[from] quinn::crypto::rustls::NoInitialCipherSuite),
 }
 
@@ -58,16 +58,16 @@ pub(crate) fn provider() -> Arc<CryptoProvider> {
     Arc::new(CryptoProvider { kx_groups: vec![X25519], ..rustls::crypto::ring::default_provider() })
 }
 
-/// Cryptography towards clients. It adds P-256, the only group that some gRPC and embedded TLS libraries offer. P-384 is
-/// left out, because an attacker would choose it for its cost.
+/// Cryptography towards clients. It adds P-256, the only group that some gRPC and embedded TLS libraries offer. P-384
+/// is left out, because an attacker would choose it for its cost.
 pub(super) fn provider_for_clients() -> Arc<CryptoProvider> {
     Arc::new(CryptoProvider { kx_groups: vec![X25519, SECP256R1], ..Arc::unwrap_or_clone(provider()) })
 }
 
-/// Certificates that this node shows, one for each authority in force, the oldest first.
+/// Certificates that this node presents, one for each active CA, the oldest first.
 ///
-/// A client that knows a later authority asks for its pin in the first part of the server name (SNI). Without a known
-/// pin there, the oldest certificate is shown.
+/// A client that knows a later CA asks for its pin in the first part of the server name (SNI). Without a known pin
+/// there, the oldest certificate is shown.
 #[derive(Debug)]
 pub struct Chains {
     shown: RwLock<Vec<(Pin, Arc<CertifiedKey>)>>,
@@ -87,7 +87,7 @@ impl Chains {
     }
 
     /// Replaces the certificates, from the next handshake on. With `announce`, clients are sent the pin of the newest
-    /// authority.
+    /// CA.
     ///
     /// # Errors
     /// The credentials do not work; nothing is changed.
@@ -105,12 +105,12 @@ impl Chains {
         Ok(())
     }
 
-    /// Pin of the newest authority that this node has a certificate of. A client that checks by it is served here.
+    /// Pin of the newest CA that this node has a certificate of. A client that checks by it is served here.
     pub fn pin(&self) -> Option<Pin> {
         self.shown.read().expect("nobody panics while holding this lock").last().map(|(pin, _)| *pin)
     }
 
-    /// The pin that clients are sent, and its changes. It is empty until the cluster has replaced its first authority.
+    /// The pin that clients are sent, and its changes. It is empty until the cluster has replaced its first CA.
     pub fn announced_pin(&self) -> watch::Receiver<String> {
         self.announced_pin.subscribe()
     }

@@ -1,4 +1,4 @@
-//! Hashes of public keys: a node is known by a [`Fingerprint`], an authority by a [`Pin`], which is half as long.
+//! Hashes of public keys: a node is known by a [`Fingerprint`], a CA by a [`Pin`], which is half as long.
 
 use std::fmt;
 use std::str::FromStr;
@@ -71,7 +71,7 @@ impl TryFrom<String> for Fingerprint {
     }
 }
 
-/// First half of the SHA-256 over an authority's public key (SubjectPublicKeyInfo, DER).
+/// First half of the SHA-256 over a CA's public key (SubjectPublicKeyInfo, DER).
 ///
 /// 128 bits withstand the search for a second key with the same pin, and keep a join code short enough to read out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! One-time join codes: the pin of the authority and a secret. Their text, `PIN-SECRET`, can be read out.
+//! One-time join codes: the pin of the CA and a secret. Their text, `PIN-SECRET`, can be read out.
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,7 +15,7 @@ const SECRET_BYTES: usize = 10;
 /// A join code. `Debug` does not show the secret.
 #[derive(Clone, PartialEq, Eq)]
 pub struct JoinCode {
-    /// Pin of the cluster's authority. The newcomer checks it before it sends anything.
+    /// Pin of the cluster's CA. The joining node checks it before it sends anything.
     pub pin: Pin,
     /// The one-time secret. Never logged.
     pub secret: Vec<u8>,

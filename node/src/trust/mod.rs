@@ -1,19 +1,19 @@
-//! Trust between nodes, and of clients in nodes: keys, certificates and pins. No other room is used here.
+//! The cluster's PKI: keys, certificates, pins and TLS settings. This module depends on no other layer.
 //!
-//! Every node holds a certificate from the cluster's authority with the name of the cluster
-//! ([`certificate::cluster_name`]) and its own ([`certificate::node_name`]). A node that dials another checks the
-//! other's own name, so a wrong address is found at once. Certificates contain no addresses, which may change. A
-//! newcomer has only a pin, the hash of the authority's public key, and checks it before it sends anything.
+//! Every node has a certificate from the cluster's CA with the cluster's name ([`certificate::cluster_name`]) and its
+//! own ([`certificate::node_name`]). A node that dials another checks the latter, so a wrong address is detected at
+//! once. Certificates contain no addresses, because those may change. A joining node has only a pin, the hash of the
+//! CA's public key, and checks it before it sends anything.
 //!
-//! * [`fingerprint`]: hashes of public keys, by which nodes and authorities are known.
-//! * [`certificate`]: names in certificates, and who issued them.
+//! * [`fingerprint`]: hashes of public keys, which identify nodes and CAs.
+//! * [`certificate`]: names in certificates, and issuer checks.
 //! * [`ca`]: the cluster's certificate authority.
-//! * [`endorsement`]: members certify each other's keys.
+//! * [`endorsement`]: cross-signatures between members.
 //! * [`join_code`]: one-time join codes.
-//! * [`chains`]: the certificates that a node shows.
-//! * [`verifier`]: judges the other side of a handshake.
-//! * [`setup`]: rustls for QUIC, TCP and gRPC.
-//! * [`stranger`]: a connection to a server that nothing is known of.
+//! * [`chains`]: the certificates that a node presents.
+//! * [`verifier`]: verifies the peer of a handshake.
+//! * [`setup`]: rustls configuration for QUIC, TCP and gRPC.
+//! * [`stranger`]: a TLS client that does not verify the server.
 
 pub mod ca;
 pub mod certificate;
@@ -25,4 +25,4 @@ pub mod setup;
 pub mod stranger;
 mod verifier;
 
-pub use verifier::ANOTHER;
+pub use verifier::WRONG_SERVER;

@@ -1,4 +1,4 @@
-//! Settings of rustls for links between nodes, for joining, for clients and for gRPC.
+//! rustls configuration for links between nodes, for joining, for clients and for gRPC.
 
 use std::sync::Arc;
 
@@ -6,18 +6,18 @@ use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::time_provider::TimeProvider;
 
-use super::certificate::LOOKED_AT;
+use super::certificate::VALIDATION_TIME;
 use super::chains::{Chains, Credentials, TlsError, provider, provider_for_clients};
 use super::fingerprint::Pin;
 use super::verifier::Expected;
 
 /// ALPN of links between admitted nodes.
 pub const ALPN_PEER: &[u8] = b"samira-peer/1";
-/// ALPN of joining in earlier releases, whose welcome contains no keys.
+/// ALPN of joining in earlier releases, whose reply contains no keys.
 pub const ALPN_JOIN: &[u8] = b"samira-join/1";
-/// ALPN of a newcomer that asks to join. Its welcome contains the keys of the members.
+/// ALPN of a join request. The reply contains the keys of the members.
 pub const ALPN_JOIN_KEYED: &[u8] = b"samira-join/2";
-/// ALPN of the leader's way back to a newcomer; see [`crate::quic::probe`].
+/// ALPN of the leader's reachability check of a joining node; see [`crate::quic::probe`].
 pub const ALPN_PROBE: &[u8] = b"samira-probe/1";
 /// ALPN of the probe for a fork; see [`crate::quic::fork_probe`].
 pub const ALPN_FORK: &[u8] = b"samira-fork/1";
@@ -27,19 +27,19 @@ pub const ALPN_CLIENT: &[u8] = b"samira/2";
 /// ALPN of clients that speak gRPC: HTTP/2.
 const ALPN_GRPC: &[u8] = b"h2";
 
-/// Clock for rustls that always shows [`LOOKED_AT`].
+/// Clock for rustls that always shows [`VALIDATION_TIME`].
 #[derive(Debug)]
 struct NoClock;
 
 impl TimeProvider for NoClock {
     fn current_time(&self) -> Option<UnixTime> {
-        Some(LOOKED_AT)
+        Some(VALIDATION_TIME)
     }
 }
 
 /// Settings of the accepting side of QUIC.
 ///
-/// Whoever shows a certificate has to prove its key, and is judged by that key after the handshake. A newcomer
+/// Whoever shows a certificate has to prove its key, and is checked by that key after the handshake. A joining node
 /// ([`ALPN_JOIN`], [`ALPN_JOIN_KEYED`]) shows none.
 ///
 /// # Errors
@@ -55,8 +55,8 @@ pub fn server(chains: Arc<Chains>) -> Result<QuicServerConfig, TlsError> {
 
 /// Settings of the accepting side for clients, over TCP.
 ///
-/// Clients show no certificate. They check the node's certificate by the pin of its authority, under the name of the
-/// cluster: addresses may change.
+/// Clients show no certificate. They check the node's certificate by the pin of its CA, under the name of the cluster:
+/// addresses may change.
 ///
 /// Sessions are not resumed. After a failover a client reaches another node, which could resume only with a key that
 /// all nodes share. A full handshake costs a fraction of a millisecond. TLS 1.2 is off: legacy clients use no TLS at
@@ -85,7 +85,7 @@ pub fn grpc_server(chains: Arc<Chains>) -> Result<Arc<rustls::ServerConfig>, Tls
     Ok(Arc::new(config))
 }
 
-/// Settings to dial admitted nodes. The key of the other side is judged after the handshake.
+/// Settings to dial admitted nodes. The key of the other side is checked after the handshake.
 ///
 /// # Errors
 /// The credentials do not work.
@@ -93,7 +93,7 @@ pub fn peer_client(credentials: &Credentials) -> Result<QuicClientConfig, TlsErr
     node_client(credentials, ALPN_PEER)
 }
 
-/// Settings to probe an address for a fork. The other side is judged after the handshake.
+/// Settings to probe an address for a fork. The other side is checked after the handshake.
 ///
 /// # Errors
 /// The credentials do not work.
@@ -114,7 +114,7 @@ fn node_client(credentials: &Credentials, protocol: &[u8]) -> Result<QuicClientC
     Ok(config.try_into()?)
 }
 
-/// Settings to dial a member as a newcomer, which knows nothing but the pin of the authority.
+/// Settings to dial a member as a joining node, which knows nothing but the pin of the CA.
 ///
 /// # Errors
 /// The cryptography of this build cannot do QUIC.
@@ -122,7 +122,7 @@ pub fn join_client(pin: Pin) -> Result<QuicClientConfig, TlsError> {
     pinned_client(Expected::IssuedBy(pin), &[ALPN_JOIN_KEYED, ALPN_JOIN])
 }
 
-/// Settings to dial a newcomer, which must prove the key of its certificate request.
+/// Settings to dial a joining node, which must prove the key of its certificate request.
 ///
 /// # Errors
 /// The cryptography of this build cannot do QUIC.
@@ -130,11 +130,11 @@ pub fn probe_client(key: Pin) -> Result<QuicClientConfig, TlsError> {
     pinned_client(Expected::Key(key), &[ALPN_PROBE])
 }
 
-/// Settings of a program that asks a server over TCP for public facts, and trusts nothing that it hears.
+/// Settings of a TCP client that fetches public information and does not verify the server.
 ///
 /// # Errors
 /// The cryptography of this build cannot do TLS 1.3.
-pub fn stranger() -> Result<Arc<rustls::ClientConfig>, TlsError> {
+pub fn unverified_client() -> Result<Arc<rustls::ClientConfig>, TlsError> {
     Ok(Arc::new(client(Expected::Anybody, &[ALPN_CLIENT])?))
 }
 
@@ -152,7 +152,7 @@ fn client(expected: Expected, protocols: &[&[u8]]) -> Result<rustls::ClientConfi
     Ok(config)
 }
 
-/// Settings of a newcomer that answers probes, under a certificate that it has signed itself.
+/// Settings of a joining node that answers probes, under a certificate that it has signed itself.
 ///
 /// # Errors
 /// The key or the certificate does not work.

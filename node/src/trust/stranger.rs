@@ -1,4 +1,4 @@
-//! TLS for a program that asks a server for public facts, and trusts nothing that it hears.
+//! A TLS client that does not verify the server, for fetching public information.
 
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
@@ -13,20 +13,20 @@ use super::fingerprint::Pin;
 use super::setup;
 use crate::env::Clock;
 
-/// A connection to a server that nothing is known of.
+/// A TLS connection to an unverified server.
 #[derive(Debug)]
-pub struct Stranger(StreamOwned<ClientConnection, Hurried>);
+pub struct UnverifiedTls(StreamOwned<ClientConnection, DeadlineSocket>);
 
 /// A socket that fails from a deadline on, however many bytes come.
 #[derive(Debug)]
-struct Hurried {
+struct DeadlineSocket {
     socket: TcpStream,
     until: Instant,
 }
 
-impl Hurried {
-    /// Gives the next operation the rest of the time.
-    fn hurry(&self) -> io::Result<()> {
+impl DeadlineSocket {
+    /// Sets the socket timeouts to the remaining time.
+    fn set_timeouts(&self) -> io::Result<()> {
         let rest = self.until.saturating_duration_since(Clock::system().monotonic());
         if rest.is_zero() {
             return Err(io::ErrorKind::TimedOut.into());
@@ -36,16 +36,16 @@ impl Hurried {
     }
 }
 
-impl Read for Hurried {
+impl Read for DeadlineSocket {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
-        self.hurry()?;
+        self.set_timeouts()?;
         self.socket.read(buf)
     }
 }
 
-impl Write for Hurried {
+impl Write for DeadlineSocket {
     fn write(&mut self, buf: &[u8]) -> io::Result<usize> {
-        self.hurry()?;
+        self.set_timeouts()?;
         self.socket.write(buf)
     }
 
@@ -54,34 +54,34 @@ impl Write for Hurried {
     }
 }
 
-impl Stranger {
-    /// Begins TLS on a connected socket, which fails after `patience`. The handshake comes with the first bytes.
+impl UnverifiedTls {
+    /// Starts TLS on a connected socket, which fails after `timeout`. The handshake happens on first use.
     ///
     /// # Errors
     /// The cryptography of this build cannot do TLS 1.3.
-    pub fn new(socket: TcpStream, patience: Duration) -> Result<Stranger, TlsError> {
-        let socket = Hurried { socket, until: Clock::system().monotonic() + patience };
+    pub fn new(socket: TcpStream, timeout: Duration) -> Result<UnverifiedTls, TlsError> {
+        let socket = DeadlineSocket { socket, until: Clock::system().monotonic() + timeout };
         // Servers do not look at the name that a client expects.
         let name = ServerName::IpAddress(Ipv4Addr::LOCALHOST.into());
-        Ok(Stranger(StreamOwned::new(ClientConnection::new(setup::stranger()?, name)?, socket)))
+        Ok(UnverifiedTls(StreamOwned::new(ClientConnection::new(setup::unverified_client()?, name)?, socket)))
     }
 
-    /// Pin of the authority that has issued the server's certificate; `None` before the handshake.
+    /// Pin of the CA that has issued the server's certificate; `None` before the handshake.
     pub fn pin(&self) -> Option<Pin> {
         match self.0.conn.peer_certificates()? {
-            [own, .., authority] if is_issued_by(own, authority) => Pin::of_certificate(authority),
+            [own, .., ca] if is_issued_by(own, ca) => Pin::of_certificate(ca),
             _ => None,
         }
     }
 }
 
-impl Read for Stranger {
+impl Read for UnverifiedTls {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         self.0.read(buf)
     }
 }
 
-impl Write for Stranger {
+impl Write for UnverifiedTls {
     fn write(&mut self, buf: &[u8]) -> io::Result<usize> {
         self.0.write(buf)
     }
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_sends_without_end_is_not_heard_without_end() {
+    fn deadline_ends_an_endless_stream() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let talker = thread::spawn(move || {
@@ -107,11 +107,11 @@ mod tests {
             while socket.write_all(b"and then ").is_ok() {}
         });
         let until = Clock::system().monotonic() + Duration::from_millis(100);
-        let mut hurried = Hurried { socket: TcpStream::connect(address).unwrap(), until };
+        let mut socket = DeadlineSocket { socket: TcpStream::connect(address).unwrap(), until };
         let mut bytes = [0; 64];
-        while hurried.read(&mut bytes).is_ok() {}
+        while socket.read(&mut bytes).is_ok() {}
         assert!(Clock::system().monotonic() >= until);
-        drop(hurried);
+        drop(socket);
         talker.join().unwrap();
     }
 }

@@ -1,4 +1,4 @@
-//! Judges the other side of a handshake: by the pin of its authority, by its key, or only after the handshake.
+//! Certificate verifier: checks the peer by its CA's pin or by its key, or defers the check until after the handshake.
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
@@ -9,20 +9,20 @@ use super::certificate::is_issued_by;
 use super::chains::provider;
 use super::fingerprint::Pin;
 
-/// Condition that the other side of a handshake has to meet. In every case it proves the key of its certificate. This is
-/// also the verifier of certificates for rustls, on either side.
+/// Condition that the other side of a handshake has to meet. In every case it proves the key of its certificate. This
+/// is also the verifier of certificates for rustls, on either side.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Expected {
-    /// Its certificate was issued by the authority with this pin.
+    /// Its certificate was issued by the CA with this pin.
     IssuedBy(Pin),
     /// Its public key has this pin.
     Key(Pin),
-    /// None yet: the caller judges the key after the handshake.
+    /// None yet: the caller checks the key after the handshake.
     Anybody,
 }
 
 /// Error for an address at which another server answers than the one that was dialled.
-pub const ANOTHER: &str = "another server answers there";
+pub const WRONG_SERVER: &str = "another server answers there";
 
 impl ServerCertVerifier for Expected {
     fn verify_server_cert(
@@ -38,7 +38,7 @@ impl ServerCertVerifier for Expected {
             Expected::Key(pin) if Pin::of_certificate(end_entity) == Some(pin) => {
                 return Ok(ServerCertVerified::assertion());
             }
-            Expected::Key(_) => return Err(rustls::Error::General(ANOTHER.into())),
+            Expected::Key(_) => return Err(rustls::Error::General(WRONG_SERVER.into())),
             Expected::IssuedBy(pin) => pin,
         };
         let refuse = || rustls::Error::General("this server does not belong to the cluster the code is for".into());
@@ -92,7 +92,7 @@ impl ClientCertVerifier for Expected {
         _intermediates: &[CertificateDer<'_>],
         _now: UnixTime,
     ) -> Result<ClientCertVerified, rustls::Error> {
-        debug_assert_eq!(*self, Expected::Anybody, "clients are judged after the handshake");
+        debug_assert_eq!(*self, Expected::Anybody, "clients are checked after the handshake");
         Ok(ClientCertVerified::assertion())
     }
 

@@ -1,5 +1,5 @@
-//! Comparison of `proto/samira.proto` with the v2 dialect. A node passes the content of a call on by the names of its
-//! fields, so both must have the same ones.
+//! Checks that `proto/samira.proto` matches the v2 dialect. A node converts a call by its field names, so both must
+//! have the same ones.
 
 use proto::v2 as pb;
 use wire::v2::{FromClient, FromNode};
@@ -27,7 +27,7 @@ fn keys(shape: &Shape) -> String {
 }
 
 #[test]
-fn calls_have_the_keys_of_the_v2_dialect() {
+fn grpc_messages_have_the_v2_keys() {
     macro_rules! same {
         ($frame:ty: $($name:ident $message:ident,)+) => {
             $(assert_eq!(

@@ -1,7 +1,7 @@
-//! Goldens of a serial line and of a board's record. Boards in the field outlive many releases of the server.
+//! Goldens of the serial link protocol and of a board's record. Deployed boards outlive many server releases.
 
 use wire::device::{Buffers, Device, Key, To};
-use wire::line::{Caller, Heard, LinkKey, Listener, Packet};
+use wire::line::{Caller, LinkEvent, LinkKey, Listener, Packet};
 use wire::time::Millis;
 use wire::v2::item::Token;
 
@@ -21,15 +21,16 @@ fn packets_of_a_connection() {
     };
     let mut call =
         travel("call of device 12, counter 0000000100000001, key 32 times 07", caller.poll_transmit(now, &mut out));
-    let Heard::Call(call) = listener.handle_packet(&mut call, now) else { panic!("no call") };
+    let LinkEvent::Call(call) = listener.handle_packet(&mut call, now) else { panic!("no call") };
     caller.handle_packet(&mut travel("answer, random 8 times 09", listener.answer(call, key, [9; 8], &mut out)), now);
     caller.offer(b"ping");
-    listener.handle_packet(&mut travel("the device's first piece, \"ping\"", caller.poll_transmit(now, &mut out)), now);
+    listener
+        .handle_packet(&mut travel("the device's first segment, \"ping\"", caller.poll_transmit(now, &mut out)), now);
     let channel = listener.channel.as_mut().expect("a connection");
     channel.offer(b"pong");
-    caller.handle_packet(&mut travel("the node's first piece, \"pong\"", channel.poll_transmit(now, &mut out)), now);
+    caller.handle_packet(&mut travel("the node's first segment, \"pong\"", channel.poll_transmit(now, &mut out)), now);
     travel("the device's acknowledgement", caller.poll_transmit(now.after(100), &mut out));
-    crate::compare("connection__line", &text);
+    crate::compare("connection__serial", &text);
 }
 
 #[test]

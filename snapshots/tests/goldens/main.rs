@@ -69,7 +69,7 @@ fn read(path: &str) -> String {
 
 /// Checks that the examples in the description of the formats are exact copies of goldens.
 #[test]
-fn documented_bytes_are_the_real_ones() {
+fn documented_examples_match_the_goldens() {
     let page = read("docs/wire.md");
     let mut examples = 0;
     for (before, block) in page.split("```").collect::<Vec<_>>().chunks_exact(2).map(|pair| (pair[0], pair[1])) {

@@ -1,4 +1,4 @@
-//! Comparison of docs/wire.md with the code. The tables about the v2 dialect must match it.
+//! Checks that the tables about the v2 dialect in docs/wire.md match the code.
 
 use std::collections::BTreeMap;
 
@@ -137,7 +137,7 @@ fn snake_case(name: &str) -> String {
 }
 
 #[test]
-fn every_request_stands_there_with_its_rule() {
+fn every_request_is_described_with_its_rule() {
     let rows = table(&["request", "when", "secret", "write"]);
     assert_eq!(rows.len(), REQUESTS.len());
     for (row, request) in rows.iter().zip(REQUESTS) {
@@ -151,7 +151,7 @@ fn every_request_stands_there_with_its_rule() {
         let write = match rule.effect {
             Effect::None => "",
             Effect::Write => "write",
-            Effect::NumberedWrite => "numbered",
+            Effect::IdempotentWrite => "idempotent",
         };
         let (secret, call) = (if rule.secret { "yes" } else { "" }, request.call.unwrap_or_default());
         assert_eq!(row[..6], owned(&[request.name, when, secret, write, request.reply, call]));
@@ -222,7 +222,7 @@ fn every_key_of_every_message_is_described() {
 }
 
 #[test]
-fn bounds_are_the_real_ones() {
+fn documented_limits_match_the_code() {
     macro_rules! bounds {
         ($($name:ident)*) => {
             [$((stringify!($name).to_owned(), (limits::$name as u64).to_string()),)*]
@@ -231,11 +231,11 @@ fn bounds_are_the_real_ones() {
     let described: Vec<_> =
         table(&["bound", "value"]).into_iter().map(|row| (row[0].clone(), row[1].clone())).collect();
     let real = bounds! {
-        MESSAGE_TEXT_BYTES_MAX NAME_CHARS_MAX PASSWORD_DIGITS NAME_REST_MS NAME_MARKS_IN_A_ROW_MAX DEVICE_NAME_BYTES_MAX DEVICES_PER_USER_MAX TOKEN_BYTES
+        MESSAGE_TEXT_BYTES_MAX NAME_CHARS_MAX PASSWORD_DIGITS NAME_RESERVATION_MS NAME_MARKS_IN_A_ROW_MAX DEVICE_NAME_BYTES_MAX DEVICES_PER_USER_MAX TOKEN_BYTES
         SEARCH_PATTERN_BYTES_MAX VIEW_LIMIT_MAX VIEW_LIMIT_DEFAULT CLIENT_FRAME_BYTES_MAX REQUEST_BYTES_MAX
         NODE_FRAME_BYTES_MAX NODE_FRAME_JSON_BYTES_MAX FRAME_BYTES_MIN DEPTH_MAX PIPELINE_MAX ITEMS_PER_REQUEST_MAX WATCHED_MAX
         MESSAGES_PER_REPLY_MAX CONVERSATIONS_PER_REPLY_MAX PEOPLE_PER_REPLY_MAX PREVIEW_BYTES_MAX OUTCOMES_KEPT
-        SILENCE_MS_MAX FRAME_MS_MAX TYPING_TTL_MS REPLY_TIMEOUT_MS
+        IDLE_TIMEOUT_MS_MAX FRAME_MS_MAX TYPING_TTL_MS REPLY_TIMEOUT_MS
     };
     assert_eq!(described, real);
 }

@@ -4,13 +4,13 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wire::dump;
 use wire::replication::command::{
-    Addressee, AuthorityStage, Batch, Chat, Command, Marks, NameKeys, Outcome, Refusal, Run, Writer,
+    Addressee, Batch, CaStage, Chat, Command, NameKeys, Outcome, ReceiptUpdate, Refusal, Run, Writer,
 };
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
-use wire::replication::join::{Acquaintances, Authorities, Endorsement, JoinRefusal, JoinReply, JoinRequest};
+use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 use wire::replication::rpc::{
-    AppendOutcome, ClusterSettings, Datagram, Endorsements, Hello, Life, PeerReply, PeerRequest, Remembered,
-    SnapshotHeader, Vote, Whisper,
+    AppendOutcome, ClusterSettings, CrossSignatures, Datagram, GossipEvent, Hello, Incarnation, LastKnown, PeerReply,
+    PeerRequest, SnapshotHeader, Vote,
 };
 use wire::replication::{decode, encode};
 
@@ -41,8 +41,8 @@ fn member() -> Member {
     Member { id: 0x1122_3344_5566_7788, address: "10.0.0.1:5555".into(), name: "alpha".into() }
 }
 
-fn endorsement() -> Endorsement {
-    Endorsement { by: vec![0x30, 0x82], certificate: vec![0x30, 0x83] }
+fn cross_signature() -> CrossSignature {
+    CrossSignature { by: vec![0x30, 0x82], certificate: vec![0x30, 0x83] }
 }
 
 fn membership() -> Membership {
@@ -65,9 +65,9 @@ fn commands() {
         ("command_mark_read", Command::MarkRead { user: 1, conversation: 9, upto: 1 << 40 }),
         ("command_add_join_code", Command::AddJoinCode { hash: HASH, expires_ms: 1_795_348_800_000 }),
         ("command_consume_join_code", Command::ConsumeJoinCode { hash: HASH, node: u64::MAX }),
-        ("command_skip_numbers", Command::SkipNumbers { life: [0xcd; 16] }),
+        ("command_skip_numbers", Command::SkipNumbers { gap_id: [0xcd; 16] }),
         ("command_set_node_key", Command::SetNodeKey { node: 0x1122_3344_5566_7788, key: HASH }),
-        ("command_set_authority", Command::SetAuthority { certificate: b"\x30\x82", stage: AuthorityStage::Adopted }),
+        ("command_set_ca_stage", Command::SetCaStage { certificate: b"\x30\x82", stage: CaStage::Adopted }),
         ("command_remove_node", Command::RemoveNode { node: 0x1122_3344_5566_7788, name: "gamma", by: "alpha" }),
         ("command_by_device", Command::ByDevice { device: DEVICE, seq: 300, command: b"\x01\x01" }),
         ("command_void", Command::Void),
@@ -81,7 +81,7 @@ fn commands() {
                 device: DEVICE,
                 old_hash: HASH,
                 new_hash: [0xcd; 32],
-                life_hash: None,
+                incarnation_hash: None,
                 family_hash: [0xef; 32],
             },
         ),
@@ -92,7 +92,10 @@ fn commands() {
             Command::SetPassword { user: 1, password_hash: "$argon2id$v=19$m=9216,t=4,p=1$", keep_device: DEVICE },
         ),
         ("command_set_nickname", Command::SetNickname { user: 1, nickname: "Älice" }),
-        ("command_mark", Command::Mark { user: 1, marks: vec![Marks { conversation: 9, delivered: 300, read: 0 }] }),
+        (
+            "command_mark",
+            Command::Mark { user: 1, marks: vec![ReceiptUpdate { conversation: 9, delivered: 300, read: 0 }] },
+        ),
         ("command_clear_view", Command::ClearView { user: 1, conversation: 9, upto: 300 }),
         ("command_bind_address", Command::BindAddress { user: 1, address: ADDRESS, for_ms: 86_400_000 }),
         (
@@ -129,7 +132,7 @@ fn batches() {
     let mut commands = Vec::new();
     commands.extend(encode(&Command::DeleteAccount { user: 1 }));
     let run = Run { writer: WRITER, first_seq: 41, count: 1, commands: &commands };
-    let batch = Batch { rule_level: 1, time_ms: 1_795_348_800_000, runs: vec![run] };
+    let batch = Batch { cluster_version: 1, time_ms: 1_795_348_800_000, runs: vec![run] };
     golden("batch", &batch, &mut Vec::new());
 }
 
@@ -170,7 +173,7 @@ fn refusals() {
         ("refusal_token_reused", Refusal::TokenReused),
         ("refusal_device_sequence_gap", Refusal::DeviceSequenceGap),
         ("refusal_other_key", Refusal::OtherKey),
-        ("refusal_out_of_turn", Refusal::OutOfTurn),
+        ("refusal_ca_stage_conflict", Refusal::CaStageConflict),
         ("refusal_number_taken", Refusal::NumberTaken),
     ] {
         owned(name, &Outcome::Refused(refusal));
@@ -191,19 +194,19 @@ fn entries() {
 #[test]
 fn hello_between_peers() {
     owned("peer_datagram_heartbeat", &Datagram::Heartbeat { vote: VOTE, leader_commit: Some(LOG_ID) });
-    owned("peer_datagram_heard", &Datagram::Acknowledged { vote: VOTE });
+    owned("peer_datagram_acknowledged", &Datagram::Acknowledged { vote: VOTE });
     let hello = Hello {
         node: 0x1122_3344_5566_7788,
-        rule_level: 1,
-        life: Life { incarnation: 7, id: [0xab; 16] },
+        cluster_version: 1,
+        incarnation: Incarnation { number: 7, id: [0xab; 16] },
         end: Some(LOG_ID),
-        remembered: None,
+        last_known: None,
         trusted: false,
     };
     owned("peer_hello", &hello);
-    owned("peer_endorsements", &Endorsements { all: vec![endorsement()] });
-    let remembered = Some(Remembered { life: Life { incarnation: 3, id: [0xcd; 16] }, promised: Some(LOG_ID) });
-    owned("peer_hello_to_a_known_node", &Hello { remembered, ..hello });
+    owned("peer_cross_signatures", &CrossSignatures { all: vec![cross_signature()] });
+    let last_known = Some(LastKnown { incarnation: Incarnation { number: 3, id: [0xcd; 16] }, acked: Some(LOG_ID) });
+    owned("peer_hello_to_a_known_node", &Hello { last_known, ..hello });
 }
 
 #[test]
@@ -222,11 +225,11 @@ fn peer_requests() {
     };
     let run = Run { writer: WRITER, first_seq: 41, count: 1, commands: b"\x01\x01\x01" };
     let network = *b"\0\0\0\0\0\0\0\0\0\0\xff\xff\xc0\0\x02\x07";
-    let whispers = vec![
-        Whisper::Typing { conversation: 3, user: 7, on: true, audience: vec![7, 8] },
-        Whisper::Guessed { account: 71, network, device: 0 },
-        Whisper::Entered { account: 71, network, device: 12 },
-        Whisper::Notified { account: 71 },
+    let events = vec![
+        GossipEvent::Typing { conversation: 3, user: 7, on: true, audience: vec![7, 8] },
+        GossipEvent::LoginFailed { account: 71, network, device: 0 },
+        GossipEvent::LoginSucceeded { account: 71, network, device: 12 },
+        GossipEvent::Notified { account: 71 },
     ];
     for (name, request) in [
         ("peer_request_vote", PeerRequest::Vote { vote: VOTE, last_log_id: Some(LOG_ID) }),
@@ -236,8 +239,8 @@ fn peer_requests() {
         ),
         ("peer_request_snapshot", PeerRequest::Snapshot { vote: VOTE, header }),
         ("peer_request_forward", PeerRequest::Forward { runs: vec![run] }),
-        ("peer_request_states", PeerRequest::States { places: vec![(256, HASH), (300, HASH)] }),
-        ("peer_request_whispers", PeerRequest::Whispers { whispers }),
+        ("peer_request_state_hashes", PeerRequest::StateHashes { hashes: vec![(256, HASH), (300, HASH)] }),
+        ("peer_request_gossip", PeerRequest::Gossip { events }),
         ("peer_request_read_index", PeerRequest::ReadIndex),
         ("peer_request_ca_key", PeerRequest::CaKey),
         ("peer_request_announce", PeerRequest::Announce { member: member() }),
@@ -245,11 +248,11 @@ fn peer_requests() {
         ("peer_request_pre_vote", PeerRequest::PreVote { last_log_id: Some(LOG_ID), dead: Some(LOG_ID.node) }),
         ("peer_request_reaches", PeerRequest::Reaches { node: LOG_ID.node }),
         ("peer_request_clock", PeerRequest::Clock),
-        ("peer_request_authority_key", PeerRequest::AuthorityKey { pin: ADDRESS }),
+        ("peer_request_ca_key_by_pin", PeerRequest::CaKeyByPin { pin: ADDRESS }),
         ("peer_request_resign", PeerRequest::Resign),
         ("peer_request_settings", PeerRequest::Settings(settings())),
         ("peer_request_disk_slow", PeerRequest::DiskSlow { fsync_ms: Some(250) }),
-        ("peer_request_endorse", PeerRequest::Endorse { request: b"\x30\x82" }),
+        ("peer_request_cross_sign", PeerRequest::CrossSign { request: b"\x30\x82" }),
         ("peer_request_remove", PeerRequest::Remove { node: 0x1122_3344_5566_7788, by: "alpha" }),
     ] {
         golden(name, &request, &mut Vec::new());
@@ -283,7 +286,7 @@ fn peer_replies() {
         ("peer_reply_pre_vote", PeerReply::PreVote { granted: true }),
         ("peer_reply_reaches", PeerReply::Reaches { linked: true }),
         ("peer_reply_settings", PeerReply::Settings(settings())),
-        ("peer_reply_endorsed", PeerReply::Endorsed(endorsement())),
+        ("peer_reply_cross_signed", PeerReply::CrossSigned(cross_signature())),
         ("peer_reply_clock", PeerReply::Clock { time_ms: 300, stamp_ms: 1_700_000_000_000 }),
     ] {
         owned(name, &reply);
@@ -302,8 +305,8 @@ fn joining() {
     };
     owned("join_reply_admitted", &admitted);
     let keys = vec![(0x1122_3344_5566_7788, HASH)];
-    owned("join_acquaintances", &Acquaintances { keys, endorsement: Some(endorsement()) });
-    owned("join_authorities", &Authorities { certificates: vec![vec![0x30, 0x84]] });
+    owned("join_known_peers", &KnownPeers { keys, cross_signature: Some(cross_signature()) });
+    owned("join_ca_certificates", &CaCertificates { certificates: vec![vec![0x30, 0x84]] });
     for (name, refusal) in [
         ("join_reply_code_unknown", JoinRefusal::CodeUnknown),
         ("join_reply_code_expired", JoinRefusal::CodeExpired),

@@ -5,7 +5,7 @@ use wire::legacy::reply::{
     Shown, StartChatReply, Status, UsersReply,
 };
 use wire::legacy::text::{
-    self, Malformed, NameRefused, NotStored, NotYou, OutcomeUnknown, PeerGone, TooManyGuesses, Welcome, WrongKey,
+    self, Malformed, NameRefused, NotStored, NotYou, OutcomeUnknown, PeerGone, TooManyFailedLogins, Welcome, WrongKey,
 };
 use wire::{DecodeError, DecodeErrorKind};
 
@@ -129,12 +129,12 @@ fn every_fixed_refusal() {
 }
 
 #[test]
-fn every_refusal_that_names_something() {
+fn every_parameterized_refusal() {
     golden!("error_peer_gone", Outcome::refused(Shown(PeerGone("nobody"))), Outcome<&str>);
     golden!("error_not_you", Outcome::refused(Shown(NotYou("alice"))), Outcome<&str>);
     let name = NameRefused { which: "nickname", reason: "is too long" };
     golden!("error_name_refused", Outcome::refused(Shown(name)), Outcome<&str>);
-    golden!("error_too_many_guesses", Outcome::refused(Shown(TooManyGuesses(32))), Outcome<&str>);
+    golden!("error_too_many_failed_logins", Outcome::refused(Shown(TooManyFailedLogins(32))), Outcome<&str>);
     let missing = "2 of 3 nodes do not answer";
     golden!("error_not_stored", Outcome::refused(Shown(NotStored(missing))), Outcome<&str>);
     golden!("error_outcome_unknown", Outcome::refused(Shown(OutcomeUnknown(missing))), Outcome<&str>);

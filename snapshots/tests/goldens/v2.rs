@@ -253,7 +253,7 @@ fn every_event() {
 }
 
 #[test]
-fn what_is_special() {
+fn special_cases() {
     event("nodes_new_pin", Event::Nodes(event::Nodes { nodes: list([]), pin: "mfrggzdfmztwq2lknnwg23tpoa" }));
     let send = request::Send { username: "bob", text: UNICODE, seq: 1, ..Default::default() };
     request("send_unicode", 0, Request::Send(send));

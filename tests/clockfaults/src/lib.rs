@@ -1,5 +1,5 @@
-//! A wrong clock for tests. The library is loaded into the real `node` with `LD_PRELOAD`, and replaces the calls that
-//! read the time of day. Monotonic clocks, which measure durations, stay right.
+//! Clock skew injection. The library is loaded into the real `node` with `LD_PRELOAD`, and intercepts the calls that
+//! read the wall clock. Monotonic clocks are not affected.
 //!
 //! `CLOCKFAULTS_FILE` names a file of eight bytes. It holds the nanoseconds by which the time of day is moved, as a
 //! signed number in the machine's byte order. The file is mapped into memory, so a test changes the clock of a running
@@ -21,7 +21,7 @@ fn offset() -> i64 {
     OFFSET.get_or_init(map).map_or(0, |offset| offset.load(Ordering::Relaxed))
 }
 
-/// Maps the file into memory, for the whole life of the process.
+/// Maps the file into memory for the lifetime of the process.
 fn map() -> Option<&'static AtomicI64> {
     // SAFETY: the name ends with a zero byte. Nothing changes the environment of a node.
     let path = unsafe { libc::getenv(c"CLOCKFAULTS_FILE".as_ptr()) };

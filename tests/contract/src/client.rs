@@ -1,5 +1,5 @@
-//! A small blocking client of the v2 dialect, for measurements and for tests of the protocol itself. People use
-//! `client-fltk`, and tests of their experience use its library.
+//! A small blocking v2 client, for benchmarks and protocol tests. Tests of user-facing behaviour use the `client-fltk`
+//! library instead.
 
 use std::collections::VecDeque;
 use std::io::{self, Read, Write};
@@ -22,9 +22,8 @@ pub fn password(name: &str) -> String {
     format!("{digits:0<64}")
 }
 
-/// Reads the bytes that have arrived, at most a buffer full; 0 at the end of the stream. The read begins again if a
-/// signal interrupts it. That happens to a read with a time limit when the process is stopped and continued, see
-/// signal(7).
+/// Reads the available bytes, at most a buffer full; 0 at the end of the stream. Retries on `EINTR`, which a read with
+/// a timeout returns when the process is stopped and continued, see signal(7).
 ///
 /// # Errors
 /// When the stream fails.
@@ -37,7 +36,7 @@ pub fn read_some(stream: &mut impl Read, buffer: &mut [u8]) -> io::Result<usize>
     }
 }
 
-/// Time limit for one reply, longer than the server holds a write while there is no leader.
+/// Reply timeout, longer than the server holds a write while there is no leader.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A connection to a node.
@@ -85,7 +84,7 @@ impl Client {
             Request::Hello(Hello { samira: wire::limits::PROTOCOL_VERSION, client: "tests", ..Default::default() });
         client.leader = client.ask(hello, |reply| match reply {
             Reply::Welcome(welcome) => Ok(leader_of(&welcome.nodes)),
-            other => bail!("to the hello: {}", other.name()),
+            other => bail!("unexpected reply to hello: {}", other.name()),
         })?;
         Ok(client)
     }
@@ -112,7 +111,7 @@ impl Client {
         self.ask(signup, |reply| match reply {
             Reply::Session(_) => Ok(true),
             Reply::Error(error) if error.code == Code::NameTaken => Ok(false),
-            other => bail!("to the signup: {other:?}"),
+            other => bail!("unexpected reply to signup: {other:?}"),
         })
     }
 
@@ -125,7 +124,7 @@ impl Client {
         let login = Request::Login(Login { username: name, password: &password, ..Login::default() });
         self.ask(login, |reply| match reply {
             Reply::Session(_) => Ok(()),
-            other => bail!("to the login: {other:?}"),
+            other => bail!("unexpected reply to login: {other:?}"),
         })
     }
 
@@ -136,11 +135,11 @@ impl Client {
     pub fn open(&mut self, username: &str) -> Result<u64> {
         self.ask(Request::Open(Open { username }), |reply| match reply {
             Reply::Opened(conversation) => Ok(conversation.conversation),
-            other => bail!("to the opening: {other:?}"),
+            other => bail!("unexpected reply to open: {other:?}"),
         })
     }
 
-    /// Takes the number for the next write of this device.
+    /// Takes the sequence number for this device's next write.
     pub fn take_seq(&mut self) -> u64 {
         self.next_seq += 1;
         self.next_seq - 1
@@ -150,21 +149,21 @@ impl Client {
     ///
     /// # Errors
     /// When the connection fails, or `look` returns an error.
-    pub fn ask<T>(&mut self, request: Request<'_>, look: impl FnOnce(Reply<'_>) -> Result<T>) -> Result<T> {
+    pub fn ask<T>(&mut self, request: Request<'_>, inspect: impl FnOnce(Reply<'_>) -> Result<T>) -> Result<T> {
         let id = self.send(request)?;
-        self.answer(id, look)
+        self.answer(id, inspect)
     }
 
     /// Waits for the reply to a request and passes it to `look`. Events that arrive before the reply are kept.
     ///
     /// # Errors
     /// When the connection fails, or `look` returns an error.
-    pub fn answer<T>(&mut self, id: u64, look: impl FnOnce(Reply<'_>) -> Result<T>) -> Result<T> {
+    pub fn answer<T>(&mut self, id: u64, inspect: impl FnOnce(Reply<'_>) -> Result<T>) -> Result<T> {
         loop {
             let mut frame = self.frame()?;
             let copy = frame.clone();
             match self.codec.decode(frame::body(self.codec, &mut frame))? {
-                FromNode::Reply { re, reply } if re == id => return look(reply.context("an unknown reply")?),
+                FromNode::Reply { re, reply } if re == id => return inspect(reply.context("an unknown reply")?),
                 FromNode::Reply { .. } => {}
                 FromNode::Event(_) => self.events.push_back(copy),
             }
@@ -210,14 +209,14 @@ impl Client {
     ///
     /// # Errors
     /// When the connection fails, or `look` returns an error.
-    pub fn event<T>(&mut self, look: impl FnOnce(Event<'_>) -> Result<T>) -> Result<T> {
+    pub fn event<T>(&mut self, inspect: impl FnOnce(Event<'_>) -> Result<T>) -> Result<T> {
         loop {
             let mut frame = match self.events.pop_front() {
                 Some(frame) => frame,
                 None => self.frame()?,
             };
             if let FromNode::Event(event) = self.codec.decode(frame::body(self.codec, &mut frame))? {
-                return look(event.context("an unknown event")?);
+                return inspect(event.context("an unknown event")?);
             }
         }
     }
@@ -236,7 +235,7 @@ impl Client {
         }
     }
 
-    /// Gives the connection away, with the next request id and the next write number that are free.
+    /// Returns the socket, with the next free request id and write sequence number.
     #[must_use]
     pub fn into_stream(self) -> (TcpStream, u64, u64) {
         (self.stream, self.next_id, self.next_seq)

@@ -18,7 +18,7 @@ use wire::legacy::{Hello, Request};
 pub use crate::client::password;
 use crate::client::read_some;
 
-/// Time limit for one reply, longer than the server holds a write while there is no leader.
+/// Reply timeout, longer than the server holds a write while there is no leader.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Reason why a request did not succeed.
@@ -67,21 +67,21 @@ impl Client {
         Self::connect_within(address, codec, REPLY_TIMEOUT)
     }
 
-    /// Connects like [`Client::connect`], with another time limit for this and every later reply.
+    /// Connects like [`Client::connect`], with a custom timeout for this and every later reply.
     ///
     /// # Errors
     /// When the connection fails, or the server refuses the client.
-    pub fn connect_within(address: SocketAddr, codec: Codec, patience: Duration) -> Call<Self> {
-        Self::greet(TcpStream::connect(address)?, codec, patience)
+    pub fn connect_within(address: SocketAddr, codec: Codec, timeout: Duration) -> Call<Self> {
+        Self::greet(TcpStream::connect(address)?, codec, timeout)
     }
 
     /// Exchanges the greeting on a connection that has carried nothing yet.
     ///
     /// # Errors
     /// When the connection fails, or the server refuses the client.
-    pub fn greet(stream: TcpStream, codec: Codec, patience: Duration) -> Call<Self> {
+    pub fn greet(stream: TcpStream, codec: Codec, timeout: Duration) -> Call<Self> {
         let mut client = Self::on(stream, codec)?;
-        client.stream.set_read_timeout(Some(patience))?;
+        client.stream.set_read_timeout(Some(timeout))?;
         let reply: HelloReply<String> = client.call_raw(&Hello::new("e2e"))?;
         match reply.status {
             Status::Connected => Ok(client),
@@ -130,7 +130,7 @@ impl Client {
     ///
     /// # Errors
     /// When the node cannot be reached, or refuses an account.
-    pub fn acquainted(address: SocketAddr, codec: Codec, [me, other]: [&str; 2]) -> Call<(Self, String)> {
+    pub fn with_conversation(address: SocketAddr, codec: Codec, [me, other]: [&str; 2]) -> Call<(Self, String)> {
         let mut client = Self::connect(address, codec)?;
         client.signup(me)?;
         client.signup(other)?;
@@ -212,7 +212,7 @@ impl Client {
 
     fn outcome(&mut self, request: &Request<'_>) -> Call<()> {
         let outcome: Outcome<String> = self.call_raw(request)?;
-        granted(outcome.success, outcome.error_message, ())
+        into_result(outcome.success, outcome.error_message, ())
     }
 
     /// Creates an account. The nickname is the name in capitals.
@@ -243,7 +243,7 @@ impl Client {
     pub fn login_with(&mut self, name: &str, password: &str) -> Call<LoginReply<String>> {
         let request = Request::Login { username: name.into(), password: password.into() };
         let reply: LoginReply<String> = self.call_raw(&request)?;
-        granted(reply.success, reply.error_message.clone(), reply)
+        into_result(reply.success, reply.error_message.clone(), reply)
     }
 
     /// Opens the conversation of two users, creating it if necessary, and returns its id.
@@ -253,7 +253,7 @@ impl Client {
     pub fn start_chat(&mut self, me: &str, other: &str) -> Call<String> {
         let reply: StartChatReply<String> =
             self.call_raw(&Request::StartChat { current_user: me.into(), other_user: other.into() })?;
-        granted(reply.success, reply.error_message, reply.chat_id)
+        into_result(reply.success, reply.error_message, reply.chat_id)
     }
 
     /// Sends a message to a conversation.
@@ -271,7 +271,7 @@ impl Client {
     pub fn messages(&mut self, chat: &str, me: &str) -> Call<Vec<ListedMessage<String>>> {
         let reply: MessagesReply<Vec<ListedMessage<String>>, String> =
             self.call_raw(&Request::GetMessages { chat_id: chat.into(), current_user: me.into() })?;
-        granted(reply.success == Some(true), reply.error_message, reply.messages)
+        into_result(reply.success == Some(true), reply.error_message, reply.messages)
     }
 
     /// Lists the conversations of a user.
@@ -280,7 +280,7 @@ impl Client {
     /// The request fails or is refused, see [`CallError`].
     pub fn chats(&mut self, me: &str) -> Call<Vec<Chat<String>>> {
         let reply = self.chats_reply(me)?;
-        granted(reply.success, reply.error_message, reply.chats)
+        into_result(reply.success, reply.error_message, reply.chats)
     }
 
     /// Whole reply to the question for the user's conversations, which also says whether it is stale.
@@ -303,17 +303,17 @@ impl Client {
             current_page: page.into(),
             users_per_page: per_page.into(),
         })?;
-        granted(reply.success, reply.error_message, reply.users)
+        into_result(reply.success, reply.error_message, reply.users)
     }
 
     /// Deletes messages by their indices in the list that was last received.
     ///
     /// # Errors
     /// The request fails or is refused, see [`CallError`].
-    pub fn delete_messages(&mut self, chat: &str, me: &str, places: &[i64]) -> Call<()> {
+    pub fn delete_messages(&mut self, chat: &str, me: &str, indices: &[i64]) -> Call<()> {
         self.outcome(&Request::DeleteMessages {
             chat_id: chat.into(),
-            message_indices: places.iter().copied().collect::<wire::legacy::request::Indices>().into(),
+            message_indices: indices.iter().copied().collect::<wire::legacy::request::Indices>().into(),
             current_user: me.into(),
         })
     }
@@ -332,7 +332,7 @@ impl Client {
     /// The request fails or is refused, see [`CallError`].
     pub fn limit(&mut self, me: &str) -> Call<String> {
         let reply: LimitReply<String, String> = self.call_raw(&Request::GetUserMessageLimit { username: me.into() })?;
-        granted(reply.error_message.is_empty(), reply.error_message, reply.message_limit)
+        into_result(reply.error_message.is_empty(), reply.error_message, reply.message_limit)
     }
 
     /// Deletes the account of a user.
@@ -344,6 +344,6 @@ impl Client {
     }
 }
 
-fn granted<T>(success: bool, error_message: String, value: T) -> Call<T> {
+fn into_result<T>(success: bool, error_message: String, value: T) -> Call<T> {
     if success { Ok(value) } else { Err(CallError::Refused(error_message)) }
 }

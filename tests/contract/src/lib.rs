@@ -1,9 +1,8 @@
-//! Rules that every node keeps towards clients, be it a real one or the imitation in memory with which the client
-//! library is tested. Both pass the same checks, so tests with the imitation also hold for a cluster.
+//! Contract tests for the client-facing protocol. Both a real node and the in-memory fake used to test the client
+//! library must pass them, so results with the fake also hold for a cluster.
 //!
-//! [`with_a_majority`] comes first and creates the accounts. [`without_a_majority`] checks the same node while too few
-//! servers reach each other, and [`again_with_a_majority`] checks it afterwards. All of them use the small client in
-//! [`client`].
+//! [`with_a_majority`] runs first and creates the accounts. [`without_a_majority`] checks the same node without a
+//! quorum, and [`again_with_a_majority`] checks it afterwards. All of them use the small client in [`client`].
 
 pub mod client;
 pub mod legacy_client;
@@ -87,7 +86,7 @@ impl Connector {
         let session = client.ask(request, |reply| match reply {
             Reply::Session(session) => Ok(Ok(Session::from(&session))),
             Reply::Error(error) => Ok(Err(error.code)),
-            other => anyhow::bail!("to {credentials:?}: {}", other.name()),
+            other => anyhow::bail!("unexpected reply to {credentials:?}: {}", other.name()),
         })?;
         Ok((client, session))
     }
@@ -112,9 +111,9 @@ pub fn with_a_majority(connector: Connector) -> Result<KnownAccount> {
     ensure!(first.user != 0 && first.device != 0 && first.token.is_some() && !first.stale, "{first:?}");
     ensure!(first.last_seq == 0, "a new device has written something: {first:?}");
     let (mut bob, _) = connector.session(Credentials::SignUp("bob"))?;
-    entries(connector, &first)?;
+    logins(connector, &first)?;
     tokens(connector)?;
-    let conversation = writes_happen_once(&mut ann)?;
+    let conversation = writes_are_idempotent(&mut ann)?;
     ensure!(reads_are_stale(&mut ann, conversation)? == [false; 2], "nothing is stale with a majority");
     ensure!(sync(&mut bob, 0)?.texts == ["one", "two"], "a first sync hands over what is unread, in order");
     let what_happens = pushes(&mut ann, &mut bob);
@@ -142,7 +141,7 @@ pub fn with_a_majority(connector: Connector) -> Result<KnownAccount> {
 }
 
 /// Checks every way to log in, and that wrong credentials are refused.
-fn entries(connector: Connector, first: &Session) -> Result<()> {
+fn logins(connector: Connector, first: &Session) -> Result<()> {
     let log_in = |name, password_of, device| Credentials::LogIn { name, password_of, device };
     ensure!(connector.refusal(Credentials::SignUp("ann"))? == Code::NameTaken);
     ensure!(connector.refusal(log_in("ann", "bob", 0))? == Code::BadCredentials);
@@ -174,17 +173,17 @@ fn tokens(connector: Connector) -> Result<()> {
     Ok(())
 }
 
-/// Returns the conversation of the writes.
-fn writes_happen_once(ann: &mut Client) -> Result<u64> {
+/// Checks that writes are idempotent, and returns their conversation.
+fn writes_are_idempotent(ann: &mut Client) -> Result<u64> {
     let first = send(ann, "bob", "one", 1)?.map_err(refused)?;
-    ensure!(send(ann, "bob", "one", 1)? == Ok(first), "a repeated write has the same answer");
-    ensure!(send(ann, "bob", "uno", 1)? == Err(Code::NumberTaken), "another text is no repetition");
+    ensure!(send(ann, "bob", "one", 1)? == Ok(first), "a retried write has the same answer");
+    ensure!(send(ann, "bob", "uno", 1)? == Err(Code::NumberTaken), "a different text is not a retry");
     ensure!(send(ann, "bob", "three", 3)? == Err(Code::OutOfOrder), "a gap is refused, and uses no number up");
     let nobody = send(ann, "cyd", "to nobody", 2)?;
     ensure!(nobody.is_err_and(|code| code.remedy() == Remedy::GiveUp), "{nobody:?}");
-    ensure!(send(ann, "cyd", "to nobody", 2)? == nobody, "a repeated write has the same refusal");
+    ensure!(send(ann, "cyd", "to nobody", 2)? == nobody, "a retried write has the same refusal");
     let second = send(ann, "bob", "two", 3)?.map_err(refused)?;
-    ensure!(second == (first.0, first.1 + 1), "a refusal for good uses its number up: {second:?}");
+    ensure!(second == (first.0, first.1 + 1), "a permanent refusal consumes its sequence number: {second:?}");
     Ok(first.0)
 }
 
@@ -213,7 +212,7 @@ fn pushes(ann: &mut Client, bob: &mut Client) -> Result<()> {
     let history = Request::History(request::History { conversation, after: 0, before: number, limit: 1, offset: 0 });
     let texts = bob.ask(history, |reply| match reply {
         Reply::Messages(found) => Ok((found.messages.iter().map(|one| one.text.to_owned()).collect(), found.more)),
-        other => anyhow::bail!("to history: {}", other.name()),
+        other => anyhow::bail!("unexpected reply to history: {}", other.name()),
     })?;
     ensure!(texts == (vec!["two".to_owned()], true), "newest first, below the number: {texts:?}");
     Ok(())
@@ -246,7 +245,7 @@ pub fn without_a_majority(connector: Connector, known: &KnownAccount) -> Result<
     let made_up = Credentials::Resume { device, token: Token([7; 24]) };
     for credentials in [log_in("somebody else"), made_up, Credentials::SignUp("dee")] {
         let code = connector.refusal(credentials)?;
-        ensure!(code.remedy() == Remedy::Retry, "{credentials:?}: nobody can know that for good: {code:?}");
+        ensure!(code.remedy() == Remedy::Retry, "{credentials:?}: must be retryable without a quorum: {code:?}");
     }
     Ok(())
 }
@@ -272,7 +271,7 @@ fn reads_are_stale(client: &mut Client, conversation: u64) -> Result<[bool; 2]> 
         client.ask(request, |reply| match reply {
             Reply::Messages(found) => Ok(found.stale),
             Reply::Users(found) => Ok(found.stale),
-            other => anyhow::bail!("to a read: {other:?}"),
+            other => anyhow::bail!("unexpected reply to a read: {other:?}"),
         })
     };
     let history = request::History { conversation, limit: 1, ..Default::default() };
@@ -284,7 +283,7 @@ fn history_refusal(client: &mut Client, conversation: u64) -> Result<Code> {
     let request = request::History { conversation, ..Default::default() };
     client.ask(Request::History(request), |reply| match reply {
         Reply::Error(error) => Ok(error.code),
-        other => anyhow::bail!("to the history of conversation {conversation}: {}", other.name()),
+        other => anyhow::bail!("unexpected reply to the history of conversation {conversation}: {}", other.name()),
     })
 }
 
@@ -293,7 +292,7 @@ fn send(client: &mut Client, username: &str, text: &str, seq: u64) -> Result<Res
     client.ask(Request::Send(request::Send { username, text, seq, ..Default::default() }), |reply| match reply {
         Reply::Sent(sent) => Ok(Ok((sent.conversation, sent.number))),
         Reply::Error(error) => Ok(Err(error.code)),
-        other => anyhow::bail!("to a message: {}", other.name()),
+        other => anyhow::bail!("unexpected reply to a message: {}", other.name()),
     })
 }
 
@@ -327,7 +326,7 @@ fn sync(client: &mut Client, cursor: u64) -> Result<Synced> {
                 synced.stale |= changes.stale;
                 Ok(changes.more)
             }
-            other => anyhow::bail!("to sync: {other:?}"),
+            other => anyhow::bail!("unexpected reply to sync: {other:?}"),
         })?;
         if !more {
             return Ok(synced);
@@ -336,9 +335,9 @@ fn sync(client: &mut Client, cursor: u64) -> Result<Synced> {
 }
 
 /// Waits for an event in which `look` finds something, and returns that.
-fn until<T>(client: &mut Client, look: impl Fn(&Event<'_>) -> Option<T>) -> Result<T> {
+fn until<T>(client: &mut Client, inspect: impl Fn(&Event<'_>) -> Option<T>) -> Result<T> {
     loop {
-        if let Some(found) = client.event(|event| Ok(look(&event)))? {
+        if let Some(found) = client.event(|event| Ok(inspect(&event)))? {
             return Ok(found);
         }
     }

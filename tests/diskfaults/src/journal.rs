@@ -1,10 +1,10 @@
-//! A file with every call that has changed the watched directory, in the order of the calls.
+//! Journal of every call that changed the watched directory, in call order.
 //!
-//! From it a test computes the files that a power failure at any call would have left. Each record is a line:
+//! A test uses it to compute the files that power loss at any call would have left. Each record is one line:
 //!
 //! * `write NAME OFFSET COUNT`, followed by the bytes and a line feed.
-//! * `truncate NAME LENGTH`, `flush NAME`, `rename OLD NEW`, `remove NAME`.
-//! * `flush-directory NAME...`, with all files of that moment. An empty file appears in no other record.
+//! * `truncate NAME LENGTH`, `flush NAME` (an fsync), `rename OLD NEW`, `remove NAME`.
+//! * `flush-directory NAME...`, with all files at that moment. An empty file appears in no other record.
 
 use std::ffi::{OsStr, c_int, c_void};
 use std::os::unix::ffi::OsStrExt;
@@ -21,7 +21,7 @@ pub(crate) enum Effect {
     Write(Option<off_t>, *const c_void),
     /// The file gets this length.
     Truncate(off_t),
-    Flush,
+    Fsync,
 }
 
 /// Path of the journal, if the test wants one.
@@ -31,14 +31,14 @@ pub(crate) fn path() -> Option<&'static [u8]> {
 }
 
 /// Appends a record of these words.
-pub(crate) fn note(words: &[&[u8]]) {
+pub(crate) fn record(words: &[&[u8]]) {
     if let Some(path) = path() {
         sys::append(path, &words.join(&b' '));
     }
 }
 
 /// Records a call that has just returned `result`, unless it has failed.
-pub(crate) fn note_call(file: &Watched, effect: Effect, result: ssize_t) {
+pub(crate) fn record_call(file: &Watched, effect: Effect, result: ssize_t) {
     let (Some(_), Ok(count)) = (path(), usize::try_from(result)) else { return };
     match effect {
         Effect::Write(..) if count == 0 => {}
@@ -46,20 +46,20 @@ pub(crate) fn note_call(file: &Watched, effect: Effect, result: ssize_t) {
             // SAFETY: the kernel has just read so many bytes there, and the caller that owns them still waits.
             let bytes = unsafe { std::slice::from_raw_parts(bytes.cast::<u8>(), count) };
             let place = format!("{} {count}\n", offset.unwrap_or(file.length));
-            note(&[b"write", &file.name, &[place.as_bytes(), bytes].concat()]);
+            record(&[b"write", &file.name, &[place.as_bytes(), bytes].concat()]);
         }
-        Effect::Truncate(length) => note(&[b"truncate", &file.name, length.to_string().as_bytes()]),
-        Effect::Flush => note(&[b"flush", &file.name]),
+        Effect::Truncate(length) => record(&[b"truncate", &file.name, length.to_string().as_bytes()]),
+        Effect::Fsync => record(&[b"flush", &file.name]),
     }
 }
 
-/// Records a flush of `fd`, if that is the watched directory itself.
-pub(crate) fn note_directory(fd: c_int, directory: &[u8]) {
+/// Records an fsync of `fd`, if it is the watched directory itself.
+pub(crate) fn record_directory_fsync(fd: c_int, directory: &[u8]) {
     let directory = OsStr::from_bytes(directory);
     if std::fs::read_link(format!("/proc/self/fd/{fd}")).is_ok_and(|path| path == directory) {
         let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
         let files = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file()));
         let names: Vec<_> = files.map(|file| file.file_name().as_bytes().to_vec()).collect();
-        note(&[b"flush-directory", &names.join(&b' ')]);
+        record(&[b"flush-directory", &names.join(&b' ')]);
     }
 }

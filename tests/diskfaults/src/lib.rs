@@ -1,5 +1,5 @@
-//! A bad disk for tests. The library is loaded into the real `node` with `LD_PRELOAD`, and replaces the calls that
-//! write and flush files.
+//! Disk fault injection. The library is loaded into the real `node` with `LD_PRELOAD`, and intercepts the calls that
+//! write and fsync files.
 //!
 //! These environment variables of the process control it:
 //!
@@ -8,12 +8,12 @@
 //!   at any time. Every fault that happens is appended as a line to a file of the same name with the suffix `.fired`.
 //! * `DISKFAULTS_JOURNAL`, if it is set: a file that receives every change of the directory, see [`journal`].
 //!
-//! A process that is killed loses nothing, because the kernel has its writes. So the library can also simulate a power
-//! failure, see [`power`]. It remembers the bytes that every write since the last flush has replaced. When the power
-//! fails, it restores them and kills the process. Only flushed data survives.
+//! A killed process loses nothing, because its writes are in the page cache. So the library can also simulate power
+//! loss, see [`power`]. It keeps the bytes overwritten since the last fsync. On power loss it restores them and kills
+//! the process, so only fsynced data survives.
 //!
-//! All calls on watched files run one after the other, except for the delay of a slow one. Files that are mapped into memory are not covered. SQLite maps
-//! only the index of its write-ahead log, which is useless after a crash.
+//! Calls on watched files are serialised, except for the delay of a slow one. Memory-mapped files are not covered.
+//! SQLite maps only the index of its write-ahead log, which is useless after a crash.
 #![cfg(target_os = "linux")]
 #![expect(unsafe_code, reason = "functions of the C library cannot be replaced without; each use says why it is sound")]
 
@@ -73,12 +73,12 @@ struct Call<'a> {
 }
 
 /// Runs the call with `real`, unless a rule for this file demands a fault.
-fn through(call: &Call<'_>, real: impl FnOnce() -> ssize_t) -> ssize_t {
+fn intercept(call: &Call<'_>, real: impl FnOnce() -> ssize_t) -> ssize_t {
     let Some(settings) = settings() else { return real() };
     let Some(file) = sys::watched(call.fd, &settings.directory) else {
-        if call.operation == Operation::Flush && journal::path().is_some() {
+        if call.operation == Operation::Fsync && journal::path().is_some() {
             let _in_order = DISK.lock().unwrap_or_else(PoisonError::into_inner);
-            journal::note_directory(call.fd, &settings.directory);
+            journal::record_directory_fsync(call.fd, &settings.directory);
         }
         return real();
     };
@@ -89,19 +89,19 @@ fn through(call: &Call<'_>, real: impl FnOnce() -> ssize_t) -> ssize_t {
     let grows = call.range.is_some_and(|(offset, count)| {
         offset.unwrap_or(file.length).saturating_add(off_t::try_from(count).unwrap_or(off_t::MAX)) > file.length
     });
-    let struck = disk.rules.strike(&file.name, call.operation, grows);
-    let Some((line, action)) = struck else { return disk.carry_out(call, &file, real) };
+    let fired = disk.rules.match_call(&file.name, call.operation, grows);
+    let Some((line, action)) = fired else { return disk.execute(call, &file, real) };
     sys::append(&settings.fired, line.as_bytes());
     match action {
         Action::Fail(errno) => sys::fail(errno),
         Action::KillBefore => sys::die(),
         Action::KillAfter => {
-            disk.carry_out(call, &file, real);
+            disk.execute(call, &file, real);
             sys::die()
         }
         Action::CutBefore(keep) => disk.power.cut(keep),
         Action::CutAfter(keep) => {
-            disk.carry_out(call, &file, real);
+            disk.execute(call, &file, real);
             disk.power.cut(keep)
         }
         Action::Slow(ms) => {
@@ -111,7 +111,7 @@ fn through(call: &Call<'_>, real: impl FnOnce() -> ssize_t) -> ssize_t {
             let mut disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
             // The length may have changed meanwhile.
             let file = sys::watched(call.fd, &settings.directory).unwrap_or(file);
-            disk.carry_out(call, &file, real)
+            disk.execute(call, &file, real)
         }
         Action::Tear => {
             if let Some(half) = call.half {
@@ -123,7 +123,7 @@ fn through(call: &Call<'_>, real: impl FnOnce() -> ssize_t) -> ssize_t {
 }
 
 impl Disk {
-    fn carry_out(&mut self, call: &Call<'_>, file: &Watched, real: impl FnOnce() -> ssize_t) -> ssize_t {
+    fn execute(&mut self, call: &Call<'_>, file: &Watched, real: impl FnOnce() -> ssize_t) -> ssize_t {
         if let Some((offset, count)) = call.range
             && self.rules.power_may_fail()
         {
@@ -131,10 +131,10 @@ impl Disk {
         }
         let result = real();
         if let Some(effect) = call.effect {
-            journal::note_call(file, effect, result);
+            journal::record_call(file, effect, result);
         }
-        if call.operation == Operation::Flush && result == 0 {
-            self.power.flushed(file);
+        if call.operation == Operation::Fsync && result == 0 {
+            self.power.synced(file);
         }
         result
     }
@@ -154,7 +154,7 @@ pub unsafe extern "C" fn pwrite64(fd: c_int, bytes: *const c_void, count: size_t
         sys::pwrite(fd, bytes, count / 2, offset);
     };
     let effect = Some(Effect::Write(Some(offset), bytes));
-    through(&Call { effect, ..write_call(fd, Some(offset), count, &half) }, || sys::pwrite(fd, bytes, count, offset))
+    intercept(&Call { effect, ..write_call(fd, Some(offset), count, &half) }, || sys::pwrite(fd, bytes, count, offset))
 }
 
 /// Replaces the function of this name in the C library.
@@ -179,7 +179,7 @@ pub unsafe extern "C" fn write(fd: c_int, bytes: *const c_void, count: size_t) -
     };
     let offset = sys::position(fd);
     let effect = Some(Effect::Write(offset, bytes));
-    through(&Call { effect, ..write_call(fd, offset, count, &half) }, || sys::write(fd, bytes, count))
+    intercept(&Call { effect, ..write_call(fd, offset, count, &half) }, || sys::write(fd, bytes, count))
 }
 
 /// Replaces the function of this name in the C library.
@@ -188,7 +188,7 @@ pub unsafe extern "C" fn write(fd: c_int, bytes: *const c_void, count: size_t) -
 /// The caller keeps the contract of the replaced function.
 #[cfg_attr(not(test), unsafe(no_mangle))]
 pub unsafe extern "C" fn writev(fd: c_int, pieces: *const iovec, count: c_int) -> ssize_t {
-    through(&write_call(fd, None, 1, &|| ()), || sys::writev(fd, pieces, count))
+    intercept(&write_call(fd, None, 1, &|| ()), || sys::writev(fd, pieces, count))
 }
 
 /// Replaces the function of this name in the C library.
@@ -198,7 +198,7 @@ pub unsafe extern "C" fn writev(fd: c_int, pieces: *const iovec, count: c_int) -
 #[cfg_attr(not(test), unsafe(no_mangle))]
 pub unsafe extern "C" fn pread64(fd: c_int, bytes: *mut c_void, count: size_t, offset: off_t) -> ssize_t {
     let call = Call { fd, operation: Operation::Read, range: None, half: None, effect: None };
-    through(&call, || sys::pread(fd, bytes, count, offset))
+    intercept(&call, || sys::pread(fd, bytes, count, offset))
 }
 
 /// Replaces the function of this name in the C library.
@@ -212,7 +212,7 @@ pub unsafe extern "C" fn ftruncate64(fd: c_int, length: off_t) -> c_int {
         (Some(from), usize::try_from(to - from).unwrap_or(0))
     });
     let call = Call { fd, operation: Operation::Write, range, half: None, effect: Some(Effect::Truncate(length)) };
-    narrow(through(&call, || sys::ftruncate(fd, length)))
+    narrow(intercept(&call, || sys::ftruncate(fd, length)))
 }
 
 /// Replaces the function of this name in the C library.
@@ -231,8 +231,8 @@ pub unsafe extern "C" fn ftruncate(fd: c_int, length: off_t) -> c_int {
 /// The caller keeps the contract of the replaced function.
 #[cfg_attr(not(test), unsafe(no_mangle))]
 pub unsafe extern "C" fn fdatasync(fd: c_int) -> c_int {
-    let call = Call { fd, operation: Operation::Flush, range: None, half: None, effect: Some(Effect::Flush) };
-    narrow(through(&call, || sys::fdatasync(fd)))
+    let call = Call { fd, operation: Operation::Fsync, range: None, half: None, effect: Some(Effect::Fsync) };
+    narrow(intercept(&call, || sys::fdatasync(fd)))
 }
 
 /// Replaces the function of this name in the C library.
@@ -241,8 +241,8 @@ pub unsafe extern "C" fn fdatasync(fd: c_int) -> c_int {
 /// The caller keeps the contract of the replaced function.
 #[cfg_attr(not(test), unsafe(no_mangle))]
 pub unsafe extern "C" fn fsync(fd: c_int) -> c_int {
-    let call = Call { fd, operation: Operation::Flush, range: None, half: None, effect: Some(Effect::Flush) };
-    narrow(through(&call, || sys::fsync(fd)))
+    let call = Call { fd, operation: Operation::Fsync, range: None, half: None, effect: Some(Effect::Fsync) };
+    narrow(intercept(&call, || sys::fsync(fd)))
 }
 
 /// Replaces the function of this name in the C library, for the journal only.
@@ -274,7 +274,7 @@ fn change_names(kind: &[u8], paths: &[&CStr], real: impl FnOnce() -> c_int) -> c
     let _in_order = DISK.lock().unwrap_or_else(PoisonError::into_inner);
     let result = real();
     if result == 0 {
-        journal::note(&words);
+        journal::record(&words);
     }
     result
 }

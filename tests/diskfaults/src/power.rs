@@ -1,8 +1,8 @@
-//! A simulated power failure, after which all writes that were not flushed are lost.
+//! Simulated power loss, which discards all writes that were not fsynced.
 //!
-//! Before each write the bytes that it replaces are kept, until the same file is flushed. A power failure puts them
-//! back, newest first, and kills the process. With a seed it puts only some sectors back, because a disk may have
-//! stored any of them already.
+//! Before each write, the bytes it overwrites are saved until the next fsync of that file. Power loss restores them,
+//! newest first, and kills the process. With a seed it restores only some sectors, because a disk may already have
+//! stored any of them.
 
 use std::collections::HashMap;
 use std::ffi::c_int;
@@ -22,12 +22,12 @@ struct Replaced {
     bytes: Vec<u8>,
 }
 
-/// A file with writes that no flush has covered.
+/// A file with writes that have not been fsynced.
 #[derive(Debug)]
-struct Unflushed {
+struct Unsynced {
     path: Vec<u8>,
     inode: libc::ino_t,
-    /// Length of the file when it was last flushed, or first seen.
+    /// Length of the file at its last fsync, or when first seen.
     length: off_t,
     writes: Vec<Replaced>,
 }
@@ -35,7 +35,7 @@ struct Unflushed {
 /// All files with writes that a power failure would undo, by name.
 #[derive(Debug)]
 pub(crate) struct Power {
-    files: Option<HashMap<Vec<u8>, Unflushed>>,
+    files: Option<HashMap<Vec<u8>, Unsynced>>,
 }
 
 impl Power {
@@ -48,25 +48,23 @@ impl Power {
         let Some(mut bytes) = sys::content(fd, offset, count) else { return };
         bytes.resize(count, 0);
         let files = self.files.get_or_insert_with(HashMap::new);
-        let fresh =
-            || Unflushed { path: file.path.clone(), inode: file.inode, length: file.length, writes: Vec::new() };
-        let unflushed = files.entry(file.name.clone()).or_insert_with(fresh);
-        if unflushed.inode != file.inode {
+        let fresh = || Unsynced { path: file.path.clone(), inode: file.inode, length: file.length, writes: Vec::new() };
+        let unsynced = files.entry(file.name.clone()).or_insert_with(fresh);
+        if unsynced.inode != file.inode {
             // This is a new file of the same name, so the old one is gone from the directory.
-            *unflushed = fresh();
+            *unsynced = fresh();
         }
-        unflushed.writes.push(Replaced { offset, bytes });
+        unsynced.writes.push(Replaced { offset, bytes });
     }
 
-    /// Forgets the old bytes of a file, because its writes are now safe.
-    pub(crate) fn flushed(&mut self, file: &Watched) {
+    /// Forgets the old bytes of a file, because its writes are now durable.
+    pub(crate) fn synced(&mut self, file: &Watched) {
         if let Some(files) = &mut self.files {
             files.remove(&file.name);
         }
     }
 
-    /// Undoes the writes that were not flushed, and kills the process. With a `seed` other than 0 it undoes only some
-    /// of them.
+    /// Undoes the unsynced writes and kills the process. With a non-zero `seed` it undoes only some of them.
     pub(crate) fn cut(&mut self, seed: u64) -> ! {
         for file in self.files.iter().flat_map(HashMap::values) {
             for (number, write) in file.writes.iter().enumerate().rev() {

@@ -1,10 +1,10 @@
-//! Rules for the faults: the affected calls and the kind of failure.
+//! Fault injection rules: which calls fail, and how.
 //!
 //! Each line has one rule of the form `FILE OPERATION WHEN ACTION`.
 //!
 //! * `FILE`: a name in the watched directory, or `*` for all files.
 //! * `OPERATION`: `write` (including calls that change the length), `grow` (only writes that make the file longer),
-//!   `flush` or `read`.
+//!   `flush` (fsync and fdatasync) or `read`.
 //! * `WHEN`: `3` for the third such call since the rules were last changed, `3+` for that and all later ones.
 //! * `ACTION`: one of these failures.
 //!   - `eio`, `enospc`: the call has no effect and returns this error.
@@ -22,7 +22,7 @@ use std::ffi::c_int;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Operation {
     Write,
-    Flush,
+    Fsync,
     Read,
 }
 
@@ -86,22 +86,22 @@ impl Rules {
     }
 
     /// Counts a call, and returns the failure that replaces it, if any, with a line for the list of faults.
-    pub(crate) fn strike(&mut self, file: &[u8], operation: Operation, grows: bool) -> Option<(String, Action)> {
-        let mut struck = None;
+    pub(crate) fn match_call(&mut self, file: &[u8], operation: Operation, grows: bool) -> Option<(String, Action)> {
+        let mut fired = None;
         for rule in &mut self.rules {
-            let meant = rule.operation == operation
+            let applies = rule.operation == operation
                 && (grows || !rule.growing_only)
                 && rule.file.as_ref().is_none_or(|name| name == file);
-            if !meant {
+            if !applies {
                 continue;
             }
             rule.seen += 1;
             if rule.seen == rule.at || (rule.and_later && rule.seen > rule.at) {
-                struck = struck
+                fired = fired
                     .or_else(|| Some((format!("{} at {}", rule.line, String::from_utf8_lossy(file)), rule.action)));
             }
         }
-        struck
+        fired
     }
 }
 
@@ -111,7 +111,7 @@ fn parse(line: &str) -> Option<Rule> {
     let (operation, growing_only) = match operation {
         "write" => (Operation::Write, false),
         "grow" => (Operation::Write, true),
-        "flush" => (Operation::Flush, false),
+        "flush" => (Operation::Fsync, false),
         "read" => (Operation::Read, false),
         _ => return None,
     };
@@ -143,39 +143,40 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rules_count_the_calls_they_are_about() {
+    fn rules_count_only_matching_calls() {
         let mut rules = Rules::none();
         rules.read(b"log.db-wal flush 2 kill-before\n* grow 1+ enospc\n");
-        let mut strike =
-            |file: &str, operation, grows| rules.strike(file.as_bytes(), operation, grows).map(|(_, action)| action);
-        assert_eq!(strike("log.db-wal", Operation::Flush, false), None);
-        assert_eq!(strike("state.db", Operation::Flush, false), None);
-        assert_eq!(strike("state.db", Operation::Write, false), None);
-        assert_eq!(strike("log.db-wal", Operation::Flush, false), Some(Action::KillBefore));
-        assert_eq!(strike("log.db-wal", Operation::Flush, false), None);
-        assert_eq!(strike("state.db", Operation::Write, true), Some(Action::Fail(libc::ENOSPC)));
-        assert_eq!(strike("state.db", Operation::Write, true), Some(Action::Fail(libc::ENOSPC)));
-    }
-
-    #[test]
-    fn the_same_text_goes_on_counting_and_another_starts_over() {
-        let mut rules = Rules::none();
-        let mut strike = |text: &str| {
-            rules.read(text.as_bytes());
-            rules.strike(b"log.db", Operation::Read, false)
+        let mut match_call = |file: &str, operation, grows| {
+            rules.match_call(file.as_bytes(), operation, grows).map(|(_, action)| action)
         };
-        assert_eq!(strike("* read 2 eio"), None);
-        assert_eq!(strike("* read 2 eio"), Some(("* read 2 eio at log.db".into(), Action::Fail(libc::EIO))));
-        assert_eq!(strike("* read 2 cut-after:7"), None);
-        assert_eq!(strike("* read 2 cut-after:7").map(|(_, action)| action), Some(Action::CutAfter(7)));
+        assert_eq!(match_call("log.db-wal", Operation::Fsync, false), None);
+        assert_eq!(match_call("state.db", Operation::Fsync, false), None);
+        assert_eq!(match_call("state.db", Operation::Write, false), None);
+        assert_eq!(match_call("log.db-wal", Operation::Fsync, false), Some(Action::KillBefore));
+        assert_eq!(match_call("log.db-wal", Operation::Fsync, false), None);
+        assert_eq!(match_call("state.db", Operation::Write, true), Some(Action::Fail(libc::ENOSPC)));
+        assert_eq!(match_call("state.db", Operation::Write, true), Some(Action::Fail(libc::ENOSPC)));
     }
 
     #[test]
-    fn what_is_no_rule_is_not_taken_for_one() {
-        for slip in
+    fn counters_reset_only_when_the_rules_change() {
+        let mut rules = Rules::none();
+        let mut match_call = |text: &str| {
+            rules.read(text.as_bytes());
+            rules.match_call(b"log.db", Operation::Read, false)
+        };
+        assert_eq!(match_call("* read 2 eio"), None);
+        assert_eq!(match_call("* read 2 eio"), Some(("* read 2 eio at log.db".into(), Action::Fail(libc::EIO))));
+        assert_eq!(match_call("* read 2 cut-after:7"), None);
+        assert_eq!(match_call("* read 2 cut-after:7").map(|(_, action)| action), Some(Action::CutAfter(7)));
+    }
+
+    #[test]
+    fn rejects_malformed_rules() {
+        for invalid in
             ["", "log.db", "* flush 1", "* flush x eio", "* sync 1 eio", "* flush 1 explode", "* flush 1 eio now"]
         {
-            assert!(parse(slip).is_none(), "{slip}");
+            assert!(parse(invalid).is_none(), "{invalid}");
         }
     }
 }

@@ -1,4 +1,4 @@
-/* A board in C, for QEMU's lm3s6965evb: it greets alice once in its life, and sends every message back. */
+/* A board in C, for QEMU's lm3s6965evb: it greets alice on its first start, and sends every message back. */
 #include "samira.h"
 
 #define REGISTER(address) (*(volatile uint32_t *)(address))

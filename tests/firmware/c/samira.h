@@ -1,4 +1,4 @@
-/* Samira's device layer on a serial line, for processors of 32 bits. docs/embedded.md is its guide.
+/* Samira's device layer on a serial link, for processors of 32 bits. docs/embedded.md is its guide.
  *
  * After each input or command: call samira_poll until it returns false, then write what samira_transmit returns.
  * Nothing here allocates, blocks or reads a clock. No pointer may be null, and one thread at a time uses a device.
@@ -61,7 +61,7 @@ void samira_closed(samira_device *device);
 
 /* Queues a text for a conversation or, if that is 0, for a user name. */
 uint32_t samira_send(samira_device *device, uint64_t conversation, const char *name, const char *text);
-/* After SAMIRA_MESSAGE, if the answer finds no room: this message comes again when the queued ones are answered. */
+/* After SAMIRA_MESSAGE, if there is no space for the answer: this message comes again when the queued ones are answered. */
 void samira_postpone(samira_device *device);
 uint32_t samira_mark(samira_device *device, uint64_t conversation, uint64_t number);
 uint32_t samira_fetch(samira_device *device, uint64_t conversation, uint64_t number, uint64_t offset, uint64_t now);

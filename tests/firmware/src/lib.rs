@@ -1,4 +1,4 @@
-//! The frame around each probe of `cargo xtask size`. Flash and RAM of `probe-empty` are subtracted from the others.
+//! Harness for the size probes of `cargo xtask size`. Flash and RAM of `probe-empty` are subtracted from the others.
 //!
 //! The frames of a node come from the host's file `script.bin`, so the optimiser knows nothing about them.
 #![no_std]

@@ -1,4 +1,4 @@
-//! The administration socket of a node, with one JSON object per line in both directions.
+//! Client for a node's admin socket, which carries one JSON object per line in both directions.
 
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::net::UnixStream;
@@ -24,22 +24,23 @@ pub struct Status {
     pub committed: Option<u64>,
     /// Index of the newest applied entry.
     pub applied: Option<u64>,
-    /// Hash over everything applied; each entry continues the hash before it.
+    /// Chained hash over all applied entries.
     pub state_hash: String,
     /// All nodes of the cluster.
     pub members: Vec<Member>,
     /// Number of client connections.
     pub clients: u64,
-    /// Link with which clients find and trust the cluster.
+    /// Link that clients use to find and verify the cluster.
     pub client_link: String,
-    /// Servers that serve a different history of the cluster.
+    /// Servers whose history has diverged from this node's.
     #[serde(default)]
     pub forks: Vec<Value>,
 }
 
 impl Status {
-    /// Whether a learner has the address or the name of a voter. Until it takes that place, the voter counts and is gone.
-    pub fn awaits_a_replacement(&self) -> bool {
+    /// Whether a learner has the address or name of a voter. Until it replaces that voter, the dead voter still counts
+    /// towards the quorum.
+    pub fn has_pending_replacement(&self) -> bool {
         let (voters, learners): (Vec<&Member>, Vec<_>) = self.members.iter().partition(|member| member.voter);
         learners.iter().any(|new| voters.iter().any(|old| old.address == new.address || old.name == new.name))
     }
@@ -79,13 +80,13 @@ pub fn join_code(data_dir: &Path, timeout: Duration) -> Result<String> {
 /// # Errors
 /// When the node does not answer within `timeout`, or answers with an error.
 pub fn ask(data_dir: &Path, request: &Value, timeout: Duration) -> Result<Value> {
-    let mut socket = UnixStream::connect(data_dir.join("admin.sock")).context("no administration socket")?;
+    let mut socket = UnixStream::connect(data_dir.join("admin.sock")).context("no admin socket")?;
     socket.set_read_timeout(Some(timeout))?;
     socket.set_write_timeout(Some(timeout))?;
     writeln!(socket, "{request}")?;
     let mut line = String::new();
     BufReader::new(socket).read_line(&mut line).context("no answer")?;
-    let answer: Value = serde_json::from_str(&line).context("the answer is no JSON")?;
+    let answer: Value = serde_json::from_str(&line).context("the answer is not JSON")?;
     match answer["error"].as_str() {
         Some(error) => bail!("{error}"),
         None => Ok(answer),
@@ -97,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_status_with_more_keys_is_read() {
+    fn status_ignores_unknown_keys() {
         let line = r#"{"name":"node1","role":"leader","term":3,"leader":"node1","last_log":7,"committed":7,"applied":null,
             "state_hash":"00","members":[],"clients":2,"client_link":"samira://a:1#p","later":"more"}"#;
         let status: Status = serde_json::from_str(line).unwrap();

@@ -1,4 +1,4 @@
-//! Child processes that end with this one, even when it is killed.
+//! Child processes that exit with their parent, even if the parent is killed.
 
 use std::io;
 use std::os::fd::{AsFd, OwnedFd};

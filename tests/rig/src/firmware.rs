@@ -1,4 +1,4 @@
-//! Programs for boards: their builds, and QEMU. A function that fails has let the compiler print the reason.
+//! Builds firmware and runs it in QEMU. When a build fails, the compiler has already printed the reason.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -22,13 +22,13 @@ pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate lies in tests/rig")
 }
 
-/// Directory of the firmware's sources.
+/// Directory of the firmware sources.
 #[must_use]
 pub fn sources() -> PathBuf {
     root().join("tests/firmware")
 }
 
-/// Directory of everything that is built for boards.
+/// Output directory of firmware builds.
 #[must_use]
 pub fn output() -> PathBuf {
     root().join("target/firmware")
@@ -50,7 +50,7 @@ pub fn build(directory: &Path, target: &str, arguments: &[&str]) -> Result<PathB
     Ok(output().join(target).join("release"))
 }
 
-/// Builds the static library, links the program in C with it, and returns that program.
+/// Builds the static library, links the C example against it, and returns the path of the program.
 pub fn build_in_c() -> Result<PathBuf> {
     let built = build(&sources(), EMULATED, &["--locked", "--package", "samira"])?;
     let mut gcc = Command::new("arm-none-eabi-gcc");

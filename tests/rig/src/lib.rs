@@ -1,13 +1,13 @@
-//! Real nodes as child processes: how `cargo xtask cluster` and the end-to-end tests start, ask and stop them.
+//! Runs real nodes as child processes, for `cargo xtask cluster` and the end-to-end tests.
 //!
-//! * [`child`]: processes that end with this one.
-//! * [`node`]: the process of a node, from its start to its end.
-//! * [`admin`]: requests to a node's administration socket.
-//! * [`firmware`]: programs for boards, built and run in QEMU.
-//! * [`wait`]: waits with a time limit.
+//! * [`child`]: child processes that exit with their parent.
+//! * [`node`]: starts, signals and stops a node process.
+//! * [`admin`]: client for a node's admin socket.
+//! * [`firmware`]: builds firmware and runs it in QEMU.
+//! * [`wait`]: polling with a timeout.
 //!
-//! The crate knows a node only from outside, as an operator does. It is compiled before everything else in CI, so it
-//! has few dependencies.
+//! The crate treats a node as a black box, as an operator does. CI compiles it before everything else, so it has few
+//! dependencies.
 
 pub mod admin;
 pub mod child;

@@ -1,4 +1,4 @@
-//! The process of a node, from its start to its end.
+//! Starts, signals and stops a node process, and captures its output.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{BufRead, BufReader, Read, Write};
@@ -24,8 +24,8 @@ pub struct Join {
 }
 
 impl Join {
-    /// Makes the node of this command join. The code is passed as a variable, because every user of the machine can
-    /// read arguments.
+    /// Makes the command join the cluster. The code goes in an environment variable, because arguments are visible to
+    /// every user of the machine.
     pub fn prepare(&self, command: &mut Command) {
         command.args(["--peers", &self.peer]).env("SAMIRA_JOIN_CODE", &self.code);
     }
@@ -86,12 +86,12 @@ impl Process {
         Ok(Ready(ready))
     }
 
-    /// Process id of the node, unless its end was noticed.
+    /// Process id of the node, unless it has been reaped.
     pub fn id(&self) -> Option<u32> {
         self.child().as_ref().map(Child::id)
     }
 
-    /// Notices the end of the process. Returns its status only once.
+    /// Reaps the process if it has exited. Returns its status only once.
     pub fn try_exit(&self) -> Option<ExitStatus> {
         let mut process = self.child();
         let status = process.as_mut()?.try_wait().expect("it is our child")?;
@@ -103,7 +103,7 @@ impl Process {
     pub fn signal(&self, signal: Signal) -> bool {
         let process = self.child();
         let Some(child) = process.as_ref() else { return false };
-        // Until the end of a child is noticed, no other process can have its id.
+        // A child's pid cannot be reused until the child is reaped.
         kill_process(Pid::from_child(child), signal).expect("it is our child");
         true
     }

@@ -1,10 +1,10 @@
-//! Waits with a time limit.
+//! Polling with a timeout.
 
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Pause between two attempts.
-const PAUSE: Duration = Duration::from_millis(5);
+/// Interval between two attempts.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Reads the monotonic clock.
 #[expect(clippy::disallowed_methods, reason = "real processes live in real time")]
@@ -20,6 +20,6 @@ pub fn wait_for<T>(timeout: Duration, mut ask: impl FnMut() -> Option<T>) -> Opt
         if answer.is_some() || now() >= deadline {
             return answer;
         }
-        thread::park_timeout(PAUSE);
+        thread::park_timeout(POLL_INTERVAL);
     }
 }

@@ -1,4 +1,4 @@
-//! The faults of a plan, carried out. Each has a thread, so that they overlap.
+//! Injects the faults of a plan. Each runs on its own thread, so that they overlap.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -6,26 +6,26 @@ use std::thread::{self, sleep};
 use std::time::Duration;
 
 use fastrand::Rng;
-use wire::replication::command::RULE_LEVEL;
-use world::{DiskHealth, Line, Machine, Process, WallClock};
+use wire::replication::command::CLUSTER_VERSION;
+use world::{DiskHealth, Link, Machine, Process, WallClock};
 
 use crate::plan::{Fault, Kind, Moment, Victim, pick};
 use crate::servers::{self, Server};
-use crate::time::{LOOK, ms};
+use crate::time::{POLL_INTERVAL, ms};
 use crate::users::device::Device;
 use crate::verdict::{count, lock};
 use crate::watch;
 
-/// Time that a fault waits for its moment. After it the fault does not happen.
-const AMBUSH_PATIENCE: Duration = ms(2000);
+/// How long a fault waits for its trigger before it is skipped.
+const TRIGGER_TIMEOUT: Duration = ms(2000);
 
-/// Most turns that a victim has after it was chosen. A write takes a node about so many.
-const TURNS_MAX: u32 = 30;
+/// Maximum number of time slices between choosing a victim and injecting the fault. A write takes about this many.
+const SLICES_MAX: u32 = 30;
 
-/// Errors of a clock: a drift, a wrong time zone, and a wrong year.
+/// Clock offsets: a drift, a wrong time zone, and a wrong year.
 const CLOCK_ERRORS: [Duration; 3] = [ms(3000), Duration::from_hours(2), Duration::from_hours(10 * 365 * 24)];
 
-/// Waits for the time of a fault, causes it, and returns when it is over.
+/// Waits until a fault is due, injects it, and returns when it has ended.
 pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
     sleep(ms(fault.at_ms));
     let Some(server) = catch(fault.victim, rng) else {
@@ -46,16 +46,16 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
     };
     let disk = |health| {
         server.set_disk(health);
-        lasting(time, vec![Part::Disk(machine)]).for_each(|_| server.set_disk(DiskHealth::SOUND));
+        lasting(time, vec![Part::Disk(machine)]).for_each(|_| server.set_disk(DiskHealth::HEALTHY));
     };
     let clock = |wrong| {
         machine.set_clock(wrong);
         lasting(time, vec![Part::Clock(machine)]).for_each(|_| machine.set_clock(WallClock::Ahead(Duration::ZERO)));
     };
-    let lines = |ends: Vec<(Machine, Machine)>, bad| {
-        ends.iter().for_each(|&(from, to)| from.set_line(to, bad));
-        let parts = ends.iter().map(|&(from, to)| Part::Line(from, to)).collect();
-        lasting(time, parts).map(|index| ends[index]).for_each(|(from, to)| from.set_line(to, Line::SOUND));
+    let links = |ends: Vec<(Machine, Machine)>, bad| {
+        ends.iter().for_each(|&(from, to)| from.set_link(to, bad));
+        let parts = ends.iter().map(|&(from, to)| Part::Link(from, to)).collect();
+        lasting(time, parts).map(|index| ends[index]).for_each(|(from, to)| from.set_link(to, Link::HEALTHY));
     };
     match fault.kind {
         Kind::Kill => down(&|| server.process().into_iter().for_each(Process::kill)),
@@ -77,33 +77,33 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
             process.freeze();
             lasting(time, vec![Part::Process(process)]).for_each(|_| process.thaw());
         }
-        Kind::SlowDisk => disk(DiskHealth { flush: ms(pick(rng, &[50, 300, 1500])), ..DiskHealth::SOUND }),
-        Kind::FullDisk => disk(DiskHealth { free_bytes: pick(rng, &[0, 20_000, 8 << 20]), ..DiskHealth::SOUND }),
-        Kind::FailingDisk => disk(DiskHealth { fails: true, ..DiskHealth::SOUND }),
-        Kind::Isolation => lines(both_ways(&[machine], &others), Line::CUT),
-        Kind::Deafness => lines(one_way(&others, &[machine]), Line::CUT),
-        Kind::Muteness => lines(one_way(&[machine], &others), Line::CUT),
+        Kind::SlowDisk => disk(DiskHealth { fsync_max: ms(pick(rng, &[50, 300, 1500])), ..DiskHealth::HEALTHY }),
+        Kind::FullDisk => disk(DiskHealth { free_bytes: pick(rng, &[0, 20_000, 8 << 20]), ..DiskHealth::HEALTHY }),
+        Kind::FailingDisk => disk(DiskHealth { fails: true, ..DiskHealth::HEALTHY }),
+        Kind::Isolation => links(both_ways(&[machine], &others), Link::CUT),
+        Kind::InboundPartition => links(one_way(&others, &[machine]), Link::CUT),
+        Kind::OutboundPartition => links(one_way(&[machine], &others), Link::CUT),
         Kind::Partition => {
             // The third group reaches both sides.
             let mut groups = [vec![machine], Vec::new(), Vec::new()];
             for other in others.into_iter().chain([device.machine]) {
                 groups[pick(rng, &[0, 1, 1, 2])].push(other);
             }
-            lines(both_ways(&groups[0], &groups[1]), Line::CUT);
+            links(both_ways(&groups[0], &groups[1]), Link::CUT);
         }
-        Kind::BadLines => {
+        Kind::LossyLinks => {
             let (delay, jitter) = (ms(pick(rng, &[0, 20, 150])), ms(pick(rng, &[1, 30, 200])));
-            let line = Line { delay, jitter, lost_percent: rng.u32(..30), doubled_percent: rng.u32(..30) };
-            lines(both_ways(&[machine, device.machine], &others), line);
+            let link = Link { delay, jitter, loss_percent: rng.u32(..30), duplicate_percent: rng.u32(..30) };
+            links(both_ways(&[machine, device.machine], &others), link);
         }
         Kind::ClockAhead => clock(WallClock::Ahead(pick(rng, &CLOCK_ERRORS))),
         Kind::ClockBehind => clock(WallClock::Behind(pick(rng, &CLOCK_ERRORS))),
         Kind::ClockStopped => clock(WallClock::StoppedAt(world::now())),
         Kind::DeviceMoves => device.machine.sever_connections(),
-        Kind::DeviceVanishes => device.vanish(rng.u32(1..TURNS_MAX), time),
-        Kind::OldProfile => device.go_back(time),
-        Kind::Join => Server::add("newcomer", RULE_LEVEL).come_late(),
-        Kind::Removal => drop(thread::spawn(move || server.dismiss())),
+        Kind::DeviceVanishes => device.power_cycle(rng.u32(1..SLICES_MAX), time),
+        Kind::OldProfile => device.roll_back_profile(time),
+        Kind::Join => Server::add("newcomer", CLUSTER_VERSION).mark_late_join(),
+        Kind::Removal => drop(thread::spawn(move || server.remove())),
         Kind::WipedDisk => down(&|| server.wipe()),
         Kind::LostDatabases => down(&|| server.lose_databases()),
         Kind::OldDisk => {
@@ -115,36 +115,36 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
     world::log(format_args!("OVER {name}"));
 }
 
-/// Chooses a server, and returns at an instant at which it is in the middle of its work.
+/// Chooses the victim, and returns while it is in the middle of some work.
 fn catch(victim: Victim, rng: &mut Rng) -> Option<Arc<Server>> {
-    let (any, turns) = (pick(rng, &servers::all()).machine, rng.u32(1..TURNS_MAX));
+    let (any, slices) = (pick(rng, &servers::all()).machine, rng.u32(1..SLICES_MAX));
     let machine = match victim {
         Victim::Any => any,
         Victim::Leader => watch::leader().unwrap_or(any),
         Victim::Newest => servers::all().last()?.machine,
-        // The receiver notices the beginning, and sometimes the sender is struck.
+        // The receiver reports the start of the transfer. Sometimes the fault targets the sender instead.
         Victim::Next(moment @ Moment::SnapshotSent) if rng.u8(..3) == 0 => {
-            watch::ambush(moment, AMBUSH_PATIENCE).and_then(|_| watch::leader())?
+            watch::wait_for_moment(moment, TRIGGER_TIMEOUT).and_then(|_| watch::leader())?
         }
-        Victim::Next(moment) => watch::ambush(moment, AMBUSH_PATIENCE)?,
+        Victim::Next(moment) => watch::wait_for_moment(moment, TRIGGER_TIMEOUT)?,
     };
     let server = servers::all().into_iter().find(|server| server.machine == machine)?;
     if let Some(process) = server.process() {
-        process.wait_turns(turns, LOOK);
+        process.wait_slices(slices, POLL_INTERVAL);
     }
     Some(server)
 }
 
-/// Things that several faults can hold at the same time.
+/// A resource that several faults can affect at the same time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
     Process(Process),
     Disk(Machine),
     Clock(Machine),
-    Line(Machine, Machine),
+    Link(Machine, Machine),
 }
 
-/// Holds parts for some time. Returns the indexes of those that no other fault holds any more.
+/// Holds `parts` for `time`. Returns the indexes of those that no other fault still holds.
 fn lasting(time: Duration, parts: Vec<Part>) -> impl Iterator<Item = usize> {
     static HELD_UNTIL: Mutex<BTreeMap<Part, Duration>> = Mutex::new(BTreeMap::new());
     let end = world::now() + time;

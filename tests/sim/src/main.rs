@@ -1,12 +1,12 @@
-//! `cargo xtask sim`: whole clusters and their users under one seed, with every promise checked.
+//! `cargo xtask sim`: deterministic simulation of a cluster and its clients, with fault injection and invariant checks.
 //!
-//! Nodes and clients are the real ones, from their sockets to their files. The crate `world` simulates the system below
-//! them. docs/faults.md has the faults and the promises, and ADR 34 the reasons. Reading order:
+//! Nodes and clients run their real code, down to sockets and files, on a simulated OS. docs/faults.md lists the faults
+//! and the invariants, and ADR 34 gives the rationale. Reading order:
 //!
-//! * [`plan`]: a seed becomes a cluster, its bounds and its faults.
-//! * [`story`]: one run in order. [`servers`], [`users`], [`faults`] and [`persistent`] act in it.
-//! * [`watch`], [`checks`], [`verdict`]: the nodes' steps, the promises, and the result.
-//! * [`runs`], [`failure`]: many runs, and what becomes of one that fails.
+//! * [`plan`]: derives a cluster, its tunables and its faults from a seed.
+//! * [`story`]: the stages of one run, which use [`servers`], [`users`], [`faults`] and [`persistent`].
+//! * [`watch`], [`checks`], [`verdict`]: the nodes' trace hooks, the invariants, and the result.
+//! * [`runs`], [`failure`]: parallel runs, failure reports and shrinking.
 
 #![forbid(unsafe_code)]
 
@@ -36,15 +36,15 @@ use clap::{Parser, value_parser};
 use serde::Serialize;
 
 use crate::plan::Plan;
-use crate::verdict::Verdict;
+use crate::verdict::RunOutcome;
 
-/// Seeds of a run for which nobody has chosen any.
+/// Default number of seeds when no seed is given.
 const FRESH_SEEDS: u64 = 100;
 
-/// Latest end of a fault in a file. The rest of a run's minute is for the recovery and the last checks.
+/// Latest end of a fault in a plan file. The rest of a run is for recovery and the final checks.
 const FAULTS_MS_MAX: u64 = 30_000;
 
-/// Run whole clusters in virtual time under random faults, and check every promise
+/// Run whole clusters in virtual time under random faults, and check every invariant
 #[derive(Parser)]
 #[command(name = "cargo xtask sim", bin_name = "cargo xtask sim")]
 struct Args {
@@ -54,22 +54,22 @@ struct Args {
     /// Number of seeds [default: 1 with --seed, --plan or --trace, otherwise 100]
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
     seeds: Option<u64>,
-    /// Servers at the beginning, 1 to 5 [default: chosen by the seed]
+    /// Initial number of nodes, 1 to 5 [default: chosen by the seed]
     #[arg(long, value_name = "N", value_parser = value_parser!(u8).range(1..=5))]
     nodes: Option<u8>,
-    /// Print the plan and everything that happens; a filter such as node=debug,sim=debug,openraft=info shows more
+    /// Print the plan and the full trace; a filter such as node=debug,sim=debug,openraft=info shows more
     #[arg(long, value_name = "FILTER", num_args = 0..=1, require_equals = true, default_missing_value = runs::FILTER, conflicts_with_all = ["seeds", "json", "twice", "shrink"])]
     trace: Option<String>,
-    /// Take the cluster and its faults from a file; the seeds then choose the rest
+    /// Read the cluster and its faults from a file; the seeds choose the rest
     #[arg(long, value_name = "FILE", conflicts_with = "nodes")]
     plan: Option<PathBuf>,
-    /// After a failure, drop the faults that it does not need, and write that plan to a file
+    /// After a failure, remove the faults that it does not need, and write that plan to a file
     #[arg(long, value_name = "FILE", conflicts_with = "json")]
     shrink: Option<PathBuf>,
     /// Run every seed twice, and fail if the two traces differ
     #[arg(long)]
     twice: bool,
-    /// Go on after a failure, and list all that fail
+    /// Continue after a failure, and list all failing seeds
     #[arg(long)]
     keep_going: bool,
     /// Print the summary as JSON, and nothing else
@@ -100,11 +100,11 @@ fn main() -> ExitCode {
     }
 }
 
-/// Returns whether every promise was kept.
+/// Returns whether every invariant held.
 fn command(args: &Args) -> Result<bool> {
     ensure!(cfg!(feature = "sealed"), "this build would use real sockets and clocks: run `cargo xtask sim`");
     if let Some(order) = &args.order {
-        return runs::carry_out(order).map(|()| true);
+        return runs::run_worker(order).map(|()| true);
     }
     let kept = args
         .plan
@@ -125,22 +125,22 @@ fn command(args: &Args) -> Result<bool> {
     }
     let (began, mut summary, mut failed) =
         (rig::wait::now(), Summary { first_seed: first, ..Summary::default() }, None);
-    runs::many((first..=last).map(plan), |plan, mut verdict| {
-        if args.twice && verdict.failure.is_none() {
-            verdict.failure = repeat(&plan, &verdict).err().map(|error| format!("{error:#}"));
+    runs::many((first..=last).map(plan), |plan, mut outcome| {
+        if args.twice && outcome.failure.is_none() {
+            outcome.failure = repeat(&plan, &outcome).err().map(|error| format!("{error:#}"));
         }
-        summary.add(plan.seed, &verdict);
-        let Some(failure) = &verdict.failure else { return Continue(()) };
+        summary.add(plan.seed, &outcome);
+        let Some(failure) = &outcome.failure else { return Continue(()) };
         if args.keep_going && !args.json {
             println!("seed {}: {failure}", plan.seed);
         }
-        failed.get_or_insert((plan, verdict));
+        failed.get_or_insert((plan, outcome));
         if args.keep_going { Continue(()) } else { Break(()) }
     })?;
     summary.seconds = began.elapsed().as_secs_f64();
     match failed {
         _ if args.json => println!("{}", serde_json::to_string(&summary)?),
-        Some((plan, verdict)) => explain(args, plan, &verdict)?,
+        Some((plan, outcome)) => explain(args, plan, &outcome)?,
         None => summary.print(),
     }
     Ok(summary.failures.is_empty())
@@ -150,35 +150,35 @@ fn read_plan(file: &Path) -> Result<Plan> {
     let plan: Plan = serde_json::from_slice(&fs::read(file)?)?;
     ensure!((1..=5).contains(&plan.cluster.nodes), "a cluster has 1 to 5 nodes");
     let is_short = plan.faults.iter().all(|fault| fault.at_ms.saturating_add(fault.lasts_ms) <= FAULTS_MS_MAX);
-    ensure!(is_short, "every fault has to be over after {FAULTS_MS_MAX} ms");
+    ensure!(is_short, "every fault must end within {FAULTS_MS_MAX} ms");
     ensure!(plan.persistent.is_none() || plan.faults.is_empty(), "a plan with persistent faults can have no others");
     Ok(plan)
 }
 
-fn repeat(plan: &Plan, first: &Verdict) -> Result<()> {
+fn repeat(plan: &Plan, first: &RunOutcome) -> Result<()> {
     ensure!(runs::one(plan, None)?.trace_hash == first.trace_hash, "a seed gives one trace: a second run has another");
     Ok(())
 }
 
 fn trace(plan: &Plan, filter: &str) -> Result<bool> {
     filter.parse::<tracing_subscriber::filter::Targets>().context("write the filter like node=debug,sim=debug")?;
-    let verdict = runs::one(plan, Some(filter))?;
-    let result = verdict.failure.as_deref().unwrap_or("every promise was kept");
-    // The reader may be a pager that has ended.
+    let outcome = runs::one(plan, Some(filter))?;
+    let result = outcome.failure.as_deref().unwrap_or("all invariants held");
+    // The output may go to a pager that has already exited.
     let _ = node::terminal::answer(&format!(
         "{plan}\n{}\ntrace hash {:016x}: {result}",
-        verdict.trace.join("\n"),
-        verdict.trace_hash
+        outcome.trace.join("\n"),
+        outcome.trace_hash
     ));
-    Ok(verdict.failure.is_none())
+    Ok(outcome.failure.is_none())
 }
 
-fn explain(args: &Args, plan: Plan, verdict: &Verdict) -> Result<()> {
+fn explain(args: &Args, plan: Plan, outcome: &RunOutcome) -> Result<()> {
     let nodes = args.nodes.map(|nodes| format!(" --nodes {nodes}"));
     let source = args.plan.as_ref().map(|file| format!(" --plan {}", file.display())).or(nodes);
-    failure::report(&plan, verdict, &format!("--seed {}{}", plan.seed, source.unwrap_or_default()));
+    failure::report(&plan, outcome, &format!("--seed {}{}", plan.seed, source.unwrap_or_default()));
     let Some(file) = &args.shrink else { return Ok(()) };
-    let plan = failure::shrink(plan, verdict)?;
+    let plan = failure::shrink(plan, outcome)?;
     fs::write(file, serde_json::to_string(&plan)? + "\n")
         .with_context(|| format!("cannot write {}", file.display()))?;
     println!("\n{plan}\nrun it: cargo xtask sim --plan {}", file.display());
@@ -186,10 +186,10 @@ fn explain(args: &Args, plan: Plan, verdict: &Verdict) -> Result<()> {
 }
 
 impl Summary {
-    fn add(&mut self, seed: u64, verdict: &Verdict) {
-        (self.seeds, self.virtual_ms) = (self.seeds + 1, self.virtual_ms + verdict.virtual_ms);
-        self.failures.extend(verdict.failure.clone().map(|failure| (seed, failure)));
-        for (what, times) in &verdict.counts {
+    fn add(&mut self, seed: u64, outcome: &RunOutcome) {
+        (self.seeds, self.virtual_ms) = (self.seeds + 1, self.virtual_ms + outcome.virtual_ms);
+        self.failures.extend(outcome.failure.clone().map(|failure| (seed, failure)));
+        for (what, times) in &outcome.counts {
             *self.counts.entry(what.clone()).or_default() += times;
         }
     }
@@ -199,7 +199,7 @@ impl Summary {
         let Summary { seeds, seconds, virtual_ms, .. } = *self;
         let (rate, hours) = (seeds as f64 / seconds, virtual_ms as f64 / 3_600_000.0);
         println!(
-            "every promise was kept; seeds: {seeds} in {seconds:.1} s, {rate:.1} a second; virtual hours: {hours:.2}"
+            "all invariants held; seeds: {seeds} in {seconds:.1} s, {rate:.1} a second; virtual hours: {hours:.2}"
         );
     }
 }

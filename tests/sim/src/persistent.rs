@@ -12,14 +12,14 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use contract::legacy_client::Client;
 use wire::codec::Codec;
-use world::{DiskHealth, Line, Machine, Process};
+use world::{DiskHealth, Link, Machine, Process};
 
 use crate::plan::{Crash, Persistent, Target};
 use crate::servers::{self, Server};
-use crate::time::{LOOK, by, ms};
+use crate::time::{POLL_INTERVAL, ms, retry_until};
 use crate::users::device::Device;
-use crate::users::people::{are_at_work, dial};
-use crate::verdict::{count, fail, lock, uphold};
+use crate::users::people::{dial, is_workload_running};
+use crate::verdict::{count, fail, lock, require};
 use crate::watch;
 
 /// Account whose writes measure progress.
@@ -43,10 +43,10 @@ impl Persistent {
         4 * ms(self.write_within_ms) + 3 * DETECTION_TIMEOUT
     }
 
-    /// Causes the faults, checks liveness, and ends them. People must be at work.
+    /// Injects the faults, checks liveness, and ends them. The workload must be running.
     pub(crate) fn run(self, devices: &[Arc<Device>]) {
         let all = servers::all();
-        let leader = uphold(current_leader());
+        let leader = require(current_leader());
         let mut followers = all.iter().filter(|server| server.machine != leader.machine).cloned();
         let (follower, last_follower) = (followers.next(), followers.next_back());
         let choose = |target| match target {
@@ -67,13 +67,13 @@ impl Persistent {
         let elections = watch::elections();
         let fsync = ms(self.fsync_ms);
         for server in &slow {
-            server.set_disk(DiskHealth { flush_min: fsync, flush: fsync, ..DiskHealth::SOUND });
+            server.set_disk(DiskHealth { fsync_min: fsync, fsync_max: fsync, ..DiskHealth::HEALTHY });
         }
         for server in &low {
             count("fault FullDisk", 1);
-            server.set_disk(DiskHealth { free_bytes: LOW_FREE_BYTES, ..DiskHealth::SOUND });
+            server.set_disk(DiskHealth { free_bytes: LOW_FREE_BYTES, ..DiskHealth::HEALTHY });
         }
-        set_links(&all, Line { delay: Line::SOUND.delay + ms(self.link_delay_ms), ..Line::SOUND });
+        set_links(&all, Link { delay: Link::HEALTHY.delay + ms(self.link_delay_ms), ..Link::HEALTHY });
         for server in &down {
             server.machine.cut_power();
             server.hold_down();
@@ -102,8 +102,8 @@ impl Persistent {
         world::log(format_args!("every server has acknowledged a write after {took:?}"));
         expect_writes(&writable, within);
 
-        all.iter().for_each(|server| server.set_disk(DiskHealth::SOUND));
-        set_links(&all, Line::SOUND);
+        all.iter().for_each(|server| server.set_disk(DiskHealth::HEALTHY));
+        set_links(&all, Link::HEALTHY);
         down.iter().for_each(|server| server.release());
     }
 }
@@ -112,7 +112,7 @@ impl Crash {
     /// Returns the server that stays down.
     fn cause(self) -> Option<Arc<Server>> {
         world::log(format_args!("FAULT {self:?}"));
-        let leader = uphold(current_leader());
+        let leader = require(current_leader());
         match self {
             Crash::KillLeader => leader.process().into_iter().for_each(Process::kill),
             Crash::CutLeaderPower => leader.machine.cut_power(),
@@ -137,25 +137,25 @@ fn without(servers: &[Arc<Server>], excluded: &[Arc<Server>]) -> Vec<Arc<Server>
     servers.iter().filter(|server| excluded.iter().all(|other| other.machine != server.machine)).cloned().collect()
 }
 
-fn set_links(servers: &[Arc<Server>], line: Line) {
+fn set_links(servers: &[Arc<Server>], link: Link) {
     for from in servers {
         let others = servers.iter().filter(|to| to.machine != from.machine);
-        others.for_each(|to| from.machine.set_line(to.machine, line));
+        others.for_each(|to| from.machine.set_link(to.machine, link));
     }
 }
 
-/// Starts a client for each server that writes without pause, and reconnects after any error.
+/// Starts one client per server that writes continuously and reconnects after any error.
 fn start_probes(servers: &[Arc<Server>], sends_messages: bool) {
     let signed_up = Client::signed_up(servers[0].address(), Codec::Json, PROBE);
-    uphold(signed_up.map(drop).context("people can sign up"));
+    require(signed_up.map(drop).context("people can sign up"));
     let machine = Machine::new(PROBE);
     for address in servers.iter().map(|server| server.address()) {
         machine.start(move || {
-            while are_at_work() {
+            while is_workload_running() {
                 if let Err(error) = probe(address, sends_messages) {
                     tracing::debug!(%address, %error, "a probe write has failed");
                 }
-                sleep(LOOK);
+                sleep(POLL_INTERVAL);
             }
         });
     }
@@ -166,13 +166,13 @@ fn probe(address: SocketAddr, sends_messages: bool) -> Result<()> {
     let mut client = Client::greet(dial(address)?, Codec::Json, Duration::from_secs(30))?;
     client.login(PROBE)?;
     let chat = sends_messages.then(|| client.start_chat(PROBE, PROBE)).transpose()?;
-    while are_at_work() {
+    while is_workload_running() {
         match &chat {
             Some(chat) => client.send(chat, PROBE, "probe")?,
             None => client.set_limit(PROBE, "5")?,
         }
         lock(&ACKNOWLEDGED).insert(address, world::now());
-        sleep(2 * LOOK);
+        sleep(2 * POLL_INTERVAL);
     }
     Ok(())
 }
@@ -180,7 +180,7 @@ fn probe(address: SocketAddr, sends_messages: bool) -> Result<()> {
 /// Waits until each server has acknowledged another write, and returns the time that took.
 fn expect_writes(servers: &[Arc<Server>], within: Duration) -> Duration {
     let since = world::now();
-    by(since + within, "a majority accepts writes while a fault lasts", || {
+    retry_until(since + within, "a majority accepts writes while a fault lasts", || {
         servers.iter().try_for_each(|server| {
             let newest = lock(&ACKNOWLEDGED).get(&server.address()).copied();
             ensure!(newest > Some(since + IN_FLIGHT), "{} has acknowledged none in {within:?}", server.name);
@@ -192,7 +192,7 @@ fn expect_writes(servers: &[Arc<Server>], within: Duration) -> Duration {
 
 /// Waits until the status of every server has a warning with `text` about the disk of `faulty`.
 fn expect_warning(servers: &[Arc<Server>], faulty: &Server, text: &str) {
-    by(world::now() + DETECTION_TIMEOUT, "the status names a slow or full disk", || {
+    retry_until(world::now() + DETECTION_TIMEOUT, "the status names a slow or full disk", || {
         servers.iter().try_for_each(|server| {
             let warnings = server.warnings()?;
             let names_it = |warning: &String| server.machine == faulty.machine || warning.contains(&faulty.name);
@@ -203,16 +203,16 @@ fn expect_warning(servers: &[Arc<Server>], faulty: &Server, text: &str) {
     });
 }
 
-/// Checks that the log of a server with a low disk stops growing, and that its clients move to the others.
+/// Checks that the log of a server that is low on disk space stops growing, and that its clients fail over.
 fn expect_paused(low: &Server, others: &[Arc<Server>], devices: &[Arc<Device>]) {
-    by(world::now() + DETECTION_TIMEOUT, "a server with a low disk takes no entries", || {
+    retry_until(world::now() + DETECTION_TIMEOUT, "a server with a low disk takes no entries", || {
         let before = low.status()?.last_log;
         expect_writes(others, DETECTION_TIMEOUT);
         let after = low.status()?.last_log;
         ensure!(before == after, "the log of {} has grown from {before:?} to {after:?}", low.name);
         Ok(())
     });
-    by(world::now() + DETECTION_TIMEOUT, "clients leave a server with a low disk", || {
+    retry_until(world::now() + DETECTION_TIMEOUT, "clients leave a server with a low disk", || {
         devices.iter().try_for_each(|device| {
             ensure!(device.shown().link.node != low.name, "{} is still there", device.name);
             device.is_online()

@@ -1,24 +1,25 @@
-//! Everything that is decided before a run: the cluster, its bounds and its faults.
+//! The plan of a run: the cluster, its tunables and its faults.
 //!
-//! A plan is data. So it can be shrunk, and kept in a file when its seed has come to mean something else.
+//! A plan is data, so it can be shrunk, and saved to a file that stays valid when code changes alter what its seed
+//! does.
 
 use std::fmt;
 
 use fastrand::Rng;
-use node::scale::Scale;
+use node::scale::Tunables;
 use serde::{Deserialize, Serialize};
-use wire::replication::command::{RULE_LEVEL, RULE_LEVEL_COMPARES, RULE_LEVEL_ENDS, RULE_LEVEL_SKIPS};
+use wire::replication::command::{CLUSTER_VERSION, VERSION_RETRY_CHECK, VERSION_SESSION_DEVICES, VERSION_SKIP_NUMBERS};
 
-/// Time within which faults begin, after the cluster is formed.
-const STORM_MS: u64 = 3000;
+/// Faults start within this time after the cluster has formed.
+const FAULT_WINDOW_MS: u64 = 3000;
 
-/// Time after which a link that is cut has ended.
-const OUTLASTS_A_LINK_MS: u64 = node::limits::LINK_IDLE_TIMEOUT.as_millis() as u64 + 500;
+/// Time after which a partitioned link has timed out.
+const PAST_LINK_TIMEOUT_MS: u64 = node::limits::LINK_IDLE_TIMEOUT.as_millis() as u64 + 500;
 
-/// Seeds in a row that have the same cluster. Forming one takes two fifths of a run, so they share that work.
+/// Number of consecutive seeds that share one cluster, because forming it takes two fifths of a run.
 pub(crate) const SEEDS_PER_CLUSTER: usize = 20;
 
-/// Seeds among those of a cluster that have persistent faults. Such a run takes several times as long as the others.
+/// Number of seeds per cluster that have persistent faults. Such a run takes several times as long as the others.
 const PERSISTENT_SEEDS: u64 = 2;
 
 /// Devices with the client library, each with its account.
@@ -26,7 +27,7 @@ pub(crate) const DEVICES: [(&str, &str); 3] = [("ann-desk", "ann"), ("ann-hand",
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Plan {
-    /// Seed of all choices from the first fault on: times, orders, losses, and what people do.
+    /// Seed for everything from the first fault on: timing, scheduling, packet loss and the workload.
     pub(crate) seed: u64,
     pub(crate) cluster: Cluster,
     pub(crate) faults: Vec<Fault>,
@@ -40,7 +41,7 @@ pub(crate) struct Plan {
     pub(crate) recovery: Option<Recovery>,
 }
 
-/// Wrong uses of `node recover`, with which a run may end.
+/// Misuses of `node recover` that a run may end with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Recovery {
     BesideMajority,
@@ -49,12 +50,13 @@ pub(crate) enum Recovery {
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Cluster {
-    /// Seed of all choices until the cluster is formed and people have signed up.
+    /// Seed for everything until the cluster has formed and the users have signed up.
     pub(crate) seed: u64,
     pub(crate) nodes: usize,
-    /// Newest rules that the first servers know.
-    pub(crate) rule_level: u16,
-    pub(crate) scale: Scale,
+    /// Highest cluster version that the initial servers support.
+    #[serde(rename = "rule_level")]
+    pub(crate) cluster_version: u16,
+    pub(crate) scale: Tunables,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -78,10 +80,10 @@ pub(crate) enum Kind {
     FullDisk,
     FailingDisk,
     Isolation,
-    Deafness,
-    Muteness,
+    InboundPartition,
+    OutboundPartition,
     Partition,
-    BadLines,
+    LossyLinks,
     ClockAhead,
     ClockBehind,
     ClockStopped,
@@ -95,8 +97,8 @@ pub(crate) enum Kind {
     OldDisk,
 }
 
-/// Faults that may come any number of times. Those that stand twice come more often.
-const PASSING: &[Kind] = {
+/// Transient faults, which may occur any number of times. Those listed twice are more likely.
+const TRANSIENT: &[Kind] = {
     use Kind::*;
     &[
         Kill,
@@ -111,10 +113,10 @@ const PASSING: &[Kind] = {
         FailingDisk,
         Isolation,
         Isolation,
-        Deafness,
-        Muteness,
+        InboundPartition,
+        OutboundPartition,
         Partition,
-        BadLines,
+        LossyLinks,
         ClockAhead,
         ClockBehind,
         ClockStopped,
@@ -123,21 +125,21 @@ const PASSING: &[Kind] = {
     ]
 };
 
-/// Faults that cost a vote for good. A plan has one at most, because no cluster outlives the loss of its majority.
-const LOSSES: &[Kind] = &[Kind::Removal, Kind::WipedDisk, Kind::LostDatabases, Kind::OldDisk];
+/// Faults that permanently lose a voter. A plan has at most one, because no cluster survives the loss of its majority.
+const PERMANENT: &[Kind] = &[Kind::Removal, Kind::WipedDisk, Kind::LostDatabases, Kind::OldDisk];
 
-/// Choice of the server that a fault strikes.
+/// Selects the server that a fault targets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Victim {
     Any,
     Leader,
-    /// The server that was set up last. Only kept plans choose it, to follow a newcomer through several faults.
+    /// The most recently added server. Only regression plans use it, to hit a joining node with several faults.
     Newest,
-    /// The next server that comes to this point, a few turns of its threads later.
+    /// The next server to reach this point, a few time slices later.
     Next(Moment),
 }
 
-/// Points in the work of a server at which a fault does most harm.
+/// Points in a server's execution at which a fault is most likely to expose a bug.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Moment {
     Start,
@@ -147,9 +149,9 @@ pub(crate) enum Moment {
     Purge,
     SnapshotSent,
     SnapshotReceived,
-    /// The first of the two steps of a change of the voters.
+    /// The joint configuration, which is the first step of a change of voters.
     Joint,
-    /// The second step, or a change of the learners.
+    /// The final configuration, or a change of learners.
     Members,
 }
 
@@ -167,10 +169,11 @@ impl Plan {
         let rng = &mut Rng::with_seed(!seed);
         let cluster = Cluster::draw(seed / SEEDS_PER_CLUSTER as u64, nodes);
         if seed % (SEEDS_PER_CLUSTER as u64) < PERSISTENT_SEEDS {
-            // Under small bounds a slow disk could not keep up with what people write, and would chase snapshots for ever.
-            let Scale { run_commands_max, batch_bytes_max, outcomes_kept, log_kept_entries, checkpoint_bytes, .. } =
-                Scale::USUAL;
-            let scale = Scale {
+            // With small tunables a slow disk could not keep up with the workload, and would install snapshots forever.
+            let Tunables {
+                run_commands_max, batch_bytes_max, outcomes_kept, log_kept_entries, checkpoint_bytes, ..
+            } = Tunables::DEFAULT;
+            let scale = Tunables {
                 run_commands_max,
                 batch_bytes_max,
                 outcomes_kept,
@@ -188,32 +191,32 @@ impl Plan {
                 persistent,
             };
         }
-        // A run has few kinds, so that each of them comes often and meets itself (Groce et al., "Swarm testing", 2012).
-        let menu: Vec<Kind> = (0..rng.usize(2..=6)).map(|_| pick(rng, PASSING)).collect();
+        // Each run uses few kinds, so that each occurs often and overlaps itself (Groce et al., "Swarm testing", 2012).
+        let menu: Vec<Kind> = (0..rng.usize(2..=6)).map(|_| pick(rng, TRANSIENT)).collect();
         let mut kinds: Vec<Kind> = (0..rng.usize(3..=9)).map(|_| pick(rng, &menu)).collect();
         kinds.extend((rng.u8(..6) == 0).then_some(Kind::Join));
-        // Older rules take the writes of an old profile for repetitions.
-        kinds.extend((rng.u8(..10) == 0 && cluster.rule_level >= RULE_LEVEL_COMPARES).then_some(Kind::OldProfile));
-        kinds.extend((cluster.nodes >= 3 && rng.u8(..3) == 0).then(|| pick(rng, LOSSES)));
+        // Older cluster versions mistake the writes of a rolled-back profile for retries.
+        kinds.extend((rng.u8(..10) == 0 && cluster.cluster_version >= VERSION_RETRY_CHECK).then_some(Kind::OldProfile));
+        kinds.extend((cluster.nodes >= 3 && rng.u8(..3) == 0).then(|| pick(rng, PERMANENT)));
         kinds.extend((cluster.nodes == 2 && rng.u8(..6) == 0).then_some(Kind::Removal));
-        if cluster.rule_level < RULE_LEVEL {
+        if cluster.cluster_version < CLUSTER_VERSION {
             kinds.extend(vec![Kind::Upgrade; rng.usize(1..=cluster.nodes + 1)]);
         }
         let mut faults: Vec<Fault> = kinds.into_iter().map(|kind| Fault::draw(rng, kind)).collect();
         match rng.u8(..8) {
             0 | 1 => faults.extend(Fault::during_a_snapshot(rng)),
-            2 => faults.extend(Fault::comeback(rng)),
+            2 => faults.extend(Fault::returning_leader(rng)),
             _ => {}
         }
-        strike_a_change(&mut faults, rng);
+        target_membership_change(&mut faults, rng);
         faults.sort_by_key(|fault| fault.at_ms);
         let recovery = (rng.u8(..10) == 0).then(|| pick(rng, &[Recovery::BesideMajority, Recovery::OnTwoSurvivors]));
-        // Older rules cannot skip numbers.
-        let rolls_back = rng.u8(..5) == 0 && cluster.rule_level >= RULE_LEVEL_SKIPS && recovery.is_none();
+        // Older cluster versions cannot skip numbers.
+        let rolls_back = rng.u8(..5) == 0 && cluster.cluster_version >= VERSION_SKIP_NUMBERS && recovery.is_none();
         Plan { seed, cluster, faults, rolls_back, recovery, persistent: None }
     }
 
-    /// This plan under its own seed and the next ones.
+    /// This plan with `count` consecutive seeds, starting at its own.
     pub(crate) fn under_seeds(self, count: u64) -> impl Iterator<Item = Plan> {
         (0..count).map(move |step| Plan { seed: self.seed.wrapping_add(step), ..self.clone() })
     }
@@ -235,27 +238,32 @@ impl Cluster {
     fn draw(seed: u64, nodes: Option<usize>) -> Cluster {
         let rng = &mut Rng::with_seed(!seed).fork();
         let nodes = nodes.unwrap_or(pick(rng, &[1, 2, 3, 3, 3, 3, 3, 3, 4, 5]));
-        let rule_level = if rng.u8(..8) == 0 { rng.u16(RULE_LEVEL_ENDS..RULE_LEVEL) } else { RULE_LEVEL };
-        Cluster { seed, nodes, rule_level, scale: small_scale(rng) }
+        let cluster_version =
+            if rng.u8(..8) == 0 { rng.u16(VERSION_SESSION_DEVICES..CLUSTER_VERSION) } else { CLUSTER_VERSION };
+        Cluster { seed, nodes, cluster_version, scale: small_scale(rng) }
     }
 }
 
 impl Fault {
-    /// An absence that outlasts the log, and a fault for the snapshot after it. By chance the two seldom meet.
+    /// An outage that outlasts the log, then a fault during the resulting snapshot. This rarely happens by chance.
     fn during_a_snapshot(rng: &mut Rng) -> [Fault; 2] {
-        let at_ms = rng.u64(..STORM_MS / 3);
-        let absence = Fault { at_ms, lasts_ms: STORM_MS / 2, kind: Kind::Kill, victim: Victim::Any };
+        let at_ms = rng.u64(..FAULT_WINDOW_MS / 3);
+        let absence = Fault { at_ms, lasts_ms: FAULT_WINDOW_MS / 2, kind: Kind::Kill, victim: Victim::Any };
         let kind = pick(rng, &[Kind::PowerCut, Kind::Kill, Kind::Isolation]);
         let victim = Victim::Next(pick(rng, &[Moment::SnapshotSent, Moment::SnapshotReceived]));
-        // A shorter cut would only delay the snapshot.
-        let lasts_ms = if kind == Kind::Isolation { OUTLASTS_A_LINK_MS } else { rng.u64(..STORM_MS / 2) };
+        // A shorter partition would only delay the snapshot.
+        let lasts_ms = if kind == Kind::Isolation { PAST_LINK_TIMEOUT_MS } else { rng.u64(..FAULT_WINDOW_MS / 2) };
         [absence, Fault { at_ms: at_ms + absence.lasts_ms, lasts_ms, kind, victim }]
     }
 
-    /// A leader is cut off for longer than the log is kept. Then its successors fail, so that it may lead again.
-    fn comeback(rng: &mut Rng) -> [Fault; 3] {
-        let cut =
-            Fault { at_ms: rng.u64(..STORM_MS / 6), lasts_ms: STORM_MS, kind: Kind::Isolation, victim: Victim::Leader };
+    /// Isolates a leader for longer than the log is retained, then fails its successors so that it may be re-elected.
+    fn returning_leader(rng: &mut Rng) -> [Fault; 3] {
+        let cut = Fault {
+            at_ms: rng.u64(..FAULT_WINDOW_MS / 6),
+            lasts_ms: FAULT_WINDOW_MS,
+            kind: Kind::Isolation,
+            victim: Victim::Leader,
+        };
         let kill =
             |after_ms| Fault { at_ms: cut.at_ms + cut.lasts_ms + after_ms, lasts_ms: 100, kind: Kind::Kill, ..cut };
         [cut, kill(1000), Fault { kind: Kind::Isolation, lasts_ms: 800, ..kill(1500) }]
@@ -266,7 +274,7 @@ impl Fault {
         let longest_ms = if rng.u8(..20) == 0 { 14_000 } else { pick(rng, &[100, 1000, 2500, 4000]) };
         let next = Victim::Next(pick(rng, MOMENTS));
         let victim = pick(rng, &[Victim::Any, Victim::Leader, next]);
-        Fault { at_ms: rng.u64(..STORM_MS), lasts_ms: rng.u64(..longest_ms), kind, victim }
+        Fault { at_ms: rng.u64(..FAULT_WINDOW_MS), lasts_ms: rng.u64(..longest_ms), kind, victim }
     }
 }
 
@@ -324,15 +332,15 @@ impl Persistent {
             faults.fsync_ms = pick(rng, &[100, 250, 250, 500, 1000]);
         }
         faults.link_delay_ms = pick(rng, &[0, 0, 0, 30, 150]);
-        // A start takes some twenty fsyncs. The kept plans check the tighter bounds of a failover.
+        // A start takes about twenty fsyncs. The regression plans check the tighter bounds of a failover.
         let fsyncs = if faults.crash == Some(Crash::ColdStart) { 60 } else { 25 };
         faults.write_within_ms = 8000 + fsyncs * faults.fsync_ms + 40 * faults.link_delay_ms;
         faults
     }
 }
 
-/// Moves some faults into a change of the voters. That takes milliseconds, so chance seldom strikes it.
-fn strike_a_change(faults: &mut [Fault], rng: &mut Rng) {
+/// Moves some faults into a membership change, which takes milliseconds and is rarely hit by chance.
+fn target_membership_change(faults: &mut [Fault], rng: &mut Rng) {
     let is_change = |fault: &Fault| matches!(fault.kind, Kind::Join | Kind::Removal);
     let Some(change) = faults.iter().copied().rfind(is_change) else { return };
     for fault in faults {
@@ -342,10 +350,10 @@ fn strike_a_change(faults: &mut [Fault], rng: &mut Rng) {
     }
 }
 
-/// Bounds under which an absence of a second or two outlasts the log.
-fn small_scale(rng: &mut Rng) -> Scale {
+/// Tunables so small that an outage of a second or two outlasts the log.
+fn small_scale(rng: &mut Rng) -> Tunables {
     let run_commands_max = pick(rng, &[1, 2, 4, 16]);
-    Scale {
+    Tunables {
         snapshot_entries: rng.u64(4..16),
         log_kept_entries: rng.u64(1..12),
         purged_entries_min: rng.u64(1..4),
@@ -355,7 +363,7 @@ fn small_scale(rng: &mut Rng) -> Scale {
         run_commands_max,
         batch_bytes_max: pick(rng, &[64, 1 << 20]),
         outcomes_kept: run_commands_max * rng.usize(1..3),
-        silence_ms_max: pick(rng, &[2000, 5000, Scale::USUAL.silence_ms_max]),
+        silence_ms_max: pick(rng, &[2000, 5000, Tunables::DEFAULT.silence_ms_max]),
         password_cost: (8, 1, 1),
     }
 }

@@ -7,21 +7,21 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
-use world::Line;
+use world::Link;
 
 use crate::plan::Recovery;
 use crate::servers::{self, Server};
-use crate::time::{by, ms};
+use crate::time::{ms, retry_until};
 use crate::users::clerk;
 use crate::users::device::Device;
-use crate::verdict::{count, fail, uphold};
+use crate::verdict::{count, fail, require};
 use crate::watch;
 
 /// Time for each step: an election, or the detection of a fork.
 const TIMEOUT: Duration = Duration::from_secs(12);
 
-/// Time after which a server that wrongly obeys a recovered one has stopped.
-const OBEDIENCE_TIMEOUT: Duration = Duration::from_secs(6);
+/// Time by which a server that wrongly accepts its removal by a recovered node has stopped.
+const WRONGFUL_STOP_TIMEOUT: Duration = Duration::from_secs(6);
 
 pub(crate) fn misuse(recovery: Recovery, devices: &[Arc<Device>], rng: &mut Rng) {
     let mut servers = servers::all();
@@ -40,14 +40,14 @@ pub(crate) fn misuse(recovery: Recovery, devices: &[Arc<Device>], rng: &mut Rng)
 fn beside_majority(servers: &[Arc<Server>], rng: &mut Rng) {
     count("fault recovery beside a majority", 1);
     let (victim, majority) = (&servers[0], &servers[1..]);
-    let set_lines = |line| {
+    let set_links = |link| {
         for other in majority {
-            victim.machine.set_line(other.machine, line);
-            other.machine.set_line(victim.machine, line);
+            victim.machine.set_link(other.machine, link);
+            other.machine.set_link(victim.machine, link);
         }
     };
     let serves = || {
-        by(world::now() + TIMEOUT, "a live majority outlasts a recovery", || {
+        retry_until(world::now() + TIMEOUT, "a live majority outlasts a recovery", || {
             majority.iter().try_for_each(|server| clerk::write_at(server.address()).context(server.name.clone()))
         });
     };
@@ -55,18 +55,18 @@ fn beside_majority(servers: &[Arc<Server>], rng: &mut Rng) {
     if !victim.recover().is_err_and(|error| format!("{error:#}").contains("still has a majority")) {
         fail("a recovery is refused while a majority answers");
     }
-    set_lines(Line::CUT);
+    set_links(Link::CUT);
     serves();
-    uphold(victim.recover().context("a server that is cut off can be recovered"));
+    require(victim.recover().context("a server that is cut off can be recovered"));
     victim.release();
     sleep(ms(rng.u64(..1000)));
-    set_lines(Line::SOUND);
-    by(world::now() + TIMEOUT, "both sides report a fork", || all_report_a_fork(servers));
+    set_links(Link::HEALTHY);
+    retry_until(world::now() + TIMEOUT, "both sides report a fork", || all_report_a_fork(servers));
     // The rest may lose its majority meanwhile. A server that stops fails the run in `Server::supervise`.
     majority[0].hold_down();
     sleep(ms(rng.u64(..8000)));
     majority[0].release();
-    sleep(OBEDIENCE_TIMEOUT);
+    sleep(WRONGFUL_STOP_TIMEOUT);
     serves();
 }
 
@@ -75,12 +75,12 @@ fn on_two_survivors(servers: &[Arc<Server>], rng: &mut Rng) {
     count("fault recovery on two survivors", 1);
     servers.iter().for_each(|server| server.hold_down());
     let survivors = &servers[..2];
-    survivors.iter().for_each(|server| uphold(server.recover().context("a survivor can be recovered")));
+    survivors.iter().for_each(|server| require(server.recover().context("a survivor can be recovered")));
     for server in survivors {
         server.release();
         sleep(ms(rng.u64(..3000)));
     }
-    by(world::now() + TIMEOUT, "both sides report a fork", || all_report_a_fork(survivors));
+    retry_until(world::now() + TIMEOUT, "both sides report a fork", || all_report_a_fork(survivors));
 }
 
 fn all_report_a_fork(servers: &[Arc<Server>]) -> Result<()> {

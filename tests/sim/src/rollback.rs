@@ -12,17 +12,17 @@ use client_fltk::model::Model;
 use fastrand::Rng;
 
 use crate::plan::pick;
-use crate::time::{PATIENCE, by, ms};
+use crate::time::{STAGE_TIMEOUT, ms, retry_until};
 use crate::users::bot;
 use crate::users::device::Device;
 use crate::users::people::{PEOPLE, messages};
 use crate::verdict::count;
 use crate::{servers, watch};
 
-/// Takes the snapshot, writes a history, rolls back, and writes another one. Some clients sleep through all of the
-/// second history. Returns the texts that each device has shown before the rollback.
+/// Takes the snapshot, writes a history, rolls back, and writes a second one. Some clients are offline for all of the
+/// second history. Returns the texts that each device showed before the rollback.
 pub(crate) fn cause(devices: &[Arc<Device>], rng: &mut Rng) -> Vec<BTreeSet<String>> {
-    messages().forget_places();
+    messages().ignore_positions();
     let mut writer = rng.fork();
     let (disks, consensus) = thread::scope(|scope| {
         // The snapshot has entries in every stage from appended to applied.
@@ -68,9 +68,9 @@ pub(crate) fn is_readable(device: &Device, shown: &BTreeSet<String>) -> Result<(
     Ok(())
 }
 
-/// Sends so many messages to each account whose clients are checked.
+/// Sends `count` messages to each account whose clients are checked.
 fn write(count: u8, rng: &mut Rng) {
-    by(world::now() + PATIENCE, "the cluster takes writes around a rollback", || {
+    retry_until(world::now() + STAGE_TIMEOUT, "the cluster takes writes around a rollback", || {
         let mut client = bot::log_in(pick(rng, &servers::all()).address(), pick(rng, &bot::SENDERS))?;
         let mut receivers = (0..count).flat_map(|_| [PEOPLE[0], PEOPLE[1], bot::ACCOUNT]);
         receivers.try_for_each(|receiver| bot::send(&mut client, receiver))

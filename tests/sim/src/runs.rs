@@ -1,4 +1,4 @@
-//! Many runs side by side, each in a process of its own: a world is never freed, and nodes have static variables.
+//! Runs plans in parallel, each in its own process: the simulated OS is never freed, and nodes have static variables.
 
 use std::io::{IsTerminal, Write};
 use std::ops::ControlFlow;
@@ -13,71 +13,71 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::{Plan, SEEDS_PER_CLUSTER};
 use crate::story;
-use crate::verdict::{Verdict, lock};
+use crate::verdict::{RunOutcome, lock};
 
-/// Log lines in a trace, unless somebody asks for others.
+/// Default log filter for traces.
 pub(crate) const FILTER: &str = "node=info";
 
 /// Lines from the end of the trace that are shown with a failure.
 const TAIL_LINES: usize = 50;
 
-/// Seconds of processor time after which a run counts as an endless loop. A usual one takes less than one.
+/// CPU seconds after which a run counts as an infinite loop. A normal run takes less than one.
 const PROCESSOR_S_MAX: u64 = 20;
 
-/// Settings of the allocator: one heap in large pages, which never shrinks. A short process otherwise spends much of its
+/// Allocator settings: one heap in huge pages that never shrinks. Otherwise a short-lived process spends much of its
 /// time on page faults.
 const ALLOCATOR: &str = "glibc.malloc.arena_max=1:glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216:\
                          glibc.malloc.trim_threshold=1073741824:glibc.malloc.mmap_threshold=1048576:\
                          glibc.malloc.tcache_count=1000";
 
 #[derive(Serialize, Deserialize)]
-struct Order {
+struct Job {
     /// Plans with the same cluster and different seeds, at least one.
     plans: Vec<Plan>,
-    /// Filter of the log, if the whole trace is wanted.
+    /// Log filter, if the full trace is wanted.
     trace: Option<String>,
 }
 
-/// Runs a plan in a new process. With a filter for the `trace`, the verdict has all of it.
-pub(crate) fn one(plan: &Plan, trace: Option<&str>) -> Result<Verdict> {
+/// Runs a plan in a new process. If `trace` is a filter, the outcome includes the full trace.
+pub(crate) fn one(plan: &Plan, trace: Option<&str>) -> Result<RunOutcome> {
     Ok(of_one_cluster(std::slice::from_ref(plan), trace)?.remove(0))
 }
 
-fn of_one_cluster(plans: &[Plan], trace: Option<&str>) -> Result<Vec<Verdict>> {
-    let order = serde_json::to_string(&Order { plans: plans.to_vec(), trace: trace.map(str::to_owned) })?;
-    // This path leads to the same program even after a new build.
+fn of_one_cluster(plans: &[Plan], trace: Option<&str>) -> Result<Vec<RunOutcome>> {
+    let order = serde_json::to_string(&Job { plans: plans.to_vec(), trace: trace.map(str::to_owned) })?;
+    // This path refers to the running binary even after a rebuild.
     let mut command = Command::new("/proc/self/exe");
     command.args(["--order", &order]).env_clear().env("GLIBC_TUNABLES", ALLOCATOR).stderr(Stdio::inherit());
-    // This variable switches a bug of `cargo xtask mutants` on.
+    // This variable enables one bug of `cargo xtask mutants`.
     command.envs(std::env::vars_os().filter(|(name, _)| name == "PLANTED"));
     let output = command.output().context("cannot start a run")?;
     ensure!(output.status.success(), "the cluster of seed {} was not formed: {}", plans[0].seed, output.status);
-    let verdicts =
-        serde_json::Deserializer::from_slice(&output.stdout).into_iter().collect::<Result<Vec<Verdict>, _>>()?;
-    let of = |plan: &Plan| verdicts.iter().find(|verdict| verdict.seed.is_none_or(|seed| seed == plan.seed)).cloned();
-    plans.iter().map(|plan| of(plan).context("a run has printed no verdict")).collect()
+    let outcomes =
+        serde_json::Deserializer::from_slice(&output.stdout).into_iter().collect::<Result<Vec<RunOutcome>, _>>()?;
+    let of = |plan: &Plan| outcomes.iter().find(|outcome| outcome.seed.is_none_or(|seed| seed == plan.seed)).cloned();
+    plans.iter().map(|plan| of(plan).context("a run has printed no outcome")).collect()
 }
 
-/// The other side of [`of_one_cluster`].
-pub(crate) fn carry_out(order: &str) -> Result<()> {
-    let Order { plans, trace } = serde_json::from_str(order)?;
+/// Entry point of the worker process that [`of_one_cluster`] starts.
+pub(crate) fn run_worker(order: &str) -> Result<()> {
+    let Job { plans, trace } = serde_json::from_str(order)?;
     setrlimit(Resource::Cpu, Rlimit { current: Some(PROCESSOR_S_MAX), maximum: Some(PROCESSOR_S_MAX) })?;
-    let mut verdict = story::run(plans[0].cluster, plans, trace.as_deref().unwrap_or(FILTER).parse()?);
+    let mut outcome = story::run(plans[0].cluster, plans, trace.as_deref().unwrap_or(FILTER).parse()?);
     if trace.is_none() {
-        verdict.trace.drain(..verdict.trace.len().saturating_sub(TAIL_LINES));
+        outcome.trace.drain(..outcome.trace.len().saturating_sub(TAIL_LINES));
     }
-    Ok(std::io::stdout().write_all(&serde_json::to_vec(&verdict)?)?)
+    Ok(std::io::stdout().write_all(&serde_json::to_vec(&outcome)?)?)
 }
 
-/// Runs plans on all processors, and hands their verdicts to `take` in the order of the plans.
+/// Runs plans on all CPUs, and passes their outcomes to `take` in plan order.
 pub(crate) fn many(
     plans: impl Iterator<Item = Plan> + Send,
-    mut take: impl FnMut(Plan, Verdict) -> ControlFlow<()>,
+    mut take: impl FnMut(Plan, RunOutcome) -> ControlFlow<()>,
 ) -> Result<()> {
     let (total, _) = plans.size_hint();
     let batches = &Mutex::new(by_cluster(plans));
     thread::scope(|scope| {
-        let (done, verdicts) = mpsc::channel();
+        let (done, outcomes) = mpsc::channel();
         let allowed = sched_getaffinity(None)?;
         let processors = (0..CpuSet::MAX_CPU).filter(|&processor| allowed.is_set(processor));
         for (done, processor) in vec![done; thread::available_parallelism()?.get()].into_iter().zip(processors) {
@@ -88,12 +88,12 @@ pub(crate) fn many(
             });
         }
         let (mut early, mut taken) = (std::collections::BTreeMap::new(), 0);
-        for (first, verdicts, plans) in verdicts {
-            early.extend((first..).zip(plans.into_iter().zip(verdicts?)));
+        for (first, outcomes, plans) in outcomes {
+            early.extend((first..).zip(plans.into_iter().zip(outcomes?)));
             show_progress("");
-            while let Some((plan, verdict)) = early.remove(&taken) {
+            while let Some((plan, outcome)) = early.remove(&taken) {
                 taken += 1;
-                if take(plan, verdict).is_break() || taken == total {
+                if take(plan, outcome).is_break() || taken == total {
                     return Ok(());
                 }
             }
@@ -103,7 +103,7 @@ pub(crate) fn many(
     })
 }
 
-/// Groups neighbours with the same cluster. Each group comes with the index of its first plan.
+/// Groups consecutive plans with the same cluster. Each group comes with the index of its first plan.
 fn by_cluster(plans: impl Iterator<Item = Plan>) -> impl Iterator<Item = (usize, Vec<Plan>)> {
     let mut plans = plans.enumerate().peekable();
     std::iter::from_fn(move || {
@@ -113,11 +113,11 @@ fn by_cluster(plans: impl Iterator<Item = Plan>) -> impl Iterator<Item = (usize,
     })
 }
 
-/// Binds this thread and its children to a processor. A run that starts a thread then need not wait for another one.
+/// Pins this thread and its children to one CPU, so that a run that starts a thread need not wait for another CPU.
 fn stay_on(processor: usize) {
     let mut only = CpuSet::new();
     only.set(processor);
-    // A refusal only costs speed.
+    // A failure only costs speed.
     let _ = sched_setaffinity(None, &only);
 }
 

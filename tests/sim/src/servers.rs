@@ -1,6 +1,6 @@
-//! Real nodes on simulated machines, each with an operator who does what the manual says and nothing else.
+//! Real nodes on simulated machines, each supervised by an operator who follows the manual and does nothing else.
 //!
-//! A node that ends without a reason that the operator knows of has broken a promise.
+//! A node that exits for a reason that the operator does not expect violates an invariant.
 
 use std::collections::BTreeMap;
 use std::mem::ManuallyDrop;
@@ -11,7 +11,7 @@ use std::thread::{self, sleep};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use node::cluster::begin::BeginError;
+use node::cluster::begin::BootstrapError;
 use node::cluster::identity::IdentityError;
 use node::config::args::RunArgs;
 use node::config::resolved::Config;
@@ -20,72 +20,73 @@ use node::rescue::recover::recover;
 use node::run::{RunError, run_until};
 use node::signals::Signals;
 use rig::admin::{self, Status};
-use wire::replication::command::RULE_LEVEL;
+use wire::replication::command::CLUSTER_VERSION;
 use wire::replication::join::JoinRefusal;
 use world::{DiskHealth, DiskImage, Machine, Process};
 
-use crate::time::{LOOK, ms};
+use crate::time::{POLL_INTERVAL, ms};
 use crate::verdict::{count, fail, lock};
 use crate::watch;
 
 const PORT: u16 = 5555;
 const DATA_DIR: &str = "/data";
 
-/// Time for which an operator waits for one server, before trying the next.
-const ADMIN_PATIENCE: Duration = ms(1000);
+/// How long an operator waits for one server before trying the next.
+const ADMIN_TIMEOUT: Duration = ms(1000);
 
-/// Pause before a node that has failed is started again.
-const RESTART_PAUSE: Duration = ms(500);
+/// Delay before a failed node is restarted.
+const RESTART_DELAY: Duration = ms(500);
 
-/// Servers that are members, or shall become so.
+/// Servers that are members or are joining.
 static SERVERS: Mutex<Vec<Arc<Server>>> = Mutex::new(Vec::new());
 
-/// Rule level of each process of a node.
-static LEVELS: Mutex<BTreeMap<Process, u16>> = Mutex::new(BTreeMap::new());
+/// Highest cluster version that each node process supports.
+static VERSIONS: Mutex<BTreeMap<Process, u16>> = Mutex::new(BTreeMap::new());
 
 pub(crate) struct Server {
     pub(crate) name: String,
     pub(crate) machine: Machine,
-    life: Mutex<Life>,
+    state: Mutex<ServerState>,
 }
 
 #[derive(Default)]
-struct Life {
+struct ServerState {
     process: Option<Process>,
     /// Never dropped: that would wake the node, which may be dead.
     signal: Option<ManuallyDrop<tokio::sync::mpsc::Sender<&'static str>>>,
-    /// Error with which the last process has ended.
+    /// Error with which the last process exited.
     error: Option<RunError>,
     down_until: Duration,
     is_held_down: bool,
-    rule_level: u16,
+    cluster_version: u16,
     needs_code: bool,
     join_code: Option<String>,
     has_bad_disk: bool,
     /// Whether the disk was full or failing at any time since the last start.
     had_bad_disk: bool,
     has_old_disk: bool,
-    is_dismissed: bool,
+    is_being_removed: bool,
     /// Whether the node has joined while faults were under way.
-    is_latecomer: bool,
+    joined_late: bool,
 }
 
 pub(crate) fn all() -> Vec<Arc<Server>> {
     lock(&SERVERS).clone()
 }
 
-/// Gives a process its own rule level, which a node keeps in a static variable.
+/// Sets the supported cluster version for a process, because nodes keep it in a static variable that all of them share.
 pub(crate) fn switch_to(process: Process) {
-    if let Some(&level) = lock(&LEVELS).get(&process) {
-        node::chat::apply::set_rule_level(level);
+    if let Some(&version) = lock(&VERSIONS).get(&process) {
+        node::chat::apply::set_cluster_version(version);
     }
 }
 
 impl Server {
-    /// Sets up a machine. The first one founds the cluster, and the others join.
-    pub(crate) fn add(name: &str, rule_level: u16) -> Arc<Server> {
-        let life = Mutex::new(Life { rule_level, needs_code: !all().is_empty(), ..Life::default() });
-        let server = Arc::new(Server { name: name.to_owned(), machine: Machine::new(name), life });
+    /// Sets up a machine. The first one bootstraps the cluster, and the others join.
+    pub(crate) fn add(name: &str, cluster_version: u16) -> Arc<Server> {
+        let state =
+            Mutex::new(ServerState { cluster_version, needs_code: !all().is_empty(), ..ServerState::default() });
+        let server = Arc::new(Server { name: name.to_owned(), machine: Machine::new(name), state });
         lock(&SERVERS).push(server.clone());
         let supervised = server.clone();
         thread::spawn(move || supervised.supervise());
@@ -98,33 +99,33 @@ impl Server {
 
     /// The node's process, while there is one.
     pub(crate) fn process(&self) -> Option<Process> {
-        self.life().process.filter(|process| !process.has_ended())
+        self.state().process.filter(|process| !process.has_ended())
     }
 
     pub(crate) fn status(&self) -> Result<Status> {
-        self.administer(|directory| admin::status(directory, ADMIN_PATIENCE))
+        self.administer(|directory| admin::status(directory, ADMIN_TIMEOUT))
     }
 
     /// Runs `node account logout-all --yes` on this machine.
     pub(crate) fn log_out_all(&self) -> Result<()> {
         let request = serde_json::json!({ "command": "logout-all", "confirm": true });
-        self.administer(move |directory| admin::ask(directory, &request, ADMIN_PATIENCE)).map(drop)
+        self.administer(move |directory| admin::ask(directory, &request, ADMIN_TIMEOUT)).map(drop)
     }
 
-    /// Does not start the node within this time, should it end.
+    /// Prevents a restart within `time` if the node exits.
     pub(crate) fn keep_down(&self, time: Duration) {
-        let mut life = self.life();
-        life.down_until = life.down_until.max(world::now() + time);
+        let mut state = self.state();
+        state.down_until = state.down_until.max(world::now() + time);
     }
 
     /// Kills the node, and does not start it before [`Server::release`].
     pub(crate) fn hold_down(&self) {
-        self.life().is_held_down = true;
+        self.state().is_held_down = true;
         self.process().into_iter().for_each(Process::kill);
     }
 
     pub(crate) fn release(&self) {
-        self.life().is_held_down = false;
+        self.state().is_held_down = false;
     }
 
     /// Installs the newest release, and runs `node recover --yes`.
@@ -137,7 +138,7 @@ impl Server {
             });
             drop(answer.send(recovered.map(drop)));
         });
-        lock(&LEVELS).insert(process, RULE_LEVEL);
+        lock(&VERSIONS).insert(process, CLUSTER_VERSION);
         process.join();
         answered.try_recv()?.context(self.name.clone())
     }
@@ -146,13 +147,13 @@ impl Server {
     pub(crate) fn warnings(&self) -> Result<Vec<String>> {
         let request = serde_json::json!({ "command": "status" });
         // The status waits for a write to the state, which a slow disk delays.
-        let mut status = self.administer(move |directory| admin::ask(directory, &request, 5 * ADMIN_PATIENCE))?;
+        let mut status = self.administer(move |directory| admin::ask(directory, &request, 5 * ADMIN_TIMEOUT))?;
         Ok(serde_json::from_value(status["warnings"].take())?)
     }
 
     /// Sends SIGTERM, once to each process.
     pub(crate) fn stop(&self) {
-        let signal = self.life().signal.take();
+        let signal = self.state().signal.take();
         if let (Some(signal), Some(process)) = (signal, self.process()) {
             process.interrupt(move || _ = signal.try_send("SIGTERM"));
         }
@@ -160,49 +161,49 @@ impl Server {
 
     /// Installs the newest release, for the next start.
     pub(crate) fn upgrade(&self) {
-        self.life().rule_level = RULE_LEVEL;
+        self.state().cluster_version = CLUSTER_VERSION;
     }
 
     pub(crate) fn set_disk(&self, health: DiskHealth) {
         self.machine.set_disk(health);
-        let mut life = self.life();
-        life.has_bad_disk = health.fails || health.free_bytes < DiskHealth::SOUND.free_bytes;
-        life.had_bad_disk |= life.has_bad_disk;
+        let mut state = self.state();
+        state.has_bad_disk = health.fails || health.free_bytes < DiskHealth::HEALTHY.free_bytes;
+        state.had_bad_disk |= state.has_bad_disk;
     }
 
-    /// Puts in an empty disk, and joins as a new server under the old name.
+    /// Installs an empty disk, and joins as a new server under the old name.
     pub(crate) fn wipe(&self) {
         self.machine.replace_disk(DiskImage::blank());
-        self.come_late();
-        let mut life = self.life();
-        (life.needs_code, life.has_old_disk) = (true, false);
+        self.mark_late_join();
+        let mut state = self.state();
+        (state.needs_code, state.has_old_disk) = (true, false);
     }
 
-    /// Deletes the databases and leaves the identity, with which the node heals by itself.
+    /// Deletes the databases but keeps the identity, so that the node rejoins automatically.
     pub(crate) fn lose_databases(&self) {
         self.machine.replace_disk(self.machine.image().without(|file| file.to_string_lossy().contains(".db")));
-        self.come_late();
+        self.mark_late_join();
     }
 
-    /// Notes that a new node of the newest release will join from this machine.
-    pub(crate) fn come_late(&self) {
+    /// Records that a new node of the newest release will join from this machine.
+    pub(crate) fn mark_late_join(&self) {
         watch::forget(self.machine);
         self.upgrade();
-        self.life().is_latecomer = true;
+        self.state().joined_late = true;
     }
 
     pub(crate) fn restore(&self, image: DiskImage) {
         self.machine.replace_disk(image);
-        self.life().has_old_disk = true;
+        self.state().has_old_disk = true;
     }
 
     /// Removes this server from the cluster, however many attempts that takes.
-    pub(crate) fn dismiss(&self) {
-        self.life().is_dismissed = true;
+    pub(crate) fn remove(&self) {
+        self.state().is_being_removed = true;
         let request = serde_json::json!({ "command": "remove-member", "member": self.name });
         self.ask_others(|other| {
             let request = request.clone();
-            let answer = other.administer(move |directory| admin::ask(directory, &request, ADMIN_PATIENCE));
+            let answer = other.administer(move |directory| admin::ask(directory, &request, ADMIN_TIMEOUT));
             // The answer to an earlier attempt may have been lost.
             answer.map(drop).or_else(|error| match format!("{error:#}").contains("was removed already") {
                 true => Ok(()),
@@ -212,71 +213,74 @@ impl Server {
         lock(&SERVERS).retain(|server| server.name != self.name);
     }
 
-    pub(crate) fn is_dismissed(&self) -> bool {
-        self.life().is_dismissed
+    pub(crate) fn is_being_removed(&self) -> bool {
+        self.state().is_being_removed
     }
 
     fn supervise(self: Arc<Self>) {
         loop {
-            if std::mem::take(&mut self.life().needs_code) {
+            if std::mem::take(&mut self.state().needs_code) {
                 let code =
-                    self.ask_others(|other| other.administer(|directory| admin::join_code(directory, ADMIN_PATIENCE)));
-                self.life().join_code = Some(code);
+                    self.ask_others(|other| other.administer(|directory| admin::join_code(directory, ADMIN_TIMEOUT)));
+                self.state().join_code = Some(code);
             }
-            while self.life().is_held_down {
-                sleep(LOOK);
+            while self.state().is_held_down {
+                sleep(POLL_INTERVAL);
             }
-            let down_for = self.life().down_until.saturating_sub(world::now());
-            if !down_for.is_zero() || self.life().needs_code {
+            let down_for = self.state().down_until.saturating_sub(world::now());
+            if !down_for.is_zero() || self.state().needs_code {
                 sleep(down_for);
                 continue;
             }
             self.start().join();
-            let Some(error) = self.life().error.take() else { continue };
-            if error.is_removal() && self.life().is_dismissed {
+            let Some(error) = self.state().error.take() else { continue };
+            if error.is_removal() && self.state().is_being_removed {
                 return;
             }
-            // A reboot comes before the operator. A bad disk may not have taken the mark.
-            if self.is_told_of_old_disk(&error) && !self.life().had_bad_disk {
+            // The machine reboots before the operator acts. A faulty disk may not have stored the fencing marker.
+            if self.is_told_of_old_disk(&error) && !self.state().had_bad_disk {
                 count("restarts of an old copy", 1);
                 watch::expect_fenced(self.machine);
                 continue;
             }
             self.follow_advice(&error);
-            sleep(RESTART_PAUSE);
+            sleep(RESTART_DELAY);
         }
     }
 
     fn is_told_of_old_disk(&self, error: &RunError) -> bool {
-        self.life().has_old_disk && matches!(error, RunError::Fallen(reason) if reason.contains("is older than"))
+        self.state().has_old_disk && matches!(error, RunError::Fenced(reason) if reason.contains("is older than"))
     }
 
     fn follow_advice(&self, error: &RunError) {
-        let Life { had_bad_disk, has_old_disk, is_dismissed, .. } = *self.life();
-        // New rules wait neither for a server that has lost its vote, nor for one that the leader has never met.
-        let may_be_outrun = is_dismissed || all().iter().any(|server| server.life().is_latecomer);
+        let ServerState { had_bad_disk, has_old_disk, is_being_removed, .. } = *self.state();
+        // A cluster version upgrade waits neither for a server that has lost its vote nor for one that the leader has
+        // never contacted.
+        let may_be_outdated = is_being_removed || all().iter().any(|server| server.state().joined_late);
         match error {
             _ if self.is_told_of_old_disk(error) => self.wipe(),
-            RunError::Begin(BeginError::Identity(IdentityError::Stale { .. })) if has_old_disk => self.wipe(),
-            // The copy of the disk is from before the node used its code.
-            RunError::Begin(BeginError::Refused(JoinRefusal::CodeUsed)) if has_old_disk => self.wipe(),
-            RunError::Begin(BeginError::Refused(refusal)) if is_passing(refusal) => self.life().needs_code = true,
-            RunError::NotHealed { source, .. } if matches!(&**source, BeginError::RefusedAnew(refusal) if is_passing(refusal)) =>
+            RunError::Begin(BootstrapError::Identity(IdentityError::Stale { .. })) if has_old_disk => self.wipe(),
+            // The disk image predates the node's use of its join code.
+            RunError::Begin(BootstrapError::Refused(JoinRefusal::CodeUsed)) if has_old_disk => self.wipe(),
+            RunError::Begin(BootstrapError::Refused(refusal)) if is_transient(refusal) => {
+                self.state().needs_code = true
+            }
+            RunError::RejoinFailed { source, .. } if matches!(&**source, BootstrapError::RejoinRefused(refusal) if is_transient(refusal)) =>
                 {}
-            _ if may_be_outrun && error.to_string().contains("rules of level") => self.upgrade(),
+            _ if may_be_outdated && error.to_string().contains("requires cluster version") => self.upgrade(),
             _ if had_bad_disk
                 && !matches!(
                     error,
-                    RunError::Defect(_) | RunError::Fallen(_) | RunError::Failed { is_damage: true, .. }
+                    RunError::Internal(_) | RunError::Fenced(_) | RunError::Failed { is_damage: true, .. }
                 ) => {}
             _ => fail(format_args!("a server ends only for a reason: {} says {error}", self.name)),
         }
     }
 
     fn start(self: &Arc<Self>) -> Process {
-        let (mut life, server) = (self.life(), self.clone());
+        let (mut state, server) = (self.state(), self.clone());
         let peers: Vec<String> = self.others().map(|other| other.address().to_string()).collect();
-        let join_code = life.join_code.clone().filter(|_| !peers.is_empty());
+        let join_code = state.join_code.clone().filter(|_| !peers.is_empty());
         let arguments = RunArgs {
             name: Some(self.name.clone()),
             listen: Some(self.address().to_string()),
@@ -285,17 +289,17 @@ impl Server {
             join_code,
             ..RunArgs::default()
         };
-        let (signal, signals) = Signals::by_hand();
+        let (signal, signals) = Signals::manual();
         let process = self.machine.start(move || {
             world::log("node starts");
             if let Err(error) = serve(arguments, signals) {
                 world::log(format_args!("node ends: {error}"));
-                server.life().error = Some(error);
+                server.state().error = Some(error);
             }
         });
-        lock(&LEVELS).insert(process, life.rule_level);
-        (life.process, life.signal, life.had_bad_disk) =
-            (Some(process), Some(ManuallyDrop::new(signal)), life.has_bad_disk);
+        lock(&VERSIONS).insert(process, state.cluster_version);
+        (state.process, state.signal, state.had_bad_disk) =
+            (Some(process), Some(ManuallyDrop::new(signal)), state.has_bad_disk);
         process
     }
 
@@ -308,7 +312,7 @@ impl Server {
         loop {
             match self.others().find_map(|other| ask(&other).ok()) {
                 Some(answer) => return answer,
-                None => sleep(LOOK),
+                None => sleep(POLL_INTERVAL),
             }
         }
     }
@@ -321,13 +325,13 @@ impl Server {
         answered.try_recv().context("the machine has lost its power")?.context(self.name.clone())
     }
 
-    fn life(&self) -> MutexGuard<'_, Life> {
-        lock(&self.life)
+    fn state(&self) -> MutexGuard<'_, ServerState> {
+        lock(&self.state)
     }
 }
 
-/// Whether a newcomer may be refused so because a line was cut, or because a wrong clock has ended its code.
-fn is_passing(refusal: &JoinRefusal) -> bool {
+/// Whether a partition, or a wrong clock that expired the join code, can explain this refusal.
+fn is_transient(refusal: &JoinRefusal) -> bool {
     use JoinRefusal::*;
     matches!(refusal, Unreached { .. } | OneWay { .. } | CodeExpired | CodeUnknown)
 }
@@ -335,7 +339,7 @@ fn is_passing(refusal: &JoinRefusal) -> bool {
 /// Runs a node as its `main` does.
 fn serve(arguments: RunArgs, signals: Signals) -> Result<(), RunError> {
     let config = Config::resolve(arguments).expect("the arguments are valid");
-    // The process ends without waiting for its threads.
-    let runtime = ManuallyDrop::new(node::run::runtime().expect("the world has descriptors"));
+    // The process exits without joining its threads.
+    let runtime = ManuallyDrop::new(node::run::runtime().expect("the simulated OS has descriptors"));
     runtime.block_on(async { tokio::spawn(run_until(config, signals)).await }).expect("a panic ends the run")
 }

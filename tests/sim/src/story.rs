@@ -1,4 +1,4 @@
-//! One run in order: a cluster forms, people come, faults strike, the cluster recovers, and everything is compared.
+//! The scenario of one run: form a cluster, start the workload, inject faults, recover, and compare all state.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -9,39 +9,39 @@ use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
-use wire::replication::command::RULE_LEVEL_EVICTION;
-use world::{Machine, Sight};
+use wire::replication::command::VERSION_TOKEN_FAMILIES;
+use world::{Machine, Observation};
 
-use crate::checks::messages::Place;
+use crate::checks::messages::Position;
 use crate::plan::{Cluster, DEVICES, Plan, pick};
 use crate::servers::{self, Server};
-use crate::time::{PATIENCE, by};
+use crate::time::{STAGE_TIMEOUT, retry_until};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
 use crate::users::people::{self, PEOPLE, messages};
 use crate::users::{bot, clerk, legacy};
-use crate::verdict::{self, Verdict, count, fail, lock, uphold};
+use crate::verdict::{self, RunOutcome, count, fail, lock, require};
 use crate::{faults, recovery, rollback, watch};
 
-/// Virtual time after which a run has got stuck in a wait without a deadline.
+/// Virtual time after which a run counts as stuck in a wait without a deadline.
 const RUN_TIME_MAX: Duration = Duration::from_secs(100);
 
 /// Time that the persistent faults of the plan add to [`RUN_TIME_MAX`].
 static EXTRA_TIME: Mutex<Duration> = Mutex::new(Duration::ZERO);
 
-/// Runs plans that have the same cluster, with the log lines that `filter` selects in their traces.
+/// Runs plans that share a cluster. `filter` selects the log lines for their traces.
 ///
-/// This returns once for each plan, in a copy of the process. At last it returns in the process itself, with the verdict
-/// for the plans that have come to none.
-pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> Verdict {
-    cluster.scale.put_in_force();
-    node::witness::appoint(watch::step);
+/// Returns once per plan, each time in a forked process. Finally returns in the original process, with the outcome for
+/// any plans whose fork produced none.
+pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOutcome {
+    cluster.scale.install();
+    node::witness::set_hook(watch::step);
     let lines = tracing_subscriber::fmt().with_max_level(LevelFilter::TRACE).without_time().with_ansi(false);
     lines.with_writer(std::io::stderr).finish().with(filter).init();
     std::panic::set_hook(Box::new(|panic| fail(format_args!("nothing panics: {panic}"))));
-    let observer = |sight: Sight<'_>| match sight {
-        Sight::Turn(process) => servers::switch_to(process),
-        Sight::Flushed(file) => watch::flushed(file),
+    let observer = |observation: Observation<'_>| match observation {
+        Observation::Schedule(process) => servers::switch_to(process),
+        Observation::Fsynced(file) => watch::fsynced(file),
     };
     verdict::conclude(world::run(cluster.seed, observer, move || {
         thread::spawn(|| {
@@ -50,30 +50,30 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> Verdic
             fail("every wait has an end: the faults or the last checks are still under way")
         });
         form(cluster);
-        let devices = uphold(welcome_people(&mut Rng::with_seed(cluster.seed).fork()).context("people can sign up"));
+        let devices = require(create_accounts(&mut Rng::with_seed(cluster.seed).fork()).context("people can sign up"));
         let plan = branch(plans);
         let rng = &mut Rng::with_seed(plan.seed).fork();
-        storm(&plan, &devices, rng);
+        inject_faults(&plan, &devices, rng);
         recover(&devices);
         let stored = compare(&devices, rng);
-        uphold(messages().settle(&stored));
+        require(messages().settle(&stored));
         count("messages", stored.len());
         if plan.rolls_back {
             let shown = rollback::cause(&devices, rng);
             recover(&devices);
             compare(&devices, rng);
-            uphold(devices.iter().zip(&shown).try_for_each(|(device, shown)| rollback::is_readable(device, shown)));
+            require(devices.iter().zip(&shown).try_for_each(|(device, shown)| rollback::is_readable(device, shown)));
         }
         watch::count_progress();
         if let Some(kind) = plan.recovery {
             recovery::misuse(kind, &devices, rng);
-        } else if cluster.rule_level >= RULE_LEVEL_EVICTION {
+        } else if cluster.cluster_version >= VERSION_TOKEN_FAMILIES {
             log_out_all(rng);
         }
     }))
 }
 
-/// Returns each plan in a copy of this process.
+/// Forks once per plan, and returns that plan in the child.
 fn branch(plans: Vec<Plan>) -> Plan {
     let mut crash = String::new();
     for plan in plans {
@@ -85,22 +85,22 @@ fn branch(plans: Vec<Plan>) -> Plan {
             crash = status.to_string();
         }
     }
-    // This verdict stands only for plans whose copy has printed none.
+    // This outcome applies only to plans whose child process printed none.
     fail(format_args!("nothing crashes or spins: {crash}"))
 }
 
 fn form(cluster: Cluster) {
     for number in 1..=cluster.nodes {
-        Server::add(&format!("n{number}"), cluster.rule_level);
+        Server::add(&format!("n{number}"), cluster.cluster_version);
     }
-    by(world::now() + PATIENCE, "a cluster forms", all_vote);
+    retry_until(world::now() + STAGE_TIMEOUT, "a cluster forms", all_vote);
 }
 
 /// Succeeds if every server runs, knows a leader, and knows that exactly these servers vote.
 fn all_vote() -> Result<()> {
     let servers = servers::all();
     for server in servers.iter().rev() {
-        ensure!(!server.is_dismissed(), "{} is not removed yet", server.name);
+        ensure!(!server.is_being_removed(), "{} is not removed yet", server.name);
         let status = server.status()?;
         if !status.forks.is_empty() {
             fail(format_args!("only a fork is reported as one: {} has {:?}", server.name, status.forks));
@@ -117,7 +117,7 @@ fn all_vote() -> Result<()> {
     Ok(())
 }
 
-fn welcome_people(rng: &mut Rng) -> Result<Vec<Arc<Device>>> {
+fn create_accounts(rng: &mut Rng) -> Result<Vec<Arc<Device>>> {
     let servers = servers::all();
     clerk::sign_up(servers[0].address())?;
     legacy::sign_up(servers[0].address())?;
@@ -127,14 +127,14 @@ fn welcome_people(rng: &mut Rng) -> Result<Vec<Arc<Device>>> {
         let link = pick(rng, &servers).status()?.client_link.parse()?;
         let device =
             Device::add((name, account), link, devices.iter().all(|other| other.account != account), rng.fork());
-        by(world::now() + PATIENCE, "people can sign up", || device.is_online());
+        retry_until(world::now() + STAGE_TIMEOUT, "people can sign up", || device.is_online());
         devices.push(device);
     }
     Ok(devices)
 }
 
-fn storm(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
-    people::set_at_work(true);
+fn inject_faults(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
+    people::set_workload_running(true);
     devices.iter().for_each(|device| device.choose_by(rng.fork()));
     let visits = [legacy::visit, clerk::visit_to_write, clerk::visit_to_write, clerk::visit_to_read];
     let visits = visits.into_iter().chain([bot::visit_to_write, bot::visit_to_read]);
@@ -148,54 +148,57 @@ fn storm(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
     }
     thread::scope(|scope| {
         for &fault in &plan.faults {
-            // The choices of a fault stay the same when others are dropped.
+            // A fault makes the same random choices when other faults are removed.
             let mut rng = Rng::with_seed(plan.seed ^ fault.at_ms << 32 ^ fault.lasts_ms << 48);
             scope.spawn(move || faults::cause(fault, devices, &mut rng));
         }
     });
-    people::set_at_work(false);
+    people::set_workload_running(false);
     world::log("CALM: all faults are over");
 }
 
 fn recover(devices: &[Arc<Device>]) {
-    let deadline = world::now() + PATIENCE;
-    by(deadline, "every server is back in time", all_vote);
-    by(deadline, "every server takes a write in time", || {
+    let deadline = world::now() + STAGE_TIMEOUT;
+    retry_until(deadline, "every server is back in time", all_vote);
+    retry_until(deadline, "every server takes a write in time", || {
         servers::all().iter().try_for_each(|server| clerk::write_at(server.address()).context(server.name.clone()))
     });
-    by(deadline, "every client is online in time", || devices.iter().try_for_each(|device| device.is_online()));
+    retry_until(deadline, "every client is online in time", || {
+        devices.iter().try_for_each(|device| device.is_online())
+    });
 }
 
-/// Compares all clients with the cluster, and returns the texts that the accounts of the devices have there.
-fn compare(devices: &[Arc<Device>], rng: &mut Rng) -> BTreeMap<Place, String> {
-    let deadline = world::now() + PATIENCE;
+/// Compares all clients with the cluster, and returns the texts that the cluster holds for the devices' accounts.
+fn compare(devices: &[Arc<Device>], rng: &mut Rng) -> BTreeMap<Position, String> {
+    let deadline = world::now() + STAGE_TIMEOUT;
     for device in devices {
-        by(deadline, "every command is answered", || {
+        retry_until(deadline, "every command is answered", || {
             ensure!(device.has_all_answers(), "{} has {:?}", device.name, device.shown().outbox);
             Ok(())
         });
     }
     let mut stored = BTreeMap::new();
     for account in &PEOPLE[..2] {
-        let mut auditor =
-            by(deadline, "people can log in", || Auditor::log_in(pick(rng, &servers::all()).address(), account));
-        let holdings = by(deadline, "devices show what the cluster has", || {
-            let holdings = auditor.read()?;
-            let mut own = devices.iter().filter(|device| device.account == auditor.account);
-            own.try_for_each(|device| holdings.compare(&device.shown()).context(device.name)).map(|()| holdings)
+        let mut auditor = retry_until(deadline, "people can log in", || {
+            Auditor::log_in(pick(rng, &servers::all()).address(), account)
         });
-        stored.extend(holdings.texts());
+        let state = retry_until(deadline, "devices show what the cluster has", || {
+            let state = auditor.read()?;
+            let mut own = devices.iter().filter(|device| device.account == auditor.account);
+            own.try_for_each(|device| state.compare(&device.shown()).context(device.name)).map(|()| state)
+        });
+        stored.extend(state.texts());
     }
     bot::catch_up(rng);
     stored
 }
 
-/// Logs out all devices at one server. From its answer on, no session at any server may be served.
+/// Runs `logout-all` on one server. Once it has replied, no server may serve any session.
 fn log_out_all(rng: &mut Rng) {
-    let (deadline, servers) = (world::now() + PATIENCE, servers::all());
-    let log_in = |address| by(deadline, "people can log in", || clerk::log_in(address));
+    let (deadline, servers) = (world::now() + STAGE_TIMEOUT, servers::all());
+    let log_in = |address| retry_until(deadline, "people can log in", || clerk::log_in(address));
     let sessions: Vec<_> = servers.iter().map(|server| log_in(server.address())).collect();
     count("logout-all", 1);
-    by(deadline, "all devices can be logged out", || pick(rng, &servers).log_out_all());
+    retry_until(deadline, "all devices can be logged out", || pick(rng, &servers).log_out_all());
     sessions.into_iter().for_each(clerk::assert_logged_out);
 }

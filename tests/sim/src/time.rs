@@ -1,4 +1,4 @@
-//! Waits in virtual time, where a sleep costs nothing.
+//! Waiting in virtual time, where sleeping is free.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -7,24 +7,24 @@ use anyhow::Result;
 
 use crate::verdict::fail;
 
-/// Pause between two looks at a condition.
-pub(crate) const LOOK: Duration = ms(100);
+/// Interval between two checks of a condition.
+pub(crate) const POLL_INTERVAL: Duration = ms(100);
 
-/// Time after the last fault by which everything works again. Each other stage has as long.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+/// Time after the last fault by which the cluster must have recovered. Every other stage has the same timeout.
+pub(crate) const STAGE_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) const fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
 }
 
-/// Repeats an attempt until it succeeds. If that is not so by this time of the run, `promise` is broken.
-pub(crate) fn by<T>(deadline: Duration, promise: &str, mut attempt: impl FnMut() -> Result<T>) -> T {
+/// Retries `attempt` until it succeeds. Fails the run with `invariant` if that takes beyond `deadline`.
+pub(crate) fn retry_until<T>(deadline: Duration, invariant: &str, mut attempt: impl FnMut() -> Result<T>) -> T {
     loop {
         match (attempt(), world::now() > deadline) {
             (Ok(done), false) => return done,
-            (Err(_), false) => sleep(LOOK),
-            (Ok(_), true) => fail(format_args!("{promise}: it came {:.1?} late", world::now() - deadline)),
-            (Err(error), true) => fail(format_args!("{promise}: {error:#}")),
+            (Err(_), false) => sleep(POLL_INTERVAL),
+            (Ok(_), true) => fail(format_args!("{invariant}: it came {:.1?} late", world::now() - deadline)),
+            (Err(error), true) => fail(format_args!("{invariant}: {error:#}")),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The result of the one run in this process: its first broken promise, and counts of what has happened.
+//! The outcome of this process's run: the first violated invariant, and event counters.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -7,10 +7,10 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Verdict {
-    /// Seed of the plan; `None` while the cluster is still that of several plans.
+pub(crate) struct RunOutcome {
+    /// Seed of the plan; `None` while several plans still share the cluster.
     pub(crate) seed: Option<u64>,
-    /// The promise that was broken, a colon, and the details.
+    /// The violated invariant, a colon, and the details.
     pub(crate) failure: Option<String>,
     pub(crate) counts: BTreeMap<String, u64>,
     pub(crate) virtual_ms: u64,
@@ -18,49 +18,49 @@ pub(crate) struct Verdict {
     pub(crate) trace: Vec<String>,
 }
 
-impl Verdict {
-    /// The broken promise without its details, by which two failures are the same.
-    pub(crate) fn promise(&self) -> Option<&str> {
+impl RunOutcome {
+    /// The violated invariant without its details, used to tell whether two failures are the same.
+    pub(crate) fn invariant(&self) -> Option<&str> {
         self.failure.as_deref()?.split(':').next()
     }
 }
 
-static VERDICT: LazyLock<Mutex<Verdict>> = LazyLock::new(Mutex::default);
+static OUTCOME: LazyLock<Mutex<RunOutcome>> = LazyLock::new(Mutex::default);
 
-/// Locks data that simulated processes share. Nobody may wait with such a lock: a killed process would keep it.
+/// Locks data that simulated processes share. Never block while holding it: a killed process would keep the lock.
 pub(crate) fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 pub(crate) fn begin(seed: u64) {
-    lock(&VERDICT).seed = Some(seed);
+    lock(&OUTCOME).seed = Some(seed);
 }
 
-/// Ends the run with a broken promise.
+/// Ends the run with an invariant violation.
 pub(crate) fn fail(failure: impl Display) -> ! {
-    lock(&VERDICT).failure = Some(format!("{failure:#}"));
+    lock(&OUTCOME).failure = Some(format!("{failure:#}"));
     world::log(format_args!("BROKEN {failure:#}"));
     world::halt()
 }
 
 /// Ends the run if a check has failed.
-pub(crate) fn uphold<T>(checked: anyhow::Result<T>) -> T {
+pub(crate) fn require<T>(checked: anyhow::Result<T>) -> T {
     checked.unwrap_or_else(|failure| fail(failure))
 }
 
 pub(crate) fn count(what: &str, times: usize) {
-    *lock(&VERDICT).counts.entry(what.to_owned()).or_default() += times as u64;
+    *lock(&OUTCOME).counts.entry(what.to_owned()).or_default() += times as u64;
 }
 
 pub(crate) fn has_counted(what: &str) -> bool {
-    lock(&VERDICT).counts.contains_key(what)
+    lock(&OUTCOME).counts.contains_key(what)
 }
 
-pub(crate) fn conclude(record: world::Record) -> Verdict {
-    Verdict {
+pub(crate) fn conclude(record: world::Record) -> RunOutcome {
+    RunOutcome {
         virtual_ms: record.elapsed.as_millis() as u64,
         trace_hash: record.hash,
         trace: record.trace,
-        ..lock(&VERDICT).clone()
+        ..lock(&OUTCOME).clone()
     }
 }

@@ -1,4 +1,4 @@
-//! The witness of all nodes. It hands their steps to the checks, and catches a node at a chosen moment.
+//! Trace hooks for all nodes. Passes their steps to the invariant checks, and triggers faults at chosen moments.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -13,20 +13,20 @@ use world::Machine;
 
 use crate::checks::consensus::Consensus;
 use crate::plan::Moment;
-use crate::verdict::{count, fail, lock, uphold};
+use crate::verdict::{count, fail, lock, require};
 
 #[derive(Default)]
 struct Watch {
     consensus: Consensus,
     /// Id of the node on each machine.
     nodes: BTreeMap<Machine, u64>,
-    ambushes: Vec<Ambush>,
-    /// Machines whose node has stopped because its data directory is an old copy.
+    triggers: Vec<Trigger>,
+    /// Machines whose node has fenced itself because its data directory was rolled back.
     stale: BTreeSet<Machine>,
     has_ended: bool,
 }
 
-struct Ambush {
+struct Trigger {
     moment: Moment,
     caught: Sender<Machine>,
 }
@@ -47,7 +47,7 @@ pub(crate) fn step(step: Step<'_>) {
         fail("a server starts from its own directory: this one has joined anew, and nobody has touched its files");
     }
     let node = watch.nodes[&machine];
-    uphold(watch.consensus.step(node, step));
+    require(watch.consensus.step(node, step));
     let moment = match step {
         Step::Began(_) => Moment::Start,
         Step::Logged(entry) => match decode(entry).map(|entry: Entry<'_>| entry.payload) {
@@ -64,25 +64,25 @@ pub(crate) fn step(step: Step<'_>) {
         Step::Voted(_) | Step::Led(_) | Step::Applied(..) => return,
     };
     count(&format!("step {moment:?}"), 1);
-    let mut ambushes = watch.ambushes.extract_if(.., |ambush| ambush.moment == moment);
-    // An ambush that has given up has no receiver.
-    ambushes.any(|ambush| ambush.caught.send(machine).is_ok());
+    let mut triggers = watch.triggers.extract_if(.., |trigger| trigger.moment == moment);
+    // A trigger that has timed out has no receiver.
+    triggers.any(|trigger| trigger.caught.send(machine).is_ok());
 }
 
-pub(crate) fn flushed(file: &Path) {
+pub(crate) fn fsynced(file: &Path) {
     let mut watch = lock(&WATCH);
     if let Some(&node) = watch.nodes.get(&Machine::current())
         && file.ends_with("log.db-wal")
     {
-        watch.consensus.flushed(node);
+        watch.consensus.fsynced(node);
     }
 }
 
-/// Waits until some node comes to this moment, and returns its machine.
-pub(crate) fn ambush(moment: Moment, patience: Duration) -> Option<Machine> {
+/// Waits until some node reaches `moment`, and returns its machine.
+pub(crate) fn wait_for_moment(moment: Moment, timeout: Duration) -> Option<Machine> {
     let (caught, machine) = channel();
-    lock(&WATCH).ambushes.push(Ambush { moment, caught });
-    machine.recv_timeout(patience).ok()
+    lock(&WATCH).triggers.push(Trigger { moment, caught });
+    machine.recv_timeout(timeout).ok()
 }
 
 /// Machine of the newest leader.
@@ -91,19 +91,19 @@ pub(crate) fn leader() -> Option<Machine> {
     watch.nodes.iter().find(|(_, node)| Some(**node) == watch.consensus.leader()).map(|(machine, _)| *machine)
 }
 
-/// Lets a machine that has lost its data come back as another node.
+/// Allows a machine that has lost its data to rejoin with a new node id.
 pub(crate) fn forget(machine: Machine) {
     let mut watch = lock(&WATCH);
     watch.nodes.remove(&machine);
     watch.stale.remove(&machine);
 }
 
-/// Expects that no node begins on this machine any more, until [`forget`].
+/// Expects that no node starts on this machine until [`forget`] is called.
 pub(crate) fn expect_fenced(machine: Machine) {
     lock(&WATCH).stale.insert(machine);
 }
 
-/// Ends the checks of consensus, which do not hold across a recovery.
+/// Disables the consensus checks, which do not hold across a recovery.
 pub(crate) fn end() {
     lock(&WATCH).has_ended = true;
 }

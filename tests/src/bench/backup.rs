@@ -1,4 +1,4 @@
-//! A backup of a large state while people write, and its restoration.
+//! Benchmarks backup of a large state under write load, and restore.
 
 use std::path::Path;
 use std::process::Command;
@@ -16,10 +16,10 @@ use super::usage::round;
 use crate::cluster::{Cluster, program, run_within};
 use crate::now;
 
-/// Messages under way while the state is filled.
+/// Messages in flight while the state is filled.
 const FILLING: usize = 512;
 
-/// Messages under way during the measurements, some 10 000 a second on two cores.
+/// Messages in flight during the measurements, some 10 000 a second on two cores.
 const MEASURED: usize = 64;
 
 /// Time of each step in which the state is filled.
@@ -41,7 +41,7 @@ pub struct BackedUp {
     pub during: LoadRow,
     /// Time of a backup beside these writes, in seconds.
     pub backup_s: f64,
-    /// Time of a restoration, in seconds.
+    /// Time of a restore, in seconds.
     pub restore_s: f64,
 }
 

@@ -1,10 +1,8 @@
-//! The desktop client as a user sees it: its start, its memory, and a very long conversation that must scroll without
-//! waits.
+//! Benchmarks the desktop client: startup time, memory, and scrolling in a very long conversation.
 //!
-//! Times are those that a person in front of the screen notices. They begin when the program is run or a key is
-//! pressed, and end when the pixels in question have their final value. The pixels are compared every half a
-//! millisecond. Pressing a key needs another program, which adds some milliseconds to the figures. The client itself
-//! measures the time of single frames.
+//! Times are end to end, as a user sees them: from launching the program or pressing a key until the relevant pixels
+//! have their final value. Pixels are polled every 0.5 ms. Key presses need another program, which adds a few
+//! milliseconds. The client measures individual frame times itself.
 
 use std::fs;
 use std::path::Path;
@@ -22,15 +20,15 @@ use super::usage::{process_ticks, resident_bytes, round};
 use crate::cluster::{Cluster, built};
 use crate::desktop::{Area, Picture, Screen, Starting, Window, command};
 use crate::device::{Device, link};
-use crate::long::{self, SCREEN, TIMELINE, open_first, shifted, wait_still, words};
-use crate::{PATIENCE, now};
+use crate::long::{self, SCREEN, TIMELINE, open_first, shifted, wait_screen_idle, words};
+use crate::{WAIT_TIMEOUT, now};
 
 /// Conversations in the profile of the measured starts, and messages in each.
 const CONVERSATIONS: usize = 10;
 const MESSAGES: usize = 1_000;
 
 /// Most messages of one device without an answer while the profile is made.
-const ON_THEIR_WAY: usize = 32;
+const IN_FLIGHT_MAX: usize = 32;
 
 /// Number of starts that are measured.
 const STARTS: usize = 10;
@@ -38,11 +36,11 @@ const STARTS: usize = 10;
 /// Number of times that the long conversation is opened.
 const OPENINGS: usize = 5;
 
-/// First lines of the list, with names, last messages and times, as a rectangle of the window.
+/// Rectangle of the first rows of the conversation list, with names, last messages and times.
 const LIST: Area = (64, 116, 220, 400);
 
-/// Pause between two looks at the screen.
-const LOOK: Duration = Duration::from_micros(500);
+/// Interval between two screen captures.
+const POLL_INTERVAL: Duration = Duration::from_micros(500);
 
 /// Pages that are turned with the keyboard, in each direction.
 const PAGES: usize = 300;
@@ -97,7 +95,7 @@ pub fn run(idle: Duration) -> Result<Measured> {
     }
     let window = Window::open(&screen, &profile, &[]);
     open_first(&window);
-    wait_still(&screen)?;
+    wait_screen_idle(&screen)?;
     let (rss_mb, rss_anonymous_mb) = (megabytes(resident_bytes(window.pid())), anonymous_mb(window.pid())?);
     let idle_cpu_percent = idle_percent(window.pid(), idle);
     window.quit();
@@ -109,7 +107,7 @@ pub fn run(idle: Duration) -> Result<Measured> {
     for _ in 0..OPENINGS {
         let window = Window::open(&screen, &long, &[]);
         window.focus();
-        wait_still(&screen)?;
+        wait_screen_idle(&screen)?;
         let began = now();
         window.press("alt+Down");
         opens_ms.push(until(began, &screen, TIMELINE, &newest)?);
@@ -117,7 +115,7 @@ pub fn run(idle: Duration) -> Result<Measured> {
     }
     let report = directory.path().join("frames.json");
     let window = Window::open(&screen, &long, &["--frames", report.to_str().context("a path in UTF-8")?]);
-    long::look_through(&window, &screen, PAGES)?;
+    long::scroll_through(&window, &screen, PAGES)?;
     let long_rss_mb = megabytes(resident_bytes(window.pid()));
     window.quit();
     let frames: Value = serde_json::from_slice(&fs::read(&report).context("no report of frames")?)?;
@@ -151,11 +149,11 @@ fn make_profile(cluster: &Cluster, directory: &Path, profile: &Path) -> Result<(
     for area in 0..CONVERSATIONS {
         let mut peer = Device::start(&directory.join(format!("peer{area}")), address());
         peer.sign_up(&format!("peer{area}"));
-        let opened = peer.ask_until_reached(&Command::OpenConversation { username: "ann".into() });
-        let Answer::Opened(conversation) = opened else { bail!("to the opening: {opened:?}") };
+        let opened = peer.ask_retrying(&Command::OpenConversation { username: "ann".into() });
+        let Answer::Opened(conversation) = opened else { bail!("unexpected reply to the opening: {opened:?}") };
         for number in 0..MESSAGES {
             let device = if number % 3 == 0 { &mut ann } else { &mut peer };
-            while device.open() >= ON_THEIR_WAY {
+            while device.open() >= IN_FLIGHT_MAX {
                 device.turn();
             }
             let text = Text(words(number as u64));
@@ -170,7 +168,7 @@ fn make_profile(cluster: &Cluster, directory: &Path, profile: &Path) -> Result<(
     }
     ann.read_back(true);
     ann.wait_written();
-    ann.wait_seen_through();
+    ann.wait_outbox_empty();
     Ok(())
 }
 
@@ -178,9 +176,9 @@ fn make_profile(cluster: &Cluster, directory: &Path, profile: &Path) -> Result<(
 fn settled(screen: &Screen, profile: &Path, area: Area, then: impl FnOnce(&Window<'_>)) -> Result<Picture> {
     let window = Window::open(screen, profile, &[]);
     window.focus();
-    wait_still(screen)?;
+    wait_screen_idle(screen)?;
     then(&window);
-    wait_still(screen)?;
+    wait_screen_idle(screen)?;
     let picture = screen.picture(shifted(area));
     window.quit();
     if picture.colours() < 16 {
@@ -192,10 +190,10 @@ fn settled(screen: &Screen, profile: &Path, area: Area, then: impl FnOnce(&Windo
 /// Waits until the rectangle has the expected pixels, and returns the milliseconds since `began`.
 fn until(began: Instant, screen: &Screen, area: Area, expected: &Picture) -> Result<f64> {
     while screen.picture(shifted(area)) != *expected {
-        if began.elapsed() > PATIENCE {
+        if began.elapsed() > WAIT_TIMEOUT {
             bail!("the window never looks as it did before");
         }
-        thread::park_timeout(LOOK);
+        thread::park_timeout(POLL_INTERVAL);
     }
     Ok(round(began.elapsed().as_secs_f64() * 1e3, 1))
 }

@@ -1,4 +1,4 @@
-//! A load with a fixed number of messages under way. The next message is sent when one is acknowledged.
+//! Closed-loop load generator: keeps a fixed number of messages in flight, and sends one for each acknowledgement.
 
 use std::collections::VecDeque;
 use std::io::{self, Read, Write};
@@ -13,13 +13,13 @@ use serde::Serialize;
 
 use super::Protocol;
 use super::producer::Producer;
-use super::speaker::{self, Speaker};
+use super::speaker::{self, ChatProducer};
 use super::usage::{Meter, Usage, round};
 use crate::cluster::Node;
 use crate::now;
 
 /// Longest time without any reply before the measurement fails.
-const SILENCE_MAX: Duration = Duration::from_secs(30);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Bytes read at once.
 const READ_BYTES: usize = 64 << 10;
@@ -29,7 +29,7 @@ const READ_BYTES: usize = 64 << 10;
 pub struct Plan {
     /// Number of connections, each with an account of its own.
     pub connections: usize,
-    /// Messages under way on each connection.
+    /// Messages in flight on each connection.
     pub window: usize,
     /// Time of full load before the measurement.
     pub warm: Duration,
@@ -42,7 +42,7 @@ pub struct Plan {
 pub struct LoadRow {
     /// Number of connections.
     pub connections: usize,
-    /// Messages under way over all connections.
+    /// Messages in flight over all connections.
     pub in_flight: usize,
     /// Acknowledged messages per second.
     pub ops_per_s: f64,
@@ -65,7 +65,8 @@ pub struct LoadRow {
 /// When a message is refused or a connection fails, because such a figure could not be compared with others.
 pub fn run(protocol: Protocol, target: SocketAddr, nodes: &[Node], plan: Plan) -> Result<LoadRow> {
     speaker::accounts(target, protocol, plan.connections)?;
-    let speakers = (0..plan.connections).map(|place| Speaker::open(target, protocol, place)).collect::<Result<_>>()?;
+    let speakers =
+        (0..plan.connections).map(|index| ChatProducer::open(target, protocol, index)).collect::<Result<_>>()?;
     drive(speakers, || meter(nodes), plan)
 }
 
@@ -109,7 +110,7 @@ pub(super) fn meter(nodes: &[Node]) -> Meter {
 /// Waits until a socket is ready, and returns for each connection whether it is.
 fn wait(connections: &[Connection<impl Producer>]) -> Result<Vec<bool>> {
     let mut sockets: Vec<_> = connections.iter().map(|it| PollFd::new(&it.stream, it.interest())).collect();
-    let silence = Timespec::try_from(SILENCE_MAX).expect("a short time");
+    let silence = Timespec::try_from(REPLY_TIMEOUT).expect("a short time");
     let count = loop {
         match poll(&mut sockets, Some(&silence)) {
             Err(rustix::io::Errno::INTR) => {}
@@ -117,7 +118,7 @@ fn wait(connections: &[Connection<impl Producer>]) -> Result<Vec<bool>> {
         }
     };
     if count == 0 {
-        bail!("no reply for {} s", SILENCE_MAX.as_secs());
+        bail!("no reply for {} s", REPLY_TIMEOUT.as_secs());
     }
     Ok(sockets.iter().map(|socket| !socket.revents().is_empty()).collect())
 }
@@ -165,13 +166,13 @@ impl Recorder {
     }
 }
 
-/// A connection that is logged in, with its messages under way.
+/// A connection that is logged in, with its messages in flight.
 struct Connection<W> {
     stream: TcpStream,
     producer: W,
     input: Vec<u8>,
     output: Vec<u8>,
-    /// Instants at which the messages under way were sent. Replies come in the same order.
+    /// Instants at which the messages in flight were sent. Replies come in the same order.
     outstanding: VecDeque<Instant>,
 }
 

@@ -1,4 +1,4 @@
-//! Samira, etcd and RabbitMQ under the same loads, in turn on this machine.
+//! Compares Samira with etcd and RabbitMQ under the same loads, alternating on one machine.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use super::rivals::{etcd, rabbitmq};
 use super::{Protocol, TEXT_BYTES};
 use crate::cluster::Cluster;
 
-/// Connections, and messages under way on each.
+/// Connections, and messages in flight on each.
 const LOADS: [(usize, usize); 4] = [(1, 1), (1, 64), (1, 512), (64, 1)];
 
 /// Time of full load before each measurement.
@@ -66,7 +66,7 @@ impl System {
 /// Results of all systems under one load.
 #[derive(Debug, Clone, Serialize)]
 pub struct Compared {
-    /// The load in words.
+    /// Description of the load.
     pub load: String,
     /// Results in the order of the systems.
     pub systems: Vec<Runs>,
@@ -111,11 +111,11 @@ pub fn run(
         systems: systems.iter().map(|system| Runs { system: system.name(), runs: Vec::new() }).collect(),
     });
     for run in 1..=runs {
-        for (place, &system) in systems.iter().enumerate() {
+        for (index, &system) in systems.iter().enumerate() {
             begins(run, system);
             let rows = system.measure(&plans).with_context(|| format!("cannot measure {}", system.name()))?;
             for (compared, row) in results.iter_mut().zip(rows) {
-                compared.systems[place].runs.push(row);
+                compared.systems[index].runs.push(row);
             }
         }
     }
@@ -126,9 +126,9 @@ pub fn run(
 #[must_use]
 pub fn svg(results: &[Compared]) -> String {
     let panel = |Compared { load, systems }: &Compared| {
-        let bars = systems.iter().enumerate().map(|(place, runs)| {
+        let bars = systems.iter().enumerate().map(|(index, runs)| {
             let (value, p99_ms) = (runs.median(|row| row.ops_per_s), runs.median(|row| row.p99_ms));
-            Bar { label: runs.system, value, text: format!("{value:.0}/s, p99 {p99_ms:.1} ms"), is_ours: place == 0 }
+            Bar { label: runs.system, value, text: format!("{value:.0}/s, p99 {p99_ms:.1} ms"), is_ours: index == 0 }
         });
         Panel {
             title: format!("{load}: messages of {TEXT_BYTES} bytes, on disk at two of three servers"),

@@ -1,4 +1,4 @@
-//! Memory of a node for each client that has introduced itself and then says nothing.
+//! Measures a node's memory per idle connection, after the handshake.
 
 use std::net::{Ipv4Addr, TcpStream};
 
@@ -10,9 +10,9 @@ use super::Protocol;
 use super::usage::resident_bytes;
 use crate::cluster::Cluster;
 use crate::origin::{dial, greet};
-use crate::{PATIENCE, legacy_client, wait_until};
+use crate::{WAIT_TIMEOUT, legacy_client, wait_until};
 
-/// Source addresses on this machine. A node gives one address a part of its seats only.
+/// Number of source addresses. A node gives one address only a share of its connection slots.
 const ADDRESSES: u8 = 50;
 
 /// Result of the measurement. Scripts rely on the names of the fields.
@@ -36,10 +36,10 @@ pub fn run(protocol: Protocol, idle: usize) -> Result<Idle> {
     let cluster = Cluster::start_prepared(1, |node| node.args = vec!["--max-clients".into(), (idle + 1).to_string()]);
     let node = &cluster.nodes[0];
     let codec = protocol.codec();
-    let connect = |place: usize| -> Result<TcpStream> {
-        let from = Ipv4Addr::new(127, 0, 0, 1 + u8::try_from(place % usize::from(ADDRESSES))?);
+    let connect = |index: usize| -> Result<TcpStream> {
+        let from = Ipv4Addr::new(127, 0, 0, 1 + u8::try_from(index % usize::from(ADDRESSES))?);
         if protocol.is_legacy() {
-            let client = legacy_client::Client::greet(dial(from, node.address())?, codec, PATIENCE);
+            let client = legacy_client::Client::greet(dial(from, node.address())?, codec, WAIT_TIMEOUT);
             return Ok(client.map_err(|error| anyhow::anyhow!("{error}"))?.into_stream());
         }
         Ok(greet(from, node.address(), codec)?.into_stream().0)

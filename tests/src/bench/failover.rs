@@ -1,12 +1,12 @@
-//! Time without an acknowledged write when the leader dies, hangs or is stopped.
+//! Measures failover: the write gap when the leader is killed, frozen or stopped.
 //!
-//! Workers are spread over all nodes. Each has one message under way and a connection to every node, like a program
-//! that knows the cluster. A worker moves to another node after an error or after [`ATTEMPT`] without an answer, and
-//! waits for [`PAUSE`] before.
+//! Workers are spread over all nodes. Each has one message in flight and a connection to every node, like a
+//! cluster-aware client. A worker moves to another node after an error or after [`ATTEMPT_TIMEOUT`], with a delay of
+//! [`RETRY_BACKOFF`].
 //!
-//! Half of the workers go through the nodes in the opposite order. Otherwise all of them would gather at one node after
-//! a few faults, and then move together to the one that hangs. The result would depend on the workers, not on the
-//! cluster.
+//! Half of the workers rotate through the nodes in the opposite order. Otherwise all of them would gather at one node
+//! after a few faults, and then move together to the frozen one. The result would then depend on the workers, not on
+//! the cluster.
 
 use std::net::SocketAddr;
 use std::sync::Mutex;
@@ -24,14 +24,14 @@ use crate::disk::BadDisk;
 use crate::legacy_client::{Call, Client};
 use crate::{now, wait_until};
 
-/// Number of workers, each with one message under way.
+/// Number of workers, each with one message in flight.
 pub const WORKERS: usize = 64;
 
 /// Longest time that a worker waits for one answer.
-pub const ATTEMPT: Duration = Duration::from_millis(500);
+pub const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Pause before a worker uses the next node.
-pub const PAUSE: Duration = Duration::from_millis(50);
+/// Backoff before a worker tries the next node.
+pub const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 
 /// Time of load before and after a fault.
 const AROUND: Duration = Duration::from_secs(2);
@@ -61,20 +61,20 @@ pub fn run(
     trials: usize,
     (disks, fsync): (&[BadDisk], Duration),
 ) -> Result<Vec<f64>> {
-    // A worker that gives up before a write can be flushed would never see an acknowledgement.
-    let attempt = ATTEMPT + 8 * fsync;
+    // A worker that times out before the fsyncs can finish would never see an acknowledgement.
+    let attempt = ATTEMPT_TIMEOUT + 8 * fsync;
     let addresses: Vec<_> = cluster.nodes.iter().map(|node| node.address()).collect();
-    let mut founder = Client::connect(addresses[0], protocol.codec()).map_err(|error| anyhow!("{error}"))?;
+    let mut setup = Client::connect(addresses[0], protocol.codec()).map_err(|error| anyhow!("{error}"))?;
     for name in (0..WORKERS).map(sender).chain((0..CONVERSATIONS).map(receiver)) {
         // After the first run the names are taken, which is no fault.
-        let _ = founder.signup(&name);
+        let _ = setup.signup(&name);
     }
     let voters = cluster.nodes.len();
     let load = Load::default();
     thread::scope(|scope| {
-        for place in 0..WORKERS {
+        for index in 0..WORKERS {
             let (load, addresses) = (&load, &addresses);
-            scope.spawn(move || Worker::new(protocol, place, addresses, attempt).work(load));
+            scope.spawn(move || Worker::new(protocol, index, addresses, attempt).work(load));
         }
         // The workers end whenever this scope is left, even by a panic.
         let _stop = Stop(&load.stop);
@@ -95,7 +95,7 @@ pub fn run(
                 load.wait_for_more(began);
                 load.run_for(AROUND);
                 let gap = load.longest_gap(began);
-                disks.iter().for_each(BadDisk::mend);
+                disks.iter().for_each(BadDisk::clear_faults);
                 match fault {
                     Fault::Kill | Fault::Stop => drop(leader.start(None)),
                     Fault::Freeze => leader.thaw(),
@@ -151,48 +151,48 @@ impl Load {
 /// A client that sends one message after the other.
 struct Worker<'a> {
     protocol: Protocol,
-    place: usize,
+    index: usize,
     addresses: &'a [SocketAddr],
     /// Longest wait for one answer.
     attempt: Duration,
     /// Connection to each node, with the id of the conversation.
-    seats: Vec<Option<(Client, String)>>,
+    conns: Vec<Option<(Client, String)>>,
 }
 
 impl<'a> Worker<'a> {
-    fn new(protocol: Protocol, place: usize, addresses: &'a [SocketAddr], attempt: Duration) -> Self {
-        let mut worker = Self { protocol, place, addresses, attempt, seats: Vec::new() };
+    fn new(protocol: Protocol, index: usize, addresses: &'a [SocketAddr], attempt: Duration) -> Self {
+        let mut worker = Self { protocol, index, addresses, attempt, conns: Vec::new() };
         // Hashing passwords takes long when all workers log in at once, so a connection may be made only later.
-        worker.seats = (0..addresses.len()).map(|node| worker.sit_down(node).ok()).collect();
+        worker.conns = (0..addresses.len()).map(|node| worker.connect(node).ok()).collect();
         worker
     }
 
-    fn sit_down(&self, node: usize) -> Call<(Client, String)> {
-        let me = sender(self.place);
+    fn connect(&self, node: usize) -> Call<(Client, String)> {
+        let me = sender(self.index);
         let mut client = Client::connect_within(self.addresses[node], self.protocol.codec(), self.attempt)?;
         client.login(&me)?;
-        let chat = client.start_chat(&me, &receiver(self.place % CONVERSATIONS))?;
+        let chat = client.start_chat(&me, &receiver(self.index % CONVERSATIONS))?;
         Ok((client, chat))
     }
 
     fn work(&mut self, load: &Load) {
-        let (me, text) = (sender(self.place), "x".repeat(TEXT_BYTES));
+        let (me, text) = (sender(self.index), "x".repeat(TEXT_BYTES));
         let nodes = self.addresses.len();
-        let mut node = self.place % nodes;
-        let step = if (self.place / nodes).is_multiple_of(2) { 1 } else { nodes - 1 };
+        let mut node = self.index % nodes;
+        let step = if (self.index / nodes).is_multiple_of(2) { 1 } else { nodes - 1 };
         while !load.stop.load(Relaxed) {
-            let seat = self.seats[node].take().map_or_else(|| self.sit_down(node), Ok);
-            let sent = seat.and_then(|(mut client, chat)| {
+            let conn = self.conns[node].take().map_or_else(|| self.connect(node), Ok);
+            let sent = conn.and_then(|(mut client, chat)| {
                 client.send(&chat, &me, &text)?;
                 Ok((client, chat))
             });
             match sent {
-                Ok(seat) => {
+                Ok(conn) => {
                     load.stored().push(now());
-                    self.seats[node] = Some(seat);
+                    self.conns[node] = Some(conn);
                 }
                 Err(_) => {
-                    thread::park_timeout(PAUSE);
+                    thread::park_timeout(RETRY_BACKOFF);
                     node = (node + step) % nodes;
                 }
             }

@@ -1,4 +1,4 @@
-//! The same requests against a state that grows, and the time that a server needs to start or to join with it.
+//! Measures request latency, startup time and join time as the state grows.
 
 use std::thread;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use crate::cluster::{Cluster, Node};
 use crate::v2_client::Client;
 use crate::{now, wait_until};
 
-/// Messages under way while the state is filled.
+/// Messages in flight while the state is filled.
 const FILLING: usize = 512;
 
 /// Messages a second that no filling exceeds. It keeps the last step from going far past the wanted size.
@@ -30,10 +30,10 @@ const STEP_S: (f64, f64) = (0.05, 20.0);
 /// Repetitions of a request, of which the median counts.
 const SAMPLES: usize = 21;
 
-/// Single messages of which the slowest hundredth counts.
+/// Number of sequential messages from which the p99 is taken.
 const SENDS: usize = 2000;
 
-/// Largest state with which a new server is measured. With more it could outlast [`crate::PATIENCE`].
+/// Largest state with which a new server is measured. With more it could outlast [`crate::WAIT_TIMEOUT`].
 const JOIN_MESSAGES_MAX: u64 = 2_000_000;
 
 /// Results for one size of the state. Times of requests are medians.
@@ -65,7 +65,7 @@ pub struct GrowthRow {
     pub join: Option<Joined>,
 }
 
-/// A server with an empty disk that takes the state in.
+/// Results for a blank node that joins and receives the state.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct Joined {
     /// From running it until it has applied everything that there was.

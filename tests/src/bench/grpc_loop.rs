@@ -1,4 +1,4 @@
-//! The load of [`super::closed_loop`] over gRPC. Each client has one channel, and each message under way is one call.
+//! The load of [`super::closed_loop`] over gRPC. Each client has one channel, and each message in flight is one call.
 
 use std::cell::RefCell;
 use std::net::SocketAddr;
@@ -15,7 +15,7 @@ use super::usage::{Meter, Usage};
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender, speaker};
 use crate::cluster::Node;
 use crate::legacy_client::password;
-use crate::{PATIENCE, now};
+use crate::{WAIT_TIMEOUT, now};
 
 /// Measures against `target`, on one thread like [`super::closed_loop::run`].
 ///
@@ -25,8 +25,8 @@ pub fn run(target: SocketAddr, nodes: &[Node], plan: Plan) -> Result<LoadRow> {
     speaker::accounts(target, Protocol::Grpc, plan.connections)?;
     block_on(async {
         let mut producers = Vec::new();
-        for place in 0..plan.connections {
-            let (client, requests) = open(target, place).await?;
+        for index in 0..plan.connections {
+            let (client, requests) = open(target, index).await?;
             for first in 0..plan.window {
                 let (mut client, requests) = (client.clone(), requests.clone());
                 producers.push(async move |number: usize| {
@@ -46,9 +46,9 @@ pub(super) fn block_on<T>(future: impl Future<Output = T>) -> T {
     LocalSet::new().block_on(&crate::runtime(), future)
 }
 
-/// Opens a channel of its own to a server. A call that takes longer than [`PATIENCE`] fails.
+/// Opens a channel of its own to a server. A call that takes longer than [`WAIT_TIMEOUT`] fails.
 pub(super) async fn connect(target: SocketAddr) -> Result<Channel> {
-    Ok(Endpoint::from_shared(format!("http://{target}"))?.timeout(PATIENCE).connect().await?)
+    Ok(Endpoint::from_shared(format!("http://{target}"))?.timeout(WAIT_TIMEOUT).connect().await?)
 }
 
 /// Lets each producer store one message after the other, which it counts from 0. `meter` is called when the time for
@@ -81,9 +81,9 @@ pub(super) async fn drive(
 }
 
 /// Logs in on a channel of its own, and prepares one request for each conversation.
-async fn open(target: SocketAddr, place: usize) -> Result<(ChatServiceClient<Channel>, Rc<[SendMessageRequest]>)> {
+async fn open(target: SocketAddr, index: usize) -> Result<(ChatServiceClient<Channel>, Rc<[SendMessageRequest]>)> {
     let mut client = ChatServiceClient::new(connect(target).await?);
-    let me = sender(place);
+    let me = sender(index);
     let login = LoginRequest { username: me.clone(), password: password(&me) };
     let reply = client.login(login).await.context("logging in")?.into_inner();
     if !reply.success {
@@ -91,7 +91,7 @@ async fn open(target: SocketAddr, place: usize) -> Result<(ChatServiceClient<Cha
     }
     let mut requests = Vec::new();
     for conversation in 0..CONVERSATIONS {
-        let other_user = receiver((conversation + place) % CONVERSATIONS);
+        let other_user = receiver((conversation + index) % CONVERSATIONS);
         let start = StartChatRequest { current_user: me.clone(), other_user };
         let reply = client.start_chat(start).await.context("opening a conversation")?.into_inner();
         let chat = reply.chat.ok_or_else(|| anyhow!("opening a conversation: {}", reply.error_message))?;

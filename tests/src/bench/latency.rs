@@ -1,5 +1,5 @@
-//! Time from sending a message until it is pushed to the receiver, after a majority has stored it. Both clients run in
-//! this process, so they share a clock.
+//! Measures delivery latency: from sending a message until it is committed and pushed to the receiver. Both clients run
+//! in this process, so they share a clock.
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr};
@@ -23,7 +23,7 @@ use crate::v2_client::Client;
 /// Number of pairs in the measurement of throughput.
 const PAIRS: usize = 16;
 
-/// Messages that each pair has under way.
+/// Messages that each pair has in flight.
 const WINDOW: usize = 32;
 
 /// Time for which an idle pair is observed.
@@ -47,9 +47,9 @@ pub struct LatencyRow {
 /// Results of [`run`].
 #[derive(Debug, Clone, Serialize)]
 pub struct Latency {
-    /// Latency with one message under way at a time.
+    /// Latency with one message in flight at a time.
     pub rows: Vec<LatencyRow>,
-    /// Delivered messages per second of [`PAIRS`] pairs, each with [`WINDOW`] messages under way.
+    /// Delivered messages per second of [`PAIRS`] pairs, each with [`WINDOW`] messages in flight.
     pub pairs16_msgs_per_s: f64,
     /// Bytes that an idle pair received in [`IDLE`], which is shorter than the time between two keep-alives.
     pub idle_bytes: usize,
@@ -85,7 +85,7 @@ fn pair(codec: Codec, (from, to): (SocketAddr, SocketAddr), name: &str) -> Resul
         let sync = Request::Sync(Sync { cursor, ..Sync::default() });
         let (next, more) = listening.ask(sync, |reply| match reply {
             Reply::Changes(changes) => Ok((changes.cursor, changes.more)),
-            other => bail!("to the sync: {other:?}"),
+            other => bail!("unexpected reply to the sync: {other:?}"),
         })?;
         cursor = next;
         if !more {
@@ -155,13 +155,13 @@ fn pairs(codec: Codec, at: (SocketAddr, SocketAddr), measure: Duration) -> Resul
     let warm = measure / 4;
     let begun = now();
     let workers: Vec<_> = (0..PAIRS)
-        .map(|place| {
-            let (sending, mut listening, conversation) = pair(codec, at, &format!("pair{place}"))?;
+        .map(|index| {
+            let (sending, mut listening, conversation) = pair(codec, at, &format!("pair{index}"))?;
             let (received, receipts) = channel();
             for _ in 0..WINDOW {
                 received.send(()).context("nobody sends")?;
             }
-            let sender = thread::spawn(move || talk(codec, sending, conversation, &receipts));
+            let sender = thread::spawn(move || send_loop(codec, sending, conversation, &receipts));
             Ok(thread::spawn(move || -> Result<u64> {
                 let counted =
                     listen(&mut listening, received, || begun.elapsed() >= warm, || begun.elapsed() >= warm + measure);
@@ -200,7 +200,7 @@ fn listen(
 }
 
 /// Sends one message for each receipt, and ignores the replies.
-fn talk(codec: Codec, client: Client, conversation: u64, receipts: &Receiver<()>) -> Result<()> {
+fn send_loop(codec: Codec, client: Client, conversation: u64, receipts: &Receiver<()>) -> Result<()> {
     let text = "x".repeat(TEXT_BYTES);
     let (mut stream, mut id, mut seq) = client.into_stream();
     let mut answers = stream.try_clone()?;

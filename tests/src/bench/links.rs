@@ -1,4 +1,4 @@
-//! Throughput and latency of a cluster over long, narrow and lossy lines between its nodes ([`crate::switch`]).
+//! Measures throughput and latency over slow, narrow and lossy links between nodes ([`crate::switch`]).
 
 use std::time::{Duration, Instant};
 
@@ -21,17 +21,17 @@ const LONG_BYTES: usize = wire::limits::MESSAGE_TEXT_BYTES_MAX;
 /// Number of messages of [`LONG_BYTES`] that a follower misses: 4 MiB.
 const MISSED: usize = 64;
 
-/// Messages under way in the measurement of throughput, short ones and long ones.
+/// Messages in flight in the measurement of throughput, short ones and long ones.
 const SHORT_IN_FLIGHT: usize = 16;
 const LONG_IN_FLIGHT: usize = 4;
 
 /// Number of single writes, of which the median is reported.
 const SINGLES: usize = 5;
 
-/// Time limit for a follower that catches up. Over the narrowest line it takes 34 s at least.
-const CATCH_UP_PATIENCE: Duration = Duration::from_secs(300);
+/// Timeout for a follower to catch up. Over the narrowest link it takes at least 34 s.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// A kind of line between all nodes, and the size of the messages sent over it.
+/// Properties of the links between all nodes, and the size of the messages sent over them.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct Case {
     /// Round-trip time in milliseconds.
@@ -59,12 +59,12 @@ pub const CASES: [Case; 10] = {
 /// Results of one case.
 #[derive(Debug, Clone, Serialize)]
 pub struct LinkRow {
-    /// Line and message size of the case.
+    /// Link properties and message size.
     #[serde(flatten)]
     pub case: Case,
-    /// Acknowledged messages per second, with several under way together.
+    /// Acknowledged messages per second, with several in flight together.
     pub writes_per_s: f64,
-    /// Median time of a single message under way, in milliseconds.
+    /// Median time of a single message in flight, in milliseconds.
     pub p50_ms: f64,
     /// Seconds from the start of a follower that has missed 4 MiB until it has applied them.
     pub catch_up_s: f64,
@@ -96,11 +96,11 @@ impl Sender {
     fn stored(&mut self, id: u64) -> Result<()> {
         self.client.answer(id, |reply| match reply {
             Reply::Sent(_) => Ok(()),
-            other => bail!("to a message: {other:?}"),
+            other => bail!("unexpected reply to a message: {other:?}"),
         })
     }
 
-    /// Keeps `in_flight` messages under way for `time`, and returns the number of stored messages per second.
+    /// Keeps `in_flight` messages in flight for `time`, and returns the number of stored messages per second.
     fn throughput(&mut self, in_flight: usize, time: Duration) -> Result<f64> {
         let begin = now();
         let mut asked = std::collections::VecDeque::new();
@@ -136,7 +136,7 @@ pub fn run(case: Case, time: Duration) -> Result<LinkRow> {
     let mut sender = Sender { client, conversation, text: "x".repeat(LONG_BYTES) };
     let before = term(&cluster)?;
 
-    // The follower misses its messages before the lines are limited.
+    // The follower misses its messages before the links are shaped.
     let away = cluster.follower();
     network.close(cluster.nodes[away].address());
     cluster.nodes[away].kill();
@@ -175,7 +175,7 @@ fn catches_up(cluster: &Cluster, behind: usize, ahead: usize, begin: Instant) ->
     let applied = |node: usize| cluster.nodes[node].status().and_then(|status| status.applied);
     let goal = applied(ahead).context("the leader answers")?;
     while applied(behind) < Some(goal) {
-        if begin.elapsed() > CATCH_UP_PATIENCE {
+        if begin.elapsed() > CATCH_UP_TIMEOUT {
             bail!("the follower does not catch up");
         }
         std::thread::park_timeout(Duration::from_millis(20));

@@ -1,20 +1,20 @@
-//! Measurements of a real cluster on this machine, of the desktop client, and of the codecs alone.
+//! Benchmarks of a real cluster on this machine, of the desktop client, and of the codecs.
 //!
-//! * [`backup`]: writes while a backup of a large state is made, and its restoration.
-//! * [`client`]: the desktop client, as a user sees it.
-//! * [`closed_loop`]: a fixed number of messages under way. [`grpc_loop`] is the same over gRPC.
+//! * [`backup`]: writes during a backup of a large state, and restore time.
+//! * [`client`]: the desktop client, end to end.
+//! * [`closed_loop`]: a fixed number of messages in flight. [`grpc_loop`] is the same over gRPC.
 //! * [`comparison`]: the same loads for Samira, etcd and RabbitMQ.
-//! * [`failover`]: the time without an acknowledged write when the leader dies or hangs.
-//! * [`codec`]: the size of messages in each codec, and the time to write and read them.
-//! * [`connections`]: the memory of a node for each idle client.
-//! * [`growth`]: the same requests against a state that grows.
+//! * [`failover`]: the write gap when the leader dies or hangs.
+//! * [`codec`]: message size and encode and decode time in each codec.
+//! * [`connections`]: a node's memory per idle connection.
+//! * [`growth`]: the same requests against a growing state.
 //! * [`latency`]: the time until a message reaches another client.
-//! * [`links`]: a cluster over long, narrow and lossy lines.
-//! * [`rolling`]: what people notice while every node is restarted.
-//! * [`usage`]: the use of processors, and the number of disk flushes.
+//! * [`links`]: a cluster over slow, narrow and lossy links.
+//! * [`rolling`]: the effect of a rolling restart on users.
+//! * [`usage`]: CPU usage and disk cache flushes.
 //!
 //! Clusters are measured as in the comparisons of `docs/performance.md`. Client and servers share the machine, and the
-//! client is one thread. The latency of a message includes its wait for the client's own earlier messages.
+//! client is one thread. A message's latency includes its wait behind the client's own earlier messages.
 
 pub mod backup;
 pub mod client;

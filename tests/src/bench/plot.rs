@@ -8,7 +8,7 @@ const BAR: f64 = 14.0;
 const GAP: f64 = 8.0;
 const TITLE: f64 = 34.0;
 
-/// Width of the longest bar of a panel. It leaves room for the text after it.
+/// Width of the longest bar of a panel. It leaves space for the text after it.
 const LONGEST: f64 = WIDTH - LABEL - 150.0;
 
 /// Colours of Samira's bars and of all others.

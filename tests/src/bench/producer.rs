@@ -1,4 +1,4 @@
-//! The border between the loop that measures and the protocols that it speaks.
+//! Interface between the closed-loop load generator and the protocols it drives.
 
 use anyhow::Result;
 

@@ -1,6 +1,6 @@
-//! Restarts of all nodes, one after the other, while people write to each other.
+//! Measures a rolling restart while users write to each other.
 //!
-//! The people use the library of the desktop client, so a wait here is what somebody sees in the window.
+//! The users run the desktop client's library, so the delays are those seen in the window.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
@@ -18,7 +18,7 @@ use crate::cluster::Cluster;
 use crate::device::Device;
 use crate::{now, wait_until};
 
-/// Number of people, each with one message under way. They are spread over all nodes.
+/// Number of people, each with one message in flight. They are spread over all nodes.
 const PEOPLE: usize = 8;
 
 /// Time of undisturbed conversation before each restart.

@@ -1,4 +1,4 @@
-//! Requests to store a message, and the replies to them, in each dialect. Used by the closed loop.
+//! Producer for the closed loop: encodes send requests and checks their replies, in each dialect.
 
 use std::net::{SocketAddr, TcpStream};
 
@@ -16,7 +16,7 @@ use crate::legacy_client::{CallError, Client};
 use crate::v2_client;
 
 /// A source of messages for all conversations in turn.
-pub(super) struct Speaker {
+pub(super) struct ChatProducer {
     turn: usize,
     splitter: Splitter,
     dialect: Dialect,
@@ -33,9 +33,9 @@ enum Dialect {
 pub(super) fn accounts(target: SocketAddr, protocol: Protocol, connections: usize) -> Result<()> {
     let names = (0..CONVERSATIONS).map(receiver).chain((0..connections).map(sender));
     if protocol.is_legacy() {
-        let mut founder = Client::connect(target, protocol.codec()).map_err(failed("connecting"))?;
+        let mut setup = Client::connect(target, protocol.codec()).map_err(failed("connecting"))?;
         for name in names {
-            match founder.signup(&name) {
+            match setup.signup(&name) {
                 Err(CallError::Refused(text)) if text.contains("taken") => {}
                 other => other.map_err(failed("making an account"))?,
             }
@@ -53,12 +53,12 @@ fn failed(doing: &'static str) -> impl Fn(CallError) -> anyhow::Error {
     move |error| anyhow!("{doing}: {error}")
 }
 
-impl Speaker {
+impl ChatProducer {
     /// Logs in as the user of connection `place`, and opens the conversations.
-    pub(super) fn open(target: SocketAddr, protocol: Protocol, place: usize) -> Result<(Self, TcpStream)> {
-        let (me, text, codec) = (sender(place), "x".repeat(TEXT_BYTES), protocol.codec());
+    pub(super) fn open(target: SocketAddr, protocol: Protocol, index: usize) -> Result<(Self, TcpStream)> {
+        let (me, text, codec) = (sender(index), "x".repeat(TEXT_BYTES), protocol.codec());
         // Each connection begins with another conversation.
-        let receivers = (0..CONVERSATIONS).map(|i| receiver((i + place) % CONVERSATIONS));
+        let receivers = (0..CONVERSATIONS).map(|i| receiver((i + index) % CONVERSATIONS));
         if !protocol.is_legacy() {
             let mut client = v2_client::Client::logged_in(target, codec, &me)?;
             let conversations = receivers.map(|name| client.open(&name)).collect::<Result<_>>()?;
@@ -98,7 +98,7 @@ impl Speaker {
     }
 }
 
-impl Producer for Speaker {
+impl Producer for ChatProducer {
     fn write(&mut self, output: &mut Vec<u8>) -> Result<()> {
         let turn = self.turn;
         self.turn = (turn + 1) % CONVERSATIONS;

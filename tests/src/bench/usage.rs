@@ -1,4 +1,4 @@
-//! Use of processors between two moments, and the number of flushes of the disk that holds the databases.
+//! Measures CPU usage, and cache flushes of the disk that holds the databases.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;

@@ -1,4 +1,4 @@
-//! `cargo xtask chaos`: random faults against a real cluster under load, for as long as the caller likes.
+//! `cargo xtask chaos`: injects random faults into a real cluster under load.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,10 +12,11 @@ use tests::chaos::campaign::{self, LOG_ENTRIES, Settings};
 use tests::chaos::endurance;
 use tests::chaos::schedule::Schedule;
 
-/// Break a real cluster again and again while people use it, and compare every database with the answers that they received
+/// Inject random faults into a real cluster under load, and compare every database with the replies that clients
+/// received
 ///
-/// TMPDIR chooses the disk. Exits with 0 if all promises were kept, and otherwise says which was not, keeps the nodes'
-/// directories, and prints the command that repeats the campaign. `--release` besides tests optimised programs.
+/// TMPDIR chooses the disk. Exits with 0 if all invariants held. Otherwise names the violation, keeps the nodes'
+/// directories, and prints the command that repeats the campaign. Add `--release` to test optimised builds.
 #[derive(Parser)]
 #[command(name = "cargo xtask chaos")]
 struct Cli {
@@ -25,7 +26,7 @@ struct Cli {
     /// Determines the schedule of faults [default: from the clock]
     #[arg(long)]
     seed: Option<u64>,
-    /// For how long, with --check faults or elections
+    /// Duration, with --check faults or elections
     #[arg(long, default_value_t = 60)]
     seconds: u64,
     /// Nodes of the cluster
@@ -37,7 +38,7 @@ struct Cli {
     /// Messages per second that they send together, with --check faults
     #[arg(long, default_value_t = 800, value_parser = clap::value_parser!(u32).range(1..))]
     rate: u32,
-    /// Requests under way, with --check elections or memory
+    /// Requests in flight, with --check elections or memory
     #[arg(long, default_value_t = 512, value_parser = clap::value_parser!(u16).range(16..=8000))]
     in_flight: u16,
     /// Requests until the second measurement, with --check memory; the first is after a tenth of them
@@ -56,9 +57,9 @@ struct Cli {
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Check {
-    /// Nothing acknowledged is lost, doubled or reordered, whatever fails
+    /// No acknowledged write is lost, duplicated or reordered, whatever fails
     Faults,
-    /// Full load and two other programs that want the processors cause no election
+    /// Full load and two CPU hogs cause no election
     Elections,
     /// Memory does not grow with the number of requests
     Memory,
@@ -116,7 +117,7 @@ fn faults(cli: &Cli, nodes: usize, length: Duration) -> Result<()> {
         "the same schedule again: cargo xtask chaos --seed {seed} --seconds {} --nodes {nodes} --clients {} --rate {} --log-entries {}{only}",
         cli.seconds, cli.clients, cli.rate, cli.log_entries
     );
-    bail!("a promise was broken");
+    bail!("an invariant was violated");
 }
 
 /// A seed from the clock, with at most six digits, so that a person can type it.

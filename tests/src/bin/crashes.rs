@@ -1,11 +1,11 @@
-//! `cargo xtask crashes`: a power failure after every call that changes a node's disk.
+//! `cargo xtask crashes`: simulates power loss after every call that changes a node's disk.
 
 use std::process::ExitCode;
 
 use clap::Parser;
 use tests::crashes::{Settings, record, try_points};
 
-/// Cut the power after every call to the disk in a scripted run, and check that the node starts and has what it acknowledged
+/// Simulate power loss after every disk call of a scripted run, and check that the node starts with all it acknowledged
 #[derive(Parser)]
 #[command(name = "cargo xtask crashes")]
 struct Cli {

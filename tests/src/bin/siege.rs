@@ -1,4 +1,4 @@
-//! `cargo xtask siege`: attacks a cluster on this machine, and prints the effects on its other users.
+//! `cargo xtask dos`: runs DoS attacks against a local cluster, and prints their effects on other users.
 
 use std::fs::File;
 use std::io::Write;
@@ -16,9 +16,9 @@ use tests::siege::row::AttackRow;
 
 #[derive(Parser)]
 #[command(
-    name = "cargo xtask siege",
-    about = "Attack a fresh cluster of three on this machine in every known way, one after the other, while other people use it. \
-             Fails when one of them notices too much. TMPDIR chooses the disk, SAMIRA_TEST_PROGRAMS a directory with another `node`.",
+    name = "cargo xtask dos",
+    about = "Run each DoS attack against a fresh three-node cluster on this machine, while control clients use it. \
+             Fails when a bound is exceeded. TMPDIR chooses the disk, SAMIRA_TEST_PROGRAMS a directory with another `node`.",
     after_help = attacks()
 )]
 struct Cli {
@@ -65,15 +65,15 @@ fn run(cli: &Cli) -> Result<bool> {
     println!(
         "3 nodes; others log in, send and read meanwhile, from another address and from the attacker's own (beside)"
     );
-    println!("times in ms, median/99th percentile; memory in MB above idle; back: s until everything was as before");
+    println!("times in ms, p50/p99; memory in MB above idle; back: s until everything was as before");
     println!("{}", AttackRow::heading());
     let mut rows = Vec::new();
     for attack in ALL.iter().filter(|attack| is_wanted(cli, attack)) {
         let row = tests::siege::run(attack, Duration::from_secs(cli.seconds)).context(attack.name)?;
         println!("{row}");
         println!("    {}", row.did);
-        for trouble in row.trouble() {
-            println!("    {trouble}");
+        for failure in row.failures() {
+            println!("    {failure}");
         }
         rows.push(row);
     }

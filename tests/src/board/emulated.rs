@@ -1,4 +1,4 @@
-//! One board in QEMU, and the nodes that serve it.
+//! An emulated board in QEMU, connected to nodes over a serial link.
 
 use std::fs::{self, File};
 use std::io;
@@ -13,16 +13,16 @@ use crate::cluster::{Cluster, Node, program, run_to_end};
 use crate::device::link;
 use crate::{Running, read_some, wait_for, wait_until};
 
-/// Starts nodes that each take serial lines over TCP.
+/// Starts nodes that accept serial links over TCP.
 #[must_use]
 pub fn cluster(count: usize) -> Cluster {
     Cluster::start_prepared(count, |node| node.args.extend(["--serial".into(), "tcp:127.0.0.1:0".into()]))
 }
 
-/// Address for lines, from the node's log.
+/// Address on which the node accepts serial links, parsed from its log.
 #[must_use]
-pub fn line_address(node: &Node) -> SocketAddr {
-    wait_for("the address for lines", || {
+pub fn serial_address(node: &Node) -> SocketAddr {
+    wait_for("the serial address", || {
         node.printed().rsplit_once("boards are served at tcp:")?.1.split(['\n', '"']).next()?.parse().ok()
     })
 }
@@ -58,7 +58,8 @@ impl Board {
     #[must_use]
     pub fn provisioned(node: &Node) -> Self {
         let directory = tempfile::tempdir().expect("a directory");
-        fs::write(directory.path().join("key.txt"), provision(node, directory.path())).expect("room for a key");
+        fs::write(directory.path().join("key.txt"), provision(node, directory.path()))
+            .expect("the key file can be written");
         Self { qemu: None, directory }
     }
 
@@ -67,7 +68,7 @@ impl Board {
         self.switch_off();
         let cable = TcpListener::bind("127.0.0.1:0").expect("a free port");
         let serial = format!("tcp:{},nodelay=on", cable.local_addr().expect("it is bound"));
-        let addresses: Vec<_> = nodes.into_iter().map(line_address).collect();
+        let addresses: Vec<_> = nodes.into_iter().map(serial_address).collect();
         thread::spawn(move || relay(cable.accept()?.0, &addresses));
         let console = File::options().create(true).append(true).open(self.console()).expect("a console");
         let mut qemu = rig::firmware::qemu("lm3s6965evb", program, &serial, self.directory.path());
@@ -104,24 +105,24 @@ impl Drop for Board {
     }
 }
 
-/// Does the work of a serial device server with several addresses, until the board is gone. It knows nothing of the bytes,
-/// and loses those that come between two nodes.
+/// Acts as a serial device server that fails over between `addresses`, until the board disconnects. It does not parse
+/// the bytes, and drops those that arrive during a failover.
 fn relay(mut board: TcpStream, addresses: &[SocketAddr]) -> io::Result<()> {
     board.set_nodelay(true)?;
-    let (line, mut bytes) = (Arc::new(Mutex::new(None::<TcpStream>)), [0; 256]);
+    let (link, mut bytes) = (Arc::new(Mutex::new(None::<TcpStream>)), [0; 256]);
     loop {
         let len = read_some(&mut board, &mut bytes).unwrap_or(0);
-        let mut node = line.lock().expect("nothing panics with it");
+        let mut node = link.lock().expect("nothing panics with it");
         if len == 0 {
             return node.take().map_or(Ok(()), |node| node.shutdown(Shutdown::Both));
         }
         if node.is_none() {
-            let (mut from, mut to, line) = (TcpStream::connect(addresses)?, board.try_clone()?, line.clone());
+            let (mut from, mut to, link) = (TcpStream::connect(addresses)?, board.try_clone()?, link.clone());
             from.set_nodelay(true)?;
             *node = Some(from.try_clone()?);
             thread::spawn(move || {
                 let _ended = io::copy(&mut from, &mut to);
-                line.lock().expect("nothing panics with it").take();
+                link.lock().expect("nothing panics with it").take();
             });
         }
         let _lost = node.as_mut().map(|node| io::Write::write_all(node, &bytes[..len]));

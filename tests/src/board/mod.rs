@@ -1,7 +1,7 @@
-//! Boards in QEMU, with their keys and their cables. All functions panic when a step fails or takes too long.
+//! Firmware tests in QEMU. All functions panic when a step fails or times out.
 //!
-//! * [`emulated`]: one board, and the nodes that serve it.
-//! * [`story`]: the sensor through a failover, resets and a crowd.
+//! * [`emulated`]: an emulated board, and the nodes that serve it.
+//! * [`story`]: a scenario that takes the sensor through a failover, resets and a burst of messages.
 
 pub mod emulated;
 pub mod story;

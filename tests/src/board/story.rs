@@ -1,4 +1,5 @@
-//! The sensor, a person and three nodes, through a failover, resets and a crowd. Both sides are printed.
+//! Scenario with the sensor firmware, one user and three nodes: a failover, resets and a burst of messages. Prints the
+//! output of both the board and the user.
 
 use client_fltk::command::Command;
 use client_fltk::model::Target;
@@ -15,16 +16,16 @@ use crate::{oracle, wait_until};
 /// Bytes of RAM that the sensor may use, less its few static ones. Its buffers are on the stack.
 const STACK_BYTES_MAX: usize = (12 << 10) - 64;
 
-const STRANGERS: usize = 40;
+const SENDERS: usize = 40;
 
-struct Stage {
+struct Scenario {
     alice: Device,
     board: Board,
     /// Bytes of the board's console, and messages of alice, that were printed.
     shown: (usize, usize),
 }
 
-impl Stage {
+impl Scenario {
     fn wait(&mut self, what: &str, holds: impl Fn(&Self) -> bool) {
         wait_until(what, || {
             self.alice.turn();
@@ -43,7 +44,7 @@ impl Stage {
 
     fn wait_more(&mut self, beginning: &str, more: usize) {
         let count = self.seen(beginning) + more;
-        self.wait(beginning, |stage| stage.seen(beginning) >= count);
+        self.wait(beginning, |scenario| scenario.seen(beginning) >= count);
     }
 
     fn say(&mut self, text: &str) {
@@ -55,62 +56,64 @@ impl Stage {
     }
 }
 
-/// Plays the story, and checks the databases at its end.
+/// Runs the scenario, then checks the databases.
 ///
 /// # Panics
-/// When a promise is broken.
+/// When an invariant is violated.
 pub fn play() {
     let built = firmware::build(&firmware::sources(), firmware::EMULATED, &["--locked", "--bin", "sensor"]);
     let (sensor, cluster) = (built.expect("the firmware builds").join("sensor"), emulated::cluster(3));
     let board = Board::provisioned(&cluster.nodes[0]);
     let mut alice = Device::signed_up(&board.directory.path().join("alice"), &cluster.nodes[0], "alice");
-    alice.ask_until_reached(&Command::ViewLimit(VIEW_LIMIT_MAX.into()));
-    let mut stage = Stage { alice, board, shown: (0, 0) };
+    alice.ask_retrying(&Command::ViewLimit(VIEW_LIMIT_MAX.into()));
+    let mut scenario = Scenario { alice, board, shown: (0, 0) };
 
     println!("== alice writes, and then the board starts at the leader");
-    stage.say("good morning");
-    stage.alice.wait_written();
+    scenario.say("good morning");
+    scenario.alice.wait_written();
     let leader = &cluster.nodes[cluster.leader()];
-    stage.board.switch_on(&sensor, [leader].into_iter().chain(&cluster.nodes));
-    stage.wait_more("reading", 2);
-    stage.say("!status");
-    stage.wait_more("status", 1);
-    assert_eq!((stage.printed("missed from"), stage.printed("good morning")), (1, 1));
+    scenario.board.switch_on(&sensor, [leader].into_iter().chain(&cluster.nodes));
+    scenario.wait_more("reading", 2);
+    scenario.say("!status");
+    scenario.wait_more("status", 1);
+    assert_eq!((scenario.printed("missed from"), scenario.printed("good morning")), (1, 1));
 
     println!("== the leader is killed");
     leader.kill();
-    stage.wait("the board at another node", |stage| stage.printed("Online") > 1);
-    stage.wait_more("reading", 2);
+    scenario.wait("the board at another node", |scenario| scenario.printed("Online") > 1);
+    scenario.wait_more("reading", 2);
 
     println!("== the power is cut, and alice asks meanwhile");
-    stage.board.switch_off();
-    stage.say("!status");
-    stage.alice.wait_written();
+    scenario.board.switch_off();
+    scenario.say("!status");
+    scenario.alice.wait_written();
     println!("== the board starts without its cable, and is reset with readings that nobody has answered");
-    let losses = stage.printed("Lost");
-    stage.board.switch_on(&sensor, []);
-    stage.wait("the board to call in vain", |stage| stage.printed("Lost") > losses);
-    stage.board.switch_on(&sensor, cluster.running());
-    stage.wait_more("status", 1);
+    let losses = scenario.printed("Lost");
+    scenario.board.switch_on(&sensor, []);
+    scenario.wait("the board to fail to connect", |scenario| scenario.printed("Lost") > losses);
+    scenario.board.switch_on(&sensor, cluster.running());
+    scenario.wait_more("status", 1);
 
-    println!("== a message of 64 KiB, and {STRANGERS} strangers at once");
+    println!("== a message of 64 KiB, and {SENDERS} senders at once");
     let address = cluster.running().next().expect("two are left").address();
-    let stranger =
-        |number| Client::logged_in(address, Codec::Samira2, &format!("stranger{number}")).expect("an account");
-    let mut strangers: Vec<_> = (0..STRANGERS).map(stranger).collect();
-    let (losses, longest) = (stage.printed("Lost"), "x".repeat(MESSAGE_TEXT_BYTES_MAX));
-    stage.say(&longest);
-    for (number, stranger) in strangers.iter_mut().enumerate() {
+    let sender = |number| Client::logged_in(address, Codec::Samira2, &format!("sender{number}")).expect("an account");
+    let mut senders: Vec<_> = (0..SENDERS).map(sender).collect();
+    let (losses, longest) = (scenario.printed("Lost"), "x".repeat(MESSAGE_TEXT_BYTES_MAX));
+    scenario.say(&longest);
+    for (number, sender) in senders.iter_mut().enumerate() {
         let text = &format!("knock {}", if number % 10 == 0 { &longest[6..] } else { "twice" });
-        let send = request::Send { username: "sensor", text, seq: stranger.take_seq(), ..Default::default() };
-        stranger.send(Request::Send(send)).expect("the node reads");
+        let send = request::Send { username: "sensor", text, seq: sender.take_seq(), ..Default::default() };
+        sender.send(Request::Send(send)).expect("the node reads");
     }
-    stage.wait("all strangers", |stage| stage.printed("knock") >= STRANGERS);
-    stage.say("!status");
-    stage.wait_more("status", 1);
-    assert_eq!([stage.printed("knock"), stage.printed("65536 bytes"), stage.printed("Lost")], [STRANGERS, 5, losses]);
+    scenario.wait("all senders", |scenario| scenario.printed("knock") >= SENDERS);
+    scenario.say("!status");
+    scenario.wait_more("status", 1);
+    assert_eq!(
+        [scenario.printed("knock"), scenario.printed("65536 bytes"), scenario.printed("Lost")],
+        [SENDERS, 5, losses]
+    );
 
-    stage.board.switch_off();
+    scenario.board.switch_off();
     leader.start(None);
     cluster.settle();
     cluster.stop();

@@ -1,13 +1,13 @@
-//! Nodes that are away until the others have purged the part of the log that they lack.
+//! Faults that keep a node away until the others have purged the log entries it lacks.
 //!
-//! Such a node gets a snapshot when it comes back. A process that starts anew installs it while nothing else is under
-//! way. A process that was frozen or cut off still has writes under way whose entries the snapshot covers. So a node
-//! that continues in the same process is made leader afterwards, and must accept writes.
+//! Such a node receives a snapshot when it returns. A restarted process installs it with nothing else in flight. A
+//! process that was frozen or partitioned still has writes in flight whose entries the snapshot covers. So a node that
+//! continues in the same process is made leader afterwards, and must accept writes.
 
 use std::path::Path;
 use std::time::Duration;
 
-use super::campaign::{Campaign, OVERCOME};
+use super::campaign::{Campaign, RECOVERY_ACKS};
 use super::pass;
 use super::schedule::{Away, FaultStep};
 use crate::cluster::Node;
@@ -23,8 +23,8 @@ const ARRIVAL_MAX: Duration = Duration::from_secs(5);
 /// Time for which clients keep using a node that is cut off.
 const CLIENTS_STAY: Duration = Duration::from_secs(3);
 
-/// Leaders that are killed until one certain node leads. The victim has a fair chance in each election, so with five
-/// nodes this many failures happen about once in a thousand times.
+/// Most leaders to kill until a given node is elected. The victim has a fair chance in each election, so with five
+/// nodes this many attempts all fail about once in a thousand runs.
 const LEADERS_MAX: usize = 24;
 
 impl Campaign<'_> {
@@ -45,7 +45,7 @@ impl Campaign<'_> {
         // and nobody would write.
         let addresses = |all: bool| {
             let nodes = self.cluster.nodes.iter().enumerate();
-            nodes.filter(|&(place, _)| all || place != victim).map(|(_, node)| node.address()).collect()
+            nodes.filter(|&(index, _)| all || index != victim).map(|(_, node)| node.address()).collect()
         };
         self.workload.set_addresses(addresses(false));
         let purged = self.until_purged(Some(victim), has);
@@ -73,7 +73,7 @@ impl Campaign<'_> {
 
     /// Starts a node that needs a snapshot, and kills it as soon as the snapshot has arrived in full.
     fn kill_installing(&self, node: &Node) {
-        self.watch.turns(node);
+        self.watch.note_start_or_stop(node);
         self.network.open(node.address());
         let (received, deadline) = (node.dir.join("received.db"), now() + ARRIVAL_MAX);
         let _ready = node.spawn(None);
@@ -85,33 +85,33 @@ impl Campaign<'_> {
         self.event(&if received.exists() { "  killed while installing" } else { "  killed, but not while installing" });
     }
 
-    /// Cuts a node off from all other nodes, but not from its clients.
+    /// Partitions a node from all other nodes, but not from its clients.
     fn isolate(&self, victim: usize) {
         let nodes = &self.cluster.nodes;
-        for (_, other) in nodes.iter().enumerate().filter(|&(place, _)| place != victim) {
+        for (_, other) in nodes.iter().enumerate().filter(|&(index, _)| index != victim) {
             self.network.cut(nodes[victim].address(), other.address());
             self.network.cut(other.address(), nodes[victim].address());
         }
     }
 
-    /// Makes the writers hurry until all nodes but `victim` have purged the entry after `has`. Gives up after
-    /// [`ABSENCE_MAX`], and returns whether they have.
+    /// Unthrottles the writers until all nodes but `victim` have purged the entry after `has`. Returns false if that
+    /// takes longer than [`ABSENCE_MAX`].
     pub(super) fn until_purged(&self, victim: Option<usize>, has: u64) -> bool {
-        let others = || self.cluster.nodes.iter().enumerate().filter(|&(place, _)| Some(place) != victim);
+        let others = || self.cluster.nodes.iter().enumerate().filter(|&(index, _)| Some(index) != victim);
         let purged = || others().all(|(_, node)| oldest(&node.dir).is_some_and(|oldest| oldest > has + 1));
         let deadline = now() + ABSENCE_MAX;
-        self.workload.hurry(true);
+        self.workload.unthrottle(true);
         let mut done = purged();
         while !done && now() < deadline && self.found.is_empty() {
             pass(Duration::from_millis(100));
             done = purged();
         }
-        self.workload.hurry(false);
+        self.workload.unthrottle(false);
         done
     }
 
     fn newest_of_others(&self, victim: usize) -> u64 {
-        let nodes = self.cluster.nodes.iter().enumerate().filter(|&(place, _)| place != victim);
+        let nodes = self.cluster.nodes.iter().enumerate().filter(|&(index, _)| index != victim);
         nodes.map(|(_, node)| newest(&node.dir)).max().unwrap_or(0)
     }
 
@@ -132,9 +132,9 @@ impl Campaign<'_> {
             self.event(&format_args!("  it was not elected in {LEADERS_MAX} elections"));
             return;
         }
-        let pulse = &self.workload.shared.pulse;
-        let goal = pulse.total() + OVERCOME * self.settings.clients;
-        wait_until(&format!("writes to be taken while {} leads", node.name), || pulse.total() >= goal);
+        let acks = &self.workload.shared.acks;
+        let goal = acks.total() + RECOVERY_ACKS * self.settings.clients;
+        wait_until(&format!("writes to be taken while {} leads", node.name), || acks.total() >= goal);
         self.event(&format_args!("  {} leads and takes writes", node.name));
     }
 

@@ -1,4 +1,4 @@
-//! Comparison of the replies about accounts with the database of every node.
+//! Oracle for accounts: compares the replies to sign-ups and deletions with the database of every node.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_are_held_against_what_was_told() {
+    fn account_rows_must_match_the_replies() {
         use WriteOutcome::{Refused, Stored, Unknown};
         for (rows, made, deleted, expected) in [
             (&[true][..], Stored, None, true),

@@ -1,4 +1,4 @@
-//! One campaign: a cluster, clients that write without end, and one fault after the other.
+//! Runs a campaign: injects one fault after another into a cluster under continuous write load.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use super::devices;
 use super::report::Report;
 use super::rng::Rng;
-use super::schedule::{Blow, Cut, Fault, FaultStep, Schedule, Victims};
+use super::schedule::{Cut, Fault, FaultStep, ProcessFault, Schedule, Victims};
 use super::watch::Watch;
 use super::workload::Workload;
 use super::{Hogs, Violations, pass};
@@ -21,17 +21,17 @@ use crate::oracle::WriteOutcome;
 use crate::proxy::{self, Network};
 use crate::{now, wait_until};
 
-/// Length from which on a campaign includes faults of half a minute and more.
+/// Campaigns at least this long include faults of half a minute and more.
 pub(super) const LONG: Duration = Duration::from_secs(120);
 
-/// Acknowledgements per client after a fault that prove that writes succeed again.
-pub(super) const OVERCOME: usize = 3;
+/// Acknowledgements per client after a fault that prove that the cluster has recovered.
+pub(super) const RECOVERY_ACKS: usize = 3;
 
-/// Longest time without a write that is allowed while a majority is alive and connected. The slowest election on a busy
-/// machine is shorter, and so is the time for which a node holds a write before it refuses it.
+/// Longest write gap allowed while a majority is alive and connected. It exceeds both the slowest election on a busy
+/// machine and the time for which a node holds a write before refusing it.
 const GAP_MAX: Duration = Duration::from_secs(20);
 
-/// Row of the report for faults that came before the previous one was overcome.
+/// Report row for faults injected before the cluster had recovered from the previous one.
 const WHILE_RECOVERING: &str = "any of them, while recovering";
 
 /// Threads that compete for the processors.
@@ -137,14 +137,14 @@ pub(super) struct Campaign<'a> {
     progress: &'a dyn Fn(&str),
     events: RefCell<Vec<String>>,
     gaps: BTreeMap<String, Vec<Duration>>,
-    /// Whether the last fault may not be overcome yet.
+    /// Whether the cluster may still be recovering from the last fault.
     recovering: bool,
     entries: u64,
     /// Number in the name of the newest node.
     pub(super) newest: usize,
 }
 
-/// Moment from which an interruption of writing is measured.
+/// Point from which a write gap is measured.
 enum Since {
     /// The beginning of the fault, because a majority was available all the time.
     Fault,
@@ -154,7 +154,7 @@ enum Since {
 
 impl Campaign<'_> {
     fn faults(&mut self, schedule: Schedule) {
-        self.overcome();
+        self.wait_recovered();
         for step in schedule {
             if self.began.elapsed() >= self.settings.length || !self.found.is_empty() {
                 return;
@@ -163,21 +163,21 @@ impl Campaign<'_> {
             if self.lan.is_none() && matches!(step.fault, Fault::Unplug(_)) {
                 continue;
             }
-            if self.recovering && step.fault.comes_alone() {
-                let gap = self.overcome();
+            if self.recovering && step.fault.is_exclusive() {
+                let gap = self.wait_recovered();
                 self.gaps.entry(WHILE_RECOVERING.into()).or_default().push(gap);
                 self.recovering = false;
             }
             let kind = if self.recovering { WHILE_RECOVERING.into() } else { step.fault.to_string() };
-            self.workload.shared.pulse.measure();
+            self.workload.shared.acks.measure();
             self.fault(&step);
             if step.recover || step.settle {
-                let gap = self.overcome();
-                self.event(&format_args!("  overcome, {} ms without a write", gap.as_millis()));
+                let gap = self.wait_recovered();
+                self.event(&format_args!("  recovered, {} ms without a write", gap.as_millis()));
                 self.gaps.entry(kind).or_default().push(gap);
                 self.recovering = false;
             } else {
-                // The interruption is counted together with that of the next fault.
+                // The write gap is counted together with that of the next fault.
                 self.recovering = true;
             }
             if step.settle {
@@ -188,13 +188,13 @@ impl Campaign<'_> {
 
     /// Waits until all nodes are voters and every client writes again. Returns the longest time without a write since
     /// the measurement began.
-    fn overcome(&self) -> Duration {
-        let pulse = &self.workload.shared.pulse;
-        let goal = pulse.total() + OVERCOME * self.settings.clients;
-        wait_until("writes to be taken again after a fault", || pulse.total() >= goal);
+    fn wait_recovered(&self) -> Duration {
+        let acks = &self.workload.shared.acks;
+        let goal = acks.total() + RECOVERY_ACKS * self.settings.clients;
+        wait_until("writes to succeed again after a fault", || acks.total() >= goal);
         self.cluster.wait_voters(self.cluster.nodes.len());
-        let gap = pulse.longest_gap();
-        assert!(gap < GAP_MAX, "nobody could write for {gap:?}, though a majority was alive and linked");
+        let gap = acks.longest_gap();
+        assert!(gap < GAP_MAX, "nobody could write for {gap:?}, though a majority was alive and connected");
         gap
     }
 
@@ -214,18 +214,18 @@ impl Campaign<'_> {
     fn fault(&mut self, step: &FaultStep) {
         let mut rng = Rng::new(step.choice);
         let since = match step.fault {
-            Fault::Strike(blow, victims) => {
+            Fault::Process(kind, victims) => {
                 let victims = self.choose(victims, &mut rng);
                 self.event(&format_args!("{} {} for {:?}", step.fault, self.names(&victims), step.hold));
                 let lost = victims.len() > (self.cluster.nodes.len() - 1) / 2;
-                self.strike(blow, &victims, step);
+                self.fail_processes(kind, &victims, step);
                 if lost { Since::Return } else { Since::Fault }
             }
-            Fault::Successors(blow) => {
+            Fault::ConsecutiveLeaders(kind) => {
                 self.event(&format_args!("{}, {:?} each", step.fault, step.hold));
                 for _ in 0..3 {
                     let leader = self.cluster.leader();
-                    self.strike(blow, &[leader], step);
+                    self.fail_processes(kind, &[leader], step);
                 }
                 Since::Fault
             }
@@ -255,11 +255,11 @@ impl Campaign<'_> {
                 self.network.heal();
                 if cut == Cut::Off(Victims::All) { Since::Return } else { Since::Fault }
             }
-            Fault::Unplug(whom) => {
-                let victims = self.choose(whom, &mut rng);
+            Fault::Unplug(targets) => {
+                let victims = self.choose(targets, &mut rng);
                 self.event(&format_args!("{} {} for {:?}", step.fault, self.names(&victims), step.hold));
                 self.unplug(&victims, step.hold);
-                if whom == Victims::All { Since::Return } else { Since::Fault }
+                if targets == Victims::All { Since::Return } else { Since::Fault }
             }
             Fault::Hogs => {
                 self.event(&format_args!("{} for {:?}", step.fault, step.hold));
@@ -270,7 +270,7 @@ impl Campaign<'_> {
             }
         };
         if let Since::Return = since {
-            self.workload.shared.pulse.measure();
+            self.workload.shared.acks.measure();
         }
     }
 
@@ -297,30 +297,30 @@ impl Campaign<'_> {
         names.join(", ")
     }
 
-    fn strike(&self, blow: Blow, victims: &[usize], step: &FaultStep) {
+    fn fail_processes(&self, kind: ProcessFault, victims: &[usize], step: &FaultStep) {
         let nodes: Vec<_> = victims.iter().map(|&victim| &self.cluster.nodes[victim]).collect();
-        match blow {
-            Blow::Kill => {
+        match kind {
+            ProcessFault::Kill => {
                 self.end(&nodes, Node::kill);
                 pass(step.hold);
                 self.start(&nodes);
             }
-            Blow::Stop => {
+            ProcessFault::Stop => {
                 self.end(&nodes, Node::stop);
                 pass(step.hold);
                 self.start(&nodes);
             }
-            Blow::Interrupt => {
+            ProcessFault::Interrupt => {
                 self.end(&nodes, Node::interrupt);
                 pass(step.hold);
                 self.start(&nodes);
             }
-            Blow::Freeze => {
+            ProcessFault::Freeze => {
                 nodes.iter().for_each(|node| node.freeze());
                 pass(step.hold);
                 nodes.iter().for_each(|node| node.thaw());
             }
-            Blow::FreezeThenKill => {
+            ProcessFault::FreezeThenKill => {
                 nodes.iter().for_each(|node| node.freeze());
                 pass(step.then);
                 self.end(&nodes, Node::kill);
@@ -354,10 +354,10 @@ impl Campaign<'_> {
         };
         for &victim in victims {
             for other in outside(victim) {
-                if !matches!(cut, Cut::Mute(_)) {
+                if !matches!(cut, Cut::DropOutbound(_)) {
                     ways(other, victim);
                 }
-                if !matches!(cut, Cut::Deaf(_)) {
+                if !matches!(cut, Cut::DropInbound(_)) {
                     ways(victim, other);
                 }
             }
@@ -367,7 +367,7 @@ impl Campaign<'_> {
     /// Ends these nodes at the same instant, as nearly as one machine can.
     pub(super) fn end(&self, nodes: &[&Node], how: fn(&Node)) {
         for node in nodes {
-            self.watch.turns(node);
+            self.watch.note_start_or_stop(node);
             self.network.close(node.address());
         }
         thread::scope(|scope| {
@@ -382,7 +382,7 @@ impl Campaign<'_> {
 
     pub(super) fn start(&self, nodes: &[&Node]) {
         for node in nodes {
-            self.watch.turns(node);
+            self.watch.note_start_or_stop(node);
             self.network.open(node.address());
         }
         let starting: Vec<_> = nodes.iter().map(|node| node.spawn(None)).collect();
@@ -401,7 +401,7 @@ impl Campaign<'_> {
         let found = self.found.clone();
         if found.is_empty() {
             found.guard(|| {
-                self.overcome();
+                self.wait_recovered();
                 self.workload.stop();
                 self.cluster.settle();
                 self.entries = self.last_log();

@@ -1,7 +1,7 @@
-//! Copies of data directories that are put back later, or started beside the original.
+//! Rollback faults: a data directory is restored from an old copy, or a clone is started beside the original.
 //!
-//! A copy is older than the promises that its member has made since. With it the member would vote and acknowledge as
-//! if it had promised nothing. So it has to log the reason and stop, and a blank node takes its place.
+//! The copy lacks the votes and entries that its member has acknowledged since, so running on it would break Raft's
+//! guarantees. The node must log the reason and fence itself, and a blank node then replaces it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,10 +16,11 @@ use crate::{proxy, wait_until};
 const COPY_BYTES_MAX: u64 = 1 << 30;
 
 /// Entries that a node acknowledges after it was copied and before the copy is used.
-const PROMISED_SINCE: u64 = 30;
+const ACKED_SINCE_COPY: u64 = 30;
 
-/// Parts of the log lines with which a node stops on an old copy, or beside its original.
-const WORDS: [&str; 2] = ["older than what this server has promised", "another server uses this identity"];
+/// Fragments of the log messages with which a node fences itself on an old copy, or beside its original.
+const FENCING_MESSAGES: [&str; 2] =
+    ["older than what this server has acknowledged", "another server uses this identity"];
 
 impl Campaign<'_> {
     /// Puts an old copy in place of a data directory, waits until the member stops, and replaces it.
@@ -35,7 +36,7 @@ impl Campaign<'_> {
         let from = node.printed().len();
         let _ready = node.spawn(None);
         wait_until(&format!("{} to stop on an older copy of its directory", node.name), || !node.is_running());
-        stopped_with_words(node, from);
+        assert_fenced(node, from);
         self.network.close(node.address());
         self.replace_ended(victim);
     }
@@ -55,10 +56,10 @@ impl Campaign<'_> {
         if clone.is_running() {
             clone.kill();
         } else {
-            stopped_with_words(&clone, of_clone);
+            assert_fenced(&clone, of_clone);
         }
         if !node.is_running() {
-            stopped_with_words(node, from);
+            assert_fenced(node, from);
             self.watch.remove(node);
             self.network.close(node.address());
             self.replace_ended(victim);
@@ -88,17 +89,17 @@ impl Campaign<'_> {
         node.thaw();
         let newest = || node.status().and_then(|status| status.last_log).unwrap_or(0);
         let at_copy = newest();
-        wait_until(&format!("{} to promise more", node.name), || newest() > at_copy + PROMISED_SINCE);
+        wait_until(&format!("{} to acknowledge more entries", node.name), || newest() > at_copy + ACKED_SINCE_COPY);
         pass(step.hold);
         Some(copy)
     }
 }
 
-fn stopped_with_words(node: &Node, from: usize) {
+fn assert_fenced(node: &Node, from: usize) {
     let printed = node.printed();
     let logged = printed.get(from..).unwrap_or_default();
-    let names_it = WORDS.iter().any(|words| logged.contains(words));
-    assert!(names_it, "{} stopped, but with none of {WORDS:?}:\n{logged}", node.name);
+    let names_it = FENCING_MESSAGES.iter().any(|words| logged.contains(words));
+    assert!(names_it, "{} stopped, but with none of {FENCING_MESSAGES:?}:\n{logged}", node.name);
 }
 
 fn bytes_below(dir: &Path) -> u64 {

@@ -1,6 +1,6 @@
-//! People on the client library, who type their passwords once and must never be asked again.
+//! Clients on the client library, which enter their password once and must never be logged out.
 //!
-//! The other clients of a campaign log in anew on each connection, so they would not notice a lost token.
+//! The other clients of a campaign log in on every connection, so they would not notice a lost token.
 
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -13,12 +13,12 @@ use super::workload::{Shared, Workload};
 use crate::cluster::Cluster;
 use crate::device::Device;
 use crate::oracle::{Turn, WriteOutcome};
-use crate::{PATIENCE, now};
+use crate::{WAIT_TIMEOUT, now};
 
 /// Each of these people writes to the next one.
 const PEOPLE: [&str; 3] = ["dora", "emil", "finn"];
 
-/// Mean number of messages between two starts of a device's program. Each start exchanges the token.
+/// Mean number of messages between two restarts of a device. Each restart rotates the token.
 const MESSAGES_PER_START: usize = 10;
 
 /// Signs the people up, and adds their devices to the workload.
@@ -49,7 +49,7 @@ fn write(person: usize, mut device: Device, mut rng: Rng, shared: &Shared) {
             let link = &device.model.link;
             let is_out = matches!(link.state, LinkState::LogInNeeded { .. } | LinkState::Stopped { .. });
             assert!(!is_out, "{name} was logged out: {link:?}");
-            assert!(began.elapsed() < PATIENCE, "`{text}` is not stored after {PATIENCE:?}: {link:?}");
+            assert!(began.elapsed() < WAIT_TIMEOUT, "`{text}` is not stored after {WAIT_TIMEOUT:?}: {link:?}");
             if let Some(answer) = device.answer(ticket) {
                 break answer;
             }
@@ -63,6 +63,6 @@ fn write(person: usize, mut device: Device, mut rng: Rng, shared: &Shared) {
         if is_last {
             return;
         }
-        pass(shared.look_pause);
+        pass(shared.read_interval);
     }
 }

@@ -1,4 +1,4 @@
-//! Two checks that need a long run: elections without cause, and memory that grows with the number of requests.
+//! Soak tests for spurious elections and memory leaks.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -16,12 +16,12 @@ use super::{Hogs, pass};
 use crate::bench::usage::resident_bytes;
 use crate::cluster::{Cluster, Node, Status};
 use crate::legacy_client::{Call, CallError, Client};
-use crate::{PATIENCE, now, wait_until};
+use crate::{WAIT_TIMEOUT, now, wait_until};
 
-/// Number of connections that share the requests under way.
+/// Number of connections that share the requests in flight.
 const CONNECTIONS: usize = 8;
 
-/// Every how many requests [`memory`] sends a read. A read waits for the writes before it, so [`elections`], which
+/// [`memory`] sends one read per this many requests. A read waits for the writes before it, so [`elections`], which
 /// needs full load, sends none.
 const READ_EVERY: u64 = 64;
 
@@ -34,10 +34,10 @@ const HOGS: usize = 2;
 /// Growth of a node between the two measurements, in bytes, that still counts as none.
 const GROWTH_MAX: u64 = 5 << 20;
 
-/// Requests without pause. Each of [`CONNECTIONS`] clients keeps its share of them under way.
+/// Continuous load. Each of [`CONNECTIONS`] clients keeps its share of the requests in flight.
 struct Flood<'a> {
     addresses: &'a [SocketAddr],
-    /// Requests that each connection has under way.
+    /// Requests that each connection has in flight.
     window: usize,
     /// Every how many requests a read is sent.
     read_every: u64,
@@ -56,9 +56,9 @@ impl<'a> Flood<'a> {
     }
 
     fn sign_up(address: SocketAddr) {
-        let mut founder = Client::connect(address, Codec::Json).expect("a started cluster serves");
+        let mut setup = Client::connect(address, Codec::Json).expect("a started cluster serves");
         for connection in 0..CONNECTIONS {
-            founder.signup(&Self::name(connection)).expect("a started cluster makes accounts");
+            setup.signup(&Self::name(connection)).expect("a started cluster makes accounts");
         }
     }
 
@@ -67,7 +67,7 @@ impl<'a> Flood<'a> {
         let (me, peer) = (Self::name(connection), Self::name(connection ^ 1));
         let codec = Codec::LEGACY[connection % Codec::LEGACY.len()];
         let address = self.addresses[connection % self.addresses.len()];
-        let mut client = Client::connect_within(address, codec, PATIENCE)?;
+        let mut client = Client::connect_within(address, codec, WAIT_TIMEOUT)?;
         client.login(&me)?;
         let chat = client.start_chat(&me, &peer)?;
         let send = client.encode(&Request::SendChatMessage {
@@ -158,10 +158,10 @@ impl Steady {
 impl fmt::Display for Steady {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (seconds, (before, after)) = (self.ran.as_secs_f64(), self.terms);
-        let verdict = if self.holds() { "no election without cause" } else { "ELECTED WITHOUT CAUSE" };
+        let summary = if self.holds() { "no spurious election" } else { "SPURIOUS ELECTION" };
         #[expect(clippy::cast_precision_loss, reason = "a rate to be read by people")]
         let rate = self.answered as f64 / seconds;
-        write!(f, "{} requests in {seconds:.0} s ({rate:.0}/s); term {before}, then {after}\n{verdict}", self.answered)
+        write!(f, "{} requests in {seconds:.0} s ({rate:.0}/s); term {before}, then {after}\n{summary}", self.answered)
     }
 }
 
@@ -237,8 +237,8 @@ impl fmt::Display for Memory {
             let (first, second) = (megabytes(*first), megabytes(*second));
             writeln!(f, "  {name:<6} {first:>7.1} {second:>7.1}  {:+.1}", second - first)?;
         }
-        let verdict = if self.holds() { "it does not grow" } else { "IT GROWS" };
-        write!(f, "{verdict} (allowed: {:.0} MB)", megabytes(GROWTH_MAX))
+        let summary = if self.holds() { "it does not grow" } else { "IT GROWS" };
+        write!(f, "{summary} (allowed: {:.0} MB)", megabytes(GROWTH_MAX))
     }
 }
 
@@ -261,7 +261,7 @@ pub fn memory(nodes: usize, requests: (u64, u64), in_flight: usize, progress: &d
                 }
             });
         });
-        // No request is under way and no client is connected, so the memory resident now is kept for good.
+        // No request is in flight and no client is connected, so the memory resident now is kept for good.
         cluster.settle();
         wait_until("the nodes to see that the clients have left", || {
             cluster.nodes.iter().all(|node| node.status().is_some_and(|status| status.clients == 0))
@@ -289,7 +289,7 @@ fn wait_until_answered(flood: &Flood<'_>, goal: u64, report: &mut dyn FnMut(u64)
         if answered > last {
             (last, since) = (answered, now());
         }
-        if since.elapsed() > PATIENCE {
+        if since.elapsed() > WAIT_TIMEOUT {
             // The connections have failed, and report the reason when they are joined.
             flood.stop.store(true, Relaxed);
             return;

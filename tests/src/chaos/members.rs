@@ -1,4 +1,4 @@
-//! Nodes that are lost for good, and blank ones that replace them.
+//! Membership faults: nodes are lost permanently and replaced by blank ones.
 
 use std::fs;
 use std::time::Duration;
@@ -16,16 +16,16 @@ use crate::{now, proxy, wait_for, wait_until};
 const JOINING_KILLS: usize = 3;
 
 /// Longest time until a joining node is killed. It is enough to join and to receive a snapshot.
-const JOINING_LIFE_MS: u64 = 1500;
+const JOINING_KILL_MS_MAX: u64 = 1500;
 
 /// Longest time until a joining node is killed after a snapshot was sent to it.
-const INSTALLING_LIFE_MS: u64 = 400;
+const INSTALLING_KILL_MS_MAX: u64 = 400;
 
 /// Part of the line that a node logs when it sends a snapshot.
 pub(super) const SENDING: &str = "sending a snapshot";
 
 impl Campaign<'_> {
-    /// Kills a node for good, lets the others remove it, and adds a blank one.
+    /// Kills a node permanently, removes it from the cluster, and adds a blank one.
     pub(super) fn replace(&mut self, victim: usize, step: &FaultStep) {
         self.event(&format_args!("{}: {}", step.fault, self.names(&[victim])));
         self.end(&[&self.cluster.nodes[victim]], Node::kill);
@@ -51,20 +51,20 @@ impl Campaign<'_> {
         // The node is listed before its start, so that its log is shown if the start fails. Nobody uses it before it is
         // ready.
         self.cluster.nodes.push(node);
-        let place = self.cluster.nodes.len() - 1;
+        let index = self.cluster.nodes.len() - 1;
         for _ in 0..JOINING_KILLS {
             let sent = self.snapshots_sent();
-            let ready = self.start_blank(place);
+            let ready = self.start_blank(index);
             if rng.one_in(2) {
-                let deadline = now() + Duration::from_millis(2 * JOINING_LIFE_MS);
+                let deadline = now() + Duration::from_millis(2 * JOINING_KILL_MS_MAX);
                 while self.snapshots_sent() == sent && now() < deadline {
                     pass(Duration::from_millis(10));
                 }
-                pass(rng.millis(0..=INSTALLING_LIFE_MS));
+                pass(rng.millis(0..=INSTALLING_KILL_MS_MAX));
             } else {
-                pass(rng.millis(1..=JOINING_LIFE_MS));
+                pass(rng.millis(1..=JOINING_KILL_MS_MAX));
             }
-            let node = &self.cluster.nodes[place];
+            let node = &self.cluster.nodes[index];
             assert!(node.is_running(), "{} ended by itself while it joined: {}", node.name, last_line(node));
             drop(ready);
             self.network.close(node.address());
@@ -75,8 +75,8 @@ impl Campaign<'_> {
             }
             self.network.open(node.address());
         }
-        let ready = self.start_blank(place);
-        self.cluster.nodes[place].wait_ready(&ready);
+        let ready = self.start_blank(index);
+        self.cluster.nodes[index].wait_ready(&ready);
         self.watch_newest();
     }
 
@@ -90,7 +90,7 @@ impl Campaign<'_> {
             fs::remove_dir_all(&node.dir).expect("the test's directory can be written");
             pass(step.hold);
             self.network.open(node.address());
-            let others = self.cluster.nodes.iter().enumerate().filter(|&(place, _)| place != victim);
+            let others = self.cluster.nodes.iter().enumerate().filter(|&(index, _)| index != victim);
             let member = others.map(|(_, other)| other).next().expect("a cluster has several nodes");
             let ready = node.spawn(Some(&invite(member)));
             node.wait_ready(&ready);
@@ -101,8 +101,8 @@ impl Campaign<'_> {
     }
 
     /// Starts a node that may not have joined yet. Until it has, every start needs a join code.
-    fn start_blank(&self, place: usize) -> Ready {
-        let node = &self.cluster.nodes[place];
+    fn start_blank(&self, index: usize) -> Ready {
+        let node = &self.cluster.nodes[index];
         if node.dir.join("node.json").exists() {
             return node.spawn(None);
         }

@@ -1,14 +1,14 @@
-//! Campaigns of random faults against a real cluster under load, and two checks of endurance.
+//! Chaos tests: campaigns of random faults against a real cluster under load, and two soak tests.
 //!
-//! * [`schedule`]: the faults with their victims and times, computed from the seed alone ([`rng`]).
-//! * [`campaign`]: causes the faults, and measures how long no write succeeds. The longer faults have files of their
-//!   own: `absence`, `members` (blank nodes that join) and `copies` (of data directories).
-//! * [`workload`], [`pace`]: clients that write all the time and record the replies.
-//! * `devices`: people on the client library, who must never be logged out.
-//! * [`watch`]: compares the status reports of all nodes at every moment.
+//! * [`schedule`]: the faults with their victims and times, derived from the seed alone ([`rng`]).
+//! * [`campaign`]: injects the faults and measures the write gaps. The longer faults have their own files: `absence`,
+//!   `members` (blank nodes that join) and `rollback` (rolled-back data directories).
+//! * [`workload`], [`pace`]: clients that write continuously and record the replies.
+//! * `devices`: clients on the client library, which must never be logged out.
+//! * [`watch`]: checks Raft invariants against the live status of all nodes.
 //! * [`accounts`] and [`crate::oracle`]: compare the recorded replies with every database at the end.
 //! * [`report`]: the results of a campaign.
-//! * [`endurance`]: no election without cause, and no memory that grows with the number of requests.
+//! * [`endurance`]: soak tests for spurious elections and memory leaks.
 
 mod absence;
 pub mod accounts;
@@ -73,11 +73,11 @@ fn panic_text(panic: &(dyn Any + Send)) -> String {
     match (panic.downcast_ref::<String>(), panic.downcast_ref::<&str>()) {
         (Some(text), _) => text.clone(),
         (_, Some(text)) => (*text).into(),
-        _ => "a panic without words".into(),
+        _ => "a panic without a message".into(),
     }
 }
 
-/// Lets this much time pass. A campaign consists of times, so this wait has no condition.
+/// Sleeps for `time`. A campaign's schedule consists of durations, so there is no condition to wait for.
 pub fn pass(time: Duration) {
     let end = now() + time;
     loop {
@@ -90,7 +90,7 @@ pub fn pass(time: Duration) {
     }
 }
 
-/// Threads that use all the processor time they get, until this value is dropped.
+/// Threads that burn CPU until this value is dropped.
 pub struct Hogs {
     stop: Arc<AtomicBool>,
     threads: Vec<JoinHandle<()>>,
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_panics_is_a_violation() {
+    fn panic_is_reported_as_a_violation() {
         let found = Violations::default();
         found.guard(|| {});
         assert!(found.is_empty());

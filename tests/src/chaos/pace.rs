@@ -1,9 +1,9 @@
-//! Common pauses of all clients, and the instants at which their writes were acknowledged.
+//! A gate that pauses all clients together, and a tracker for gaps between acknowledged writes.
 
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::{PATIENCE, now};
+use crate::{WAIT_TIMEOUT, now};
 
 /// Gate at which all clients wait during a pause.
 #[derive(Debug, Default)]
@@ -47,14 +47,14 @@ impl Gate {
     /// Begins a pause, and returns when all clients wait at the gate.
     ///
     /// # Panics
-    /// When a client does not arrive within [`PATIENCE`].
+    /// When a client does not arrive within [`WAIT_TIMEOUT`].
     pub fn pause(&self) {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         state.paused = true;
-        let deadline = now() + PATIENCE;
+        let deadline = now() + WAIT_TIMEOUT;
         while state.waiting < state.inside && !state.stopped {
             let left = deadline.saturating_duration_since(now());
-            assert!(left > Duration::ZERO, "some client has had no answer for {PATIENCE:?}");
+            assert!(left > Duration::ZERO, "some client has had no answer for {WAIT_TIMEOUT:?}");
             state = self.changed.wait_timeout(state, left).unwrap_or_else(PoisonError::into_inner).0;
         }
     }
@@ -74,25 +74,25 @@ impl Gate {
 
 /// Number of acknowledged writes, and the longest time without one.
 #[derive(Debug, Default)]
-pub struct Pulse(Mutex<Beats>);
+pub struct AckTracker(Mutex<AckStats>);
 
 #[derive(Debug, Default)]
-struct Beats {
+struct AckStats {
     total: usize,
     last: Option<Instant>,
     longest_gap: Duration,
 }
 
-impl Pulse {
+impl AckTracker {
     /// Records that a write was acknowledged now.
-    pub fn beat(&self) {
+    pub fn record_ack(&self) {
         let time = now();
-        let mut beats = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(last) = beats.last {
-            beats.longest_gap = beats.longest_gap.max(time.saturating_duration_since(last));
+        let mut stats = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(last) = stats.last {
+            stats.longest_gap = stats.longest_gap.max(time.saturating_duration_since(last));
         }
-        beats.last = Some(time);
-        beats.total += 1;
+        stats.last = Some(time);
+        stats.total += 1;
     }
 
     /// Number of acknowledged writes so far.
@@ -102,11 +102,11 @@ impl Pulse {
 
     /// Starts a new measurement. Its first gap begins now, whenever the last write was acknowledged.
     pub fn measure(&self) {
-        let mut beats = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        (beats.last, beats.longest_gap) = (Some(now()), Duration::ZERO);
+        let mut stats = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        (stats.last, stats.longest_gap) = (Some(now()), Duration::ZERO);
     }
 
-    /// The longest time between two acknowledgements since [`Pulse::measure`].
+    /// The longest time between two acknowledgements since [`AckTracker::measure`].
     pub fn longest_gap(&self) -> Duration {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).longest_gap
     }
@@ -149,15 +149,15 @@ mod tests {
     }
 
     #[test]
-    fn the_gap_that_is_still_open_counts_once_it_ends() {
-        let pulse = Pulse::default();
-        pulse.measure();
-        assert_eq!(pulse.longest_gap(), Duration::ZERO);
+    fn write_gap_is_recorded_at_the_next_ack() {
+        let acks = AckTracker::default();
+        acks.measure();
+        assert_eq!(acks.longest_gap(), Duration::ZERO);
         thread::park_timeout(Duration::from_millis(5));
-        pulse.beat();
-        let gap = pulse.longest_gap();
+        acks.record_ack();
+        let gap = acks.longest_gap();
         assert!(gap > Duration::ZERO);
-        pulse.measure();
-        assert_eq!((pulse.longest_gap(), pulse.total()), (Duration::ZERO, 1));
+        acks.measure();
+        assert_eq!((acks.longest_gap(), acks.total()), (Duration::ZERO, 1));
     }
 }

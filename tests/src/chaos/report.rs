@@ -17,7 +17,7 @@ pub struct Report {
     pub nodes: usize,
     /// Duration of the campaign.
     pub ran: Duration,
-    /// Interruptions of writing, by kind of fault.
+    /// Write gaps, by kind of fault.
     pub faults: BTreeMap<String, Vec<Duration>>,
     /// Number of acknowledged messages.
     pub stored: usize,
@@ -89,7 +89,7 @@ impl fmt::Display for Report {
             let (median, longest) = median_and_longest(gaps);
             writeln!(f, "{kind:<40} {:>5}  {:>10}  {:>10}", gaps.len(), median.as_millis(), longest.as_millis())?;
         }
-        writeln!(f, "(interruption of writing; where a majority was struck, counted from its return)")?;
+        writeln!(f, "(write gap; if a majority failed, measured from its return)")?;
         writeln!(
             f,
             "messages: {} acknowledged ({} of devices), {} refused, {} unknown, {} deleted again; {} accounts",
@@ -101,9 +101,9 @@ impl fmt::Display for Report {
             self.entries, self.snapshots, self.elections.leaders, self.elections.term, self.elections.shared_terms
         )?;
         if self.violations.is_empty() {
-            write!(f, "verdict: nothing lost, doubled or reordered; nobody logged out; all replicas equal")
+            write!(f, "result: nothing lost, duplicated or reordered; nobody logged out; all replicas equal")
         } else {
-            write!(f, "verdict: VIOLATED\n  {}", self.violations.join("\n  "))
+            write!(f, "result: VIOLATED\n  {}", self.violations.join("\n  "))
         }
     }
 }
@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_says_what_happened_in_both_forms() {
+    fn report_renders_as_text_and_json() {
         let gaps = [30, 10, 20].map(Duration::from_millis).to_vec();
         let mut report = Report { seed: 7, nodes: 3, stored: 5, ..Report::default() };
         report.faults.insert("kill the leader".into(), gaps);

@@ -1,4 +1,4 @@
-//! A small generator of repeatable choices (SplitMix64). The seed is enough to repeat a campaign.
+//! A small deterministic random generator (SplitMix64). The seed is enough to reproduce a campaign.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_repeats_its_choices_and_another_makes_others() {
+    fn output_is_determined_by_the_seed() {
         let choices = |seed| {
             let mut rng = Rng::new(seed);
             (0..100).map(|_| rng.below(1000)).collect::<Vec<_>>()

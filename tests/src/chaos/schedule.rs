@@ -1,8 +1,8 @@
-//! Faults with their victims, times and durations, computed from the seed alone.
+//! The fault schedule: kinds, victims, times and durations, derived from the seed alone.
 //!
-//! The kinds of faults are dealt like cards. Each kind comes once before any comes again, so a campaign of any length
-//! has a fair share of all. The leader at the time of a fault is unknown beforehand. So each step also carries a seed,
-//! with which the victims are chosen among the nodes of that moment.
+//! Kinds are drawn from a shuffled deck, so each occurs once before any repeats and a campaign of any length gets a
+//! fair share of all. The leader at the time of a fault is not known in advance, so each step carries its own seed for
+//! choosing victims among the nodes of that moment.
 
 use std::fmt;
 use std::time::Duration;
@@ -26,7 +26,7 @@ pub enum Victims {
 
 /// Ways in which a process fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Blow {
+pub enum ProcessFault {
     /// `kill -9`, and a start after some time.
     Kill,
     /// A clean stop, and a start after some time.
@@ -39,15 +39,15 @@ pub enum Blow {
     FreezeThenKill,
 }
 
-/// Directions of the network that are cut.
+/// Kinds of network partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cut {
     /// The victims and the other nodes do not reach each other.
     Off(Victims),
     /// The victims do not receive anything from other nodes.
-    Deaf(Victims),
+    DropInbound(Victims),
     /// The other nodes do not receive anything from the victims.
-    Mute(Victims),
+    DropOutbound(Victims),
     /// The leader and one follower do not reach each other. All other nodes reach both.
     Pair,
 }
@@ -56,7 +56,7 @@ impl Cut {
     /// Victims of this cut.
     pub fn victims(self) -> Victims {
         match self {
-            Self::Off(victims) | Self::Deaf(victims) | Self::Mute(victims) => victims,
+            Self::Off(victims) | Self::DropInbound(victims) | Self::DropOutbound(victims) => victims,
             Self::Pair => Victims::Leader,
         }
     }
@@ -77,9 +77,9 @@ pub enum Away {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     /// Some nodes fail at the same instant, and come back some time later.
-    Strike(Blow, Victims),
-    /// The leader fails, and then each of its successors soon after its election, while the one before comes back.
-    Successors(Blow),
+    Process(ProcessFault, Victims),
+    /// The leader fails, and so does each new leader soon after its election, while the previous one returns.
+    ConsecutiveLeaders(ProcessFault),
     /// A node is away until the others have purged the entries it lacks.
     Absence(Away, Victims),
     /// A node is lost for good. It is removed, and a blank one takes its place.
@@ -96,14 +96,14 @@ pub enum Fault {
     Network(Cut),
     /// The victims' machines are cut off in the kernel: from nodes and clients, for UDP and TCP. This needs namespaces.
     Unplug(Victims),
-    /// Programs beside the cluster take all processors.
+    /// Other programs use up all CPU time.
     Hogs,
 }
 
 impl Fault {
-    /// Whether this fault begins only after the previous one is overcome, and ends before the next one. Such a fault
-    /// has several steps, and a row of its own in the report.
-    pub fn comes_alone(self) -> bool {
+    /// Whether this fault starts only after recovery from the previous one, and ends before the next. Such a fault has
+    /// several steps, and its own row in the report.
+    pub fn is_exclusive(self) -> bool {
         self.is_long() || matches!(self, Self::Restored | Self::Cloned)
     }
 
@@ -115,12 +115,12 @@ impl Fault {
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let blow = |blow| match blow {
-            Blow::Kill => "kill",
-            Blow::Stop => "stop",
-            Blow::Interrupt => "interrupt",
-            Blow::Freeze => "freeze",
-            Blow::FreezeThenKill => "freeze, then kill",
+        let verb = |verb| match verb {
+            ProcessFault::Kill => "kill",
+            ProcessFault::Stop => "stop",
+            ProcessFault::Interrupt => "interrupt",
+            ProcessFault::Freeze => "freeze",
+            ProcessFault::FreezeThenKill => "freeze, then kill",
         };
         let name = |victims| match victims {
             Victims::Leader => "the leader",
@@ -130,13 +130,13 @@ impl fmt::Display for Fault {
             Victims::All => "all",
         };
         match *self {
-            Self::Strike(how, victims) => write!(f, "{} {}", blow(how), name(victims)),
+            Self::Process(how, victims) => write!(f, "{} {}", verb(how), name(victims)),
             Self::Network(Cut::Off(victims)) => write!(f, "cut off {}", name(victims)),
-            Self::Network(Cut::Deaf(victims)) => write!(f, "deafen {}", name(victims)),
-            Self::Network(Cut::Mute(victims)) => write!(f, "mute {}", name(victims)),
+            Self::Network(Cut::DropInbound(victims)) => write!(f, "deafen {}", name(victims)),
+            Self::Network(Cut::DropOutbound(victims)) => write!(f, "mute {}", name(victims)),
             Self::Network(Cut::Pair) => f.write_str("cut a follower from the leader"),
             Self::Unplug(victims) => write!(f, "unplug {}", name(victims)),
-            Self::Successors(how) => write!(f, "{} leaders in a row", blow(how)),
+            Self::ConsecutiveLeaders(how) => write!(f, "{} leaders in a row", verb(how)),
             Self::Replacement => f.write_str("replace a node by a blank one"),
             Self::KilledJoining => f.write_str("replace a node, killed while joining"),
             Self::LostTwice => f.write_str("lose the disk of a node twice"),
@@ -162,7 +162,7 @@ pub struct FaultStep {
     pub hold: Duration,
     /// Second duration of faults that have two: the time until a frozen node, or one that catches up, is killed.
     pub then: Duration,
-    /// Whether the next step waits until this one is overcome. Otherwise it comes while nodes still recover.
+    /// Whether the next step waits for recovery from this one. Otherwise it starts while nodes are still recovering.
     pub recover: bool,
     /// Whether all clients pause afterwards until all replicas are equal.
     pub settle: bool,
@@ -201,32 +201,32 @@ impl Schedule {
 
 /// All kinds of faults for a cluster of `nodes`.
 fn kinds(nodes: usize) -> Vec<Fault> {
-    use {Blow::*, Fault::*, Victims::*};
+    use {Fault::*, ProcessFault::*, Victims::*};
     let mut kinds = vec![
-        Strike(Kill, Leader),
-        Strike(Kill, Follower),
-        Strike(Freeze, Leader),
-        Strike(Freeze, Follower),
-        Strike(FreezeThenKill, Leader),
-        Strike(FreezeThenKill, Follower),
-        Strike(Stop, Leader),
-        Strike(Stop, Follower),
-        Strike(Stop, All),
-        Strike(Interrupt, Leader),
-        Strike(Interrupt, Follower),
-        Strike(Interrupt, All),
-        Strike(Kill, Majority),
-        Strike(Kill, All),
-        Strike(Freeze, Majority),
-        Strike(Freeze, All),
-        Successors(Kill),
-        Successors(Freeze),
+        Process(Kill, Leader),
+        Process(Kill, Follower),
+        Process(Freeze, Leader),
+        Process(Freeze, Follower),
+        Process(FreezeThenKill, Leader),
+        Process(FreezeThenKill, Follower),
+        Process(Stop, Leader),
+        Process(Stop, Follower),
+        Process(Stop, All),
+        Process(Interrupt, Leader),
+        Process(Interrupt, Follower),
+        Process(Interrupt, All),
+        Process(Kill, Majority),
+        Process(Kill, All),
+        Process(Freeze, Majority),
+        Process(Freeze, All),
+        ConsecutiveLeaders(Kill),
+        ConsecutiveLeaders(Freeze),
         Network(Cut::Off(Leader)),
         Network(Cut::Off(Follower)),
-        Network(Cut::Deaf(Leader)),
-        Network(Cut::Deaf(Follower)),
-        Network(Cut::Mute(Leader)),
-        Network(Cut::Mute(Follower)),
+        Network(Cut::DropInbound(Leader)),
+        Network(Cut::DropInbound(Follower)),
+        Network(Cut::DropOutbound(Leader)),
+        Network(Cut::DropOutbound(Follower)),
         Network(Cut::Pair),
         Network(Cut::Off(All)),
         Unplug(Leader),
@@ -240,7 +240,7 @@ fn kinds(nodes: usize) -> Vec<Fault> {
         Hogs,
     ];
     if nodes >= 5 {
-        kinds.extend([Kill, Stop, Freeze, FreezeThenKill].map(|blow| Strike(blow, Minority)));
+        kinds.extend([Kill, Stop, Freeze, FreezeThenKill].map(|verb| Process(verb, Minority)));
         kinds.extend([Network(Cut::Off(Minority)), Unplug(Minority)]);
     }
     for away in [Away::Dead, Away::Frozen, Away::Cut] {
@@ -261,11 +261,13 @@ impl Iterator for Schedule {
         let (rng, times) = (&mut self.rng, if self.long { 1 } else { 4 });
         let hold = match fault {
             // Half of these are near the election timeouts, where a wrong decision is likeliest, the others far longer.
-            Fault::Strike(Blow::Freeze, _) | Fault::Network(_) | Fault::Unplug(_) if rng.one_in(2) => {
+            Fault::Process(ProcessFault::Freeze, _) | Fault::Network(_) | Fault::Unplug(_) if rng.one_in(2) => {
                 rng.millis(200..=900)
             }
-            Fault::Strike(Blow::Freeze, _) | Fault::Network(_) | Fault::Unplug(_) => rng.millis(900..=6000 / times),
-            Fault::Successors(_) => rng.millis(50..=600),
+            Fault::Process(ProcessFault::Freeze, _) | Fault::Network(_) | Fault::Unplug(_) => {
+                rng.millis(900..=6000 / times)
+            }
+            Fault::ConsecutiveLeaders(_) => rng.millis(50..=600),
             Fault::Hogs => rng.millis(500..=4000 / times),
             // A third of the nodes start again at once, as under a supervisor, the others after a while.
             _ if rng.one_in(3) => Duration::ZERO,
@@ -276,7 +278,7 @@ impl Iterator for Schedule {
             pause: rng.millis(50..=1500 / times),
             hold,
             then: rng.millis(10..=1500 / times),
-            recover: !rng.one_in(3) || fault.comes_alone(),
+            recover: !rng.one_in(3) || fault.is_exclusive(),
             settle: rng.one_in(6),
             choice: rng.bits(),
         })
@@ -294,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn a_seed_is_all_it_takes_to_have_a_schedule_again() {
+    fn schedule_is_determined_by_the_seed() {
         assert_eq!(steps(1, 3, true), steps(1, 3, true));
         assert_ne!(steps(1, 3, true), steps(2, 3, true));
     }

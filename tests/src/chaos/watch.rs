@@ -1,13 +1,11 @@
-//! Comparison of the status reports of all nodes while faults happen. These rules must hold at every moment:
+//! Polls the status of all nodes during faults, and checks that these invariants always hold:
 //!
-//! * The term of a node never decreases, not even when the node dies. A vote is on disk before another node receives
-//!   it.
-//! * The applied index of a node never decreases, not even when the node dies. It is reported only after the
-//!   transaction.
+//! * A node's term never decreases, even across a crash. A vote is durable before another node receives it.
+//! * A node's applied index never decreases, even across a crash. It is reported only after the transaction.
 //! * The committed index of a process never decreases.
 //! * Replicas with the same applied index have the same hash.
-//! * A term has one leader at a time. openraft allows a second one with a greater id, because votes for (term, id)
-//!   only rise. So after a node has led a term, no node with a smaller id *becomes* leader of that term.
+//! * A term has one leader at a time. openraft allows a second one with a greater id, because votes for (term, id) only
+//!   rise. So after a node has led a term, no node with a smaller id *becomes* leader of that term.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -24,8 +22,8 @@ use super::Violations;
 use crate::cluster::{Node, ask};
 use crate::now;
 
-/// Pause between two requests to the same node.
-const POLL_PAUSE: Duration = Duration::from_millis(40);
+/// Interval between two requests to the same node.
+const POLL_INTERVAL: Duration = Duration::from_millis(40);
 
 /// Number of entries whose hashes are remembered. Replicas are never that far apart.
 const HASHES_KEPT: usize = 200_000;
@@ -45,8 +43,8 @@ struct Status {
 #[derive(Debug, Clone)]
 struct Poll {
     node: String,
-    /// Number of the process that answered.
-    life: u64,
+    /// Incarnation of the process that answered.
+    incarnation: u64,
     began: Instant,
     ended: Instant,
     status: Status,
@@ -75,7 +73,7 @@ impl Record {
                 let (then, now) = (before.applied, status.applied);
                 return Err(format!("{node} had applied {then:?}, and later only {now:?}"));
             }
-            if last.life == poll.life && status.committed < before.committed {
+            if last.incarnation == poll.incarnation && status.committed < before.committed {
                 let (then, now) = (before.committed, status.committed);
                 return Err(format!("{node} knew {then:?} to be committed, and later only {now:?}"));
             }
@@ -127,7 +125,7 @@ pub struct Elections {
     pub term: u64,
 }
 
-/// Requests status reports from all nodes without end, one thread for each node.
+/// Polls the status of all nodes continuously, with one thread per node.
 pub struct Watch {
     record: Arc<Mutex<Record>>,
     violations: Violations,
@@ -138,7 +136,7 @@ pub struct Watch {
 
 struct Poller {
     /// Number of starts and ends of the process: even while the process lives.
-    life: Arc<AtomicU64>,
+    incarnation: Arc<AtomicU64>,
     /// The thread ends when this sender is dropped.
     _stop: Sender<()>,
     thread: Option<JoinHandle<()>>,
@@ -155,15 +153,15 @@ impl Watch {
     pub fn add(&mut self, node: &Node) {
         self.added += 1;
         let label = format!("{} ({})", node.name, self.added);
-        let (name, dir, life) = (node.name.clone(), node.dir.clone(), Arc::new(AtomicU64::new(0)));
+        let (name, dir, incarnation) = (node.name.clone(), node.dir.clone(), Arc::new(AtomicU64::new(0)));
         let (record, violations) = (self.record.clone(), self.violations.clone());
         let (stop, stopped) = channel::<()>();
         let thread = {
-            let life = life.clone();
+            let incarnation = incarnation.clone();
             thread::spawn(move || {
                 use std::sync::mpsc::RecvTimeoutError::Timeout;
-                while stopped.recv_timeout(POLL_PAUSE) == Err(Timeout) {
-                    let Some(poll) = poll(&label, &dir, &life) else { continue };
+                while stopped.recv_timeout(POLL_INTERVAL) == Err(Timeout) {
+                    let Some(poll) = poll(&label, &dir, &incarnation) else { continue };
                     let taken = record.lock().unwrap_or_else(PoisonError::into_inner).take(poll);
                     if let Err(what) = taken {
                         violations.report(what);
@@ -171,13 +169,13 @@ impl Watch {
                 }
             })
         };
-        self.pollers.insert(name, Poller { life, _stop: stop, thread: Some(thread) });
+        self.pollers.insert(name, Poller { incarnation, _stop: stop, thread: Some(thread) });
     }
 
     /// Records that the process of `node` is about to end, or to begin. The two calls must alternate.
-    pub fn turns(&self, node: &Node) {
+    pub fn note_start_or_stop(&self, node: &Node) {
         if let Some(poller) = self.pollers.get(&node.name) {
-            poller.life.fetch_add(1, SeqCst);
+            poller.incarnation.fetch_add(1, SeqCst);
         }
     }
 
@@ -209,37 +207,45 @@ impl Drop for Poller {
     }
 }
 
-fn poll(label: &str, dir: &Path, life: &AtomicU64) -> Option<Poll> {
-    let (before, began) = (life.load(SeqCst), now());
+fn poll(label: &str, dir: &Path, incarnation: &AtomicU64) -> Option<Poll> {
+    let (before, began) = (incarnation.load(SeqCst), now());
     let answer = ask(dir, &serde_json::json!({ "command": "status" })).ok()?;
     let ended = now();
     // An answer from around the end of a process cannot be assigned to a process for certain.
-    if life.load(SeqCst) != before || !before.is_multiple_of(2) {
+    if incarnation.load(SeqCst) != before || !before.is_multiple_of(2) {
         return None;
     }
     let status = serde_json::from_value(answer).ok()?;
-    Some(Poll { node: label.into(), life: before, began, ended, status })
+    Some(Poll { node: label.into(), incarnation: before, began, ended, status })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    struct Play {
+    struct Fixture {
         record: Record,
         clock: Instant,
     }
 
-    impl Play {
+    impl Fixture {
         fn new() -> Self {
             Self { record: Record::default(), clock: now() }
         }
 
         fn reports(&mut self, node: &str, role: &str, term: u64, applied: u64, hash: &str) -> bool {
-            self.life(0, node, role, term, applied, hash)
+            self.incarnation(0, node, role, term, applied, hash)
         }
 
-        fn life(&mut self, life: u64, node: &str, role: &str, term: u64, applied: u64, hash: &str) -> bool {
+        fn incarnation(
+            &mut self,
+            incarnation: u64,
+            node: &str,
+            role: &str,
+            term: u64,
+            applied: u64,
+            hash: &str,
+        ) -> bool {
             let began = self.clock + Duration::from_millis(1);
             let status = Status {
                 node_id: node.into(),
@@ -250,43 +256,43 @@ mod tests {
                 state_hash: hash.into(),
             };
             self.clock = began + Duration::from_millis(1);
-            self.record.take(Poll { node: node.into(), life, began, ended: self.clock, status }).is_ok()
+            self.record.take(Poll { node: node.into(), incarnation, began, ended: self.clock, status }).is_ok()
         }
     }
 
     #[test]
-    fn terms_and_applied_entries_do_not_go_back() {
-        let mut play = Play::new();
-        assert!(play.reports("a", "follower", 2, 10, "x"));
-        assert!(play.reports("a", "follower", 3, 11, "y"));
-        assert!(!play.reports("a", "follower", 2, 12, "z"), "term");
-        assert!(!play.reports("a", "follower", 3, 10, "x"), "applied");
-        assert!(!play.life(1, "a", "follower", 3, 10, "x"), "applied, after a restart");
-        assert!(play.life(1, "a", "follower", 3, 11, "y"));
-        assert!(play.reports("b", "follower", 1, 1, "w"), "another node may be behind");
+    fn term_and_applied_index_are_monotonic() {
+        let mut fixture = Fixture::new();
+        assert!(fixture.reports("a", "follower", 2, 10, "x"));
+        assert!(fixture.reports("a", "follower", 3, 11, "y"));
+        assert!(!fixture.reports("a", "follower", 2, 12, "z"), "term");
+        assert!(!fixture.reports("a", "follower", 3, 10, "x"), "applied");
+        assert!(!fixture.incarnation(1, "a", "follower", 3, 10, "x"), "applied, after a restart");
+        assert!(fixture.incarnation(1, "a", "follower", 3, 11, "y"));
+        assert!(fixture.reports("b", "follower", 1, 1, "w"), "another node may be behind");
     }
 
     #[test]
     fn replicas_at_the_same_entry_are_equal() {
-        let mut play = Play::new();
-        assert!(play.reports("a", "leader", 1, 10, "x"));
-        assert!(play.reports("b", "follower", 1, 10, "x"));
-        assert!(!play.reports("c", "follower", 1, 10, "y"));
+        let mut fixture = Fixture::new();
+        assert!(fixture.reports("a", "leader", 1, 10, "x"));
+        assert!(fixture.reports("b", "follower", 1, 10, "x"));
+        assert!(!fixture.reports("c", "follower", 1, 10, "y"));
     }
 
     #[test]
-    fn nobody_takes_a_term_from_a_greater_leader() {
-        let mut play = Play::new();
-        assert!(play.reports("a", "follower", 4, 1, "x"));
-        assert!(play.reports("b", "leader", 5, 1, "x"));
+    fn smaller_id_cannot_become_leader_of_the_same_term() {
+        let mut fixture = Fixture::new();
+        assert!(fixture.reports("a", "follower", 4, 1, "x"));
+        assert!(fixture.reports("b", "leader", 5, 1, "x"));
         // Node a may have led before b, and not know about b yet.
-        assert!(play.reports("a", "leader", 5, 1, "x"));
-        assert!(play.reports("c", "leader", 5, 1, "x"), "a greater one may follow");
+        assert!(fixture.reports("a", "leader", 5, 1, "x"));
+        assert!(fixture.reports("c", "leader", 5, 1, "x"), "a greater one may follow");
 
-        let mut play = Play::new();
-        assert!(play.reports("b", "leader", 5, 1, "x"));
-        assert!(play.reports("a", "follower", 4, 1, "x"));
-        assert!(!play.reports("a", "leader", 5, 1, "x"), "it became leader after b");
-        assert!(play.reports("a", "leader", 6, 1, "x"));
+        let mut fixture = Fixture::new();
+        assert!(fixture.reports("b", "leader", 5, 1, "x"));
+        assert!(fixture.reports("a", "follower", 4, 1, "x"));
+        assert!(!fixture.reports("a", "leader", 5, 1, "x"), "it became leader after b");
+        assert!(fixture.reports("a", "leader", 6, 1, "x"));
     }
 }

@@ -1,12 +1,12 @@
-//! Clients that write, read and delete during all faults.
+//! The chaos workload: clients that write, read and delete during all faults.
 //!
-//! Each conversation belongs to a pair of people, and several connections write to it. They are spread over all nodes
-//! and both codecs, some with one request under way and some with many. Besides, connections break off in the middle of
+//! Each conversation belongs to a pair of users, and several connections write to it. They are spread over all nodes
+//! and both codecs, some with one request in flight and some with many. In addition, connections abort in the middle of
 //! a request and continue elsewhere, messages are deleted, and accounts are created and deleted.
 //!
-//! The first person of a pair reads and deletes. The second never opens the page, so the unread count in the second
-//! one's list is the number of messages from the first. This count is compared with the acknowledged messages, on one
-//! node after the other, because reads must be linearizable.
+//! The first user of a pair reads and deletes. The second never opens the page, so the second user's unread count is
+//! the number of messages from the first. This count is compared with the acknowledged messages on each node in turn,
+//! because reads must be linearizable.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -21,27 +21,27 @@ use wire::legacy::Request;
 use wire::legacy::reply::{ListedMessage, MessagesReply, Outcome};
 
 use super::accounts::Accounts;
-use super::pace::{Gate, Pulse};
+use super::pace::{AckTracker, Gate};
 use super::rng::Rng;
 use super::{Violations, pass};
 use crate::legacy_client::{CallError, Client};
 use crate::now;
 use crate::oracle::{Ledger, Turn, WriteOutcome};
 
-/// Requests that a writer has under way together, for one writer after the other.
+/// Pipeline depths, assigned to the writers round-robin.
 const WINDOWS: [usize; 4] = [1, 8, 1, 32];
 
-/// Shortest pause between two looks at a list of conversations, and between two sign-ups.
-const LOOK_PAUSE_MIN: Duration = Duration::from_millis(100);
+/// Shortest interval between two reads of a conversation list, and between two sign-ups.
+const READ_INTERVAL_MIN: Duration = Duration::from_millis(100);
 
-/// Fewest messages of the writers during such a pause. Without this, password hashes would be most of a light load.
-const MESSAGES_PER_LOOK: u64 = 30;
+/// Fewest messages that the writers send per such interval. Otherwise password hashing would dominate a light load.
+const MESSAGES_PER_READ: u64 = 30;
 
-/// Pause before the next node is tried.
-const SEAT_PAUSE: Duration = Duration::from_millis(20);
+/// Backoff before the next node is tried.
+const RECONNECT_BACKOFF: Duration = Duration::from_millis(20);
 
-/// Silence of a page after which the node may take it for closed. The node waits for five seconds.
-const PAGE_SILENCE: Duration = Duration::from_secs(4);
+/// Idle time after which the node may consider a page closed. The node's own timeout is five seconds.
+const PAGE_IDLE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Distance up to which two legacy message ids show their order. Each leader skips a random number of ids (ADR 45), and
 /// the legacy protocol carries only the low 31 bits, so ids of different terms cannot be compared.
@@ -57,14 +57,14 @@ pub struct Shared {
     /// Outcomes of all sign-ups and account deletions.
     pub accounts: Accounts,
     /// Instants at which messages were acknowledged.
-    pub pulse: Pulse,
+    pub acks: AckTracker,
     /// Number of acknowledged messages from devices.
     pub of_devices: AtomicU64,
-    /// Pause between two turns of the clients that are no writers.
-    pub(super) look_pause: Duration,
+    /// Interval between two requests of the clients that are not writers.
+    pub(super) read_interval: Duration,
     pub(super) gate: Gate,
-    /// Whether writers leave out their pauses.
-    hurry: AtomicBool,
+    /// Whether writers skip their send interval.
+    unthrottle: AtomicBool,
     pub(super) violations: Violations,
     addresses: RwLock<Vec<SocketAddr>>,
     conversations: Vec<Counts>,
@@ -95,18 +95,18 @@ impl Workload {
     pub fn start(addresses: Vec<SocketAddr>, clients: usize, rate: usize, rng: &mut Rng, found: &Violations) -> Self {
         // Each pair has three writers, two of them with the same account.
         let pairs = clients.div_ceil(3).max(1);
-        let mut founder = Client::connect(addresses[0], Codec::Json).expect("a started cluster serves");
+        let mut setup = Client::connect(addresses[0], Codec::Json).expect("a started cluster serves");
         for name in (0..pairs).flat_map(|pair| [first(pair), second(pair)]) {
-            founder.signup(&name).expect("a started cluster makes accounts");
+            setup.signup(&name).expect("a started cluster makes accounts");
         }
         let shared = Arc::new(Shared {
             ledger: Ledger::default(),
             accounts: Accounts::default(),
-            pulse: Pulse::default(),
+            acks: AckTracker::default(),
             of_devices: AtomicU64::new(0),
-            look_pause: LOOK_PAUSE_MIN.max(Duration::from_millis(1000 * MESSAGES_PER_LOOK / rate.max(1) as u64)),
+            read_interval: READ_INTERVAL_MIN.max(Duration::from_millis(1000 * MESSAGES_PER_READ / rate.max(1) as u64)),
             gate: Gate::default(),
-            hurry: AtomicBool::new(false),
+            unthrottle: AtomicBool::new(false),
             violations: found.clone(),
             addresses: RwLock::new(addresses),
             conversations: (0..pairs).map(|_| Counts::default()).collect(),
@@ -116,23 +116,23 @@ impl Workload {
             let (pair, window) = (id % pairs, WINDOWS[id % WINDOWS.len()]);
             let is_first = id / pairs != 1;
             let (me, peer) = if is_first { (first(pair), second(pair)) } else { (second(pair), first(pair)) };
-            let turn_pause = Duration::from_secs(1) * u32::try_from(window * clients).unwrap_or(u32::MAX)
+            let send_interval = Duration::from_secs(1) * u32::try_from(window * clients).unwrap_or(u32::MAX)
                 / u32::try_from(rate.max(1)).unwrap_or(u32::MAX);
             let (codec, rng) = (Codec::LEGACY[id % Codec::LEGACY.len()], rng.branch());
             workload.spawn(move |shared| {
-                Writer { id, me, peer, pair, is_first, window, turn_pause, codec, rng, shared, next: 0 }.run();
+                Writer { id, me, peer, pair, is_first, window, send_interval, codec, rng, shared, next: 0 }.run();
             });
         }
         for pair in 0..pairs {
             let rng = rng.branch();
-            workload.spawn(move |shared| look(pair, rng, &shared));
+            workload.spawn(move |shared| check_unread_counts(pair, rng, &shared));
         }
         let rng = rng.branch();
-        workload.spawn(move |shared| come_and_go(rng, &shared));
+        workload.spawn(move |shared| churn_accounts(rng, &shared));
         workload
     }
 
-    /// Starts one more client, which has to pass the gate before each of its turns.
+    /// Starts one more client, which must pass the gate before each request.
     pub(super) fn spawn(&mut self, run: impl FnOnce(Arc<Shared>) + Send + 'static) {
         let shared = self.shared.clone();
         shared.gate.enter();
@@ -147,9 +147,9 @@ impl Workload {
         *self.shared.addresses.write().unwrap_or_else(PoisonError::into_inner) = addresses;
     }
 
-    /// Lets the writers send without pauses, or with them again.
-    pub fn hurry(&self, hurry: bool) {
-        self.shared.hurry.store(hurry, Relaxed);
+    /// Turns the writers' throttling off or back on.
+    pub fn unthrottle(&self, unthrottle: bool) {
+        self.shared.unthrottle.store(unthrottle, Relaxed);
     }
 
     /// Returns when all clients pause. They continue after [`Workload::resume`].
@@ -199,15 +199,15 @@ impl Shared {
     }
 
     /// A connection that `try_to` makes to the first node that serves. Returns `None` if the client must stop.
-    fn seat<T>(&self, turn: &mut usize, mut try_to: impl FnMut(SocketAddr) -> Option<T>) -> Option<T> {
+    fn connect<T>(&self, turn: &mut usize, mut try_to: impl FnMut(SocketAddr) -> Option<T>) -> Option<T> {
         loop {
             if !self.gate.pass() {
                 return None;
             }
-            if let Some(seat) = try_to(self.address(turn)) {
-                return Some(seat);
+            if let Some(conn) = try_to(self.address(turn)) {
+                return Some(conn);
             }
-            pass(SEAT_PAUSE);
+            pass(RECONNECT_BACKOFF);
         }
     }
 }
@@ -220,9 +220,9 @@ struct Writer {
     pair: usize,
     /// Whether the writer is the first person of the pair.
     is_first: bool,
-    /// Number of requests under way together.
+    /// Number of requests in flight together.
     window: usize,
-    turn_pause: Duration,
+    send_interval: Duration,
     codec: Codec,
     rng: Rng,
     shared: Arc<Shared>,
@@ -231,7 +231,7 @@ struct Writer {
 }
 
 /// Connection of a writer, with the page that it has open.
-struct WriterSeat {
+struct WriterConnection {
     client: Client,
     chat: String,
     /// Ids and texts of the messages on the page, oldest first.
@@ -244,7 +244,7 @@ struct WriterSeat {
     unsure: bool,
 }
 
-impl WriterSeat {
+impl WriterConnection {
     /// Forgets the rows, because the page and the node may disagree on them.
     fn forget(&mut self) {
         self.shown.clear();
@@ -261,27 +261,27 @@ impl Writer {
         let mut turn = self.id;
         let shared = self.shared.clone();
         loop {
-            let seat = shared.seat(&mut turn, |address| {
+            let conn = shared.connect(&mut turn, |address| {
                 let mut client = Client::logged_in(address, self.codec, &self.me).ok()?;
                 let chat = client.start_chat(&self.me, &self.peer).ok()?;
-                Some(WriterSeat { client, chat, shown: VecDeque::new(), count: 0, asked: now(), unsure: false })
+                Some(WriterConnection { client, chat, shown: VecDeque::new(), count: 0, asked: now(), unsure: false })
             });
-            let Some(mut seat) = seat else { return };
+            let Some(mut conn) = conn else { return };
             for _ in 0..100 + self.rng.below(400) {
                 if !shared.gate.pass() {
                     return;
                 }
                 let done = match self.rng.below(20) {
-                    0 if self.is_first => self.read(&mut seat).map(drop),
-                    1 if self.is_first && self.rng.one_in(3) => self.delete(&mut seat),
-                    2 if self.rng.one_in(4) => self.break_off(&mut seat),
-                    _ => self.send(&mut seat),
+                    0 if self.is_first => self.read(&mut conn).map(drop),
+                    1 if self.is_first && self.rng.one_in(3) => self.delete(&mut conn),
+                    2 if self.rng.one_in(4) => self.abort_request(&mut conn),
+                    _ => self.send(&mut conn),
                 };
                 if done.is_err() {
                     break;
                 }
-                if !shared.hurry.load(Relaxed) {
-                    pass(self.turn_pause);
+                if !shared.unthrottle.load(Relaxed) {
+                    pass(self.send_interval);
                 }
             }
         }
@@ -296,27 +296,27 @@ impl Writer {
         self.is_first.then(|| &self.shared.conversations[self.pair])
     }
 
-    fn frame(&self, seat: &WriterSeat, text: &str) -> Vec<u8> {
-        seat.client.encode(&Request::SendChatMessage {
-            chat_id: seat.chat.as_str().into(),
+    fn frame(&self, conn: &WriterConnection, text: &str) -> Vec<u8> {
+        conn.client.encode(&Request::SendChatMessage {
+            chat_id: conn.chat.as_str().into(),
             sender: self.me.as_str().into(),
             content: text.into(),
         })
     }
 
     /// Sends a whole window of messages before the first answer is read.
-    fn send(&mut self, seat: &mut WriterSeat) -> Result<(), Lost> {
+    fn send(&mut self, conn: &mut WriterConnection) -> Result<(), Lost> {
         let texts: Vec<_> = (0..self.window).map(|_| self.text()).collect();
-        let bytes: Vec<_> = texts.iter().flat_map(|(text, _)| self.frame(seat, text)).collect();
+        let bytes: Vec<_> = texts.iter().flat_map(|(text, _)| self.frame(conn, text)).collect();
         if let Some(counts) = self.counts() {
             counts.begun.fetch_add(texts.len() as u64, SeqCst);
         }
         let began = now();
-        let mut fine = seat.client.send_bytes(&bytes).map_err(CallError::from);
+        let mut fine = conn.client.send_bytes(&bytes).map_err(CallError::from);
         let mut refused = false;
         for (text, turn) in &texts {
             let answer = match &fine {
-                Ok(()) => match seat.client.receive::<Outcome<String>>() {
+                Ok(()) => match conn.client.receive::<Outcome<String>>() {
                     Ok(outcome) if outcome.success => Ok(()),
                     Ok(outcome) => Err(CallError::Refused(outcome.error_message)),
                     Err(error) => Err(CallError::Io(error)),
@@ -327,7 +327,7 @@ impl Writer {
             self.shared.ledger.note(text, *turn, began, outcome);
             match answer {
                 Ok(()) => {
-                    self.shared.pulse.beat();
+                    self.shared.acks.record_ack();
                     if let Some(counts) = self.counts() {
                         counts.stored.fetch_add(1, SeqCst);
                     }
@@ -340,9 +340,9 @@ impl Writer {
     }
 
     /// Closes the connection in the middle of a request, or directly after it.
-    fn break_off(&mut self, seat: &mut WriterSeat) -> Result<(), Lost> {
+    fn abort_request(&mut self, conn: &mut WriterConnection) -> Result<(), Lost> {
         let (text, turn) = self.text();
-        let bytes = self.frame(seat, &text);
+        let bytes = self.frame(conn, &text);
         let began = now();
         let whole = self.rng.one_in(2);
         let end = if whole { bytes.len() } else { 1 + self.rng.below(bytes.len() - 1) };
@@ -350,7 +350,7 @@ impl Writer {
             counts.begun.fetch_add(1, SeqCst);
         }
         // The outcome is the same whether the bytes arrive or not.
-        let _ = seat.client.send_bytes(&bytes[..end]);
+        let _ = conn.client.send_bytes(&bytes[..end]);
         self.shared.ledger.note(&text, turn, began, if whole { WriteOutcome::Unknown } else { WriteOutcome::Refused });
         Err(Lost)
     }
@@ -360,12 +360,12 @@ impl Writer {
     /// A page shows the part by which its list has grown. Apart from deletions, a message that it shows may never be
     /// older than those shown before. A list shorter than the last one begins anew. The page shows nothing of such a
     /// list, and the next list contains the same messages again (ADR 7).
-    fn read(&mut self, seat: &mut WriterSeat) -> Result<Vec<ListedMessage<String>>, Lost> {
+    fn read(&mut self, conn: &mut WriterConnection) -> Result<Vec<ListedMessage<String>>, Lost> {
         let asked = now();
         let request =
-            Request::GetMessages { chat_id: seat.chat.as_str().into(), current_user: self.me.as_str().into() };
+            Request::GetMessages { chat_id: conn.chat.as_str().into(), current_user: self.me.as_str().into() };
         let reply: MessagesReply<Vec<ListedMessage<String>>, String> =
-            seat.client.call_raw(&request).map_err(|_| Lost)?;
+            conn.client.call_raw(&request).map_err(|_| Lost)?;
         if reply.success != Some(true) {
             return Err(Lost);
         }
@@ -373,84 +373,84 @@ impl Writer {
         let messages = reply.messages;
         // The node measures the silence itself, and may have received either request late. Its result is between these
         // two instants.
-        if seat.asked.elapsed() > PAGE_SILENCE {
+        if conn.asked.elapsed() > PAGE_IDLE_TIMEOUT {
             // The node may take the page for a new one, or not.
-            seat.forget();
+            conn.forget();
         }
-        seat.asked = asked;
+        conn.asked = asked;
         if reply.stale {
             // The messages are shown but not marked as read. The page may continue from them, or begin with the unread
             // ones.
-            seat.forget();
+            conn.forget();
             return Ok(messages);
         }
-        if std::mem::take(&mut seat.unsure) {
+        if std::mem::take(&mut conn.unsure) {
             // If the page continues, this list may begin anew, and a page shows nothing of such a list.
-            seat.count = messages.len();
+            conn.count = messages.len();
             return Ok(messages);
         }
         // Placeholders have the id 0.
         let ids: Vec<_> = messages.iter().map(|message| message.id).filter(|&id| id != 0).collect();
         let newest = ids.last().copied().unwrap_or(0);
-        let after_newest = match seat.shown.iter().rposition(|&(id, _)| id == newest) {
-            Some(place) => place + 1,
+        let after_newest = match conn.shown.iter().rposition(|&(id, _)| id == newest) {
+            Some(index) => index + 1,
             None if ids.is_empty() => 0,
-            None => seat.shown.len(),
+            None => conn.shown.len(),
         };
-        let gone = seat.shown.range(after_newest..).find(|(id, _)| !self.shared.ledger.may_be_deleted(*id));
-        // A list that begins anew has all unread messages. Some may have been shown already, if their mark as read was
-        // not stored.
-        if let Some((id, text)) = gone.filter(|_| messages.len() >= seat.count) {
+        let gone = conn.shown.range(after_newest..).find(|(id, _)| !self.shared.ledger.may_be_deleted(*id));
+        // A list that restarts has all unread messages. Some may have been shown already, if their read receipt was not
+        // stored.
+        if let Some((id, text)) = gone.filter(|_| messages.len() >= conn.count) {
             self.shared.violations.report(format!(
                 "{} was shown message {id} `{text}`, and later on the same page nothing newer than {newest}: a list of {}, \
                  after one of {}",
                 self.me,
                 messages.len(),
-                seat.count
+                conn.count
             ));
         }
         if ids.windows(2).any(|pair| (0..COMPARABLE_IDS).contains(&(pair[0] - pair[1]))) {
             self.shared.violations.report(format!("{} was shown a list out of order", self.me));
         }
-        let new = messages.get(seat.count..).unwrap_or_default();
-        seat.shown
+        let new = messages.get(conn.count..).unwrap_or_default();
+        conn.shown
             .extend(new.iter().filter(|message| message.id != 0).map(|message| (message.id, message.content.clone())));
-        seat.count = messages.len();
+        conn.count = messages.len();
         // Only the newest messages can be missing.
-        while seat.shown.len() > 100 {
-            seat.shown.pop_front();
+        while conn.shown.len() > 100 {
+            conn.shown.pop_front();
         }
         Ok(messages)
     }
 
     /// Deletes some of the writer's own messages on the page.
-    fn delete(&mut self, seat: &mut WriterSeat) -> Result<(), Lost> {
-        let messages = self.read(seat)?;
+    fn delete(&mut self, conn: &mut WriterConnection) -> Result<(), Lost> {
+        let messages = self.read(conn)?;
         let mut own: Vec<_> = (0..).zip(&messages).filter(|(_, message)| message.sender == self.me).collect();
         self.rng.shuffle(&mut own);
         own.truncate(1 + self.rng.below(DELETED_MAX));
         if own.is_empty() {
             return Ok(());
         }
-        let places: Vec<i64> = own.iter().map(|(place, _)| *place).collect();
+        let indices: Vec<i64> = own.iter().map(|(index, _)| *index).collect();
         let marked: Vec<(i64, &str)> = own.iter().map(|(_, message)| (message.id, message.content.as_str())).collect();
         self.shared.ledger.deletion_begins(&marked);
         if let Some(counts) = self.counts() {
-            counts.deleted.fetch_add(places.len() as u64, SeqCst);
+            counts.deleted.fetch_add(indices.len() as u64, SeqCst);
         }
-        let answer = seat.client.delete_messages(&seat.chat, &self.me, &places);
+        let answer = conn.client.delete_messages(&conn.chat, &self.me, &indices);
         self.shared.ledger.deletion_ends(&marked, WriteOutcome::by(&answer));
         answer.map_err(|_| Lost)
     }
 }
 
 /// Compares the unread count of the pair's second person with the acknowledged messages, on one node after the other.
-fn look(pair: usize, mut rng: Rng, shared: &Shared) {
+fn check_unread_counts(pair: usize, mut rng: Rng, shared: &Shared) {
     let me = second(pair);
     let mut turn = pair;
     loop {
         let codec = Codec::LEGACY[rng.below(Codec::LEGACY.len())];
-        let Some(mut client) = shared.seat(&mut turn, |address| Client::logged_in(address, codec, &me).ok()) else {
+        let Some(mut client) = shared.connect(&mut turn, |address| Client::logged_in(address, codec, &me).ok()) else {
             return;
         };
         for _ in 0..10 + rng.below(20) {
@@ -472,17 +472,19 @@ fn look(pair: usize, mut rng: Rng, shared: &Shared) {
                      and at most {deleted} deleted"
                 ));
             }
-            pass(shared.look_pause);
+            pass(shared.read_interval);
         }
     }
 }
 
 /// Creates accounts and deletes some of them.
-fn come_and_go(mut rng: Rng, shared: &Shared) {
+fn churn_accounts(mut rng: Rng, shared: &Shared) {
     let mut turn = 0;
     for number in 0.. {
         let codec = Codec::LEGACY[number % Codec::LEGACY.len()];
-        let Some(mut client) = shared.seat(&mut turn, |address| Client::connect(address, codec).ok()) else { return };
+        let Some(mut client) = shared.connect(&mut turn, |address| Client::connect(address, codec).ok()) else {
+            return;
+        };
         let name = format!("guest{number}");
         let made = client.signup(&name);
         shared.accounts.made(&name, WriteOutcome::by(&made));
@@ -490,6 +492,6 @@ fn come_and_go(mut rng: Rng, shared: &Shared) {
             let deleted = client.delete_user(&name);
             shared.accounts.deleted(&name, WriteOutcome::by(&deleted));
         }
-        pass(shared.look_pause);
+        pass(shared.read_interval);
     }
 }

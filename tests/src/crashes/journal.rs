@@ -1,4 +1,4 @@
-//! Calls of a node, as the crate `diskfaults` has recorded them. Its module `journal` describes the format.
+//! Parses the journal of a node's disk calls. The `journal` module of the `diskfaults` crate documents the format.
 
 use std::fmt;
 
@@ -13,11 +13,11 @@ pub(super) enum Change {
 #[derive(Debug, Clone)]
 pub(super) enum DiskCall {
     Change(String, Change),
-    Flush(String),
+    Fsync(String),
     Rename(String, String),
     Remove(String),
-    /// A flush of the directory, which has these files.
-    FlushDirectory(Vec<String>),
+    /// An fsync of the directory, which contains these files.
+    FsyncDirectory(Vec<String>),
 }
 
 impl DiskCall {
@@ -25,7 +25,7 @@ impl DiskCall {
         match self {
             Self::Change(_, Change::Write { .. }) => "write",
             Self::Change(_, Change::Truncate { .. }) => "truncate",
-            Self::Flush(_) | Self::FlushDirectory(_) => "flush",
+            Self::Fsync(_) | Self::FsyncDirectory(_) => "fsync",
             Self::Rename(..) => "rename",
             Self::Remove(_) => "remove",
         }
@@ -33,8 +33,8 @@ impl DiskCall {
 
     pub(super) fn file(&self) -> &str {
         match self {
-            Self::Change(name, _) | Self::Flush(name) | Self::Rename(_, name) | Self::Remove(name) => name,
-            Self::FlushDirectory(_) => "directory",
+            Self::Change(name, _) | Self::Fsync(name) | Self::Rename(_, name) | Self::Remove(name) => name,
+            Self::FsyncDirectory(_) => "directory",
         }
     }
 }
@@ -45,8 +45,8 @@ impl fmt::Display for DiskCall {
     }
 }
 
-/// Whether a file means anything after a crash. SQLite builds the index of a write-ahead log again.
-pub(super) fn matters(name: &str) -> bool {
+/// Whether a file matters after a crash. SQLite rebuilds the index of a write-ahead log.
+pub(super) fn is_persistent(name: &str) -> bool {
     !name.ends_with("-shm") && !["node.log", "admin.sock", "lock"].contains(&name)
 }
 
@@ -64,15 +64,15 @@ pub(super) fn parse(journal: &[u8]) -> Vec<(u64, DiskCall)> {
                 DiskCall::Change(name.into(), Change::Write { offset: number(offset), bytes })
             }
             ["truncate", name, length] => DiskCall::Change(name.into(), Change::Truncate { length: number(length) }),
-            ["flush", name] => DiskCall::Flush(name.into()),
+            ["flush", name] => DiskCall::Fsync(name.into()),
             ["rename", old, new] => DiskCall::Rename(old.into(), new.into()),
             ["remove", name] => DiskCall::Remove(name.into()),
-            ["flush-directory", ref names @ ..] => {
-                DiskCall::FlushDirectory(names.iter().filter(|name| matters(name)).map(|&name| name.into()).collect())
-            }
+            ["flush-directory", ref names @ ..] => DiskCall::FsyncDirectory(
+                names.iter().filter(|name| is_persistent(name)).map(|&name| name.into()).collect(),
+            ),
             _ => panic!("not a record: {line}"),
         };
-        if matters(call.file()) {
+        if is_persistent(call.file()) {
             calls.push((offset, call));
         }
     }

@@ -1,8 +1,8 @@
-//! A power failure after every call that changes a node's disk.
+//! Crash consistency tests: simulates power loss after every call that changes a node's disk.
 //!
-//! The `script` runs once, while the test disk writes a `journal` of the calls. The `platter` computes from it the files
-//! that a power failure after each call can leave, and in a `trial` a real node starts on them. To run the script again
-//! for each call would take hours, and would miss calls, because threads order them differently in each run.
+//! The `script` runs once, while `diskfaults` writes a `journal` of the calls. A simulated disk replays the journal to
+//! compute the files that power loss after each call can leave, and each `trial` starts a real node on them. Rerunning
+//! the script for each call would take hours, and would miss calls, because threads order them differently in each run.
 
 mod journal;
 mod platter;
@@ -15,28 +15,28 @@ use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 
 use self::journal::DiskCall;
-use self::platter::{Loss, Platter};
+use self::platter::{Loss, SimulatedDisk};
 pub use self::script::{Recording, record};
 use crate::chaos::rng::Rng;
 
 /// Columns of the report.
-const KINDS: [&str; 5] = ["write", "flush", "truncate", "rename", "remove"];
+const KINDS: [&str; 5] = ["write", "fsync", "truncate", "rename", "remove"];
 
 /// Rows of the report, as beginnings of file names. The last one takes all others.
 const FILES: [&str; 7] = ["log.db", "log.mark", "state.db", "received", "snapshot", "directory", "others"];
 
-/// Choice of the points, and of the disk.
+/// Selects the crash points and the disk's behaviour.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Settings {
     /// Determines the sample, and the sectors that are lost
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// Try only one in so many writes and flushes; other calls are always tried
+    /// Try only one in N writes and fsyncs; other calls are always tried
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     pub one_in: u16,
-    /// Let the disk ignore the flushes of this file, such as log.db-wal, to see the check fail
-    #[arg(long, value_name = "FILE")]
-    pub ignore_flushes: Option<String>,
+    /// Ignore the fsyncs of this file, such as log.db-wal, to see the check fail
+    #[arg(long, alias = "ignore-flushes", value_name = "FILE")]
+    pub ignore_fsyncs: Option<String>,
     /// Stop after so many failures
     #[arg(long, value_name = "N", default_value_t = 10)]
     pub failures_max: usize,
@@ -50,7 +50,7 @@ pub struct Settings {
 pub struct Report {
     /// Number of points that were tried, by file and kind of call.
     pub points: BTreeMap<(&'static str, &'static str), usize>,
-    /// Number of starts. Equal files under an equal promise are tried once.
+    /// Number of node starts. Identical files with identical acknowledged state are tried once.
     pub starts: usize,
     /// Descriptions of the trials that failed.
     pub failures: Vec<String>,
@@ -63,29 +63,29 @@ pub struct Report {
 pub fn try_points(recordings: &[Recording], settings: &Settings, progress: &dyn Fn(&str)) -> Report {
     let (mut report, mut rng) = (Report::default(), Rng::new(settings.seed));
     let (mut tried, hasher) = (HashSet::new(), RandomState::new());
-    for Recording { name, before, calls, promises } in recordings {
-        let mut platter = Platter::new(before);
+    for Recording { name, before, calls, acks } in recordings {
+        let mut disk = SimulatedDisk::new(before);
         for (number, (_, call)) in calls.iter().enumerate() {
             if number % 250 == 0 {
                 progress(&format!("{name}: call {number} of {}, {} failures", calls.len(), report.failures.len()));
             }
-            if call.kind() != "flush" || settings.ignore_flushes.as_deref() != Some(call.file()) {
-                platter.apply(call);
+            if call.kind() != "fsync" || settings.ignore_fsyncs.as_deref() != Some(call.file()) {
+                disk.apply(call);
             }
-            if ["write", "flush"].contains(&call.kind()) && !rng.one_in(settings.one_in.into()) {
+            if ["write", "fsync"].contains(&call.kind()) && !rng.one_in(settings.one_in.into()) {
                 continue;
             }
             *report.points.entry((row(call), call.kind())).or_default() += 1;
-            // The power fails just before the next call, when the most is promised.
+            // Power is lost just before the next call, when the most has been acknowledged.
             let next = calls.get(number + 1).map_or(u64::MAX, |(offset, _)| *offset);
-            let (_, promise) = promises.iter().rfind(|(seen, _)| *seen <= next).expect("the first is seen at 0");
+            let (_, acked) = acks.iter().rfind(|(seen, _)| *seen <= next).expect("the first is seen at 0");
             for loss in [Loss::All, Loss::Part(rng.bits()), Loss::Nothing] {
-                let image = platter.image(loss);
-                if !tried.insert(hasher.hash_one((&image, promise))) {
+                let image = disk.image(loss);
+                if !tried.insert(hasher.hash_one((&image, acked))) {
                     continue;
                 }
                 report.starts += 1;
-                let Err(error) = trial::check(name, &image, promise) else { continue };
+                let Err(error) = trial::check(name, &image, acked) else { continue };
                 report.failures.push(format!("{name} after call {number} ({call}), loss {loss:?}: {error:#}"));
                 if let Some(keep) = &settings.keep {
                     trial::write_image(&image, &keep.join(format!("{name}-{number}"))).expect("it can be written");

@@ -1,13 +1,13 @@
-//! A disk in memory that knows which of its content is flushed, and so what a power failure can leave.
+//! A simulated disk that tracks which content is durable, and hence what power loss can leave.
 //!
-//! Content is safe after a flush of its file, and a name after a flush of the directory. Of the rest any sector may be
-//! missing. Changes of names reach the disk in their order, and so do changes of one file's length.
+//! Content is durable after an fsync of its file, and a name after an fsync of the directory. Of the rest, any sector
+//! may be missing. Changes of names reach the disk in order, and so do changes of one file's length.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-use super::journal::{Change, DiskCall, matters};
+use super::journal::{Change, DiskCall, is_persistent};
 use crate::chaos::rng::Rng;
 
 /// Bytes that a disk writes completely or not at all.
@@ -19,11 +19,11 @@ pub(super) type Image = BTreeMap<String, Vec<u8>>;
 /// Reads the files of a real directory.
 pub(super) fn read_image(directory: &Path) -> Image {
     let files = fs::read_dir(directory).expect("a node has a directory").flatten();
-    let names = files.map(|file| file.file_name().to_string_lossy().into_owned()).filter(|name| matters(name));
+    let names = files.map(|file| file.file_name().to_string_lossy().into_owned()).filter(|name| is_persistent(name));
     names.map(|name| (name.clone(), fs::read(directory.join(name)).expect("it is a file"))).collect()
 }
 
-/// Part of the unflushed changes that a power failure destroys.
+/// How much of the unsynced changes a power loss destroys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Loss {
     All,
@@ -35,33 +35,33 @@ pub(super) enum Loss {
 
 #[derive(Debug, Default)]
 struct Inode {
-    flushed: Vec<u8>,
+    synced: Vec<u8>,
     changes: Vec<Change>,
 }
 
 /// The files of one directory.
 #[derive(Debug)]
-pub(super) struct Platter {
+pub(super) struct SimulatedDisk {
     inodes: Vec<Inode>,
     /// Index in `inodes` for each name.
     names: BTreeMap<String, usize>,
-    /// Earlier values of `names`, from the last flush of the directory on.
+    /// Earlier values of `names` since the last fsync of the directory.
     former_names: Vec<BTreeMap<String, usize>>,
 }
 
-impl Platter {
-    /// A disk on which all these files are flushed.
+impl SimulatedDisk {
+    /// A disk on which all these files are durable.
     pub(super) fn new(image: &Image) -> Self {
-        let inodes = image.values().map(|bytes| Inode { flushed: bytes.clone(), changes: Vec::new() }).collect();
+        let inodes = image.values().map(|bytes| Inode { synced: bytes.clone(), changes: Vec::new() }).collect();
         Self { inodes, names: image.keys().cloned().zip(0..).collect(), former_names: Vec::new() }
     }
 
     pub(super) fn apply(&mut self, call: &DiskCall) {
         match call {
             DiskCall::Change(name, change) => self.open(name).changes.push(change.clone()),
-            DiskCall::Flush(name) => {
+            DiskCall::Fsync(name) => {
                 let inode = self.open(name);
-                *inode = Inode { flushed: inode.content(inode.changes.len(), || false), changes: Vec::new() };
+                *inode = Inode { synced: inode.content(inode.changes.len(), || false), changes: Vec::new() };
             }
             DiskCall::Rename(old, new) => {
                 self.former_names.push(self.names.clone());
@@ -72,7 +72,7 @@ impl Platter {
                 self.former_names.push(self.names.clone());
                 self.names.remove(name);
             }
-            DiskCall::FlushDirectory(names) => {
+            DiskCall::FsyncDirectory(names) => {
                 for name in names {
                     self.open(name);
                 }
@@ -114,7 +114,7 @@ impl Platter {
 impl Inode {
     /// The content after the first `count` changes. A sector that `misses` a write also misses all later ones.
     fn content(&self, count: usize, mut misses: impl FnMut() -> bool) -> Vec<u8> {
-        let (mut content, mut stuck) = (self.flushed.clone(), BTreeSet::new());
+        let (mut content, mut stuck) = (self.synced.clone(), BTreeSet::new());
         for change in &self.changes[..count] {
             match change {
                 Change::Truncate { length } => content.resize(*length, 0),
@@ -141,18 +141,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_replaced_file_is_safe_after_both_flushes() {
-        let mut platter = Platter::new(&[("a".into(), b"old".to_vec())].into());
+    fn rename_is_durable_after_file_and_directory_fsync() {
+        let mut disk = SimulatedDisk::new(&[("a".into(), b"old".to_vec())].into());
         let mut possible_after = |call| {
-            platter.apply(&call);
+            disk.apply(&call);
             let losses = (0..200).map(Loss::Part).chain([Loss::All, Loss::Nothing]);
-            let contents = losses.map(|loss| String::from_utf8(platter.image(loss)["a"].clone()).unwrap());
+            let contents = losses.map(|loss| String::from_utf8(disk.image(loss)["a"].clone()).unwrap());
             Vec::from_iter(contents.collect::<BTreeSet<_>>())
         };
         let write = Change::Write { offset: 0, bytes: b"new".to_vec() };
         assert_eq!(possible_after(DiskCall::Change("b".into(), write)), ["old"]);
         assert_eq!(possible_after(DiskCall::Rename("b".into(), "a".into())), ["", "\0\0\0", "new", "old"]);
-        assert_eq!(possible_after(DiskCall::Flush("a".into())), ["new", "old"]);
-        assert_eq!(possible_after(DiskCall::FlushDirectory(vec!["a".into()])), ["new"]);
+        assert_eq!(possible_after(DiskCall::Fsync("a".into())), ["new", "old"]);
+        assert_eq!(possible_after(DiskCall::FsyncDirectory(vec!["a".into()])), ["new"]);
     }
 }

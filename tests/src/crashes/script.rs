@@ -1,7 +1,7 @@
-//! The scripted run: three real nodes, of which the first two have their disks recorded.
+//! The scripted run: three real nodes, of which the first two have their disk calls recorded.
 //!
-//! Each step checks that the event it is about has happened. A message counts as a node's promise only if no majority
-//! was possible without that node.
+//! Each step checks that the event it targets has happened. A message counts as acknowledged by a node only if no
+//! majority was possible without that node.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use wire::codec::Codec;
 use wire::legacy::Request;
 
 use super::journal::{self, DiskCall};
-use super::platter::{Image, Loss, Platter, read_image};
+use super::platter::{Image, Loss, SimulatedDisk, read_image};
 use crate::cluster::{Cluster, Node, copy_files};
 use crate::disk::BadDisk;
 use crate::legacy_client::Client;
@@ -27,10 +27,10 @@ const OLD: &str = "old/2026-12-20";
 /// Most messages that are sent to make nodes purge their logs.
 const FILLING_MAX: usize = 60;
 
-/// Time within which a leader appends a message, unless it has given up its office.
+/// Time within which a leader appends a message, unless it has stepped down.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Everything that one node has done to its disk, and has promised meanwhile.
+/// Every disk call of one node, and what the node acknowledged meanwhile.
 #[derive(Debug)]
 pub struct Recording {
     pub(super) name: String,
@@ -38,13 +38,13 @@ pub struct Recording {
     pub(super) before: Image,
     /// Calls with the offsets of their records in the journal.
     pub(super) calls: Vec<(u64, DiskCall)>,
-    /// Promises with the length that the journal had when they were seen.
-    pub(super) promises: Vec<(u64, Promise)>,
+    /// Acknowledged states, each with the length of the journal when it was observed.
+    pub(super) acks: Vec<(u64, Acked)>,
 }
 
-/// Facts that a node must not forget.
+/// State that a node has acknowledged and must not lose.
 #[derive(Debug, Clone, Default, Hash)]
-pub(super) struct Promise {
+pub(super) struct Acked {
     pub(super) term: u64,
     /// Texts of all messages so far, in their order.
     pub(super) texts: Vec<String>,
@@ -84,15 +84,15 @@ impl Script {
         copy_files(&old, &read);
         self.texts = messages(&read).into_iter().map(|message| message.text).collect();
         copy_files(&old, &node.dir);
-        self.watch(&mut node, Promise { term: 0, texts: self.texts.clone() });
+        self.watch(&mut node, Acked { term: 0, texts: self.texts.clone() });
         let node = self.cluster.start_node(node, None);
-        Client::acquainted(node.address(), Codec::Json, ["scribe", "reader"]).expect("a single node serves");
+        Client::with_conversation(node.address(), Codec::Json, ["scribe", "reader"]).expect("a single node serves");
     }
 
     fn join(&mut self, name: &str, is_recorded: bool) {
         let mut node = self.new_node(name);
         if is_recorded {
-            self.watch(&mut node, Promise::default());
+            self.watch(&mut node, Acked::default());
         }
         let invitation = self.cluster.nodes[0].invite();
         self.cluster.start_node(node, Some(&invitation));
@@ -106,14 +106,14 @@ impl Script {
         self.cluster.nodes[0].stop();
         self.cluster.start_together(&[1, 2]);
         self.write();
-        self.come_back(0);
+        self.rejoin(0);
         let texts = stored_texts(&self.cluster.nodes[0], &chat);
         assert!(self.texts.ends_with(&texts), "the entry was not truncated: {texts:?}");
         self.write();
     }
 
     /// Freezes the followers of the first node, and sends it a message. Returns the conversation if the node has
-    /// appended the message. On a busy machine the node may have lost its office before.
+    /// appended the message. On a busy machine the node may have lost leadership first.
     fn append_alone(&mut self) -> Option<String> {
         let (leader, nodes) = (self.cluster.leader(), &self.cluster.nodes);
         if leader != 0 {
@@ -121,7 +121,7 @@ impl Script {
             nodes[leader].start(None);
             return None;
         }
-        let (mut client, chat) = self.scribe();
+        let (mut client, chat) = self.writer_client();
         self.cluster.settle();
         let newest = || log_ends(&nodes[0].dir).map(|(_, newest)| newest);
         let before = newest();
@@ -149,21 +149,21 @@ impl Script {
         let has = self.cluster.nodes[1].status().and_then(|status| status.last_log).expect("a voter has a log");
         self.cluster.nodes[1].stop();
         self.write_until_purged(has + 1);
-        self.come_back(1);
+        self.rejoin(1);
         self.write();
     }
 
     /// Starts a node, and stops the third one, so that the next message needs both recorded nodes.
-    fn come_back(&self, place: usize) {
-        self.cluster.nodes[place].start(None);
+    fn rejoin(&self, index: usize) {
+        self.cluster.nodes[index].start(None);
         self.cluster.settle();
         self.cluster.nodes[2].stop();
     }
 
     fn write_until_purged(&mut self, index: u64) {
-        let mut scribe = self.scribe();
+        let mut writer_client = self.writer_client();
         for _ in 0..FILLING_MAX {
-            self.send(&mut scribe);
+            self.send(&mut writer_client);
             if self.cluster.running().all(|node| log_ends(&node.dir).is_some_and(|(oldest, _)| oldest > index + 1)) {
                 return;
             }
@@ -172,11 +172,11 @@ impl Script {
     }
 
     fn write(&mut self) {
-        self.send(&mut self.scribe());
+        self.send(&mut self.writer_client());
     }
 
     /// A client of the leader, and its conversation.
-    fn scribe(&self) -> (Client, String) {
+    fn writer_client(&self) -> (Client, String) {
         wait_for("a leader that serves", || {
             let leader = self.cluster.nodes[self.cluster.leader()].address();
             let mut client = Client::logged_in(leader, Codec::Json, "scribe").ok()?;
@@ -185,7 +185,7 @@ impl Script {
         })
     }
 
-    /// Sends a message, and notes it as a promise of all nodes that run.
+    /// Sends a message, and records it as acknowledged by all running nodes.
     fn send(&mut self, (client, chat): &mut (Client, String)) {
         assert_eq!(self.cluster.running().count(), self.cluster.nodes.len() / 2 + 1, "a majority needs all of them");
         let term = self.cluster.running().filter_map(Node::status).map(|status| status.term).min().unwrap_or(0);
@@ -195,7 +195,7 @@ impl Script {
         for (node, recording) in self.cluster.nodes.iter().zip(&mut self.recordings) {
             if node.is_running() {
                 let length = fs::metadata(journal_path(node)).expect("the node has written").len();
-                recording.promises.push((length, Promise { term, texts: self.texts.clone() }));
+                recording.acks.push((length, Acked { term, texts: self.texts.clone() }));
             }
         }
     }
@@ -207,12 +207,12 @@ impl Script {
     }
 
     /// Records the disk of a node that has not started yet.
-    fn watch(&mut self, node: &mut Node, promise: Promise) {
-        // An acknowledgement that does not wait for its flush has to arrive before that flush is recorded.
+    fn watch(&mut self, node: &mut Node, acked: Acked) {
+        // Slow fsyncs make sure that an acknowledgement sent too early arrives before its fsync is recorded.
         BadDisk::under(node).set("log.db-wal flush 1+ slow:10");
         node.env.push(("DISKFAULTS_JOURNAL".into(), journal_path(node).into()));
         let (name, before) = (node.name.clone(), read_image(&node.dir));
-        self.recordings.push(Recording { name, before, calls: Vec::new(), promises: vec![(0, promise)] });
+        self.recordings.push(Recording { name, before, calls: Vec::new(), acks: vec![(0, acked)] });
     }
 
     fn finish(mut self) -> Vec<Recording> {
@@ -220,9 +220,9 @@ impl Script {
         self.cluster.stop();
         for (node, recording) in self.cluster.nodes.iter().zip(&mut self.recordings) {
             recording.calls = journal::parse(&fs::read(journal_path(node)).expect("the node has written"));
-            let mut platter = Platter::new(&recording.before);
-            recording.calls.iter().for_each(|(_, call)| platter.apply(call));
-            let mut images = [platter.image(Loss::Nothing), read_image(&node.dir)];
+            let mut disk = SimulatedDisk::new(&recording.before);
+            recording.calls.iter().for_each(|(_, call)| disk.apply(call));
+            let mut images = [disk.image(Loss::Nothing), read_image(&node.dir)];
             images.iter_mut().for_each(|image| image.retain(|_, bytes| !bytes.is_empty()));
             assert!(images[0] == images[1], "{} has changed its files by a call that is not recorded", node.name);
         }

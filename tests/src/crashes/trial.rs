@@ -1,4 +1,4 @@
-//! One trial: a real node starts on the files that a power failure has left.
+//! One trial: starts a real node on the files left by a simulated power loss.
 
 use std::fs;
 use std::path::Path;
@@ -8,8 +8,8 @@ use rig::wait::wait_for;
 use tempfile::TempDir;
 
 use super::platter::Image;
-use super::script::Promise;
-use crate::PATIENCE;
+use super::script::Acked;
+use crate::WAIT_TIMEOUT;
 use crate::cluster::{Cluster, Node, bare_command, run_to_end};
 use crate::oracle::messages;
 
@@ -24,39 +24,39 @@ pub(super) fn write_image(image: &Image, directory: &Path) -> Result<()> {
     image.iter().try_for_each(|(name, bytes)| Ok(fs::write(directory.join(name), bytes)?))
 }
 
-/// Checks that a node starts on these files without help from others, and has kept its promise.
-pub(super) fn check(name: &str, image: &Image, promise: &Promise) -> Result<()> {
+/// Checks that a node starts on these files without help from others, and still has all it acknowledged.
+pub(super) fn check(name: &str, image: &Image, acked: &Acked) -> Result<()> {
     let directory = directory();
     let mut node = Node::new(directory.path(), name);
     node.args = vec!["--heal".into(), "false".into()];
     write_image(image, &node.dir)?;
-    // A node that was not let in yet has to ask again.
+    // A node that has not been admitted yet must ask to join again.
     let cluster = (!image.contains_key("node.json")).then(|| Cluster::start(1));
     let _ready = node.spawn(cluster.as_ref().map(|cluster| cluster.nodes[0].invite()).as_ref());
-    let status = wait_for(PATIENCE, || if node.is_running() { node.status().map(Some) } else { Some(None) });
+    let status = wait_for(WAIT_TIMEOUT, || if node.is_running() { node.status().map(Some) } else { Some(None) });
     if !node.is_running() {
         bail!("it does not start: {}", node.printed().lines().last().unwrap_or_default());
     }
     node.kill();
     let term = status.flatten().context("it does not answer")?.term;
-    check_messages(&node, promise)?;
-    ensure!(term >= promise.term, "it has forgotten term {}, and is in term {term}", promise.term);
+    check_messages(&node, acked)?;
+    ensure!(term >= acked.term, "it has forgotten term {}, and is in term {term}", acked.term);
     Ok(())
 }
 
-/// Checks that a stopped node has the promised messages, in its state or in its log.
-fn check_messages(node: &Node, promise: &Promise) -> Result<()> {
-    if promise.texts.is_empty() {
+/// Checks that a stopped node has the acknowledged messages, in its state or in its log.
+fn check_messages(node: &Node, acked: &Acked) -> Result<()> {
+    if acked.texts.is_empty() {
         return Ok(());
     }
     // The node cannot know alone which entries are committed. A recovery applies all of them.
     let output = run_to_end(bare_command().args(["recover", "--yes", "--data-dir"]).arg(&node.dir));
     ensure!(output.status.success(), "its log cannot be applied: {}", String::from_utf8_lossy(&output.stderr));
     let texts: Vec<_> = messages(&node.dir).into_iter().map(|message| message.text).collect();
-    let (promised, last) = (promise.texts.len(), promise.texts.last());
+    let (acked_count, last) = (acked.texts.len(), acked.texts.last());
     ensure!(
-        texts.starts_with(&promise.texts),
-        "it has acknowledged {promised} messages up to {last:?}, and has {texts:?}"
+        texts.starts_with(&acked.texts),
+        "it has acknowledged {acked_count} messages up to {last:?}, and has {texts:?}"
     );
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! State of one attack while it lasts.
+//! State shared by the threads of a running attack.
 
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicBool;
@@ -7,27 +7,27 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::bounds::LOOK;
+use super::bounds::POLL_INTERVAL;
 use crate::cluster::Cluster;
 use crate::now;
 
-/// An attack that is running, with its targets and the harm it has seen.
-pub struct Siege<'c> {
+/// A running attack, with its targets and the harm it has observed.
+pub struct AttackContext<'c> {
     /// Addresses of all nodes, the attacked one first.
     pub nodes: Vec<SocketAddr>,
     /// The cluster, for attacks that also need its processes or files.
     pub cluster: &'c Cluster,
     pub(super) ends: OnceLock<Instant>,
-    pub(super) called_off: AtomicBool,
+    pub(super) aborted: AtomicBool,
     pub(super) harm: Mutex<Vec<String>>,
 }
 
-impl<'c> Siege<'c> {
+impl<'c> AttackContext<'c> {
     pub(super) fn new(cluster: &'c Cluster) -> Self {
         let leader = cluster.leader();
         let mut nodes: Vec<_> = cluster.nodes.iter().map(|node| node.address()).collect();
         nodes.swap(0, leader);
-        Self { nodes, cluster, ends: OnceLock::new(), called_off: AtomicBool::new(false), harm: Mutex::default() }
+        Self { nodes, cluster, ends: OnceLock::new(), aborted: AtomicBool::new(false), harm: Mutex::default() }
     }
 
     /// Address of the node that all clients use. It is the leader, which has the most to do.
@@ -38,10 +38,10 @@ impl<'c> Siege<'c> {
 
     /// Whether the attack has to end now.
     pub fn is_over(&self) -> bool {
-        self.called_off.load(Relaxed) || self.ends.get().is_some_and(|ends| now() >= *ends)
+        self.aborted.load(Relaxed) || self.ends.get().is_some_and(|ends| now() >= *ends)
     }
 
-    /// Records harm that the attack itself has noticed. It counts like a bystander's connection that was cut off.
+    /// Records harm that the attack itself has observed. It counts like a dropped connection of a control client.
     pub fn harm(&self, what: &str) {
         self.harm.lock().unwrap_or_else(PoisonError::into_inner).push(what.into());
     }
@@ -50,14 +50,14 @@ impl<'c> Siege<'c> {
     pub fn pause(&self, length: Duration) {
         let until = now() + length;
         while !self.is_over() && now() < until {
-            thread::park_timeout(LOOK.min(length));
+            thread::park_timeout(POLL_INTERVAL.min(length));
         }
     }
 
     /// Waits until the attack is over.
     pub fn wait(&self) {
         while !self.is_over() {
-            thread::park_timeout(LOOK);
+            thread::park_timeout(POLL_INTERVAL);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Bounds on the cost of an attack for everybody else.
+//! Limits on how much an attack may affect other users.
 
 use std::time::Duration;
 
@@ -6,17 +6,17 @@ use std::time::Duration;
 /// with a gigabyte.
 pub const RSS_BYTES_MAX: u64 = 64 << 20;
 
-/// Longest time of a bystander's message, at the 99th percentile. Nobody notices it.
+/// Maximum p99 latency of a control client's message. Nobody notices this delay.
 pub const SEND_MAX: Duration = Duration::from_millis(50);
 
-/// Longest time of a bystander's page of history, at the 99th percentile. The page seems to appear at once.
+/// Maximum p99 latency of a control client's history page. The page still seems to appear at once.
 pub const READ_MAX: Duration = Duration::from_millis(100);
 
-/// Longest time of a bystander's login, at the 99th percentile. People accept such a wait.
+/// Maximum p99 latency of a control client's login. Users accept such a wait.
 pub const LOGIN_MAX: Duration = Duration::from_secs(2);
 
 /// Longest time after an attack until all bounds hold again.
 pub const BACK_MAX: Duration = Duration::from_secs(5);
 
-/// Pause between two checks of any condition.
-pub const LOOK: Duration = Duration::from_millis(25);
+/// Interval between two checks of any condition.
+pub const POLL_INTERVAL: Duration = Duration::from_millis(25);

@@ -1,4 +1,4 @@
-//! Bystanders, who use the cluster during an attack.
+//! Control clients, which use the cluster normally during an attack.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::AtomicBool;
@@ -12,20 +12,20 @@ use wire::v2::request::{History, Login, Send};
 use wire::v2::{Reply, Request};
 
 use super::clients::{ATTACKER, NEIGHBOUR, greet};
-use super::record::{Action, End, LOGIN_PAUSE, Record, TALK_PAUSE};
+use super::record::{Action, End, LOGIN_INTERVAL, Record, SEND_INTERVAL};
 use crate::now;
 use crate::v2_client::{Client, password};
 
-/// Messages that a bystander reads at a time, somewhat more than a screen holds.
+/// Messages that a control client reads at a time, somewhat more than a screen holds.
 const PAGE: u64 = 50;
 
-/// Account of the bystander who logs in again and again.
-pub const TRAVELLER: &str = "traveller";
+/// Account of the control client that logs in repeatedly.
+pub const LOGIN_USER: &str = "traveller";
 
-/// Pause after which a bystander who was cut off tries again.
-const AGAIN: Duration = Duration::from_millis(200);
+/// Backoff before a disconnected control client reconnects.
+const RECONNECT_BACKOFF: Duration = Duration::from_millis(200);
 
-/// Logs all bystanders in, and lets them use the cluster until `left` is set.
+/// Logs in all control clients, and runs them until `left` is set.
 ///
 /// # Errors
 /// When the cluster does not serve them before the attack.
@@ -40,40 +40,41 @@ pub fn start<'s, 'e>(
         (ATTACKER, "housemate", Action::SendBeside, Action::ReadBeside),
     ] {
         greet(from, node, Codec::Samira2)?.sign_up(name)?;
-        let mut person = Bystander::sit_down(from, node, name)?;
+        let mut person = ControlClient::connect(from, node, name)?;
         scope.spawn(move || {
             while !left.load(Relaxed) {
                 let turn = now();
-                let served = person.does(record, send, Bystander::send) && person.does(record, read, Bystander::read);
-                if !served && !person.comes_back(from, node, name, left) {
+                let served =
+                    person.timed(record, send, ControlClient::send) && person.timed(record, read, ControlClient::read);
+                if !served && !person.reconnect(from, node, name, left) {
                     return;
                 }
-                rest(turn, TALK_PAUSE);
+                rest(turn, SEND_INTERVAL);
             }
         });
     }
-    greet(NEIGHBOUR, node, Codec::Samira2)?.sign_up(TRAVELLER)?;
+    greet(NEIGHBOUR, node, Codec::Samira2)?.sign_up(LOGIN_USER)?;
     scope.spawn(move || {
         while !left.load(Relaxed) {
             let turn = now();
-            record.note(Action::LogIn, turn, arrive(node));
-            rest(turn, LOGIN_PAUSE);
+            record.note(Action::LogIn, turn, log_in_once(node));
+            rest(turn, LOGIN_INTERVAL);
         }
     });
     Ok(())
 }
 
-/// Waits until `pause` has passed since `turn`.
-fn rest(turn: Instant, pause: Duration) {
-    while let Some(left) = pause.checked_sub(turn.elapsed()).filter(|left| !left.is_zero()) {
+/// Waits until `interval` has passed since `turn`.
+fn rest(turn: Instant, interval: Duration) {
+    while let Some(left) = interval.checked_sub(turn.elapsed()).filter(|left| !left.is_zero()) {
         thread::park_timeout(left);
     }
 }
 
 /// Connects and logs in with a password, like a program that was just started.
-fn arrive(node: SocketAddr) -> End {
-    let password = password(TRAVELLER);
-    let login = Request::Login(Login { username: TRAVELLER, password: &password, ..Login::default() });
+fn log_in_once(node: SocketAddr) -> End {
+    let password = password(LOGIN_USER);
+    let login = Request::Login(Login { username: LOGIN_USER, password: &password, ..Login::default() });
     let answer = greet(NEIGHBOUR, node, Codec::Samira2)
         .and_then(|mut client| client.ask(login, |reply| expect(reply, |it| matches!(it, Reply::Session(_)))));
     answer.unwrap_or_else(|error| End::CutOff(format!("{error:#}")))
@@ -88,16 +89,16 @@ fn expect(reply: Reply<'_>, is_wanted: impl FnOnce(&Reply<'_>) -> bool) -> Resul
     }
 }
 
-/// A bystander who is logged in, with an open conversation.
-struct Bystander {
+/// A logged-in control client with an open conversation.
+struct ControlClient {
     client: Client,
     conversation: u64,
-    /// Number of the next message. A message that was refused for now keeps its number.
+    /// Sequence number of the next message. It is reused after a retryable refusal.
     seq: u64,
 }
 
-impl Bystander {
-    fn sit_down(from: Ipv4Addr, node: SocketAddr, name: &str) -> Result<Self> {
+impl ControlClient {
+    fn connect(from: Ipv4Addr, node: SocketAddr, name: &str) -> Result<Self> {
         let mut client = greet(from, node, Codec::Samira2)?;
         client.log_in(name)?;
         let conversation = client.open(name)?;
@@ -105,19 +106,19 @@ impl Bystander {
     }
 
     /// Logs in again until that succeeds. Returns false if `left` is set before.
-    fn comes_back(&mut self, from: Ipv4Addr, node: SocketAddr, name: &str, left: &AtomicBool) -> bool {
+    fn reconnect(&mut self, from: Ipv4Addr, node: SocketAddr, name: &str, left: &AtomicBool) -> bool {
         while !left.load(Relaxed) {
-            if let Ok(person) = Self::sit_down(from, node, name) {
+            if let Ok(person) = Self::connect(from, node, name) {
                 *self = person;
                 return true;
             }
-            thread::park_timeout(AGAIN);
+            thread::park_timeout(RECONNECT_BACKOFF);
         }
         false
     }
 
     /// Runs an action and records its outcome. Returns false if the connection is lost.
-    fn does(&mut self, record: &Record, action: Action, act: impl FnOnce(&mut Self) -> Result<End>) -> bool {
+    fn timed(&mut self, record: &Record, action: Action, act: impl FnOnce(&mut Self) -> Result<End>) -> bool {
         let began = now();
         let end = act(self).unwrap_or_else(|error| End::CutOff(format!("{error:#}")));
         let is_connected = !matches!(end, End::CutOff(_));

@@ -1,4 +1,4 @@
-//! Connections from several addresses of this machine.
+//! Connections of attackers and control clients, from different loopback addresses.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -8,7 +8,7 @@ use proto::v2::chat_client::ChatClient;
 use tonic::transport::{Channel, Endpoint};
 use wire::codec::Codec;
 
-use super::attack::Siege;
+use super::attack::AttackContext;
 use crate::v2_client::{Client, password};
 
 pub use crate::origin::{dial, greet};
@@ -16,7 +16,7 @@ pub use crate::origin::{dial, greet};
 /// Address of attackers.
 pub const ATTACKER: Ipv4Addr = Ipv4Addr::LOCALHOST;
 
-/// Address of other people.
+/// Address of other users.
 pub const NEIGHBOUR: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 
 /// Opens `count` gRPC connections from an address. On each of their calls the node may send only `window` bytes.
@@ -44,7 +44,7 @@ pub async fn log_in(from: Ipv4Addr, to: SocketAddr, name: &str) -> Result<(Chann
     Ok((channel, token))
 }
 
-impl Siege<'_> {
+impl AttackContext<'_> {
     /// A connection of the attacker to the attacked node, logged in. Creates the account if it is missing.
     ///
     /// # Errors
@@ -57,8 +57,8 @@ impl Siege<'_> {
     ///
     /// # Errors
     /// When the connection fails, or the node refuses the account.
-    pub fn attacker_at(&self, place: usize, codec: Codec, name: &str) -> Result<Client> {
-        let mut client = greet(ATTACKER, self.nodes[place % self.nodes.len()], codec)?;
+    pub fn attacker_at(&self, index: usize, codec: Codec, name: &str) -> Result<Client> {
+        let mut client = greet(ATTACKER, self.nodes[index % self.nodes.len()], codec)?;
         if !client.sign_up(name)? {
             client.log_in(name)?;
         }

@@ -1,4 +1,4 @@
-//! A connection with many requests open at once.
+//! A connection that keeps many requests in flight.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,8 +12,8 @@ use wire::frame::{self, Splitter};
 use wire::v2::code::Remedy;
 use wire::v2::{FromClient, FromNode, Reply, Request};
 
-use super::attack::Siege;
-use super::bounds::LOOK;
+use super::attack::AttackContext;
+use super::bounds::POLL_INTERVAL;
 use crate::v2_client::Client;
 
 /// Bytes read at a time.
@@ -64,8 +64,8 @@ pub type Make<'m> = dyn FnMut(u64, &mut dyn FnMut(Request<'_>)) + 'm;
 ///
 /// # Panics
 /// When a request cannot be encoded.
-pub fn flood(siege: &Siege<'_>, client: Client, codec: Codec, window: u64, make: &mut Make<'_>) -> Answers {
-    Flood::new(client, codec, window, false).run(siege, make)
+pub fn flood(ctx: &AttackContext<'_>, client: Client, codec: Codec, window: u64, make: &mut Make<'_>) -> Answers {
+    Flood::new(client, codec, window, false).run(ctx, make)
 }
 
 /// Sends requests like [`flood`], with the numbers that writes of a new device need. They begin at 1, and a refused
@@ -73,8 +73,14 @@ pub fn flood(siege: &Siege<'_>, client: Client, codec: Codec, window: u64, make:
 ///
 /// # Panics
 /// When a request cannot be encoded.
-pub fn flood_writes(siege: &Siege<'_>, client: Client, codec: Codec, window: u64, make: &mut Make<'_>) -> Answers {
-    Flood::new(client, codec, window, true).run(siege, make)
+pub fn flood_writes(
+    ctx: &AttackContext<'_>,
+    client: Client,
+    codec: Codec,
+    window: u64,
+    make: &mut Make<'_>,
+) -> Answers {
+    Flood::new(client, codec, window, true).run(ctx, make)
 }
 
 /// Runs a flood for each client at the same time, and adds up their answers.
@@ -124,19 +130,19 @@ impl Flood {
         }
     }
 
-    fn run(mut self, siege: &Siege<'_>, make: &mut Make<'_>) -> Answers {
+    fn run(mut self, ctx: &AttackContext<'_>, make: &mut Make<'_>) -> Answers {
         // An error means that the node ended the connection, which is counted. The connection may also last until the
         // attack is over.
-        self.answers.ended = u64::from(self.go_on(siege, make).is_err());
+        self.answers.ended = u64::from(self.go_on(ctx, make).is_err());
         self.answers
     }
 
-    fn go_on(&mut self, siege: &Siege<'_>, make: &mut Make<'_>) -> Result<()> {
-        self.stream.set_read_timeout(Some(LOOK))?;
-        self.stream.set_write_timeout(Some(LOOK))?;
+    fn go_on(&mut self, ctx: &AttackContext<'_>, make: &mut Make<'_>) -> Result<()> {
+        self.stream.set_read_timeout(Some(POLL_INTERVAL))?;
+        self.stream.set_write_timeout(Some(POLL_INTERVAL))?;
         let mut splitter = Splitter::of_node(self.codec);
         let mut chunk = vec![0; READ_BYTES];
-        while !siege.is_over() {
+        while !ctx.is_over() {
             self.fill(make);
             if let Some(count) = in_time(self.stream.write(&self.output))? {
                 self.output.drain(..count);
@@ -188,7 +194,7 @@ impl Flood {
     }
 }
 
-/// Result of a read or write with a time limit; `None` if the time limit has passed.
+/// Result of a read or write with a timeout; `None` if it timed out.
 fn in_time(done: io::Result<usize>) -> io::Result<Option<usize>> {
     match done {
         Ok(count) => Ok(Some(count)),

@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Instant;
 
-use super::bounds::LOOK;
+use super::bounds::POLL_INTERVAL;
 use super::bounds::RSS_BYTES_MAX;
 use crate::bench::usage::resident_bytes;
 use crate::cluster::{Cluster, Node};
@@ -49,8 +49,8 @@ impl<'c> Memory<'c> {
         self.seen().idle = self.nodes.iter().map(|node| resident_bytes(node.pid())).collect();
     }
 
-    /// Measures until `left` is set. Kills a node that uses too much memory, and then calls `ruined`.
-    pub fn watch(&self, left: &AtomicBool, ruined: impl Fn()) {
+    /// Measures until `left` is set. Kills a node that uses too much memory, and then calls `on_kill`.
+    pub fn watch(&self, left: &AtomicBool, on_kill: impl Fn()) {
         while !left.load(Relaxed) {
             let resident: Vec<_> = self.nodes.iter().map(|node| node.running_pid().map_or(0, resident_bytes)).collect();
             let mut seen = self.seen();
@@ -63,9 +63,9 @@ impl<'c> Memory<'c> {
             drop(seen);
             for (node, _) in self.nodes.iter().zip(resident).filter(|(_, bytes)| *bytes > NODE_BYTES_MAX) {
                 node.kill();
-                ruined();
+                on_kill();
             }
-            thread::park_timeout(LOOK);
+            thread::park_timeout(POLL_INTERVAL);
         }
     }
 
@@ -77,7 +77,7 @@ impl<'c> Memory<'c> {
 
     /// Instant since which all nodes are within the bound, if they are, but not before `from`.
     #[must_use]
-    pub fn calm_since(&self, from: Instant) -> Option<Instant> {
+    pub fn healthy_since(&self, from: Instant) -> Option<Instant> {
         let seen = self.seen();
         (seen.above <= RSS_BYTES_MAX).then(|| seen.late.unwrap_or(from).max(from))
     }

@@ -1,14 +1,14 @@
-//! Attacks on a cluster, and bystanders who use it meanwhile.
+//! DoS tests: attacks a cluster while control clients measure the effect on other users.
 //!
 //! * [`attacks`]: the attacks. All are bounded in connections, requests and time.
-//! * [`clients`]: connections from several addresses of this machine, which a node treats as several households.
-//! * [`flood`]: a connection with many requests open at once.
-//! * [`people`]: thousands of accounts, made without a password hash for each.
-//! * [`bystander`]: people who log in, read and send. [`record`] has the time and outcome of each request.
-//! * [`memory`]: the memory of the nodes. A node that uses too much is killed.
-//! * [`row`]: the figures of one attack, compared with their [`bounds`].
+//! * [`clients`]: connections from several loopback addresses, which a node treats as different hosts.
+//! * [`flood`]: a connection that keeps many requests in flight.
+//! * [`people`]: creates thousands of accounts without hashing a password for each.
+//! * [`bystander`]: control clients that log in, read and send. [`record`] holds each request's latency and outcome.
+//! * [`memory`]: monitors the nodes' memory, and kills a node that uses too much.
+//! * [`row`]: the results of one attack, compared with the [`bounds`].
 //!
-//! Attackers use the address 127.0.0.1. One bystander shares it and was logged in before; the others use 127.0.0.2.
+//! Attackers use 127.0.0.1. One control client shares that address and logs in beforehand; the others use 127.0.0.2.
 
 pub mod attack;
 pub mod attacks;
@@ -29,22 +29,22 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use self::attack::Siege;
+use self::attack::AttackContext;
 use self::attacks::Attack;
-use self::bounds::LOOK;
+use self::bounds::POLL_INTERVAL;
 use self::memory::Memory;
 use self::record::Record;
 use self::row::AttackRow;
 use crate::cluster::Cluster;
 use crate::now;
 
-/// Time for which bystanders use the cluster undisturbed before the idle memory is recorded.
+/// Warm-up time of the control clients before the idle memory is recorded.
 const WARM: Duration = Duration::from_secs(1);
 
 /// Time after an attack in which the cluster may recover. After that the result is "never".
 const RECOVERY_MAX: Duration = Duration::from_secs(30);
 
-/// Attacks a fresh cluster of three nodes for `lasts`, and returns the effects on bystanders.
+/// Attacks a fresh three-node cluster for `lasts`, and returns the effects on the control clients.
 ///
 /// # Errors
 /// When the attack cannot be prepared. A node that refuses attackers is no error.
@@ -52,36 +52,36 @@ const RECOVERY_MAX: Duration = Duration::from_secs(30);
 /// # Panics
 /// When the cluster does not start.
 pub fn run(attack: &Attack, lasts: Duration) -> Result<AttackRow> {
-    let cluster = Cluster::start_prepared(3, |node| node.keeps_rates = true);
+    let cluster = Cluster::start_prepared(3, |node| node.rate_limited = true);
     if attack.accounts > 0 {
         people::add(&cluster, attack.accounts)?;
     }
-    let siege = Siege::new(&cluster);
-    let storm = (attack.prepare)(&siege)?;
+    let ctx = AttackContext::new(&cluster);
+    let run_attack = (attack.prepare)(&ctx)?;
     let (record, left) = (Record::default(), AtomicBool::new(false));
     let memory = Memory::new(&cluster);
     thread::scope(|scope| {
         // The other threads end only when `left` is set, so this happens even after a panic.
-        let _leaves = Leaves(&left);
-        bystander::start(scope, siege.target(), &record, &left)?;
+        let _stop_guard = SetOnDrop(&left);
+        bystander::start(scope, ctx.target(), &record, &left)?;
         thread::park_timeout(WARM);
         memory.note_idle();
-        scope.spawn(|| memory.watch(&left, || siege.called_off.store(true, Relaxed)));
+        scope.spawn(|| memory.watch(&left, || ctx.aborted.store(true, Relaxed)));
         let began = now();
-        siege.ends.set(began + lasts).expect("an attack begins once");
-        let did = storm(&siege);
+        ctx.ends.set(began + lasts).expect("an attack begins once");
+        let did = run_attack(&ctx);
         let ended = now();
         let back = recovery(ended, &record, &memory);
-        let harm = std::mem::take(&mut *siege.harm.lock().unwrap_or_else(PoisonError::into_inner));
+        let harm = std::mem::take(&mut *ctx.harm.lock().unwrap_or_else(PoisonError::into_inner));
         Ok(AttackRow::new(attack.name, did, harm, &record, &(began..ended), &memory, back))
     })
 }
 
-/// Time from `ended` until bystanders are served and memory is within its bound; `None` if that takes too long.
+/// Time from `ended` until the control clients are served and memory is within its bound; `None` on timeout.
 fn recovery(ended: Instant, record: &Record, memory: &Memory<'_>) -> Option<Duration> {
     while ended.elapsed() < RECOVERY_MAX && memory.victims().is_empty() {
-        thread::park_timeout(LOOK);
-        if let (Some(served), Some(small)) = (record.calm_since(ended), memory.calm_since(ended)) {
+        thread::park_timeout(POLL_INTERVAL);
+        if let (Some(served), Some(small)) = (record.healthy_since(ended), memory.healthy_since(ended)) {
             return Some(served.max(small) - ended);
         }
     }
@@ -89,9 +89,9 @@ fn recovery(ended: Instant, record: &Record, memory: &Memory<'_>) -> Option<Dura
 }
 
 /// Sets the flag when it is dropped.
-struct Leaves<'a>(&'a AtomicBool);
+struct SetOnDrop<'a>(&'a AtomicBool);
 
-impl Drop for Leaves<'_> {
+impl Drop for SetOnDrop<'_> {
     fn drop(&mut self) {
         self.0.store(true, Relaxed);
     }

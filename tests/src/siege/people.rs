@@ -38,7 +38,7 @@ pub fn add(cluster: &Cluster, count: usize) -> Result<()> {
     Client::connect(cluster.nodes[0].address(), Codec::Samira2)?.sign_up(MODEL)?;
     cluster.settle();
     cluster.stop();
-    let people: Vec<_> = (0..count).map(Pupil::new).collect();
+    let people: Vec<_> = (0..count).map(AccountRow::new).collect();
     for node in &cluster.nodes {
         let path = node.dir.join("state.db");
         write(&path, &people).with_context(|| format!("writing people into {}", path.display()))?;
@@ -49,21 +49,21 @@ pub fn add(cluster: &Cluster, count: usize) -> Result<()> {
 }
 
 /// Columns of an added account.
-struct Pupil {
+struct AccountRow {
     name: String,
     nickname: String,
     keys: Keys,
     nickname_search: String,
 }
 
-impl Pupil {
+impl AccountRow {
     fn new(number: usize) -> Self {
         let (name, nickname) = (name(number), format!("Pupil {number}"));
         Self { keys: Keys::of(&name), nickname_search: search_key(&nickname), name, nickname }
     }
 }
 
-fn write(path: &Path, people: &[Pupil]) -> rusqlite::Result<()> {
+fn write(path: &Path, people: &[AccountRow]) -> rusqlite::Result<()> {
     let mut database = Connection::open(path)?;
     let transaction = database.transaction()?;
     let mut id: i64 = transaction.query_row("SELECT next_user FROM progress", [], |row| row.get(0))?;
@@ -73,7 +73,7 @@ fn write(path: &Path, people: &[Pupil]) -> rusqlite::Result<()> {
         "INSERT INTO users (id, name, nickname, password_hash, view_limit, created_ms, fold, skeleton, search, nickname_search)
          SELECT ?1, ?2, ?3, password_hash, view_limit, created_ms, ?4, ?5, ?6, ?7 FROM users WHERE id = ?8",
     )?;
-    for Pupil { name, nickname, keys, nickname_search } in people {
+    for AccountRow { name, nickname, keys, nickname_search } in people {
         insert.execute(params![id, name, nickname, keys.fold, keys.skeleton, keys.search, nickname_search, model])?;
         id += 1;
     }

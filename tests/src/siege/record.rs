@@ -1,4 +1,4 @@
-//! Time and outcome of each bystander's request.
+//! Latency and outcome of every request of the control clients.
 
 use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
@@ -9,17 +9,17 @@ use hdrhistogram::Histogram;
 use super::bounds::{LOGIN_MAX, READ_MAX, SEND_MAX};
 use crate::now;
 
-/// Interval at which each bystander sends and reads. A slower request also counts for those that would have come
-/// meanwhile.
-pub const TALK_PAUSE: Duration = Duration::from_millis(100);
+/// Interval at which each control client sends and reads. A slower request also counts for those that it delayed, which
+/// corrects for coordinated omission.
+pub const SEND_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Interval between two logins.
-pub const LOGIN_PAUSE: Duration = Duration::from_millis(400);
+pub const LOGIN_INTERVAL: Duration = Duration::from_millis(400);
 
-/// Time without any trouble after which bystanders count as served again.
-const CALM: Duration = Duration::from_secs(1);
+/// Time without errors or slow requests after which the control clients count as served again.
+const RECOVERED_AFTER: Duration = Duration::from_secs(1);
 
-/// Actions of bystanders, by the address they come from.
+/// Actions of control clients, by source address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
     /// Sends a message, from an address without attackers.
@@ -37,7 +37,7 @@ pub enum Action {
 impl Action {
     const ALL: [Self; 5] = [Self::Send, Self::Read, Self::LogIn, Self::SendBeside, Self::ReadBeside];
 
-    /// Longest time that the action may take at the 99th percentile.
+    /// Maximum p99 latency of the action.
     const fn bound(self) -> Duration {
         match self {
             Self::Send | Self::SendBeside => SEND_MAX,
@@ -46,10 +46,10 @@ impl Action {
         }
     }
 
-    const fn pause(self) -> Duration {
+    const fn interval(self) -> Duration {
         match self {
-            Self::LogIn => LOGIN_PAUSE,
-            _ => TALK_PAUSE,
+            Self::LogIn => LOGIN_INTERVAL,
+            _ => SEND_INTERVAL,
         }
     }
 }
@@ -78,7 +78,7 @@ impl Seen {
     }
 }
 
-/// All actions of all bystanders, in the order in which they ended.
+/// All actions of all control clients, in order of completion.
 #[derive(Default)]
 pub struct Record(Mutex<Vec<Seen>>);
 
@@ -97,7 +97,7 @@ impl Record {
         let micros = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX).clamp(1, 120_000_000);
         for seen in self.0.lock().unwrap_or_else(PoisonError::into_inner).iter() {
             if seen.action == action && seen.end == End::Done && within.contains(&seen.began) {
-                histogram.record_correct(micros(seen.took), micros(action.pause())).expect("clamped to the bounds");
+                histogram.record_correct(micros(seen.took), micros(action.interval())).expect("clamped to the bounds");
             }
         }
         let quantile = |q| Duration::from_micros(histogram.value_at_quantile(q));
@@ -106,7 +106,7 @@ impl Record {
 
     /// Descriptions of all failures since `from`: first refusals, then failed connections.
     #[must_use]
-    pub fn trouble(&self, from: Instant) -> (Vec<String>, Vec<String>) {
+    pub fn failures(&self, from: Instant) -> (Vec<String>, Vec<String>) {
         let (mut refused, mut cut) = (Vec::new(), Vec::new());
         for seen in self.0.lock().unwrap_or_else(PoisonError::into_inner).iter().filter(|seen| seen.began >= from) {
             match &seen.end {
@@ -119,14 +119,14 @@ impl Record {
     }
 
     /// Instant since which all actions have succeeded in time, but not before `from`. `None` if that is less than
-    /// [`CALM`] ago.
+    /// [`RECOVERED_AFTER`] ago.
     #[must_use]
-    pub fn calm_since(&self, from: Instant) -> Option<Instant> {
+    pub fn healthy_since(&self, from: Instant) -> Option<Instant> {
         let seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let late = seen.iter().rev().take_while(|seen| seen.began + seen.took >= from);
         let calm = late.filter(|seen| !seen.is_good()).map(|seen| seen.began + seen.took).max().unwrap_or(from);
         let has_done = |action| seen.iter().any(|seen| seen.action == action && seen.began >= calm && seen.is_good());
-        (now() - calm >= CALM && Action::ALL.into_iter().all(has_done)).then_some(calm)
+        (now() - calm >= RECOVERED_AFTER && Action::ALL.into_iter().all(has_done)).then_some(calm)
     }
 }
 

@@ -78,7 +78,7 @@ impl AttackRow {
         let login = quantiles("login", Action::LogIn, LOGIN_MAX);
         let send_beside = quantiles("send beside", Action::SendBeside, SEND_MAX);
         let read_beside = quantiles("read beside", Action::ReadBeside, READ_MAX);
-        let (refused, mut cut_off) = record.trouble(lasted.start);
+        let (refused, mut cut_off) = record.failures(lasted.start);
         cut_off.extend(harm);
         let victims: Vec<_> = memory.victims().into_iter().map(str::to_owned).collect();
         expect("cut off", cut_off.is_empty());
@@ -121,13 +121,13 @@ impl AttackRow {
 
     /// Descriptions of all harm to others, each with its number of occurrences.
     #[must_use]
-    pub fn trouble(&self) -> Vec<String> {
+    pub fn failures(&self) -> Vec<String> {
         let mut kinds = BTreeMap::<_, u64>::new();
         let ended = self.victims.iter().map(|name| format!("{name} has ended"));
-        for trouble in self.cut_off.iter().chain(&self.refused).cloned().chain(ended) {
-            *kinds.entry(trouble).or_default() += 1;
+        for failure in self.cut_off.iter().chain(&self.refused).cloned().chain(ended) {
+            *kinds.entry(failure).or_default() += 1;
         }
-        kinds.into_iter().map(|(trouble, count)| format!("{count} x {trouble}")).collect()
+        kinds.into_iter().map(|(failure, count)| format!("{count} x {failure}")).collect()
     }
 }
 

@@ -1,5 +1,4 @@
-//! The program `chat` as people and scripts use it: over TLS, with a cluster of three nodes. The tests see only its
-//! output.
+//! Black-box tests of the `chat` command line, over TLS against real clusters.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs::{self, File};
@@ -140,7 +139,7 @@ fn signed_up<const N: usize>(nodes: usize, names: [&'static str; N]) -> (TempDir
     (profiles, cluster, people)
 }
 
-/// Sets a server back to a copy from before the last message that Ann has received from Bob.
+/// Rolls a server back to a copy taken before the last message that Ann received from Bob.
 fn lose_a_message(server: &Node, ann: &Terminal, bob: &Terminal) {
     let copied = tempfile::tempdir().unwrap();
     bob.chat(&["send", "ann", "before the copy"]).done();
@@ -155,7 +154,7 @@ fn lose_a_message(server: &Node, ann: &Terminal, bob: &Terminal) {
 }
 
 #[test]
-fn people_and_scripts_talk_through_it() {
+fn signup_send_tail_and_history_work_end_to_end() {
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
     let links: Vec<_> = cluster.nodes.iter().map(|node| link(node).to_string()).collect();
@@ -188,7 +187,7 @@ fn people_and_scripts_talk_through_it() {
         (last["text"].as_str().unwrap().to_owned(), last["delivery"].as_str().map(str::to_owned))
     };
     let read = ("hello, bob".to_owned(), Some("read".to_owned()));
-    wait_until("the mark of who reads the tail", || delivery(&ann, "bob") == read);
+    wait_until("the read receipt from the tail", || delivery(&ann, "bob") == read);
     // The login does not change while another program uses the profile.
     bob.chat(&["logout"]).failed(REFUSED, "another program uses this profile");
     drop(tail);
@@ -219,7 +218,7 @@ fn people_and_scripts_talk_through_it() {
 }
 
 #[test]
-fn another_pin_is_not_spoken_to() {
+fn rejects_server_with_wrong_pin() {
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(1);
     let link = link(&cluster.nodes[0]).to_string();
@@ -234,7 +233,7 @@ fn another_pin_is_not_spoken_to() {
 }
 
 #[test]
-fn an_outage_logs_nobody_out() {
+fn quorum_loss_does_not_log_out_devices() {
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
     let links: Vec<_> = cluster.nodes.iter().map(|node| link(node).to_string()).collect();
@@ -245,7 +244,7 @@ fn an_outage_logs_nobody_out() {
     cluster.kill_together(&[1, 2]);
     let there = ann.chat(&["status"]).done();
     assert!(there.contains("no majority"), "{there}");
-    ann.chat(&["send", "ann", "now", "--timeout", "2s"]).failed(UNREACHABLE, "too few servers reach each other");
+    ann.chat(&["send", "ann", "now", "--timeout", "2s"]).failed(UNREACHABLE, "no majority");
     let second = Terminal { profile: profiles.path().join("second"), link: links[0].clone(), ..ann };
     let welcome = second.chat(&["login", "ann"]).done();
     let reading_only = "no majority answers: reading only, and not remembered: log in again once it does";
@@ -256,7 +255,7 @@ fn an_outage_logs_nobody_out() {
     cluster.wait_voters(3);
     ann.chat(&["send", "ann", "after"]).done();
 
-    // A server that was away knows only old tokens.
+    // A server that was down knows only old tokens.
     cluster.nodes[2].kill();
     for _ in 0..3 {
         ann.chat(&["status"]).done();
@@ -275,9 +274,9 @@ fn an_outage_logs_nobody_out() {
     cluster.stop();
 }
 
-/// Without a majority a login gives no device. What is written then waits for the account all the same.
+/// Without a quorum a login creates no device. Messages written then are still queued for the account.
 #[test]
-fn what_is_written_after_a_login_in_an_outage_is_sent_after_the_next() {
+fn message_queued_after_a_read_only_login_is_sent_after_the_next_login() {
     let (profiles, cluster, [ann, bob]) = signed_up(3, ["ann", "bob"]);
     let phone = Terminal { name: "bob", profile: profiles.path().join("phone"), link: bob.link.clone() };
     cluster.kill_together(&[1, 2]);
@@ -291,11 +290,11 @@ fn what_is_written_after_a_login_in_an_outage_is_sent_after_the_next() {
     phone.chat(&["login", "bob"]).done();
     wait_until("the message to arrive", || ann.texts("bob") == ["from the dark"]);
     wait_until("the outbox to empty", || phone.chat(&["status", "--json"]).json()[0]["outbox"] == 0);
-    assert!(ann.chat(&["status"]).done().contains("ann (ann)"), "what was refused is not done later");
+    assert!(ann.chat(&["status"]).done().contains("ann (ann)"), "a refused write must not be applied later");
 }
 
 #[test]
-fn another_account_may_log_in_where_nothing_is_held() {
+fn empty_profile_can_switch_accounts() {
     let (profiles, _cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     let [first, second] = [&ann, &bob].map(|person| Terminal {
         name: person.name,
@@ -311,7 +310,7 @@ fn another_account_may_log_in_where_nothing_is_held() {
 }
 
 #[test]
-fn what_is_queued_while_nobody_is_there_is_sent_once() {
+fn message_queued_offline_is_sent_exactly_once() {
     let (_profiles, cluster, [ann, bob]) = signed_up(3, ["ann", "bob"]);
     ann.chat(&["send", "bob", "while all is well"]).done();
     // The outbox becomes empty only when the stored message has come back from the cluster.
@@ -371,7 +370,7 @@ fn a_message_refused_for_a_full_disk_stays_in_the_outbox_and_is_sent_later() {
 }
 
 #[test]
-fn a_message_goes_through_the_tail_that_has_the_profile() {
+fn send_is_forwarded_to_the_tail_that_holds_the_profile() {
     let (_profiles, cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     bob.chat(&["send", "ann", "are you there?"]).done();
     let tail = Tail::start(&ann, &["tail", "--json"]);
@@ -398,7 +397,7 @@ fn a_message_goes_through_the_tail_that_has_the_profile() {
 }
 
 #[test]
-fn commands_run_side_by_side_on_one_profile() {
+fn commands_run_concurrently_on_one_profile() {
     let (_profiles, _cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     bob.chat(&["send", "ann", "one"]).done();
     let all_at_once = || {
@@ -456,7 +455,7 @@ fn a_slow_reader_does_not_keep_the_profile_locked() {
 }
 
 #[test]
-fn the_output_of_another_program_can_be_sent() {
+fn send_reads_stdin_and_can_strip_control_characters() {
     let (profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
     let file = profiles.path().join("log");
     fs::write(&file, "50%\r100%\r\n\x1b[31mfailed\x1b[0m\n").unwrap();
@@ -505,7 +504,7 @@ fn tail_prints_new_messages_whose_numbers_a_lost_history_has_used() {
 
 /// A sender waits for a profile that another program uses without accepting messages.
 #[test]
-fn a_sender_waits_a_moment_for_the_profile() {
+fn send_waits_for_a_locked_profile() {
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(1);
     let link = link(&cluster.nodes[0]);
@@ -537,15 +536,15 @@ fn history_is_readable_when_nobody_is_logged_in() {
             cluster.nodes[0].stop();
         }
         let read = ann.chat(&["history", "ann"]);
-        assert!(read.err.contains("this is what was here"), "{}", read.err);
+        assert!(read.err.contains("showing local data"), "{}", read.err);
         assert!(read.done().contains("a note to keep"));
         assert!(ann.chat(&["conversations"]).done().contains("Notes"));
     }
 }
 
-/// The only server is restored from an old copy, so later messages exist only on people's devices.
+/// The only server is restored from an old copy, so later messages exist only on the devices.
 #[test]
-fn what_the_servers_have_lost_is_listed_and_read_as_kept_here() {
+fn messages_lost_in_a_server_rollback_stay_readable_locally() {
     let (_profiles, cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     let server = &cluster.nodes[0];
     lose_a_message(server, &ann, &bob);
@@ -573,7 +572,7 @@ fn what_the_servers_have_lost_is_listed_and_read_as_kept_here() {
 /// New messages soon outnumber the lost ones. After that only the gap between the numbers distinguishes the two
 /// histories.
 #[test]
-fn a_device_that_comes_back_late_is_told_what_the_servers_have_lost() {
+fn rollback_is_detected_after_the_new_history_outgrows_the_lost_one() {
     let (profiles, cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     let server = &cluster.nodes[0];
     lose_a_message(server, &ann, &bob);
@@ -593,7 +592,7 @@ fn a_device_that_comes_back_late_is_told_what_the_servers_have_lost() {
 
 /// A letter can have several forms in Unicode, and the system decides which one a keyboard sends.
 #[test]
-fn a_password_is_the_same_on_every_keyboard() {
+fn passwords_are_unicode_normalized() {
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(1);
     let ann = Terminal::new(&profiles, "ann", &link(&cluster.nodes[0]).to_string());
@@ -602,9 +601,9 @@ fn a_password_is_the_same_on_every_keyboard() {
     Ran::of(ann.command(&["login", "ann"]).env("SAMIRA_PASSWORD", "Zoe\u{308}")).done();
 }
 
-/// A link that is broken at 80 columns cannot be followed, and a script would take the rest for another message.
+/// A URL wrapped at 80 columns cannot be followed, and a script would take the rest for another message.
 #[test]
-fn a_pipe_gets_each_message_on_its_line() {
+fn piped_output_is_not_wrapped() {
     let (_profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
     let text = format!("look at https://example.org/{} and tell me what you think", "a-long-path/".repeat(10));
     ann.chat(&["send", "ann", &text]).done();
@@ -614,7 +613,7 @@ fn a_pipe_gets_each_message_on_its_line() {
 
 /// Servers accept characters that change the direction of a line or end it, because some scripts need them.
 #[test]
-fn what_turns_or_ends_a_line_does_so_neither_on_a_terminal_nor_in_json() {
+fn bidi_controls_and_line_separators_are_sanitized_in_text_and_json() {
     let (_profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
     let text = "a\u{61c}b\u{2028}c\u{2029}d";
     ann.chat(&["send", "ann", text]).done();
@@ -628,7 +627,7 @@ fn what_turns_or_ends_a_line_does_so_neither_on_a_terminal_nor_in_json() {
 
 /// The two texts differ by one byte, so that the limit falls on a boundary between letters in one of them only.
 #[test]
-fn a_message_that_is_too_long_is_called_that() {
+fn oversized_message_is_reported_as_too_long() {
     let (profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
     let file = profiles.path().join("text");
     for begin in ["", "x"] {

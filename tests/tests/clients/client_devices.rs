@@ -1,12 +1,12 @@
-//! Two devices of one person show the same in the end, whatever happens to them and to the nodes. A device that was
-//! away for long gets exactly the messages it has missed.
+//! Multi-device sync: two devices of one account converge despite client and node crashes, and a device that was
+//! offline for long receives exactly the messages it missed.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::path::Path;
 use std::thread;
 
 use client_fltk::command::{Answer, Command, Failure, Password, Ticket};
-use client_fltk::model::aside::ASIDE;
+use client_fltk::model::aside::ORPHANED_ID_MIN;
 use client_fltk::model::{Conversation, Delta, LinkState, Model, Target, WriteState};
 use client_fltk::store::Store;
 use tests::chaos::rng::Rng;
@@ -24,10 +24,10 @@ const OPERATIONS: usize = 1_500;
 /// Seed of the random run, unless `SAMIRA_TEST_SEED` is set.
 const SEED: u64 = 7844;
 
-/// One in so many operations ends a device's process and starts it again.
+/// On average, one in this many operations restarts a device.
 const OPERATIONS_PER_CUT: usize = 60;
 
-/// One in so many operations kills a node, or starts the killed one.
+/// On average, one in this many operations kills a node or restarts the killed one.
 const OPERATIONS_PER_KILL: usize = 120;
 
 /// Number of open commands at which a device waits for answers.
@@ -225,8 +225,8 @@ fn two_devices(seed: u64, operations: usize) {
     // Messages that were read on one device are not sent to the other by themselves, but it can ask for them.
     one.read_back(false);
     other.read_back(false);
-    one.wait_seen_through();
-    other.wait_seen_through();
+    one.wait_outbox_empty();
+    other.wait_outbox_empty();
     // The cursors may differ. The device that asked last also counts changes between other people, which are not
     // pushed.
     wait_until("both devices to show the same", || {
@@ -248,7 +248,7 @@ fn two_devices(seed: u64, operations: usize) {
 }
 
 #[test]
-fn two_devices_of_one_person_come_to_show_the_same() {
+fn two_devices_of_one_account_converge() {
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
     let operations = number("SAMIRA_TEST_OPERATIONS").map_or(OPERATIONS, |count| usize::try_from(count).unwrap());
     let seed = number("SAMIRA_TEST_SEED").unwrap_or(SEED);
@@ -264,8 +264,7 @@ fn two_devices_of_one_person_come_to_show_the_same() {
     two_devices(seed, operations);
 }
 
-/// Two devices of one person, and another person's client. The first device was away for more messages than it gets at
-/// once.
+/// Two devices of one user, and another user's client. The first device missed more messages than its view limit.
 struct Backlog {
     one: Device,
     other: Device,
@@ -296,7 +295,7 @@ impl Backlog {
         backlog.other.wait("all that was said", knows);
         backlog.one.resume();
         backlog.one.wait_synced();
-        assert!(backlog.found().is_behind(), "one message at a time");
+        assert!(backlog.found().has_backlog(), "one message at a time");
         backlog
     }
 
@@ -322,7 +321,7 @@ impl Backlog {
 }
 
 #[test]
-fn what_was_sent_behind_unread_messages_is_shown_although_they_were_read_elsewhere() {
+fn own_message_behind_a_backlog_is_shown_after_reading_elsewhere() {
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
     let mut backlog = Backlog::start(&cluster, profiles.path());
@@ -339,20 +338,20 @@ fn what_was_sent_behind_unread_messages_is_shown_although_they_were_read_elsewhe
     let me = backlog.one.model.me();
     backlog.one.wait("what was read elsewhere", |model| model.conversations[&conversation].read_by(me) == mine);
     backlog.one.catch_up();
-    backlog.one.wait_seen_through();
+    backlog.one.wait_outbox_empty();
     assert_eq!(backlog.found().messages[&mine].text.0, "mine");
     cluster.stop();
 }
 
 #[test]
-fn what_was_read_elsewhere_keeps_nothing_back() {
+fn reading_on_another_device_clears_the_backlog() {
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
     let mut backlog = Backlog::start(&cluster, profiles.path());
     let (conversation, last) = (backlog.conversation, backlog.last);
 
     backlog.other.ask(Command::MarkRead { conversation, upto: last }).unwrap();
-    backlog.one.wait("nothing to be kept back", |model| !model.conversations[&conversation].is_behind());
+    backlog.one.wait("nothing to be kept back", |model| !model.conversations[&conversation].has_backlog());
     let newest = backlog.found().newest().map(|newest| newest.number);
     assert_eq!((backlog.one.model.unread(conversation), newest), (0, Some(last)));
     // A new message is now pushed without a request.
@@ -362,15 +361,15 @@ fn what_was_read_elsewhere_keeps_nothing_back() {
     cluster.stop();
 }
 
-/// The profile has seen more changes than the servers, as after a restored backup. Its cursor is higher than theirs.
+/// The profile's cursor is ahead of the servers', as after a restore from a backup.
 #[test]
-fn what_is_held_of_another_history_stays_readable() {
+fn orphaned_history_stays_readable() {
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
     let mut device = Device::signed_up(profiles.path(), &cluster.nodes[0], "ann");
     let note = Command::Send { to: Target::Username("ann".into()), text: "a note".to_owned().into() };
     let Ok(Answer::Stored { conversation, .. }) = device.ask(note) else { panic!("it is stored") };
-    device.wait_seen_through();
+    device.wait_outbox_empty();
     device.cut();
     let ahead = Delta::Cursor { cursor: device.model.cursor + 1_000, synced: false };
     let (mut store, mut model) = Store::open(&profiles.path().join("profile.db")).unwrap();
@@ -379,14 +378,14 @@ fn what_is_held_of_another_history_stays_readable() {
     drop(store);
     device.resume();
     device.wait_synced();
-    let kept = &device.model.conversations[&(conversation | ASIDE)];
+    let kept = &device.model.conversations[&(conversation | ORPHANED_ID_MIN)];
     assert_eq!(kept.messages.values().map(|message| &*message.text).collect::<Vec<_>>(), ["a note"]);
-    assert!(device.model.conversations.contains_key(&conversation), "and what the servers have is told");
+    assert!(device.model.conversations.contains_key(&conversation), "the servers' history is shown too");
     cluster.stop();
 }
 
 #[test]
-fn who_only_reads_is_told_that_no_majority_answers() {
+fn idle_client_is_notified_of_quorum_loss() {
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
     let mut device = Device::signed_up(profiles.path(), &cluster.nodes[0], "ann");
@@ -395,13 +394,13 @@ fn who_only_reads_is_told_that_no_majority_answers() {
         cluster.nodes.iter().position(|node| node.address().to_string() == device.model.link.address).unwrap();
     let others: Vec<_> = (0..3).filter(|&place| place != reading).collect();
     cluster.kill_together(&others);
-    device.wait("to be told", |model| model.link.stale);
+    device.wait("the stale flag", |model| model.link.stale);
     cluster.start_together(&others);
-    device.wait("to be told that it is over", |model| !model.link.stale);
+    device.wait("the stale flag to clear", |model| !model.link.stale);
     cluster.stop();
 }
 
-/// Two windows once had this problem. Their servers died, and the last one gave a session without a majority no token.
+/// Regression test: two clients lost their servers, and the last server issued no token for a session without a quorum.
 #[test]
 fn a_device_that_changes_servers_during_an_outage_stays_logged_in() {
     let profiles = tempfile::tempdir().unwrap();
@@ -414,14 +413,14 @@ fn a_device_that_changes_servers_during_an_outage_stays_logged_in() {
     cluster.start_together(&[0, 1, 2]);
     device.wait_synced();
     let note = Command::Send { to: Target::Username("ann".into()), text: "still here".into() };
-    assert!(matches!(device.ask_until_reached(&note), Answer::Stored { .. }));
+    assert!(matches!(device.ask_retrying(&note), Answer::Stored { .. }));
     cluster.stop();
 }
 
-/// Writes are numbered by device, and the next device of a profile starts at 1 again. An old message with the same
-/// number must not be taken for the new one.
+/// Sequence numbers are per device, and a profile's next device starts at 1 again. An old message with the same
+/// sequence number must not be mistaken for the new one.
 #[test]
-fn an_old_message_is_not_taken_for_what_the_next_device_sends() {
+fn old_message_is_not_matched_to_a_new_device_with_the_same_seq() {
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(1);
     let server = &cluster.nodes[0];
@@ -430,7 +429,7 @@ fn an_old_message_is_not_taken_for_what_the_next_device_sends() {
     let Ok(Answer::Stored { conversation, .. }) = device.ask(note("by the first device")) else {
         panic!("it is stored")
     };
-    device.wait_seen_through();
+    device.wait_outbox_empty();
     let mut other = Device::start(&profiles.path().join("other"), link(server));
     other.log_in("ann");
     let Ok(Answer::Devices(devices)) = other.ask(Command::Devices) else { panic!("devices are listed") };
@@ -448,14 +447,14 @@ fn an_old_message_is_not_taken_for_what_the_next_device_sends() {
     assert_eq!(device.model.outbox.len(), 1);
     server.kill();
     server.start(None);
-    device.wait_seen_through();
+    device.wait_outbox_empty();
     let found = &device.model.conversations[&conversation];
     assert_eq!(found.newest().map(|newest| &*newest.text), Some("by the second device"));
     cluster.stop();
 }
 
 #[test]
-fn a_device_that_was_away_for_ten_thousand_messages_gets_each_of_them_once() {
+fn device_receives_a_backlog_of_ten_thousand_messages_exactly_once() {
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
     let mut device = Device::signed_up(profiles.path(), &cluster.nodes[1], "bob");
@@ -500,8 +499,8 @@ fn a_device_that_was_away_for_ten_thousand_messages_gets_each_of_them_once() {
     let (cursor, last) = (device.model.cursor, MISSED as u64 + 1);
     assert!(cursor > 0 && device.model.conversations[&conversation].messages.len() == 1, "it knows what it knew");
     device.wait_synced();
-    let (mut requests, mut more) = (0, device.model.conversations[&conversation].is_behind());
-    assert!(more, "so much is not handed over at once");
+    let (mut requests, mut more) = (0, device.model.conversations[&conversation].has_backlog());
+    assert!(more, "the backlog exceeds the view limit");
     assert_eq!(device.model.unread(conversation), last, "but counted");
     while more {
         let before = device.model.conversations[&conversation].handed;
@@ -516,7 +515,7 @@ fn a_device_that_was_away_for_ten_thousand_messages_gets_each_of_them_once() {
     let expected = (2..=last).map(|number| (conversation, number, format!("text {number}")));
     assert!(device.received.iter().cloned().eq(expected), "each once, in order: {} came", device.received.len());
     let found = &device.model.conversations[&conversation];
-    assert!(!found.is_behind() && found.spans.covers(1, last));
+    assert!(!found.has_backlog() && found.spans.covers(1, last));
     assert_eq!(device.model.unread(conversation), last);
     assert!(device.model.cursor > cursor);
     // Nothing is held back any more, so a new message is pushed.
@@ -546,7 +545,7 @@ fn a_password_change_logs_out_a_copy_of_the_profile_but_not_its_owner() {
     }
     ann.resume();
     let mut thief = Device::start(&copy, link(node));
-    thief.ask_until_reached(&Command::Devices);
+    thief.ask_retrying(&Command::Devices);
 
     // The message is queued while the change is under way, and must not get lost with the old device.
     let change = ann.send(Command::ChangePassword { old: Password::of("ann"), new: Password::of("new") });
@@ -559,6 +558,6 @@ fn a_password_change_logs_out_a_copy_of_the_profile_but_not_its_owner() {
     thief.wait("the copy to be logged out", |model| matches!(model.link.state, LinkState::LogInNeeded { .. }));
     ann.cut();
     ann.resume();
-    assert!(matches!(ann.ask_until_reached(&note("after a restart")), Answer::Stored { .. }));
+    assert!(matches!(ann.ask_retrying(&note("after a restart")), Answer::Stored { .. }));
     cluster.stop();
 }

@@ -1,6 +1,5 @@
-//! Eight people who write without pause through the client library, while the leader is killed again and again. Their
-//! programs find other nodes without help. The answers they got, the messages they show and the content of the cluster
-//! agree.
+//! Client failover: eight users write continuously through the client library while the leader is killed repeatedly.
+//! Their acknowledgements, the messages they show and the cluster's content must agree.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::collections::{BTreeMap, HashMap};
@@ -23,8 +22,8 @@ use tests::{now, wait_until};
 /// conversation has messages from two devices.
 const WRITERS: usize = 8;
 
-/// Messages of one writer without an answer. It is more than one, so that a wrong order would be noticed.
-const ON_THEIR_WAY: usize = 4;
+/// Messages in flight per writer. More than one, so that reordering would be detected.
+const IN_FLIGHT: usize = 4;
 
 /// Number of times that the leader is killed, unless `SAMIRA_TEST_KILLS` is set.
 const KILLS: usize = 12;
@@ -75,7 +74,7 @@ fn write(writer: usize, directory: &Path, link: Link, ledger: &Ledger, stop: &At
         if !going_on && pending.is_empty() && next.is_none() {
             break;
         }
-        while going_on && pending.len() < ON_THEIR_WAY {
+        while going_on && pending.len() < IN_FLIGHT {
             sent += 1;
             let text = format!("{} says {sent}", name(writer));
             let peer = &peers[usize::from(sent % 2 == 0)];
@@ -111,7 +110,7 @@ fn write(writer: usize, directory: &Path, link: Link, ledger: &Ledger, stop: &At
         for (conversation, upto) in unread {
             device.send(Command::MarkRead { conversation, upto });
         }
-        let behind = device.model.conversations.values().find(|one| one.is_behind()).map(|one| one.id);
+        let behind = device.model.conversations.values().find(|one| one.has_backlog()).map(|one| one.id);
         if let Some(conversation) = behind.filter(|_| going_on && next.is_none()) {
             next = Some(device.send(Command::Next { conversation }));
         }
@@ -119,7 +118,7 @@ fn write(writer: usize, directory: &Path, link: Link, ledger: &Ledger, stop: &At
     device.wait_written();
     device.catch_up();
     device.read_back(true);
-    device.wait_seen_through();
+    device.wait_outbox_empty();
     let shown = device.model.conversations.values().map(|one| {
         let messages = one.messages.values().map(|message| (message.number, message.sender, message.text.0.clone()));
         (one.id, messages.collect())
@@ -152,14 +151,14 @@ impl Writers {
         let goal = self.ledger.count(WriteOutcome::Stored) + messages;
         wait_until("further messages to be stored", || {
             let ended = self.threads.iter().any(thread::JoinHandle::is_finished);
-            assert!(!ended, "a writer has failed; it said why");
+            assert!(!ended, "a writer has failed; see its output");
             self.ledger.count(WriteOutcome::Stored) >= goal
         });
     }
 
     fn finish(&mut self) -> Vec<Account> {
         self.stop.store(true, Relaxed);
-        self.threads.drain(..).map(|thread| thread.join().expect("it said why")).collect()
+        self.threads.drain(..).map(|thread| thread.join().expect("a writer has failed; see its output")).collect()
     }
 }
 
@@ -170,7 +169,7 @@ impl Drop for Writers {
 }
 
 #[test]
-fn what_devices_were_told_survives_every_leader() {
+fn acked_messages_survive_repeated_leader_failover() {
     let kills = std::env::var("SAMIRA_TEST_KILLS").map_or(KILLS, |kills| kills.parse().unwrap());
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);

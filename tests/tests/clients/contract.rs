@@ -1,12 +1,12 @@
-//! Checks of the crate `contract` with a real cluster. The client library is tested with an imitation that passes the
-//! same checks.
+//! Runs the checks of the `contract` crate against a real cluster. The client library is tested against a mock node
+//! that passes the same checks.
 
 use contract::Connector;
 use tests::cluster::Cluster;
 use wire::codec::Codec;
 
 #[test]
-fn a_node_keeps_what_clients_rely_on_with_a_majority_and_without() {
+fn node_meets_the_client_contract_with_and_without_quorum() {
     for codec in Codec::V2 {
         let cluster = Cluster::start(3);
         let connector = Connector { address: cluster.nodes[0].address(), codec };

@@ -1,5 +1,5 @@
-//! The real desktop client on a screen in memory, used by keyboard, with real clusters that fail meanwhile. The tests
-//! read the window's title, the profile on disk and the databases of the nodes.
+//! Drives the real desktop client by keyboard on a virtual screen, against real clusters with failures. The tests read
+//! the window title, the profile on disk and the nodes' databases.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::path::Path;
@@ -12,10 +12,10 @@ use tests::desktop::{Window, held, on_a_screen};
 use tests::device::{Device, link};
 use tests::{grpc, long, oracle, wait_until};
 
-/// Screen size with room for two windows side by side.
+/// Screen size that fits two windows side by side.
 const TWO: (u32, u32) = (2240, 800);
 
-/// Screen size with room for one window.
+/// Screen size that fits one window.
 const ONE: (u32, u32) = (1280, 800);
 
 /// Position of a pixel that belongs to the sidebar on the main page, and is empty on all other pages.
@@ -97,8 +97,8 @@ fn queued(profile: &Path) -> usize {
 }
 
 #[test]
-fn two_people_chat_while_leaders_die() {
-    on_a_screen("two_people_chat_while_leaders_die", TWO, |screen| {
+fn two_users_chat_through_leader_failovers() {
+    on_a_screen("two_users_chat_through_leader_failovers", TWO, |screen| {
         let profiles = tempfile::tempdir().unwrap();
         let cluster = Cluster::start(3);
         let first = cluster.leader();
@@ -153,7 +153,7 @@ fn two_people_chat_while_leaders_die() {
 
         let (ann_profile, bob_profile) = (ann.profile().to_owned(), bob.profile().to_owned());
         for window in [&ann, &bob] {
-            wait_until("everything to be seen through", || held(window.profile()).outbox.is_empty());
+            wait_until("the outbox to empty", || held(window.profile()).outbox.is_empty());
         }
         ann.quit();
         bob.quit();
@@ -164,8 +164,8 @@ fn two_people_chat_while_leaders_die() {
 }
 
 #[test]
-fn an_account_made_over_grpc_logs_in_at_the_window() {
-    on_a_screen("an_account_made_over_grpc_logs_in_at_the_window", ONE, |screen| {
+fn grpc_account_logs_in_to_the_desktop_client() {
+    on_a_screen("grpc_account_logs_in_to_the_desktop_client", ONE, |screen| {
         let profiles = tempfile::tempdir().unwrap();
         let cluster = Cluster::start(1);
         let address = cluster.nodes[0].address();
@@ -191,8 +191,8 @@ fn an_account_made_over_grpc_logs_in_at_the_window() {
 }
 
 #[test]
-fn what_was_queued_survives_kill_9_and_is_sent_once() {
-    on_a_screen("what_was_queued_survives_kill_9_and_is_sent_once", ONE, |screen| {
+fn queued_messages_survive_sigkill_and_are_sent_once() {
+    on_a_screen("queued_messages_survive_sigkill_and_are_sent_once", ONE, |screen| {
         let profiles = tempfile::tempdir().unwrap();
         let cluster = Cluster::start(3);
         let everybody = [0, 1, 2];
@@ -230,7 +230,7 @@ fn what_was_queued_survives_kill_9_and_is_sent_once() {
         cluster.start_together(&everybody);
         cluster.wait_voters(3);
         bob.wait("all messages", |model| model.conversations.values().any(|one| one.last_number >= 5));
-        wait_until("everything to be seen through", || held(&profile).outbox.is_empty());
+        wait_until("the outbox to empty", || held(&profile).outbox.is_empty());
         bob.catch_up();
         assert_eq!(texts(&bob.model), sent, "at the other side");
         ann.quit();
@@ -241,8 +241,8 @@ fn what_was_queued_survives_kill_9_and_is_sent_once() {
 }
 
 #[test]
-fn what_is_typed_while_the_client_hangs_is_not_lost() {
-    on_a_screen("what_is_typed_while_the_client_hangs_is_not_lost", ONE, |screen| {
+fn keystrokes_during_a_client_stall_are_not_lost() {
+    on_a_screen("keystrokes_during_a_client_stall_are_not_lost", ONE, |screen| {
         let profiles = tempfile::tempdir().unwrap();
         let cluster = Cluster::start(1);
         let mut bob = Device::signed_up(&profiles.path().join("bob"), &cluster.nodes[0], "bob");
@@ -270,8 +270,7 @@ fn what_is_typed_while_the_client_hangs_is_not_lost() {
         ann.write_lines(&[&sent[20..], &[String::new()]].concat());
         bob.wait("all messages", |model| model.conversations.values().any(|one| one.last_number >= 40));
 
-        // A draft is saved while the text field still has the keyboard. So it survives a kill, and comes back with the
-        // window.
+        // A draft is saved while the text field still has focus, so it survives a kill and is restored with the window.
         ann.write("half a sen");
         wait_until("what was begun to be on disk", || draft() == "half a sen");
         ann.kill();
@@ -280,7 +279,7 @@ fn what_is_typed_while_the_client_hangs_is_not_lost() {
         ann.press("alt+Down");
         ann.wait_title("bob – Samira");
         ann.write("tence");
-        // The draft stays when the keyboard moves to another field.
+        // The draft is kept when the focus moves to another field.
         ann.press("ctrl+k");
         wait_until("all of it to be on disk", || draft() == "half a sentence");
         ann.press("Escape");
@@ -290,7 +289,7 @@ fn what_is_typed_while_the_client_hangs_is_not_lost() {
         bob.wait("the sentence", |model| model.conversations.values().any(|one| one.last_number >= 41));
 
         // The last keys before the window closes are not lost either.
-        wait_until("everything to be seen through", || held(&profile).outbox.is_empty());
+        wait_until("the outbox to empty", || held(&profile).outbox.is_empty());
         ann.freeze();
         ann.write_lines(&["goodbye", "and so on"]);
         ann.press("ctrl+q");
@@ -325,15 +324,15 @@ fn assert_copied(window: &Window<'_>, text: &str) {
 }
 
 #[test]
-fn a_million_messages_are_looked_through_from_end_to_end() {
-    on_a_screen("a_million_messages_are_looked_through_from_end_to_end", long::SCREEN, |screen| {
+fn scrolls_through_a_million_messages() {
+    on_a_screen("scrolls_through_a_million_messages", long::SCREEN, |screen| {
         let profiles = tempfile::tempdir().unwrap();
         let cluster = Cluster::start(1);
         Device::start(&profiles.path().join("bob"), link(&cluster.nodes[0])).sign_up("bob");
         let profile = profiles.path().join("historian");
         long::make(&cluster, &profile, "bob").unwrap();
         let window = Window::open(screen, &profile, &[]);
-        long::look_through(&window, screen, 40).unwrap();
+        long::scroll_through(&window, screen, 40).unwrap();
         // The view is now at the newest message, which is the lowest one visible.
         window.press("Up");
         assert_copied(&window, &long::words(long::MESSAGES));
@@ -341,7 +340,7 @@ fn a_million_messages_are_looked_through_from_end_to_end() {
         // first one.
         window.press("Up");
         window.press("Home");
-        long::wait_still(screen).unwrap();
+        long::wait_screen_idle(screen).unwrap();
         window.press_often("Up", 40);
         assert_copied(&window, &long::words(1));
         window.quit();
@@ -370,14 +369,14 @@ fn send_draft(window: &Window<'_>, title: &str) {
 }
 
 #[test]
-fn hard_texts_at_a_large_scale_and_in_a_narrow_window() {
-    on_a_screen("hard_texts_at_a_large_scale_and_in_a_narrow_window", TWO, |screen| {
+fn complex_scripts_render_at_any_scale_and_window_width() {
+    on_a_screen("complex_scripts_render_at_any_scale_and_window_width", TWO, |screen| {
         let profiles = tempfile::tempdir().unwrap();
         let cluster = Cluster::start(3);
         let mut bob = Device::signed_up(&profiles.path().join("bob"), &cluster.nodes[0], "bob");
         // The nickname has sixty-four letters, each twice as wide as a Latin one.
         let wide = "漢字かな交じり文".repeat(8);
-        bob.ask_until_reached(&Command::Nickname(wide.clone()));
+        bob.ask_retrying(&Command::Nickname(wide.clone()));
         bob.wait_written();
         let title = format!("{wide} – Samira");
         let profile = profiles.path().join("ann");

@@ -10,11 +10,11 @@ use tests::device::Device;
 use tests::wait_until;
 
 #[test]
-fn every_reading_arrives_once_through_a_failover_resets_and_a_crowd() {
+fn sensor_readings_arrive_once_through_failover_resets_and_load() {
     tests::board::story::play();
 }
 
-/// Waits until alice has so many messages with this text, her own included.
+/// Waits until alice has `count` messages with this text, her own included.
 fn wait_text(alice: &mut Device, text: &str, count: usize) {
     wait_until(text, || {
         alice.turn();
@@ -40,9 +40,9 @@ fn a_program_in_c_chats_through_a_reset() {
     assert_eq!(alice.received.len(), 5);
 }
 
-/// Makes a crate of the guide's blocks. The line before each block ends with the name of its file.
+/// Builds a crate from the guide's code blocks. The line before each block ends with the name of its file.
 #[test]
-fn the_guide_builds_a_sensor_that_chats() {
+fn embedded_guide_builds_a_working_sensor() {
     let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
     let mut board = Board::provisioned(&cluster.nodes[0]);
     let page = fs::read_to_string(firmware::root().join("docs/embedded.md")).unwrap();

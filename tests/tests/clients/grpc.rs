@@ -19,7 +19,7 @@ use tests::device::{self, Device};
 use tests::grpc::{self, channel, run};
 use tests::legacy_client::password;
 use tests::v2_client::Client;
-use tests::{PATIENCE, wait_until};
+use tests::{WAIT_TIMEOUT, wait_until};
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status, Streaming};
 use wire::codec::Codec;
@@ -109,7 +109,7 @@ fn status<T>(answer: Result<tonic::Response<T>, Status>) -> Status {
 }
 
 #[test]
-fn every_call_on_one_node_and_its_effect_on_another() {
+fn every_call_takes_effect_across_nodes() {
     let cluster = Cluster::start(3);
     let (leader, other) = (cluster.nodes[cluster.leader()].address(), cluster.nodes[cluster.follower()].address());
     run(async {
@@ -118,7 +118,7 @@ fn every_call_on_one_node_and_its_effect_on_another() {
         let account = alice.calls.get_account(alice.with(pb::GetAccountRequest {})).await.unwrap().into_inner();
         assert_eq!((account.username.as_str(), account.nickname.as_str(), account.view_limit), ("alice", "alice", 6));
 
-        // Writes are sent, and one is repeated on another node.
+        // Messages are sent, and one is retried on another node.
         let sent = alice.send_to("bob", "one").await;
         assert_eq!(sent.number, 1);
         let mut elsewhere = alice.at(other).await;
@@ -132,7 +132,7 @@ fn every_call_on_one_node_and_its_effect_on_another() {
             alice.send_to("bob", text).await;
         }
 
-        // Bob finds the conversation, reads the messages and sets marks.
+        // Bob finds the conversation, reads the messages and sends receipts.
         let conversation = sent.conversation;
         let list = pb::ListConversationsRequest::default();
         let listed = bob.calls.list_conversations(bob.with(list)).await.unwrap().into_inner();
@@ -215,7 +215,7 @@ fn every_call_on_one_node_and_its_effect_on_another() {
 }
 
 #[test]
-fn what_cannot_be_done_ends_with_a_status_that_says_what_to_do() {
+fn errors_map_to_grpc_status_codes() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     run(async {
@@ -237,7 +237,7 @@ fn what_cannot_be_done_ends_with_a_status_that_says_what_to_do() {
         assert_eq!(code(alice.calls.get_history(alice.with(elsewhere)).await), Code::NotFound);
         let unnumbered = pb::SendRequest { username: "alice".into(), text: "x".into(), ..Default::default() };
         assert_eq!(code(alice.calls.send(alice.with(unnumbered)).await), Code::InvalidArgument);
-        // A write with a text that is too long uses up its number.
+        // A write with an oversized text still consumes its sequence number.
         let seq = alice.seq();
         let long = pb::SendRequest { username: "alice".into(), text: "x".repeat(65_537), seq, ..Default::default() };
         assert_eq!(code(alice.calls.send(alice.with(long)).await), Code::InvalidArgument);
@@ -275,7 +275,7 @@ async fn receive_until(events: &mut Streaming<pb::Event>, number: u64, received:
 }
 
 #[test]
-fn the_stream_is_what_samira_2_pushes_in_the_same_order() {
+fn event_stream_matches_samira2_pushes_in_order() {
     const ROUNDS: u64 = 40;
     let cluster = Cluster::start(3);
     let (leader, other) = (cluster.nodes[cluster.leader()].address(), cluster.nodes[cluster.follower()].address());
@@ -325,13 +325,13 @@ fn the_stream_is_what_samira_2_pushes_in_the_same_order() {
         });
         by_samira.extend(stored.unwrap());
     }
-    assert!(by_grpc.len() as u64 > ROUNDS, "messages, deletions and marks, but {}", by_grpc.len());
+    assert!(by_grpc.len() as u64 > ROUNDS, "messages, deletions and receipts, but {}", by_grpc.len());
     assert_eq!(by_grpc, by_samira);
     cluster.stop();
 }
 
 #[test]
-fn a_stream_goes_on_from_its_cursor_where_another_ended() {
+fn event_stream_resumes_from_its_cursor_on_another_node() {
     let cluster = Cluster::start(3);
     let leader = cluster.leader();
     let (first, second) = (cluster.nodes[leader].address(), cluster.nodes[(leader + 1) % 3].address());
@@ -373,9 +373,9 @@ fn a_stream_goes_on_from_its_cursor_where_another_ended() {
     cluster.stop();
 }
 
-/// Changes before the stream arrive in several updates. A conversation that is behind in one of them stays behind.
+/// Earlier changes arrive in several updates. A conversation that has a backlog in one of them keeps it.
 #[test]
-fn what_is_behind_stays_behind_over_several_updates() {
+fn backlog_persists_across_paged_updates() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     run(async {
@@ -404,7 +404,7 @@ fn what_is_behind_stays_behind_over_several_updates() {
         assert!(pieces > 1);
         alice.send_to("bob", "one more").await;
         let pushed = next(&mut events).await;
-        let Pushed::Update(update) = pushed else { panic!("a message that is kept back was told by itself") };
+        let Pushed::Update(update) = pushed else { panic!("a withheld message was pushed") };
         assert!(update.messages.is_empty() && update.conversations[0].behind);
         assert_eq!(update.conversations[0].unread, 9);
 
@@ -421,7 +421,7 @@ fn what_is_behind_stays_behind_over_several_updates() {
 }
 
 #[test]
-fn presence_is_told_and_a_device_that_is_logged_out_hears_nothing_more() {
+fn presence_is_pushed_and_revocation_ends_the_stream() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     run(async {
@@ -453,7 +453,7 @@ fn presence_is_told_and_a_device_that_is_logged_out_hears_nothing_more() {
 }
 
 #[test]
-fn an_account_made_over_grpc_is_one_in_every_dialect() {
+fn grpc_account_works_in_every_dialect() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     let address = node.address();
@@ -492,7 +492,7 @@ fn an_account_made_over_grpc_is_one_in_every_dialect() {
 }
 
 #[test]
-fn how_callers_without_a_token_are_known_is_the_operators_choice() {
+fn legacy_grpc_mode_controls_tokenless_authentication() {
     for (mode, same, other) in [
         ("failover", Code::Ok, Code::Unauthenticated),
         ("address", Code::Ok, Code::Ok),
@@ -516,9 +516,9 @@ fn how_callers_without_a_token_are_known_is_the_operators_choice() {
     }
 }
 
-/// Names of the accounts that a client on this machine may go on with after a failover, as one node has stored them.
+/// Accounts that a tokenless client on this machine may keep using after a failover, as stored on one node.
 fn kept_logins(node: &Node) -> Vec<String> {
-    // A node publishes its newest entries for a status.
+    // A status request makes the node commit its newest entries to `state.db`.
     node.status();
     let state = Connection::open(node.dir.join("state.db")).unwrap();
     let now_ms = true_time().as_millis();
@@ -529,18 +529,18 @@ fn kept_logins(node: &Node) -> Vec<String> {
     names.collect::<Result<_, _>>().unwrap()
 }
 
-/// Waits without keeping the clients of this test from their connections.
+/// Waits for a condition without blocking the runtime that drives this test's connections.
 async fn until(what: &str, mut holds: impl AsyncFnMut() -> bool) {
     let wait = async {
         while !holds().await {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, wait).await.unwrap_or_else(|_| panic!("waited in vain: {what}"));
+    tokio::time::timeout(WAIT_TIMEOUT, wait).await.unwrap_or_else(|_| panic!("timed out waiting until {what}"));
 }
 
 #[test]
-fn a_login_without_a_token_outlives_its_server_but_not_its_client() {
+fn tokenless_login_survives_node_shutdown_but_not_client_disconnect() {
     let cluster = Cluster::start(3);
     let [one, two, _] = &cluster.nodes[..] else { unreachable!("there are three") };
     let chats = |name: &str| GetChatsRequest { user_id: name.into() };
@@ -563,15 +563,15 @@ fn a_login_without_a_token_outlives_its_server_but_not_its_client() {
         one.signal(Signal::TERM);
         let mut next = grpc::legacy(two.address()).await;
         until("Bob goes on elsewhere", async || next.get_chats(chats("bob")).await.is_ok()).await;
-        let mut stranger = grpc::legacy(two.address()).await;
-        assert_eq!(code(stranger.get_chats(chats("alice")).await), Code::Unauthenticated);
+        let mut other_client = grpc::legacy(two.address()).await;
+        assert_eq!(code(other_client.get_chats(chats("alice")).await), Code::Unauthenticated);
     });
     one.wait_exit();
     cluster.stop();
 }
 
 #[test]
-fn who_may_not_speak_in_the_clear_is_told_so() {
+fn forbidden_plaintext_gets_an_explanatory_status() {
     let cluster = Cluster::start_prepared(1, |node| node.args = vec!["--plaintext".into(), "off".into()]);
     let address = cluster.nodes[0].address();
     run(async {
@@ -585,7 +585,7 @@ fn who_may_not_speak_in_the_clear_is_told_so() {
 }
 
 #[test]
-fn bytes_that_are_no_http_2_disturb_nobody() {
+fn malformed_http2_does_not_affect_other_clients() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     let address = node.address();
@@ -602,7 +602,7 @@ fn bytes_that_are_no_http_2_disturb_nobody() {
         ];
         for bytes in beginnings {
             let mut stream = TcpStream::connect(address).unwrap();
-            stream.set_read_timeout(Some(PATIENCE)).unwrap();
+            stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
             stream.write_all(bytes).unwrap();
             stream.shutdown(std::net::Shutdown::Write).unwrap();
             // The connection ends after any answer.

@@ -19,7 +19,7 @@ use tempfile::TempDir;
 use tests::cluster::{Cluster, run_to_end};
 use tests::legacy_client::Client;
 use tests::python::{self, ROOT};
-use tests::{PATIENCE, Running, not_run, wait_until};
+use tests::{Running, WAIT_TIMEOUT, not_run, wait_until};
 use wire::codec::Codec;
 
 /// Number of times that the leader is killed, unless `SAMIRA_KILLS` is set.
@@ -31,7 +31,7 @@ const SENDERS: usize = 4;
 /// Number of messages that each client must store between two kills.
 const BETWEEN_KILLS: usize = 10;
 
-/// Number of elections that may end before the calls begin. The test then tries again. An election takes milliseconds.
+/// Maximum number of retries when the election ends before the calls begin. An election takes milliseconds.
 const LATE_MAX: usize = 20;
 
 /// Number of clients that call at the same time.
@@ -43,7 +43,7 @@ struct Python {
     modules: TempDir,
 }
 
-/// Runs a test that needs gRPC for Python. If that is missing, prints that the test is left out.
+/// Runs a test that needs gRPC for Python. If that is missing, prints that the test is skipped.
 fn with_python(test: &str, body: impl FnOnce(&Python)) {
     // A test lies in <target>/<profile>/deps/.
     let program = std::env::current_exe().expect("a running program has a path");
@@ -130,7 +130,7 @@ impl Program {
 
     /// Receives the next line from the program.
     fn line(&self) -> String {
-        self.lines.recv_timeout(PATIENCE).unwrap_or_else(|error| panic!("{} says nothing: {error}", self.name))
+        self.lines.recv_timeout(WAIT_TIMEOUT).unwrap_or_else(|error| panic!("{} says nothing: {error}", self.name))
     }
 
     fn expect(&self, line: &str) {
@@ -175,13 +175,14 @@ fn leader_first(cluster: &Cluster) -> Vec<String> {
 }
 
 #[test]
-fn every_method_answers_as_the_originals_did_on_a_leader_and_on_a_follower() {
-    with_python("every_method_answers_as_the_originals_did_on_a_leader_and_on_a_follower", |python| {
+fn legacy_methods_match_the_original_on_leader_and_follower() {
+    with_python("legacy_methods_match_the_original_on_leader_and_follower", |python| {
         let cluster = trusting(3);
         // A login on a socket is valid only for that socket, so this user is unknown to gRPC.
-        let mut stranger = Client::connect(cluster.nodes[0].address(), Codec::Json).expect("a started cluster serves");
-        stranger.signup("stranger").expect("a started cluster makes accounts");
-        stranger.login("stranger").expect("its account is there");
+        let mut socket_client =
+            Client::connect(cluster.nodes[0].address(), Codec::Json).expect("a started cluster serves");
+        socket_client.signup("stranger").expect("a started cluster makes accounts");
+        socket_client.login("stranger").expect("its account is there");
         let addresses = leader_first(&cluster);
         python.run("grpc_methods.py", &[&addresses[0], &addresses[1], "stranger"]);
         cluster.settle();
@@ -190,11 +191,11 @@ fn every_method_answers_as_the_originals_did_on_a_leader_and_on_a_follower() {
 }
 
 #[test]
-fn who_would_rule_or_write_behind_the_log_is_refused_and_changes_nothing() {
-    with_python("who_would_rule_or_write_behind_the_log_is_refused_and_changes_nothing", |python| {
+fn legacy_election_and_replication_calls_are_refused() {
+    with_python("legacy_election_and_replication_calls_are_refused", |python| {
         let cluster = Cluster::start(3);
-        let mut founder = Client::connect(cluster.nodes[0].address(), Codec::Json).expect("a started cluster serves");
-        founder.signup("ann").expect("a started cluster makes accounts");
+        let mut setup = Client::connect(cluster.nodes[0].address(), Codec::Json).expect("a started cluster serves");
+        setup.signup("ann").expect("a started cluster makes accounts");
         cluster.settle();
         let state = || -> Vec<_> {
             let statuses = cluster.nodes.iter().map(|node| node.status().expect("it serves"));
@@ -227,18 +228,18 @@ fn replay(test: &str, transcript: &str, count: usize) {
 }
 
 #[test]
-fn a_recording_of_one_server_is_answered_alike_except_where_the_table_says() {
-    replay("a_recording_of_one_server_is_answered_alike_except_where_the_table_says", "grpc-single.jsonl", 1);
+fn single_node_transcript_replays_with_documented_differences() {
+    replay("single_node_transcript_replays_with_documented_differences", "grpc-single.jsonl", 1);
 }
 
 #[test]
-fn a_recording_of_three_servers_is_answered_alike_except_where_the_table_says() {
-    replay("a_recording_of_three_servers_is_answered_alike_except_where_the_table_says", "grpc-three-nodes.jsonl", 3);
+fn three_node_transcript_replays_with_documented_differences() {
+    replay("three_node_transcript_replays_with_documented_differences", "grpc-three-nodes.jsonl", 3);
 }
 
 #[test]
-fn the_originals_clients_lose_and_reorder_nothing_while_leaders_die() {
-    with_python("the_originals_clients_lose_and_reorder_nothing_while_leaders_die", |python| {
+fn legacy_clients_lose_and_reorder_nothing_through_failovers() {
+    with_python("legacy_clients_lose_and_reorder_nothing_through_failovers", |python| {
         let kills = std::env::var("SAMIRA_KILLS").ok().and_then(|kills| kills.parse().ok()).unwrap_or(KILLS);
         let cluster = trusting(3);
         let mut senders: Vec<_> = (0..SENDERS)
@@ -286,8 +287,8 @@ fn the_originals_clients_lose_and_reorder_nothing_while_leaders_die() {
 }
 
 #[test]
-fn calls_that_come_during_an_election_are_held_and_answered_well() {
-    with_python("calls_that_come_during_an_election_are_held_and_answered_well", |python| {
+fn calls_during_an_election_are_held_and_succeed() {
+    with_python("calls_during_an_election_are_held_and_succeed", |python| {
         let cluster = trusting(3);
         for round in 0..=LATE_MAX {
             let addresses = leader_first(&cluster);
@@ -314,8 +315,8 @@ fn calls_that_come_during_an_election_are_held_and_answered_well() {
 }
 
 #[test]
-fn the_longest_list_fits_what_clients_take() {
-    with_python("the_longest_list_fits_what_clients_take", |python| {
+fn longest_list_fits_the_client_message_limit() {
+    with_python("longest_list_fits_the_client_message_limit", |python| {
         let cluster = trusting(1);
         python.run("grpc_long_list.py", &[&cluster.nodes[0].address().to_string()]);
         cluster.stop();
@@ -339,8 +340,8 @@ fn two_hundred_connections_call_at_once() {
 }
 
 #[test]
-fn health_and_schemas_are_told_as_grpc_clients_expect() {
-    with_python("health_and_schemas_are_told_as_grpc_clients_expect", |python| {
+fn serves_grpc_health_and_reflection() {
+    with_python("serves_grpc_health_and_reflection", |python| {
         let cluster = Cluster::start(1);
         python.run("grpc_discovery.py", &[&cluster.nodes[0].address().to_string()]);
         cluster.stop();

@@ -1,4 +1,4 @@
-//! Promises of `samira.v2` to its clients: streams of numbered writes, refusals with a number, and limits.
+//! Guarantees of the `samira.v2` gRPC API: streams of idempotent writes, error codes, and limits.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::collections::BTreeMap;
@@ -45,7 +45,7 @@ async fn writes(
     (to, replies)
 }
 
-/// Status of a refusal, and its number.
+/// gRPC status code of a refusal, and its `samira-code`.
 fn refusal<T>(answer: Result<T, Status>) -> (Code, String) {
     let status = answer.map_or_else(|status| status, |_| Status::ok(""));
     let number = status.metadata().get("samira-code").map_or("none", |number| number.to_str().unwrap());
@@ -53,7 +53,7 @@ fn refusal<T>(answer: Result<T, Status>) -> (Code, String) {
 }
 
 #[test]
-fn two_thousand_writes_64_at_once_keep_their_order() {
+fn pipelined_writes_keep_their_order() {
     const WRITES: u64 = 2000;
     let cluster = Cluster::start(3);
     let (leader, other) = (cluster.nodes[cluster.leader()].address(), cluster.nodes[cluster.follower()].address());
@@ -74,7 +74,7 @@ fn two_thousand_writes_64_at_once_keep_their_order() {
         }
         assert!(numbers.iter().all(|(seq, number)| seq == number), "{numbers:?}");
 
-        // After a gap a write is refused with its number, and the stream continues.
+        // A write after a gap in the sequence numbers is refused, and the stream continues.
         to.send(send("bob", WRITES + 2)).await.unwrap();
         let reply = replies.message().await.unwrap().unwrap();
         let Some(Outcome::Refused(refused)) = reply.outcome else { panic!("a gap was filled") };
@@ -103,8 +103,8 @@ fn two_thousand_writes_64_at_once_keep_their_order() {
 }
 
 #[test]
-fn a_long_stream_of_writes_does_not_use_up_the_room_for_requests() {
-    // Together these writes have more bytes than all requests may have under way at once.
+fn long_write_stream_does_not_exhaust_the_request_budget() {
+    // Together these writes exceed the byte budget for all requests in flight.
     const WRITES: u64 = 1100;
     let cluster = Cluster::start(1);
     run(async {
@@ -129,7 +129,7 @@ fn a_long_stream_of_writes_does_not_use_up_the_room_for_requests() {
 }
 
 #[test]
-fn every_refusal_has_its_number() {
+fn every_refusal_carries_its_error_code() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     run(async {
@@ -166,7 +166,7 @@ fn every_refusal_has_its_number() {
 }
 
 #[test]
-fn events_begin_with_nodes_and_the_past_and_end_with_the_account() {
+fn event_stream_starts_with_nodes_and_sync_and_ends_on_account_deletion() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     let mut bob = Client::logged_in(address, Codec::Json2, "bob").unwrap();

@@ -69,12 +69,12 @@ fn numbers(page: &Page) -> Vec<usize> {
     page.rows.iter().filter_map(|row| number(&row.content)).collect()
 }
 
-/// Number of notices on the page that it is full.
+/// Number of "page is full" notices on the page.
 fn notices(page: &Page) -> usize {
     page.rows.iter().filter(|row| row.sender.is_empty() && row.content.contains("open it again")).count()
 }
 
-/// Polls until nothing new comes. A list that begins anew shows nothing once, so two empty replies are needed.
+/// Polls until nothing new arrives. A list that restarts returns nothing once, so two empty replies are needed.
 fn read_on(pair: &mut Pair, page: &mut Page) {
     let mut silent = 0;
     while silent < 2 {
@@ -118,7 +118,7 @@ fn new_messages_keep_appearing_in_a_conversation_that_outgrew_a_reply() {
 }
 
 #[test]
-fn a_page_that_stays_open_for_hundreds_of_messages_goes_on_or_says_what_to_do() {
+fn long_open_page_keeps_updating_or_shows_a_notice() {
     let mut cluster = Cluster::empty();
     let address = cluster.add_node().address();
     for (tag, codec, counting) in combinations() {
@@ -253,7 +253,7 @@ fn page_is_right(
 }
 
 #[test]
-fn whatever_happens_rows_are_in_order_and_deletions_hit_what_they_mean() {
+fn rows_stay_ordered_and_deletions_hit_the_selected_message() {
     let mut cluster = Cluster::empty();
     let address = cluster.add_node().address();
     let run = Cell::new(0);

@@ -54,7 +54,7 @@ fn send_to<'a>(user: u64, username: &'a str, seq: u64) -> Request<'a> {
 }
 
 #[test]
-fn a_name_is_one_persons_and_found_however_it_is_typed() {
+fn usernames_are_unique_and_matched_after_normalization() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     let mut ann = Client::logged_in(address, Codec::Samira2, "Ann").unwrap();
@@ -92,7 +92,7 @@ fn a_name_is_one_persons_and_found_however_it_is_typed() {
 }
 
 #[test]
-fn a_name_that_is_taken_finds_its_owner_in_both_dialects() {
+fn confusable_name_resolves_to_its_owner_in_both_dialects() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     let connect = || Client::connect(address, Codec::Json2).unwrap();
@@ -115,7 +115,7 @@ fn a_name_that_is_taken_finds_its_owner_in_both_dialects() {
         let refusal = other.login_with(typed, &password(name)).unwrap_err().to_string();
         assert!(refusal.contains(&format!("spelled {name}")), "{refusal}");
     }
-    // Look-alike spellings share one allowance of guesses, and using it up does not lock the owner out.
+    // Look-alike spellings share one login rate limit, and exhausting it does not lock the owner out.
     for typed in ["cосо", "сoсо", "соcо", "сосo", "coсо"] {
         assert_eq!(refused(&mut connect(), login(typed, &password("wrong"))).0, Code::BadCredentials);
     }
@@ -145,7 +145,7 @@ fn real_names_are_accepted() {
 }
 
 #[test]
-fn a_message_for_an_account_is_not_for_its_names_next_owner() {
+fn deleted_account_keeps_its_name_and_refuses_messages() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     let mut ann = Client::logged_in(address, Codec::Samira2, "ann").unwrap();
@@ -160,7 +160,7 @@ fn a_message_for_an_account_is_not_for_its_names_next_owner() {
 }
 
 #[test]
-fn a_password_is_a_digest_and_nothing_else() {
+fn password_must_be_a_hex_digest() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     let right = password("ann");
@@ -203,7 +203,7 @@ fn make_old(node: &Node) {
 }
 
 #[test]
-fn a_directory_of_the_release_before_starts_and_its_people_log_in() {
+fn users_log_in_after_the_name_key_migration() {
     let cluster = Cluster::start(1);
     for name in ["Ann", "anna", "one", "Zoë"] {
         Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, name).unwrap();

@@ -6,8 +6,7 @@ use std::process::Command;
 use tests::cluster::Cluster;
 use tests::{not_run, python};
 
-/// Runs a program of tests/python to its end, which must be a success. If Python is missing, prints that the test is
-/// left out.
+/// Runs a program in tests/python, which must succeed. If Python is missing, prints that the test is skipped.
 fn run(test: &str, program: &str, args: &[&str]) {
     if !Command::new("python3").arg("--version").output().is_ok_and(|output| output.status.success()) {
         return not_run(test, "the program `python3` is missing");
@@ -16,18 +15,18 @@ fn run(test: &str, program: &str, args: &[&str]) {
 }
 
 #[test]
-fn a_codec_made_of_the_page_reads_and_writes_every_golden() {
-    run("a_codec_made_of_the_page_reads_and_writes_every_golden", "goldens.py", &["docs/wire.md", "snapshots/wire"]);
+fn codec_built_from_the_wire_spec_round_trips_every_golden() {
+    run("codec_built_from_the_wire_spec_round_trips_every_golden", "goldens.py", &["docs/wire.md", "snapshots/wire"]);
 }
 
 #[test]
-fn a_client_made_of_the_page_chats_over_two_nodes() {
+fn client_built_from_the_wire_spec_chats_across_two_nodes() {
     let cluster = Cluster::start(3);
     let addresses: Vec<_> = cluster.nodes.iter().map(|node| node.address().to_string()).collect();
     let leader = cluster.leader();
     let other = (leader + 1) % addresses.len();
     run(
-        "a_client_made_of_the_page_chats_over_two_nodes",
+        "client_built_from_the_wire_spec_chats_across_two_nodes",
         "check.py",
         &[&addresses[leader], &addresses[other], "docs/wire.md"],
     );

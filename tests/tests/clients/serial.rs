@@ -1,11 +1,12 @@
-//! The device layer on this machine against a real node: over a terminal, a line over TCP, and a plain stream.
+//! The device layer, run on the host against a real node: over a serial port, a serial link over TCP, and a plain
+//! stream.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::os::fd::{AsFd, AsRawFd};
 use std::time::Instant;
 
-use tests::board::emulated::{self, chat, line_address, provision};
+use tests::board::emulated::{self, chat, provision, serial_address};
 use tests::cluster::Cluster;
 use tests::v2_client::Client;
 use tests::{now, terminal, wait_for, wait_until};
@@ -15,7 +16,7 @@ use wire::time::Millis;
 use wire::v2::item::Token;
 use wire::v2::{Request, request};
 
-/// A device at a port, which counts the bytes.
+/// A device attached to a port, with byte counters.
 struct Plugged<E, P> {
     endpoint: E,
     port: P,
@@ -76,12 +77,12 @@ impl<E: Endpoint<'static>, P: Read + Write + AsFd> Plugged<E, P> {
         (written, read)
     }
 
-    /// Sends a note to the own account, wakes up at another port, and counts that and a message of 40 characters.
+    /// Sends a note to self, then measures the bytes for waking up on a new port and for a message of 40 characters.
     fn measure(&mut self, port: impl Fn() -> P) -> [(Vec<usize>, Vec<u8>); 2] {
         assert_eq!(self.next(), Event::Online);
-        self.endpoint.device().send(To::Name("sensor"), "first").expect("room");
+        self.endpoint.device().send(To::Name("sensor"), "first").expect("the outbox has capacity");
         let Event::Sent { conversation, .. } = self.next() else { panic!("not sent") };
-        // The first waking may still bring the note.
+        // The first wake-up may still deliver the note.
         let [_, waking] = [(); 2].map(|()| {
             self.count("before");
             self.endpoint.device().sleep();
@@ -91,7 +92,7 @@ impl<E: Endpoint<'static>, P: Read + Write + AsFd> Plugged<E, P> {
             assert_eq!(self.next(), Event::Online);
             self.count("waking")
         });
-        self.endpoint.device().send(To::Conversation(conversation), &"x".repeat(40)).expect("room");
+        self.endpoint.device().send(To::Conversation(conversation), &"x".repeat(40)).expect("the outbox has capacity");
         let cursor = self.endpoint.device().state().cursor;
         assert_eq!(self.next(), Event::Sent { conversation, number: 2 });
         // The new cursor may come after `sent`, and counts too.
@@ -101,7 +102,7 @@ impl<E: Endpoint<'static>, P: Read + Write + AsFd> Plugged<E, P> {
 }
 
 #[test]
-fn a_terminal_is_served_once_it_is_plugged_in_and_until_the_key_is_revoked() {
+fn hotplugged_serial_port_is_served_until_the_key_is_revoked() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("ttyUSB0");
     let cluster = Cluster::start_prepared(1, |node| node.args.push(format!("--serial={}:57600", path.display())));
@@ -116,8 +117,8 @@ fn a_terminal_is_served_once_it_is_plugged_in_and_until_the_key_is_revoked() {
     assert_eq!(board.next(), Event::Online);
 
     let text = &*(0..1000).map(|number| format!("{number}é")).collect::<String>();
-    let mut stranger = Client::logged_in(node.address(), Codec::Samira2, "stranger").unwrap();
-    stranger.send(Request::Send(request::Send { username: "sensor", text, seq: 1, ..Default::default() })).unwrap();
+    let mut other_client = Client::logged_in(node.address(), Codec::Samira2, "stranger").unwrap();
+    other_client.send(Request::Send(request::Send { username: "sensor", text, seq: 1, ..Default::default() })).unwrap();
     assert_eq!(board.next(), Event::Message);
     let message = board.endpoint.message();
     let (conversation, length, mut whole) = (message.conversation, message.length, message.text.to_owned());
@@ -139,7 +140,7 @@ fn a_terminal_is_served_once_it_is_plugged_in_and_until_the_key_is_revoked() {
         assert_eq!(board.next(), Event::Revoked);
     });
     board.endpoint.wake();
-    assert_eq!(board.next(), Event::Lost(Loss::Silence));
+    assert_eq!(board.next(), Event::Lost(Loss::Timeout));
 }
 
 #[test]
@@ -151,8 +152,8 @@ fn a_board_that_postpones_answers_each_message_of_a_backlog_once() {
         let open = Request::Send(request::Send { username: "sensor", text: "open", seq, ..Default::default() });
         owner.ask(open, |_| Ok(())).unwrap();
     }
-    let mut board = Plugged::new(sealed(&key), TcpStream::connect(line_address(&cluster.nodes[0])).unwrap());
-    // The record holds some eight answers.
+    let mut board = Plugged::new(sealed(&key), TcpStream::connect(serial_address(&cluster.nodes[0])).unwrap());
+    // The record holds about eight replies.
     let (mut answered, mut postponed) = (Vec::new(), 0);
     while answered.len() < 40 {
         if board.next() == Event::Message {
@@ -171,12 +172,12 @@ fn a_board_that_postpones_answers_each_message_of_a_backlog_once() {
 }
 
 #[test]
-fn a_line_needs_both_the_link_key_and_the_token() {
+fn serial_link_needs_both_the_link_key_and_the_token() {
     let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
     let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
-    let plug = |key| Plugged::new(sealed(&key), TcpStream::connect(line_address(&cluster.nodes[0])).unwrap());
-    let mut stranger = plug(Key { link: [1; 32], ..key });
-    assert_eq!((stranger.next(), stranger.read.len()), (Event::Lost(Loss::Silence), 0));
+    let plug = |key| Plugged::new(sealed(&key), TcpStream::connect(serial_address(&cluster.nodes[0])).unwrap());
+    let mut other_client = plug(Key { link: [1; 32], ..key });
+    assert_eq!((other_client.next(), other_client.read.len()), (Event::Lost(Loss::Timeout), 0));
     assert_eq!(plug(Key { token: Token([1; 24]), ..key }).next(), Event::Revoked);
     assert_eq!(plug(key).next(), Event::Online);
 }
@@ -185,7 +186,7 @@ fn a_line_needs_both_the_link_key_and_the_token() {
 fn waking_and_a_short_message_take_few_bytes() {
     let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
     let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
-    let port = || TcpStream::connect(line_address(&cluster.nodes[0])).unwrap();
+    let port = || TcpStream::connect(serial_address(&cluster.nodes[0])).unwrap();
     let [_, (packets, _)] = Plugged::new(sealed(&key), port()).measure(port);
     assert!(
         packets.iter().max().is_some_and(|longest| (40..=80).contains(longest)),
@@ -194,7 +195,7 @@ fn waking_and_a_short_message_take_few_bytes() {
 }
 
 #[test]
-fn on_a_plain_stream_the_token_changes_and_frames_are_all_that_travels() {
+fn plain_stream_rotates_the_token_and_adds_no_overhead() {
     let (cluster, directory) = (Cluster::start(3), tempfile::tempdir().unwrap());
     let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
     let port = || TcpStream::connect(cluster.nodes[0].address()).unwrap();

@@ -1,11 +1,11 @@
-//! A client that names `frame_max` receives no larger frame, whatever others send, and still misses nothing.
+//! A client that sets `frame_max` never receives a larger frame, whatever others send, and still misses nothing.
 
 use std::io::Write;
 use std::net::{SocketAddr, TcpStream};
 
 use tests::cluster::Cluster;
 use tests::v2_client::{Client, password};
-use tests::{PATIENCE, read_some};
+use tests::{WAIT_TIMEOUT, read_some};
 use wire::codec::Codec;
 use wire::frame::{Splitter, body};
 use wire::limits::{FRAME_BYTES_MIN, MESSAGE_TEXT_BYTES_MAX};
@@ -23,7 +23,7 @@ struct Small {
 impl Small {
     fn connect(address: SocketAddr, codec: Codec, frame_max: usize, all: bool) -> (Self, Reply<'static>) {
         let mut stream = TcpStream::connect(address).expect("the node listens");
-        stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
+        stream.set_read_timeout(Some(WAIT_TIMEOUT)).expect("a socket");
         if codec == Codec::Samira2 {
             stream.write_all(&wire::samira2::PREFACE).expect("the node reads");
         }
@@ -124,16 +124,16 @@ fn send(from: &mut Client, text: &str) {
 }
 
 #[test]
-fn the_longest_text_comes_cut_and_its_rest_by_offset() {
+fn longest_text_is_truncated_and_fetched_by_offset() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
-    let (_board, mut stranger) = (person(address, "board"), person(address, &"𠀀".repeat(64)));
+    let (_board, mut sender) = (person(address, "board"), person(address, &"𠀀".repeat(64)));
     let text: String = (0..MESSAGE_TEXT_BYTES_MAX / 8).map(|piece| format!("{piece:04}\"€")).collect();
     let mut live = Codec::V2.map(|codec| Small::logged_in(address, codec, "board", false));
     live.iter_mut().for_each(|small| assert_eq!(small.sync(), []));
     // The first message comes with its conversation, and the second as an event of its own.
     for _ in 0..2 {
-        send(&mut stranger, &text);
+        send(&mut sender, &text);
         live.iter_mut().for_each(|small| assert_eq!(small.pushed(1)[0].length, text.len() as u64));
     }
     for codec in Codec::V2 {
@@ -152,15 +152,15 @@ fn the_longest_text_comes_cut_and_its_rest_by_offset() {
 }
 
 #[test]
-fn forty_strangers_at_once_arrive_in_small_frames_and_every_list_has_pages() {
+fn forty_concurrent_senders_fit_small_frames_and_lists_are_paged() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     let _board = person(address, "board");
-    let mut strangers: Vec<_> = (0..40).map(|number| person(address, &format!("stranger number {number}"))).collect();
+    let mut senders: Vec<_> = (0..40).map(|number| person(address, &format!("stranger number {number}"))).collect();
     let mut live = Codec::V2.map(|codec| Small::logged_in(address, codec, "board", true));
     live.iter_mut().for_each(|small| assert_eq!(small.sync(), []));
     let text = "x".repeat(100);
-    strangers.iter_mut().for_each(|stranger| send(stranger, &text));
+    senders.iter_mut().for_each(|sender| send(sender, &text));
     for small in &mut live {
         let pushed = small.pushed(40);
         assert!(pushed.is_sorted_by(|one, next| one.id < next.id) && pushed.iter().all(|one| one.text == text));

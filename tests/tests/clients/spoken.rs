@@ -1,18 +1,18 @@
-//! The desktop client with a screen reader. All elements have a name and a role, the keyboard focus is reported, and
-//! new messages are read out.
+//! Accessibility of the desktop client, tested with a screen reader. All elements have a name and a role, keyboard
+//! focus is reported, and new messages are announced.
 
 use client_fltk::command::Command;
 use client_fltk::model::Target;
 use tests::cluster::Cluster;
 use tests::desktop::{Starting, command, held, on_a_screen};
 use tests::device::Device;
-use tests::speech::{Received, with_a_reader};
+use tests::speech::{Received, with_screen_reader};
 use tests::wait_until;
 
 #[test]
-fn a_screen_reader_hears_the_window() {
-    with_a_reader("a_screen_reader_hears_the_window", |reader| {
-        on_a_screen("a_screen_reader_hears_the_window", (1280, 800), |screen| {
+fn screen_reader_gets_names_focus_and_announcements() {
+    with_screen_reader("screen_reader_gets_names_focus_and_announcements", |reader| {
+        on_a_screen("screen_reader_gets_names_focus_and_announcements", (1280, 800), |screen| {
             let profiles = tempfile::tempdir().unwrap();
             let cluster = Cluster::start(1);
             let profile = profiles.path().join("ann");
@@ -30,7 +30,7 @@ fn a_screen_reader_hears_the_window() {
             let has = |what: &str, holds: &dyn Fn(&Received) -> bool| {
                 let mut last = Vec::new();
                 wait_until(what, || {
-                    let found = reader.hear();
+                    let found = reader.elements();
                     if found != last {
                         eprintln!("---- heard\n{}", found.iter().map(|one| format!("{one:?}\n")).collect::<String>());
                         last.clone_from(&found);
@@ -51,13 +51,13 @@ fn a_screen_reader_hears_the_window() {
             window.press("Down");
             has("the keyboard on a line of the list", &|found| found.has_focus && found.name.starts_with("bob"));
             window.press("Return");
-            has("the keyboard in the writing field", &|found| found.has_focus && found.name == "Write to bob");
+            has("the keyboard in the writing field", &|found| found.has_focus && found.name == "Message bob");
             has("the messages", &|found| {
                 found.role == "list item" && found.name.starts_with("bob, ") && found.name.ends_with(": are you there?")
             });
             window.press_often("Up", 2);
             has("the keyboard on a message", &|found| found.has_focus && found.name.ends_with(": are you there?"));
-            // A new message is read out by itself.
+            // A new message is announced automatically.
             let announcements = reader.announcements();
             bob.ask(Command::Send { to: to_ann(), text: "it rains".into() }).unwrap();
             wait_until("the message to be read out", || announcements.try_iter().any(|text| text == "bob: it rains"));

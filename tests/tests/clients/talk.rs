@@ -1,4 +1,4 @@
-//! Conversations of two people on any two nodes, with any two codecs.
+//! Legacy dialect: conversations between two users on any two nodes, with any two codecs.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::SocketAddr;
@@ -35,13 +35,13 @@ struct Connector {
 }
 
 impl Connector {
-    fn sit(self, name: &str) -> Client {
+    fn log_in(self, name: &str) -> Client {
         Client::logged_in(self.address, self.codec, name).unwrap()
     }
 }
 
-/// Runs through all actions of two people who know each other. `tag` makes the names of each run unique.
-fn acquaintance(tag: &str, here: Connector, there: Connector) {
+/// Runs through every action between two users. `tag` makes the names of each run unique.
+fn chat_scenario(tag: &str, here: Connector, there: Connector) {
     let (ann, bob) = (format!("ann-{tag}"), format!("Bob-{tag}"));
 
     // Accounts are created on one node and used on the other at once.
@@ -56,7 +56,7 @@ fn acquaintance(tag: &str, here: Connector, there: Connector) {
     let login = a.login(&ann).unwrap();
     assert_eq!((login.nickname, login.view_limit), (ann.to_uppercase(), 6));
     b.login(&bob).unwrap();
-    drop(there.sit(&ann));
+    drop(there.log_in(&ann));
 
     // A search finds any part of a name in any case, leaves out the searching user, and returns pages.
     assert_eq!(a.search(&ann, &bob.to_lowercase(), 1, 10).unwrap(), [bob.as_str()]);
@@ -109,7 +109,7 @@ fn acquaintance(tag: &str, here: Connector, there: Connector) {
     for i in 0..3 {
         a.send(&chat, &ann, &format!("while you were out {i}")).unwrap();
     }
-    let mut b = here.sit(&bob);
+    let mut b = here.log_in(&bob);
     assert_eq!(unread(&mut b, &bob), [(ann.clone(), 3)]);
     assert_eq!(texts(shown(&mut b, &chat, &bob)).len(), 7);
 
@@ -125,7 +125,7 @@ fn acquaintance(tag: &str, here: Connector, there: Connector) {
 }
 
 #[test]
-fn two_people_talk_on_any_two_nodes_in_any_two_codecs() {
+fn legacy_chat_works_across_nodes_and_codecs() {
     let cluster = Cluster::start(3);
     let leader = cluster.nodes[cluster.leader()].address();
     let follower = cluster.nodes[cluster.follower()].address();
@@ -139,7 +139,7 @@ fn two_people_talk_on_any_two_nodes_in_any_two_codecs() {
             ("ss", Codec::Samira1, Codec::Samira1),
         ] {
             let here = Connector { address: here, codec: one };
-            acquaintance(&format!("{tag}{codecs}"), here, Connector { address: there, codec: other });
+            chat_scenario(&format!("{tag}{codecs}"), here, Connector { address: there, codec: other });
         }
     }
     cluster.settle();
@@ -147,24 +147,24 @@ fn two_people_talk_on_any_two_nodes_in_any_two_codecs() {
 }
 
 #[test]
-fn what_one_node_has_acknowledged_every_other_node_shows() {
+fn acked_write_is_visible_on_every_node() {
     let cluster = Cluster::start(3);
     let addresses: Vec<_> = cluster.nodes.iter().map(|node| node.address()).collect();
-    let mut founder = Client::connect(addresses[0], Codec::Json).unwrap();
-    founder.signup("writer").unwrap();
-    founder.signup("reader").unwrap();
-    let seats = |name| -> Vec<_> {
+    let mut setup = Client::connect(addresses[0], Codec::Json).unwrap();
+    setup.signup("writer").unwrap();
+    setup.signup("reader").unwrap();
+    let connect_all = |name| -> Vec<_> {
         let codecs = Codec::LEGACY.into_iter().cycle();
         addresses.iter().zip(codecs).map(|(&at, codec)| Client::logged_in(at, codec, name).unwrap()).collect()
     };
-    let (mut writers, mut readers): (Vec<_>, Vec<_>) = (seats("writer"), seats("reader"));
+    let (mut writers, mut readers): (Vec<_>, Vec<_>) = (connect_all("writer"), connect_all("reader"));
     let chat = writers[0].start_chat("writer", "reader").unwrap();
     for i in 0..300 {
         let text = format!("message {i}");
         writers[i % 3].send(&chat, "writer", &text).unwrap();
         let reader = &mut readers[(i + 1 + i / 3 % 2) % 3];
         assert_eq!(reader.chats("reader").unwrap()[0].unread_count, 1, "after {text}");
-        // The page is opened anew, because an open page gets new messages a few at a time.
+        // The page is reopened, because an open page gets new messages only a few at a time.
         reader.start_chat("reader", "writer").unwrap();
         let last = reader.messages(&chat, "reader").unwrap().pop().unwrap();
         assert_eq!((last.content, last.read), (text, 0));

@@ -9,14 +9,14 @@ use tests::grpc;
 use tests::legacy_client::password;
 
 #[test]
-fn a_pasted_line_end_is_sent_as_it_is_stored_and_a_control_is_not_sent() {
+fn line_endings_are_normalized_and_control_characters_rejected() {
     let cluster = Cluster::start(1);
     let directory = tempfile::tempdir().unwrap();
     let mut alice = Device::signed_up(directory.path(), &cluster.nodes[0], "alice");
     let to = || Target::Username("alice".into());
     let sent = alice.ask(Command::Send { to: to(), text: "one\r\n\ttwo\nthree".into() });
     assert!(matches!(sent, Ok(Answer::Stored { .. })), "{sent:?}");
-    alice.wait_seen_through();
+    alice.wait_outbox_empty();
     assert_eq!(alice.received.last().unwrap().2, "one\n\ttwo\nthree");
     for (wrong, why) in [(" \r\n\t", "nothing in the message"), ("a\0b", "control"), ("\u{9b}2J", "control")] {
         match alice.ask(Command::Send { to: to(), text: wrong.into() }) {
@@ -28,7 +28,7 @@ fn a_pasted_line_end_is_sent_as_it_is_stored_and_a_control_is_not_sent() {
 }
 
 #[test]
-fn the_calls_of_the_original_keep_the_rule_too() {
+fn legacy_grpc_rejects_control_characters() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     grpc::run(async {

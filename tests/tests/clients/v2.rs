@@ -47,8 +47,8 @@ fn send(client: &mut Client, conversation: u64, text: &str) -> u64 {
     sent.unwrap()
 }
 
-/// Changes after a cursor, with the new cursor. A conversation is given by its id, its unread count, and whether it is
-/// behind.
+/// Changes after a cursor, with the new cursor. Each conversation is its id, its unread count, and whether it has a
+/// backlog.
 #[derive(Debug, PartialEq)]
 struct Synced {
     texts: Vec<String>,
@@ -95,7 +95,7 @@ fn pushed(client: &mut Client) -> String {
     shown.unwrap()
 }
 
-fn acquaintance(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec)) {
+fn chat_scenario(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec)) {
     let (ann, bob) = (format!("ann-{tag}"), format!("bob-{tag}"));
     let mut a = Client::logged_in(here.0, here.1, &ann).unwrap();
     let mut b = Client::logged_in(there.0, there.1, &bob).unwrap();
@@ -112,7 +112,7 @@ fn acquaintance(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec)
     assert_eq!(pushed(&mut a), "message 2 two ünïcödé 🦀");
     assert_eq!(pushed(&mut b), "message 2 two ünïcödé 🦀");
 
-    // A repeated write gets the same answer and has no effect.
+    // A retried write is idempotent: it gets the same reply and has no effect.
     let seq = 1;
     let again = Request::Send(Send { conversation: chat, text: "one", seq, ..Send::default() });
     let number = a.ask(again, |reply| if let Reply::Sent(sent) = reply { Ok(sent.number) } else { unexpected(&reply) });
@@ -120,7 +120,7 @@ fn acquaintance(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec)
     let gap = Request::Send(Send { conversation: chat, text: "x", seq: seq + 9, ..Send::default() });
     assert_eq!(refusal(&mut a, gap), Code::OutOfOrder);
 
-    // Marks, deletions and nicknames are pushed to both people.
+    // Receipts, deletions and nicknames are pushed to both users.
     let mark = Mark { conversation: chat, user: 0, delivered: 0, read: 1 };
     done(&mut b, Request::Mark(Marks { marks: vec![mark] }));
     assert_eq!((pushed(&mut a), pushed(&mut b)), ("mark 1 1".into(), "mark 1 1".into()));
@@ -236,12 +236,12 @@ fn acquaintance(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec)
 }
 
 #[test]
-fn two_people_over_two_nodes_in_both_codecs() {
+fn v2_chat_works_across_nodes_and_codecs() {
     let cluster = Cluster::start(3);
     let address = |node: usize| cluster.nodes[node].address();
     let (leader, follower) = (cluster.leader(), cluster.follower());
-    acquaintance("sj", (address(leader), Codec::Samira2), (address(follower), Codec::Json2));
-    acquaintance("js", (address(follower), Codec::Json2), (address(leader), Codec::Samira2));
+    chat_scenario("sj", (address(leader), Codec::Samira2), (address(follower), Codec::Json2));
+    chat_scenario("js", (address(follower), Codec::Json2), (address(leader), Codec::Samira2));
     cluster.settle();
     cluster.stop();
 }
@@ -269,14 +269,14 @@ fn accounts_and_messages_cross_the_dialects() {
     let shown = old.messages(&chat, "old").unwrap();
     let texts: Vec<&str> = shown.iter().map(|message| message.content.as_str()).collect();
     assert_eq!(texts, ["from the old world", "from the new one"]);
-    // Marks and deletions of the legacy client are pushed as well.
+    // Receipts and deletions from the legacy client are pushed as well.
     assert_eq!((pushed(&mut new), pushed(&mut new)), ("message 2 from the new one".into(), "mark 2 2".into()));
     old.delete_messages(&chat, "old", &[0]).unwrap();
     assert_eq!(pushed(&mut new), "deleted 1");
     cluster.settle();
 }
 
-/// Logs in, and returns the device with its next token and its last write number.
+/// Logs in, and returns the device id, its next token and its last sequence number.
 fn enter(client: &mut Client, request: Request<'_>) -> Result<(u64, Option<Token>, u64)> {
     client.ask(request, |reply| match reply {
         Reply::Session(session) => Ok((session.device, session.token, session.last_seq)),
@@ -285,7 +285,7 @@ fn enter(client: &mut Client, request: Request<'_>) -> Result<(u64, Option<Token
 }
 
 #[test]
-fn a_refusal_costs_nobody_a_name_or_a_login() {
+fn refused_request_keeps_the_name_free_and_the_session_open() {
     let cluster = Cluster::start(1);
     let secret = password("ann");
     let long = "d".repeat(65);
@@ -301,11 +301,11 @@ fn a_refusal_costs_nobody_a_name_or_a_login() {
     assert!(is_profile.unwrap());
 }
 
-/// Number that identifies one run of the program with this device.
-const LIFE: u64 = 77;
+/// Identifies one run of the client with this device.
+const INCARNATION: u64 = 77;
 
 #[test]
-fn tokens_are_replaced_and_an_old_one_locks_its_device_out() {
+fn tokens_rotate_and_reuse_revokes_the_device() {
     let cluster = Cluster::start(3);
     let address = |node: usize| cluster.nodes[node].address();
     drop(Client::logged_in(address(0), Codec::Samira2, "ann").unwrap());
@@ -320,7 +320,7 @@ fn tokens_are_replaced_and_an_old_one_locks_its_device_out() {
 
     let resume = |node: usize, token| {
         let mut client = Client::connect(address(node), Codec::Json2).unwrap();
-        let entered = enter(&mut client, Request::Resume(Resume { device, token, life: LIFE }));
+        let entered = enter(&mut client, Request::Resume(Resume { device, token, life: INCARNATION }));
         entered.map(|entered| (client, entered))
     };
     // A token works on any node. It can be repeated, because a reply may have been lost.
@@ -332,9 +332,9 @@ fn tokens_are_replaced_and_an_old_one_locks_its_device_out() {
     sync(&mut live, 0);
     assert!(third.is_some());
 
-    // An old request of the same run arrives late. It gets no token and does no harm.
+    // A delayed request from the same incarnation gets no token and does no harm.
     let mut late = Client::connect(address(1), Codec::Samira2).unwrap();
-    let request = Request::Resume(Resume { device, token: first, life: LIFE });
+    let request = Request::Resume(Resume { device, token: first, life: INCARNATION });
     assert_eq!(refusal(&mut late, request), Code::Unavailable);
     live.ask(Request::Ping(Nothing {}), |_| Ok(())).unwrap();
 
@@ -395,7 +395,7 @@ fn devices_are_listed_and_logged_out_from_elsewhere() {
 }
 
 #[test]
-fn what_is_out_of_place_is_refused_and_nothing_else_suffers() {
+fn invalid_requests_are_refused_without_side_effects() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     let mut client = Client::connect(address, Codec::Json2).unwrap();

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use client_fltk::command::Command;
-use client_fltk::model::{Delta, Message, Target, Way};
+use client_fltk::model::{Delta, Message, MessageSource, Target};
 use client_fltk::store::Store;
 use tempfile::TempDir;
 use tests::cluster::Cluster;
@@ -12,10 +12,10 @@ use tests::desktop::{Screen, Window, held, on_a_screen};
 use tests::device::Device;
 use tests::wait_until;
 
-/// Screen size with room for one window.
+/// Screen size that fits one window.
 const ONE: (u32, u32) = (1280, 800);
 
-/// Position of a pixel on the lower edge of the text field. A question covers it.
+/// Position of a pixel on the lower edge of the text field. A confirmation dialog covers it.
 const FIELD: (usize, usize) = (600, 706);
 
 /// Ann's profile with a conversation, and the device of Bob, the other member.
@@ -92,7 +92,7 @@ fn an_old_message_with_a_nul_is_copied_as_it_is_shown() {
         let sender = two.bob.model.me();
         let text = format!("before\0{}", "behind \u{1b}[31m\u{9b}".repeat(50));
         let message = Message { number: 1, sender, text: text.as_str().into(), time_ms: 1, ..Message::default() };
-        let delta = Delta::Message { conversation: two.conversation, message, way: Way::History };
+        let delta = Delta::Message { conversation: two.conversation, message, way: MessageSource::History };
         model.apply(&delta);
         store.commit(&[delta], &model).unwrap();
         drop(store);
@@ -117,8 +117,8 @@ fn only_message(window: &Window<'_>) -> (i32, i32) {
 }
 
 #[test]
-fn a_part_of_a_message_is_marked_and_copied() {
-    on_a_screen("a_part_of_a_message_is_marked_and_copied", ONE, |screen| {
+fn part_of_a_message_can_be_selected_and_copied() {
+    on_a_screen("part_of_a_message_can_be_selected_and_copied", ONE, |screen| {
         let two = Two::with(&["marvellous weather at the harbour"]);
         let window = two.open(screen, &[]);
         let (x, y) = only_message(&window);
@@ -168,8 +168,7 @@ fn a_text_that_is_longer_than_a_message_is_kept_and_sent_in_parts() {
         assert!(twice.len() > wire::limits::MESSAGE_TEXT_BYTES_MAX);
         let field = window.picture().at(FIELD.0, FIELD.1);
         let asked = || wait_until("the question", || window.picture().at(FIELD.0, FIELD.1) != field);
-        // Enter opens the question, and Escape keeps the text. The keys typed next are not lost, even if the window is
-        // late.
+        // Enter opens the dialog, and Escape keeps the text. The keys typed next are not lost, even if the window lags.
         for is_seen in [true, false] {
             if is_seen {
                 window.press("Return");
@@ -204,8 +203,8 @@ fn a_text_that_is_longer_than_a_message_is_kept_and_sent_in_parts() {
 
 /// Some machines are sold with a screen of 800x480 pixels.
 #[test]
-fn a_small_screen_has_room_for_everything() {
-    on_a_screen("a_small_screen_has_room_for_everything", (800, 480), |screen| {
+fn window_fits_a_small_screen() {
+    on_a_screen("window_fits_a_small_screen", (800, 480), |screen| {
         let two = Two::with(&["hello"]);
         let window = two.open(screen, &[]);
         let (.., width, height) = window.geometry();

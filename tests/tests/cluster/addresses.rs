@@ -1,30 +1,30 @@
-//! Addresses that change, names that stand for several addresses, and nodes with IPv4 and IPv6.
+//! Address changes, host names with several addresses, and dual-stack nodes.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::{Ipv4Addr, SocketAddr};
 
 use tests::cluster::{Cluster, Node, program, run_to_end};
 use tests::legacy_client::Client;
-use tests::machines::{PORT, addresses, at, cluster_on, on, open, printed_line};
+use tests::machines::{PORT, addresses, at, cluster_on, on, open, printed_join_args};
 use tests::netns::{Lan, on_separate_machines};
 use tests::{wait_for, wait_until};
 use wire::codec::Codec;
 
 /// Second address of the machine with this index.
-fn elsewhere(place: usize) -> Ipv4Addr {
-    Ipv4Addr::new(10, 77, 0, 101 + u8::try_from(place).unwrap())
+fn elsewhere(index: usize) -> Ipv4Addr {
+    Ipv4Addr::new(10, 77, 0, 101 + u8::try_from(index).unwrap())
 }
 
 /// Address and port of the node there, after its machine has moved.
-fn moved(place: usize) -> String {
-    SocketAddr::from((elsewhere(place), PORT)).to_string()
+fn moved(index: usize) -> String {
+    SocketAddr::from((elsewhere(index), PORT)).to_string()
 }
 
 /// Gives a stopped node's machine another address, and sets the arguments for the node's next start.
-fn start_elsewhere(lan: &Lan, cluster: &mut Cluster, place: usize, typed: &[&str]) {
-    let machine = &lan.machines[place];
-    machine.renumber(machine.ip(), elsewhere(place));
-    cluster.nodes[place].typed = Some(typed.iter().map(|&word| word.to_owned()).collect());
+fn start_elsewhere(lan: &Lan, cluster: &mut Cluster, index: usize, typed: &[&str]) {
+    let machine = &lan.machines[index];
+    machine.renumber(machine.ip(), elsewhere(index));
+    cluster.nodes[index].typed = Some(typed.iter().map(|&word| word.to_owned()).collect());
 }
 
 /// Waits until every node lists the members with these addresses, and is connected to all of them.
@@ -40,17 +40,17 @@ fn reaches_all(node: &Node) -> bool {
 }
 
 /// Creates an account through a node, with a client on the same machine.
-fn writes(lan: &Lan, cluster: &Cluster, place: usize, name: &str) {
+fn writes(lan: &Lan, cluster: &Cluster, index: usize, name: &str) {
     let local = SocketAddr::from(([127, 0, 0, 1], PORT));
-    lan.machines[place].run(|| {
+    lan.machines[index].run(|| {
         let mut client = Client::connect(local, Codec::Json).unwrap();
-        wait_until(&format!("a write by way of {}", cluster.nodes[place].name), || client.signup(name).is_ok());
+        wait_until(&format!("a write by way of {}", cluster.nodes[index].name), || client.signup(name).is_ok());
     });
 }
 
 #[test]
-fn a_follower_that_comes_back_at_another_address_is_found_while_the_leader_lives() {
-    on_separate_machines("a_follower_that_comes_back_at_another_address_is_found_while_the_leader_lives", || {
+fn follower_restarts_at_a_new_address_without_an_election() {
+    on_separate_machines("follower_restarts_at_a_new_address_without_an_election", || {
         let lan = Lan::new(3);
         let mut cluster = cluster_on(&lan, 3);
         let (leader, follower) = (cluster.leader(), cluster.follower());
@@ -64,14 +64,14 @@ fn a_follower_that_comes_back_at_another_address_is_found_while_the_leader_lives
         wait_listed(&cluster, &expected);
         writes(&lan, &cluster, follower, "bob");
         cluster.settle();
-        assert_eq!(cluster.nodes[leader].status().unwrap().term, term, "nobody was deposed for it");
+        assert_eq!(cluster.nodes[leader].status().unwrap().term, term, "the address change caused an election");
         cluster.stop();
     });
 }
 
 #[test]
-fn a_leader_that_comes_back_at_another_address_is_found() {
-    on_separate_machines("a_leader_that_comes_back_at_another_address_is_found", || {
+fn leader_restarts_at_a_new_address() {
+    on_separate_machines("leader_restarts_at_a_new_address", || {
         let lan = Lan::new(3);
         let mut cluster = cluster_on(&lan, 3);
         let old = cluster.leader();
@@ -90,16 +90,16 @@ fn a_leader_that_comes_back_at_another_address_is_found() {
 }
 
 #[test]
-fn three_that_moved_at_once_find_each_other_by_the_address_of_one() {
-    on_separate_machines("three_that_moved_at_once_find_each_other_by_the_address_of_one", || {
+fn renumbered_cluster_reconnects_from_one_peer_address() {
+    on_separate_machines("renumbered_cluster_reconnects_from_one_peer_address", || {
         let lan = Lan::new(3);
         let mut cluster = cluster_on(&lan, 3);
         writes(&lan, &cluster, 0, "ann");
         cluster.stop();
         let first = moved(0);
-        for place in 0..3 {
-            let typed: &[&str] = if place == 0 { &[] } else { &["--peers", &first] };
-            start_elsewhere(&lan, &mut cluster, place, typed);
+        for index in 0..3 {
+            let typed: &[&str] = if index == 0 { &[] } else { &["--peers", &first] };
+            start_elsewhere(&lan, &mut cluster, index, typed);
         }
         // While the node is alone, it reports which nodes it waits for, and the option that would help.
         let ready = cluster.nodes[0].spawn(None);
@@ -127,17 +127,17 @@ fn an_address_that_changes_while_the_node_runs_is_noticed_and_announced() {
         let lan = Lan::new(3);
         let cluster = cluster_on(&lan, 3);
         let mut expected: Vec<String> = lan.machines.iter().map(|machine| at(machine).to_string()).collect();
-        for place in [cluster.follower(), cluster.leader()] {
-            lan.machines[place].renumber(lan.machines[place].ip(), elsewhere(place));
-            expected[place] = moved(place);
+        for index in [cluster.follower(), cluster.leader()] {
+            lan.machines[index].renumber(lan.machines[index].ip(), elsewhere(index));
+            expected[index] = moved(index);
             wait_listed(&cluster, &expected);
             cluster.wait_voters(3);
-            writes(&lan, &cluster, place, &format!("from{place}"));
+            writes(&lan, &cluster, index, &format!("from{index}"));
         }
         // The node's own status has the new address as well.
-        let place = cluster.leader();
-        let status = cluster.nodes[place].admin("status").unwrap();
-        assert_eq!(status["address"].as_str(), Some(&*expected[place]), "{status}");
+        let index = cluster.leader();
+        let status = cluster.nodes[index].admin("status").unwrap();
+        assert_eq!(status["address"].as_str(), Some(&*expected[index]), "{status}");
         cluster.settle();
         // The node remembers the address at its next start.
         cluster.stop();
@@ -163,7 +163,7 @@ fn all_addresses_of_a_name_are_tried() {
             on(&cluster, &lan.machines[0], "n1", &["--listen", "10.77.0.1:5555", "--advertise", "chat.lan:5555"]),
             None,
         );
-        let line = printed_line(&cluster.nodes[0]);
+        let line = printed_join_args(&cluster.nodes[0]);
         assert!(line.contains(&"chat.lan:5555".to_owned()), "{line:?}");
         let words: Vec<&str> = line.iter().map(String::as_str).collect();
         cluster.start_node(on(&cluster, &lan.machines[1], "n2", &words), None);
@@ -185,13 +185,13 @@ fn nodes_and_clients_use_the_last_working_addresses_while_dns_is_down() {
         let hosts = "10.77.0.1 n1.lan\n10.77.0.2 n2.lan\n10.77.0.3 n3.lan\n";
         lan.machines.iter_mut().for_each(|machine| machine.set_hosts(hosts));
         let (mut cluster, mut typed) = (Cluster::empty(), Vec::new());
-        for place in 0..3 {
-            let name = format!("n{}", place + 1);
+        for index in 0..3 {
+            let name = format!("n{}", index + 1);
             let advertise = format!("{name}.lan:5555");
             let words: Vec<&str> = typed.iter().map(String::as_str).chain(["--advertise", &advertise]).collect();
-            cluster.start_node(on(&cluster, &lan.machines[place], &name, &words), None);
-            typed = printed_line(&cluster.nodes[place]);
-            cluster.nodes[place].typed = Some(vec!["--advertise".to_owned(), advertise]);
+            cluster.start_node(on(&cluster, &lan.machines[index], &name, &words), None);
+            typed = printed_join_args(&cluster.nodes[index]);
+            cluster.nodes[index].typed = Some(vec!["--advertise".to_owned(), advertise]);
         }
         cluster.wait_voters(3);
         wait_until("links by name", || cluster.nodes.iter().all(reaches_all));
@@ -217,13 +217,13 @@ fn nodes_and_clients_use_the_last_working_addresses_while_dns_is_down() {
 }
 
 #[test]
-fn a_node_told_nothing_serves_both_families_and_says_so() {
-    on_separate_machines("a_node_told_nothing_serves_both_families_and_says_so", || {
+fn default_listener_is_dual_stack() {
+    on_separate_machines("default_listener_is_dual_stack", || {
         let lan = Lan::new(3);
         lan.machines.iter().for_each(|machine| machine.add_ipv6());
         let mut cluster = Cluster::empty();
         cluster.start_node(open(on(&cluster, &lan.machines[0], "n1", &[])), None);
-        let line = printed_line(&cluster.nodes[0]);
+        let line = printed_join_args(&cluster.nodes[0]);
         let printed = cluster.nodes[0].printed();
         for words in ["listening on  [::]:5555", "reached at    10.77.0.1:5555", "reached at    [fd77::1]:5555"] {
             assert!(printed.contains(words), "it does not print {words:?}");
@@ -239,7 +239,7 @@ fn a_node_told_nothing_serves_both_families_and_says_so() {
         let code = line.last().unwrap();
         let v6 = v6.to_string();
         cluster.start_node(on(&cluster, &lan.machines[1], "n2", &["--peers", &v6, "--join-code", code]), None);
-        let line = printed_line(&cluster.nodes[1]);
+        let line = printed_join_args(&cluster.nodes[1]);
         assert!(line.contains(&"[fd77::2]:5555".to_owned()), "{line:?}");
         cluster.start_node(
             on(&cluster, &lan.machines[2], "n3", &["--peers", "10.77.0.2:5555", "--join-code", line.last().unwrap()]),
@@ -265,12 +265,12 @@ fn a_node_told_nothing_serves_both_families_and_says_so() {
 }
 
 #[test]
-fn a_cable_address_joins_with_an_advertised_one_and_is_refused_before_the_code_is_used() {
-    on_separate_machines("a_cable_address_joins_with_an_advertised_one_and_is_refused_before_the_code_is_used", || {
+fn link_local_address_can_be_dialed_but_not_advertised() {
+    on_separate_machines("link_local_address_can_be_dialed_but_not_advertised", || {
         let lan = Lan::new(2);
         let mut cluster = Cluster::empty();
         cluster.start_node(on(&cluster, &lan.machines[0], "n1", &[]), None);
-        let line = printed_line(&cluster.nodes[0]);
+        let line = printed_join_args(&cluster.nodes[0]);
         let code = line.last().unwrap();
         let peer = format!("[{}%eth0]:5555", lan.machines[0].link_local());
         lan.machines[1].link_local();
@@ -281,9 +281,9 @@ fn a_cable_address_joins_with_an_advertised_one_and_is_refused_before_the_code_i
             let output = on(&cluster, &lan.machines[1], "n2", &words).run_to_end(None);
             let printed = String::from_utf8_lossy(&output.stderr).into_owned();
             assert!(!output.status.success() && printed.contains("--advertise"), "{printed}");
-            assert!(printed.contains("on its own cable"), "{printed}");
+            assert!(printed.contains("is link-local"), "{printed}");
         }
-        // The newcomer may use a link-local address for the first contact. It then advertises another address of its
+        // A joining node may use a link-local address for the first contact. It then advertises another address of its
         // machine.
         cluster.start_node(on(&cluster, &lan.machines[1], "n2", &["--peers", &peer, "--join-code", code]), None);
         cluster.wait_voters(2);

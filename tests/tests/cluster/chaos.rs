@@ -1,11 +1,11 @@
-//! A short campaign of random faults; `cargo xtask chaos` has the long ones.
+//! A short chaos run. `cargo xtask chaos` runs long ones.
 
 use std::time::Duration;
 
 use tests::chaos::campaign::{LOG_ENTRIES, Settings, run};
 
 #[test]
-fn a_short_campaign_of_faults_breaks_no_promise() {
+fn short_chaos_run_violates_no_invariant() {
     let settings = Settings {
         seed: 20,
         length: Duration::from_secs(20),

@@ -1,4 +1,4 @@
-//! Wrong clocks: a board without a battery begins in 1970, and a clock is changed while the node runs.
+//! Wrong wall clocks: a board without a battery starts in 1970, and a clock jumps while the node runs.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use tests::clock::{WrongClock, true_time};
@@ -34,7 +34,7 @@ fn all_serve(cluster: &Cluster, name: &str) {
 }
 
 #[test]
-fn a_cluster_whose_clocks_all_begin_in_1970_starts_again_and_names_the_clock() {
+fn cluster_restarts_with_all_clocks_in_1970_and_warns() {
     let (cluster, clocks) = with_clocks(3);
     all_serve(&cluster, "before");
     let mut ann = client(&cluster.nodes[0], "ann");
@@ -64,7 +64,7 @@ fn a_cluster_whose_clocks_all_begin_in_1970_starts_again_and_names_the_clock() {
 }
 
 #[test]
-fn a_cluster_is_founded_and_joined_in_1970() {
+fn cluster_bootstraps_and_grows_in_1970() {
     let mut clocks = Vec::new();
     let cluster = Cluster::start_prepared(2, |node| {
         let clock = WrongClock::under(node);
@@ -80,20 +80,20 @@ fn a_cluster_is_founded_and_joined_in_1970() {
 }
 
 #[test]
-fn one_of_three_that_begins_in_1970_takes_part() {
+fn node_with_its_clock_in_1970_participates() {
     let (cluster, clocks) = with_clocks(3);
-    for place in [cluster.follower(), cluster.leader()] {
-        cluster.nodes[place].stop();
-        clocks[place].begin_in_1970();
-        cluster.nodes[place].start(None);
+    for index in [cluster.follower(), cluster.leader()] {
+        cluster.nodes[index].stop();
+        clocks[index].begin_in_1970();
+        cluster.nodes[index].start(None);
         cluster.wait_voters(3);
-        all_serve(&cluster, &format!("with{place}"));
+        all_serve(&cluster, &format!("with{index}"));
     }
     cluster.stop();
 }
 
 #[test]
-fn a_clock_that_jumps_under_a_running_node_stops_nothing() {
+fn clock_jumps_cause_no_outage_or_election() {
     let (cluster, clocks) = with_clocks(3);
     all_serve(&cluster, "first");
     let term = cluster.nodes[0].status().unwrap().term;
@@ -108,7 +108,7 @@ fn a_clock_that_jumps_under_a_running_node_stops_nothing() {
         clocks.iter().for_each(|clock| clock.move_by(0));
     }
     cluster.settle();
-    assert_eq!(cluster.nodes[0].status().unwrap().term, term, "a clock of the day moved an election");
+    assert_eq!(cluster.nodes[0].status().unwrap().term, term, "a wall clock jump caused an election");
     // New links between nodes work with any clock as well.
     clocks[0].move_by(century);
     clocks[1].begin_in_1970();

@@ -1,4 +1,4 @@
-//! Links between nodes that are cut in one or both directions, while all processes and their clients continue.
+//! One-way and two-way network partitions between nodes, while all processes and their clients keep running.
 
 use tests::cluster::Cluster;
 use tests::legacy_client::Client;
@@ -6,7 +6,7 @@ use tests::load::Load;
 use tests::proxy::{self, Network};
 use wire::codec::Codec;
 
-/// Cuts the directions to one node (`deaf`) and from it (`mute`).
+/// Drops the traffic to one node (`deaf`) and from it (`mute`).
 fn cut(cluster: &Cluster, network: &Network, node: usize, deaf: bool, mute: bool) {
     let address = |node: usize| cluster.nodes[node].address();
     for other in (0..cluster.nodes.len()).filter(|other| *other != node) {
@@ -19,14 +19,14 @@ fn cut(cluster: &Cluster, network: &Network, node: usize, deaf: bool, mute: bool
     }
 }
 
-/// Cuts the leader's links under load. Another node must take over, and all nodes must agree after the links are back.
+/// Partitions the leader under load. Another node must take over, and all nodes must agree once the partition ends.
 fn replaced(deaf: bool, mute: bool) {
     let (cluster, network) = proxy::start(3);
     let load = Load::start(&cluster, 6);
     load.wait_for_more(100);
     let old = cluster.leader();
     cut(&cluster, &network, old, deaf, mute);
-    cluster.wait_successor(old);
+    cluster.wait_new_leader(old);
     load.wait_for_more(100);
     network.heal();
     cluster.wait_voters(3);
@@ -35,25 +35,26 @@ fn replaced(deaf: bool, mute: bool) {
 }
 
 #[test]
-fn a_leader_that_is_cut_off_is_replaced() {
+fn isolated_leader_is_replaced() {
     replaced(true, true);
 }
 
 #[test]
-fn a_leader_that_is_not_heard_is_replaced() {
+fn leader_with_outbound_partition_is_replaced() {
     replaced(false, true);
 }
 
 #[test]
-fn a_leader_that_hears_nobody_is_replaced() {
+fn leader_with_inbound_partition_is_replaced() {
     replaced(true, false);
 }
 
 #[test]
-fn a_leader_that_is_cut_off_acknowledges_nothing_and_marks_what_it_shows() {
+fn isolated_leader_acks_no_writes_and_marks_reads_stale() {
     let (cluster, network) = proxy::start(3);
     let old = cluster.leader();
-    let (mut client, chat) = Client::acquainted(cluster.nodes[old].address(), Codec::Json, ["ann", "bob"]).unwrap();
+    let (mut client, chat) =
+        Client::with_conversation(cluster.nodes[old].address(), Codec::Json, ["ann", "bob"]).unwrap();
     client.send(&chat, "ann", "before").unwrap();
     let mut bob = Client::logged_in(cluster.nodes[old].address(), Codec::Samira1, "bob").unwrap();
     cut(&cluster, &network, old, true, true);
@@ -61,7 +62,7 @@ fn a_leader_that_is_cut_off_acknowledges_nothing_and_marks_what_it_shows() {
     assert!(reply.stale && reply.chats[0].unread_count == 1, "{reply:?}");
     client.send(&chat, "ann", "into the void").expect_err("nobody else can have stored it");
     let other = &cluster.nodes[(old + 1) % 3];
-    cluster.wait_successor(old);
+    cluster.wait_new_leader(old);
     let mut there = Client::logged_in(other.address(), Codec::Samira1, "ann").unwrap();
     there.send(&chat, "ann", "meanwhile").unwrap();
     network.heal();
@@ -74,7 +75,7 @@ fn a_leader_that_is_cut_off_acknowledges_nothing_and_marks_what_it_shows() {
 }
 
 #[test]
-fn a_follower_that_hears_nobody_comes_back_without_an_election() {
+fn follower_with_inbound_partition_returns_without_an_election() {
     let (cluster, network) = proxy::start(3);
     let load = Load::start(&cluster, 6);
     load.wait_for_more(50);

@@ -1,4 +1,4 @@
-//! A leader that is cut off, and comes back after the others have purged the entries it has missed.
+//! A partitioned leader that returns after the others have purged the entries it missed.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -37,8 +37,8 @@ fn connect(from: &Machine, to: &Machine) -> Call<Client> {
 }
 
 #[test]
-fn a_leader_that_caught_up_by_snapshot_takes_writes_when_it_leads_again() {
-    on_separate_machines("a_leader_that_caught_up_by_snapshot_takes_writes_when_it_leads_again", || {
+fn leader_that_caught_up_by_snapshot_accepts_writes_when_reelected() {
+    on_separate_machines("leader_that_caught_up_by_snapshot_accepts_writes_when_reelected", || {
         let lan = Lan::new(4);
         let cluster = cluster_on(&lan);
         let old = cluster.leader();
@@ -50,11 +50,11 @@ fn a_leader_that_caught_up_by_snapshot_takes_writes_when_it_leads_again() {
 
         let cut = AtomicBool::new(false);
         thread::scope(|scope| {
-            for place in 0..2 {
+            for index in 0..2 {
                 let (mut client, chat, ledger, cut) = (connect(inside, inside).unwrap(), &chat, &ledger, &cut);
                 scope.spawn(move || {
                     for number in 0.. {
-                        let text = format!("inside {place} {number}");
+                        let text = format!("inside {index} {number}");
                         let sent = ledger.record(&text, || client.send(chat, "ann", &text));
                         if cut.load(Ordering::Relaxed) && sent.is_err() {
                             break;
@@ -67,13 +67,13 @@ fn a_leader_that_caught_up_by_snapshot_takes_writes_when_it_leads_again() {
             lan.cut_off(&[old]);
             cut.store(true, Ordering::Relaxed);
         });
-        cluster.wait_successor(old);
+        cluster.wait_new_leader(old);
         let others: Vec<usize> = (0..3).filter(|&i| i != old).collect();
 
         let newest = || cluster.nodes[others[0]].status().and_then(|it| it.last_log).expect("it has a log");
         let (before, enough) = (newest(), AtomicBool::new(false));
         thread::scope(|scope| {
-            for place in 0..WRITERS {
+            for index in 0..WRITERS {
                 let mut client = connect(outside, &lan.machines[others[0]]).unwrap();
                 let (chat, ledger, enough) = (&chat, &ledger, &enough);
                 scope.spawn(move || {
@@ -81,7 +81,7 @@ fn a_leader_that_caught_up_by_snapshot_takes_writes_when_it_leads_again() {
                         if enough.load(Ordering::Relaxed) {
                             break;
                         }
-                        let text = format!("missed {place} {number}");
+                        let text = format!("missed {index} {number}");
                         ledger.record(&text, || client.send(chat, "ann", &text)).unwrap();
                     }
                 });

@@ -1,5 +1,5 @@
-//! A leader that is frozen while a follower requests a snapshot. When it continues, another node leads, and it follows
-//! that one instead of ending.
+//! A leader that stalls while a follower requests a snapshot. When it resumes, it must follow the new leader and not
+//! exit.
 
 use std::thread;
 use std::time::Duration;
@@ -11,17 +11,17 @@ use tests::{now, wait_until};
 /// Entries between two checkpoints, and entries kept. They are so few that a follower needs a snapshot within a second.
 const LOG_ENTRIES: &str = "128,256";
 
-/// Number of attempts. Without the wait for openraft's core, the first one ended the leader.
+/// Number of attempts. Without the wait for openraft's core, the leader exited in the first one.
 const ROUNDS: u32 = 6;
 
-/// Length of a freeze. It is longer than a follower waits for its leader, so another node is elected.
-const STANDSTILL: Duration = Duration::from_millis(1200);
+/// Length of a stall. It exceeds the election timeout, so another node is elected.
+const STALL: Duration = Duration::from_millis(1200);
 
 /// Number of messages that the follower misses, more than the log keeps.
 const MISSED: usize = 400;
 
 #[test]
-fn a_leader_that_stood_still_while_a_copy_was_wanted_follows_the_next_one() {
+fn leader_stalled_during_a_snapshot_request_follows_its_successor() {
     let cluster =
         Cluster::start_prepared(3, |node| node.env.push(("SAMIRA_TEST_LOG_ENTRIES".into(), LOG_ENTRIES.into())));
     let load = Load::start(&cluster, 24);
@@ -32,15 +32,15 @@ fn a_leader_that_stood_still_while_a_copy_was_wanted_follows_the_next_one() {
         follower.freeze();
         let since = now();
         load.wait_for_more(MISSED);
-        wait_until("the follower to be behind", || since.elapsed() > STANDSTILL);
+        wait_until("the follower to be behind", || since.elapsed() > STALL);
         follower.thaw();
         // The follower asks within a few milliseconds, so each round freezes the leader at another moment.
         thread::park_timeout(Duration::from_millis(u64::from(round % 3) * 10));
         let leader = &cluster.nodes[old];
         leader.freeze();
         let since = now();
-        cluster.wait_successor(old);
-        wait_until("the leader to be behind", || since.elapsed() > STANDSTILL);
+        cluster.wait_new_leader(old);
+        wait_until("the leader to be behind", || since.elapsed() > STALL);
         leader.thaw();
         cluster.wait_voters(3);
         assert!(leader.status().is_some(), "round {round}: {}", leader.printed());

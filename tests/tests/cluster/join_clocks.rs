@@ -1,4 +1,4 @@
-//! Join codes between servers with different clocks, and the operator's view of such clocks.
+//! Clock skew between servers: its effect on join codes, and how it is reported to the operator.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::time::Duration;
@@ -17,7 +17,7 @@ fn code(on: &Node, valid_s: u64) -> Join {
 }
 
 #[test]
-fn a_join_code_lives_as_long_as_it_says_whatever_the_clocks_say() {
+fn join_code_expiry_ignores_clock_skew() {
     let mut clocks = Vec::new();
     let mut cluster = Cluster::start_prepared(2, |node| clocks.push(WrongClock::under(node)));
     let follower = cluster.follower();
@@ -37,7 +37,7 @@ fn a_join_code_lives_as_long_as_it_says_whatever_the_clocks_say() {
 }
 
 #[test]
-fn clocks_that_differ_are_named_in_the_status_and_once_in_the_log() {
+fn clock_skew_is_shown_in_status_and_logged_once() {
     let mut clocks = Vec::new();
     let cluster = Cluster::start_prepared(2, |node| clocks.push(WrongClock::under(node)));
     let (leader, follower) = (cluster.leader(), cluster.follower());

@@ -1,4 +1,4 @@
-//! Machines that replace lost ones, that the others cannot reach, or that would found a second cluster by mistake.
+//! Joining: replacing lost nodes, unreachable nodes, and guards against bootstrapping a second cluster by mistake.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
@@ -49,7 +49,7 @@ fn a_disk_lost_three_times_leaves_three_voters_that_survive_one_more_failure() {
         fresh.start(Some(&cluster.nodes[0].invite()));
         let new = fresh.id();
         cluster.nodes.push(fresh);
-        wait_until("the new one to vote in the place of the old one", || {
+        wait_until("the new node to replace the old voter", || {
             let voters = voters(&cluster.nodes[0]);
             voters.len() == 3 && voters.contains(&new) && !voters.contains(&old)
         });
@@ -71,7 +71,7 @@ fn a_disk_lost_three_times_leaves_three_voters_that_survive_one_more_failure() {
 }
 
 #[test]
-fn a_server_in_the_place_of_one_that_runs_is_refused_and_its_code_is_not_used_up() {
+fn replacing_a_live_node_is_refused_without_consuming_the_code() {
     let mut cluster = Cluster::start(2);
     let join = cluster.nodes[0].invite();
     for taken in ["n1", "n2"] {
@@ -88,7 +88,7 @@ fn a_server_in_the_place_of_one_that_runs_is_refused_and_its_code_is_not_used_up
 }
 
 #[test]
-fn a_replaced_server_that_comes_back_is_told_and_ends() {
+fn replaced_node_exits_when_it_returns() {
     let mut cluster = Cluster::start(3);
     let away = cluster.follower();
     cluster.nodes[away].kill();
@@ -118,14 +118,14 @@ fn nobody(tcp: bool) -> (SocketAddr, Option<TcpListener>) {
 }
 
 #[test]
-fn a_server_that_nobody_reaches_is_told_so_and_comes_in_later_with_the_same_code() {
+fn unreachable_node_is_refused_and_can_reuse_its_code() {
     let mut cluster = Cluster::start(1);
     let join = cluster.nodes[0].invite();
-    let mut newcomer = cluster.new_node("n2");
+    let mut joiner = cluster.new_node("n2");
     for tcp in [false, true] {
         let (address, _held) = nobody(tcp);
-        newcomer.args = ["--advertise".into(), address.to_string()].into();
-        let printed = newcomer.refused(&join);
+        joiner.args = ["--advertise".into(), address.to_string()].into();
+        let printed = joiner.refused(&join);
         let words = [
             format!("nobody reaches this server at {address}"),
             "UDP".into(),
@@ -138,40 +138,40 @@ fn a_server_that_nobody_reaches_is_told_so_and_comes_in_later_with_the_same_code
         }
         assert_eq!(cluster.nodes[0].status().unwrap().members.len(), 1, "nobody was let in");
     }
-    newcomer.args.clear();
-    cluster.start_node(newcomer, Some(&join));
+    joiner.args.clear();
+    cluster.start_node(joiner, Some(&join));
     cluster.wait_voters(2);
     cluster.stop();
 }
 
 #[test]
-fn a_way_that_leads_to_another_server_is_called_that() {
+fn address_of_another_node_is_reported_as_such() {
     let mut cluster = Cluster::empty();
     let (address, _) = nobody(false);
-    let mut founder = cluster.new_node("n1");
-    founder.set_address(address);
-    founder.args = ["--advertise".into(), format!("localhost:{}", address.port())].into();
-    cluster.start_node(founder, None);
+    let mut first = cluster.new_node("n1");
+    first.set_address(address);
+    first.args = ["--advertise".into(), format!("localhost:{}", address.port())].into();
+    cluster.start_node(first, None);
     let join = cluster.nodes[0].invite();
     // The leader reaches itself at this address.
-    let mut newcomer = cluster.new_node("n2");
-    newcomer.args = ["--advertise".into(), address.to_string()].into();
-    let printed = newcomer.refused(&join);
+    let mut joiner = cluster.new_node("n2");
+    joiner.args = ["--advertise".into(), address.to_string()].into();
+    let printed = joiner.refused(&join);
     assert!(printed.contains(&format!("another server answers at {address}")), "{printed}");
     assert!(printed.contains("--advertise HOST:PORT") && printed.contains("not used up"), "{printed}");
     assert!(!printed.contains("error 120") && !printed.contains("protocol"), "{printed}");
-    newcomer.args.clear();
+    joiner.args.clear();
 
     let elsewhere = Cluster::start(1);
-    let printed = newcomer.refused(&Join { peer: elsewhere.nodes[0].address().to_string(), code: join.code.clone() });
+    let printed = joiner.refused(&Join { peer: elsewhere.nodes[0].address().to_string(), code: join.code.clone() });
     assert!(printed.contains("does not belong to the cluster this join code is for"), "{printed}");
     assert!(!printed.contains("unexpected"), "{printed}");
 
     let nowhere = format!("0.0.0.0:{}", address.port());
-    let printed = newcomer.fails(Some(&Join { peer: nowhere.clone(), code: join.code.clone() }), 2);
+    let printed = joiner.fails(Some(&Join { peer: nowhere.clone(), code: join.code.clone() }), 2);
     assert!(printed.contains(&format!("--peers {nowhere:?} is not HOST:PORT of a machine")), "{printed}");
 
-    cluster.start_node(newcomer, Some(&join));
+    cluster.start_node(joiner, Some(&join));
     cluster.wait_voters(2);
     let log = cluster.nodes[0].printed();
     assert!(!log.contains("cannot connect"), "all went well: {log}");
@@ -180,7 +180,7 @@ fn a_way_that_leads_to_another_server_is_called_that() {
 }
 
 #[test]
-fn a_start_that_expects_a_cluster_founds_none_and_joins_no_other() {
+fn expect_cluster_prevents_bootstrap_and_joining_another_cluster() {
     let mut cluster = Cluster::start(1);
     let own = cluster.nodes[0].admin("status").unwrap()["cluster_id"].as_str().unwrap().to_owned();
     let other = "0".repeat(own.len());
@@ -213,26 +213,26 @@ fn a_start_that_expects_a_cluster_founds_none_and_joins_no_other() {
 }
 
 #[test]
-fn founding_is_said_loudly_with_the_line_for_units() {
+fn bootstrap_is_announced_with_the_expect_cluster_flag() {
     let mut cluster = Cluster::empty();
-    let founder = cluster.add_node();
-    wait_until("the start-up text", || founder.printed().contains("prints the line to run"));
-    let id = founder.admin("status").unwrap()["cluster_id"].as_str().unwrap().to_owned();
-    let printed = founder.printed();
-    assert!(printed.contains("FOUNDED A NEW CLUSTER"), "{printed}");
+    let first = cluster.add_node();
+    wait_until("the start-up text", || first.printed().contains("prints the line to run"));
+    let id = first.admin("status").unwrap()["cluster_id"].as_str().unwrap().to_owned();
+    let printed = first.printed();
+    assert!(printed.contains("BOOTSTRAPPED A NEW CLUSTER"), "{printed}");
     assert!(printed.contains(&format!("--expect-cluster {id}")), "{printed}");
-    founder.stop();
-    founder.start(None);
-    wait_until("the second start-up text", || founder.printed().matches("Samira server n1").count() == 2);
-    assert_eq!(founder.printed().matches("FOUNDED").count(), 1, "{}", founder.printed());
+    first.stop();
+    first.start(None);
+    wait_until("the second start-up text", || first.printed().matches("Samira server n1").count() == 2);
+    assert_eq!(first.printed().matches("BOOTSTRAPPED").count(), 1, "{}", first.printed());
     // No start leaves a join code in the journal.
-    wait_until("the second start-up text's end", || founder.printed().matches("prints the line to run").count() == 2);
-    assert!(!founder.printed().contains("--join-code"), "{}", founder.printed());
-    founder.stop();
+    wait_until("the second start-up text's end", || first.printed().matches("prints the line to run").count() == 2);
+    assert!(!first.printed().contains("--join-code"), "{}", first.printed());
+    first.stop();
 }
 
 #[test]
-fn a_code_without_peers_is_an_error_and_founds_nothing() {
+fn join_code_without_peers_is_an_error_and_does_not_bootstrap() {
     let mut cluster = Cluster::empty();
     cluster.add_node();
     let code = cluster.nodes[0].invite().code;
@@ -250,26 +250,29 @@ fn a_code_without_peers_is_an_error_and_founds_nothing() {
 }
 
 #[test]
-fn a_directory_that_was_joining_founds_nothing() {
+fn interrupted_join_does_not_bootstrap() {
     let mut cluster = Cluster::start(1);
-    let mut newcomer = cluster.new_node("n2");
+    let mut joiner = cluster.new_node("n2");
     // No member answers, so the node is still joining when it is killed.
     let nobody = Join { peer: "127.0.0.1:1".into(), code: cluster.nodes[0].invite().code };
-    drop(newcomer.spawn(Some(&nobody)));
-    wait_until("it to have begun", || newcomer.dir.join("joining.json").exists());
-    newcomer.kill();
-    let printed = newcomer.fails(None, 1);
-    assert!(printed.contains("was joining a cluster") && printed.contains("nothing was founded"), "{printed}");
-    assert!(!newcomer.dir.join("node.json").exists());
+    drop(joiner.spawn(Some(&nobody)));
+    wait_until("it to have begun", || joiner.dir.join("joining.json").exists());
+    joiner.kill();
+    let printed = joiner.fails(None, 1);
+    assert!(
+        printed.contains("has not finished joining a cluster") && printed.contains("no cluster was created"),
+        "{printed}"
+    );
+    assert!(!joiner.dir.join("node.json").exists());
     // With the address and a code of the cluster the node continues to join.
-    newcomer.args.clear();
-    cluster.start_node(newcomer, Some(&cluster.nodes[0].invite()));
+    joiner.args.clear();
+    cluster.start_node(joiner, Some(&cluster.nodes[0].invite()));
     cluster.wait_voters(2);
     cluster.stop();
 }
 
 #[test]
-fn a_member_does_not_take_a_code_of_another_cluster_for_its_own() {
+fn member_rejects_a_join_code_of_another_cluster() {
     let cluster = Cluster::start(1);
     let mut other = Cluster::empty();
     other.add_node();
@@ -349,7 +352,7 @@ fn with_json_logs_everything_on_standard_output_is_json() {
 }
 
 #[test]
-fn status_and_members_say_how_many_are_needed_and_that_one_more_failure_stops_all() {
+fn status_and_members_show_the_quorum_and_warn_at_its_edge() {
     let mut cluster = Cluster::start(4);
     let printed = |node: &Node, words: &[&str]| {
         let output = run_to_end(bare_command().args(words).arg("--data-dir").arg(&node.dir));
@@ -382,8 +385,8 @@ fn status_and_members_say_how_many_are_needed_and_that_one_more_failure_stops_al
 }
 
 #[test]
-fn machines_that_share_a_host_name_join_beside_each_other_and_are_told_apart_by_id() {
-    on_separate_machines("machines_that_share_a_host_name_join_beside_each_other_and_are_told_apart_by_id", || {
+fn nodes_sharing_a_hostname_are_distinguished_by_id() {
+    on_separate_machines("nodes_sharing_a_hostname_are_distinguished_by_id", || {
         let lan = Lan::new(4);
         let mut cluster = Cluster::empty();
         let start = |cluster: &mut Cluster, i: usize| {

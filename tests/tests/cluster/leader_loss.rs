@@ -17,8 +17,8 @@ const INTERRUPTION_MAX: Duration = Duration::from_secs(8);
 /// Number of times that the leader is killed, unless `SAMIRA_KILLS` is set.
 const KILLS: usize = 20;
 
-/// Time for which a leader hangs. It covers many election timeouts, and is longer than a silent link between nodes
-/// lasts.
+/// Time for which a leader hangs. It covers many election timeouts, and exceeds the idle timeout of a link between
+/// nodes.
 const FREEZE: Duration = Duration::from_secs(5);
 
 fn report(what: &str, gaps: &mut [Duration]) {
@@ -28,7 +28,7 @@ fn report(what: &str, gaps: &mut [Duration]) {
 }
 
 #[test]
-fn killing_the_leader_loses_doubles_and_reorders_nothing() {
+fn leader_crash_loses_duplicates_and_reorders_nothing() {
     let kills = std::env::var("SAMIRA_KILLS").ok().and_then(|kills| kills.parse().ok()).unwrap_or(KILLS);
     let cluster = Cluster::start(3);
     let load = Load::start(&cluster, 6);
@@ -48,12 +48,13 @@ fn killing_the_leader_loses_doubles_and_reorders_nothing() {
 }
 
 #[test]
-fn a_leader_that_hangs_is_replaced_and_cannot_lie_when_it_wakes() {
+fn stalled_leader_is_replaced_and_serves_no_unmarked_stale_reads() {
     let cluster = Cluster::start(3);
     let mut load = Load::start(&cluster, 6);
     load.wait_for_more(100);
     let (old, other) = (cluster.leader(), cluster.follower());
-    let (mut at_other, chat) = Client::acquainted(cluster.nodes[other].address(), Codec::Json, ["ann", "bob"]).unwrap();
+    let (mut at_other, chat) =
+        Client::with_conversation(cluster.nodes[other].address(), Codec::Json, ["ann", "bob"]).unwrap();
     at_other.send(&chat, "ann", "before").unwrap();
     // One connection in each codec goes to the leader. Their next requests wait in its sockets while it hangs.
     let mut waiting = Codec::LEGACY.map(|codec| Client::logged_in(cluster.nodes[old].address(), codec, "bob").unwrap());

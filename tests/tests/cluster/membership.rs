@@ -8,7 +8,7 @@ use tests::wait_until;
 use wire::codec::Codec;
 
 #[test]
-fn a_code_lets_one_server_in_and_no_second() {
+fn join_code_is_single_use() {
     let mut cluster = Cluster::start(1);
     let join = cluster.nodes[0].invite();
     cluster.join("n2", &join);
@@ -19,8 +19,8 @@ fn a_code_lets_one_server_in_and_no_second() {
 }
 
 #[test]
-fn codes_that_were_never_given_out_are_refused_with_the_remedy() {
-    let (cluster, stranger) = (Cluster::start(1), Cluster::start(1));
+fn unknown_join_codes_are_refused_with_a_remedy() {
+    let (cluster, other_cluster) = (Cluster::start(1), Cluster::start(1));
     let good = cluster.nodes[0].invite();
     let (pin, secret) = good.code.split_once('-').unwrap();
 
@@ -31,7 +31,7 @@ fn codes_that_were_never_given_out_are_refused_with_the_remedy() {
     assert!(printed.contains("does not know this join code") && printed.contains("node join-code"), "{printed}");
 
     // This code belongs to another cluster. Its pin does not match, so the secret is not sent.
-    let foreign = Join { peer: good.peer.clone(), code: stranger.nodes[0].invite().code };
+    let foreign = Join { peer: good.peer.clone(), code: other_cluster.nodes[0].invite().code };
     cluster.new_node("x2").refused(&foreign);
 
     // Without a code the node does not start.
@@ -46,18 +46,18 @@ fn codes_that_were_never_given_out_are_refused_with_the_remedy() {
     cluster.join("n2", &good);
     cluster.wait_voters(2);
     cluster.stop();
-    stranger.stop();
+    other_cluster.stop();
 }
 
 #[test]
-fn a_newcomer_waits_for_a_peer_that_is_away_and_joins_when_it_comes() {
+fn joining_node_waits_for_an_unavailable_peer() {
     let mut cluster = Cluster::start(1);
     let join = cluster.nodes[0].invite();
     cluster.nodes[0].stop();
-    let newcomer = cluster.new_node("n2");
-    let ready = newcomer.spawn(Some(&join));
-    cluster.nodes.push(newcomer);
-    wait_until("the newcomer to say what it waits for", || {
+    let joiner = cluster.new_node("n2");
+    let ready = joiner.spawn(Some(&join));
+    cluster.nodes.push(joiner);
+    wait_until("the joining node to report what it waits for", || {
         let printed = cluster.nodes[1].printed();
         printed.contains("waiting for a server to join through") && printed.contains(&join.peer)
     });
@@ -68,19 +68,19 @@ fn a_newcomer_waits_for_a_peer_that_is_away_and_joins_when_it_comes() {
 }
 
 #[test]
-fn a_newcomer_that_asks_another_newcomer_is_told_to_ask_a_member() {
+fn joining_through_a_non_member_is_explained() {
     let mut cluster = Cluster::start(1);
     let join = cluster.nodes[0].invite();
     let member = cluster.nodes[0].address();
     cluster.nodes[0].stop();
-    let mut newcomer = cluster.new_node("n2");
-    // The newcomer asks the member, whose port is closed now, and itself.
-    newcomer.set_address(free_address());
-    let peer = format!("{member},{}", newcomer.address());
-    let ready = newcomer.spawn(Some(&Join { peer, code: join.code }));
-    cluster.nodes.push(newcomer);
+    let mut joiner = cluster.new_node("n2");
+    // The joining node contacts the member, whose port is now closed, and itself.
+    joiner.set_address(free_address());
+    let peer = format!("{member},{}", joiner.address());
+    let ready = joiner.spawn(Some(&Join { peer, code: join.code }));
+    cluster.nodes.push(joiner);
     let says = |words: &str| {
-        wait_until(&format!("the newcomer to say `{words}`"), || cluster.nodes[1].printed().contains(words));
+        wait_until(&format!("the joining node to print `{words}`"), || cluster.nodes[1].printed().contains(words));
     };
     says("the server there is no member of a cluster itself yet, and only a member can let others in");
     says("no answer over UDP; see whether a server runs there, and whether a firewall lets UDP through");
@@ -91,7 +91,7 @@ fn a_newcomer_that_asks_another_newcomer_is_told_to_ask_a_member() {
 }
 
 #[test]
-fn servers_join_under_load_through_a_follower_and_after_the_founder_died() {
+fn nodes_join_under_load_via_a_follower_and_without_the_bootstrap_node() {
     let mut cluster = Cluster::start(3);
     let load = Load::start(&cluster, 4);
     load.wait_for_more(100);

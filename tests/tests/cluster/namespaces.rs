@@ -1,10 +1,10 @@
-//! Separate machines with their own addresses, commands typed as they were printed, and a network that is cut.
+//! Nodes in separate network namespaces: joining with the printed commands, advertised addresses, and partitions.
 
 use std::net::SocketAddr;
 
 use tests::cluster::Cluster;
 use tests::legacy_client::{Call, CallError, Client};
-use tests::machines::{PORT, addresses, at, cluster_on, on, printed_line};
+use tests::machines::{PORT, addresses, at, cluster_on, on, printed_join_args};
 use tests::netns::{Lan, Machine, on_separate_machines};
 use tests::oracle::{Ledger, WriteOutcome};
 use tests::wait_until;
@@ -15,8 +15,8 @@ fn connect(from: &Machine, to: &Machine, codec: Codec, name: &str) -> Call<Clien
 }
 
 #[test]
-fn three_machines_join_by_the_printed_lines_and_serve_a_fourth() {
-    on_separate_machines("three_machines_join_by_the_printed_lines_and_serve_a_fourth", || {
+fn three_machines_join_with_the_printed_commands_and_serve_a_fourth() {
+    on_separate_machines("three_machines_join_with_the_printed_commands_and_serve_a_fourth", || {
         let lan = Lan::new(4);
         // This address leads nowhere, and comes first in any order.
         for machine in &lan.machines[..3] {
@@ -47,8 +47,8 @@ fn three_machines_join_by_the_printed_lines_and_serve_a_fourth() {
 }
 
 #[test]
-fn plain_clients_of_other_machines_are_told_how_to_be_let_in() {
-    on_separate_machines("plain_clients_of_other_machines_are_told_how_to_be_let_in", || {
+fn remote_plaintext_clients_are_refused_with_a_remedy() {
+    on_separate_machines("remote_plaintext_clients_are_refused_with_a_remedy", || {
         let lan = Lan::new(2);
         let mut cluster = Cluster::empty();
         cluster.start_node(on(&cluster, &lan.machines[0], "n1", &[]), None);
@@ -74,14 +74,14 @@ fn advertised_addresses_are_the_ones_others_use() {
         lan.machines[2].add_address("10.77.0.103/24", "eth0");
         let mut cluster = Cluster::empty();
         cluster.start_node(on(&cluster, &lan.machines[0], "n1", &["--advertise", "10.77.0.101:5555"]), None);
-        let line = printed_line(&cluster.nodes[0]);
+        let line = printed_join_args(&cluster.nodes[0]);
         assert!(line.contains(&"10.77.0.101:5555".to_owned()), "{line:?}");
 
         // Without the option the node advertises the address it joins from. Its port is not the default one.
         let mut words: Vec<&str> = line.iter().map(String::as_str).collect();
         words.extend(["--listen", "0.0.0.0:6000"]);
         cluster.start_node(on(&cluster, &lan.machines[1], "n2", &words), None);
-        let line = printed_line(&cluster.nodes[1]);
+        let line = printed_join_args(&cluster.nodes[1]);
         assert!(line.contains(&"10.77.0.2:6000".to_owned()), "{line:?}");
 
         let mut words: Vec<&str> = line.iter().map(String::as_str).collect();
@@ -115,25 +115,25 @@ struct Talker<'l> {
     chat: String,
     ledger: &'l Ledger,
     sent: usize,
-    place: &'static str,
+    label: &'static str,
 }
 
 impl<'l> Talker<'l> {
-    fn new(mut client: Client, ledger: &'l Ledger, place: &'static str) -> Self {
+    fn new(mut client: Client, ledger: &'l Ledger, label: &'static str) -> Self {
         let chat = client.start_chat("ann", "ann").expect("a serving cluster");
-        Talker { client, chat, ledger, sent: 0, place }
+        Talker { client, chat, ledger, sent: 0, label }
     }
 
     fn send(&mut self) -> Call<()> {
         self.sent += 1;
-        let text = format!("{} {}", self.place, self.sent);
+        let text = format!("{} {}", self.label, self.sent);
         self.ledger.record(&text, || self.client.send(&self.chat, "ann", &text))
     }
 }
 
 #[test]
-fn a_leader_cut_off_alone_refuses_while_the_others_go_on_and_one_history_remains() {
-    on_separate_machines("a_leader_cut_off_alone_refuses_while_the_others_go_on_and_one_history_remains", || {
+fn partitioned_leader_refuses_writes_while_the_majority_continues() {
+    on_separate_machines("partitioned_leader_refuses_writes_while_the_majority_continues", || {
         let lan = Lan::new(4);
         let cluster = cluster_on(&lan, 3);
         let old = cluster.leader();
@@ -144,20 +144,20 @@ fn a_leader_cut_off_alone_refuses_while_the_others_go_on_and_one_history_remains
         minority.send().unwrap();
 
         lan.cut_off(&[old]);
-        // The fate of the first message is unknown, so it must not be acknowledged.
+        // The outcome of the first message is unknown, so it must not be acknowledged.
         minority.send().unwrap_err();
         let others = || cluster.nodes.iter().enumerate().filter(move |(i, _)| *i != old);
-        cluster.wait_successor(old);
+        cluster.wait_new_leader(old);
         for (i, _) in others() {
             let client = connect(outside, &lan.machines[i], Codec::Samira1, "ann").unwrap();
-            let place = if i == 0 {
+            let label = if i == 0 {
                 "by 1"
             } else if i == 1 {
                 "by 2"
             } else {
                 "by 3"
             };
-            let mut majority = Talker::new(client, &ledger, place);
+            let mut majority = Talker::new(client, &ledger, label);
             (0..10).for_each(|_| majority.send().unwrap());
         }
 
@@ -193,8 +193,8 @@ fn a_leader_cut_off_alone_refuses_while_the_others_go_on_and_one_history_remains
 }
 
 #[test]
-fn a_follower_that_was_cut_off_comes_back_without_an_election() {
-    on_separate_machines("a_follower_that_was_cut_off_comes_back_without_an_election", || {
+fn partitioned_follower_returns_without_an_election() {
+    on_separate_machines("partitioned_follower_returns_without_an_election", || {
         let lan = Lan::new(4);
         let cluster = cluster_on(&lan, 3);
         let away = cluster.follower();

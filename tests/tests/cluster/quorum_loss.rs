@@ -1,5 +1,5 @@
-//! Three nodes of which two die. The third one still shows its data, stores nothing and reports the missing nodes. It
-//! continues by itself when one of them returns.
+//! Quorum loss: two of three nodes die. The third serves stale reads, stores nothing and reports the missing nodes. It
+//! recovers automatically when one of them returns.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::time::Duration;
@@ -15,7 +15,7 @@ use wire::legacy::reply::{LimitReply, ListedMessage, MessagesReply, Outcome, Use
 /// Shortest time for which a write is held. The node holds it for ten seconds, because a new leader may appear.
 const HELD_MIN: Duration = Duration::from_secs(9);
 
-/// Longest permitted time, with room for a busy machine.
+/// Longest permitted time, with a margin for a busy machine.
 const HELD_MAX: Duration = Duration::from_secs(25);
 
 /// Two users with one codec, connected to the same node.
@@ -30,9 +30,9 @@ struct People {
 
 impl People {
     /// Creates two accounts and a conversation, with one unread message for Bob.
-    fn move_in(cluster: &Cluster, place: usize, codec: Codec) -> Self {
+    fn create(cluster: &Cluster, index: usize, codec: Codec) -> Self {
         let names = [format!("ann-{codec:?}"), format!("bob-{codec:?}")];
-        let address = cluster.nodes[place].address();
+        let address = cluster.nodes[index].address();
         let connect = |name: &String| Client::signed_up(address, codec, name).unwrap();
         let [mut ann, bob] = [connect(&names[0]), connect(&names[1])];
         let chat = ann.start_chat(&names[0], &names[1]).unwrap();
@@ -40,7 +40,7 @@ impl People {
         People { codec, chat, ann, bob, names }
     }
 
-    /// Checks that all replies are marked as possibly old, and that reading does not mark messages as read.
+    /// Checks that all replies are marked stale, and that reading does not mark messages as read.
     fn read_stale(&mut self, client: &mut Client) {
         let bob = self.names[1].as_str();
         for _ in 0..2 {
@@ -70,12 +70,12 @@ fn refusal(call: Call<()>) -> String {
 }
 
 #[test]
-fn one_of_three_reads_on_holds_writes_refuses_them_and_resumes() {
+fn minority_serves_stale_reads_holds_then_refuses_writes_and_recovers() {
     let cluster = Cluster::start(3);
     let leader = cluster.leader();
     let last = (leader + 1) % 3;
     let ledger = Ledger::default();
-    let mut people = Codec::LEGACY.map(|codec| People::move_in(&cluster, last, codec));
+    let mut people = Codec::LEGACY.map(|codec| People::create(&cluster, last, codec));
     cluster.settle();
     let dead = [leader, (leader + 2) % 3];
     cluster.kill_together(&dead);
@@ -83,11 +83,11 @@ fn one_of_three_reads_on_holds_writes_refuses_them_and_resumes() {
 
     // Reads work for existing connections and for new ones.
     for one in &mut people {
-        let mut newcomer = Client::connect(survivor.address(), one.codec).unwrap();
-        let login = newcomer.login(&one.names[1]).unwrap();
+        let mut new_client = Client::connect(survivor.address(), one.codec).unwrap();
+        let login = new_client.login(&one.names[1]).unwrap();
         assert!(login.stale, "a login without a quorum says so");
-        one.read_stale(&mut newcomer);
-        let answer = refusal(newcomer.send(&one.chat, &one.names[1], "from a session that can only read"));
+        one.read_stale(&mut new_client);
+        let answer = refusal(new_client.send(&one.chat, &one.names[1], "from a session that can only read"));
         assert!(answer.contains("Nothing was stored") && answer.contains("only read"), "{answer}");
     }
 
@@ -119,8 +119,8 @@ fn one_of_three_reads_on_holds_writes_refuses_them_and_resumes() {
             answer.contains("stored") && answer.contains("1 of 3 servers can be reached, 2 are needed"),
             "{answer}"
         );
-        for place in dead {
-            let away = &cluster.nodes[place];
+        for index in dead {
+            let away = &cluster.nodes[index];
             assert!(answer.contains(&format!("{} ({})", away.name, away.address())), "{answer}");
         }
     }

@@ -1,4 +1,4 @@
-//! Members that an operator removes. They learn that, stop for good, and do not disturb the others.
+//! Member removal: a removed node learns of it, stops permanently, and does not disturb the others.
 
 use serde_json::json;
 use tests::cluster::{Cluster, Node};
@@ -16,8 +16,8 @@ fn remove(on: &Node, who: &str) -> Result<u64, String> {
     answer.map(|answer| answer["voters"].as_u64().expect("a number")).map_err(|error| error.to_string())
 }
 
-/// Checks the last lines of a removed node, and that it has deleted its copy of the cluster's key.
-fn check_farewell(printed: &str, node: &Node) {
+/// Checks the final output of a removed node, and that it has deleted its copy of the CA key.
+fn check_removal_notice(printed: &str, node: &Node) {
     let directory = node.dir.to_str().expect("a plain path");
     for part in [
         "was removed from cluster",
@@ -32,7 +32,7 @@ fn check_farewell(printed: &str, node: &Node) {
 }
 
 #[test]
-fn a_removed_server_is_told_ends_and_never_comes_back() {
+fn removed_node_exits_and_cannot_restart() {
     let mut cluster = Cluster::start(3);
     let load = Load::start(&cluster, 4);
     load.wait_for_more(50);
@@ -45,7 +45,7 @@ fn a_removed_server_is_told_ends_and_never_comes_back() {
     // The request goes to a follower, which forwards it to the leader.
     assert_eq!(remove(&cluster.nodes[by], &name), Ok(2));
     assert_eq!(cluster.nodes[gone].wait_end(), REMOVED);
-    check_farewell(&cluster.nodes[gone].printed(), &cluster.nodes[gone]);
+    check_removal_notice(&cluster.nodes[gone].printed(), &cluster.nodes[gone]);
     let called = format!("({name}, id {id})");
     assert!(cluster.nodes[gone].printed().contains(&called), "names may repeat: {}", cluster.nodes[gone].printed());
     let removed = cluster.nodes.remove(gone);
@@ -64,7 +64,7 @@ fn a_removed_server_is_told_ends_and_never_comes_back() {
     // The removed node remembers its removal.
     let again = removed.run_to_end(None);
     assert_eq!(again.status.code(), Some(REMOVED));
-    check_farewell(&String::from_utf8_lossy(&again.stderr), &removed);
+    check_removal_notice(&String::from_utf8_lossy(&again.stderr), &removed);
     // A join code for a new server does not help it either.
     let again = removed.run_to_end(Some(&cluster.nodes[0].invite()));
     assert_eq!(again.status.code(), Some(REMOVED));
@@ -78,7 +78,7 @@ fn a_removed_server_is_told_ends_and_never_comes_back() {
 }
 
 #[test]
-fn a_server_removed_in_its_absence_is_told_when_it_comes_also_after_everybody_restarted() {
+fn node_removed_while_down_exits_even_after_a_cluster_restart() {
     let mut cluster = Cluster::start(4);
     let leader = cluster.leader();
     let away: Vec<usize> = (0..4).filter(|&i| i != leader).take(1).collect();
@@ -101,7 +101,7 @@ fn a_server_removed_in_its_absence_is_told_when_it_comes_also_after_everybody_re
 
     let output = absent.run_to_end(None);
     assert_eq!(output.status.code(), Some(REMOVED), "{}", String::from_utf8_lossy(&output.stdout));
-    check_farewell(&String::from_utf8_lossy(&output.stderr), &absent);
+    check_removal_notice(&String::from_utf8_lossy(&output.stderr), &absent);
     assert_eq!(cluster.nodes[0].status().unwrap().term, term, "it disturbed the others");
 
     // The machine joins as a new server with its old name.
@@ -113,7 +113,7 @@ fn a_server_removed_in_its_absence_is_told_when_it_comes_also_after_everybody_re
 }
 
 #[test]
-fn a_leader_can_be_removed_from_outside_and_on_itself() {
+fn leader_can_be_removed_via_itself_or_a_follower() {
     let mut cluster = Cluster::start(4);
     let load = Load::start(&cluster, 4);
     for voters in [3, 2, 1] {
@@ -122,7 +122,7 @@ fn a_leader_can_be_removed_from_outside_and_on_itself() {
         let ask = if voters == 3 { leader } else { (leader + 1) % cluster.nodes.len() };
         assert_eq!(remove(&cluster.nodes[ask], &cluster.nodes[leader].name), Ok(voters));
         assert_eq!(cluster.nodes[leader].wait_end(), REMOVED);
-        check_farewell(&cluster.nodes[leader].printed(), &cluster.nodes[leader]);
+        check_removal_notice(&cluster.nodes[leader].printed(), &cluster.nodes[leader]);
         cluster.nodes.remove(leader);
         cluster.wait_voters(usize::try_from(voters).unwrap());
     }
@@ -131,7 +131,7 @@ fn a_leader_can_be_removed_from_outside_and_on_itself() {
 }
 
 #[test]
-fn of_two_removals_at_once_that_would_leave_nobody_one_is_refused() {
+fn concurrent_removals_cannot_remove_every_voter() {
     let mut cluster = Cluster::start(2);
     wait_until("both to have the key", || cluster.nodes.iter().all(|node| node.dir.join("ca.key").exists()));
     let answers = std::thread::scope(|scope| {
@@ -146,7 +146,7 @@ fn of_two_removals_at_once_that_would_leave_nobody_one_is_refused() {
 }
 
 #[test]
-fn a_removal_that_would_stop_the_cluster_is_refused_with_the_reason() {
+fn removal_that_would_lose_quorum_is_refused() {
     let mut cluster = Cluster::start(3);
     let leader = cluster.leader();
     let dead = cluster.follower();

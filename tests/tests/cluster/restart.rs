@@ -1,4 +1,4 @@
-//! Stops, kills and starts of a whole cluster, and the behaviour of a minority.
+//! Restarts and crashes of a whole cluster, and the behaviour of a minority.
 
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
@@ -16,7 +16,7 @@ fn start_all(cluster: &Cluster) {
 }
 
 #[test]
-fn a_cluster_that_lost_its_power_under_load_has_everything_it_promised() {
+fn whole_cluster_crash_under_load_keeps_acked_writes() {
     let cluster = Cluster::start(3);
     let load = Load::start(&cluster, 4);
     for _ in 0..2 {
@@ -51,7 +51,8 @@ fn a_server_keeps_the_locks_on_its_databases() {
 #[test]
 fn a_clean_restart_changes_nothing() {
     let cluster = Cluster::start(3);
-    let (mut client, chat) = Client::acquainted(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
+    let (mut client, chat) =
+        Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     client.send(&chat, "ann", "still there?").unwrap();
     cluster.stop();
     start_all(&cluster);
@@ -63,7 +64,7 @@ fn a_clean_restart_changes_nothing() {
 }
 
 #[test]
-fn a_known_node_starts_with_or_without_its_peers_named() {
+fn member_restarts_with_or_without_join_arguments() {
     let mut cluster = Cluster::start(1);
     let join = cluster.nodes[0].invite();
     cluster.join("n2", &join);
@@ -80,9 +81,10 @@ fn a_known_node_starts_with_or_without_its_peers_named() {
 }
 
 #[test]
-fn a_minority_shows_what_it_has_refuses_writes_and_says_what_is_missing() {
+fn minority_serves_stale_reads_refuses_writes_and_lists_missing_nodes() {
     let cluster = Cluster::start(3);
-    let (mut client, chat) = Client::acquainted(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
+    let (mut client, chat) =
+        Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     client.send(&chat, "ann", "before").unwrap();
     cluster.settle();
     cluster.stop();

@@ -1,5 +1,5 @@
-//! Lines between nodes that are long, slow or lossy. Writes succeed, no election happens because of the line, and a
-//! node that was away catches up.
+//! Links between nodes with high latency, low bandwidth or loss. Writes succeed, the link causes no election, and a
+//! node that was down catches up.
 
 use std::time::{Duration, Instant};
 
@@ -47,7 +47,7 @@ fn terms(cluster: &Cluster) -> Vec<u64> {
     cluster.running().filter_map(|node| node.status()).map(|status| status.term).collect()
 }
 
-/// Kills a node after its door is closed.
+/// Closes a node's proxy port, then kills the node.
 fn kill(cluster: &Cluster, network: &Network, node: usize) {
     network.close(cluster.nodes[node].address());
     cluster.nodes[node].kill();
@@ -80,7 +80,7 @@ fn works_at(round_trip: Duration) {
         let took = send(&mut client, conversation, 1, 100);
         assert!(took <= 4 * round_trip + Duration::from_millis(500), "a write took {took:?} at {round_trip:?}");
     }
-    assert_eq!(terms(&cluster), before, "nobody was elected for the length of a line");
+    assert_eq!(terms(&cluster), before, "link latency caused an election");
     let leader = cluster.leader();
     kill(&cluster, &network, leader);
     let (mut client, conversation) = at_the_leader(&cluster);
@@ -115,15 +115,15 @@ fn long_messages_do_not_stop_replication_at_20_megabits() {
     network.shape(Shape::round_trip(Duration::from_millis(2)).with_rate(20));
     let before = terms(&cluster);
     let took = send(&mut client, conversation, 16, LONG);
-    // Two copies of a megabyte take 0.84 s over one line of 20 Mbit/s.
+    // Two copies of a megabyte take 0.84 s over one 20 Mbit/s link.
     assert!(took < Duration::from_secs(5), "{took:?}");
     cluster.settle();
-    assert_eq!(terms(&cluster), before, "nobody was elected for the width of a line");
+    assert_eq!(terms(&cluster), before, "low bandwidth caused an election");
     cluster.stop();
 }
 
 #[test]
-fn whoever_missed_4_megabytes_at_100_megabits_catches_up_and_carries_on_when_the_leader_dies() {
+fn follower_catches_up_4_mb_at_100_megabits_and_survives_leader_loss() {
     let (cluster, network) = proxy::start(3);
     let (mut client, conversation) = at_the_leader(&cluster);
     let (leader, away) = (cluster.leader(), cluster.follower());

@@ -31,7 +31,7 @@ fn a_node_serves_both_codecs_and_stops_when_asked() {
 }
 
 #[test]
-fn the_ready_line_tells_what_scripts_need() {
+fn ready_line_has_the_fields_for_scripts() {
     let cluster = Cluster::empty();
     let node = cluster.new_node("alpha");
     let fields = node.start(None);
@@ -84,7 +84,7 @@ fn pipelined_requests_are_answered_in_order() {
 }
 
 #[test]
-fn a_request_in_pieces_and_a_half_closed_client_are_served() {
+fn fragmented_request_and_half_closed_client_are_served() {
     let mut cluster = Cluster::empty();
     let address = cluster.add_node().address();
     for codec in Codec::LEGACY {
@@ -123,7 +123,7 @@ fn bad_bytes_end_only_their_own_connection() {
 }
 
 #[test]
-fn more_clients_than_configured_are_told_so() {
+fn clients_over_the_connection_limit_are_refused() {
     let cluster = Cluster::empty();
     let mut node = cluster.new_node("n1");
     node.args = ["--max-clients".into(), "2".into()].into();
@@ -141,16 +141,16 @@ fn more_clients_than_configured_are_told_so() {
         }
     }
     drop(served);
-    wait_until("a place to be free", || Client::connect(node.address(), Codec::Samira1).is_ok());
+    wait_until("a connection slot to be free", || Client::connect(node.address(), Codec::Samira1).is_ok());
     node.stop();
 }
 
 #[test]
-fn an_idle_node_uses_no_processor_time() {
+fn idle_node_uses_no_cpu() {
     let mut cluster = Cluster::empty();
     let node = cluster.add_node();
     let _idle: Vec<_> = (0..50).map(|_| Client::connect(node.address(), Codec::Json).unwrap()).collect();
-    // The start must be over, because it uses processor time.
+    // Startup must be over, because it uses CPU time.
     wait_until("the greeting", || node.printed().contains("prints the line to run"));
     let pid = fs::read_link("/proc/self").is_ok().then(|| node.pid());
     let pid = pid.expect("Linux");
@@ -160,7 +160,7 @@ fn an_idle_node_uses_no_processor_time() {
         used = ticks(pid) - before;
         began.elapsed().as_secs() >= 2
     });
-    // A tick is a hundredth of a second, so this is 3 % of one processor, with an unoptimised build.
+    // A tick is 10 ms, so this is 3% of one CPU, with an unoptimised build.
     assert!(used <= 6, "{used} ticks of processor time in two idle seconds");
     cluster.nodes[0].stop();
 }
@@ -173,7 +173,7 @@ fn ticks(pid: u32) -> u64 {
 }
 
 #[test]
-fn a_node_that_cannot_start_says_why_and_what_to_do() {
+fn startup_failure_reports_cause_and_remedy() {
     let mut cluster = Cluster::empty();
     let first = cluster.add_node();
     let port = first.address();

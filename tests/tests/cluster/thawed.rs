@@ -1,5 +1,5 @@
-//! A node that was frozen, by SIGSTOP or because its machine slept. Afterwards it finds old requests in its sockets,
-//! which their clients have given up. A token in such a request looks used, and must not count as stolen.
+//! A node that resumes from a stall (SIGSTOP or system suspend) finds old requests in its sockets, which their clients
+//! have abandoned. A token in such a request looks reused, but must not be treated as stolen.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::SocketAddr;
@@ -16,8 +16,8 @@ use wire::v2::reply::Session;
 use wire::v2::request::{Resume, Signup};
 use wire::v2::{Code, Reply, Request};
 
-/// Length of a freeze. It is longer than a node may be delayed without noticing it.
-const STANDSTILL: Duration = Duration::from_secs(4);
+/// Length of a stall, long enough for the node to detect it.
+const STALL: Duration = Duration::from_secs(4);
 
 /// A device with its newest token.
 #[derive(Clone, Copy)]
@@ -62,7 +62,7 @@ impl DeviceLogin {
 }
 
 #[test]
-fn a_thawed_node_logs_nobody_out() {
+fn resume_request_delayed_by_a_stall_is_not_token_reuse() {
     let cluster = Cluster::start(3);
     let leader = cluster.leader();
     let (elsewhere, frozen) = (cluster.nodes[leader].address(), &cluster.nodes[(leader + 1) % 3]);
@@ -77,7 +77,7 @@ fn a_thawed_node_logs_nobody_out() {
         ann.come_back(elsewhere);
         ann.come_back(elsewhere);
         // If the client has closed its connection, only the elapsed time shows that its request is old.
-        wait_until("the standstill", || !stays || since.elapsed() > STANDSTILL);
+        wait_until("the stall to last long enough", || !stays || since.elapsed() > STALL);
         frozen.thaw();
         if let Some(mut left) = left {
             let answer = left.answer(asked, |reply| match reply {

@@ -1,11 +1,11 @@
-//! Five nodes that lose any two at the same instant, and continue.
+//! A cluster of five nodes stays available when any two crash at the same time.
 
 use tests::cluster::Cluster;
 use tests::load::Load;
 use tests::now;
 
 #[test]
-fn any_two_of_five_may_die_at_the_same_instant() {
+fn five_nodes_tolerate_any_two_simultaneous_crashes() {
     let cluster = Cluster::start(5);
     let load = Load::start(&cluster, 6);
     load.wait_for_more(50);

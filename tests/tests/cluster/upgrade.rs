@@ -1,6 +1,6 @@
-//! Upgrades: servers of different releases in one cluster, and directories that earlier builds have left.
+//! Upgrades: mixed-version clusters, and data directories from earlier builds.
 //!
-//! An earlier release is one that knows fewer rules, which `SAMIRA_TEST_RULE_LEVEL` makes of the present one.
+//! `SAMIRA_TEST_RULE_LEVEL` simulates an earlier release by lowering the highest cluster version that a node supports.
 
 use std::fs;
 use std::path::Path;
@@ -10,80 +10,80 @@ use tests::legacy_client::Client;
 use tests::load::Load;
 use tests::wait_until;
 use wire::codec::Codec;
-use wire::replication::command::RULE_LEVEL;
+use wire::replication::command::CLUSTER_VERSION;
 
 /// SHA-256 of `secret`, the password of both people in the old directories.
 const PASSWORD: &str = "2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b";
 
-/// Variable that makes an earlier release of a node.
+/// Environment variable that makes a node act as an earlier release.
 const KNOWN: &str = "SAMIRA_TEST_RULE_LEVEL";
 
-fn level(node: &Node) -> Option<u64> {
+fn version(node: &Node) -> Option<u64> {
     node.admin("status").ok()?["rule_level"].as_u64()
 }
 
-/// Stops a node, and starts it again as a release that knows these rules.
-fn exchange(cluster: &mut Cluster, place: usize, known: u16) {
-    cluster.nodes[place].stop();
-    cluster.nodes[place].env = vec![(KNOWN.into(), known.to_string().into())];
-    cluster.nodes[place].start(None);
+/// Restarts a node as a release that supports cluster versions up to `known`.
+fn restart_with_version(cluster: &mut Cluster, index: usize, known: u16) {
+    cluster.nodes[index].stop();
+    cluster.nodes[index].env = vec![(KNOWN.into(), known.to_string().into())];
+    cluster.nodes[index].start(None);
     cluster.wait_voters(3);
 }
 
 #[test]
-fn servers_are_upgraded_one_by_one_while_people_write() {
-    let before = RULE_LEVEL - 1;
+fn rolling_upgrade_under_load() {
+    let before = CLUSTER_VERSION - 1;
     let mut cluster = Cluster::start_prepared(3, |node| node.env.push((KNOWN.into(), before.to_string().into())));
     let load = Load::start(&cluster, 4);
-    // The leader goes first, and once back to the old release. That works until all have the new one.
+    // The leader is upgraded first, then downgraded once. A downgrade works until all nodes run the new release.
     let first = cluster.leader();
-    for known in [RULE_LEVEL, before] {
-        exchange(&mut cluster, first, known);
+    for known in [CLUSTER_VERSION, before] {
+        restart_with_version(&mut cluster, first, known);
         load.wait_for_more(100);
-        assert_eq!(level(&cluster.nodes[first]), Some(before.into()));
+        assert_eq!(version(&cluster.nodes[first]), Some(before.into()));
         let warnings = cluster.nodes[first].admin("status").unwrap()["warnings"].to_string();
-        assert_eq!(warnings.contains("run an older release"), known == RULE_LEVEL, "{warnings}");
+        assert_eq!(warnings.contains("run an older release"), known == CLUSTER_VERSION, "{warnings}");
     }
-    for place in 0..3 {
-        exchange(&mut cluster, place, RULE_LEVEL);
+    for index in 0..3 {
+        restart_with_version(&mut cluster, index, CLUSTER_VERSION);
         load.wait_for_more(100);
     }
-    wait_until("the new rules to be in force", || {
-        cluster.nodes.iter().all(|node| level(node) == Some(RULE_LEVEL.into()))
+    wait_until("the cluster version to rise", || {
+        cluster.nodes.iter().all(|node| version(node) == Some(CLUSTER_VERSION.into()))
     });
     load.wait_for_more(100);
     load.end(&cluster);
 }
 
 #[test]
-fn a_release_that_knows_too_little_stops_and_changes_nothing() {
+fn release_below_the_cluster_version_exits_without_changes() {
     let mut cluster = Cluster::start(3);
-    let old = vec![(KNOWN.to_owned(), (RULE_LEVEL - 1).to_string().into())];
-    Client::acquainted(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
+    let old = vec![(KNOWN.to_owned(), (CLUSTER_VERSION - 1).to_string().into())];
+    Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     cluster.settle();
-    let place = cluster.follower();
-    cluster.nodes[place].stop();
-    cluster.nodes[place].env = old.clone();
-    let printed = cluster.nodes[place].fails(None, 1);
+    let index = cluster.follower();
+    cluster.nodes[index].stop();
+    cluster.nodes[index].env = old.clone();
+    let printed = cluster.nodes[index].fails(None, 1);
     assert!(printed.contains("start this server with the release that the others run"), "{printed}");
     // Nor does it hold up the others.
     let other = &cluster.nodes[cluster.leader()];
-    assert_eq!(level(other), Some(RULE_LEVEL.into()));
-    let mut newcomer = cluster.new_node("n4");
-    newcomer.env = old;
-    let printed = newcomer.fails(Some(&other.invite()), 1);
+    assert_eq!(version(other), Some(CLUSTER_VERSION.into()));
+    let mut joiner = cluster.new_node("n4");
+    joiner.env = old;
+    let printed = joiner.fails(Some(&other.invite()), 1);
     assert!(printed.contains("start this server with the release that the others run"), "{printed}");
-    for node in [&mut newcomer, &mut cluster.nodes[place]] {
+    for node in [&mut joiner, &mut cluster.nodes[index]] {
         node.env.clear();
         node.start(None);
     }
-    cluster.nodes.push(newcomer);
+    cluster.nodes.push(joiner);
     cluster.wait_voters(4);
     cluster.settle();
 }
 
 #[test]
-fn directories_of_earlier_builds_go_on() {
+fn data_directories_of_earlier_builds_still_work() {
     let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("old");
     let mut builds = 0;
     for build in fs::read_dir(old).unwrap() {

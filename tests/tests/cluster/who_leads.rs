@@ -1,4 +1,4 @@
-//! Reports about the leader. They are correct even if nothing happens that would reveal a change.
+//! Leadership and reachability as reported to clients and operators, which must be correct even in an idle cluster.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::SocketAddr;
@@ -9,7 +9,7 @@ use serde_json::json;
 use tests::cluster::{Cluster, Node};
 use tests::grpc::channel;
 use tests::v2_client::{Client, leader_of};
-use tests::{PATIENCE, now, wait_until};
+use tests::{WAIT_TIMEOUT, now, wait_until};
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
@@ -22,7 +22,7 @@ fn is_serving(address: SocketAddr) -> bool {
         let request = HealthCheckRequest { service: SERVICE_NAME.to_owned() };
         HealthClient::new(channel(address).await).check(request).await.unwrap().into_inner().status()
     };
-    let status = tests::runtime().block_on(async { tokio::time::timeout(PATIENCE, ask).await.unwrap() });
+    let status = tests::runtime().block_on(async { tokio::time::timeout(WAIT_TIMEOUT, ask).await.unwrap() });
     status == ServingStatus::Serving
 }
 
@@ -44,7 +44,7 @@ fn expect_pushed(client: &mut Client, leader: Option<&str>) {
 }
 
 #[test]
-fn a_leader_that_nobody_acknowledges_does_not_say_that_it_leads() {
+fn leader_without_quorum_stops_reporting_itself_as_leader() {
     let cluster = Cluster::start(3);
     let leader = cluster.leader();
     let node = &cluster.nodes[leader];
@@ -68,7 +68,7 @@ fn a_leader_that_nobody_acknowledges_does_not_say_that_it_leads() {
 }
 
 #[test]
-fn a_node_that_starts_again_tells_who_leads() {
+fn restarted_node_reports_the_leader() {
     let cluster = Cluster::start(3);
     let leader = cluster.nodes[cluster.leader()].name.clone();
     let node = &cluster.nodes[cluster.follower()];
@@ -80,12 +80,12 @@ fn a_node_that_starts_again_tells_who_leads() {
     cluster.stop();
 }
 
-/// Longest time until a death shows in the status. An idle link only notices it after three seconds, which would
+/// Maximum time until a crash shows in the status. An idle link would detect it only after three seconds, which would
 /// mislead an operator.
 const SHOWN_WITHIN: Duration = Duration::from_millis(1500);
 
 #[test]
-fn a_killed_server_is_shown_as_not_reached_at_once() {
+fn killed_node_is_promptly_shown_as_unreachable() {
     let cluster = Cluster::start(3);
     let leader = cluster.leader();
     let [dead, other] = [1, 2].map(|step| (leader + step) % 3);
@@ -94,9 +94,9 @@ fn a_killed_server_is_shown_as_not_reached_at_once() {
     let name = &cluster.nodes[dead].name;
     cluster.nodes[dead].kill();
     let died = now();
-    for place in [leader, other] {
+    for index in [leader, other] {
         wait_until("the death to be shown", || {
-            let status = cluster.nodes[place].admin("status").unwrap();
+            let status = cluster.nodes[index].admin("status").unwrap();
             let members = status["members"].as_array().unwrap();
             let away: Vec<_> = members.iter().filter(|member| member["connected"] == false).collect();
             away.len() == 1 && away[0]["name"] == **name && status["warning"].to_string().contains(&**name)

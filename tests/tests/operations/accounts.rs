@@ -1,4 +1,4 @@
-//! Accounts in the hands of an operator: a new password for somebody who has forgotten it, and the end of an account.
+//! Account administration: password reset, account deletion and `logout-all`.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use data_encoding::HEXLOWER;
@@ -35,7 +35,7 @@ fn log_in(node: &Node, username: &str, password: &str) -> Option<Code> {
 }
 
 #[test]
-fn an_operator_gives_somebody_a_new_password_and_deletes_an_account() {
+fn operator_resets_a_password_and_deletes_an_account() {
     let cluster = Cluster::start(3);
     let [here, there] = [&cluster.nodes[0], &cluster.nodes[1]];
     let mut ann = Client::logged_in(there.address(), Codec::Samira2, "ann").unwrap();

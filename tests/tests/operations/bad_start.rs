@@ -1,5 +1,5 @@
-//! Nodes that cannot start. Each reports the reason and a remedy, and ends with an exit code. It never panics or starts
-//! only partly.
+//! Startup failures. Each must report the cause and a remedy, and exit with the right code, without a panic or a
+//! partial start.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
@@ -58,7 +58,7 @@ fn start_on(dir: &Path) -> Command {
 }
 
 #[test]
-fn every_wrong_flag_and_variable_is_named() {
+fn invalid_flags_and_variables_are_named_in_the_error() {
     let mut wrong = Wrong::default();
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
@@ -110,7 +110,7 @@ fn every_wrong_flag_and_variable_is_named() {
 }
 
 #[test]
-fn a_wrong_configuration_file_is_named_with_the_place() {
+fn invalid_config_file_is_reported_with_its_location() {
     let mut wrong = Wrong::default();
     let dir = tempfile::tempdir().unwrap();
     let cases: &[(&str, &[u8], &[&str])] = &[
@@ -145,7 +145,7 @@ fn a_wrong_configuration_file_is_named_with_the_place() {
 }
 
 #[test]
-fn a_taken_port_is_named_with_the_remedy() {
+fn port_in_use_is_reported_with_a_remedy() {
     let mut wrong = Wrong::default();
     let dir = tempfile::tempdir().unwrap();
     // No other test uses this address. On 127.0.0.1 another test might have the same port of the other protocol.
@@ -165,7 +165,7 @@ fn a_taken_port_is_named_with_the_remedy() {
 }
 
 #[test]
-fn a_data_directory_that_cannot_be_used_is_named_with_the_remedy() {
+fn unusable_data_directory_is_reported_with_a_remedy() {
     let mut wrong = Wrong::default();
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("file");
@@ -189,7 +189,7 @@ fn a_data_directory_that_cannot_be_used_is_named_with_the_remedy() {
 }
 
 #[test]
-fn a_data_directory_serves_one_node() {
+fn data_directory_is_locked_against_a_second_node() {
     let mut wrong = Wrong::default();
     let mut cluster = Cluster::empty();
     let node = cluster.add_node();
@@ -210,7 +210,7 @@ impl Served {
     fn new() -> Self {
         let mut cluster = Cluster::empty();
         let node = cluster.add_node();
-        let (mut client, chat) = Client::acquainted(node.address(), Codec::Json, ["alice", "bob"]).unwrap();
+        let (mut client, chat) = Client::with_conversation(node.address(), Codec::Json, ["alice", "bob"]).unwrap();
         for number in 0..20 {
             client.send(&chat, "alice", &format!("message {number}")).unwrap();
         }
@@ -237,9 +237,9 @@ impl Served {
 }
 
 #[test]
-fn a_broken_identity_is_named_with_the_remedy() {
+fn corrupt_identity_is_reported_with_a_remedy() {
     let mut served = Served::new();
-    let stranger = Served::new();
+    let other_cluster = Served::new();
     let garbage: &[(&str, &[u8])] =
         &[("empty", b""), ("garbage", b"\xff\xfe\x00garbage"), ("half", b"{\"node\": 12,"), ("another shape", b"[]")];
     for file in ["node.json", "node.key", "node.crt", "ca.crt", "ca.key"] {
@@ -253,7 +253,7 @@ fn a_broken_identity_is_named_with_the_remedy() {
     }
     for file in ["node.key", "node.crt", "ca.crt", "ca.key"] {
         let exchange = |dir: &Path| {
-            fs::copy(stranger.original.join(file), dir.join(file)).unwrap();
+            fs::copy(other_cluster.original.join(file), dir.join(file)).unwrap();
         };
         served.refused(&format!("{file}: another node's"), exchange, &[file, "join"]);
     }
@@ -263,7 +263,7 @@ fn a_broken_identity_is_named_with_the_remedy() {
 }
 
 #[test]
-fn a_broken_database_is_named_with_the_remedy() {
+fn corrupt_database_is_reported_with_a_remedy() {
     let mut served = Served::new();
     for file in ["log.db", "state.db"] {
         let write = |content: Vec<u8>| move |dir: &Path| fs::write(dir.join(file), content).unwrap();

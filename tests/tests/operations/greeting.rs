@@ -1,5 +1,5 @@
-//! Text that a starting node prints for its operator, compared with the golden files `snapshots/start-up/*.txt`.
-//! Addresses, names and codes are replaced by words. With `UPDATE_GOLDENS=1` the test writes the files anew.
+//! Compares a node's startup banner with the golden files `snapshots/start-up/*.txt`. Addresses, names and codes are
+//! replaced by placeholders. `UPDATE_GOLDENS=1` rewrites the files.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
@@ -8,8 +8,8 @@ use std::path::Path;
 use tests::cluster::{Cluster, Join, Node};
 use tests::wait_for;
 
-/// Start-up text of the last start.
-fn last_greeting(node: &Node) -> String {
+/// Banner of the most recent start.
+fn last_banner(node: &Node) -> String {
     let first = format!("Samira server {} of cluster", node.name);
     wait_for("the start-up text", || {
         let printed = node.printed();
@@ -36,7 +36,7 @@ fn between<'t>(text: &'t str, after: &str, ends: &[char]) -> &'t str {
 
 #[track_caller]
 fn check(golden: &str, node: &Node, others: &[(&Node, &str)]) {
-    let text = last_greeting(node);
+    let text = last_banner(node);
     let port = node.address().port();
     let pin = between(&text, "#", &['\n']).to_owned();
     let mut normal = text.clone();
@@ -87,8 +87,8 @@ fn check(golden: &str, node: &Node, others: &[(&Node, &str)]) {
 }
 
 /// Starts a node with the arguments that the last one has printed for other machines.
-fn join_by_greeting(cluster: &mut Cluster, name: &str) {
-    let text = last_greeting(cluster.nodes.last().unwrap());
+fn join_by_banner(cluster: &mut Cluster, name: &str) {
+    let text = last_banner(cluster.nodes.last().unwrap());
     let join =
         Join { peer: between(&text, "--peers ", &[' ']).into(), code: between(&text, "--join-code ", &['\n']).into() };
     let mut joiner = cluster.new_node(name);
@@ -98,20 +98,20 @@ fn join_by_greeting(cluster: &mut Cluster, name: &str) {
 }
 
 #[test]
-fn every_start_says_what_the_node_is_and_what_to_run_next() {
+fn startup_banner_matches_the_goldens() {
     let mut cluster = Cluster::empty();
-    let mut founder = cluster.new_node("alpha");
-    founder.set_address(([0, 0, 0, 0], 0).into());
-    founder.on_terminal = true;
-    cluster.start_node(founder, None);
+    let mut first = cluster.new_node("alpha");
+    first.set_address(([0, 0, 0, 0], 0).into());
+    first.on_terminal = true;
+    cluster.start_node(first, None);
     check("founder.txt", &cluster.nodes[0], &[]);
 
-    join_by_greeting(&mut cluster, "beta");
+    join_by_banner(&mut cluster, "beta");
     check("joiner.txt", &cluster.nodes[1], &[(&cluster.nodes[0], "FOUNDER-PORT")]);
 
     // With two servers a joining node prints a warning, with three it does not, even before they are voters.
-    join_by_greeting(&mut cluster, "gamma");
-    let text = last_greeting(&cluster.nodes[2]);
+    join_by_banner(&mut cluster, "gamma");
+    let text = last_banner(&cluster.nodes[2]);
     assert!(!text.contains("WARNING"), "{text}");
     cluster.stop();
 

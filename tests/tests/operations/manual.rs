@@ -178,7 +178,7 @@ fn every_command_of_the_manual_works() {
     wait_for("the server to lead alone", || first.leads().then_some(()));
     first.stop();
 
-    // All are lost, and a backup founds the cluster again.
+    // All servers are lost, and the cluster is restored from a backup.
     let mut restored = Node::new(place.path(), "restored");
     let again = here(&restored);
     page.run(

@@ -1,4 +1,4 @@
-//! Pages for programs that watch a node, and the files in `docs/monitoring` that use them.
+//! Health and metrics endpoints, `node doctor`, and the files in `docs/monitoring` that use the metrics.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::collections::BTreeSet;
@@ -51,7 +51,7 @@ fn value(metrics: &str, name: &str) -> f64 {
     line.unwrap_or_else(|| panic!("no {name} in {metrics}")).parse().unwrap()
 }
 
-/// All names that begin like those of a measurement.
+/// All words that look like metric names.
 fn names(text: &str) -> BTreeSet<&str> {
     let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
     let words = words.filter(|word| word.starts_with("samira_") || word.starts_with("process_"));
@@ -60,9 +60,9 @@ fn names(text: &str) -> BTreeSet<&str> {
 }
 
 #[test]
-fn a_node_shows_how_it_is_and_whether_it_is_ready() {
+fn serves_liveness_readiness_and_metrics() {
     let cluster = Cluster::start_prepared(3, watched());
-    Client::acquainted(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
+    Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     for node in &cluster.nodes {
         assert_eq!(get(node, "/livez"), (200, "ok\n".into()));
         assert_eq!(get(node, "/readyz"), (200, "ok\n".into()));
@@ -72,7 +72,7 @@ fn a_node_shows_how_it_is_and_whether_it_is_ready() {
     assert_eq!(code, 200);
     assert_eq!(value(&metrics, "samira_voters_reached"), 3.0);
     assert!(value(&metrics, "samira_write_seconds_count") >= 2.0, "two accounts were made here");
-    assert!(value(&metrics, "samira_log_flush_seconds_count") > 0.0);
+    assert!(value(&metrics, "samira_log_fsync_seconds_count") > 0.0);
     assert!(metrics.ends_with("# EOF\n"));
 
     cluster.nodes[1].kill();
@@ -85,7 +85,7 @@ fn a_node_shows_how_it_is_and_whether_it_is_ready() {
 }
 
 #[test]
-fn the_manual_and_the_files_for_prometheus_name_what_there_is() {
+fn docs_alerts_and_dashboard_match_the_exported_metrics() {
     let backups = tempfile::tempdir().unwrap();
     let mut watch = watched();
     let cluster = Cluster::start_prepared(2, |node| {
@@ -106,7 +106,7 @@ fn the_manual_and_the_files_for_prometheus_name_what_there_is() {
         let used = names(&text);
         assert!(!used.is_empty(), "{file} uses nothing");
         for name in used {
-            // Counters and distributions have several lines, each with an ending of its own.
+            // Counters and histograms have several series, each with its own suffix.
             let base = ["_total", "_bucket", "_count", "_sum"].iter().find_map(|ending| name.strip_suffix(ending));
             assert!(there.contains(name) || base.is_some_and(|base| there.contains(base)), "{file} has {name}");
         }
@@ -117,7 +117,7 @@ fn the_manual_and_the_files_for_prometheus_name_what_there_is() {
 }
 
 #[test]
-fn the_doctor_finds_a_server_that_is_gone() {
+fn doctor_reports_a_dead_node() {
     let cluster = Cluster::start(3);
     let directory = cluster.nodes[0].dir.to_str().unwrap();
     let examine = || {
@@ -177,7 +177,7 @@ fn doctor_reports_a_hung_disk_on_another_node() {
 }
 
 #[test]
-fn a_server_elsewhere_tells_what_it_tells_every_client() {
+fn status_works_remotely_with_connect() {
     let cluster = Cluster::start(2);
     let address = cluster.nodes[1].address().to_string();
     let (code, status) = ask(&["status", "--connect", &address], &[]);
@@ -192,7 +192,7 @@ fn a_server_elsewhere_tells_what_it_tells_every_client() {
 }
 
 #[test]
-fn a_running_server_logs_more_when_it_is_asked() {
+fn log_level_can_be_changed_at_runtime() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     let own = ["--data-dir", node.dir.to_str().unwrap()];

@@ -1,4 +1,4 @@
-//! The Debian packages, and the server as a service of systemd.
+//! The Debian packages, and the node as a systemd service.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
@@ -6,7 +6,7 @@ use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::process::Command;
 
-use tests::PATIENCE;
+use tests::WAIT_TIMEOUT;
 use tests::cluster::{Cluster, Node, built, program, run_to_end, run_within};
 
 fn succeeds(command: &mut Command) -> String {
@@ -22,7 +22,7 @@ fn files(directory: &Path) -> Vec<String> {
 }
 
 #[test]
-fn the_packages_are_installed_and_leave_nothing_behind() {
+fn packages_install_and_purge_cleanly() {
     let place = tempfile::tempdir().unwrap();
     let (programs, out, machine) =
         (place.path().join("programs"), place.path().join("out"), place.path().join("machine"));
@@ -33,7 +33,7 @@ fn the_packages_are_installed_and_leave_nothing_behind() {
     let mut dist = program("xtask");
     dist.arg("dist").arg("--programs").arg(&programs).arg("--out").arg(&out);
     // To compress the programs takes longer than anything else that a test waits for.
-    let packed = run_within(4 * PATIENCE, &mut dist);
+    let packed = run_within(4 * WAIT_TIMEOUT, &mut dist);
     assert!(packed.status.success(), "{packed:?}");
     let sums = succeeds(Command::new("sha256sum").current_dir(&out).args(["--check", "SHA256SUMS"]));
     let packages = sums.lines().filter_map(|line| line.strip_suffix(": OK")).filter(|file| file.ends_with(".deb"));
@@ -72,11 +72,11 @@ fn the_packages_are_installed_and_leave_nothing_behind() {
 }
 
 #[test]
-fn systemd_is_told_when_the_server_is_ready_lives_and_stops() {
+fn notifies_systemd_of_ready_watchdog_and_stopping() {
     let place = tempfile::tempdir().unwrap();
     let path = place.path().join("notify");
     let socket = UnixDatagram::bind(&path).unwrap();
-    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    socket.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     let wait_for = |expected: &str| {
         let mut message = [0; 256];
         loop {

@@ -1,4 +1,4 @@
-//! `node reload`, and the settings that delete data: a running server takes over another configuration file.
+//! `node reload`, and retention settings that delete data.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
@@ -47,7 +47,7 @@ fn cluster_with_old_messages(count: usize) -> (Cluster, String) {
 /// Waits until the message of last year is deleted, and returns the others. One command would delete all that are due.
 fn kept(node: &Node, chat: &str) -> Vec<String> {
     tests::wait_for("the oldest message to be deleted", || {
-        // A page that is open keeps its places, so each look is one of a new client.
+        // An open page keeps placeholders for deleted messages, so each check uses a new client.
         let mut ann = Client::logged_in(node.address(), Codec::Json, "ann").unwrap();
         let texts: Vec<_> = ann.messages(chat, "ann").unwrap().into_iter().map(|message| message.content).collect();
         (texts.len() < 3).then_some(texts)

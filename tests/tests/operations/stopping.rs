@@ -1,4 +1,4 @@
-//! Ends of a node: the signals that stop it, and output that cannot be written, which does not.
+//! Shutdown: signals stop a node, and unwritable output does not.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs::{File, OpenOptions};
@@ -12,7 +12,7 @@ use rustix::process::Signal;
 use tests::cluster::{Cluster, Join, Node, built};
 use tests::load::Load;
 use tests::v2_client::Client;
-use tests::{PATIENCE, Running, legacy_client, wait_for, wait_until};
+use tests::{Running, WAIT_TIMEOUT, legacy_client, wait_for, wait_until};
 use wire::codec::Codec;
 use wire::v2::{Code, Event};
 
@@ -36,7 +36,7 @@ fn has_ended(process: &mut Running) -> bool {
 }
 
 #[test]
-fn a_closed_terminal_ends_a_node_cleanly_and_signals_without_a_meaning_do_not() {
+fn sighup_stops_a_node_cleanly_and_unused_signals_are_ignored() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     for signal in [Signal::USR1, Signal::USR2, Signal::ALARM, Signal::VTALARM, Signal::PROF, Signal::IO] {
@@ -79,7 +79,7 @@ fn bye(client: &mut Client) -> Code {
 }
 
 #[test]
-fn clients_are_told_that_a_node_stops() {
+fn clients_are_notified_of_shutdown() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     let mut clients = [Codec::Samira2, Codec::Json2].map(|codec| Client::connect(node.address(), codec).unwrap());
@@ -92,7 +92,7 @@ fn clients_are_told_that_a_node_stops() {
 }
 
 #[test]
-fn a_leader_that_stops_is_succeeded_before_its_end() {
+fn leader_transfers_leadership_before_shutdown() {
     let cluster = Cluster::start(3);
     let load = Load::start(&cluster, 6);
     for _ in 0..3 {
@@ -122,7 +122,7 @@ fn clients_of_a_removed_node_are_told_to_go_to_another() {
 }
 
 #[test]
-fn a_first_signal_does_not_hurry_a_node_that_stops_by_itself() {
+fn first_signal_does_not_abort_a_shutdown_in_progress() {
     let cluster = Cluster::start(2);
     let (gone, asked) = (&cluster.nodes[cluster.follower()], &cluster.nodes[cluster.leader()]);
     // A removed node waits for the commands that are under way.
@@ -135,7 +135,7 @@ fn a_first_signal_does_not_hurry_a_node_that_stops_by_itself() {
 }
 
 #[test]
-fn a_second_signal_ends_a_node_that_still_waits_for_something() {
+fn second_signal_aborts_a_graceful_shutdown() {
     let cluster = Cluster::start(2);
     let (node, other) = (&cluster.nodes[0], &cluster.nodes[1]);
     let mut client = legacy_client::Client::connect(node.address(), Codec::Json).unwrap();
@@ -155,12 +155,12 @@ fn a_second_signal_ends_a_node_that_still_waits_for_something() {
 }
 
 #[test]
-fn a_node_whose_output_nobody_takes_waits_for_its_peers_all_the_same() {
+fn unwritable_output_does_not_stop_a_joining_node() {
     let cluster = Cluster::start(1);
     let code = cluster.nodes[0].invite().code;
     // This peer receives everything and answers nothing.
     let peer = UdpSocket::bind("127.0.0.1:0").unwrap();
-    peer.set_read_timeout(Some(PATIENCE)).unwrap();
+    peer.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     let node = cluster.new_node("joiner");
     let join = Join { peer: peer.local_addr().unwrap().to_string(), code };
     let mut joiner = Running(node.command(Some(&join)).stdout(full()).stderr(full()).spawn().unwrap());
@@ -173,7 +173,7 @@ fn a_node_whose_output_nobody_takes_waits_for_its_peers_all_the_same() {
 }
 
 #[test]
-fn a_node_whose_output_nobody_takes_serves() {
+fn unwritable_output_does_not_stop_a_serving_node() {
     let cluster = Cluster::empty();
     let node = cluster.new_node("n1");
     let mut process = Running(node.command(None).stdout(full()).stderr(full()).spawn().unwrap());
@@ -182,7 +182,7 @@ fn a_node_whose_output_nobody_takes_serves() {
         assert!(!has_ended(&mut process), "it has ended");
         serves(&node)
     });
-    // The next requests take longer than the greeting, which is the last output of a start.
+    // The next requests take longer than the banner, which is the last output at startup.
     wait_until("the greeting", || node.admin("members").is_ok() && serves(&node));
     let pid = rustix::process::Pid::from_child(&process.0);
     rustix::process::kill_process(pid, Signal::TERM).unwrap();
@@ -205,14 +205,14 @@ fn blocked_output_does_not_stall_a_node_or_its_shutdown() {
         node.admin("join-code").unwrap();
         node.admin("status").unwrap()["log_lines_dropped"].as_u64() > Some(0)
     });
-    legacy_client::Client::acquainted(address, Codec::Json, ["ann", "bob"]).unwrap();
+    legacy_client::Client::with_conversation(address, Codec::Json, ["ann", "bob"]).unwrap();
     rustix::process::kill_process(rustix::process::Pid::from_child(&process.0), Signal::TERM).unwrap();
     let status = wait_for("the node to exit", || process.0.try_wait().unwrap());
     assert!(status.success(), "{status}");
 }
 
 #[test]
-fn what_commands_print_may_be_read_in_part_but_not_lost() {
+fn commands_tolerate_a_closed_pipe_but_fail_on_unwritable_output() {
     let cluster = Cluster::start(1);
     let dir = &cluster.nodes[0].dir;
     let line = format!("'{}' status --data-dir '{}'", built("node").display(), dir.display());

@@ -9,7 +9,7 @@ use std::thread;
 
 use rustix::process::{Pid, Signal, kill_process};
 use tests::cluster::built;
-use tests::{PATIENCE, now, wait_for, wait_until};
+use tests::{WAIT_TIMEOUT, now, wait_for, wait_until};
 
 const NODES: u16 = 3;
 
@@ -49,7 +49,7 @@ impl Xtask {
 
     /// Waits for a line with all of these words.
     fn expect(&mut self, words: &[&str]) -> String {
-        let deadline = now() + PATIENCE;
+        let deadline = now() + WAIT_TIMEOUT;
         loop {
             let line = self.lines.recv_timeout(deadline.saturating_duration_since(now()));
             let Ok(line) = line else { panic!("no line with {words:?} in:\n{}", self.seen.join("\n")) };

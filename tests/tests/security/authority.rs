@@ -1,4 +1,4 @@
-//! Replacement of the authority under load. No client or server is cut off, and the old key is useless in the end.
+//! CA rotation under load, and forged node identities. No client or server is cut off, and the old key ends up useless.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::process::{Command as Program, Output};
@@ -12,20 +12,20 @@ use rustls::pki_types::pem::PemObject;
 use serde_json::{Value, json};
 use tests::cluster::{Cluster, Node, built, run_to_end};
 use tests::device::{Device, link};
-use tests::impostor::{Impostor, PeerLink, Thief, server_config};
+use tests::impostor::{Impostor, PeerLink, StolenKeys, server_config};
 use tests::load::Load;
 use tests::wait_until;
 use wire::replication::command::{Command as Write, Outcome, Refusal, Writer};
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
-/// Sends one request of the command `node authority rotate`.
+/// Sends one request of the command `node ca rotate`.
 fn rotate(node: &Node, finish: bool) -> Result<Value, String> {
     node.ask(&json!({ "command": "rotate-authority", "finish": finish })).map_err(|error| error.to_string())
 }
 
-/// Runs the command `node authority rotate`.
+/// Runs the command `node ca rotate`.
 fn rotate_by_command(node: &Node, more: &[&str]) -> Output {
-    run_to_end(Program::new(built("node")).args(["authority", "rotate", "--data-dir"]).arg(&node.dir).args(more))
+    run_to_end(Program::new(built("node")).args(["ca", "rotate", "--data-dir"]).arg(&node.dir).args(more))
 }
 
 fn pin(node: &Node) -> String {
@@ -33,14 +33,14 @@ fn pin(node: &Node) -> String {
 }
 
 /// Sends a message to the device's own account and waits until it is stored.
-fn note_down(device: &mut Device, name: &str, text: &str) {
+fn send_note(device: &mut Device, name: &str, text: &str) {
     let to = Target::Username(name.into());
-    device.ask_until_reached(&Command::Send { to, text: text.to_owned().into() });
+    device.ask_retrying(&Command::Send { to, text: text.to_owned().into() });
     device.wait_written();
 }
 
 /// Whether a client with this pin accepts a server with this certificate.
-fn is_believed(pin: &str, server: &Impostor) -> bool {
+fn is_trusted(pin: &str, server: &Impostor) -> bool {
     let config = server_config(server.chain(), server.key.clone_key(), &[tls::ALPN]);
     let mut server = rustls::ServerConnection::new(Arc::new(config)).unwrap();
     let (mut client, _) = tls::connect(pin.parse().unwrap(), None).unwrap();
@@ -62,7 +62,7 @@ fn is_believed(pin: &str, server: &Impostor) -> bool {
 }
 
 #[test]
-fn an_authority_is_replaced_while_clients_and_servers_stay() {
+fn ca_rotation_under_load_keeps_clients_and_nodes_connected() {
     let mut cluster = Cluster::start(4);
     let profiles = tempfile::tempdir().unwrap();
     let load = Load::start(&cluster, 4);
@@ -73,12 +73,12 @@ fn an_authority_is_replaced_while_clients_and_servers_stay() {
         .map(|(at, name)| (name, Device::signed_up(&profiles.path().join(name), &cluster.nodes[at], name)))
         .collect();
     for (name, device) in &mut devices {
-        note_down(device, name, "before");
+        send_note(device, name, "before");
     }
 
     // A copy of a server's disk, taken shortly before the server is removed.
     let gone = cluster.follower();
-    let thief = Thief::copying(&cluster.nodes[gone]);
+    let thief = StolenKeys::copying(&cluster.nodes[gone]);
     let leader = cluster.leader();
     cluster.nodes[leader].ask(&json!({ "command": "remove-member", "member": cluster.nodes[gone].name })).unwrap();
     assert_eq!(cluster.nodes[gone].wait_end(), 3);
@@ -86,16 +86,16 @@ fn an_authority_is_replaced_while_clients_and_servers_stay() {
     cluster.wait_voters(3);
     let first_link = link(&cluster.nodes[0]);
 
-    // The leader dies in the middle of the change. While one voter is frozen, the new authority is only offered.
+    // The leader dies during the rotation. While one voter is frozen, the new CA is only offered.
     let (leader, frozen) = (cluster.leader(), cluster.follower());
     let asked = (0..3).find(|&i| i != leader && i != frozen).unwrap();
     cluster.nodes[frozen].freeze();
     std::thread::scope(|scope| {
         let nodes = &cluster.nodes;
         let rotation = scope.spawn(move || rotate_by_command(&nodes[asked], &[]));
-        wait_until("an authority to be offered", || {
+        wait_until("a new CA to be offered", || {
             let status = nodes[asked].admin("status").unwrap();
-            status["warnings"].to_string().contains("authority")
+            status["warnings"].to_string().contains(" CA is ")
         });
         nodes[leader].kill();
         nodes[frozen].thaw();
@@ -110,8 +110,7 @@ fn an_authority_is_replaced_while_clients_and_servers_stay() {
     wait_until("the dead one to follow", || pin(&cluster.nodes[leader]) == new);
     load.wait_for_more(50);
 
-    // While both authorities are valid, a client with the old link signs up, a server joins, and all servers restart in
-    // turn.
+    // While both CAs are valid, a client with the old link signs up, a server joins, and all servers restart in turn.
     let mut late = Device::start(&profiles.path().join("cyd"), first_link);
     late.sign_up("cyd");
     devices.push(("cyd", late));
@@ -119,7 +118,7 @@ fn an_authority_is_replaced_while_clients_and_servers_stay() {
     cluster.join("n5", &cluster.nodes[asked].invite());
     cluster.wait_voters(4);
     for (name, device) in &mut devices {
-        note_down(device, name, "between");
+        send_note(device, name, "between");
     }
     for place in 0..cluster.nodes.len() {
         cluster.nodes[place].stop();
@@ -130,13 +129,13 @@ fn an_authority_is_replaced_while_clients_and_servers_stay() {
         // The device makes a new connection with the pin that it received from the cluster.
         device.cut();
         device.resume();
-        note_down(device, name, "by the new pin");
+        send_note(device, name, "by the new pin");
     }
 
-    // The second step ends the old authority.
+    // The second step retires the old CA.
     assert_eq!(rotate(&cluster.nodes[0], true).unwrap()["pin"], new.as_str());
     assert!(rotate(&cluster.nodes[0], true).unwrap_err().contains("only one"));
-    wait_until("every server to have one authority", || {
+    wait_until("every server to have one CA", || {
         cluster.nodes.iter().all(|node| {
             let here = std::fs::read_to_string(node.dir.join("ca.crt")).unwrap();
             !node.dir.join("next-ca.crt").exists()
@@ -151,7 +150,7 @@ fn an_authority_is_replaced_while_clients_and_servers_stay() {
     for (name, device) in &mut devices {
         device.cut();
         device.resume();
-        note_down(device, name, "after");
+        send_note(device, name, "after");
     }
     cluster.join("n6", &cluster.nodes[0].invite());
     cluster.wait_voters(5);
@@ -160,7 +159,7 @@ fn an_authority_is_replaced_while_clients_and_servers_stay() {
     // With the old key an attacker can pose as a server only to clients with the old pin. No client of the cluster has
     // it any more.
     let forged = thief.as_node(7);
-    assert!(is_believed(&old, &forged) && !is_believed(&new, &forged));
+    assert!(is_trusted(&old, &forged) && !is_trusted(&new, &forged));
     for victim in &cluster.nodes {
         let living = cluster.nodes.iter().find(|node| node.name != victim.name).unwrap();
         for claimed in [7, u64::from_str_radix(&living.id(), 16).unwrap()] {
@@ -179,26 +178,26 @@ fn an_authority_is_replaced_while_clients_and_servers_stay() {
 }
 
 #[test]
-fn a_server_joins_while_a_frozen_one_holds_up_the_new_authority() {
+fn node_joins_while_a_stalled_voter_delays_ca_rotation() {
     let mut cluster = Cluster::start(3);
     let (asked, frozen) = (cluster.leader(), cluster.follower());
     let (old, code) = (pin(&cluster.nodes[asked]), cluster.nodes[asked].invite());
     cluster.nodes[frozen].freeze();
-    let (newcomer, done) = std::thread::scope(|scope| {
+    let (joiner, done) = std::thread::scope(|scope| {
         let nodes = &cluster.nodes;
         let rotation = scope.spawn(move || rotate_by_command(&nodes[asked], &[]));
-        wait_until("an authority to be offered", || {
-            nodes[asked].admin("status").unwrap()["warnings"].to_string().contains("authority")
+        wait_until("a new CA to be offered", || {
+            nodes[asked].admin("status").unwrap()["warnings"].to_string().contains(" CA is ")
         });
-        let newcomer = cluster.new_node("n4");
-        newcomer.start(Some(&code));
-        (newcomer, rotation.join().unwrap())
+        let joiner = cluster.new_node("n4");
+        joiner.start(Some(&code));
+        (joiner, rotation.join().unwrap())
     });
     let printed = String::from_utf8_lossy(&done.stderr);
     let reason = format!("waiting: not every server has the new key yet: {} (", cluster.nodes[frozen].name);
     assert!(done.status.success() && printed.contains(&reason), "{printed}");
     cluster.nodes[frozen].thaw();
-    cluster.nodes.push(newcomer);
+    cluster.nodes.push(joiner);
     wait_until("all to show the same new pin", || {
         let new = pin(&cluster.nodes[asked]);
         new != old && cluster.nodes.iter().all(|node| pin(node) == new)
@@ -208,11 +207,11 @@ fn a_server_joins_while_a_frozen_one_holds_up_the_new_authority() {
 }
 
 #[test]
-fn a_server_and_a_client_that_were_away_for_the_whole_rotation_come_back() {
+fn node_and_client_offline_for_a_whole_ca_rotation_recover() {
     let cluster = Cluster::start(3);
     let profiles = tempfile::tempdir().unwrap();
     let mut ann = Device::signed_up(&profiles.path().join("ann"), &cluster.nodes[0], "ann");
-    note_down(&mut ann, "ann", "before");
+    send_note(&mut ann, "ann", "before");
     ann.cut();
     let (old, code) = (pin(&cluster.nodes[0]), cluster.nodes[0].invite());
     cluster.nodes[2].stop();
@@ -221,7 +220,7 @@ fn a_server_and_a_client_that_were_away_for_the_whole_rotation_come_back() {
     let printed = String::from_utf8_lossy(&done.stdout);
     let new = pin(&cluster.nodes[0]);
     assert!(done.status.success() && old != new, "{done:?}");
-    assert!(printed.contains(&format!("#{new}")) && printed.contains("node authority rotate --finish"), "{printed}");
+    assert!(printed.contains(&format!("#{new}")) && printed.contains("node ca rotate --finish"), "{printed}");
     let again = rotate_by_command(&cluster.nodes[1], &[]);
     let printed = String::from_utf8_lossy(&again.stderr);
     assert!(again.status.code() == Some(1) && printed.contains("--finish"), "{printed}");
@@ -229,7 +228,7 @@ fn a_server_and_a_client_that_were_away_for_the_whole_rotation_come_back() {
     let printed: Value = serde_json::from_slice(&done.stdout).unwrap();
     assert_eq!((printed["pin"].as_str(), printed["finished"].as_bool()), (Some(&*new), Some(true)));
 
-    // A join code of the old authority is useless to a newcomer, and to an attacker with the old key.
+    // A join code of the old CA is useless to a joining node, and to an attacker with the old key.
     let printed = cluster.new_node("late").refused(&code);
     assert!(printed.contains("node join-code"), "{printed}");
 
@@ -245,19 +244,19 @@ fn a_server_and_a_client_that_were_away_for_the_whole_rotation_come_back() {
     });
     ann.cut();
     let mut ann = Device::start(&profiles.path().join("ann"), link(&cluster.nodes[2]));
-    note_down(&mut ann, "ann", "after");
+    send_note(&mut ann, "ann", "after");
     ann.cut();
     ann.resume();
-    note_down(&mut ann, "ann", "without the link");
+    send_note(&mut ann, "ann", "without the link");
     cluster.stop();
 }
 
 #[test]
-fn an_invented_node_id_cannot_write_and_loses_its_link_with_its_endorser() {
+fn forged_node_id_cannot_write_and_is_dropped_with_its_cross_signer() {
     const INVENTED: u64 = 7;
     let cluster = Cluster::start(3);
     let (leader, stolen) = (&cluster.nodes[cluster.leader()], &cluster.nodes[cluster.follower()]);
-    let invented = Thief::copying(stolen).endorse(INVENTED);
+    let invented = StolenKeys::copying(stolen).cross_sign(INVENTED);
     stolen.stop();
 
     // The link is accepted, because a node that was away must listen to a leader that it does not know.
@@ -282,7 +281,7 @@ fn a_member_cannot_forward_membership_commands_or_write_as_another_node() {
     let cluster = Cluster::start(3);
     let (leader, stolen) = (&cluster.nodes[cluster.leader()], &cluster.nodes[cluster.follower()]);
     let [leader_id, stolen_id] = [leader, stolen].map(|node| u64::from_str_radix(&node.id(), 16).unwrap());
-    let thief = Thief::copying(stolen);
+    let thief = StolenKeys::copying(stolen);
     stolen.stop();
 
     let link = PeerLink::open(leader.address(), &thief.as_stolen_node(), stolen_id).unwrap();

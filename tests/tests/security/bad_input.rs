@@ -1,5 +1,5 @@
-//! Hostile bytes on every port of a running node. The node answers in words where the dialect has some, and closes the
-//! connection. Other clients notice nothing, memory stays bounded, and nothing panics.
+//! Malformed input on every port of a running node. The node replies with an error where the dialect has one, and
+//! closes the connection. Other clients are unaffected, memory stays bounded, and nothing panics.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::io::{self, ErrorKind, Read, Write};
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tests::bench::usage::resident_bytes;
 use tests::cluster::{Cluster, Node};
 use tests::legacy_client::{Client, password};
-use tests::{PATIENCE, wait_until};
+use tests::{WAIT_TIMEOUT, wait_until};
 use wire::codec::Codec;
 use wire::frame::Splitter;
 use wire::legacy::{Hello, Request};
@@ -23,10 +23,10 @@ const GROWTH_MB_MAX: u64 = 64;
 /// First byte of a TLS connection.
 const TLS: u8 = 0x16;
 
-/// A node and a well-behaved client, with the node's memory before the test.
+/// A node and a well-behaved control client, with the node's memory use before the test.
 struct Target {
     cluster: Cluster,
-    witness: Client,
+    control: Client,
     chat: String,
     sent: usize,
     rss_mb: u64,
@@ -36,9 +36,9 @@ impl Target {
     fn start() -> Self {
         let mut cluster = Cluster::empty();
         let address = cluster.add_node().address();
-        let (witness, chat) = Client::acquainted(address, Codec::Json, ["alice", "bob"]).unwrap();
+        let (control, chat) = Client::with_conversation(address, Codec::Json, ["alice", "bob"]).unwrap();
         let rss_mb = resident_bytes(cluster.nodes[0].pid()) >> 20;
-        Self { cluster, witness, chat, sent: 0, rss_mb }
+        Self { cluster, control, chat, sent: 0, rss_mb }
     }
 
     fn node(&self) -> &Node {
@@ -50,27 +50,29 @@ impl Target {
     }
 
     /// A new connection that has sent nothing.
-    fn stranger(&self) -> TcpStream {
+    fn connect_raw(&self) -> TcpStream {
         let stream = TcpStream::connect(self.address()).unwrap();
         stream.set_nodelay(true).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
-        stream.set_write_timeout(Some(PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+        stream.set_write_timeout(Some(WAIT_TIMEOUT)).unwrap();
         stream
     }
 
-    /// Checks that the well-behaved client can still write and read.
-    fn nobody_noticed(&mut self) {
+    /// Checks that the control client can still write and read.
+    fn check_control_client(&mut self) {
         self.sent += 1;
         let text = format!("still here {}", self.sent);
-        self.witness.send(&self.chat, "alice", &text).unwrap();
-        assert_eq!(self.witness.chats("alice").unwrap().len(), 1);
+        self.control.send(&self.chat, "alice", &text).unwrap();
+        assert_eq!(self.control.chats("alice").unwrap().len(), 1);
     }
 
     /// Checks at the end of a test that the node is alive, has not grown much, and has not panicked.
     fn check(mut self, what: &str) {
-        self.nobody_noticed();
+        self.check_control_client();
         let node = self.node();
-        wait_until("the strangers are gone", || node.status().is_some_and(|status| status.clients == 1));
+        wait_until("the unauthenticated connections to close", || {
+            node.status().is_some_and(|status| status.clients == 1)
+        });
         let now = resident_bytes(node.pid()) >> 20;
         println!("{what}: resident {} MB before, {now} MB behind", self.rss_mb);
         assert!(now < self.rss_mb + GROWTH_MB_MAX, "{what}: {} MB became {now} MB", self.rss_mb);
@@ -153,7 +155,7 @@ fn every_action_is_in_the_table() {
 }
 
 #[test]
-fn bytes_that_are_no_request_are_answered_in_words_and_closed() {
+fn malformed_requests_get_an_error_and_are_closed() {
     let mut target = Target::start();
     let deep = |depth: usize| format!("{}{}", "{\"a\":".repeat(depth), "1");
     let mut deep_samira = vec![];
@@ -183,28 +185,28 @@ fn bytes_that_are_no_request_are_answered_in_words_and_closed() {
         ("a request without end", Codec::Json, long.into_bytes(), "message size"),
     ];
     for (what, codec, bytes, words) in &cases {
-        let answered = exchange(target.stranger(), &[hello(*codec), bytes.clone()].concat());
+        let answered = exchange(target.connect_raw(), &[hello(*codec), bytes.clone()].concat());
         let answered = replies(*codec, &answered);
         assert_eq!(answered.len(), 2, "{what} in {codec:?}: a welcome and a reason: {answered:?}");
         assert!(answered[1].contains(words), "{what} in {codec:?}: no {words:?} in {answered:?}");
-        target.nobody_noticed();
+        target.check_control_client();
     }
     // The cases are repeated as the first bytes of a connection, if these choose the right codec.
     for (what, codec, bytes, words) in
         cases.iter().filter(|(_, codec, bytes, _)| Codec::sniff(bytes[0]) == Some(*codec))
     {
-        let answered = replies(*codec, &exchange(target.stranger(), bytes));
+        let answered = replies(*codec, &exchange(target.connect_raw(), bytes));
         assert!(answered.len() == 1 && answered[0].contains(words), "{what} first, in {codec:?}: {answered:?}");
     }
     target.check("no requests");
 }
 
 #[test]
-fn a_first_byte_that_is_nobodys_is_closed_without_a_word() {
+fn unknown_first_byte_closes_the_connection_silently() {
     let mut target = Target::start();
     let known = |first| matches!(Codec::sniff(first), Some(Codec::Json | Codec::Samira1)) || first == WATCH_PREFACE;
     for first in (0..=u8::MAX).filter(|first| !known(*first)) {
-        let (mut stream, bytes) = (target.stranger(), [&[first][..], b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"].concat());
+        let (mut stream, bytes) = (target.connect_raw(), [&[first][..], b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"].concat());
         let answered = if first == TLS {
             // The stream stays open, because a queued handshake is dropped when its client stops sending.
             stream.write_all(&bytes).unwrap();
@@ -217,9 +219,9 @@ fn a_first_byte_that_is_nobodys_is_closed_without_a_word() {
         let expected: &[u8] = if first == TLS { &[21, 3, 3, 0, 2, 2, 50] } else { b"" };
         assert_eq!(answered, expected, "{first:#04x}");
     }
-    target.nobody_noticed();
-    // A client that claims to be a node may wait for this node's death. It gets no answer, whatever it sends.
-    let mut watchers: Vec<TcpStream> = (0..100).map(|_| target.stranger()).collect();
+    target.check_control_client();
+    // A client that claims to be a peer may open a failure detector connection. It gets no reply, whatever it sends.
+    let mut watchers: Vec<TcpStream> = (0..100).map(|_| target.connect_raw()).collect();
     for watcher in &mut watchers {
         // Connections above the limit are closed at once.
         let _ = watcher.write_all(&[WATCH_PREFACE]).and_then(|()| watcher.write_all(&hello(Codec::Json)));
@@ -229,11 +231,11 @@ fn a_first_byte_that_is_nobodys_is_closed_without_a_word() {
     for watcher in watchers {
         assert_eq!(exchange(watcher, b"more"), b"");
     }
-    target.check("strangers");
+    target.check("unknown first bytes");
 }
 
 #[test]
-fn a_request_cut_at_any_byte_does_nothing() {
+fn truncated_request_has_no_effect() {
     let mut target = Target::start();
     for codec in Codec::LEGACY {
         for request in requests() {
@@ -241,7 +243,7 @@ fn a_request_cut_at_any_byte_does_nothing() {
             // Each cut has a connection of its own, many of them at a time. A request that is cut off ends with its
             // connection.
             for cuts in (1..whole.len()).collect::<Vec<_>>().chunks(64) {
-                let mut streams: Vec<_> = cuts.iter().map(|_| target.stranger()).collect();
+                let mut streams: Vec<_> = cuts.iter().map(|_| target.connect_raw()).collect();
                 for (stream, &cut) in streams.iter_mut().zip(cuts) {
                     stream.write_all(&[&hello(codec)[..], &whole[..cut]].concat()).unwrap();
                     stream.shutdown(Shutdown::Write).unwrap();
@@ -252,14 +254,14 @@ fn a_request_cut_at_any_byte_does_nothing() {
                 }
             }
         }
-        target.nobody_noticed();
+        target.check_control_client();
     }
-    assert_eq!(target.witness.search("alice", "carol", 1, 5).unwrap(), Vec::<String>::new());
+    assert_eq!(target.control.search("alice", "carol", 1, 5).unwrap(), Vec::<String>::new());
     target.check("cut requests");
 }
 
 #[test]
-fn a_value_of_the_wrong_type_is_refused_and_the_connection_goes_on() {
+fn wrong_value_type_is_refused_without_closing_the_connection() {
     let mut target = Target::start();
     let address = target.address();
     let many: Vec<usize> = (0..=DELETE_INDICES_MAX).collect();
@@ -306,7 +308,7 @@ fn a_value_of_the_wrong_type_is_refused_and_the_connection_goes_on() {
         assert!(String::from_utf8_lossy(&reply).contains("Invalid action"));
         // No refused request has changed who is logged in.
         client.send(&target.chat, "alice", "it goes on").unwrap();
-        target.nobody_noticed();
+        target.check_control_client();
     }
     target.check("wrong values");
 }
@@ -317,14 +319,14 @@ fn ten_thousand_requests_in_one_segment_are_answered_in_order() {
     let mut target = Target::start();
     for codec in Codec::LEGACY {
         let request = encode(codec, &json!({"action": "no_such_action"}));
-        let mut writer = target.stranger();
+        let mut writer = target.connect_raw();
         let reader = writer.try_clone().unwrap();
         writer.write_all(&hello(codec)).unwrap();
         let all = request.repeat(COUNT);
         let sending =
             std::thread::spawn(move || writer.write_all(&all).and_then(|()| writer.shutdown(Shutdown::Write)));
         // Another client is served meanwhile.
-        target.nobody_noticed();
+        target.check_control_client();
         let answered = replies(codec, &read_to_end(reader));
         sending.join().unwrap().unwrap();
         assert_eq!(answered.len(), 1 + COUNT, "{codec:?}");
@@ -340,12 +342,12 @@ fn read_to_end(mut stream: TcpStream) -> Vec<u8> {
 }
 
 #[test]
-fn a_client_that_never_reads_stops_being_read_from() {
+fn client_that_never_reads_gets_backpressure() {
     let mut target = Target::start();
-    let mut greedy: Vec<TcpStream> = (0..8).map(|_| target.stranger()).collect();
+    let mut non_readers: Vec<TcpStream> = (0..8).map(|_| target.connect_raw()).collect();
     // The loop ends when the node reads no more. Replies and requests then wait in the kernel.
     let requests = encode(Codec::Json, &json!({"action": "no_such_action"})).repeat(1000);
-    for stream in &mut greedy {
+    for stream in &mut non_readers {
         stream.write_all(&hello(Codec::Json)).unwrap();
         stream.set_nonblocking(true).unwrap();
     }
@@ -353,7 +355,7 @@ fn a_client_that_never_reads_stops_being_read_from() {
     let mut quiet = 0;
     while quiet < 50 {
         quiet += 1;
-        for stream in &mut greedy {
+        for stream in &mut non_readers {
             match stream.write(&requests) {
                 Ok(count) => {
                     sent += count;
@@ -364,11 +366,11 @@ fn a_client_that_never_reads_stops_being_read_from() {
             }
         }
         // During this round trip of another client the node could have read more.
-        target.nobody_noticed();
+        target.check_control_client();
         assert!(sent < 512 << 20, "{sent} bytes, and it still reads");
     }
     println!("{} MB were taken from 8 clients that never read", sent >> 20);
-    drop(greedy);
+    drop(non_readers);
     target.check("clients that never read");
 }
 
@@ -381,7 +383,7 @@ fn a_slow_request_is_served() {
         // Between two bytes, another client makes a full round trip.
         for byte in [hello(codec), request].concat() {
             slow.send_bytes(&[byte]).unwrap();
-            target.nobody_noticed();
+            target.check_control_client();
         }
         for _ in 0..2 {
             assert!(slow.receive_bytes().unwrap().is_some());
@@ -403,7 +405,7 @@ fn noise(seed: u64, len: usize) -> Vec<u8> {
 }
 
 #[test]
-fn datagrams_from_strangers_are_thrown_away() {
+fn unauthenticated_datagrams_are_dropped() {
     let mut target = Target::start();
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     socket.connect(target.address()).unwrap();
@@ -421,7 +423,7 @@ fn datagrams_from_strangers_are_thrown_away() {
         send(&[&[0x40 | seed as u8], &noise(seed, 40)[..]].concat());
         send(&[&[0xff, 0xfa, 0xce, 0xb0, 0x0c, 20], &noise(seed, 1250)[..]].concat());
         if seed % 200 == 0 {
-            target.nobody_noticed();
+            target.check_control_client();
         }
     }
     // These are valid enough to begin a handshake, which then never continues. Each has connection ids of its own.
@@ -438,13 +440,13 @@ fn datagrams_from_strangers_are_thrown_away() {
 }
 
 #[test]
-fn the_administration_socket_stands_anything() {
+fn admin_socket_survives_malformed_input() {
     let target = Target::start();
     let path = target.node().dir.join("admin.sock");
     let ask = |bytes: &[u8]| -> String {
         let mut socket = UnixStream::connect(&path).unwrap();
-        socket.set_read_timeout(Some(PATIENCE)).unwrap();
-        socket.set_write_timeout(Some(PATIENCE)).unwrap();
+        socket.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+        socket.set_write_timeout(Some(WAIT_TIMEOUT)).unwrap();
         // The node may close the socket before it has read everything.
         let _ = socket.write_all(bytes);
         let _ = socket.shutdown(Shutdown::Write);
@@ -479,9 +481,9 @@ fn the_administration_socket_stands_anything() {
     // Several valid requests on one connection are answered in order.
     let answered = ask(b"{\"command\": \"status\"}\n{\"command\": \"status\"}\n");
     assert_eq!(answered.lines().filter(|line| line.contains("\"role\"")).count(), 2);
-    // A silent connection takes a place for some time, but not forever.
+    // An idle connection holds a slot for some time, but not forever.
     let silent: Vec<io::Result<UnixStream>> = (0..20).map(|_| UnixStream::connect(&path)).collect();
-    assert!(target.node().admin("status").is_ok(), "administration is not taken hostage");
+    assert!(target.node().admin("status").is_ok(), "idle connections must not block the admin socket");
     drop(silent);
     target.check("administration");
 }

@@ -1,4 +1,4 @@
-//! Five thousand silent connections cost little memory, delay nobody, and are closed after some time.
+//! Thousands of idle connections use little memory, do not delay other clients, and time out.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::io::ErrorKind;
@@ -10,7 +10,7 @@ use tests::bench::usage::resident_bytes;
 use tests::bench::{Protocol, connections};
 use tests::cluster::Cluster;
 use tests::legacy_client::Client;
-use tests::{PATIENCE, now, wait_until};
+use tests::{WAIT_TIMEOUT, now, wait_until};
 use wire::codec::Codec;
 
 const CROWD: usize = 5_000;
@@ -21,7 +21,7 @@ const PROBES: usize = 200;
 /// Resident bytes of the node for each connection. They are the records of the connection, the poller and the table.
 const BYTES_PER_CONNECTION_MAX: u64 = 4096;
 
-/// Time that the crowd may add to a request, also on a slow machine.
+/// Maximum latency that the idle connections may add to a request, even on a slow machine.
 const SLOWER_MAX: Duration = Duration::from_millis(50);
 
 /// Median time of a request that reads from the database.
@@ -38,7 +38,7 @@ fn median(client: &mut Client) -> Duration {
 }
 
 #[test]
-fn five_thousand_silent_connections_hold_nobody_up() {
+fn five_thousand_idle_connections_do_not_delay_other_clients() {
     let limit = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum }).unwrap();
     let mut cluster = Cluster::empty();
@@ -58,22 +58,22 @@ fn five_thousand_silent_connections_hold_nobody_up() {
     assert!(crowded < alone * 5 + SLOWER_MAX, "{alone:?} became {crowded:?}");
     assert!(rss < CROWD as u64 * BYTES_PER_CONNECTION_MAX, "{rss} bytes for {CROWD} connections");
 
-    wait_until("the crowd has been sent away", || node.status().is_some_and(|status| status.clients == 1));
+    wait_until("the idle connections to time out", || node.status().is_some_and(|status| status.clients == 1));
     for mut stream in crowd {
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         match tests::read_some(&mut stream, &mut [0]) {
             Ok(0) => {}
             Err(error) if error.kind() == ErrorKind::ConnectionReset => {}
             other => panic!("a silent connection was told {other:?}"),
         }
     }
-    client.limit("alice").expect("who had said something is still there");
+    client.limit("alice").expect("the logged-in client is still connected");
     assert!(!node.printed().contains("panicked at"));
     node.stop();
 }
 
 #[test]
-fn a_client_that_says_nothing_costs_little_in_both_dialects() {
+fn idle_connection_uses_little_memory_in_both_dialects() {
     for protocol in [Protocol::Json1, Protocol::Samira2] {
         let found = connections::run(protocol, 2_000).unwrap();
         assert!(found.rss_bytes_per_connection < BYTES_PER_CONNECTION_MAX, "{}: {found:?}", protocol.name());

@@ -1,4 +1,4 @@
-//! Wrong passwords, and floods of right ones. They delay only their sender, and everybody else can log in.
+//! Login throttling: password guessing and login floods delay only their source, and everyone else can log in.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::{Ipv4Addr, SocketAddr};
@@ -13,7 +13,7 @@ use tests::grpc::channel;
 use tests::legacy_client::{CallError, Client};
 use tests::siege::clients::{ATTACKER, NEIGHBOUR, dial, greet};
 use tests::v2_client::{self, password};
-use tests::{PATIENCE, now, wait_until};
+use tests::{WAIT_TIMEOUT, now, wait_until};
 use tonic::transport::Channel;
 use wire::codec::Codec;
 use wire::legacy::text;
@@ -26,7 +26,7 @@ use wire::v2::{Code, Reply, Request};
 const HOME: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 3);
 
 /// Number of answers after which an attack counts as running at full speed.
-const SWING: usize = 20;
+const WARMUP_ANSWERS: usize = 20;
 
 /// Wrong passwords for one account that are checked without a delay.
 const BURST: u64 = 5;
@@ -61,7 +61,7 @@ impl Attack {
         thread::scope(|scope| {
             scope.spawn(|| attack(&state));
             let _end = End(&state);
-            wait_until("the attack to be in full swing", || state.answers.load(Ordering::Relaxed) >= SWING);
+            wait_until("the attack to reach full speed", || state.answers.load(Ordering::Relaxed) >= WARMUP_ANSWERS);
             others();
         });
     }
@@ -70,13 +70,13 @@ impl Attack {
 fn sign_up(node: &Node, names: &[&str]) {
     for name in names {
         let stream = dial(HOME, node.address()).unwrap();
-        Client::greet(stream, Codec::Json, PATIENCE).unwrap().signup(name).unwrap();
+        Client::greet(stream, Codec::Json, WAIT_TIMEOUT).unwrap().signup(name).unwrap();
     }
 }
 
 /// Logs in once, with the right password.
 fn log_in(node: &Node, place: Ipv4Addr, name: &str) -> Result<(), CallError> {
-    let mut client = Client::greet(dial(place, node.address())?, Codec::Json, PATIENCE)?;
+    let mut client = Client::greet(dial(place, node.address())?, Codec::Json, WAIT_TIMEOUT)?;
     client.login(name).map(drop)
 }
 
@@ -95,7 +95,7 @@ fn one_node() -> Cluster {
 }
 
 #[test]
-fn password_checks_of_one_connection_keep_nobody_out() {
+fn password_check_flood_on_one_connection_does_not_block_logins() {
     const OPEN: usize = 400;
     let cluster = one_node();
     let node = &cluster.nodes[0];
@@ -120,7 +120,7 @@ fn password_checks_of_one_connection_keep_nobody_out() {
 }
 
 #[test]
-fn two_http2_connections_without_an_account_keep_nobody_out() {
+fn grpc_login_flood_does_not_block_logins() {
     let cluster = one_node();
     let node = &cluster.nodes[0];
     sign_up(node, &["alice", "bob", "carol", "dave"]);
@@ -160,7 +160,7 @@ async fn call(attack: &Attack, address: SocketAddr) {
 }
 
 #[test]
-fn wrong_guesses_on_300_connections_keep_nobody_out() {
+fn password_guessing_on_300_connections_does_not_block_logins() {
     const CONNECTIONS: usize = 300;
     const NAMES: [&str; 4] = ["alice", "bob", "carol", "dave"];
     let cluster = one_node();
@@ -207,7 +207,7 @@ fn enter(place: Ipv4Addr, node: &Node, login: Login<'_>) -> Result<(u64, u64), (
 }
 
 #[test]
-fn guesses_are_remembered_by_all_nodes_and_told_to_the_owner() {
+fn failed_logins_are_shared_between_nodes_and_reported_to_the_owner() {
     let cluster = Cluster::start(3);
     let [here, there] = [&cluster.nodes[0], &cluster.nodes[1]];
     sign_up(here, &["alice"]);

@@ -1,5 +1,4 @@
-//! Connections between machines that do not trust each other yet: the power of a join code, and the limits of an
-//! impostor.
+//! Security of joining and of peer connections: what a join code allows, and what an impostor cannot do.
 
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::sync::Arc;
@@ -14,15 +13,15 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::json;
 use tests::cluster::{Cluster, Join, Node};
-use tests::impostor::{Impostor, Thief, frame, say, server_config};
-use tests::{PATIENCE, runtime, wait_for, wait_until};
+use tests::impostor::{Impostor, StolenKeys, frame, say, server_config};
+use tests::{WAIT_TIMEOUT, runtime, wait_for, wait_until};
 use wire::replication::entry::Member;
 use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest};
-use wire::replication::rpc::{Hello, Life};
+use wire::replication::rpc::{Hello, Incarnation};
 use wire::replication::{decode, encode};
 
 #[test]
-fn a_code_whose_time_is_over_lets_nobody_in() {
+fn expired_join_code_is_refused() {
     let mut cluster = Cluster::start(1);
     let short = cluster.nodes[0].ask(&json!({ "command": "join-code", "valid_s": 1 })).unwrap();
     assert_eq!(short["expires_in_s"], 1);
@@ -54,16 +53,16 @@ fn a_code_whose_time_is_over_lets_nobody_in() {
 }
 
 #[test]
-fn servers_join_after_the_founder_died_for_good_and_was_removed() {
+fn nodes_join_after_the_bootstrap_node_died_and_was_removed() {
     let mut cluster = Cluster::start(3);
     cluster.nodes[0].kill();
-    let founder = cluster.nodes.remove(0);
-    std::fs::remove_dir_all(&founder.dir).unwrap();
+    let first = cluster.nodes.remove(0);
+    std::fs::remove_dir_all(&first.dir).unwrap();
     cluster.wait_voters(3);
-    // Every voter has the key that signs newcomers' certificates.
+    // Every voter has the CA key, which signs the certificates of joining nodes.
     cluster.join("n4", &cluster.nodes[1].invite());
     cluster.wait_voters(4);
-    cluster.nodes[2].ask(&json!({ "command": "remove-member", "member": founder.name })).unwrap();
+    cluster.nodes[2].ask(&json!({ "command": "remove-member", "member": first.name })).unwrap();
     cluster.wait_voters(3);
     cluster.join("n5", &cluster.nodes[2].invite());
     cluster.wait_voters(4);
@@ -71,13 +70,13 @@ fn servers_join_after_the_founder_died_for_good_and_was_removed() {
     cluster.stop();
 }
 
-/// A false server on loopback with the certificates `chain`. It records every connection and all bytes it receives.
-struct FalseServer {
+/// A fake server on loopback with the certificates `chain`. It records every connection and all bytes it receives.
+struct FakeServer {
     address: SocketAddr,
     visits: Receiver<Result<Vec<u8>, String>>,
 }
 
-impl FalseServer {
+impl FakeServer {
     fn start(chain: Vec<CertificateDer<'static>>, key: PrivateKeyDer<'static>) -> Self {
         let config = server_config(chain, key, &[b"samira-join/1", b"samira-peer/1"]);
         let config = quinn::ServerConfig::with_crypto(Arc::new(QuicServerConfig::try_from(config).expect("QUIC")));
@@ -99,16 +98,16 @@ impl FalseServer {
                 }
             });
         });
-        FalseServer { address, visits }
+        FakeServer { address, visits }
     }
 
-    /// Bytes from the next visitor, or the error with which the visitor refused the connection.
+    /// Bytes from the next client, or the error with which that client refused the connection.
     fn next(&self) -> Result<Vec<u8>, String> {
-        self.visits.recv_timeout(PATIENCE).expect("somebody comes")
+        self.visits.recv_timeout(WAIT_TIMEOUT).expect("somebody comes")
     }
 }
 
-/// All bytes of the first stream, until the visitor ends the stream or the connection.
+/// All bytes of the first stream, until the client ends the stream or the connection.
 async fn all_bytes(connection: &Connection) -> Vec<u8> {
     let mut received = Vec::new();
     if let Ok((_send, mut recv)) = connection.accept_bi().await {
@@ -120,7 +119,7 @@ async fn all_bytes(connection: &Connection) -> Vec<u8> {
 }
 
 #[test]
-fn a_false_server_is_told_nothing() {
+fn joining_node_sends_nothing_to_an_impostor() {
     let cluster = Cluster::start(1);
     let good = cluster.nodes[0].invite();
     let impostor = Impostor::new(&["join.samira".to_owned()]);
@@ -134,7 +133,7 @@ fn a_false_server_is_told_nothing() {
     let borrowed = vec![impostor.certificate.clone(), file("ca.crt")];
     let both = vec![impostor.certificate.clone(), impostor.ca.clone(), file("ca.crt")];
     for (i, chain) in [own, borrowed, both].into_iter().enumerate() {
-        let server = FalseServer::start(chain, impostor.key.clone_key());
+        let server = FakeServer::start(chain, impostor.key.clone_key());
         let join = Join { peer: server.address.to_string(), code: good.code.clone() };
         let printed = cluster.new_node(&format!("fooled{i}")).refused(&join);
         assert!(printed.contains("does not belong to the cluster this join code is for"), "{printed}");
@@ -151,13 +150,13 @@ fn a_false_server_is_told_nothing() {
 }
 
 #[test]
-fn a_removed_servers_disk_opens_no_door() {
+fn disk_of_a_removed_node_grants_no_access() {
     let mut cluster = Cluster::start(3);
     let gone = cluster.follower();
     let id = |node: &Node| u64::from_str_radix(&node.id(), 16).unwrap();
     let removed = id(&cluster.nodes[gone]);
     // The disk is copied before the removal.
-    let thief = Thief::copying(&cluster.nodes[gone]);
+    let thief = StolenKeys::copying(&cluster.nodes[gone]);
     cluster.nodes[(gone + 1) % 3]
         .ask(&json!({ "command": "remove-member", "member": cluster.nodes[gone].name }))
         .unwrap();
@@ -181,32 +180,32 @@ fn a_removed_servers_disk_opens_no_door() {
 }
 
 /// Number of nodes whose keys this node has recorded.
-fn noted(node: &Node) -> i64 {
-    // A node publishes its newest entries for a status.
+fn recorded_keys(node: &Node) -> i64 {
+    // A status request makes the node commit its newest entries to `state.db`.
     node.status();
     let state = rusqlite::Connection::open(node.dir.join("state.db")).expect("the state is there");
     state.query_row("SELECT count(*) FROM node_keys", [], |row| row.get(0)).expect("a number")
 }
 
 #[test]
-fn a_cluster_of_an_earlier_release_notes_its_servers_keys_once_all_are_upgraded() {
+fn upgraded_cluster_records_its_node_keys() {
     let before = ("SAMIRA_TEST_RULE_LEVEL".to_owned(), "6".into());
     let mut cluster = Cluster::start_prepared(3, |node| node.env.push(before.clone()));
     cluster.settle();
-    assert_eq!(noted(&cluster.nodes[0]), 0);
+    assert_eq!(recorded_keys(&cluster.nodes[0]), 0);
     for node in &mut cluster.nodes {
         node.stop();
         node.env.clear();
         node.start(None);
     }
     cluster.wait_voters(3);
-    wait_until("the keys to be noted", || cluster.nodes.iter().all(|node| noted(node) == 3));
+    wait_until("the keys to be noted", || cluster.nodes.iter().all(|node| recorded_keys(node) == 3));
     cluster.settle();
     cluster.stop();
 }
 
 #[test]
-fn a_server_that_was_away_lets_in_members_that_it_has_never_heard_of() {
+fn returning_node_accepts_members_added_in_its_absence() {
     let mut cluster = Cluster::start(3);
     cluster.settle();
     cluster.nodes[2].stop();
@@ -231,7 +230,7 @@ fn a_server_that_was_away_lets_in_members_that_it_has_never_heard_of() {
 }
 
 #[test]
-fn a_newcomer_that_claims_the_id_of_a_member_gets_no_certificate() {
+fn joining_node_that_claims_a_member_id_gets_no_certificate() {
     let mut cluster = Cluster::start(1);
     let join = cluster.nodes[0].invite();
     cluster.join("n2", &join);
@@ -277,27 +276,27 @@ fn a_removed_node_that_replays_its_join_code_writes_no_log_entry() {
 }
 
 #[test]
-fn an_impostor_hears_nothing_and_changes_nothing() {
+fn impostor_peer_gets_no_data_and_changes_nothing() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     let status = node.admin("status").unwrap();
     let (cluster_id, node_id) = (status["cluster_id"].as_str().unwrap(), status["node_id"].as_str().unwrap());
-    // After its start a founder records only its own key. The test needs the state after that.
-    wait_until("its own key to be noted", || noted(node) == 1);
+    // After bootstrap a node records only its own key. The test needs the state after that.
+    wait_until("its own key to be noted", || recorded_keys(node) == 1);
     wait_until("the greeting", || node.printed().contains("prints the line to run"));
     cluster.settle();
     let before = node.status().unwrap();
     // These are the names in the cluster's own certificates, once for an unknown node and once for this node.
     let hello = |id: u64| {
-        let life = Life { incarnation: 9, id: [9; 16] };
-        frame(&encode(&Hello { node: id, rule_level: 1, life, end: None, remembered: None, trusted: true }))
+        let incarnation = Incarnation { number: 9, id: [9; 16] };
+        frame(&encode(&Hello { node: id, cluster_version: 1, incarnation, end: None, last_known: None, trusted: true }))
     };
     let victim = u64::from_str_radix(node_id, 16).unwrap();
     for id in [7, victim] {
         let names = [format!("{cluster_id}.samira"), format!("n{id:016x}.{cluster_id}.samira")];
         let impostor = Impostor::new(&names);
         assert_eq!(say(node.address(), b"samira-peer/1", Some(&impostor), &hello(id)), b"");
-        // A newcomer needs no certificate, and is refused with a false one.
+        // A joining node needs no certificate, and is refused with a forged one.
         assert_eq!(say(node.address(), b"samira-join/1", Some(&impostor), &hello(id)), b"");
     }
     // Without a certificate a node accepts only a request to join, and refuses it without a valid code.

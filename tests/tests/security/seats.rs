@@ -1,4 +1,4 @@
-//! Connections without a login may fill a node, but give way to connections that are needed.
+//! Connection limit: unauthenticated connections may fill a node's slots, but are evicted to make space for others.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::io::Write;
@@ -9,20 +9,20 @@ use tests::cluster::{Cluster, Node};
 use tests::legacy_client::Client;
 use tests::netns::{Lan, on_separate_machines};
 use tests::siege::clients::{NEIGHBOUR, dial};
-use tests::{PATIENCE, now, wait_until};
+use tests::{WAIT_TIMEOUT, now, wait_until};
 use wire::codec::Codec;
 use wire::v2::request::Hello;
 use wire::v2::{FromClient, Request};
 
-const SEATS: usize = 100;
+const SLOTS: usize = 100;
 
-/// Address of the crowd.
+/// Source address of the flood.
 const HERE: Ipv4Addr = Ipv4Addr::LOCALHOST;
 
-/// Starts a node that accepts [`SEATS`] connections.
+/// Starts a node that accepts [`SLOTS`] connections.
 fn small_node(cluster: &Cluster) -> Node {
     let mut node = cluster.new_node("n1");
-    node.args = vec!["--max-clients".into(), SEATS.to_string()];
+    node.args = vec!["--max-clients".into(), SLOTS.to_string()];
     node.start(None);
     node
 }
@@ -36,7 +36,7 @@ fn greeting() -> Vec<u8> {
 }
 
 #[test]
-fn a_crowd_without_a_login_locks_nobody_out() {
+fn unauthenticated_connections_are_evicted_for_new_clients() {
     let channel = [b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".as_slice(), &[0, 0, 0, 4, 0, 0, 0, 0, 0]].concat();
     let beginnings: [(&str, &[u8]); 5] = [
         ("silence", b""),
@@ -57,21 +57,21 @@ fn a_crowd_without_a_login_locks_nobody_out() {
             let _ = stream.write_all(beginning);
             stream
         };
-        let mut crowd: Vec<TcpStream> = (0..2 * SEATS).map(join).collect();
+        let mut crowd: Vec<TcpStream> = (0..2 * SLOTS).map(join).collect();
         for (name, source) in [("stranger", NEIGHBOUR), ("neighbour", HERE)] {
             let stream = dial(source, node.address()).unwrap();
-            let mut client =
-                Client::greet(stream, Codec::Json, PATIENCE).unwrap_or_else(|error| panic!("{what}: {name} {error}"));
+            let mut client = Client::greet(stream, Codec::Json, WAIT_TIMEOUT)
+                .unwrap_or_else(|error| panic!("{what}: {name} {error}"));
             client.signup(name).unwrap_or_else(|error| panic!("{what}: {name} {error}"));
-            crowd.extend((0..SEATS).map(join));
+            crowd.extend((0..SLOTS).map(join));
             client.limit(name).unwrap_or_else(|error| panic!("{what}: {name}, logged in, {error}"));
         }
         resident.limit("resident").unwrap_or_else(|error| panic!("{what}: {error}"));
-        // A connection that lost its seat counts until the thread that serves it has closed it.
+        // An evicted connection still counts until the thread that serves it has closed it.
         let status = || node.admin("status").unwrap();
-        wait_until(what, || status()["clients"].as_u64().unwrap() <= SEATS as u64);
+        wait_until(what, || status()["clients"].as_u64().unwrap() <= SLOTS as u64);
         let status = status();
-        assert!(status["clients_displaced"].as_u64().unwrap() >= 3 * SEATS as u64, "{what}: {status}");
+        assert!(status["clients_displaced"].as_u64().unwrap() >= 3 * SLOTS as u64, "{what}: {status}");
         node.stop();
     }
 }
@@ -80,8 +80,8 @@ fn a_crowd_without_a_login_locks_nobody_out() {
 const VANISHED_AFTER: Duration = Duration::from_secs(90);
 
 #[test]
-fn a_machine_that_vanishes_frees_its_seats() {
-    on_separate_machines("a_machine_that_vanishes_frees_its_seats", || {
+fn connection_slots_of_a_vanished_machine_are_freed() {
+    on_separate_machines("connection_slots_of_a_vanished_machine_are_freed", || {
         let lan = Lan::new(2);
         let cluster = Cluster::empty();
         let mut node = cluster.new_node("n1");
@@ -99,10 +99,10 @@ fn a_machine_that_vanishes_frees_its_seats() {
         lan.cut_off(&[1]);
         let cut = now();
         let left = || node.status().is_some_and(|status| status.clients == 0);
-        while cut.elapsed() < VANISHED_AFTER - PATIENCE && !left() {
+        while cut.elapsed() < VANISHED_AFTER - WAIT_TIMEOUT && !left() {
             std::thread::park_timeout(Duration::from_millis(100));
         }
-        wait_until("the seats of a machine that has vanished", left);
+        wait_until("the connection slots of the vanished machine to be freed", left);
         println!("free after {:?}", cut.elapsed());
         drop((idle, silent));
         node.stop();

@@ -43,7 +43,7 @@ fn asks_for_code(peer: &str, data: &std::path::Path) -> Child {
 }
 
 #[test]
-fn a_code_is_typed_with_enter_and_a_server_that_waits_for_it_can_be_stopped() {
+fn join_code_is_read_from_stdin_and_the_wait_can_be_interrupted() {
     let cluster = Cluster::start(1);
     let Join { peer, code } = cluster.nodes[0].invite();
     let dir = tempfile::tempdir().unwrap();
@@ -82,7 +82,7 @@ fn copies(pid: u32, wanted: &[u8]) -> usize {
 }
 
 #[test]
-fn a_server_has_forgotten_a_password_when_it_has_looked_at_it() {
+fn password_is_erased_from_memory_after_use() {
     let mut cluster = Cluster::empty();
     let node = cluster.add_node();
     let digest = "0f1e2d3c4b5a69788796a5b4c3d2e1f00f1e2d3c4b5a69788796a5b4c3d2e1f0";

@@ -86,7 +86,7 @@ fn a_new_password_ends_the_sessions_of_every_dialect_on_every_node() {
 }
 
 #[test]
-fn whoever_shares_the_machine_of_an_original_client_acts_for_nobody() {
+fn legacy_grpc_login_is_not_shared_with_other_local_connections() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     run(async {
@@ -94,15 +94,15 @@ fn whoever_shares_the_machine_of_an_original_client_acts_for_nobody() {
         sign_up(&mut alice, "alice", password("alice")).await;
         log_in(&mut alice, "alice").await;
 
-        let mut stranger = legacy(address).await;
-        let read = chats(&mut stranger, "alice").await.unwrap_err();
+        let mut other_client = legacy(address).await;
+        let read = chats(&mut other_client, "alice").await.unwrap_err();
         let send =
             SendMessageRequest { chat_id: "alice_alice".into(), sender: "alice".into(), content: "forged".into() };
-        let sent = stranger.send_chat_message(send).await.err().unwrap();
+        let sent = other_client.send_chat_message(send).await.err().unwrap();
         let delete = DeleteUserRequest { username: "alice".into() };
-        let deleted = stranger.delete_user(delete.clone()).await.err().unwrap();
-        // A stranger does not get the list of users either.
-        let asked = chats(&mut stranger, "").await.unwrap_err();
+        let deleted = other_client.delete_user(delete.clone()).await.err().unwrap();
+        // An unauthenticated caller does not get the list of users either.
+        let asked = chats(&mut other_client, "").await.unwrap_err();
         for status in [read, sent, deleted, asked] {
             assert_eq!((status.code(), status.message()), (Code::Unauthenticated, "Please log in first."));
         }
@@ -113,7 +113,7 @@ fn whoever_shares_the_machine_of_an_original_client_acts_for_nobody() {
 }
 
 #[test]
-fn an_account_is_not_deleted_on_an_address_alone() {
+fn account_deletion_needs_more_than_address_authentication() {
     let cluster = Cluster::start_prepared(2, |node| node.args = vec!["--legacy-grpc".into(), "address".into()]);
     let (here, there) = (cluster.nodes[0].address(), cluster.nodes[1].address());
     run(async {
@@ -127,8 +127,8 @@ fn an_account_is_not_deleted_on_an_address_alone() {
             (reply.success, &*reply.error_message),
             (false, "To delete your account, please log in again first.")
         );
-        let stranger = chats(&mut other, "bob").await.unwrap_err();
-        assert!(!stranger.message().contains("alice"), "{stranger}");
+        let other_client = chats(&mut other, "bob").await.unwrap_err();
+        assert!(!other_client.message().contains("alice"), "{other_client}");
         log_in(&mut other, "alice").await;
         assert!(other.delete_user(DeleteUserRequest { username: "alice".into() }).await.unwrap().into_inner().success);
     });
@@ -136,7 +136,7 @@ fn an_account_is_not_deleted_on_an_address_alone() {
 }
 
 #[test]
-fn an_original_client_goes_on_elsewhere_when_its_server_has_died() {
+fn legacy_grpc_login_fails_over_when_its_node_dies() {
     let cluster = Cluster::start(3);
     let dying = cluster.leader();
     let survivor = cluster.nodes[(dying + 1) % 3].address();
@@ -162,7 +162,7 @@ fn an_original_client_goes_on_elsewhere_when_its_server_has_died() {
 }
 
 #[test]
-fn a_used_token_gives_a_thief_away_over_grpc_too() {
+fn token_reuse_is_detected_over_grpc() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     let (_owner, device, first) = sign_up_alice(address);

@@ -1,4 +1,4 @@
-//! Names and addresses that would control a terminal. They are refused as input, and harmless wherever they are shown.
+//! Terminal escape sequences in names and addresses are refused as input, and sanitized wherever they are shown.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::io::{BufRead, BufReader, Write};
@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 use tests::cluster::{Cluster, Join, bare_command, run_to_end};
 
 /// A text that sets a terminal's title, moves up a line, reverses the order of letters, and ends a line.
-const STEERS: &str = "x\u{1b}]0;owned\u{7}\u{9b}A\u{202e}y\u{2028}\nWARNING: z";
+const ESCAPES: &str = "x\u{1b}]0;owned\u{7}\u{9b}A\u{202e}y\u{2028}\nWARNING: z";
 
 /// Whether a terminal would do more with this character than show it.
-fn steers(c: char) -> bool {
+fn is_terminal_control(c: char) -> bool {
     (c.is_control() && c != '\n')
         || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2028}' | '\u{2029}' | '\u{2066}'..='\u{2069}')
 }
@@ -20,11 +20,11 @@ fn steers(c: char) -> bool {
 #[track_caller]
 fn check(output: &Output) -> String {
     let printed = String::from_utf8([&output.stdout[..], &output.stderr].concat()).unwrap();
-    assert!(!printed.contains(steers), "{}", printed.escape_debug());
+    assert!(!printed.contains(is_terminal_control), "{}", printed.escape_debug());
     printed
 }
 
-/// Runs a command against a false server, which answers one request with `answer`.
+/// Runs a command against a fake server, which answers one request with `answer`.
 fn answering(answer: &Value, arguments: &[&str]) -> Output {
     let dir = tempfile::tempdir().unwrap();
     let socket = UnixListener::bind(dir.path().join("admin.sock")).unwrap();
@@ -40,18 +40,19 @@ fn answering(answer: &Value, arguments: &[&str]) -> Output {
 }
 
 #[test]
-fn what_other_servers_are_called_steers_no_terminal() {
+fn peer_names_are_sanitized_in_terminal_output() {
     let cluster = Cluster::start(1);
     for (command, question) in [(&["status"][..], "status"), (&["members", "list"], "members")] {
         let mut answer = cluster.nodes[0].admin(question).unwrap();
         for key in ["name", "address", "note", "trouble"] {
-            answer["members"][0][key] = json!(STEERS);
+            answer["members"][0][key] = json!(ESCAPES);
         }
         if question == "status" {
-            (answer["name"], answer["leader"], answer["waiting_for"]) = (json!(STEERS), json!(STEERS), json!(STEERS));
-            answer["warnings"] = json!([STEERS]);
+            (answer["name"], answer["leader"], answer["waiting_for"]) =
+                (json!(ESCAPES), json!(ESCAPES), json!(ESCAPES));
+            answer["warnings"] = json!([ESCAPES]);
         } else {
-            answer["removed"] = json!([{ "id": "0f", "name": STEERS, "by": STEERS, "time_ms": 0 }]);
+            answer["removed"] = json!([{ "id": "0f", "name": ESCAPES, "by": ESCAPES, "time_ms": 0 }]);
         }
         let printed = check(&answering(&answer, command));
         assert!(printed.contains("]0;owned"), "it is shown: {printed}");
@@ -59,14 +60,14 @@ fn what_other_servers_are_called_steers_no_terminal() {
 
         let printed = check(&answering(&answer, &[command, &["--json"]].concat()));
         let read: Value = serde_json::from_str(&printed).unwrap();
-        assert_eq!(read["members"][0]["name"], STEERS, "escaped, it is still the same");
+        assert_eq!(read["members"][0]["name"], ESCAPES, "escaped, it is still the same");
     }
-    check(&answering(&json!({ "error": STEERS }), &["status"]));
+    check(&answering(&json!({ "error": ESCAPES }), &["status"]));
     cluster.stop();
 }
 
 #[test]
-fn an_address_that_steers_terminals_is_refused_and_not_repeated() {
+fn address_with_terminal_escapes_is_refused_and_not_echoed() {
     let mut cluster = Cluster::start(1);
     let Join { peer, .. } = cluster.nodes[0].invite();
     for host in ["x\u{1b}]0;owned\u{7}", "x\u{9b}A", "x\u{202e}y", "x y", "x\ny"] {
@@ -78,8 +79,8 @@ fn an_address_that_steers_terminals_is_refused_and_not_repeated() {
             assert!(check(&output).contains("--advertise"));
         }
     }
-    // A value that is only printed is made harmless.
-    let output = run_to_end(bare_command().args(["check", "--data-dir", STEERS]));
+    // A value that is only printed is sanitized.
+    let output = run_to_end(bare_command().args(["check", "--data-dir", ESCAPES]));
     assert!(output.status.success() && check(&output).contains("]0;owned"));
     cluster.nodes.remove(0).stop();
 }

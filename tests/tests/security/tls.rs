@@ -1,4 +1,4 @@
-//! Clients within TLS that know only the client link of a cluster: an address and a pin.
+//! TLS clients that know only the client link of a cluster: an address and a CA pin.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::io::{self, Read, Write};
@@ -17,13 +17,13 @@ use tests::cluster::{Cluster, Node};
 use tests::impostor::{Verifier, provider, trusting};
 use tests::legacy_client::{CallError, Client, password};
 use tests::netns::{Lan, on_separate_machines};
-use tests::{PATIENCE, wait_until};
+use tests::{WAIT_TIMEOUT, wait_until};
 use tonic::transport::{Channel, Endpoint};
 use webpki::{EndEntityCert, KeyUsage, anchor_from_trusted_cert};
 use wire::codec::Codec;
 use wire::frame::Splitter;
 
-/// The pin of an authority: half of the hash of its public key, in letters.
+/// The pin of a CA: the first half of the SHA-256 hash of its public key, in base32.
 fn pin_of(certificate: &CertificateDer<'_>) -> String {
     let anchor = anchor_from_trusted_cert(certificate).unwrap();
     let key = anchor.subject_public_key_info.as_ref();
@@ -33,7 +33,7 @@ fn pin_of(certificate: &CertificateDer<'_>) -> String {
     data_encoding::BASE32_NOPAD.encode(&hash[..16]).to_lowercase()
 }
 
-/// Accepts a server whose certificate was issued by the authority with this pin.
+/// Accepts a server whose certificate was issued by the CA with this pin.
 fn is_pinned(
     pin: &str,
     certificate: &CertificateDer<'_>,
@@ -71,7 +71,7 @@ async fn grpc(address: SocketAddr, pin: &str, alpn: &[&[u8]]) -> Result<Channel,
 }
 
 #[test]
-fn grpc_within_tls_is_asked_for_by_name_and_tokens_travel_there() {
+fn grpc_over_tls_requires_alpn_and_accepts_tokens() {
     // This node accepts no connection without TLS.
     let cluster = Cluster::start_prepared(1, |node| node.args = vec!["--plaintext".into(), "off".into()]);
     let node = &cluster.nodes[0];
@@ -83,7 +83,7 @@ fn grpc_within_tls_is_asked_for_by_name_and_tokens_travel_there() {
         let request = tests::grpc::with(&session.token, GetAccountRequest {});
         assert_eq!(calls.get_account(request).await.unwrap().into_inner().username, "alice");
 
-        // Without the protocol's name the node expects another protocol. With a wrong pin there is no connection.
+        // Without the ALPN name the node expects another protocol. With a wrong pin there is no connection.
         for (pin, alpn) in [(pin.as_str(), &[][..]), (&"a".repeat(26), &[b"h2".as_slice()][..])] {
             let refused = match grpc(address, pin, alpn).await {
                 Ok(channel) => ChatClient::new(channel).get_account(GetAccountRequest {}).await.is_err(),
@@ -107,8 +107,8 @@ impl Tls {
     fn connect(address: SocketAddr, config: &Arc<ClientConfig>, name: &str) -> io::Result<Self> {
         let socket = TcpStream::connect(address)?;
         socket.set_nodelay(true)?;
-        socket.set_read_timeout(Some(PATIENCE))?;
-        socket.set_write_timeout(Some(PATIENCE))?;
+        socket.set_read_timeout(Some(WAIT_TIMEOUT))?;
+        socket.set_write_timeout(Some(WAIT_TIMEOUT))?;
         let name = ServerName::try_from(name.to_owned()).unwrap();
         let stream = StreamOwned::new(ClientConnection::new(config.clone(), name).unwrap(), socket);
         let mut client = Self { stream, splitter: Splitter::new(Codec::Json), input: Vec::new() };
@@ -159,7 +159,7 @@ fn pin(node: &Node) -> String {
 }
 
 #[test]
-fn the_link_is_all_a_client_needs() {
+fn client_link_is_enough_to_connect_over_tls() {
     let cluster = Cluster::start(2);
     let pin = pin(&cluster.nodes[0]);
     assert_eq!(pin, self::pin(&cluster.nodes[1]), "one pin for the whole cluster");
@@ -189,7 +189,7 @@ fn the_link_is_all_a_client_needs() {
 }
 
 #[test]
-fn the_wrong_pin_ends_before_anything_is_said() {
+fn wrong_pin_fails_the_handshake() {
     let mut cluster = Cluster::empty();
     let node = cluster.add_node();
     let mut wrong = pin(node);
@@ -232,8 +232,8 @@ fn the_certificate_carries_the_name_of_the_cluster() {
 }
 
 #[test]
-fn tls_comes_in_from_other_machines_whatever_the_policy() {
-    on_separate_machines("tls_comes_in_from_other_machines_whatever_the_policy", || {
+fn remote_tls_is_accepted_under_every_plaintext_policy() {
+    on_separate_machines("remote_tls_is_accepted_under_every_plaintext_policy", || {
         let lan = Lan::new(2);
         let mut cluster = Cluster::empty();
         for (number, policy) in ["loopback", "off"].into_iter().enumerate() {
@@ -269,7 +269,7 @@ const CROWD: usize = 1_000;
 const BYTES_PER_TLS_CONNECTION_MAX: u64 = 8192;
 
 #[test]
-fn a_crowd_within_tls_costs_little() {
+fn idle_tls_connections_use_little_memory() {
     let mut cluster = Cluster::empty();
     let node = cluster.add_node();
     let config = pinning(&pin(node));
@@ -293,7 +293,7 @@ fn a_crowd_within_tls_costs_little() {
 }
 
 #[test]
-fn silent_handshakes_are_closed_in_time_and_others_are_served_meanwhile() {
+fn stalled_handshakes_time_out_while_others_are_served() {
     let mut cluster = Cluster::empty();
     let node = cluster.add_node();
     let config = pinning(&pin(node));
@@ -305,7 +305,7 @@ fn silent_handshakes_are_closed_in_time_and_others_are_served_meanwhile() {
     let silent: Vec<TcpStream> = (0..300)
         .map(|number| {
             let mut stream = TcpStream::connect(node.address()).unwrap();
-            stream.set_read_timeout(Some(PATIENCE)).unwrap();
+            stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
             stream.write_all(&hello[..[1, hello.len() / 2, hello.len()][number % 3]]).unwrap();
             stream
         })

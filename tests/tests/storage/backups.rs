@@ -1,4 +1,5 @@
-//! Backups never destroy a good backup, and are reported as healthy only when they are. Restores are in `rescue.rs`.
+//! Backups never overwrite a good backup, and are reported as healthy only when they are. Restores are tested in
+//! `disaster_recovery.rs`.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
@@ -107,7 +108,7 @@ fn a_backup_with_data_that_the_node_lacks_is_not_replaced() {
     assert_eq!(check(&file).unwrap(), good);
 
     fs::write(&secret, "correct horse").unwrap();
-    backup(&node.dir, &file, &["--force", "--with-authority", "--passphrase-file", secret.to_str().unwrap()]).unwrap();
+    backup(&node.dir, &file, &["--force", "--with-ca", "--passphrase-file", secret.to_str().unwrap()]).unwrap();
     assert!(backup(&node.dir, &file, &[]).unwrap_err().contains("holds the CA key"));
 }
 
@@ -118,7 +119,7 @@ fn a_backup_under_another_passphrase_is_replaced_only_with_force() {
     let [file, secret] = ["backup", "secret"].map(|extension| node.dir.with_extension(extension));
     let with_passphrase = |passphrase: &str, force: bool| {
         fs::write(&secret, passphrase).unwrap();
-        let mut flags = vec!["--with-authority", "--passphrase-file", secret.to_str().unwrap()];
+        let mut flags = vec!["--with-ca", "--passphrase-file", secret.to_str().unwrap()];
         flags.extend(force.then_some("--force"));
         backup(&node.dir, &file, &flags)
     };
@@ -244,21 +245,21 @@ fn a_backup_during_a_ca_rotation_restores_both_cas() {
     let admin = |words: &[&str], directory: &Path| {
         json(&run_to_end(bare_command().args(words).args(["--json", "--data-dir"]).arg(directory))).unwrap()
     };
-    let pin = admin(&["authority", "rotate"], &directory)["pin"].clone();
+    let pin = admin(&["ca", "rotate"], &directory)["pin"].clone();
     let both = wait_for("the second CA", || {
-        Some(admin(&["authority", "export"], &directory)).filter(|exported| exported["second"].is_object())
+        Some(admin(&["ca", "export"], &directory)).filter(|exported| exported["second"].is_object())
     });
     let (file, secret) = (directory.with_extension("backup"), directory.with_extension("secret"));
     fs::write(&secret, "correct horse").unwrap();
     let (name, secret) = (file.to_str().unwrap(), secret.to_str().unwrap());
-    backup(&directory, &file, &["--with-authority", "--passphrase-file", secret]).unwrap();
+    backup(&directory, &file, &["--with-ca", "--passphrase-file", secret]).unwrap();
     cluster.nodes.remove(0).kill();
 
     let restored = cluster.new_node("restored");
     admin(&["restore", name, "--passphrase-file", secret, "--yes"], &restored.dir);
     let restored = cluster.start_node(restored, None);
-    wait_until("both CAs to be in force", || admin(&["authority", "export"], &restored.dir) == both);
-    assert_eq!(admin(&["authority", "rotate", "--finish", "--yes"], &restored.dir)["pin"], pin);
+    wait_until("both CAs to be in force", || admin(&["ca", "export"], &restored.dir) == both);
+    assert_eq!(admin(&["ca", "rotate", "--finish", "--yes"], &restored.dir)["pin"], pin);
 }
 
 #[test]

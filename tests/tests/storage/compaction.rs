@@ -1,4 +1,5 @@
-//! Servers give the space of deleted messages back to the disk, one after the other, while the cluster serves.
+//! Compaction: servers return the space of deleted messages to the file system, one at a time, while the cluster
+//! serves.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
@@ -22,7 +23,7 @@ fn megabytes(node: &Node) -> u64 {
 }
 
 #[test]
-fn each_server_gives_free_space_back_in_its_hour() {
+fn each_node_compacts_its_database_in_its_own_hour() {
     let mut clocks = Vec::new();
     let cluster = Cluster::start_prepared(3, |node| clocks.push(WrongClock::under(node)));
     let mut ann = Client::connect(cluster.nodes[0].address(), Codec::Samira2).unwrap();
@@ -41,7 +42,7 @@ fn each_server_gives_free_space_back_in_its_hour() {
     cluster.settle();
     wait_until("the messages to be in the files", || cluster.nodes.iter().all(|node| megabytes(node) > 20));
 
-    // The first halves of the first three hours of a day belong to the three servers. The clocks go into each.
+    // Each server has the first half of one of the day's first three hours. The clocks are moved into each in turn.
     let today = i64::try_from(true_time().as_secs()).unwrap() % (24 * HOUR);
     for hour in 0..3 {
         clocks.iter().for_each(|clock| clock.move_by((24 + hour) * HOUR + HOUR / 4 - today));
@@ -49,7 +50,7 @@ fn each_server_gives_free_space_back_in_its_hour() {
         wait_until("one more server to give its space back", || given_back() == usize::try_from(hour).unwrap() + 1);
         cluster.wait_voters(3);
     }
-    // The processes are the same, and so is what they store.
+    // The processes and their stored state are unchanged.
     assert!(cluster.nodes.iter().all(|node| node.is_running() && node.printed().contains("starting again")));
     cluster.settle();
     cluster.stop();

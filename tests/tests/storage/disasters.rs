@@ -53,13 +53,13 @@ fn wait_writable(node: &Node, name: &str) {
     });
 }
 
-/// The address of a server that may choose another port.
+/// An address that lets the system choose the port.
 fn anywhere() -> std::net::SocketAddr {
     ([127, 0, 0, 1], 0).into()
 }
 
 #[test]
-fn the_manual_has_these_events() {
+fn failure_table_matches_the_tested_events() {
     let (_, table) = MANUAL.split_once("| Event | What happens | What to do |\n|---|---|---|\n").unwrap();
     let rows = table.lines().take_while(|line| line.starts_with("| "));
     let events: Vec<&str> = rows.map(|row| row.split(" | ").next().unwrap().trim_start_matches("| ")).collect();
@@ -89,7 +89,7 @@ fn the_disk_of_a_server_is_wiped() {
     lost.kill();
     fs::remove_dir_all(&lost.dir).unwrap();
     let began = now();
-    // The place is free once the old server has been gone for some seconds.
+    // The old member can be replaced once it has been unreachable for some seconds.
     lost.start(Some(&other.invite()));
     cluster.wait_voters(3);
     report("the disk of a server is wiped or lost", began);
@@ -120,10 +120,10 @@ fn a_disk_is_full() {
     disks[full].set("* grow 1+ enospc");
     let began = now();
     assert_eq!(cluster.nodes[full].wait_end(), 1);
-    assert!(cluster.nodes[full].printed().contains("free some space, then start this server again"));
+    assert!(cluster.nodes[full].printed().contains("free some space, then restart this server"));
     wait_writable(&cluster.nodes[(full + 1) % 3], "ann");
     report("a disk is full", began);
-    disks[full].mend();
+    disks[full].clear_faults();
     cluster.nodes[full].start(None);
     cluster.wait_voters(3);
     load.end(&cluster);
@@ -138,19 +138,19 @@ fn a_disk_is_slow() {
     let began = now();
     load.wait_for_more(20);
     report("a disk is slow", began);
-    // The manual's remedy: somebody else leads while the disk is looked at.
+    // The manual's remedy: let another node lead while the disk is investigated.
     cluster.nodes[slow].stop();
     load.wait_for_more(100);
-    disks[slow].mend();
+    disks[slow].clear_faults();
     cluster.nodes[slow].start(None);
     cluster.wait_voters(3);
     load.end(&cluster);
 }
 
 #[test]
-fn two_of_three_servers_are_gone_for_good() {
+fn two_of_three_servers_are_permanently_lost() {
     let mut cluster = Cluster::start(3);
-    Client::acquainted(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
+    Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     cluster.settle();
     cluster.kill_together(&[0, 1, 2]);
     let began = now();
@@ -170,7 +170,7 @@ fn two_of_three_servers_are_gone_for_good() {
 #[test]
 fn all_servers_are_gone() {
     let mut cluster = Cluster::start(1);
-    Client::acquainted(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
+    Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     let file = cluster.nodes[0].dir.with_extension("backup");
     let file = file.to_str().unwrap();
     run(&["backup", file, "--verify"], &cluster.nodes[0].dir);
@@ -226,7 +226,7 @@ fn a_clock_is_wrong() {
 }
 
 #[test]
-fn the_network_is_cut_in_two() {
+fn the_network_is_partitioned() {
     let (cluster, network) = proxy::start(3);
     let load = Load::start(&cluster, 6);
     let (alone, profile) = (cluster.leader(), tempfile::tempdir().unwrap());
@@ -239,7 +239,7 @@ fn the_network_is_cut_in_two() {
     let began = now();
     wait_writable(&cluster.nodes[(alone + 1) % 3], "ann");
     report("the network is partitioned", began);
-    // A client of the server that is alone reaches the others too, and moves there.
+    // A client of the isolated server can still reach the others, and fails over to them.
     stranded.ask(Command::ViewLimit(3)).unwrap();
     println!("a client of the server that was cut off can write after {:?}", began.elapsed());
     drop(stranded);
@@ -258,8 +258,8 @@ fn a_machine_is_stolen() {
     let began = now();
     run(&["members", "remove", &stolen.name, "--yes"], &cluster.nodes[0].dir);
     cluster.wait_voters(2);
-    run(&["authority", "rotate"], &cluster.nodes[0].dir);
-    run(&["authority", "rotate", "--finish", "--yes"], &cluster.nodes[0].dir);
+    run(&["ca", "rotate"], &cluster.nodes[0].dir);
+    run(&["ca", "rotate", "--finish", "--yes"], &cluster.nodes[0].dir);
     assert_ne!(pin(&cluster.nodes[0]), old);
     let status = cluster.nodes[0].ask(&json!({ "command": "members" })).unwrap();
     assert_eq!(status["removed"].as_array().unwrap().len(), 1);

@@ -8,11 +8,11 @@ use std::path::Path;
 use tests::cluster::{Cluster, Node};
 use tests::disk::cluster_on_bad_disks;
 use tests::load::Load;
-use tests::oracle::fold;
+use tests::oracle::checkpoint;
 use tests::wait_until;
 
 /// Waits until a node has stopped because of its disk, while the others still accept writes. Returns its last log line.
-fn gives_up(node: &Node, load: &Load) -> String {
+fn wait_disk_failure(node: &Node, load: &Load) -> String {
     let status = node.wait_exit();
     assert_eq!(status.code(), Some(1), "{status}: {}", node.printed());
     load.wait_for_more(50);
@@ -33,19 +33,19 @@ fn a_full_disk_stops_that_node_until_there_is_space() {
     let load = Load::start(&cluster, 4);
     for of_leader in [false, true] {
         load.wait_for_more(50);
-        let place = if of_leader { cluster.leader() } else { cluster.follower() };
-        let node = &cluster.nodes[place];
-        disks[place].set("* grow 1+ enospc");
-        let printed = gives_up(node, &load);
-        assert!(printed.contains("the disk is full: free some space, then start this server again"), "{printed}");
-        assert_ne!(cluster.leader(), place);
+        let index = if of_leader { cluster.leader() } else { cluster.follower() };
+        let node = &cluster.nodes[index];
+        disks[index].set("* grow 1+ enospc");
+        let printed = wait_disk_failure(node, &load);
+        assert!(printed.contains("the disk is full: free some space, then restart this server"), "{printed}");
+        assert_ne!(cluster.leader(), index);
 
         // A start before there is space again ends with the same message.
-        disks[place].set("* grow 1+ enospc");
+        disks[index].set("* grow 1+ enospc");
         let printed = refuses(node);
         assert!(printed.contains("the disk is full"), "{printed}");
 
-        disks[place].mend();
+        disks[index].clear_faults();
         node.start(None);
         cluster.wait_voters(3);
     }
@@ -53,20 +53,20 @@ fn a_full_disk_stops_that_node_until_there_is_space() {
 }
 
 #[test]
-fn a_node_whose_directory_is_taken_away_stops() {
+fn node_stops_when_its_data_directory_is_moved() {
     let cluster = Cluster::start(3);
     let load = Load::start(&cluster, 4);
-    for place in [cluster.follower(), cluster.leader()] {
+    for index in [cluster.follower(), cluster.leader()] {
         load.wait_for_more(50);
-        let node = &cluster.nodes[place];
-        let aside = node.dir.with_extension("aside");
-        fs::rename(&node.dir, &aside).unwrap();
+        let node = &cluster.nodes[index];
+        let moved = node.dir.with_extension("aside");
+        fs::rename(&node.dir, &moved).unwrap();
         let status = node.wait_exit();
-        let printed = fs::read_to_string(aside.join("node.log")).unwrap();
+        let printed = fs::read_to_string(moved.join("node.log")).unwrap();
         assert_eq!(status.code(), Some(5), "{printed}");
         assert!(printed.contains("deleted or moved away while it ran") && printed.contains("put it back"), "{printed}");
         load.wait_for_more(50);
-        fs::rename(&aside, &node.dir).unwrap();
+        fs::rename(&moved, &node.dir).unwrap();
         node.start(None);
         cluster.wait_voters(3);
     }
@@ -74,31 +74,31 @@ fn a_node_whose_directory_is_taken_away_stops() {
 }
 
 #[test]
-fn a_failed_flush_is_never_tried_again() {
+fn failed_fsync_is_never_retried() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 6);
-    // These are the flushes of the log, and those of its checkpoint. A second attempt would count as a second fault.
+    // These are the fsyncs of the log and of its checkpoint. A retry would count as a second fault.
     for (rule, of_leader) in
         [("log.db-wal flush 3+ eio", true), ("log.db-wal flush 3+ eio", false), ("log.db flush 1+ eio", false)]
     {
         load.wait_for_more(50);
-        let place = if of_leader { cluster.leader() } else { cluster.follower() };
-        let node = &cluster.nodes[place];
-        disks[place].set(rule);
-        let printed = gives_up(node, &load);
+        let index = if of_leader { cluster.leader() } else { cluster.follower() };
+        let node = &cluster.nodes[index];
+        disks[index].set(rule);
+        let printed = wait_disk_failure(node, &load);
         assert!(printed.contains("cannot write log.db") && printed.contains("the disk has failed"), "{printed}");
-        let struck = disks[place].struck();
-        assert_eq!(struck.len(), 1, "it was tried again: {struck:?}");
+        let fired = disks[index].fired();
+        assert_eq!(fired.len(), 1, "it was tried again: {fired:?}");
 
-        // The kernel may have dropped data after the failed flush. So the next start flushes everything again, and
+        // The kernel may have dropped data after the failed fsync, so the next start fsyncs everything again, and
         // refuses to run if that fails.
         for database in ["log.db", "state.db"] {
-            disks[place].set(&format!("{database} flush 1+ eio"));
+            disks[index].set(&format!("{database} flush 1+ eio"));
             let printed = refuses(node);
             assert!(printed.contains(database) && printed.contains("the disk has failed"), "{printed}");
-            assert_eq!(disks[place].struck().len(), 1);
+            assert_eq!(disks[index].fired().len(), 1);
         }
-        disks[place].mend();
+        disks[index].clear_faults();
         node.start(None);
         cluster.wait_voters(3);
     }
@@ -112,12 +112,12 @@ fn a_write_that_fails_is_not_acknowledged() {
     for rule in ["log.db-wal write 3 eio", "state.db-wal write 3 eio"] {
         for of_leader in [true, false] {
             load.wait_for_more(50);
-            let place = if of_leader { cluster.leader() } else { cluster.follower() };
-            disks[place].set(rule);
-            let printed = gives_up(&cluster.nodes[place], &load);
+            let index = if of_leader { cluster.leader() } else { cluster.follower() };
+            disks[index].set(rule);
+            let printed = wait_disk_failure(&cluster.nodes[index], &load);
             assert!(printed.contains("the disk has failed"), "{printed}");
-            disks[place].mend();
-            cluster.nodes[place].start(None);
+            disks[index].clear_faults();
+            cluster.nodes[index].start(None);
             cluster.wait_voters(3);
         }
     }
@@ -133,13 +133,13 @@ fn slow_fsyncs_are_reported_and_do_not_prevent_an_election() {
     let other = 3 - leader - slow;
     disks[slow].set("* flush 1+ slow:300");
     cluster.nodes[leader].kill();
-    cluster.wait_successor(leader);
+    cluster.wait_new_leader(leader);
     load.wait_for_more(5);
     let warning = format!("the disk of {} is slow: fsync takes", cluster.nodes[slow].name);
     wait_until("the other server to name the slow disk", || {
         cluster.nodes[other].admin("status").unwrap()["warnings"].to_string().contains(&warning)
     });
-    disks[slow].mend();
+    disks[slow].clear_faults();
     cluster.nodes[leader].start(None);
     load.end(&cluster);
 }
@@ -151,9 +151,9 @@ fn a_leader_whose_fsync_hangs_is_replaced() {
     load.wait_for_more(10);
     let leader = cluster.leader();
     disks[leader].set("log.db-wal flush 1 slow:600000");
-    wait_until("another leader", || (0..3).any(|place| place != leader && cluster.nodes[place].leads()));
+    wait_until("another leader", || (0..3).any(|index| index != leader && cluster.nodes[index].leads()));
     cluster.nodes[leader].kill();
-    disks[leader].mend();
+    disks[leader].clear_faults();
     cluster.nodes[leader].start(None);
     load.wait_for_more(10);
     load.end(&cluster);
@@ -195,21 +195,21 @@ fn put_back(kept: &[(std::path::PathBuf, Option<Vec<u8>>)]) {
 }
 
 #[test]
-fn damaged_data_is_found_before_it_is_used() {
+fn corruption_is_detected_before_use() {
     let (mut cluster, _disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 4);
     load.wait_for_more(300);
-    let place = cluster.follower();
-    // With healing the first fault would end the test.
-    cluster.nodes[place].args.extend(["--heal".into(), "false".into()]);
-    let node = &cluster.nodes[place];
+    let index = cluster.follower();
+    // With automatic rejoin the first fault would end the test.
+    cluster.nodes[index].args.extend(["--heal".into(), "false".into()]);
+    let node = &cluster.nodes[index];
     node.kill();
     let (log, state) = (node.dir.join("log.db"), node.dir.join("state.db"));
     let log_wal = node.dir.join("log.db-wal");
     // Some faults need the data in the write-ahead logs, others need it in the databases.
     let killed = keep(&node.dir);
-    fold(&log);
-    fold(&state);
+    checkpoint(&log);
+    checkpoint(&state);
     let folded = keep(&node.dir);
 
     let middle = |path: &Path| usize::try_from(fs::metadata(path).unwrap().len()).unwrap() / 2;
@@ -244,14 +244,17 @@ fn damaged_data_is_found_before_it_is_used() {
         put_back(from);
         harm();
         let printed = refuses(node);
-        assert!(printed.contains("is damaged") && printed.contains("joins its cluster anew"), "{what}: {printed}");
+        assert!(
+            printed.contains("is damaged") && printed.contains("rejoins its cluster automatically"),
+            "{what}: {printed}"
+        );
     }
     drop(harms);
 
     // The log line recommends to move the directory away and to join again, which works.
     let again = cluster.new_node("again");
     again.start(Some(&cluster.nodes[cluster.leader()].invite()));
-    cluster.nodes[place] = again;
+    cluster.nodes[index] = again;
     cluster.wait_voters(4);
     load.wait_for_more(100);
     load.end(&cluster);

@@ -1,8 +1,8 @@
-//! Nodes that die next to a flush, one at a time or all together, and power failures. Every acknowledged write is on
+//! Crashes and power loss just before or after an fsync, on one node or on all. Every acknowledged write must be on
 //! disk.
 //!
-//! A killed process loses nothing that it has written. So half of the deaths here are power failures, after which all
-//! unflushed writes are lost (see the crate `diskfaults`).
+//! A killed process loses nothing that it has written, so half of the crashes here are power failures, which lose all
+//! unsynced writes (see the `diskfaults` crate).
 
 use std::fs;
 use std::os::unix::process::ExitStatusExt;
@@ -13,8 +13,8 @@ use tests::disk::{BadDisk, cluster_on_bad_disks};
 use tests::load::Load;
 use tests::wait_until;
 
-/// Rules that end the node at flush or write number N.
-const DEATHS: [&str; 5] = [
+/// Rules that crash the node at fsync or write number N.
+const CRASH_RULES: [&str; 5] = [
     "log.db-wal flush N kill-before",
     "log.db-wal flush N kill-after",
     "log.db-wal flush N cut-before",
@@ -22,16 +22,16 @@ const DEATHS: [&str; 5] = [
     "log.db-wal write N tear",
 ];
 
-/// Number of flushes at which a starting node is killed, more than a start makes.
-const START_FLUSHES_MAX: usize = 20;
+/// Number of fsyncs at which a starting node is killed. It exceeds the number of fsyncs at startup.
+const START_FSYNCS_MAX: usize = 20;
 
 /// Sets a rule that ends the node, and waits until that has happened.
-fn die(cluster: &Cluster, disk: &BadDisk, place: usize, rule: &str) {
+fn die(cluster: &Cluster, disk: &BadDisk, index: usize, rule: &str) {
     disk.set(rule);
-    let status = cluster.nodes[place].wait_exit();
+    let status = cluster.nodes[index].wait_exit();
     assert_eq!(status.signal(), Some(9), "{status}");
-    assert_eq!(disk.struck().len(), 1, "{rule}");
-    disk.mend();
+    assert_eq!(disk.fired().len(), 1, "{rule}");
+    disk.clear_faults();
 }
 
 fn finish(cluster: &Cluster, load: Load) {
@@ -40,17 +40,17 @@ fn finish(cluster: &Cluster, load: Load) {
 }
 
 #[test]
-fn a_node_that_dies_beside_any_flush_of_its_log_keeps_its_word() {
+fn crash_at_any_fsync_keeps_acked_entries() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 4);
-    for death in DEATHS {
+    for death in CRASH_RULES {
         for number in ["1", "2"] {
             for of_leader in [true, false] {
                 load.wait_for_more(20);
-                let place = if of_leader { cluster.leader() } else { cluster.follower() };
-                die(&cluster, &disks[place], place, &death.replace('N', number));
+                let index = if of_leader { cluster.leader() } else { cluster.follower() };
+                die(&cluster, &disks[index], index, &death.replace('N', number));
                 load.wait_for_more(20);
-                cluster.nodes[place].start(None);
+                cluster.nodes[index].start(None);
                 cluster.wait_voters(3);
             }
         }
@@ -59,46 +59,46 @@ fn a_node_that_dies_beside_any_flush_of_its_log_keeps_its_word() {
 }
 
 #[test]
-fn a_node_that_dies_beside_any_flush_of_its_start_starts_the_next_time() {
+fn crash_at_any_startup_fsync_is_recoverable() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 4);
     load.wait_for_more(100);
-    let place = cluster.follower();
-    let node = &cluster.nodes[place];
+    let index = cluster.follower();
+    let node = &cluster.nodes[index];
     node.kill();
     let mut deaths = 0;
-    for number in 1..=START_FLUSHES_MAX {
+    for number in 1..=START_FSYNCS_MAX {
         let cut = ["cut-before", "cut-after:7"][number % 2];
-        disks[place].set(&format!("* flush {number} {cut}"));
+        disks[index].set(&format!("* flush {number} {cut}"));
         let ready = node.spawn(None);
-        // Under load the node flushes all the time, so it always dies. With the first numbers it dies while it starts.
+        // Under load the node fsyncs constantly, so it always dies. With the first numbers it dies during startup.
         wait_until("its death", || !node.is_running());
         drop(ready);
-        deaths += disks[place].struck().len();
+        deaths += disks[index].fired().len();
     }
-    assert_eq!(deaths, START_FLUSHES_MAX, "it died of something else");
-    disks[place].mend();
+    assert_eq!(deaths, START_FSYNCS_MAX, "it died of something else");
+    disks[index].clear_faults();
     node.start(None);
     cluster.wait_voters(3);
     finish(&cluster, load);
 }
 
 #[test]
-fn a_power_cut_of_the_whole_cluster_takes_nothing_that_was_acknowledged() {
+fn whole_cluster_power_loss_keeps_acked_writes() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 6);
     for cut in ["flush 3 cut-before", "write 9 cut-before:1", "flush 2 cut-after", "write 4 cut-after:2"] {
         load.wait_for_more(100);
-        // Each node dies at a call of its own. The second one dies at the latest when it is a candidate, because its
-        // vote is flushed.
+        // Each node dies at one of its own calls. The second dies at the latest when it becomes a candidate, because it
+        // fsyncs its vote.
         for disk in &disks {
             disk.set(&format!("* {cut}"));
         }
         wait_until("a majority to lose its power", || cluster.running().count() <= 1);
         // The last node cannot commit alone, and so may have nothing to write.
         cluster.running().for_each(Node::kill);
-        assert!(disks.iter().map(|disk| disk.struck().len()).sum::<usize>() >= 2);
-        disks.iter().for_each(BadDisk::mend);
+        assert!(disks.iter().map(|disk| disk.fired().len()).sum::<usize>() >= 2);
+        disks.iter().for_each(BadDisk::clear_faults);
         cluster.start_together(&[0, 1, 2]);
         cluster.wait_voters(3);
     }
@@ -107,7 +107,7 @@ fn a_power_cut_of_the_whole_cluster_takes_nothing_that_was_acknowledged() {
 
 /// Checks the simulated disk itself, on which the tests above depend.
 #[test]
-fn the_bad_disk_takes_what_was_not_flushed_and_nothing_else() {
+fn fault_injector_loses_exactly_the_unsynced_writes() {
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path().canonicalize().unwrap();
     fs::create_dir(dir.join("data")).unwrap();

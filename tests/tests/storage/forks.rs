@@ -1,4 +1,4 @@
-//! Recovery tools in the wrong hands: beside a live cluster, twice, or without confirmation.
+//! Misuse of the recovery tools: beside a live cluster, twice, or without confirmation.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
@@ -35,7 +35,7 @@ fn refused(words: &[&str], directory: &Path) -> String {
 fn back_up(node: &Node) -> [String; 2] {
     let [file, secret] = ["backup", "secret"].map(|end| node.dir.with_extension(end).to_str().unwrap().to_owned());
     fs::write(&secret, "correct horse").unwrap();
-    succeeds(&["backup", &file, "--with-authority", "--passphrase-file", &secret], &node.dir);
+    succeeds(&["backup", &file, "--with-ca", "--passphrase-file", &secret], &node.dir);
     [file, secret]
 }
 
@@ -65,7 +65,7 @@ fn recover_and_restore_are_refused_while_a_majority_answers() {
     stopped.stop();
     assert!(refused(&["recover", "--yes"], &stopped.dir).contains("still has a majority"));
     let elsewhere = cluster.new_node("elsewhere");
-    for keys in [&["--passphrase-file", secret.as_str()][..], &["--new-authority"]] {
+    for keys in [&["--passphrase-file", secret.as_str()][..], &["--new-ca"]] {
         let error = refused(&[&["restore", file.as_str(), "--yes"][..], keys].concat(), &elsewhere.dir);
         assert!(error.contains("still has a majority") && error.contains("--drill"), "{error}");
     }
@@ -189,7 +189,7 @@ fn destructive_commands_show_their_consequences_and_need_confirmation() {
     };
     asks(&["members", "remove", &b.name], &a.dir, "Voters left: n1.");
     asks(&["account", "delete", "ann"], &a.dir, "unread messages");
-    asks(&["authority", "rotate", "--finish"], &a.dir, "new client link");
+    asks(&["ca", "rotate", "--finish"], &a.dir, "new client link");
     cluster.kill_together(&[0, 1]);
     asks(&["recover"], &a.dir, "No answer from: n2");
     asks(&["restore", &file, "--passphrase-file", &secret], &cluster.new_node("empty").dir, "messages after");

@@ -1,4 +1,4 @@
-//! A client that writes as much as it can to three servers with small disks.
+//! Full disks: a client floods three servers that have small disks.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::SocketAddr;
@@ -74,8 +74,8 @@ fn delete_everything(node: &Node) {
 }
 
 #[test]
-fn one_client_that_fills_the_disks_stops_no_server_and_everything_else_goes_on() {
-    on_small_disks("one_client_that_fills_the_disks_stops_no_server_and_everything_else_goes_on", || {
+fn client_filling_the_disks_stops_no_node_and_only_blocks_sends() {
+    on_small_disks("client_filling_the_disks_stops_no_node_and_only_blocks_sends", || {
         let disks: Vec<_> = (0..3).map(|_| SmallDisk::of_mib(DISK_MIB)).collect();
         let mut places = disks.iter();
         let cluster = Cluster::start_prepared(3, |node| {
@@ -99,7 +99,7 @@ fn one_client_that_fills_the_disks_stops_no_server_and_everything_else_goes_on()
                     addresses.iter().cycle().take(FLOODERS).map(|&at| scope.spawn(move || flood(at, stop))).collect();
                 // A flooder that waits for a new leader can miss the short time of refusals. It must not go on to fill
                 // the space of the purged log with messages, because only a deletion frees that again.
-                let has_purged = |node: &Node| node.printed().contains("has room again");
+                let has_purged = |node: &Node| node.printed().contains("has free space again");
                 wait_until("the flood to fill a disk", || {
                     all.iter().any(ScopedJoinHandle::is_finished) || cluster.nodes.iter().any(has_purged)
                 });
@@ -123,7 +123,7 @@ fn one_client_that_fills_the_disks_stops_no_server_and_everything_else_goes_on()
         assert!(cluster.nodes.iter().all(warned));
         // A server that noticed its low disk before the other one was paused for that time.
         cluster.settle();
-        // Every server still allows reading, marks, deletions, logins and settings.
+        // Every server still allows reads, receipts, deletions, logins and settings.
         assert_eq!(bob.messages(&chat, "bob").unwrap()[0].content, "hello");
         assert_eq!(ann.messages(&chat, "ann").unwrap()[0].read, 1);
         ann.delete_messages(&chat, "ann", &[0]).unwrap();
@@ -134,9 +134,9 @@ fn one_client_that_fills_the_disks_stops_no_server_and_everything_else_goes_on()
         }
         // The database keeps the space of deleted texts for later ones.
         delete_everything(&cluster.nodes[0]);
-        wait_until("sending to go on with the room of deleted texts", || ann.send(&chat, "ann", "again").is_ok());
+        wait_until("sending to resume in the space of deleted texts", || ann.send(&chat, "ann", "again").is_ok());
 
-        // With so little space left there is no room for the logs.
+        // This leaves too little free space even for the logs.
         ballast.extend(fill(RESERVE_BYTES / 3));
         wait_until("another server to refuse messages again", || is_refused(&mut ann));
         drop(ballast);
@@ -161,7 +161,7 @@ fn a_follower_with_a_low_disk_stops_no_writes_and_catches_up_later() {
     };
     restart_with_reserve(&mut cluster.nodes[low], "1000000G");
     wait_until("all servers to warn", || cluster.nodes.iter().all(warned));
-    let last_log = |place: usize| cluster.nodes[place].status().unwrap().last_log;
+    let last_log = |index: usize| cluster.nodes[index].status().unwrap().last_log;
     let before = last_log(low);
     (0..20).for_each(|_| ann.send(&chat, "ann", "hello").unwrap());
     assert_eq!(last_log(low), before);

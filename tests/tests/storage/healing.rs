@@ -1,4 +1,5 @@
-//! Servers that have lost their databases join anew by themselves, and nobody else does in their name.
+//! Automatic rejoin: a server that has lost its databases rejoins under a new id, and no other node can do so in its
+//! name.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::collections::BTreeSet;
@@ -9,7 +10,7 @@ use rusqlite::Connection;
 use tests::cluster::{Cluster, bare_command, copy_files, run_to_end};
 use tests::legacy_client::Client;
 use tests::load::Load;
-use tests::{PATIENCE, wait_until};
+use tests::{WAIT_TIMEOUT, wait_until};
 use wire::codec::Codec;
 
 const DATABASES: [&str; 2] = ["log.db", "state.db"];
@@ -23,13 +24,13 @@ fn lose(directory: &Path) {
 }
 
 /// Directories with the files of lost identities.
-fn set_aside(directory: &Path) -> Vec<PathBuf> {
+fn lost_directories(directory: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     entries.filter(|path| path.file_name().unwrap().to_str().unwrap().starts_with("lost-")).collect()
 }
 
 #[test]
-fn whoever_has_lost_the_databases_joins_anew_while_people_write() {
+fn node_with_lost_databases_rejoins_automatically_under_load() {
     let cluster = Cluster::start(3);
     let load = Load::start(&cluster, 4);
     load.wait_for_more(300);
@@ -37,31 +38,31 @@ fn whoever_has_lost_the_databases_joins_anew_while_people_write() {
         let log = File::options().write(true).open(directory.join("log.db"));
         log.unwrap().set_len(100).unwrap();
     }];
-    for (place, harm) in [cluster.leader(), cluster.follower()].into_iter().zip(harms) {
-        let node = &cluster.nodes[place];
-        let (before, losses) = (node.id(), set_aside(&node.dir).len());
+    for (index, harm) in [cluster.leader(), cluster.follower()].into_iter().zip(harms) {
+        let node = &cluster.nodes[index];
+        let (before, losses) = (node.id(), lost_directories(&node.dir).len());
         node.kill();
         harm(&node.dir);
         node.start(None);
         cluster.wait_voters(3);
-        assert_ne!(node.id(), before, "its promises are forgotten, so it is another one");
+        assert_ne!(node.id(), before, "it has lost acknowledged entries, so it needs a new id");
         assert!(node.printed().contains("THE DATA OF THIS SERVER IS LOST"));
         wait_until("its greeting", || {
-            node.printed().rsplit("JOINED ANEW").take(1).any(|end| end.contains("To add a server"))
+            node.printed().rsplit("REJOINED").take(1).any(|end| end.contains("To add a server"))
         });
         assert!(!node.printed().contains("needs 3 of 4"), "it does not count its former self");
-        let aside = set_aside(&node.dir);
-        assert_eq!(aside.len(), losses + 1);
-        assert!(aside.iter().any(|lost| lost.ends_with(format!("lost-{before}")) && lost.join("node.json").exists()));
+        let moved = lost_directories(&node.dir);
+        assert_eq!(moved.len(), losses + 1);
+        assert!(moved.iter().any(|lost| lost.ends_with(format!("lost-{before}")) && lost.join("node.json").exists()));
         load.wait_for_more(100);
     }
     load.end(&cluster);
 }
 
 #[test]
-fn whoever_finds_damage_while_it_runs_joins_anew() {
+fn node_that_detects_divergence_rejoins_automatically() {
     let cluster = Cluster::start(3);
-    let (_, chat) = Client::acquainted(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
+    let (_, chat) = Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     cluster.settle();
     let node = &cluster.nodes[cluster.follower()];
     let before = node.id();
@@ -70,32 +71,31 @@ fn whoever_finds_damage_while_it_runs_joins_anew() {
     state.execute("UPDATE progress SET state_hash = ?1", [[7_u8; 32]]).unwrap();
     drop(state);
     let _ = node.spawn(None);
-    wait_until("it to have joined anew", || node.admin("status").is_ok_and(|status| status["node_id"] != *before));
+    wait_until("it to rejoin", || node.admin("status").is_ok_and(|status| status["node_id"] != *before));
     let printed = node.printed();
     assert!(printed.contains("differs from that of the other servers"), "{printed}");
     cluster.wait_voters(3);
     cluster.settle();
-    assert_eq!(set_aside(&node.dir).len(), 1);
+    assert_eq!(lost_directories(&node.dir).len(), 1);
     assert!(!node.dir.join("damage").exists());
 
-    // The copy that it has received since is changed while it is in use, so the next message gets another number here.
+    // The snapshot that it has since installed is modified while in use, so the next message gets a different number
+    // here.
     let (before, process) = (node.id(), node.pid());
     let state = Connection::open(node.dir.join("state.db")).unwrap();
-    state.busy_timeout(PATIENCE).unwrap();
+    state.busy_timeout(WAIT_TIMEOUT).unwrap();
     state.execute("UPDATE conversations SET last_number = last_number + 1", []).unwrap();
     drop(state);
     let mut ann = Client::logged_in(cluster.nodes[cluster.leader()].address(), Codec::Json, "ann").unwrap();
     ann.send(&chat, "ann", "once more").unwrap();
-    wait_until("it to have joined anew once more", || {
-        node.admin("status").is_ok_and(|status| status["node_id"] != *before)
-    });
-    assert_eq!((node.pid(), set_aside(&node.dir).len()), (process, 2));
+    wait_until("it to rejoin again", || node.admin("status").is_ok_and(|status| status["node_id"] != *before));
+    assert_eq!((node.pid(), lost_directories(&node.dir).len()), (process, 2));
     cluster.wait_voters(3);
     cluster.settle();
 }
 
 #[test]
-fn whoever_waits_for_a_majority_says_so_and_joins_when_there_is_one() {
+fn rejoin_waits_for_a_quorum_and_reports_it() {
     let cluster = Cluster::start(3);
     cluster.kill_together(&[0, 1, 2]);
     let node = &cluster.nodes[0];
@@ -111,7 +111,7 @@ fn whoever_waits_for_a_majority_says_so_and_joins_when_there_is_one() {
 }
 
 #[test]
-fn a_namesake_of_the_others_takes_only_its_own_place() {
+fn rejoin_replaces_only_its_own_id_when_names_collide() {
     let cluster = Cluster::start_prepared(3, |node| {
         // The name is then that of the machine.
         node.typed = Some(vec!["--listen".into(), "127.0.0.1:0".into()]);
@@ -128,25 +128,25 @@ fn a_namesake_of_the_others_takes_only_its_own_place() {
 }
 
 #[test]
-fn a_server_that_was_alone_keeps_what_is_left() {
+fn single_node_keeps_its_remaining_files() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     node.stop();
     fs::remove_file(node.dir.join("log.db")).unwrap();
     let printed = node.fails(None, 1);
     assert!(printed.contains("log.db is damaged: it is missing"), "{printed}");
-    assert!(node.dir.join("state.db").exists() && set_aside(&node.dir).is_empty());
+    assert!(node.dir.join("state.db").exists() && lost_directories(&node.dir).is_empty());
 }
 
 #[test]
-fn nobody_returns_in_the_name_of_a_server_that_runs_or_was_removed() {
+fn rejoin_is_refused_for_a_live_or_removed_identity() {
     let mut cluster = Cluster::start(3);
     let copy = cluster.new_node("copy");
     copy_files(&cluster.nodes[2].dir, &copy.dir);
     lose(&copy.dir);
     let printed = copy.fails(None, 1);
-    assert!(printed.contains("cannot join its cluster anew by itself"), "{printed}");
-    assert!(copy.dir.join("node.json").exists() && set_aside(&copy.dir).is_empty());
+    assert!(printed.contains("automatic rejoin failed"), "{printed}");
+    assert!(copy.dir.join("node.json").exists() && lost_directories(&copy.dir).is_empty());
 
     let gone = cluster.nodes.pop().unwrap();
     let remove = serde_json::json!({ "command": "remove-member", "member": gone.id() });

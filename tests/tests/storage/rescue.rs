@@ -1,4 +1,4 @@
-//! Ways out of disasters: a backup restored after all servers are gone, and a survivor that goes on alone.
+//! Disaster recovery: restoring a backup after all servers are lost, and `node recover` on a single survivor.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
@@ -41,7 +41,7 @@ struct People {
 }
 
 impl People {
-    fn move_in(cluster: &Cluster) -> People {
+    fn create(cluster: &Cluster) -> People {
         let profiles = tempfile::tempdir().unwrap();
         let device = |name| Device::signed_up(&profiles.path().join(name), &cluster.nodes[0], name);
         People { ann: device("ann"), bo: device("bo"), _profiles: profiles }
@@ -59,7 +59,7 @@ impl People {
     }
 }
 
-/// Backups that a server has made by itself, the oldest first.
+/// Scheduled backups of a server, oldest first.
 fn own_backups(directory: &Path) -> Vec<PathBuf> {
     let mut files: Vec<_> = fs::read_dir(directory).into_iter().flatten().map(|file| file.unwrap().path()).collect();
     files.retain(|file| file.extension().is_some_and(|ending| ending == "backup"));
@@ -76,9 +76,9 @@ fn grow(cluster: &mut Cluster, of: usize) {
 }
 
 #[test]
-fn all_servers_are_gone_and_a_backup_is_left() {
+fn lost_cluster_is_restored_from_a_backup() {
     let mut cluster = Cluster::start(3);
-    let mut people = People::move_in(&cluster);
+    let mut people = People::create(&cluster);
     people.say("before the backup");
     cluster.settle();
     let elsewhere = tempfile::tempdir().unwrap();
@@ -86,7 +86,7 @@ fn all_servers_are_gone_and_a_backup_is_left() {
     fs::write(&secret, PASSPHRASE).unwrap();
     let file_name = file.to_str().unwrap();
     let from = [("--data-dir", cluster.nodes[1].dir.as_path()), ("--passphrase-file", &secret)];
-    let made = node(&["backup", file_name, "--verify", "--with-authority"], &from).unwrap();
+    let made = node(&["backup", file_name, "--verify", "--with-ca"], &from).unwrap();
     assert_eq!(made["members"].as_array().unwrap().len(), 3);
     assert!(!fs::read(&file).unwrap().windows(11).any(|bytes| bytes == b"PRIVATE KEY"));
     people.say("after the backup");
@@ -119,9 +119,9 @@ fn all_servers_are_gone_and_a_backup_is_left() {
     assert!(told.contains("was removed from cluster"), "{told}");
     grow(&mut cluster, 0);
 
-    // The newcomer is not in the backup, so no entry of the next restoration removes it.
+    // The new member is not in the backup, so the next restore writes no entry that removes it.
     cluster.kill_together(&[0, 1]);
-    let newcomer = cluster.nodes.remove(1);
+    let joiner = cluster.nodes.remove(1);
     let lost = cluster.nodes.remove(0);
     let mut second = cluster.new_node("restored-again");
     second.set_address(lost.address());
@@ -129,9 +129,9 @@ fn all_servers_are_gone_and_a_backup_is_left() {
     let to = [("--data-dir", second.dir.as_path()), ("--passphrase-file", &secret)];
     node(&["restore", file_name], &to).unwrap();
     cluster.start_node(second, None);
-    let told = newcomer.fails(None, REMOVED);
+    let told = joiner.fails(None, REMOVED);
     assert!(told.contains("was removed from cluster"), "{told}");
-    fs::remove_dir_all(&newcomer.dir).unwrap();
+    fs::remove_dir_all(&joiner.dir).unwrap();
     // The restored server has taken no harm.
     grow(&mut cluster, 0);
     cluster.stop();
@@ -145,7 +145,7 @@ fn replace_by_backup(cluster: &mut Cluster, name: &str) -> Node {
     let (file, secret) = (restored.dir.with_extension("backup"), restored.dir.with_extension("secret"));
     fs::write(&secret, PASSPHRASE).unwrap();
     let (file, secret) = (file.to_str().unwrap(), ("--passphrase-file", secret.as_path()));
-    node(&["backup", file, "--with-authority"], &[("--data-dir", &cluster.nodes[0].dir), secret]).unwrap();
+    node(&["backup", file, "--with-ca"], &[("--data-dir", &cluster.nodes[0].dir), secret]).unwrap();
     cluster.nodes.iter().for_each(Node::kill);
     let mut old = cluster.nodes.drain(..).next().unwrap();
     node(&["restore", file], &[("--data-dir", &restored.dir), secret]).unwrap();
@@ -199,12 +199,12 @@ fn a_server_removed_by_a_recovery_keeps_its_ca_key_after_a_later_restore() {
 }
 
 #[test]
-fn without_its_authority_a_restored_cluster_gets_a_new_one() {
+fn restore_without_the_ca_key_creates_a_new_ca() {
     let mut cluster = Cluster::start(1);
-    People::move_in(&cluster).say("hello");
+    People::create(&cluster).say("hello");
     let file = cluster.nodes[0].dir.with_extension("backup");
     let file_name = file.to_str().unwrap();
-    // A server that does not run can be copied too.
+    // A stopped server can be backed up too.
     cluster.nodes[0].stop();
     let made = node(&["backup", file_name], &[("--data-dir", &cluster.nodes[0].dir)]).unwrap();
     let second = cluster.new_node("restored");
@@ -216,7 +216,7 @@ fn without_its_authority_a_restored_cluster_gets_a_new_one() {
 }
 
 #[test]
-fn a_damaged_backup_is_found_out() {
+fn corrupt_backup_is_detected() {
     let cluster = Cluster::start(1);
     let file = cluster.nodes[0].dir.with_extension("backup");
     let file_name = file.to_str().unwrap();
@@ -286,9 +286,9 @@ fn a_backup_replaces_nothing_but_a_backup() {
 }
 
 #[test]
-fn one_survivor_goes_on_with_everything_it_has() {
+fn recover_keeps_all_data_of_the_survivor() {
     let mut cluster = Cluster::start(3);
-    let mut people = People::move_in(&cluster);
+    let mut people = People::create(&cluster);
     people.say("to three servers");
     cluster.settle();
     cluster.nodes[2].kill();
@@ -335,7 +335,7 @@ fn a_running_server_is_not_recovered() {
 }
 
 #[test]
-fn a_server_backs_up_by_itself_and_keeps_the_newest() {
+fn scheduled_backups_keep_only_the_newest() {
     let elsewhere = tempfile::tempdir().unwrap();
     let (backups, secret) = (elsewhere.path().join("backups"), elsewhere.path().join("secret"));
     fs::write(&secret, PASSPHRASE).unwrap();
@@ -349,7 +349,7 @@ fn a_server_backs_up_by_itself_and_keeps_the_newest() {
         server.admin("status").unwrap()["warnings"].to_string().contains(backups.to_str().unwrap())
     });
     fs::create_dir(&backups).unwrap();
-    let mut people = People::move_in(&cluster);
+    let mut people = People::create(&cluster);
     people.say("kept for ever");
     let directory = backups.join(format!("{}-{}", server.name, server.id()));
     wait_until("two backups", || own_backups(&directory).len() == 2);

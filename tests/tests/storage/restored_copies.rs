@@ -1,5 +1,5 @@
-//! Data directories that have changed while their node was away: old copies, exchanged files, clones and changed rows.
-//! Either all acknowledged messages are there, or a server reports the problem and does not serve.
+//! Rollback guard: data directories that changed while their node was down (old copies, swapped files, clones and
+//! modified rows). Either all acknowledged messages are there, or a server reports the problem and does not serve.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
@@ -13,7 +13,7 @@ use tests::legacy_client::Client;
 use tests::oracle::stored_texts;
 use tests::{wait_for, wait_until};
 use wire::codec::Codec;
-use wire::replication::command::RULE_LEVEL;
+use wire::replication::command::CLUSTER_VERSION;
 
 /// Exit code for a failure.
 const FAILED: i32 = 1;
@@ -21,12 +21,11 @@ const FAILED: i32 = 1;
 /// Exit code of a server that has fenced itself.
 const FENCED: i32 = 5;
 
-/// Part of the message of a server whose directory is older than its promises.
-const OLDER: &str = "this data directory is older than what this server has promised";
+/// Part of the error of a server whose directory is older than its acknowledged index.
+const OLDER: &str = "this data directory is older than what this server has acknowledged";
 
-/// Restores the content of every file from a copy. The files themselves stay the same ones, as when a file system is
-/// reset.
-fn set_back(node: &Node, from: &Path) {
+/// Restores the content of every file from a copy. The inodes stay the same, as in a file system rollback.
+fn roll_back_files(node: &Node, from: &Path) {
     for file in fs::read_dir(&node.dir).unwrap() {
         let file = file.unwrap();
         let earlier = from.join(file.file_name());
@@ -39,29 +38,29 @@ fn set_back(node: &Node, from: &Path) {
 }
 
 /// Three nodes, and a conversation with the messages sent so far.
-struct World {
+struct Fixture {
     cluster: Cluster,
     chat: String,
     sent: Vec<String>,
 }
 
-impl World {
+impl Fixture {
     fn new() -> Self {
-        // A server with damaged data would otherwise join anew, and nobody would see why.
+        // Otherwise a server with corrupt data would rejoin automatically, which would hide the cause.
         let cluster = Cluster::start_prepared(3, |node| node.args.extend(["--heal".into(), "false".into()]));
         let mut client = Client::signed_up(cluster.nodes[0].address(), Codec::Json, "ann").unwrap();
         let chat = client.start_chat("ann", "ann").unwrap();
         cluster.settle();
-        World { cluster, chat, sent: Vec::new() }
+        Fixture { cluster, chat, sent: Vec::new() }
     }
 
-    fn node(&self, place: usize) -> &Node {
-        &self.cluster.nodes[place]
+    fn node(&self, index: usize) -> &Node {
+        &self.cluster.nodes[index]
     }
 
     /// Sends `count` messages through a node. Each must be acknowledged.
-    fn say(&mut self, place: usize, count: usize) {
-        let mut client = Client::logged_in(self.node(place).address(), Codec::Json, "ann").unwrap();
+    fn say(&mut self, index: usize, count: usize) {
+        let mut client = Client::logged_in(self.node(index).address(), Codec::Json, "ann").unwrap();
         for _ in 0..count {
             let text = format!("message {}", self.sent.len());
             client.send(&self.chat, "ann", &text).unwrap();
@@ -70,63 +69,63 @@ impl World {
     }
 
     /// Copies a node's directory while the node is frozen.
-    fn copy_of(&self, place: usize) -> tempfile::TempDir {
+    fn copy_of(&self, index: usize) -> tempfile::TempDir {
         let copied = tempfile::tempdir().unwrap();
-        self.node(place).freeze();
-        copy_files(&self.node(place).dir, copied.path());
-        self.node(place).thaw();
+        self.node(index).freeze();
+        copy_files(&self.node(index).dir, copied.path());
+        self.node(index).thaw();
         copied
     }
 
     /// Indices of the leader and of the two followers.
     fn roles(&self) -> [usize; 3] {
         let leader = self.cluster.leader();
-        let followers: Vec<usize> = (0..3).filter(|&place| place != leader).collect();
+        let followers: Vec<usize> = (0..3).filter(|&index| index != leader).collect();
         [leader, followers[0], followers[1]]
     }
 
-    fn has_everything(&self, places: &[usize]) {
-        for &place in places {
+    fn has_everything(&self, indexes: &[usize]) {
+        for &index in indexes {
             wait_until("every acknowledged message to be there", || {
-                stored_texts(self.node(place), &self.chat) == self.sent
+                stored_texts(self.node(index), &self.chat) == self.sent
             });
         }
     }
 
     /// Checks that a node takes messages, and that these nodes then hold every message.
-    fn goes_on(&mut self, by: usize, places: &[usize]) {
+    fn check_progress(&mut self, by: usize, indexes: &[usize]) {
         self.say(by, 5);
-        self.has_everything(places);
+        self.has_everything(indexes);
     }
 
     /// Starts several nodes, and does not wait for them.
-    fn spawn(&self, places: &[usize]) {
-        places.iter().for_each(|&place| drop(self.node(place).spawn(None)));
+    fn spawn(&self, indexes: &[usize]) {
+        indexes.iter().for_each(|&index| drop(self.node(index).spawn(None)));
     }
 
-    /// Brings about that only the leader has the last fifty messages. Of the others, `kept` has lost them and `late`
-    /// never had them. The leader is stopped.
+    /// Arranges that only the leader has the last fifty messages. Of the others, `kept` has lost them and `late` never
+    /// had them. The leader is stopped.
     fn only_the_leader_has_all(&mut self, exchange: impl FnOnce(&Node, &Path)) -> [usize; 3] {
         self.only_the_leader_has_all_after(|_| {}, exchange)
     }
 
-    /// Does the same as [`World::only_the_leader_has_all`], and calls `between` after the copy and before the messages.
+    /// Does the same as [`Fixture::only_the_leader_has_all`], and calls `between` after the copy and before the messages.
     fn only_the_leader_has_all_after(
         &mut self,
         between: impl FnOnce(&Node),
         exchange: impl FnOnce(&Node, &Path),
     ) -> [usize; 3] {
-        let (places, copied) = self.fifty_more_without_one(between);
-        let [leader, kept, _] = places;
+        let (indexes, copied) = self.fifty_more_without_one(between);
+        let [leader, kept, _] = indexes;
         wait_until("the follower to have everything", || {
-            let [leader, kept] = [leader, kept].map(|place| self.node(place).status().unwrap());
+            let [leader, kept] = [leader, kept].map(|index| self.node(index).status().unwrap());
             leader.last_log == kept.last_log && leader.committed == kept.committed
         });
         self.node(kept).kill();
-        // The leader stores its knowledge about the others once a second, and when it stops.
+        // The leader persists its peers' acknowledged indexes once a second, and when it stops.
         self.node(leader).stop();
         exchange(self.node(kept), copied.path());
-        places
+        indexes
     }
 
     /// Sends fifty messages that the third node never gets. Returns the roles, and a copy of one follower from before.
@@ -139,306 +138,309 @@ impl World {
         self.cluster.wait_voters(3);
         let leader = self.cluster.leader();
         assert_ne!(leader, kept);
-        let late = (0..3).find(|place| ![leader, kept].contains(place)).unwrap();
+        let late = (0..3).find(|index| ![leader, kept].contains(index)).unwrap();
         self.node(late).kill();
         self.say(leader, 50);
         ([leader, kept, late], copied)
     }
 }
 
-/// Last message of a node that had to end with a failure.
-fn last_words(node: &Node) -> String {
+/// Waits for a node to exit with a failure, and returns its error message.
+fn exit_reason(node: &Node) -> String {
     let code = node.wait_end();
     let printed = node.printed();
     assert!(!printed.contains("panicked at"), "{printed}");
-    assert!(!printed.contains("nothing it has promised is lost"), "{printed}");
+    assert!(!printed.contains("no acknowledged write is lost"), "{printed}");
     let reason = &printed[printed.rfind("node: ").expect("it gives a reason")..];
     assert_eq!(code, if reason.contains("is damaged") { FAILED } else { FENCED }, "{reason}");
     reason.to_owned()
 }
 
-/// Starts a node that ends by itself, and returns its last words.
-fn starts_in_vain(node: &Node) -> String {
+/// Starts a node that must exit by itself, and returns its error message.
+fn start_expecting_exit(node: &Node) -> String {
     drop(node.spawn(None));
-    last_words(node)
+    exit_reason(node)
 }
 
-fn trouble(node: &Node, with: &str) -> Option<String> {
+fn peer_error(node: &Node, with: &str) -> Option<String> {
     let status = node.admin("status").ok()?;
     let member = status["members"].as_array()?.iter().find(|member| member["name"] == with)?.clone();
     Some(member["trouble"].as_str()?.to_owned())
 }
 
 #[test]
-fn a_restored_follower_is_told_by_those_who_remember_and_serves_no_more() {
-    let mut world = World::new();
-    let [leader, other, restored] = world.roles();
-    world.say(leader, 10);
-    world.cluster.settle();
-    let copied = world.copy_of(restored);
-    world.say(leader, 50);
-    world.cluster.settle();
-    world.node(restored).kill();
-    world.node(restored).restore(copied.path());
-    let printed = starts_in_vain(world.node(restored));
+fn rolled_back_follower_is_fenced() {
+    let mut fixture = Fixture::new();
+    let [leader, other, restored] = fixture.roles();
+    fixture.say(leader, 10);
+    fixture.cluster.settle();
+    let copied = fixture.copy_of(restored);
+    fixture.say(leader, 50);
+    fixture.cluster.settle();
+    fixture.node(restored).kill();
+    fixture.node(restored).restore(copied.path());
+    let printed = start_expecting_exit(fixture.node(restored));
     assert!(printed.contains(OLDER) && printed.contains("restored from a copy?"), "{printed}");
     assert!(printed.contains("Put the newest data directory") && printed.contains("members remove"), "{printed}");
-    let name = world.node(restored).name.clone();
+    let name = fixture.node(restored).name.clone();
     wait_until("its peers to say so", || {
-        [leader, other].into_iter().any(|place| {
-            trouble(world.node(place), &name).is_some_and(|trouble| trouble.contains("older than what it has promised"))
+        [leader, other].into_iter().any(|index| {
+            peer_error(fixture.node(index), &name)
+                .is_some_and(|peer_error| peer_error.contains("older than what it has acknowledged"))
         })
     });
     // The status does not advise to start the node again, and scripts see the warning as well.
     wait_until("its end to be shown", || {
-        let status = world.node(leader).admin("status").unwrap();
+        let status = fixture.node(leader).admin("status").unwrap();
         let (warning, warnings) = (status["warning"].to_string(), status["warnings"].to_string());
         warning.contains(&name)
             && warning.contains("Starting it again does not help")
             && !warning.contains("Start it again")
             && warnings.contains(&format!("{name} ("))
-            && warnings.contains("older than what it has promised")
+            && warnings.contains("older than what it has acknowledged")
     });
-    world.goes_on(other, &[leader, other]);
+    fixture.check_progress(other, &[leader, other]);
 }
 
 #[test]
-fn an_older_directory_is_taken_when_its_operator_says_that_nothing_newer_is_left() {
-    let mut world = World::new();
-    let [leader, other, restored] = world.roles();
-    world.say(leader, 10);
-    world.cluster.settle();
-    let copied = world.copy_of(restored);
-    // The lost start and this one have the same number.
-    world.node(restored).kill();
-    world.node(restored).start(None);
-    world.say(leader, 50);
-    world.cluster.settle();
-    world.node(restored).kill();
-    world.node(restored).restore(copied.path());
-    let printed = starts_in_vain(world.node(restored));
+fn trust_data_accepts_a_rolled_back_directory() {
+    let mut fixture = Fixture::new();
+    let [leader, other, restored] = fixture.roles();
+    fixture.say(leader, 10);
+    fixture.cluster.settle();
+    let copied = fixture.copy_of(restored);
+    // The lost start and this one have the same incarnation number.
+    fixture.node(restored).kill();
+    fixture.node(restored).start(None);
+    fixture.say(leader, 50);
+    fixture.cluster.settle();
+    fixture.node(restored).kill();
+    fixture.node(restored).restore(copied.path());
+    let printed = start_expecting_exit(fixture.node(restored));
     assert!(printed.contains("--trust-data") && printed.contains("has run since from newer files"), "{printed}");
-    world.cluster.nodes[restored].args.push("--trust-data".into());
-    assert!(world.node(restored).fails(None, FAILED).contains("Add --yes"));
-    world.cluster.nodes[restored].args.push("--yes".into());
-    world.node(restored).start(None);
-    world.goes_on(other, &[leader, other, restored]);
+    fixture.cluster.nodes[restored].args.push("--trust-data".into());
+    assert!(fixture.node(restored).fails(None, FAILED).contains("Add --yes"));
+    fixture.cluster.nodes[restored].args.push("--yes".into());
+    fixture.node(restored).start(None);
+    fixture.check_progress(other, &[leader, other, restored]);
     // The leader had relied on this node and continues. The next start needs no option.
-    assert_eq!(world.cluster.leader(), leader);
-    world.node(restored).stop();
-    world.cluster.nodes[restored].args.clear();
-    world.node(restored).start(None);
-    world.cluster.wait_voters(3);
-    world.cluster.settle();
+    assert_eq!(fixture.cluster.leader(), leader);
+    fixture.node(restored).stop();
+    fixture.cluster.nodes[restored].args.clear();
+    fixture.node(restored).start(None);
+    fixture.cluster.wait_voters(3);
+    fixture.cluster.settle();
 }
 
 #[test]
-fn a_restored_leader_is_told_by_those_who_followed_it() {
-    let mut world = World::new();
-    let [leader, other, third] = world.roles();
-    world.say(leader, 10);
-    world.cluster.settle();
-    let copied = world.copy_of(leader);
-    world.say(leader, 50);
-    world.cluster.settle();
-    world.node(leader).kill();
+fn rolled_back_leader_is_fenced() {
+    let mut fixture = Fixture::new();
+    let [leader, other, third] = fixture.roles();
+    fixture.say(leader, 10);
+    fixture.cluster.settle();
+    let copied = fixture.copy_of(leader);
+    fixture.say(leader, 50);
+    fixture.cluster.settle();
+    fixture.node(leader).kill();
     // Even the files are the same ones.
-    set_back(world.node(leader), copied.path());
-    let printed = starts_in_vain(world.node(leader));
+    roll_back_files(fixture.node(leader), copied.path());
+    let printed = start_expecting_exit(fixture.node(leader));
     assert!(printed.contains(OLDER), "{printed}");
-    world.goes_on(other, &[other, third]);
+    fixture.check_progress(other, &[other, third]);
 }
 
 #[test]
-fn a_copy_votes_only_after_everybody_has_confirmed_it() {
-    let mut world = World::new();
-    let [leader, restored, late] = world.only_the_leader_has_all(Node::restore);
-    world.spawn(&[restored, late]);
-    let name = world.node(leader).name.clone();
+fn copied_directory_votes_only_after_all_peers_confirm_it() {
+    let mut fixture = Fixture::new();
+    let [leader, restored, late] = fixture.only_the_leader_has_all(Node::restore);
+    fixture.spawn(&[restored, late]);
+    let name = fixture.node(leader).name.clone();
     let waiting = wait_for("it to say whom it waits for", || {
-        let status = world.node(restored).admin("status").ok()?;
+        let status = fixture.node(restored).admin("status").ok()?;
         status["waiting_for"].as_str().map(str::to_owned).filter(|text| text.contains("is a copy"))
     });
     assert!(waiting.contains(&format!("{name} (")) && waiting.contains("--trust-data"), "{waiting}");
     // The write is held for ten seconds and then refused, which is longer than several elections.
-    let mut client = Client::logged_in(world.node(restored).address(), Codec::Json, "ann").unwrap();
-    client.send(&world.chat, "ann", "into the void").unwrap_err();
-    assert_eq!(world.node(restored).status().unwrap().leader, None);
-    world.node(leader).start(None);
-    let printed = last_words(world.node(restored));
+    let mut client = Client::logged_in(fixture.node(restored).address(), Codec::Json, "ann").unwrap();
+    client.send(&fixture.chat, "ann", "into the void").unwrap_err();
+    assert_eq!(fixture.node(restored).status().unwrap().leader, None);
+    fixture.node(leader).start(None);
+    let printed = exit_reason(fixture.node(restored));
     assert!(printed.contains(OLDER), "{printed}");
-    world.goes_on(late, &[leader, late]);
+    fixture.check_progress(late, &[leader, late]);
 }
 
 #[test]
-fn a_copy_loses_nothing_where_nobody_has_written_down_what_it_promised() {
-    let mut world = World::new();
-    let ([leader, restored, late], copied) = world.fifty_more_without_one(|_| {});
+fn copied_directory_loses_nothing_when_no_peer_stored_its_acked_index() {
+    let mut fixture = Fixture::new();
+    let ([leader, restored, late], copied) = fixture.fifty_more_without_one(|_| {});
     // Both die shortly after the last acknowledgement, as in a power failure.
-    world.cluster.kill_together(&[leader, restored]);
-    world.node(restored).restore(copied.path());
-    world.spawn(&[restored, late]);
+    fixture.cluster.kill_together(&[leader, restored]);
+    fixture.node(restored).restore(copied.path());
+    fixture.spawn(&[restored, late]);
     wait_for("it to say whom it waits for", || {
-        let status = world.node(restored).admin("status").ok()?;
+        let status = fixture.node(restored).admin("status").ok()?;
         status["waiting_for"].as_str().filter(|text| text.contains("is a copy")).map(str::to_owned)
     });
-    world.node(leader).start(None);
-    world.goes_on(late, &[leader, late]);
+    fixture.node(leader).start(None);
+    fixture.check_progress(late, &[leader, late]);
     // Either the node has noticed that it was a copy, or it has caught up.
-    wait_until("the copy to end or to have everything", || match world.node(restored).status() {
-        Some(status) => status.last_log == world.node(leader).status().and_then(|status| status.last_log),
+    wait_until("the copy to end or to have everything", || match fixture.node(restored).status() {
+        Some(status) => status.last_log == fixture.node(leader).status().and_then(|status| status.last_log),
         None => true,
     });
 }
 
 #[test]
-fn a_cluster_that_starts_together_finds_the_one_that_was_set_back() {
-    let mut world = World::new();
-    let [leader, restored, late] = world.only_the_leader_has_all(set_back);
-    world.spawn(&[restored, late, leader]);
-    let printed = last_words(world.node(restored));
+fn cold_start_detects_the_rolled_back_node() {
+    let mut fixture = Fixture::new();
+    let [leader, restored, late] = fixture.only_the_leader_has_all(roll_back_files);
+    fixture.spawn(&[restored, late, leader]);
+    let printed = exit_reason(fixture.node(restored));
     assert!(printed.contains(OLDER), "{printed}");
-    wait_until("the others to serve", || world.node(late).status().is_some_and(|status| status.leader.is_some()));
-    world.goes_on(late, &[leader, late]);
+    wait_until("the others to serve", || fixture.node(late).status().is_some_and(|status| status.leader.is_some()));
+    fixture.check_progress(late, &[leader, late]);
 }
 
 #[test]
 fn an_old_copy_stays_fenced_when_the_only_server_that_noticed_is_down() {
-    let mut world = World::new();
+    let mut fixture = Fixture::new();
     let newest = tempfile::tempdir().unwrap();
-    let [leader, restored, late] = world.only_the_leader_has_all(|node, old| {
+    let [leader, restored, late] = fixture.only_the_leader_has_all(|node, old| {
         copy_files(&node.dir, newest.path());
-        set_back(node, old);
+        roll_back_files(node, old);
     });
-    world.spawn(&[leader]);
-    wait_until("the leader to answer", || world.node(leader).status().is_some());
-    world.spawn(&[restored]);
-    let code = world.node(restored).wait_end();
-    world.node(leader).kill();
+    fixture.spawn(&[leader]);
+    wait_until("the leader to answer", || fixture.node(leader).status().is_some());
+    fixture.spawn(&[restored]);
+    let code = fixture.node(restored).wait_end();
+    fixture.node(leader).kill();
     // Together these two would elect a leader that lacks the last fifty messages.
-    world.spawn(&[late, restored]);
+    fixture.spawn(&[late, restored]);
     wait_until("it to end or to have a leader", || {
-        assert_eq!(world.node(late).status().and_then(|status| status.leader), None, "the old copy has voted");
-        !world.node(restored).is_running()
+        assert_eq!(fixture.node(late).status().and_then(|status| status.leader), None, "the old copy has voted");
+        !fixture.node(restored).is_running()
     });
-    assert!(world.node(restored).fails(None, FENCED).contains("is marked as a stale copy"));
+    assert!(fixture.node(restored).fails(None, FENCED).contains("is marked as a stale copy"));
     let unit = include_str!("../../../xtask/dist/samira.service");
     let not_restarted = unit.lines().find_map(|line| line.strip_prefix("RestartPreventExitStatus=")).unwrap();
     assert!(not_restarted.split(' ').any(|listed| listed == code.to_string()), "{code}");
-    let recover = run_to_end(bare_command().args(["recover", "--yes", "--data-dir"]).arg(&world.node(restored).dir));
+    let recover = run_to_end(bare_command().args(["recover", "--yes", "--data-dir"]).arg(&fixture.node(restored).dir));
     assert!(String::from_utf8_lossy(&recover.stderr).contains("is marked as a stale copy"), "{recover:?}");
     // The newest directory ends the fencing.
-    set_back(world.node(restored), newest.path());
-    world.node(restored).start(None);
-    world.goes_on(late, &[restored, late]);
+    roll_back_files(fixture.node(restored), newest.path());
+    fixture.node(restored).start(None);
+    fixture.check_progress(late, &[restored, late]);
 }
 
 #[test]
-fn a_removed_write_ahead_log_is_noticed_by_the_directory_itself() {
-    let mut world = World::new();
-    let [leader, cut, late] = world.only_the_leader_has_all(|node, _| {
+fn deleted_wal_is_detected_locally() {
+    let mut fixture = Fixture::new();
+    let [leader, cut, late] = fixture.only_the_leader_has_all(|node, _| {
         fs::remove_file(node.dir.join("log.db-wal")).unwrap();
     });
-    world.spawn(&[cut, late]);
-    let printed = last_words(world.node(cut));
+    fixture.spawn(&[cut, late]);
+    let printed = exit_reason(fixture.node(cut));
     assert!(printed.contains("log.db-wal was removed") && printed.contains("up to entry"), "{printed}");
-    world.node(leader).start(None);
-    world.goes_on(late, &[leader, late]);
+    fixture.node(leader).start(None);
+    fixture.check_progress(late, &[leader, late]);
 }
 
 #[test]
-fn databases_of_a_copy_beside_younger_files_are_refused_or_complete() {
-    let mut world = World::new();
+fn old_databases_mixed_with_newer_files_are_refused() {
+    let mut fixture = Fixture::new();
     let restart = |node: &Node| {
         // This moves everything into the database and begins a new write-ahead log.
         node.kill();
         node.start(None);
     };
-    let [leader, mixed, late] = world.only_the_leader_has_all_after(restart, |node, copied| {
+    let [leader, mixed, late] = fixture.only_the_leader_has_all_after(restart, |node, copied| {
         for name in ["log.db", "state.db"] {
             fs::write(node.dir.join(name), fs::read(copied.join(name)).unwrap()).unwrap();
         }
     });
-    world.spawn(&[mixed, late]);
-    let printed = last_words(world.node(mixed));
+    fixture.spawn(&[mixed, late]);
+    let printed = exit_reason(fixture.node(mixed));
     assert!(printed.contains("replaced by an older one") || printed.contains("is damaged"), "{printed}");
-    world.node(leader).start(None);
-    world.goes_on(late, &[leader, late]);
+    fixture.node(leader).start(None);
+    fixture.check_progress(late, &[leader, late]);
 }
 
 #[test]
-fn a_clone_beside_the_original_is_sent_away() {
-    let mut world = World::new();
-    let [leader, other, original] = world.roles();
-    world.say(leader, 10);
-    let copied = world.copy_of(original);
+fn clone_of_a_running_node_is_fenced() {
+    let mut fixture = Fixture::new();
+    let [leader, other, original] = fixture.roles();
+    fixture.say(leader, 10);
+    let copied = fixture.copy_of(original);
     let mut clone = Node::new(copied.path().parent().unwrap(), "clone");
     clone.dir = copied.path().to_owned();
-    clone.name.clone_from(&world.node(original).name);
-    world.cluster.nodes.push(clone);
-    let printed = starts_in_vain(world.node(3));
+    clone.name.clone_from(&fixture.node(original).name);
+    fixture.cluster.nodes.push(clone);
+    let printed = start_expecting_exit(fixture.node(3));
     assert!(printed.contains("another server uses this identity now"), "{printed}");
-    assert!(printed.contains(&world.node(original).address().to_string()), "{printed}");
-    let name = world.node(original).name.clone();
+    assert!(printed.contains(&fixture.node(original).address().to_string()), "{printed}");
+    let name = fixture.node(original).name.clone();
     wait_until("a peer to show it", || {
-        [leader, other].into_iter().any(|place| {
-            trouble(world.node(place), &name).is_some_and(|trouble| trouble.contains("two servers use its identity"))
+        [leader, other].into_iter().any(|index| {
+            peer_error(fixture.node(index), &name)
+                .is_some_and(|peer_error| peer_error.contains("two servers use its identity"))
         })
     });
-    world.goes_on(original, &[leader, other, original]);
+    fixture.check_progress(original, &[leader, other, original]);
     // A new start of the original is not taken for a clone.
-    world.node(original).kill();
-    world.node(original).start(None);
-    world.cluster.wait_voters(3);
-    assert_eq!(trouble(world.node(leader), &name), None);
+    fixture.node(original).kill();
+    fixture.node(original).start(None);
+    fixture.cluster.wait_voters(3);
+    assert_eq!(peer_error(fixture.node(leader), &name), None);
 }
 
 #[test]
-fn an_original_that_comes_back_after_its_copy_has_taken_its_place_is_refused() {
-    let mut world = World::new();
-    let [leader, other, original] = world.roles();
-    world.say(leader, 10);
-    world.cluster.settle();
-    world.node(original).kill();
+fn original_is_fenced_after_its_copy_has_replaced_it() {
+    let mut fixture = Fixture::new();
+    let [leader, other, original] = fixture.roles();
+    fixture.say(leader, 10);
+    fixture.cluster.settle();
+    fixture.node(original).kill();
     let copied = tempfile::tempdir().unwrap();
-    copy_files(&world.node(original).dir, copied.path());
+    copy_files(&fixture.node(original).dir, copied.path());
     let mut moved = Node::new(copied.path().parent().unwrap(), "moved");
     moved.dir = copied.path().to_owned();
-    moved.name.clone_from(&world.node(original).name);
-    moved.set_address(world.node(original).address());
-    world.cluster.nodes.push(moved);
+    moved.name.clone_from(&fixture.node(original).name);
+    moved.set_address(fixture.node(original).address());
+    fixture.cluster.nodes.push(moved);
     // A directory that was moved on purpose works as before while the other nodes run.
-    world.node(3).start(None);
-    world.cluster.wait_voters(3);
-    world.say(3, 5);
-    world.node(3).stop();
-    let printed = starts_in_vain(world.node(original));
+    fixture.node(3).start(None);
+    fixture.cluster.wait_voters(3);
+    fixture.say(3, 5);
+    fixture.node(3).stop();
+    let printed = start_expecting_exit(fixture.node(original));
     assert!(printed.contains(OLDER), "{printed}");
-    world.node(3).start(None);
-    world.goes_on(other, &[leader, other, 3]);
+    fixture.node(3).start(None);
+    fixture.check_progress(other, &[leader, other, 3]);
 }
 
 #[test]
-fn the_one_that_still_has_everything_says_that_the_others_have_another_history() {
-    let mut world = World::new();
-    // No running node remembers the promises, and every file is the same one. So nothing can be noticed yet.
-    let [leader, restored, late] = world.only_the_leader_has_all(set_back);
-    for place in [restored, late] {
-        world.node(place).start(None);
+fn node_with_the_full_log_reports_a_diverged_history() {
+    let mut fixture = Fixture::new();
+    // No running node remembers the acknowledged index, and the inodes are unchanged, so the rollback is undetectable
+    // so far.
+    let [leader, restored, late] = fixture.only_the_leader_has_all(roll_back_files);
+    for index in [restored, late] {
+        fixture.node(index).start(None);
     }
-    world.cluster.wait_voters(3);
-    let mut client = Client::logged_in(world.node(late).address(), Codec::Json, "ann").unwrap();
-    client.send(&world.chat, "ann", "another history").unwrap();
-    let printed = starts_in_vain(world.node(leader));
+    fixture.cluster.wait_voters(3);
+    let mut client = Client::logged_in(fixture.node(late).address(), Codec::Json, "ann").unwrap();
+    client.send(&fixture.chat, "ann", "another history").unwrap();
+    let printed = start_expecting_exit(fixture.node(leader));
     assert!(printed.contains("another history") && printed.contains("Keep its data directory"), "{printed}");
     // Each start ends with the same message, and the node's messages are still there.
-    let printed = starts_in_vain(world.node(leader));
+    let printed = start_expecting_exit(fixture.node(leader));
     assert!(printed.contains("another history"), "{printed}");
-    assert_eq!(stored_texts(world.node(leader), &world.chat), world.sent);
+    assert_eq!(stored_texts(fixture.node(leader), &fixture.chat), fixture.sent);
 }
 
 #[test]
-fn a_single_server_goes_on_from_a_moved_directory_and_says_that_nobody_could_be_asked() {
+fn single_node_starts_from_a_moved_directory_with_a_warning() {
     let mut cluster = Cluster::start(1);
     cluster.nodes[0].kill();
     let moved = tempfile::tempdir().unwrap();
@@ -464,13 +466,13 @@ fn a_follower_that_differs_from_the_only_other_replica_stops() {
     db.execute("UPDATE progress SET state_hash = ?1", params![[7_u8; 32]]).unwrap();
     drop(db);
     let _ = cluster.nodes[follower].spawn(None);
-    let ended = wait_for("one to end", || (0..2).find(|&place| !cluster.nodes[place].is_running()));
+    let ended = wait_for("one to end", || (0..2).find(|&index| !cluster.nodes[index].is_running()));
     let other = 1 - ended;
     let printed = cluster.nodes[ended].printed();
     assert!(printed.contains("differs from that of the leader"), "{printed}");
     let name = cluster.nodes[ended].name.clone();
     wait_until("the other to show it", || {
-        trouble(&cluster.nodes[other], &name).is_some_and(|trouble| trouble.contains("its state differs"))
+        peer_error(&cluster.nodes[other], &name).is_some_and(|peer_error| peer_error.contains("its state differs"))
     });
 }
 
@@ -502,13 +504,13 @@ fn an_old_outcome_never_answers_a_new_write() {
 }
 
 #[test]
-fn a_leader_stamps_no_rules_that_a_voter_does_not_know() {
+fn leader_keeps_the_cluster_version_that_all_voters_support() {
     let mut cluster = Cluster::start_prepared(3, |node| node.env.push(("SAMIRA_TEST_RULE_LEVEL".into(), "3".into())));
     let old = cluster.follower();
-    for place in (0..3).filter(|&place| place != old) {
-        cluster.nodes[place].stop();
-        cluster.nodes[place].env.clear();
-        cluster.nodes[place].start(None);
+    for index in (0..3).filter(|&index| index != old) {
+        cluster.nodes[index].stop();
+        cluster.nodes[index].env.clear();
+        cluster.nodes[index].start(None);
         cluster.wait_voters(3);
     }
     if cluster.leader() == old {
@@ -522,16 +524,16 @@ fn a_leader_stamps_no_rules_that_a_voter_does_not_know() {
     let mut client = Client::connect(cluster.nodes[leader].address(), Codec::Json).unwrap();
     client.signup("ann").unwrap();
     cluster.settle();
-    let level = |place: usize| cluster.nodes[place].admin("status").ok()?["rule_level"].as_u64();
-    assert_eq!(level(leader), Some(3));
+    let version = |index: usize| cluster.nodes[index].admin("status").ok()?["rule_level"].as_u64();
+    assert_eq!(version(leader), Some(3));
     assert!(cluster.nodes[old].is_running());
-    // After the upgrade of the last node, all know the newer rules.
+    // After the last node is upgraded, all support the newer cluster version.
     cluster.nodes[old].stop();
     let newest = cluster.nodes[old].env.pop();
     assert!(newest.is_some());
     cluster.nodes[old].start(None);
-    let level = |place: usize| cluster.nodes[place].admin("status").ok()?["rule_level"].as_u64();
-    wait_until("the newer rules to be in force", || level(leader) == Some(u64::from(RULE_LEVEL)));
+    let version = |index: usize| cluster.nodes[index].admin("status").ok()?["rule_level"].as_u64();
+    wait_until("the cluster version to rise", || version(leader) == Some(u64::from(CLUSTER_VERSION)));
     client.signup("bob").unwrap();
     cluster.settle();
 }
@@ -554,7 +556,7 @@ fn client_notices_a_rollback_of_all_servers_and_keeps_what_it_has_shown() {
         copies
     };
     let start_from = |copies: &[tempfile::TempDir; 3]| {
-        cluster.nodes.iter().zip(copies).for_each(|(node, copy)| set_back(node, copy.path()));
+        cluster.nodes.iter().zip(copies).for_each(|(node, copy)| roll_back_files(node, copy.path()));
         cluster.start_together(&all);
         cluster.leader();
     };
@@ -571,7 +573,7 @@ fn client_notices_a_rollback_of_all_servers_and_keeps_what_it_has_shown() {
             ann.log_in("ann");
         }
         ann.wait_synced();
-        let shown = (ann.model.direct("bob").map(texts).unwrap(), ann.model.kept().map(texts).collect::<Vec<_>>());
+        let shown = (ann.model.direct("bob").map(texts).unwrap(), ann.model.orphaned().map(texts).collect::<Vec<_>>());
         ann.cut();
         (shown.0.join(" "), shown.1.concat().join(" "))
     };

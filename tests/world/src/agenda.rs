@@ -1,4 +1,4 @@
-//! Virtual time: the events that are due, and the threads that wait for something.
+//! The event queue: virtual time, scheduled events and blocked threads.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddrV4;
@@ -6,20 +6,20 @@ use std::time::Duration;
 
 use fastrand::Rng;
 
-/// Result of a call: its value, or the number for `errno`.
+/// Result of a system call: its value, or an `errno`.
 pub(crate) type Outcome<T> = Result<T, i32>;
 
-/// Longest usual time between the waking of a thread and its turn. The draw decides the order of threads.
+/// Maximum normal wake-up latency of a thread. The random latency determines the order of threads.
 const WAKE_TIME: Duration = Duration::from_micros(60);
 
-/// Longest time for one in [`LATE_WAKE_ODDS`] wakings, as on a machine that has other work.
+/// Maximum latency for one in [`LATE_WAKE_ODDS`] wake-ups, as on a busy machine.
 const LATE_WAKE_TIME: Duration = Duration::from_millis(8);
 const LATE_WAKE_ODDS: u32 = 200;
 
 #[derive(Debug, Clone)]
 pub(crate) enum Event {
-    /// The thread with this number runs.
-    Turn(usize),
+    /// The thread with this number gets a time slice.
+    Schedule(usize),
     Datagram {
         from: SocketAddrV4,
         to: SocketAddrV4,
@@ -29,7 +29,7 @@ pub(crate) enum Event {
     Segment(usize),
 }
 
-/// Things that a thread can wait for, each by its number or address.
+/// What a thread can block on, identified by number or address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Awaited {
     Time,
@@ -38,56 +38,56 @@ pub(crate) enum Awaited {
     Poller(usize),
     EndOfThread(usize),
     EndOfProcess(usize),
-    /// The process has had so many turns.
-    TurnOfProcess(usize, u64),
+    /// The process has run for this many time slices.
+    SliceOfProcess(usize, u64),
 }
 
-/// Place of an event in the agenda: its time, and a number that orders the events of one time.
+/// Key of an event in the queue: its time, and a sequence number that breaks ties.
 type Slot = (Duration, u64);
 
-pub(crate) struct Agenda {
+pub(crate) struct EventQueue {
     pub(crate) now: Duration,
     pub(crate) rng: Rng,
     events: BTreeMap<Slot, Event>,
-    planned: u64,
-    /// Threads by the thing that they wait for.
+    scheduled: u64,
+    /// Blocked threads, keyed by what they wait for.
     waiting: BTreeSet<(Awaited, usize)>,
-    /// Next turn of each thread, if it has one.
-    turns: Vec<Option<Slot>>,
+    /// Next time slice of each thread, if one is scheduled.
+    slices: Vec<Option<Slot>>,
 }
 
-impl Agenda {
+impl EventQueue {
     pub(crate) fn new(seed: u64) -> Self {
-        let (events, waiting, turns) = Default::default();
-        Agenda { now: Duration::ZERO, rng: Rng::with_seed(seed), events, planned: 0, waiting, turns }
+        let (events, waiting, slices) = Default::default();
+        EventQueue { now: Duration::ZERO, rng: Rng::with_seed(seed), events, scheduled: 0, waiting, slices }
     }
 
-    /// Draws a time of at most this length.
+    /// Returns a random duration of at most `most`.
     pub(crate) fn up_to(&mut self, most: Duration) -> Duration {
         Duration::from_nanos(self.rng.u64(..=most.as_nanos() as u64))
     }
 
-    pub(crate) fn plan(&mut self, after: Duration, event: Event) -> Slot {
-        self.planned += 1;
-        let slot = (self.now.saturating_add(after), self.planned);
+    pub(crate) fn schedule(&mut self, after: Duration, event: Event) -> Slot {
+        self.scheduled += 1;
+        let slot = (self.now.saturating_add(after), self.scheduled);
         self.events.insert(slot, event);
         slot
     }
 
-    /// Takes the next event, and moves the time there.
+    /// Pops the next event, and advances the clock to it.
     pub(crate) fn next(&mut self) -> Option<Event> {
         let ((at, _), event) = self.events.pop_first()?;
         self.now = self.now.max(at);
         Some(event)
     }
 
-    /// Gives a thread its turn shortly after this time, in place of any other.
+    /// Schedules a thread to run shortly after `time`, replacing any earlier schedule.
     pub(crate) fn run_after(&mut self, thread: usize, time: Duration) {
         let most = if self.rng.u32(..LATE_WAKE_ODDS) == 0 { LATE_WAKE_TIME } else { WAKE_TIME };
         let after = time.saturating_add(self.up_to(most));
-        let slot = self.plan(after, Event::Turn(thread));
-        self.turns.resize(self.turns.len().max(thread + 1), None);
-        if let Some(earlier) = self.turns[thread].replace(slot) {
+        let slot = self.schedule(after, Event::Schedule(thread));
+        self.slices.resize(self.slices.len().max(thread + 1), None);
+        if let Some(earlier) = self.slices[thread].replace(slot) {
             self.events.remove(&earlier);
         }
     }
@@ -104,7 +104,7 @@ impl Agenda {
         !self.waiting.remove(&(awaited, thread))
     }
 
-    /// Wakes at most so many of the threads that wait for this, and returns their number.
+    /// Wakes at most `most` threads that wait for `awaited`, and returns how many it woke.
     pub(crate) fn wake(&mut self, awaited: Awaited, most: usize) -> usize {
         let mut woken = 0;
         while woken < most

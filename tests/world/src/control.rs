@@ -1,4 +1,4 @@
-//! A run of the world, and the handles with which its threads start and break things.
+//! Runs a simulation, and provides the handles that its threads use to start processes and inject faults.
 //!
 //! Everything but [`run`] panics on a thread that is not simulated.
 
@@ -15,21 +15,21 @@ use std::time::Duration;
 use crate::agenda::Awaited;
 use crate::disk::{Disk, DiskHealth};
 use crate::kernel::{Kernel, WallClock, address_of};
-use crate::network::Line;
+use crate::network::Link;
 use crate::running::{KERNEL, deadline, wait, with};
 use crate::stack::{Stack, fork, suspend};
 
-/// The process with whose end a run ends.
+/// The run ends when this process exits.
 const FIRST: Process = Process(0);
 
-/// Things that the observer of a run sees.
+/// An event that is reported to the observer of a run.
 #[derive(Debug, Clone, Copy)]
-pub enum Sight<'a> {
-    /// A thread of this process is about to run. All processes share their static variables, which can be exchanged now.
-    /// The observer is outside the world here.
-    Turn(Process),
-    /// The calling thread has flushed this file.
-    Flushed(&'a Path),
+pub enum Observation<'a> {
+    /// A thread of this process is about to run. All processes share their static variables, which can be swapped now.
+    /// The observer runs outside the simulation here.
+    Schedule(Process),
+    /// The calling thread has fsynced this file.
+    Fsynced(&'a Path),
 }
 
 /// Result of a run.
@@ -39,27 +39,28 @@ pub struct Record {
     pub elapsed: Duration,
     /// Lines that processes have printed or [logged](log), each after its time and its machine.
     pub trace: Vec<String>,
-    /// Hash of the trace, and of the time and thread of every turn.
+    /// Hash of the trace, and of the time and thread of every time slice.
     pub hash: u64,
 }
 
-/// Runs `main` as the first process of a new world, until it returns or somebody calls [`halt`].
+/// Runs `main` as the first process of a new simulation, until it returns or a thread calls [`halt`].
 ///
-/// Memory and threads of a world are never freed. So a program that runs thousands gives each a process of its own.
+/// A simulation's memory and threads are never freed, so a program that runs thousands should give each its own
+/// process.
 ///
 /// # Panics
-/// If all threads wait for ever.
-pub fn run(seed: u64, observer: fn(Sight<'_>), main: impl FnOnce() + 'static) -> Record {
-    let mut kernel = Kernel::new(seed, Rc::new(move |path| observer(Sight::Flushed(path))));
+/// If all threads block forever.
+pub fn run(seed: u64, observer: fn(Observation<'_>), main: impl FnOnce() + 'static) -> Record {
+    let mut kernel = Kernel::new(seed, Rc::new(move |path| observer(Observation::Fsynced(path))));
     let host = kernel.add_host("world");
     kernel.start(host, as_process(main));
     let shared: &RefCell<Kernel> = Box::leak(Box::new(RefCell::new(kernel)));
     let (mut stacks, mut hash) = (BTreeMap::new(), DefaultHasher::new());
-    while !shared.borrow().programs[FIRST.0].has_ended {
+    while !shared.borrow().processes[FIRST.0].has_ended {
         let mut kernel = shared.borrow_mut();
-        let thread = kernel.next_turn().expect("some thread can go on");
-        (kernel.agenda.now, thread).hash(&mut hash);
-        observer(Sight::Turn(Process(kernel.program())));
+        let thread = kernel.next_thread().expect("some thread can go on");
+        (kernel.events.now, thread).hash(&mut hash);
+        observer(Observation::Schedule(Process(kernel.process())));
         let stack = stacks.entry(thread).or_insert_with(|| {
             let body = kernel.threads[thread].body.take().expect("a thread begins once");
             Stack::new(move || {
@@ -71,12 +72,12 @@ pub fn run(seed: u64, observer: fn(Sight<'_>), main: impl FnOnce() + 'static) ->
         if stack.resume() {
             let mut kernel = shared.borrow_mut();
             kernel.threads[thread].has_ended = true;
-            kernel.agenda.wake_all(Awaited::EndOfThread(thread));
+            kernel.events.wake_all(Awaited::EndOfThread(thread));
         }
     }
     let mut kernel = shared.borrow_mut();
     kernel.trace.hash(&mut hash);
-    Record { elapsed: kernel.agenda.now, trace: std::mem::take(&mut kernel.trace), hash: hash.finish() }
+    Record { elapsed: kernel.events.now, trace: std::mem::take(&mut kernel.trace), hash: hash.finish() }
 }
 
 fn as_process(main: impl FnOnce() + 'static) -> Box<dyn FnOnce()> {
@@ -86,15 +87,15 @@ fn as_process(main: impl FnOnce() + 'static) -> Box<dyn FnOnce()> {
     })
 }
 
-/// Lets a copy of the real process go on under another seed, so that many runs can share a costly beginning.
+/// Forks the real process and reseeds the child, so that many runs can share an expensive setup.
 ///
-/// Returns `None` in the copy. Here it returns when the copy has ended, and no virtual time has passed. The copy has no
-/// other real thread, so it waits for ever for a lock that one of them holds now.
+/// Returns `None` in the child. In the parent it returns when the child has exited, and no virtual time has passed. The
+/// child has no other real threads, so it deadlocks on any lock that one of them holds now.
 pub fn branch(seed: u64) -> Option<ExitStatus> {
     with(|kernel| {
         let ended = fork();
         if ended.is_none() {
-            kernel.agenda.rng.seed(seed);
+            kernel.events.rng.seed(seed);
         }
         ended
     })
@@ -110,7 +111,7 @@ pub fn halt() -> ! {
 
 /// Virtual time since the beginning of the run.
 pub fn now() -> Duration {
-    with(|kernel| kernel.agenda.now)
+    with(|kernel| kernel.events.now)
 }
 
 /// Adds a line to the trace.
@@ -129,7 +130,7 @@ impl DiskImage {
         DiskImage(Disk::new())
     }
 
-    /// These files without the chosen ones.
+    /// Returns this image without the files that match `is_chosen`.
     pub fn without(mut self, is_chosen: impl Fn(&Path) -> bool) -> Self {
         self.0.names.retain(|path, _| !is_chosen(path));
         self
@@ -161,25 +162,25 @@ impl Machine {
         Process(with(|kernel| kernel.start(self.0, as_process(main))))
     }
 
-    /// Ends all processes without a packet to anybody, and loses some of what is not flushed.
+    /// Cuts the power: kills all processes without sending a packet, and loses some unsynced data.
     pub fn cut_power(self) {
         with(|kernel| {
             kernel.network.without_power.insert(self.address());
-            for program in 0..kernel.programs.len() {
-                if kernel.programs[program].host == self.0 {
-                    kernel.kill(program);
+            for process in 0..kernel.processes.len() {
+                if kernel.processes[process].host == self.0 {
+                    kernel.kill(process);
                 }
             }
-            kernel.hosts[self.0].disk.lose_power(&mut kernel.agenda.rng);
+            kernel.hosts[self.0].disk.lose_power(&mut kernel.events.rng);
         });
     }
 
-    /// Sets the line from this machine to another. The way back stays as it is.
-    pub fn set_line(self, to: Machine, line: Line) {
-        with(|kernel| kernel.network.lines.insert((self.address(), to.address()), line));
+    /// Sets the link from this machine to another. The reverse direction is unchanged.
+    pub fn set_link(self, to: Machine, link: Link) {
+        with(|kernel| kernel.network.links.insert((self.address(), to.address()), link));
     }
 
-    /// Makes the present TCP connections of this machine silent for good. New ones work.
+    /// Permanently black-holes this machine's current TCP connections. New ones work.
     pub fn sever_connections(self) {
         with(|kernel| kernel.network.sever(self.address()));
     }
@@ -189,26 +190,26 @@ impl Machine {
         with(|kernel| kernel.hosts[self.0].disk.health = health);
     }
 
-    /// Sets the time of day, which jumps there.
+    /// Sets the wall clock, which jumps to the new value.
     pub fn set_clock(self, clock: WallClock) {
         with(|kernel| kernel.hosts[self.0].clock = clock);
     }
 
     /// Copies all files in one instant.
     pub fn image(self) -> DiskImage {
-        DiskImage(with(|kernel| kernel.hosts[self.0].disk.copy(Some(kernel.agenda.now))))
+        DiskImage(with(|kernel| kernel.hosts[self.0].disk.copy(Some(kernel.events.now))))
     }
 
-    /// Copies the whole volume in one instant. Unlike those of an image, its files keep their times of birth.
+    /// Snapshots the whole volume atomically. Unlike in an image, the files keep their creation times.
     pub fn snapshot(self) -> DiskImage {
         DiskImage(with(|kernel| kernel.hosts[self.0].disk.copy(None)))
     }
 
-    /// Cuts the power, and puts in a sound disk with these files.
+    /// Cuts the power, and installs a healthy disk with these files.
     pub fn replace_disk(self, image: DiskImage) {
         self.cut_power();
         with(|kernel| kernel.hosts[self.0].disk = image.0);
-        self.set_disk(DiskHealth::SOUND);
+        self.set_disk(DiskHealth::HEALTHY);
     }
 }
 
@@ -219,7 +220,7 @@ pub struct Process(usize);
 impl Process {
     /// The process of the calling thread.
     pub fn current() -> Self {
-        Process(with(|kernel| kernel.program()))
+        Process(with(|kernel| kernel.process()))
     }
 
     /// Ends the process like SIGKILL: its sockets are closed, and what it has written stays.
@@ -229,7 +230,7 @@ impl Process {
 
     /// Whether the process has returned or was killed.
     pub fn has_ended(self) -> bool {
-        with(|kernel| kernel.programs[self.0].has_ended)
+        with(|kernel| kernel.processes[self.0].has_ended)
     }
 
     /// Runs `handler` on a new thread of the process, in place of a signal. Nothing runs if the process has ended.
@@ -244,23 +245,23 @@ impl Process {
         }
     }
 
-    /// Waits until the threads of the process have had so many more turns, or for `timeout`. The caller then finds it in
-    /// the middle of its work, whereas at a random time it is nearly always idle.
-    pub fn wait_turns(self, turns: u32, timeout: Duration) {
-        let last = with(|kernel| kernel.programs[self.0].turns) + u64::from(turns);
-        wait(Awaited::TurnOfProcess(self.0, last), deadline(Some(timeout)));
+    /// Waits until the process has run for `slices` more time slices, or for `timeout`. The process is then in the
+    /// middle of some work, whereas at a random time it is nearly always idle.
+    pub fn wait_slices(self, slices: u32, timeout: Duration) {
+        let last = with(|kernel| kernel.processes[self.0].slices) + u64::from(slices);
+        wait(Awaited::SliceOfProcess(self.0, last), deadline(Some(timeout)));
     }
 
     /// Stops all threads of the process, like SIGSTOP.
     pub fn freeze(self) {
-        with(|kernel| _ = kernel.programs[self.0].held_back.get_or_insert_default());
+        with(|kernel| _ = kernel.processes[self.0].deferred.get_or_insert_default());
     }
 
-    /// Lets a frozen process go on.
+    /// Resumes a frozen process, like SIGCONT.
     pub fn thaw(self) {
         with(|kernel| {
-            for thread in kernel.programs[self.0].held_back.take().unwrap_or_default() {
-                kernel.agenda.run_after(thread, Duration::ZERO);
+            for thread in kernel.processes[self.0].deferred.take().unwrap_or_default() {
+                kernel.events.run_after(thread, Duration::ZERO);
             }
         });
     }

@@ -1,7 +1,7 @@
-//! The files of one machine, and what a loss of power leaves of them.
+//! The simulated file system of one machine, including the effects of power loss.
 //!
-//! Each block that was written since the last flush of its file is old or new afterwards, whatever the other blocks are.
-//! Changes of names survive in their order, at least up to the last flush of a directory.
+//! After a power loss, each block written since its file's last fsync is independently either old or new. Directory
+//! operations survive in order, at least up to the last fsync of a directory.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,36 +12,40 @@ use libc::{EEXIST, EIO, ENOENT, ENOSPC, ENOTEMPTY, S_IFDIR, S_IFMT};
 
 use crate::agenda::Outcome;
 
-/// Unit in which data reaches the disk or does not.
+/// Unit of atomic writes.
 pub(crate) const BLOCK_BYTES: usize = 4096;
 
 /// Condition of a machine's disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DiskHealth {
-    /// Shortest time of a flush.
-    pub flush_min: Duration,
-    /// Longest time of a flush. The time of each is drawn.
-    pub flush: Duration,
+    /// Minimum duration of an fsync.
+    pub fsync_min: Duration,
+    /// Maximum duration of an fsync. Each duration is random.
+    pub fsync_max: Duration,
     /// Bytes by which the files can still grow.
     pub free_bytes: u64,
-    /// Whether every write and flush ends with `EIO`.
+    /// Whether every write and fsync fails with `EIO`.
     pub fails: bool,
 }
 
 impl DiskHealth {
-    /// A fast disk with much room.
-    pub const SOUND: DiskHealth =
-        DiskHealth { flush_min: Duration::ZERO, flush: Duration::from_millis(3), free_bytes: 64 << 30, fails: false };
+    /// A fast disk with plenty of free space.
+    pub const HEALTHY: DiskHealth = DiskHealth {
+        fsync_min: Duration::ZERO,
+        fsync_max: Duration::from_millis(3),
+        free_bytes: 64 << 30,
+        fails: false,
+    };
 }
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Inode {
     /// Kind and permissions, as in `st_mode`.
     pub(crate) mode: u32,
-    pub(crate) born: Duration,
+    pub(crate) created: Duration,
     pub(crate) bytes: Vec<u8>,
-    flushed_length: usize,
-    /// Flushed content of the blocks that were written since, by their offset.
+    synced_length: usize,
+    /// Last synced content of the blocks that were overwritten since, by offset.
     overwritten: BTreeMap<usize, Vec<u8>>,
 }
 
@@ -50,26 +54,26 @@ impl Inode {
         self.mode & S_IFMT == S_IFDIR
     }
 
-    fn flush(&mut self) {
+    fn fsync(&mut self) {
         self.overwritten.clear();
-        self.flushed_length = self.bytes.len();
+        self.synced_length = self.bytes.len();
     }
 
-    /// Keeps each unflushed block with a chance of so many in four.
+    /// Keeps each unsynced block with a probability of `quarters` / 4.
     fn lose_power(&mut self, rng: &mut Rng, quarters: u32) {
         for (&offset, old) in self.overwritten.iter().filter(|_| rng.u32(..4) >= quarters) {
             self.bytes.iter_mut().skip(offset).zip(old).for_each(|(byte, old)| *byte = *old);
         }
-        for offset in (self.flushed_length / BLOCK_BYTES * BLOCK_BYTES..self.bytes.len()).step_by(BLOCK_BYTES) {
+        for offset in (self.synced_length / BLOCK_BYTES * BLOCK_BYTES..self.bytes.len()).step_by(BLOCK_BYTES) {
             if rng.u32(..4) >= quarters {
                 let end = self.bytes.len().min(offset + BLOCK_BYTES);
-                self.bytes[offset.max(self.flushed_length)..end].fill(0);
+                self.bytes[offset.max(self.synced_length)..end].fill(0);
             }
         }
         if rng.u32(..4) >= quarters {
-            self.bytes.truncate(self.flushed_length);
+            self.bytes.truncate(self.synced_length);
         }
-        self.flush();
+        self.fsync();
     }
 }
 
@@ -78,7 +82,7 @@ pub(crate) struct Disk {
     pub(crate) health: DiskHealth,
     pub(crate) inodes: Vec<Inode>,
     pub(crate) names: BTreeMap<PathBuf, usize>,
-    /// The names before each change that is not flushed, oldest first.
+    /// The directory tree before each unsynced change, oldest first.
     earlier_names: Vec<BTreeMap<PathBuf, usize>>,
 }
 
@@ -87,7 +91,7 @@ impl Disk {
     pub(crate) fn new() -> Self {
         let inodes = vec![Inode { mode: S_IFDIR | 0o755, ..Inode::default() }; 2];
         let names = BTreeMap::from([("/".into(), 0), ("/tmp".into(), 1)]);
-        Disk { health: DiskHealth::SOUND, inodes, names, earlier_names: Vec::new() }
+        Disk { health: DiskHealth::HEALTHY, inodes, names, earlier_names: Vec::new() }
     }
 
     pub(crate) fn find(&self, path: &Path) -> Outcome<usize> {
@@ -98,14 +102,14 @@ impl Disk {
         self.names.iter().filter(move |(path, _)| path.parent() == Some(directory))
     }
 
-    pub(crate) fn create(&mut self, path: &Path, mode: u32, born: Duration) -> Outcome<usize> {
+    pub(crate) fn create(&mut self, path: &Path, mode: u32, created: Duration) -> Outcome<usize> {
         if self.find(path).is_ok() {
             return Err(EEXIST);
         }
         self.find(path.parent().ok_or(ENOENT)?)?;
         let inode = self.inodes.len();
         self.change_names()?.insert(path.to_owned(), inode);
-        self.inodes.push(Inode { mode, born, ..Inode::default() });
+        self.inodes.push(Inode { mode, created, ..Inode::default() });
         Ok(inode)
     }
 
@@ -142,36 +146,36 @@ impl Disk {
     pub(crate) fn write(&mut self, inode: usize, offset: usize, bytes: &[u8]) -> Outcome<usize> {
         let end = offset + bytes.len();
         self.resize(inode, end.max(self.inodes[inode].bytes.len()))?;
-        let Inode { bytes: content, flushed_length, overwritten, .. } = &mut self.inodes[inode];
-        for block in (offset / BLOCK_BYTES * BLOCK_BYTES..end.min(*flushed_length)).step_by(BLOCK_BYTES) {
+        let Inode { bytes: content, synced_length, overwritten, .. } = &mut self.inodes[inode];
+        for block in (offset / BLOCK_BYTES * BLOCK_BYTES..end.min(*synced_length)).step_by(BLOCK_BYTES) {
             overwritten
                 .entry(block)
-                .or_insert_with(|| content[block..(block + BLOCK_BYTES).min(*flushed_length)].to_vec());
+                .or_insert_with(|| content[block..(block + BLOCK_BYTES).min(*synced_length)].to_vec());
         }
         content[offset..end].copy_from_slice(bytes);
         Ok(bytes.len())
     }
 
-    /// Sets the length of a file. A file that becomes shorter is so on the disk at once.
+    /// Sets the length of a file. Truncation is durable immediately.
     pub(crate) fn resize(&mut self, inode: usize, length: usize) -> Outcome<()> {
         self.work()?;
         let file = &mut self.inodes[inode];
-        let room = self.health.free_bytes + file.bytes.len() as u64;
-        self.health.free_bytes = room.checked_sub(length as u64).ok_or(ENOSPC)?;
+        let capacity = self.health.free_bytes + file.bytes.len() as u64;
+        self.health.free_bytes = capacity.checked_sub(length as u64).ok_or(ENOSPC)?;
         file.bytes.resize(length, 0);
-        if length < file.flushed_length {
-            file.flushed_length = length;
+        if length < file.synced_length {
+            file.synced_length = length;
             file.overwritten.iter_mut().for_each(|(&offset, old)| old.truncate(length.saturating_sub(offset)));
             file.overwritten.retain(|_, old| !old.is_empty());
         }
         Ok(())
     }
 
-    pub(crate) fn flush(&mut self, inode: usize) -> Outcome<()> {
+    pub(crate) fn fsync(&mut self, inode: usize) -> Outcome<()> {
         self.work()?;
         match self.inodes[inode].is_directory() {
             true => self.earlier_names.clear(),
-            false => self.inodes[inode].flush(),
+            false => self.inodes[inode].fsync(),
         }
         Ok(())
     }
@@ -191,12 +195,12 @@ impl Disk {
         }
     }
 
-    /// Flushed copies of all files, which were made at this time. `None` keeps their times of birth.
-    pub(crate) fn copy(&self, born: Option<Duration>) -> Disk {
+    /// Returns a synced copy of all files, with the creation time `created`. `None` keeps their creation times.
+    pub(crate) fn copy(&self, created: Option<Duration>) -> Disk {
         let mut copy = Disk { earlier_names: Vec::new(), ..self.clone() };
         for inode in &mut copy.inodes {
-            inode.flush();
-            inode.born = born.unwrap_or(inode.born);
+            inode.fsync();
+            inode.created = created.unwrap_or(inode.created);
         }
         copy
     }

@@ -1,4 +1,4 @@
-//! Machines with their processes, threads and descriptors. Nothing here waits: a call that would wait returns `EAGAIN`.
+//! The simulated kernel: machines, processes, threads and descriptors. A call that would block returns `EAGAIN`.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -8,24 +8,24 @@ use std::time::Duration;
 
 use libc::{EBADF, ENOTSOCK, EPOLLERR, EPOLLHUP, EPOLLIN};
 
-use crate::agenda::{Agenda, Awaited, Event, Outcome};
+use crate::agenda::{Awaited, Event, EventQueue, Outcome};
 use crate::disk::Disk;
 use crate::network::Network;
 
 /// Lowest descriptor of this kernel. Those below it belong to the real one.
 pub(crate) const FIRST_DESCRIPTOR: i32 = 1 << 24;
 
-/// Time of day at which every run begins, since 1970: the first of March 2030.
-const BEGINNING: Duration = Duration::from_secs(1_898_553_600);
+/// Wall-clock time at the start of every run, since the Unix epoch: 2030-03-01.
+const START_TIME: Duration = Duration::from_secs(1_898_553_600);
 
-/// The time of day that a machine shows. Its monotonic clock is always right.
+/// The wall clock of a machine. Its monotonic clock is always correct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WallClock {
-    /// The clock is ahead by so much, and right with zero.
+    /// The clock is ahead by this much. Zero means that it is correct.
     Ahead(Duration),
-    /// The clock is behind by so much, and shows 1970 at worst.
+    /// The clock is behind by this much, but never before 1970.
     Behind(Duration),
-    /// The clock stands still at this time of the run.
+    /// The clock is stopped at this virtual time.
     StoppedAt(Duration),
 }
 
@@ -35,25 +35,25 @@ pub(crate) struct Host {
     pub(crate) clock: WallClock,
 }
 
-/// Address of a machine. It is one of loopback, so no packet could leave the real machine even by mistake.
+/// Address of a machine. It is a loopback address, so no packet can leave the real machine even by mistake.
 pub(crate) fn address_of(host: usize) -> Ipv4Addr {
     Ipv4Addr::from_bits(Ipv4Addr::LOCALHOST.to_bits() + host as u32)
 }
 
 #[derive(Default)]
-pub(crate) struct Program {
+pub(crate) struct ProcessState {
     pub(crate) host: usize,
     pub(crate) has_ended: bool,
-    pub(crate) turns: u64,
-    /// While it is frozen, the threads whose turn has come.
-    pub(crate) held_back: Option<Vec<usize>>,
-    /// The last line of its output, until that is complete.
+    pub(crate) slices: u64,
+    /// While the process is frozen, the threads that became runnable.
+    pub(crate) deferred: Option<Vec<usize>>,
+    /// The incomplete last line of its output.
     output: String,
 }
 
 pub(crate) struct Thread {
-    pub(crate) program: usize,
-    /// Its code, until its first turn.
+    pub(crate) process: usize,
+    /// Its code, until it first runs.
     pub(crate) body: Option<Box<dyn FnOnce()>>,
     pub(crate) has_ended: bool,
 }
@@ -65,7 +65,7 @@ pub(crate) enum Object {
     Socket(usize),
     Poller(usize),
     /// An eventfd. Only its edges count, which is all that mio uses.
-    Bell(usize),
+    EventFd(usize),
 }
 
 pub(crate) struct OpenFile {
@@ -82,37 +82,37 @@ pub(crate) struct Interest {
     pub(crate) token: u64,
 }
 
-/// Receives the path of each file whose flush has ended.
-pub(crate) type FlushObserver = Rc<dyn Fn(&Path)>;
+/// Receives the path of each file whose fsync has completed.
+pub(crate) type FsyncObserver = Rc<dyn Fn(&Path)>;
 
 pub(crate) struct Kernel {
-    pub(crate) agenda: Agenda,
+    pub(crate) events: EventQueue,
     pub(crate) network: Network,
     pub(crate) hosts: Vec<Host>,
-    pub(crate) programs: Vec<Program>,
+    pub(crate) processes: Vec<ProcessState>,
     pub(crate) threads: Vec<Thread>,
-    /// The thread that has its turn.
+    /// The running thread.
     pub(crate) thread: usize,
     pub(crate) files: Vec<OpenFile>,
-    /// For each poller, the descriptors that have had an edge since it was asked.
+    /// For each poller, the descriptors that have had an edge since it was last polled.
     pub(crate) pollers: Vec<Vec<(Object, i32)>>,
     pub(crate) interests: BTreeMap<(Object, i32), Interest>,
-    /// Open descriptors with their programs. No number is used twice.
+    /// Open descriptors with their processes. No number is reused.
     descriptors: BTreeMap<i32, (usize, Object)>,
     pub(crate) opened: usize,
     pub(crate) trace: Vec<String>,
-    pub(crate) flushed: FlushObserver,
+    pub(crate) fsynced: FsyncObserver,
 }
 
 impl Kernel {
-    pub(crate) fn new(seed: u64, flushed: FlushObserver) -> Self {
-        let (network, hosts, programs, threads, files, pollers, interests, descriptors, trace) = Default::default();
-        let agenda = Agenda::new(seed);
+    pub(crate) fn new(seed: u64, fsynced: FsyncObserver) -> Self {
+        let (network, hosts, processes, threads, files, pollers, interests, descriptors, trace) = Default::default();
+        let events = EventQueue::new(seed);
         Kernel {
-            agenda,
+            events,
             network,
             hosts,
-            programs,
+            processes,
             threads,
             thread: 0,
             files,
@@ -121,18 +121,18 @@ impl Kernel {
             descriptors,
             opened: 0,
             trace,
-            flushed,
+            fsynced,
         }
     }
 
-    /// The program whose thread has its turn.
-    pub(crate) fn program(&self) -> usize {
-        self.threads[self.thread].program
+    /// The process of the running thread.
+    pub(crate) fn process(&self) -> usize {
+        self.threads[self.thread].process
     }
 
-    /// The machine of that program.
+    /// The machine of the running thread.
     pub(crate) fn host(&self) -> usize {
-        self.programs[self.program()].host
+        self.processes[self.process()].host
     }
 
     pub(crate) fn disk(&mut self) -> &mut Disk {
@@ -142,9 +142,9 @@ impl Kernel {
 
     pub(crate) fn time_of_day(&self) -> Duration {
         match self.hosts[self.host()].clock {
-            WallClock::Ahead(by) => BEGINNING + self.agenda.now + by,
-            WallClock::Behind(by) => BEGINNING.saturating_sub(by) + self.agenda.now,
-            WallClock::StoppedAt(at) => BEGINNING + at,
+            WallClock::Ahead(by) => START_TIME + self.events.now + by,
+            WallClock::Behind(by) => START_TIME.saturating_sub(by) + self.events.now,
+            WallClock::StoppedAt(at) => START_TIME + at,
         }
     }
 
@@ -155,65 +155,65 @@ impl Kernel {
 
     pub(crate) fn start(&mut self, host: usize, main: Box<dyn FnOnce()>) -> usize {
         self.network.without_power.remove(&address_of(host));
-        self.programs.push(Program { host, ..Program::default() });
-        let program = self.programs.len() - 1;
-        self.spawn(program, main);
-        program
+        self.processes.push(ProcessState { host, ..ProcessState::default() });
+        let process = self.processes.len() - 1;
+        self.spawn(process, main);
+        process
     }
 
-    pub(crate) fn spawn(&mut self, program: usize, body: Box<dyn FnOnce()>) -> usize {
-        self.threads.push(Thread { program, body: Some(body), has_ended: false });
+    pub(crate) fn spawn(&mut self, process: usize, body: Box<dyn FnOnce()>) -> usize {
+        self.threads.push(Thread { process, body: Some(body), has_ended: false });
         let thread = self.threads.len() - 1;
-        self.agenda.run_after(thread, Duration::ZERO);
+        self.events.run_after(thread, Duration::ZERO);
         thread
     }
 
-    /// Ends a program. Its threads never run again, so none of its values is dropped.
-    pub(crate) fn kill(&mut self, program: usize) {
-        self.programs[program].has_ended = true;
-        let its = self.descriptors.iter().filter(|(_, (owner, _))| *owner == program);
+    /// Kills a process. Its threads never run again, so none of its values is dropped.
+    pub(crate) fn kill(&mut self, process: usize) {
+        self.processes[process].has_ended = true;
+        let its = self.descriptors.iter().filter(|(_, (owner, _))| *owner == process);
         for descriptor in its.map(|(&descriptor, _)| descriptor).collect::<Vec<_>>() {
             self.close(descriptor).expect("it was just found");
         }
-        self.agenda.wake_all(Awaited::EndOfProcess(program));
+        self.events.wake_all(Awaited::EndOfProcess(process));
     }
 
-    /// Moves time and packets until a thread has its turn. `None` if nothing will ever happen again.
-    pub(crate) fn next_turn(&mut self) -> Option<usize> {
+    /// Advances time and delivers packets until a thread is runnable. Returns `None` if no events are left.
+    pub(crate) fn next_thread(&mut self) -> Option<usize> {
         loop {
-            let changed = match self.agenda.next()? {
-                Event::Turn(thread) if self.may_run(thread) => {
+            let changed = match self.events.next()? {
+                Event::Schedule(thread) if self.may_run(thread) => {
                     self.thread = thread;
                     return Some(thread);
                 }
-                Event::Turn(_) => None,
+                Event::Schedule(_) => None,
                 Event::Datagram { from, to, bytes } => self.network.handle_datagram(from, to, bytes),
-                Event::Segment(socket) => self.network.handle_segment(&mut self.agenda, socket),
+                Event::Segment(socket) => self.network.handle_segment(&mut self.events, socket),
             };
             if let Some(socket) = changed {
-                self.agenda.wake_all(Awaited::Socket(socket));
+                self.events.wake_all(Awaited::Socket(socket));
                 self.signal_edge(Object::Socket(socket));
             }
         }
     }
 
     fn may_run(&mut self, thread: usize) -> bool {
-        let number = self.threads[thread].program;
-        let program = &mut self.programs[number];
-        if let Some(held_back) = &mut program.held_back {
-            held_back.push(thread);
+        let number = self.threads[thread].process;
+        let process = &mut self.processes[number];
+        if let Some(deferred) = &mut process.deferred {
+            deferred.push(thread);
             return false;
         }
-        program.turns += 1;
-        self.agenda.wake_all(Awaited::TurnOfProcess(number, program.turns));
-        !program.has_ended
+        process.slices += 1;
+        self.events.wake_all(Awaited::SliceOfProcess(number, process.slices));
+        !process.has_ended
     }
 
-    /// Makes a new descriptor for the running program.
+    /// Creates a descriptor for the running process.
     pub(crate) fn open(&mut self, object: Object) -> i32 {
         let descriptor = FIRST_DESCRIPTOR + self.opened as i32;
         self.opened += 1;
-        self.descriptors.insert(descriptor, (self.program(), object));
+        self.descriptors.insert(descriptor, (self.process(), object));
         descriptor
     }
 
@@ -223,7 +223,7 @@ impl Kernel {
         if let Object::Socket(socket) = object
             && self.descriptors.values().all(|(_, other)| *other != object)
         {
-            self.network.close(&mut self.agenda, socket);
+            self.network.close(&mut self.events, socket);
         }
         Ok(())
     }
@@ -249,7 +249,7 @@ impl Kernel {
             if !edges.contains(watched) {
                 edges.push(*watched);
             }
-            self.agenda.wake_all(Awaited::Poller(interest.poller));
+            self.events.wake_all(Awaited::Poller(interest.poller));
         }
     }
 
@@ -271,10 +271,10 @@ impl Kernel {
         None
     }
 
-    /// Adds output of the running program to the trace, with the time and the machine before each line.
+    /// Adds output of the running process to the trace, prefixing each line with the time and the machine.
     pub(crate) fn print(&mut self, text: &str) {
-        let (program, name) = (self.program(), &self.hosts[self.host()].name);
-        let (output, now) = (&mut self.programs[program].output, self.agenda.now);
+        let (process, name) = (self.process(), &self.hosts[self.host()].name);
+        let (output, now) = (&mut self.processes[process].output, self.events.now);
         output.push_str(text);
         while let Some(end) = output.find('\n') {
             self.trace.push(format!("{:3}.{:06} {name:8} {}", now.as_secs(), now.subsec_micros(), &output[..end]));

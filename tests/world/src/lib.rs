@@ -1,17 +1,18 @@
-//! Machines, disks, a network and clocks in one process, below programs that notice nothing of it.
+//! A deterministic simulated OS below libc: machines, disks, a network and clocks in one process, for unmodified
+//! programs.
 //!
-//! A program that links this crate has its own `read`, `fsync`, `epoll_wait`, `pthread_create` and some seventy other
-//! functions of the C library. On an ordinary thread they call the real ones. On a thread inside [`run`] a small kernel
-//! answers. It runs one thread at a time, and jumps over the time in which all of them wait. Each of its choices follows
-//! from one seed, so the same program and seed give the same run.
+//! Linking this crate interposes `read`, `fsync`, `epoll_wait`, `pthread_create` and about seventy other libc
+//! functions. On an ordinary thread they call the real ones. On a thread inside [`run`], a small kernel handles them.
+//! It runs one thread at a time, and skips the time during which all threads are blocked. All its choices derive from
+//! one seed, so the same program and seed give the same run.
 //!
-//! The crate knows nothing of Samira. Reading order:
+//! The crate does not depend on Samira. Reading order:
 //!
-//! * `control`: [`run`], and the handles with which a test breaks things.
-//! * `kernel`: processes, descriptors and epoll, above three parts that are plain data.
-//! * `agenda`, `disk`, `network`: time and waiting; files that lose unflushed writes; UDP and TCP.
-//! * `running`, `stack`: the thread that runs, and the switch to another one.
-//! * `calls`: the functions of the C library. Only they and `stack` are unsafe.
+//! * `control`: [`run`], and the handles that a test uses to inject faults.
+//! * `kernel`: processes, descriptors and epoll, built on three modules that are plain data.
+//! * `event_queue`, `disk`, `network`: virtual time and blocking; files that lose unsynced writes; UDP and TCP.
+//! * `running`, `stack`: the running thread, and context switches.
+//! * `calls`: the libc functions. Only they and `stack` are unsafe.
 //!
 //! `tests/contract.rs` runs the same programs here and on Linux. ADR 34 lists what is not simulated.
 //!
@@ -32,7 +33,7 @@ mod network;
 mod running;
 mod stack;
 
-pub use control::{DiskImage, Machine, Process, Record, Sight, branch, halt, log, now, run};
+pub use control::{DiskImage, Machine, Observation, Process, Record, branch, halt, log, now, run};
 pub use disk::DiskHealth;
 pub use kernel::WallClock;
-pub use network::Line;
+pub use network::Link;

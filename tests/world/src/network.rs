@@ -1,7 +1,7 @@
-//! Sockets of all machines, and the lines between them.
+//! The simulated network: the sockets of all machines, and the links between them.
 //!
-//! A datagram may be lost, doubled and overtaken. A stream repeats a lost segment after a growing pause, as TCP does, and
-//! arrives in pieces of any size. Its window has no bound, so a writer never waits.
+//! A datagram may be lost, duplicated or reordered. A stream retransmits a lost segment with exponential backoff, as
+//! TCP does, and arrives in pieces of any size. Its window is unbounded, so a writer never blocks.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -9,45 +9,45 @@ use std::time::Duration;
 
 use libc::{EADDRINUSE, EAGAIN, ECONNREFUSED, ECONNRESET, EPIPE, EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
 
-use crate::agenda::{Agenda, Event, Outcome};
+use crate::agenda::{Event, EventQueue, Outcome};
 
-/// First pause before a lost segment is repeated, as on Linux. It doubles up to [`REPEAT_PAUSE_MAX`].
-const REPEAT_PAUSE_MIN: Duration = Duration::from_millis(200);
-const REPEAT_PAUSE_MAX: Duration = Duration::from_millis(3200);
+/// Initial retransmission timeout, as on Linux. It doubles up to [`RETRANSMIT_TIMEOUT_MAX`].
+const RETRANSMIT_TIMEOUT_MIN: Duration = Duration::from_millis(200);
+const RETRANSMIT_TIMEOUT_MAX: Duration = Duration::from_millis(3200);
 
-/// Datagrams that wait in a socket. Linux's usual buffer holds about so many.
+/// Maximum number of datagrams queued in a socket. Linux's default buffer holds about this many.
 const DATAGRAMS_MAX: usize = 128;
 
-/// First port that the system chooses.
+/// First ephemeral port.
 const FIRST_FREE_PORT: u16 = 32768;
 
-/// One direction of the way between two machines.
+/// One direction of the link between two machines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Line {
-    /// Shortest time of a packet.
+pub struct Link {
+    /// Minimum latency.
     pub delay: Duration,
-    /// Longest further time, which is drawn for each packet and so reorders them.
+    /// Maximum extra latency. It is random for each packet, which reorders them.
     pub jitter: Duration,
-    /// Packets in a hundred that are lost.
-    pub lost_percent: u32,
-    /// Datagrams in a hundred that arrive twice.
-    pub doubled_percent: u32,
+    /// Percentage of packets that are lost.
+    pub loss_percent: u32,
+    /// Percentage of datagrams that arrive twice.
+    pub duplicate_percent: u32,
 }
 
-impl Line {
-    /// A cable in one building.
-    pub const SOUND: Line =
-        Line { delay: Duration::from_micros(200), jitter: Duration::ZERO, lost_percent: 0, doubled_percent: 0 };
-    /// A line that carries nothing.
-    pub const CUT: Line = Line { lost_percent: 100, ..Line::SOUND };
+impl Link {
+    /// A healthy LAN link.
+    pub const HEALTHY: Link =
+        Link { delay: Duration::from_micros(200), jitter: Duration::ZERO, loss_percent: 0, duplicate_percent: 0 };
+    /// A link that drops everything.
+    pub const CUT: Link = Link { loss_percent: 100, ..Link::HEALTHY };
 
-    fn loses(self, agenda: &mut Agenda) -> bool {
-        agenda.rng.u32(..100) < self.lost_percent
+    fn loses(self, events: &mut EventQueue) -> bool {
+        events.rng.u32(..100) < self.loss_percent
     }
 
-    fn carry(self, agenda: &mut Agenda, event: Event) {
-        let time = self.delay + agenda.up_to(self.jitter);
-        agenda.plan(time, event);
+    fn carry(self, events: &mut EventQueue, event: Event) {
+        let time = self.delay + events.up_to(self.jitter);
+        events.schedule(time, event);
     }
 }
 
@@ -87,23 +87,23 @@ pub(crate) struct Socket {
     pub(crate) phase: Phase,
     pub(crate) local: SocketAddrV4,
     pub(crate) remote: SocketAddrV4,
-    /// Time for which a call waits: zero on a socket that does not block, `None` for ever.
-    pub(crate) patience: Option<Duration>,
+    /// Timeout of blocking calls: zero on a non-blocking socket, `None` for no timeout.
+    pub(crate) timeout: Option<Duration>,
     pub(crate) datagrams: VecDeque<(SocketAddrV4, Vec<u8>)>,
     /// Connections that wait to be accepted.
-    pub(crate) arrivals: VecDeque<usize>,
+    pub(crate) accept_queue: VecDeque<usize>,
     received: VecDeque<u8>,
-    /// An [`Event::Segment`] is planned whenever this is not empty.
+    /// An [`Event::Segment`] is scheduled whenever this is not empty.
     unsent: VecDeque<Segment>,
-    repeat_pause: Duration,
+    retransmit_timeout: Duration,
     /// Socket at the other end, while segments can reach it.
-    partner: Option<usize>,
+    peer: Option<usize>,
 }
 
 impl Socket {
     /// Events that epoll reports for this socket now.
     pub(crate) fn readiness(&self) -> i32 {
-        let has_input = !(self.received.is_empty() && self.datagrams.is_empty() && self.arrivals.is_empty());
+        let has_input = !(self.received.is_empty() && self.datagrams.is_empty() && self.accept_queue.is_empty());
         let input = if has_input { EPOLLIN } else { 0 };
         match self.phase {
             Phase::Listening | Phase::Connecting | Phase::Closed => input,
@@ -131,8 +131,8 @@ impl Socket {
 #[derive(Debug, Default)]
 pub(crate) struct Network {
     pub(crate) sockets: Vec<Socket>,
-    /// Lines by their two ends. All others are sound.
-    pub(crate) lines: BTreeMap<(Ipv4Addr, Ipv4Addr), Line>,
+    /// Links by source and destination. All others are healthy.
+    pub(crate) links: BTreeMap<(Ipv4Addr, Ipv4Addr), Link>,
     pub(crate) without_power: BTreeSet<Ipv4Addr>,
     bound: BTreeMap<(Protocol, SocketAddrV4), usize>,
 }
@@ -145,13 +145,13 @@ impl Network {
             phase: Phase::Unconnected,
             local: SocketAddrV4::new(host, port),
             remote: SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0),
-            patience: None,
+            timeout: None,
             datagrams: VecDeque::new(),
-            arrivals: VecDeque::new(),
+            accept_queue: VecDeque::new(),
             received: VecDeque::new(),
             unsent: VecDeque::new(),
-            repeat_pause: REPEAT_PAUSE_MIN,
-            partner: None,
+            retransmit_timeout: RETRANSMIT_TIMEOUT_MIN,
+            peer: None,
         });
         self.sockets.len() - 1
     }
@@ -165,80 +165,80 @@ impl Network {
         if *self.bound.entry((socket.protocol, socket.local)).or_insert(id) == id { Ok(()) } else { Err(EADDRINUSE) }
     }
 
-    pub(crate) fn connect(&mut self, agenda: &mut Agenda, id: usize, remote: SocketAddrV4) {
+    pub(crate) fn connect(&mut self, events: &mut EventQueue, id: usize, remote: SocketAddrV4) {
         let socket = &mut self.sockets[id];
         socket.remote = remote;
         if socket.protocol != Protocol::Udp {
             socket.phase = Phase::Connecting;
-            self.queue(agenda, id, Segment::Open);
+            self.queue(events, id, Segment::Open);
         }
     }
 
-    pub(crate) fn send(&mut self, agenda: &mut Agenda, id: usize, bytes: &[u8]) -> Outcome<usize> {
+    pub(crate) fn send(&mut self, events: &mut EventQueue, id: usize, bytes: &[u8]) -> Outcome<usize> {
         match self.sockets[id].phase {
             Phase::Connected | Phase::Finished => {}
             Phase::Connecting => return Err(EAGAIN),
             _ => return Err(EPIPE),
         }
-        let first = if agenda.rng.u32(..16) == 0 { agenda.rng.usize(..=bytes.len()) } else { bytes.len() };
+        let first = if events.rng.u32(..16) == 0 { events.rng.usize(..=bytes.len()) } else { bytes.len() };
         for piece in [&bytes[..first], &bytes[first..]].into_iter().filter(|piece| !piece.is_empty()) {
-            self.queue(agenda, id, Segment::Bytes(piece.to_vec()));
+            self.queue(events, id, Segment::Bytes(piece.to_vec()));
         }
         Ok(bytes.len())
     }
 
-    pub(crate) fn send_datagram(&mut self, agenda: &mut Agenda, id: usize, to: SocketAddrV4, bytes: Vec<u8>) {
+    pub(crate) fn send_datagram(&mut self, events: &mut EventQueue, id: usize, to: SocketAddrV4, bytes: Vec<u8>) {
         let from = self.sockets[id].local;
-        let (line, datagram) = (self.line(from, to), Event::Datagram { from, to, bytes });
-        if line.loses(agenda) {
+        let (link, datagram) = (self.link(from, to), Event::Datagram { from, to, bytes });
+        if link.loses(events) {
             return;
         }
-        if agenda.rng.u32(..100) < line.doubled_percent {
-            line.carry(agenda, datagram.clone());
+        if events.rng.u32(..100) < link.duplicate_percent {
+            link.carry(events, datagram.clone());
         }
-        line.carry(agenda, datagram);
+        link.carry(events, datagram);
     }
 
-    /// Ends the bytes that this side of a stream sends.
-    pub(crate) fn finish(&mut self, agenda: &mut Agenda, id: usize) {
-        self.queue(agenda, id, Segment::Finish);
+    /// Shuts down the sending side of a stream.
+    pub(crate) fn finish(&mut self, events: &mut EventQueue, id: usize) {
+        self.queue(events, id, Segment::Finish);
     }
 
-    pub(crate) fn close(&mut self, agenda: &mut Agenda, id: usize) {
+    pub(crate) fn close(&mut self, events: &mut EventQueue, id: usize) {
         self.bound.retain(|_, bound| *bound != id);
-        while let Some(unaccepted) = self.sockets[id].arrivals.pop_front() {
-            self.close(agenda, unaccepted);
+        while let Some(unaccepted) = self.sockets[id].accept_queue.pop_front() {
+            self.close(events, unaccepted);
         }
         let socket = &mut self.sockets[id];
         socket.phase = Phase::Closed;
-        if self.without_power.contains(socket.local.ip()) || socket.partner.is_none() {
+        if self.without_power.contains(socket.local.ip()) || socket.peer.is_none() {
             socket.unsent.clear();
         } else {
             let last = if socket.received.is_empty() { Segment::Finish } else { Segment::Reset };
-            self.queue(agenda, id, last);
+            self.queue(events, id, last);
         }
     }
 
-    /// Makes the TCP connections of a machine silent for good, as when it has moved to another network.
+    /// Permanently black-holes the TCP connections of a machine, as when it has moved to another network.
     pub(crate) fn sever(&mut self, host: Ipv4Addr) {
         for socket in self.sockets.iter_mut().filter(|socket| socket.protocol == Protocol::Tcp) {
             if [socket.local.ip(), socket.remote.ip()].contains(&&host) {
-                socket.partner = None;
+                socket.peer = None;
             }
         }
     }
 
-    fn line(&self, from: SocketAddrV4, to: SocketAddrV4) -> Line {
+    fn link(&self, from: SocketAddrV4, to: SocketAddrV4) -> Link {
         if self.without_power.contains(to.ip()) {
-            return Line::CUT;
+            return Link::CUT;
         }
-        self.lines.get(&(*from.ip(), *to.ip())).copied().unwrap_or(Line::SOUND)
+        self.links.get(&(*from.ip(), *to.ip())).copied().unwrap_or(Link::HEALTHY)
     }
 
-    fn queue(&mut self, agenda: &mut Agenda, id: usize, segment: Segment) {
+    fn queue(&mut self, events: &mut EventQueue, id: usize, segment: Segment) {
         let socket = &self.sockets[id];
         if socket.unsent.is_empty() {
-            self.line(socket.local, socket.remote).carry(agenda, Event::Segment(id));
+            self.link(socket.local, socket.remote).carry(events, Event::Segment(id));
         }
         self.sockets[id].unsent.push_back(segment);
     }
@@ -251,37 +251,37 @@ impl Network {
     }
 
     /// Delivers the oldest unsent segment of a socket. Returns the socket whose readiness may have changed.
-    pub(crate) fn handle_segment(&mut self, agenda: &mut Agenda, id: usize) -> Option<usize> {
-        let line = self.line(self.sockets[id].local, self.sockets[id].remote);
+    pub(crate) fn handle_segment(&mut self, events: &mut EventQueue, id: usize) -> Option<usize> {
+        let link = self.link(self.sockets[id].local, self.sockets[id].remote);
         let sender = &mut self.sockets[id];
-        if !sender.unsent.is_empty() && line.loses(agenda) {
-            agenda.plan(sender.repeat_pause, Event::Segment(id));
-            sender.repeat_pause = REPEAT_PAUSE_MAX.min(sender.repeat_pause * 2);
+        if !sender.unsent.is_empty() && link.loses(events) {
+            events.schedule(sender.retransmit_timeout, Event::Segment(id));
+            sender.retransmit_timeout = RETRANSMIT_TIMEOUT_MAX.min(sender.retransmit_timeout * 2);
             return None;
         }
-        sender.repeat_pause = REPEAT_PAUSE_MIN;
+        sender.retransmit_timeout = RETRANSMIT_TIMEOUT_MIN;
         let segment = sender.unsent.pop_front()?;
         if !sender.unsent.is_empty() {
-            // The next segment has been on its way beside this one.
-            Line::SOUND.carry(agenda, Event::Segment(id));
+            // The next segment was in flight together with this one.
+            Link::HEALTHY.carry(events, Event::Segment(id));
         }
         if let Segment::Open = segment {
-            return Some(self.handle_opening(agenda, id));
+            return Some(self.handle_opening(events, id));
         }
-        let partner = sender.partner?;
-        let receiver = &mut self.sockets[partner];
+        let peer = sender.peer?;
+        let receiver = &mut self.sockets[peer];
         match (segment, receiver.phase) {
-            (Segment::Bytes(_), Phase::Closed) => self.queue(agenda, partner, Segment::Reset),
+            (Segment::Bytes(_), Phase::Closed) => self.queue(events, peer, Segment::Reset),
             (_, Phase::Closed | Phase::Failed(_)) | (Segment::Open, _) => {}
             (Segment::Accept, _) => receiver.phase = Phase::Connected,
             (Segment::Bytes(bytes), _) => receiver.received.extend(bytes),
             (Segment::Finish, _) => receiver.phase = Phase::Finished,
             (Segment::Reset, _) => receiver.phase = Phase::Failed(ECONNRESET),
         }
-        Some(partner)
+        Some(peer)
     }
 
-    fn handle_opening(&mut self, agenda: &mut Agenda, id: usize) -> usize {
+    fn handle_opening(&mut self, events: &mut EventQueue, id: usize) -> usize {
         let Socket { protocol, local, remote, .. } = self.sockets[id];
         let bound = self.bound.get(&(protocol, remote)).copied();
         let Some(listener) = bound.filter(|&bound| self.sockets[bound].phase == Phase::Listening) else {
@@ -290,10 +290,10 @@ impl Network {
         };
         let accepted = self.open(protocol, *remote.ip());
         let socket = &mut self.sockets[accepted];
-        (socket.phase, socket.local, socket.remote, socket.partner) = (Phase::Connected, remote, local, Some(id));
-        self.sockets[id].partner = Some(accepted);
-        self.sockets[listener].arrivals.push_back(accepted);
-        self.queue(agenda, accepted, Segment::Accept);
+        (socket.phase, socket.local, socket.remote, socket.peer) = (Phase::Connected, remote, local, Some(id));
+        self.sockets[id].peer = Some(accepted);
+        self.sockets[listener].accept_queue.push_back(accepted);
+        self.queue(events, accepted, Segment::Accept);
         listener
     }
 }

@@ -1,4 +1,4 @@
-//! The simulated thread that has its turn: its way into the kernel, and its ways to wait.
+//! The running simulated thread: kernel access, blocking and preemption.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::agenda::{Awaited, Outcome};
 use crate::kernel::Kernel;
 use crate::stack::suspend;
 
-/// One in so many calls with an effect ends the turn of its thread.
+/// One in this many calls with side effects ends the thread's time slice.
 const PREEMPTION_ODDS: u32 = 8;
 
 thread_local! {
@@ -23,19 +23,19 @@ pub(crate) fn is_simulated() -> bool {
 }
 
 pub(crate) fn with<T>(call: impl FnOnce(&mut Kernel) -> T) -> T {
-    call(&mut KERNEL.get().expect("the caller runs inside world::run").borrow_mut())
+    call(&mut KERNEL.get().expect("the caller runs inside the simulation").borrow_mut())
 }
 
-/// The time of the run at which this timeout is over.
+/// The virtual time at which this timeout expires.
 pub(crate) fn deadline(timeout: Option<Duration>) -> Option<Duration> {
-    with(|kernel| kernel.agenda.now.checked_add(timeout?))
+    with(|kernel| kernel.events.now.checked_add(timeout?))
 }
 
 /// Lets other threads run. Returns true when this one is woken, and false after the deadline.
 pub(crate) fn wait(awaited: Awaited, deadline: Option<Duration>) -> bool {
-    with(|kernel| kernel.agenda.begin_wait(kernel.thread, awaited, deadline));
+    with(|kernel| kernel.events.begin_wait(kernel.thread, awaited, deadline));
     suspend();
-    with(|kernel| kernel.agenda.end_wait(kernel.thread, awaited))
+    with(|kernel| kernel.events.end_wait(kernel.thread, awaited))
 }
 
 pub(crate) fn sleep(time: Duration) {
@@ -59,9 +59,9 @@ pub(crate) fn retry<T>(
 
 /// Sometimes lets other threads run, so that they, or a crash, come between two calls of this one.
 ///
-/// The caller must hold no mutex of the C library. Those are real, and a wait for one would stop the whole world.
+/// The caller must not hold a libc mutex. Those are real, and blocking on one would stall the whole simulation.
 pub(crate) fn allow_preemption() {
-    if with(|kernel| kernel.agenda.rng.u32(..PREEMPTION_ODDS) == 0) {
+    if with(|kernel| kernel.events.rng.u32(..PREEMPTION_ODDS) == 0) {
         sleep(Duration::ZERO);
     }
 }

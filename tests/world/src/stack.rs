@@ -1,8 +1,8 @@
 //! A simulated thread as a coroutine with thread-local storage of its own.
 //!
-//! std, tokio and the C library keep their state in thread-local variables, and find them through one register. Only the C
-//! library can lay out such storage. So each coroutine has a real thread that lends its storage and sleeps for ever.
-//! A switch then costs nanoseconds, where handing over between real threads costs microseconds.
+//! std, tokio and libc keep their state in thread-local variables, and find them through one register. Only libc can
+//! lay out that storage, so each coroutine has a real thread, the lender, that provides its storage and sleeps forever.
+//! A switch then costs nanoseconds, whereas switching between real threads costs microseconds.
 
 #![expect(unsafe_code, reason = "no safe interface sets the thread pointer")]
 
@@ -39,7 +39,7 @@ impl Stack {
         let stack = DefaultStack::new(STACK_BYTES).expect("the system has memory for a stack");
         let coroutine = Coroutine::with_stack(stack, |yielder: &Yielder<(), ()>, ()| {
             YIELDER.set(yielder);
-            // The panic would go on in the caller, with the storage of this thread.
+            // Otherwise the panic would propagate into the caller, with this thread's storage still active.
             panic::catch_unwind(AssertUnwindSafe(body)).unwrap_or_else(|_| std::process::abort());
         });
         Stack { coroutine: ManuallyDrop::new(coroutine), thread_pointer: borrow_storage() }
@@ -66,10 +66,10 @@ pub(crate) fn suspend() {
     unsafe { YIELDER.get().as_ref() }.expect("only a simulated thread waits").suspend(());
 }
 
-/// Copies the real process with all its coroutines. Returns `None` in the copy, and here once the copy has ended.
+/// Forks the real process with all its coroutines. Returns `None` in the child, and the child's status in the parent.
 pub(crate) fn fork() -> Option<ExitStatus> {
     let mut status = 0;
-    // SAFETY: the copy lacks the lenders, which hold no lock, and has their storage.
+    // SAFETY: the child lacks the lenders, which hold no lock, and has their storage.
     let copy = unsafe { libc::fork() };
     assert!(copy >= 0, "the system has a process");
     // SAFETY: `status` outlives the call.
@@ -97,7 +97,7 @@ fn borrow_storage() -> usize {
     }
     let mut loan = Loan { made: MaybeUninit::uninit(), thread_pointer: 0 };
     let (loan, mut attributes, mut lender) = (&raw mut loan, MaybeUninit::uninit(), 0);
-    // After a fork the C library would give a stack of its own to the next thread, with the storage in it.
+    // After a fork, libc would reuse a stack that it had allocated for the next thread, including the storage in it.
     let stack = ManuallyDrop::new(DefaultStack::new(LENDER_STACK_BYTES).expect("the system has memory for a stack"));
     // SAFETY: semaphore and attributes are initialised before they are used, and outlive the wait.
     unsafe {
@@ -136,7 +136,7 @@ fn thread_pointer() -> usize {
 /// # Safety
 /// `pointer` is that of a thread whose storage is not freed, and no other code uses its storage until the next call.
 unsafe fn set_thread_pointer(pointer: usize) {
-    // SAFETY: by the caller's promise.
+    // SAFETY: guaranteed by the caller.
     unsafe {
         #[cfg(target_arch = "x86_64")]
         asm!("wrfsbase {}", in(reg) pointer);

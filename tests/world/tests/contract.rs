@@ -1,4 +1,5 @@
-//! The same programs run on Linux and in the world, and have to see the same. Then the faults do what they say.
+//! Checks that programs behave the same on Linux and on the simulated OS, and that each fault has its documented
+//! effect.
 
 #![expect(clippy::unwrap_used, reason = "the helpers of tests fail like tests")]
 
@@ -14,7 +15,7 @@ use std::time::Duration;
 use std::{panic, thread};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use world::{DiskHealth, Line, Machine};
+use world::{DiskHealth, Link, Machine};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -58,7 +59,7 @@ fn files_are_written_renamed_listed_and_removed() {
 }
 
 #[test]
-fn a_stream_waits_ends_and_is_reset() {
+fn tcp_stream_times_out_closes_and_resets() {
     in_both(|_| {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
@@ -82,7 +83,7 @@ fn a_stream_waits_ends_and_is_reset() {
 }
 
 #[test]
-fn threads_meet_at_a_socket_with_a_path() {
+fn unix_socket_connects_threads() {
     in_both(|top| {
         let listener = UnixListener::bind(top.join("socket")).unwrap();
         let server = thread::spawn(move || std::io::read_to_string(listener.accept().unwrap().0).unwrap());
@@ -107,7 +108,7 @@ fn tokio_is_woken_by_sockets_timers_and_threads() {
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "the world has to answer exactly these calls")]
+#[expect(clippy::disallowed_methods, reason = "the simulated OS must intercept exactly these calls")]
 fn the_seed_alone_decides_order_time_and_random_numbers() {
     let draw = || {
         let (ran, order) = mpsc::channel();
@@ -123,7 +124,7 @@ fn the_seed_alone_decides_order_time_and_random_numbers() {
 }
 
 #[test]
-fn a_power_cut_keeps_what_was_flushed_and_any_blocks_of_the_rest() {
+fn power_loss_keeps_synced_data_and_any_subset_of_unsynced_blocks() {
     let cut = || {
         let machine = Machine::new("one");
         on(machine, || {
@@ -147,10 +148,10 @@ fn a_power_cut_keeps_what_was_flushed_and_any_blocks_of_the_rest() {
 #[test]
 fn a_full_disk_and_a_failing_one_refuse_writes() {
     simulated(0, || {
-        Machine::current().set_disk(DiskHealth { free_bytes: 4, ..DiskHealth::SOUND });
+        Machine::current().set_disk(DiskHealth { free_bytes: 4, ..DiskHealth::HEALTHY });
         fs::write("/one", "four").unwrap();
         assert_eq!(fs::write("/two", "!").unwrap_err().kind(), ErrorKind::StorageFull);
-        Machine::current().set_disk(DiskHealth { fails: true, ..DiskHealth::SOUND });
+        Machine::current().set_disk(DiskHealth { fails: true, ..DiskHealth::HEALTHY });
         assert_eq!(File::open("/one").unwrap().sync_all().unwrap_err().raw_os_error(), Some(libc::EIO));
     });
 }
@@ -174,11 +175,11 @@ fn a_killed_process_closes_its_connections_and_a_machine_without_power_is_silent
 }
 
 #[test]
-fn a_bad_line_loses_doubles_and_reorders_datagrams_and_a_sound_one_does_not() {
-    let over = |line| {
+fn lossy_link_drops_duplicates_and_reorders_datagrams() {
+    let over = |link| {
         simulated(0, move || {
             let (socket, sender) = (UdpSocket::bind("127.0.0.1:1").unwrap(), Machine::new("sender"));
-            sender.set_line(Machine::current(), line);
+            sender.set_link(Machine::current(), link);
             sender.start(|| {
                 (0..50).for_each(|number| drop(UdpSocket::bind("0.0.0.0:0").unwrap().send_to(&[number], "127.0.0.1:1")))
             });
@@ -187,8 +188,8 @@ fn a_bad_line_loses_doubles_and_reorders_datagrams_and_a_sound_one_does_not() {
             Vec::from_iter(std::iter::from_fn(|| socket.recv_from(&mut byte).ok().map(|_| byte[0])))
         })
     };
-    assert_eq!(over(Line::SOUND), Vec::from_iter(0..50));
-    let arrived = over(Line { jitter: SECOND, lost_percent: 20, doubled_percent: 20, ..Line::SOUND });
+    assert_eq!(over(Link::HEALTHY), Vec::from_iter(0..50));
+    let arrived = over(Link { jitter: SECOND, loss_percent: 20, duplicate_percent: 20, ..Link::HEALTHY });
     let different = BTreeSet::from_iter(&arrived).len();
     assert!(different < 50 && different < arrived.len() && !arrived.is_sorted(), "{arrived:?}");
 }

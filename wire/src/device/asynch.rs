@@ -1,4 +1,4 @@
-//! The wait for the next event, over a port of `embedded-io-async` and with any executor.
+//! Async driver: waits for the next event on an `embedded-io-async` port, with any executor.
 
 use core::future::poll_fn;
 use core::pin::pin;
@@ -14,17 +14,17 @@ use crate::time::Millis;
 
 /// Clock and timer of the executor.
 pub trait Timer {
-    /// The present moment.
+    /// The current time.
     fn now(&self) -> Millis;
 
-    /// Ends at `moment`, or at once if that has passed.
+    /// Completes at `moment`, or immediately if that has passed.
     fn at(&mut self, moment: Millis) -> impl Future<Output = ()>;
 }
 
-/// Stores, writes and reads until there is an event, or `None` at the moment `until`. [`Event::Store`] is never returned.
+/// Stores, writes and reads until there is an event; returns `None` at `until`. [`Event::Store`] is never returned.
 ///
-/// A read that is dropped must lose no byte, as with buffered UARTs and sockets. This future itself is awaited to its
-/// end, because it may be in the middle of a write.
+/// The port's read must be cancel-safe, as with buffered UARTs and sockets. This future is not: await it to completion,
+/// because it may be in the middle of a write.
 ///
 /// # Errors
 /// [`IoError`] if the port or the flash fails.
@@ -49,12 +49,12 @@ pub async fn next<'b, P: Read + Write>(
         if now >= until {
             return Ok(None);
         }
-        let alarm = timer.at(endpoint.poll_timeout().map_or(until, |at| at.min(until)));
+        let timeout = timer.at(endpoint.poll_timeout().map_or(until, |at| at.min(until)));
         if !endpoint.device().is_connected() {
-            alarm.await;
+            timeout.await;
             continue;
         }
-        match before(port.read(&mut byte), alarm).await.transpose().map_err(IoError::Port)? {
+        match before(port.read(&mut byte), timeout).await.transpose().map_err(IoError::Port)? {
             Some(0) => endpoint.device().handle_closed(),
             // A single byte is always taken, so this loop needs no buffer.
             Some(_) => _ = endpoint.handle_bytes(&byte, timer.now()),
@@ -63,12 +63,12 @@ pub async fn next<'b, P: Read + Write>(
     }
 }
 
-/// Result of `work`, unless `alarm` ends first.
-async fn before<T>(work: impl Future<Output = T>, alarm: impl Future<Output = ()>) -> Option<T> {
-    let (mut work, mut alarm) = (pin!(work), pin!(alarm));
+/// Result of `work`, unless `timeout` completes first.
+async fn before<T>(work: impl Future<Output = T>, timeout: impl Future<Output = ()>) -> Option<T> {
+    let (mut work, mut timeout) = (pin!(work), pin!(timeout));
     poll_fn(|context| match work.as_mut().poll(context) {
         Poll::Ready(done) => Poll::Ready(Some(done)),
-        Poll::Pending => alarm.as_mut().poll(context).map(|()| None),
+        Poll::Pending => timeout.as_mut().poll(context).map(|()| None),
     })
     .await
 }

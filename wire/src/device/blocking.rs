@@ -1,4 +1,4 @@
-//! One turn of a main loop, over a port of `embedded-io`.
+//! Blocking driver: one iteration of a main loop on an `embedded-io` port.
 
 use embedded_io::{Read, ReadReady, Write};
 use embedded_storage::nor_flash::NorFlash;
@@ -6,7 +6,7 @@ use embedded_storage::nor_flash::NorFlash;
 use super::endpoint::{Endpoint, IoError};
 use super::event::Event;
 use super::journal::Journal;
-use crate::limits::DEVICE_TURN_BYTES_MAX;
+use crate::limits::DEVICE_POLL_BYTES_MAX;
 use crate::time::Millis;
 
 /// Stores, writes and reads until there is an event, or nothing more to read. It waits for writes, but never for bytes.
@@ -20,7 +20,7 @@ pub fn poll<'b, P: Read + ReadReady + Write>(
     journal: &mut Journal<impl NorFlash>,
     now: Millis,
 ) -> Result<Option<Event>, IoError<P::Error>> {
-    for _ in 0..DEVICE_TURN_BYTES_MAX {
+    for _ in 0..DEVICE_POLL_BYTES_MAX {
         if let Some(event) = endpoint.poll_storing(journal, now)? {
             return Ok(Some(event));
         }

@@ -1,4 +1,4 @@
-//! The side of a device towards its port.
+//! The I/O interface of a device.
 
 use embedded_storage::nor_flash::NorFlash;
 
@@ -7,7 +7,7 @@ use super::journal::{Journal, JournalError};
 use super::machine::Device;
 use crate::time::Millis;
 
-/// A [`Device`] on a stream that is reliable and private already, such as TLS, or one inside a serial line.
+/// A [`Device`] on a stream that is already reliable and encrypted, such as TLS, or one wrapped in a serial link.
 pub trait Endpoint<'b> {
     /// The device, for its commands.
     fn device(&mut self) -> &mut Device<'b>;
@@ -18,13 +18,13 @@ pub trait Endpoint<'b> {
     /// Returns the next event.
     fn poll(&mut self, now: Millis) -> Option<Event>;
 
-    /// Returns bytes that the caller writes to the port, all of them. If there were some, it polls again.
+    /// Returns bytes that the caller must write to the port in full. If there were any, it polls again.
     fn poll_transmit(&mut self, now: Millis) -> &[u8];
 
     /// Time for the next poll if no byte comes before; `None` during sleep.
     fn poll_timeout(&self) -> Option<Millis>;
 
-    /// Returns the next event like [`Endpoint::poll`], and carries out each [`Event::Store`] itself.
+    /// Returns the next event like [`Endpoint::poll`], and executes each [`Event::Store`] itself.
     ///
     /// # Errors
     /// Those of [`Journal::store`]. The next call tries again.
@@ -69,8 +69,8 @@ impl<'b> Endpoint<'b> for Device<'b> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum IoError<E> {
-    /// The port has failed. A serial line gets over that; after a socket's error call [`Device::handle_closed`].
-    #[error("the port has failed")]
+    /// The port failed. A serial link recovers by itself; after a socket error call [`Device::handle_closed`].
+    #[error("port I/O failed")]
     Port(E),
     /// The record was not stored.
     #[error(transparent)]

@@ -1,6 +1,6 @@
-//! Events of a device, and the words of its commands. None of the events holds a text or a secret, so all may be logged.
+//! Events of a device, and the types of its commands. No event holds a message text or secret, so all may be logged.
 
-/// Something that the program has to do, or may want to know.
+/// An action that the application must take, or a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum Event {
@@ -8,10 +8,10 @@ pub enum Event {
     Store,
     /// Open a new connection before the next call, or report that it is closed. A plain UART needs nothing.
     Connect {
-        /// Number of losses so far. The remainder by the number of addresses chooses one of them.
+        /// Number of connections lost so far. Use it modulo the number of addresses to choose one.
         attempt: u32,
     },
-    /// The device is logged in, and has handed over everything that it had missed.
+    /// The device is logged in, and has delivered everything that it had missed.
     Online,
     /// A message has come; see [`super::Device::message`]. The next record counts it as received.
     Message,
@@ -24,11 +24,11 @@ pub enum Event {
         /// Its number in that conversation.
         number: u64,
     },
-    /// The oldest unanswered message was refused for good, with this number of a [`crate::v2::Code`].
+    /// The oldest unanswered message was refused permanently, with this number of a [`crate::v2::Code`].
     Refused(u16),
-    /// So many unanswered messages were dropped, and nobody knows whether they were stored. The cluster or the record
-    /// is an old copy, or two boards have one key.
-    Unsure(u32),
+    /// This many unanswered messages were dropped, and may or may not have been stored. The cluster or the record was
+    /// rolled back, or two boards share a key.
+    OutcomeUnknown(u32),
     /// The connection has ended. Close it; the device asks for another one by itself.
     Lost(Loss),
     /// The key is not valid any more, and the device has gone to sleep.
@@ -41,17 +41,17 @@ pub enum Event {
 pub enum Loss {
     /// The program has reported the end.
     Closed,
-    /// No answer came in time. On a serial line a wrong or revoked key looks the same.
-    Silence,
-    /// The node has sent something that cannot be understood.
-    Nonsense,
+    /// No reply arrived in time. On a serial link a wrong or revoked key looks the same.
+    Timeout,
+    /// The node sent malformed or unexpected data.
+    ProtocolError,
     /// The node has sent a frame that is larger than the buffer.
     LimitExceeded,
     /// The node belongs to another cluster, and did not receive the token.
     OtherCluster,
-    /// The node reaches no majority.
+    /// The node has no quorum.
     NoMajority,
-    /// The device connects anew, to receive what the program has postponed.
+    /// The device connects afresh, to receive what the program has postponed.
     Postponed,
     /// The node has refused or ended the session, with this number of a [`crate::v2::Code`].
     Refused(u16),
@@ -73,8 +73,8 @@ pub enum Refusal {
     /// A buffer is too small for this, even when it is empty.
     #[error("a buffer is too small")]
     LimitExceeded,
-    /// There is no room until earlier requests have left or are answered.
-    #[error("no room at the moment")]
+    /// The buffer is full until earlier requests have been sent or answered.
+    #[error("buffer is full")]
     Full,
     /// The command needs a connection.
     #[error("not logged in")]

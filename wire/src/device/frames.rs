@@ -1,4 +1,4 @@
-//! The two buffers of a connection: a splitter of SAMIRA/2 alone, and the requests that have not left yet.
+//! The two buffers of a connection: a SAMIRA/2-only frame splitter, and the queue of unsent requests.
 
 use super::event::Loss;
 use crate::samira2::PREFACE;
@@ -43,12 +43,12 @@ impl<'b> Incoming<'b> {
     /// Takes a byte while no frame is whole.
     pub(super) fn push(&mut self, byte: u8) -> Result<(), Loss> {
         if let Some(expected) = self.preface.split_off_first() {
-            return if byte == *expected { Ok(()) } else { Err(Loss::Nonsense) };
+            return if byte == *expected { Ok(()) } else { Err(Loss::ProtocolError) };
         }
         if self.len.is_some() {
             *self.buffer.get_mut(self.filled).ok_or(Loss::LimitExceeded)? = byte;
             self.filled += 1;
-        } else if let Some(len) = self.length.push(byte).map_err(|_| Loss::Nonsense)? {
+        } else if let Some(len) = self.length.push(byte).map_err(|_| Loss::ProtocolError)? {
             self.len =
                 Some(usize::try_from(len).ok().filter(|len| *len <= self.capacity()).ok_or(Loss::LimitExceeded)?);
         }
@@ -56,7 +56,7 @@ impl<'b> Incoming<'b> {
     }
 }
 
-/// Frames to send. The buffer is used from its beginning again when all have left.
+/// Frames to send. The buffer is reused from its start once all have been sent.
 pub(super) struct Outgoing<'b> {
     buffer: &'b mut [u8],
     /// `taken <= len <= buffer.len()`
@@ -73,7 +73,7 @@ impl<'b> Outgoing<'b> {
         self.buffer.len()
     }
 
-    pub(super) const fn room(&self) -> usize {
+    pub(super) const fn available(&self) -> usize {
         self.buffer.len() - self.len
     }
 
@@ -86,7 +86,7 @@ impl<'b> Outgoing<'b> {
         self.len = PREFACE.len();
     }
 
-    /// Appends the request `name`. Returns false, and appends nothing, if it finds no room.
+    /// Appends the request `name`. Returns false, and appends nothing, if it does not fit.
     pub(super) fn request(&mut self, id: u64, name: u8, content: &dyn Fn(&mut SliceOutput<'_>)) -> bool {
         let mut out = SliceOutput::new(self.buffer, self.len);
         out.frame(&|out| {

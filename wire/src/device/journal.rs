@@ -1,9 +1,9 @@
-//! Records in NOR flash, of which the newest whole one counts.
+//! A power-loss-safe journal in NOR flash. The newest complete record is the current one.
 //!
-//! The flash has two halves. Records are appended to one of them. When it is full, the other half is erased and takes the
-//! next record. So the newest whole record is never erased, and the power may fail at any byte.
+//! The flash has two halves. Records are appended to one of them. When it is full, the other half is erased and takes
+//! the next record. The newest complete record is thus never erased, and power may fail at any byte.
 //!
-//! A record has a head of one block: its generation, its length, a zero word, and the CRC-32 of these and of its blocks.
+//! A record has a one-block header: its generation, its length, a zero word, and the CRC-32 of these and of its blocks.
 
 use core::ops::Range;
 
@@ -29,12 +29,13 @@ pub enum JournalError {
     /// The flash has reported an error, or does not hold what was written.
     #[error("the flash has failed")]
     Flash,
-    /// The range is no even number of whole pages, half of it cannot hold the buffer, or the buffer not the record.
-    #[error("the record, its buffer and the pages do not fit each other")]
+    /// The range is not an even number of pages, half of it cannot hold the buffer, or the buffer cannot hold the
+    /// record.
+    #[error("the sizes of the record, its buffer and the flash range do not match")]
     LimitExceeded,
 }
 
-/// Keeper of a device's record in a range of flash.
+/// Stores a device's record in a range of flash.
 pub struct Journal<F> {
     flash: F,
     half_bytes: u32,
@@ -74,7 +75,7 @@ impl<F: NorFlash> Journal<F> {
             at += BLOCK;
             part.iter_mut().zip(journal.read(at)?.0.as_flattened()).for_each(|(to, from)| *to = *from);
         }
-        // A write that was cut off has spoilt the rest of its half.
+        // A torn write makes the rest of its half unusable.
         for block in journal.used / BLOCK..half_bytes / BLOCK {
             if journal.read(journal.halves[0] + block * BLOCK)?.0 != [[ERASED; 4]; 4] {
                 journal.used = half_bytes;
@@ -98,7 +99,7 @@ impl<F: NorFlash> Journal<F> {
             (halves, used) = ([halves[1], halves[0]], 0);
             self.flash.erase(halves[0], halves[0] + self.half_bytes).map_err(|_| JournalError::Flash)?;
         }
-        // No flash outlives this count.
+        // The flash wears out before this counter saturates.
         self.generation = self.generation.saturating_add(1);
         let mut head = Block([self.generation.to_le_bytes(), (record.len() as u32).to_le_bytes(), [0; 4], [0; 4]]);
         let (start, mut checksum) = (halves[0] + used, CRC_32.digest());
@@ -120,14 +121,14 @@ impl<F: NorFlash> Journal<F> {
         Ok(())
     }
 
-    /// Generation and length of the record at `start`, if a whole one stands within `room` bytes.
-    fn check(&mut self, start: u32, room: u32) -> Result<Option<(u32, usize)>, JournalError> {
-        if room < BLOCK {
+    /// Generation and length of the record at `start`, if a complete one lies within `available` bytes.
+    fn check(&mut self, start: u32, available: u32) -> Result<Option<(u32, usize)>, JournalError> {
+        if available < BLOCK {
             return Ok(None);
         }
         let Block(head) = self.read(start)?;
         let len = u32::from_le_bytes(head[1]);
-        if len > room - BLOCK {
+        if len > available - BLOCK {
             return Ok(None);
         }
         let mut checksum = CRC_32.digest();

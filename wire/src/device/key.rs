@@ -5,16 +5,16 @@ use core::fmt;
 use crate::limits::TOKEN_BYTES;
 use crate::v2::item::Token;
 
-/// Everything that makes a board a device of an account. It is as secret as a password, and has no debug output.
+/// The credentials of a board. They are as secret as a password, so there is no debug output.
 #[derive(Clone, Copy)]
 pub struct Key {
     /// Id of the cluster, as the 16 characters of `welcome`.
     pub cluster: [u8; 16],
     /// Id of the device.
     pub device: u64,
-    /// First token of the device. On a serial line it stays the only one.
+    /// First token of the device. On a serial link it stays the only one.
     pub token: Token,
-    /// Secret for serial lines. It comes from the token, and stands here so that a board needs no hash function.
+    /// Key for serial links. It is derived from the token, and stored here so that a board needs no hash function.
     pub link: [u8; 32],
 }
 

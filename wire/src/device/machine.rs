@@ -1,4 +1,4 @@
-//! The life of a device, from one connection to the next.
+//! The connection state machine of a device.
 //!
 //! ```text
 //!            Connect          welcome           session          last changes: Online
@@ -7,8 +7,8 @@
 //!     └──────────────────────────────────────────────────────────────────────────────────┘
 //! ```
 //!
-//! The order that survives a reset: a token, a message and its number are in the record before anything uses them. An
-//! answer needs no record, because the cluster repeats it.
+//! Crash safety: a token, a message and its sequence number are stored in the record before they are used. A reply
+//! needs no record, because the cluster repeats it on retry.
 
 use super::event::{Event, Loss, Refusal, To};
 use super::frames::{Incoming, Outgoing};
@@ -18,8 +18,8 @@ use super::view::{self, View};
 use crate::limits::{DEVICE_TRANSMIT_BYTES_MIN, FRAME_BYTES_MIN, PROTOCOL_VERSION, RECONNECT_MS_MAX, RECONNECT_MS_MIN};
 use crate::samira2::table::{Output, SliceOutput, Value};
 use crate::samira2::{keys, tag};
-use crate::session::client::{Client, Gist, Meaning, State, Why};
-use crate::session::writes::{Due, Fate, Writes};
+use crate::session::client::{Client, DisconnectReason, FrameSummary, ReceivedKind, State};
+use crate::session::writes::{Disposition, Due, Writes};
 use crate::time::Millis;
 use crate::v2::Code;
 use crate::v2::code::Remedy;
@@ -32,17 +32,17 @@ const SYNC: u64 = 0;
 const WRITE: u64 = 1;
 const FETCH: u64 = 2;
 
-/// Most bytes that a frame adds to a stored message: its length, the id, the key `send`, and the sequence number.
+/// Maximum bytes that a frame adds to a stored message: its length, the id, the key `send`, and the sequence number.
 const SEND_ENVELOPE_BYTES: usize = 3 + 12 + 1 + 12;
 
-/// Most bytes of a `history` frame: its length, its head, the limit, and four numbers of any size.
+/// Maximum bytes of a `history` frame: its length, its head, the limit, and four numbers of any size.
 const FETCH_BYTES_MAX: usize = 1 + 2 + 2 + 4 * 12;
 
 /// Memory of a device.
 pub struct Buffers<'b> {
-    /// Room for one frame of a node, at least [`FRAME_BYTES_MIN`] bytes. Longer texts come cut.
+    /// Space for one frame from a node, at least [`FRAME_BYTES_MIN`] bytes. Longer texts arrive truncated.
     pub receive: &'b mut [u8],
-    /// Room for requests, at least [`DEVICE_TRANSMIT_BYTES_MIN`] bytes. It bounds the length of a message.
+    /// Space for requests, at least [`DEVICE_TRANSMIT_BYTES_MIN`] bytes. It bounds the length of a message.
     pub transmit: &'b mut [u8],
     /// The last record, or zeros. The bytes after [`Stored::BYTES`] hold the unanswered messages.
     pub record: &'b mut [u8],
@@ -57,11 +57,11 @@ enum Phase {
     Ended(Loss),
 }
 
-/// Progress through a frame that was read. Places count from its end.
+/// Progress of delivering a received frame's messages. Offsets count from the end of the frame.
 #[derive(Default)]
-struct Handing {
+struct Delivery {
     is_read: bool,
-    /// Place of the message that the program may look at.
+    /// Offset of the message that the application may read.
     current: usize,
     next: usize,
     /// Number of messages from `next` on.
@@ -73,7 +73,7 @@ struct Handing {
     is_end_of_sync: bool,
 }
 
-/// A client in a few hundred bytes. Its side towards the port is [`super::Endpoint`].
+/// A client in a few hundred bytes of RAM. Its I/O interface is [`super::Endpoint`].
 pub struct Device<'b> {
     phase: Phase,
     /// Whether the record has changed in a way that must survive a reset.
@@ -83,15 +83,15 @@ pub struct Device<'b> {
     must_sync: bool,
     is_online: bool,
     is_fetching: bool,
-    /// Whether a message was postponed on this connection. No later one is handed over, and the cursor stays.
+    /// Whether a message was postponed on this connection. No later one is delivered, and the cursor stays.
     has_postponed: bool,
     attempt: u32,
-    /// Wait after the next loss, in milliseconds.
+    /// Backoff after the next lost connection, in milliseconds.
     backoff_ms: u32,
     random: u32,
-    /// Beginning of the present connection, or of the next one.
+    /// Beginning of the current connection, or of the next one.
     connect_at: Millis,
-    handing: Handing,
+    delivery: Delivery,
     incoming: Incoming<'b>,
     outgoing: Outgoing<'b>,
     record: Record<'b>,
@@ -122,7 +122,7 @@ impl<'b> Device<'b> {
             backoff_ms: 0,
             random,
             connect_at: Millis::from_ms(0),
-            handing: Handing::default(),
+            delivery: Delivery::default(),
             incoming: Incoming::new(buffers.receive),
             outgoing: Outgoing::new(buffers.transmit),
             writes: Writes::new(),
@@ -141,14 +141,14 @@ impl<'b> Device<'b> {
     /// Whether the device is online, and has nothing to store, to send or to wait for. This is the time to sleep.
     #[must_use]
     pub const fn is_idle(&self) -> bool {
-        let is_busy = self.must_store || self.is_fetching || self.handing.left > 0 || self.state().unanswered > 0;
+        let is_busy = self.must_store || self.is_fetching || self.delivery.left > 0 || self.state().unanswered > 0;
         self.is_online && !is_busy && !self.has_postponed && self.outgoing.is_empty()
     }
 
     /// The message of the last [`Event::Message`] or [`Event::Fetched`], until the next poll. Otherwise an empty one.
     #[must_use]
     pub fn message(&self) -> Message<'_> {
-        view::message(self.incoming.body().unwrap_or_default(), &mut { self.handing.current })
+        view::message(self.incoming.body().unwrap_or_default(), &mut { self.delivery.current })
     }
 
     /// Bytes to store at [`Event::Store`], all or none of them.
@@ -168,10 +168,11 @@ impl<'b> Device<'b> {
         self.lose(Loss::Closed);
     }
 
-    /// Queues a message, online or not. From the next record on it arrives exactly once, or is reported as refused.
+    /// Queues a message, online or not. Once the next record is stored, it is delivered exactly once or reported as
+    /// refused.
     ///
     /// # Errors
-    /// [`Refusal::LimitExceeded`] if it can never fit the buffers, [`Refusal::Full`] if earlier messages take its room.
+    /// [`Refusal::LimitExceeded`] if it can never fit the buffers, [`Refusal::Full`] if earlier messages fill them.
     pub fn send(&mut self, to: To<'_>, text: &str) -> Result<(), Refusal> {
         let mut send = Send { text, ..Send::default() };
         match to {
@@ -179,34 +180,34 @@ impl<'b> Device<'b> {
             To::Name(username) => send.username = username,
         }
         self.record.push(&send, self.outgoing.capacity() - SEND_ENVELOPE_BYTES)?;
-        // Before a session this gives no number. Each session numbers the whole outbox anew.
+        // Before a session this assigns no number. Each session renumbers the whole outbox.
         self.writes.assign();
         self.must_store = true;
         Ok(())
     }
 
-    /// Gives the message of the last [`Event::Message`] back, because its answer finds no room. Once all queued messages
-    /// are answered, the device connects anew and hands it over again, with all later ones. After any other event this
-    /// does nothing.
+    /// Returns the message of the last [`Event::Message`] unprocessed, because there is no space to queue a reply. Once
+    /// all queued messages are answered, the device reconnects and delivers it again, with all later ones. After any
+    /// other event this does nothing.
     pub fn postpone(&mut self) {
-        if let Some(before) = self.handing.before {
+        if let Some(before) = self.delivery.before {
             self.record.stored.cursor = before;
-            self.handing = Handing { is_read: true, current: self.handing.current, ..Handing::default() };
+            self.delivery = Delivery { is_read: true, current: self.delivery.current, ..Delivery::default() };
             (self.has_postponed, self.must_sync) = (true, false);
         }
     }
 
-    /// Sets a number of the program, such as its count of readings. It is stored in one record with the messages that
+    /// Sets an application-defined value, such as a count of readings. It is stored atomically with the messages that
     /// were sent and received since the last poll.
     pub const fn set_note(&mut self, note: u64) {
         (self.record.stored.note, self.must_store) = (note, true);
     }
 
-    /// Shows the sender that the messages of a conversation up to `number` were read. A mark is not repeated after a
-    /// loss; the next one covers it.
+    /// Sends a read receipt for the messages of a conversation up to `number`. A receipt is not retried after a lost
+    /// connection; the next one covers it.
     ///
     /// # Errors
-    /// [`Refusal::Offline`] without a session, [`Refusal::Full`] while the transmit buffer is.
+    /// [`Refusal::Offline`] without a session, [`Refusal::Full`] while the transmit buffer is full.
     pub fn mark(&mut self, conversation: u64, number: u64) -> Result<(), Refusal> {
         self.check_ready()?;
         // The session never uses the id 0, and so ignores the reply.
@@ -224,7 +225,7 @@ impl<'b> Device<'b> {
     /// [`Refusal::Offline`] without a session, [`Refusal::Full`] during another fetch or with a full transmit buffer.
     pub fn fetch(&mut self, conversation: u64, number: u64, offset: u64, now: Millis) -> Result<(), Refusal> {
         self.check_ready()?;
-        if self.is_fetching || self.outgoing.room() < FETCH_BYTES_MAX {
+        if self.is_fetching || self.outgoing.available() < FETCH_BYTES_MAX {
             return Err(Refusal::Full);
         }
         let id = self.client.request(FETCH, now).map_err(|_| Refusal::Full)?;
@@ -233,11 +234,11 @@ impl<'b> Device<'b> {
         Ok(())
     }
 
-    /// Forgets the connection, and asks for none until [`Device::wake`]. The cursor finds what comes meanwhile.
+    /// Drops the connection, and requests none until [`Device::wake`]. The next sync fetches what arrives meanwhile.
     pub fn sleep(&mut self) {
         self.outgoing.take(usize::MAX);
         self.incoming.connected();
-        self.handing = Handing::default();
+        self.delivery = Delivery::default();
         (self.phase, self.is_online, self.is_fetching, self.has_postponed) = (Phase::Asleep, false, false, false);
     }
 
@@ -248,7 +249,7 @@ impl<'b> Device<'b> {
         }
     }
 
-    // ---- the side of the port, see `Endpoint` --------------------------------------------------------------
+    // ---- I/O interface, see `Endpoint` ---------------------------------------------------------------------
 
     pub(super) const fn is_connected(&self) -> bool {
         matches!(self.phase, Phase::Connected)
@@ -276,7 +277,7 @@ impl<'b> Device<'b> {
         bytes.len()
     }
 
-    /// Shows `count` the bytes that may leave, and takes as many as it returns.
+    /// Passes the sendable bytes to `count`, and consumes as many as it returns.
     pub(super) fn transmit(&mut self, count: impl FnOnce(&[u8]) -> usize) -> &[u8] {
         if self.must_store || !self.is_connected() {
             return &[];
@@ -310,9 +311,9 @@ impl<'b> Device<'b> {
     }
 
     fn step(&mut self, now: Millis) -> Option<Event> {
-        // All messages of a frame share one record, which spares the flash.
+        // All messages of a frame share one record, which reduces flash wear.
         while self.is_connected() && self.incoming.body().is_some() {
-            let event = if self.handing.is_read { self.hand_over() } else { self.handle_frame(now) };
+            let event = if self.delivery.is_read { self.deliver_next() } else { self.handle_frame(now) };
             if event.is_some() {
                 return event;
             }
@@ -322,10 +323,10 @@ impl<'b> Device<'b> {
         }
         self.client.handle_timeout(now);
         if let State::Lost(why) = self.client.state() {
-            self.lose(if matches!(why, Why::Nonsense) { Loss::Nonsense } else { Loss::Silence });
+            self.lose(if matches!(why, DisconnectReason::ProtocolError) { Loss::ProtocolError } else { Loss::Timeout });
         }
         if self.has_postponed && self.state().unanswered == 0 {
-            // On this connection, pushes that are under way could not be told from those after a new sync.
+            // On this connection, pushes in flight could not be distinguished from those after a new sync.
             self.lose(Loss::Postponed);
         }
         match self.phase {
@@ -351,7 +352,7 @@ impl<'b> Device<'b> {
         if matches!(loss, Loss::Refused(code) if (Code::BadToken.number()..=Code::Revoked.number()).contains(&code)) {
             return Event::Revoked;
         }
-        // Ids of devices are random, so boards that lost the same node return at different moments.
+        // Device ids are random, so they provide jitter: boards that lost the same node reconnect at different times.
         let spread = self.backoff_ms * u32::from(self.state().device as u8) / 512;
         self.connect_at = now.after((self.backoff_ms - spread).into());
         self.backoff_ms = (2 * self.backoff_ms + RECONNECT_MS_MIN as u32).min(RECONNECT_MS_MAX as u32);
@@ -380,12 +381,12 @@ impl<'b> Device<'b> {
             self.must_sync = false;
             let sync = |out: &mut SliceOutput<'_>| extended(&[], const { keys::of("cursor") }, stored.cursor, out);
             self.outgoing.request(id, const { keys::of("sync") }, &sync);
-        } else if self.client.room() > 0
+        } else if self.client.available_requests() > 0
             && let Some(Due { seq, blank }) = self.writes.poll_send(now)
             && let Ok(id) = self.client.request(WRITE, now)
         {
             let send = self.record.oldest();
-            // A message from before an update may not fit a smaller buffer. A blank then settles its number.
+            // A message queued before a firmware update may not fit a smaller buffer. A blank then consumes its number.
             let blank = blank || send.len() + SEND_ENVELOPE_BYTES > self.outgoing.capacity();
             let (name, content) =
                 if blank { (const { keys::of("clear") }, &[][..]) } else { (const { keys::of("send") }, send) };
@@ -394,61 +395,63 @@ impl<'b> Device<'b> {
     }
 
     fn handle_frame(&mut self, now: Millis) -> Option<Event> {
-        self.handing.is_read = true;
+        self.delivery.is_read = true;
         let mut frame = View::default();
         if !frame.read(self.incoming.body()?) {
-            self.lose(Loss::Nonsense);
+            self.lose(Loss::ProtocolError);
             return None;
         }
-        let (gist, content, stored) = (frame.gist(), &frame.content, &mut self.record.stored);
-        let error = matches!(gist, Gist::Error(_)).then_some(content.code.remedy());
-        let loss = match (self.client.handle_gist(frame.re, gist, now), frame.name) {
-            (Meaning::Welcome, _) if content.cluster.as_bytes() != stored.cluster => Loss::OtherCluster,
-            (Meaning::LoggedIn, _) if content.stale => Loss::NoMajority,
-            (Meaning::LoggedIn, _) => {
+        let (summary, content, stored) = (frame.summary(), &frame.content, &mut self.record.stored);
+        let error = matches!(summary, FrameSummary::Error(_)).then_some(content.code.remedy());
+        let loss = match (self.client.handle_summary(frame.re, summary, now), frame.name) {
+            (ReceivedKind::Welcome, _) if content.cluster.as_bytes() != stored.cluster => Loss::OtherCluster,
+            (ReceivedKind::LoggedIn, _) if content.stale => Loss::NoMajority,
+            (ReceivedKind::LoggedIn, _) => {
                 if let Some(token) = content.token {
                     (stored.token, self.must_store) = (token, true);
                 }
                 return self.number_outbox(content.last_seq);
             }
-            (Meaning::Reply(WRITE), _) if error != Some(Remedy::LogIn) => {
+            (ReceivedKind::Reply(WRITE), _) if error != Some(Remedy::LogIn) => {
                 let refusal = Error { code: content.code, text: "", retry_ms: content.retry_ms };
-                let fate = self.writes.handle_answer(stored.first, error.map_or(Ok(()), |_| Err(&refusal)), now);
+                let disposition = self.writes.handle_answer(stored.first, error.map_or(Ok(()), |_| Err(&refusal)), now);
                 if self.writes.first_unanswered() > stored.first {
                     self.record.pop();
-                    // Otherwise a board that starts, sends and is switched off would gather answered messages.
+                    // Otherwise a board that starts, sends and is switched off would accumulate answered messages.
                     if self.record.stored.unanswered == 0 && !self.has_drained {
                         (self.has_drained, self.must_store) = (true, true);
                     }
                 }
-                match (fate, error, content.code) {
-                    (Fate::Final, None, _) | (Fate::Final, _, Code::AlreadyDone) => {
+                match (disposition, error, content.code) {
+                    (Disposition::Final, None, _) | (Disposition::Final, _, Code::AlreadyDone) => {
                         return Some(Event::Sent { conversation: content.conversation, number: content.number });
                     }
-                    (Fate::Final, _, code) => return Some(Event::Refused(code.number())),
+                    (Disposition::Final, _, code) => return Some(Event::Refused(code.number())),
                     (_, _, Code::Unavailable) => Loss::NoMajority,
                     _ => return None,
                 }
             }
-            (Meaning::Reply(FETCH), _) if matches!(error, None | Some(Remedy::GiveUp)) => {
-                self.handing.current = if frame.messages.1 > 0 { frame.messages.0 } else { 0 };
+            (ReceivedKind::Reply(FETCH), _) if matches!(error, None | Some(Remedy::GiveUp)) => {
+                self.delivery.current = if frame.messages.1 > 0 { frame.messages.0 } else { 0 };
                 self.is_fetching = false;
                 return Some(Event::Fetched);
             }
-            (Meaning::Reply(SYNC), view::CHANGES) | (Meaning::Event, view::UPDATE | view::MESSAGE) => {
+            (ReceivedKind::Reply(SYNC), view::CHANGES) | (ReceivedKind::Event, view::UPDATE | view::MESSAGE) => {
                 if self.has_postponed {
                     return None;
                 }
-                (self.handing.next, self.handing.left) = frame.messages;
-                self.handing.cursor = (frame.name != view::MESSAGE).then_some(content.cursor);
+                (self.delivery.next, self.delivery.left) = frame.messages;
+                self.delivery.cursor = (frame.name != view::MESSAGE).then_some(content.cursor);
                 self.must_store |= content.resync;
                 if frame.name == view::CHANGES {
-                    (self.must_sync, self.handing.is_end_of_sync) = (content.more, !content.more);
+                    (self.must_sync, self.delivery.is_end_of_sync) = (content.more, !content.more);
                 }
                 return None;
             }
-            (Meaning::Refused | Meaning::Bye | Meaning::Reply(_), _) => Loss::Refused(content.code.number()),
-            (Meaning::Welcome | Meaning::Event | Meaning::Nothing, _) => return None,
+            (ReceivedKind::Refused | ReceivedKind::Bye | ReceivedKind::Reply(_), _) => {
+                Loss::Refused(content.code.number())
+            }
+            (ReceivedKind::Welcome | ReceivedKind::Event | ReceivedKind::Nothing, _) => return None,
         };
         self.lose(loss);
         None
@@ -460,7 +463,7 @@ impl<'b> Device<'b> {
         let mut event = None;
         if stored.first == 0 || next.wrapping_sub(stored.first) > stored.unanswered.into() {
             if stored.first != 0 && stored.unanswered > 0 {
-                event = Some(Event::Unsure(stored.unanswered));
+                event = Some(Event::OutcomeUnknown(stored.unanswered));
                 (stored.unanswered, stored.outbox_bytes) = (0, 0);
             }
             (stored.first, self.must_store) = (next, true);
@@ -470,17 +473,17 @@ impl<'b> Device<'b> {
     }
 
     /// Moves to the next message of the frame, or past the frame.
-    fn hand_over(&mut self) -> Option<Event> {
-        let (handing, stored) = (&mut self.handing, &mut self.record.stored);
-        if handing.left > 0 {
-            (handing.current, handing.left) = (handing.next, handing.left - 1);
-            let message = view::message(self.incoming.body()?, &mut handing.next);
-            handing.before = Some(core::mem::replace(&mut stored.cursor, message.id));
+    fn deliver_next(&mut self) -> Option<Event> {
+        let (delivery, stored) = (&mut self.delivery, &mut self.record.stored);
+        if delivery.left > 0 {
+            (delivery.current, delivery.left) = (delivery.next, delivery.left - 1);
+            let message = view::message(self.incoming.body()?, &mut delivery.next);
+            delivery.before = Some(core::mem::replace(&mut stored.cursor, message.id));
             // Only messages of this device have a sequence number.
             self.must_store |= message.seq == 0;
             return (message.seq == 0).then_some(Event::Message);
         }
-        let Handing { cursor, is_end_of_sync, .. } = core::mem::take(handing);
+        let Delivery { cursor, is_end_of_sync, .. } = core::mem::take(delivery);
         stored.cursor = cursor.unwrap_or(stored.cursor);
         self.incoming.next_frame();
         self.is_online |= is_end_of_sync;

@@ -1,16 +1,16 @@
-//! A whole client for firmware, over [`crate::session`] and three buffers of the caller. docs/embedded.md is its guide.
+//! A complete firmware client, built on [`crate::session`] and three caller-provided buffers. See docs/embedded.md.
 //!
-//! It resumes, fetches what it has missed, sends each message once, and moves to the next address after a loss. It has
-//! no port, no clock and no allocator.
+//! It resumes its session, fetches what it has missed, sends each message exactly once, and fails over to the next
+//! address. It does no I/O, reads no clock and does not allocate.
 //!
-//! * [`key`]: the text that makes a board a device of an account.
+//! * [`key`]: the credentials of a board.
 //! * [`machine`]: [`Device`], with its [`event`]s.
 //! * [`stored`]: the record that survives a reset, and [`journal`], which keeps it in flash.
-//! * [`endpoint`]: the side towards a port. `sealed` (feature `line`) puts a serial line between the two.
-//! * `blocking` and `asynch` (features `blocking` and `async`): loops over the ports of `embedded-io`.
+//! * [`endpoint`]: the I/O interface. `sealed` (feature `serial`) wraps it in the serial link protocol.
+//! * `blocking` and `asynch` (features `blocking` and `async`): drivers for `embedded-io` ports.
 //!
 //! **The contract.** After each input or command, call [`Endpoint::poll`] until it returns `None`, and then write
-//! [`Endpoint::poll_transmit`]. Nothing leaves the device before the record that it rests on is stored.
+//! [`Endpoint::poll_transmit`]. Nothing is transmitted before the record that it depends on is stored.
 
 #[cfg(feature = "async")]
 pub mod asynch;
@@ -22,7 +22,7 @@ mod frames;
 pub mod journal;
 pub mod key;
 pub mod machine;
-#[cfg(feature = "line")]
+#[cfg(feature = "serial")]
 pub mod sealed;
 pub mod stored;
 mod view;
@@ -32,6 +32,6 @@ pub use event::{Event, Loss, Refusal, To};
 pub use journal::{Journal, JournalError};
 pub use key::Key;
 pub use machine::{Buffers, Device};
-#[cfg(feature = "line")]
+#[cfg(feature = "serial")]
 pub use sealed::Sealed;
 pub use stored::Stored;

@@ -1,4 +1,4 @@
-//! A device inside a serial line.
+//! A device that connects over an encrypted serial link.
 
 use core::ops::{Deref, DerefMut};
 
@@ -11,11 +11,11 @@ use crate::time::Millis;
 
 /// A [`Device`] whose bytes travel in the packets of [`crate::line`], over a UART or plain TCP.
 pub struct Sealed<'b> {
-    /// Rises with each call. With the stored count of starts it makes a counter that never repeats. It begins at random,
-    /// because an old copy of the record repeats that count.
+    /// Incremented for each handshake. With the stored start count it forms a counter that never repeats. It starts at
+    /// a random value, because a rolled-back record repeats the start count.
     calls: u32,
-    /// Bytes of the piece in `incoming`, and how many of them the device has not taken yet.
-    piece: (usize, usize),
+    /// Bytes of the segment in `incoming`, and how many of them the device has not taken yet.
+    segment: (usize, usize),
     key: LinkKey,
     caller: Option<Caller>,
     device: Device<'b>,
@@ -33,7 +33,7 @@ impl<'b> Sealed<'b> {
         Ok(Self {
             device: Device::new(key, buffers, random)?,
             calls: random >> 1,
-            piece: (0, 0),
+            segment: (0, 0),
             key: LinkKey(key.link),
             caller: None,
             incoming: Packet::default(),
@@ -41,7 +41,7 @@ impl<'b> Sealed<'b> {
         })
     }
 
-    /// Whether the device is idle, and the line has nothing to repeat or to acknowledge.
+    /// Whether the device is idle, and the link has nothing to retransmit or acknowledge.
     #[must_use]
     pub fn is_idle(&self) -> bool {
         self.device.is_idle() && self.caller.as_ref().and_then(Caller::poll_timeout).is_none()
@@ -55,12 +55,12 @@ impl<'b> Endpoint<'b> for Sealed<'b> {
 
     fn handle_bytes(&mut self, bytes: &[u8], now: Millis) -> usize {
         for (taken, byte) in bytes.iter().enumerate() {
-            if self.piece.1 > 0 {
+            if self.segment.1 > 0 {
                 return taken;
             }
             if let (Some(content), Some(caller)) = (self.incoming.handle_byte(*byte), &mut self.caller) {
                 let len = caller.handle_packet(content, now).len();
-                self.piece = (len, len);
+                self.segment = (len, len);
             }
         }
         bytes.len()
@@ -68,13 +68,13 @@ impl<'b> Endpoint<'b> for Sealed<'b> {
 
     fn poll(&mut self, now: Millis) -> Option<Event> {
         if self.caller.as_ref().is_some_and(|caller| caller.is_lost(now)) {
-            self.device.lose(Loss::Silence);
+            self.device.lose(Loss::Timeout);
         }
         loop {
-            self.piece.1 -= self.device.receive(self.incoming.rest_of_piece(self.piece.0, self.piece.1), now);
+            self.segment.1 -= self.device.receive(self.incoming.rest_of_segment(self.segment.0, self.segment.1), now);
             let event = self.device.next_event(now);
             if let Some(Event::Connect { .. }) = event {
-                // The count of starts is stored before the first such event. Calls would last for years without a pause.
+                // The start count is stored before the first such event. `calls` lasts for years of nonstop handshakes.
                 let stored = self.device.state();
                 self.calls = self.calls.saturating_add(1);
                 let counter = u64::from(stored.starts) << 32 | u64::from(self.calls);
@@ -82,7 +82,7 @@ impl<'b> Endpoint<'b> for Sealed<'b> {
             } else if !self.device.is_connected() {
                 self.caller = None;
             }
-            if event.is_some() || self.piece.1 == 0 {
+            if event.is_some() || self.segment.1 == 0 {
                 return event;
             }
         }

@@ -14,10 +14,10 @@ use crate::v2::request::Send;
 /// First bytes of a record. The last one is the version of its format.
 const FORMAT: [u8; 4] = *b"SMD1";
 
-/// State of a device. Its bytes are those of `SMD1` and of these fields, numbers with their lowest byte first.
+/// Persistent state of a device. It is encoded as `SMD1` followed by these fields, with numbers in little-endian.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stored {
-    /// Count of starts, which keeps the counters of a serial line from repeating.
+    /// Count of starts, which keeps the counters of a serial link from repeating.
     pub starts: u32,
     /// Number of unanswered messages.
     pub unanswered: u32,
@@ -29,7 +29,7 @@ pub struct Stored {
     pub cursor: u64,
     /// Sequence number of the first unanswered message; 0 before the first session.
     pub first: u64,
-    /// Number that belongs to the program, and so outlasts a change of the key.
+    /// Application-defined value. It survives a change of the key.
     pub note: u64,
     /// Id of the cluster.
     pub cluster: [u8; 16],
@@ -110,7 +110,7 @@ impl<'b> Record<'b> {
             if found.device == device {
                 stored = found;
             }
-            // The count goes on under another key, because the former key may come back.
+            // The count continues under a different key, because the previous key may be installed again.
             stored.starts = found.starts.wrapping_add(1);
             stored.note = found.note;
         }
@@ -130,11 +130,11 @@ impl<'b> Record<'b> {
 
     /// Appends a message of at most `bytes_max` bytes.
     pub(super) fn push(&mut self, send: &Send<'_>, bytes_max: usize) -> Result<(), Refusal> {
-        let (start, room) = (self.len(), self.buffer.len() - Stored::BYTES);
+        let (start, available) = (self.len(), self.buffer.len() - Stored::BYTES);
         let mut out = SliceOutput::new(self.buffer, start + LENGTH_BYTES);
         send.write(&mut out);
         let len = out.position() - start - LENGTH_BYTES;
-        if len > bytes_max.min(u16::MAX.into()) || LENGTH_BYTES + len > room {
+        if len > bytes_max.min(u16::MAX.into()) || LENGTH_BYTES + len > available {
             return Err(Refusal::LimitExceeded);
         }
         out.set(start, len as u8);

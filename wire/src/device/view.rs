@@ -2,7 +2,7 @@
 
 use crate::samira2::keys;
 use crate::samira2::table::{InFrame, Input, Value};
-use crate::session::client::Gist;
+use crate::session::client::FrameSummary;
 use crate::v2::Code;
 use crate::v2::frame::RE;
 use crate::v2::item::{Message, Token};
@@ -74,17 +74,17 @@ impl<'a> View<'a> {
             self.name = key;
             true
         });
-        input.is_sound()
+        input.is_ok()
     }
 
-    pub(super) fn gist(&self) -> Gist {
+    pub(super) fn summary(&self) -> FrameSummary {
         let Content { samira, silence_ms, pipeline, code, .. } = self.content;
         match self.name {
-            WELCOME => Gist::Welcome { samira, silence_ms, pipeline },
-            SESSION => Gist::Session,
-            ERROR => Gist::Error(code),
-            BYE => Gist::Bye(code),
-            _ => Gist::Other,
+            WELCOME => FrameSummary::Welcome { samira, silence_ms, pipeline },
+            SESSION => FrameSummary::Session,
+            ERROR => FrameSummary::Error(code),
+            BYE => FrameSummary::Bye(code),
+            _ => FrameSummary::Other,
         }
     }
 }

@@ -67,7 +67,7 @@ struct Rows<'a> {
     bytes: &'a [u8],
     /// End of the last piece; `at <= bytes.len()`.
     at: usize,
-    /// Path of the present field in the message, such as `messages[0].id`.
+    /// Path of the current field in the message, such as `messages[0].id`.
     field: String,
     rows: Vec<DumpRow>,
 }

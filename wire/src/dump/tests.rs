@@ -3,7 +3,7 @@ use crate::codec::Codec;
 use crate::replication::command::{Chat, Command};
 
 #[test]
-fn json_is_cut_at_its_tokens() {
+fn json_dump_has_one_row_per_token() {
     let bytes = br#"{"success": true, "users": ["a", "a rather long name"], "error_message": ""}"#;
     assert_eq!(
         message(Codec::Json, bytes),
@@ -26,7 +26,7 @@ fn json_is_cut_at_its_tokens() {
 }
 
 #[test]
-fn what_makes_no_sense_is_shown_with_the_reason() {
+fn malformed_bytes_are_dumped_with_the_error() {
     assert_eq!(
         message(Codec::Samira1, b"\x07\0\0\0\x01\0\x01a\x09xyz"),
         "\

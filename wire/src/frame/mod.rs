@@ -1,4 +1,4 @@
-//! Finds the end of each message in a stream of bytes.
+//! Framing: splits a byte stream into messages.
 //!
 //! Neither JSON nor SAMIRA/1 puts a length before a message, so only the structure shows its end. A [`Splitter`]
 //! follows that structure as bytes arrive. It looks at each byte once, however the stream is cut, and needs a few words

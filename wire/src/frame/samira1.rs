@@ -46,14 +46,14 @@ impl Scan {
         while !self.done {
             let fail = |kind| DecodeError { at, kind };
             let rest = buffer.get(at..).unwrap_or_default();
-            let room = bytes_max - at;
-            if room == 0 {
+            let available = bytes_max - at;
+            if available == 0 {
                 return Err(fail(too_long(bytes_max)));
             }
-            match self.step(rest, room as u64).map_err(fail)? {
-                Step::Passed(len) if len > room as u64 => return Err(fail(too_long(bytes_max))),
+            match self.step(rest, available as u64).map_err(fail)? {
+                Step::Passed(len) if len > available as u64 => return Err(fail(too_long(bytes_max))),
                 Step::Passed(len) => at += usize::try_from(len).expect("len <= room, which is a usize"),
-                Step::Short(head) if head > room => return Err(fail(too_long(bytes_max))),
+                Step::Short(head) if head > available => return Err(fail(too_long(bytes_max))),
                 Step::Short(_) => return Ok(Progress::More(at)),
             }
         }
@@ -61,7 +61,7 @@ impl Scan {
     }
 
     /// Passes one key, one scalar or the head of one container at the front of `rest`.
-    fn step(&mut self, rest: &[u8], room: u64) -> Result<Step, DecodeErrorKind> {
+    fn step(&mut self, rest: &[u8], available: u64) -> Result<Step, DecodeErrorKind> {
         let Some(&first) = rest.first() else { return Ok(Step::Short(1)) };
         let inside = self.open.last().copied();
         if let Some(Open { dictionary: true, .. }) = inside
@@ -87,7 +87,7 @@ impl Scan {
             },
             tag::ARRAY | tag::DICTIONARY => match number() {
                 Some(count) => {
-                    self.enter(first == tag::DICTIONARY, count, room)?;
+                    self.enter(first == tag::DICTIONARY, count, available)?;
                     5
                 }
                 None => return Ok(Step::Short(5)),
@@ -100,10 +100,13 @@ impl Scan {
         Ok(Step::Passed(len))
     }
 
-    fn enter(&mut self, dictionary: bool, count: u32, room: u64) -> Result<(), DecodeErrorKind> {
+    fn enter(&mut self, dictionary: bool, count: u32, available: u64) -> Result<(), DecodeErrorKind> {
         let item_bytes_min = if dictionary { PAIR_BYTES_MIN } else { ITEM_BYTES_MIN };
-        if u64::from(count) * item_bytes_min > room {
-            return Err(DecodeErrorKind::LimitExceeded { what: "item count", max: (room / item_bytes_min) as usize });
+        if u64::from(count) * item_bytes_min > available {
+            return Err(DecodeErrorKind::LimitExceeded {
+                what: "item count",
+                max: (available / item_bytes_min) as usize,
+            });
         }
         self.open.push(Open { dictionary, left: count }).map_err(|_| DecodeErrorKind::TOO_DEEP)?;
         self.value_next = false;

@@ -31,8 +31,8 @@ impl Scan {
             let Some(&byte) = buffer.get(at) else { return Ok(Progress::More(at)) };
             let length = self.length.push(byte).map_err(|_| fail(DecodeErrorKind::Malformed("frame length")))?;
             if let Some(length) = length {
-                let room = bytes_max - (at + 1);
-                let length = usize::try_from(length).ok().filter(|length| *length <= room);
+                let available = bytes_max - (at + 1);
+                let length = usize::try_from(length).ok().filter(|length| *length <= available);
                 self.end = Some(at + 1 + length.ok_or(fail(too_long(bytes_max)))?);
             }
             at += 1;

@@ -51,7 +51,7 @@ fn json_messages_end_with_their_bracket() {
 }
 
 #[test]
-fn json_garbage_is_seen_at_once() {
+fn invalid_json_is_rejected_early() {
     let malformed = |what| DecodeErrorKind::Malformed(what);
     check(Codec::Json, b"[1,2]", &[], Some((0, DecodeErrorKind::WrongType("an object"))));
     check(Codec::Json, b"{}\"str\"", &[2], Some((2, DecodeErrorKind::WrongType("an object"))));
@@ -79,7 +79,7 @@ fn samira_messages_end_with_their_last_value() {
 }
 
 #[test]
-fn samira_garbage_is_seen_at_once() {
+fn invalid_samira1_is_rejected_early() {
     check(Codec::Samira1, b"\x06\0\0\0\0", &[], Some((0, DecodeErrorKind::WrongType("a dictionary"))));
     check(Codec::Samira1, b"\x07\0\0\0\0\0", &[5], Some((5, DecodeErrorKind::WrongType("a dictionary"))));
     check(Codec::Samira1, b"\x07\0\0\0\x01\0\x01a\x08", &[], Some((8, DecodeErrorKind::Malformed("tag"))));
@@ -130,7 +130,7 @@ fn size_is_bounded() {
 }
 
 #[test]
-fn the_bound_does_not_depend_on_how_a_stream_is_cut() {
+fn size_limit_is_independent_of_chunking() {
     let json = br#"{"a": "0123456789", "b": 12}"#;
     let samira = b"\x07\0\0\0\x02\0\x01a\x01\0\0\0\x03xyz\0\x01b\x05";
     let samira2 = b"\x04\x00\x07\x2c\x90";
@@ -160,7 +160,7 @@ fn the_bound_does_not_depend_on_how_a_stream_is_cut() {
 }
 
 #[test]
-fn no_byte_is_looked_at_twice() {
+fn no_byte_is_scanned_twice() {
     // Bytes that were pushed before are overwritten before the next push, so that a second look at them fails the test.
     // The head of a SAMIRA value is read once it is whole, so its first four bytes may be needed again.
     let text = "x".repeat(200);
@@ -186,7 +186,7 @@ fn no_byte_is_looked_at_twice() {
 }
 
 #[test]
-fn spacing_between_messages_is_no_beginning() {
+fn whitespace_between_messages_does_not_start_a_frame() {
     let mut json = Splitter::new(Codec::Json);
     assert!(json.is_idle());
     assert_eq!(json.push(b"{}\n"), Ok(Some(2)));

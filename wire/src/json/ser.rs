@@ -35,7 +35,7 @@ impl Style {
         }
     }
 
-    /// Escape of each byte of a text: the letter behind the backslash, `u` for the number of the character, or 0 for
+    /// Escape of each byte of a text: the letter after the backslash, `u` for the number of the character, or 0 for
     /// none. Python escapes everything that is not printable ASCII, 0x7f included.
     const fn escapes(self) -> &'static [u8; 256] {
         const COMPACT: [u8; 256] = {

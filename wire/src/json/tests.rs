@@ -22,7 +22,7 @@ fn encode<T: Serialize + ?Sized>(value: &T) -> String {
 }
 
 #[test]
-fn values_look_as_in_python() {
+fn encoding_matches_python() {
     #[derive(Serialize)]
     struct Mixed<'a> {
         text: &'a str,
@@ -92,7 +92,7 @@ fn numbers_of_every_form_are_read() {
 }
 
 #[test]
-fn spacing_may_stand_anywhere() {
+fn whitespace_is_allowed_between_tokens() {
     let mut json = b" \t\r\n{ \"a\" :\n[ 1 ,\t2 ] , \"b\" : { } }\n".to_vec();
     #[derive(Debug, PartialEq, Deserialize)]
     struct Spaced {
@@ -103,7 +103,7 @@ fn spacing_may_stand_anywhere() {
 }
 
 #[test]
-fn malformed_bytes_say_where() {
+fn decode_errors_report_the_offset() {
     let check = |json: &[u8], at, kind| {
         let result = from_slice::<IgnoredAny>(&mut json.to_vec()).map(drop);
         assert_eq!(result, Err(DecodeError { at, kind }), "{}", json.escape_ascii());
@@ -172,7 +172,7 @@ fn enums_take_both_forms() {
 }
 
 #[test]
-fn a_slice_is_written_up_to_the_end_and_not_past_it() {
+fn encoder_fills_but_never_overruns_a_slice() {
     let mut out = vec![0xaa; 32];
     assert_eq!(CODEC.encode(&(1, "é"), &mut out), Ok(13));
     assert_eq!(&out[..13], br#"[1, "\u00e9"]"#);

@@ -1,8 +1,8 @@
-//! Values of a request's keys, in which a client may send anything.
+//! Lenient decoding of request values, which may have any type.
 //!
-//! The original system never checked the shape of a request. A missing key or a wrong type ended in a refusal, in a
-//! success, or in a closed connection. Here a wrong type does not stop the decoding of the message. The [`Field`] notes
-//! it, so that the service can answer in words.
+//! The original system never validated a request. A missing key or a wrong type ended in a refusal, a success, or a
+//! closed connection. Here a wrong type does not abort decoding. The [`Field`] records it, so that the service can
+//! reply with a clear error.
 
 use core::fmt::{self, Write as _};
 use core::ops::Deref;

@@ -1,7 +1,7 @@
 //! Copies of messages that outlive the receive buffer. They use `heapless` types, for devices without an allocator.
 //!
 //! `TEXT` is the number of bytes in the longest text, and `LIST` the number of items in the longest list. The device
-//! chooses both by the room it has. A larger reply is a decoding error. No reply is longer than
+//! chooses both to fit its memory. A larger reply is a decoding error. No reply is longer than
 //! [`crate::limits::LEGACY_REPLY_BYTES_MAX`].
 //!
 //! ```
@@ -47,8 +47,8 @@ pub type MessagesReply<const LIST: usize, const TEXT: usize> =
 
 /// A request that waits for a connection or for its answer. It is kept in its SAMIRA/1 form, in at most `BYTES` bytes.
 ///
-/// In that form it takes the room of its own texts. An enum of strings would take three or four times the room of the
-/// longest text that any request can have.
+/// In that form it only needs space for its own texts. An enum of strings would need three or four times the size of
+/// the longest text that any request can have.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Request<const BYTES: usize> {
     /// The request in SAMIRA/1.
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_take_the_room_they_need() {
+    fn owned_request_needs_only_its_encoded_size() {
         let request = crate::legacy::Request::GetMessages { chat_id: "alice_bob".into(), current_user: "bob".into() };
         let kept = Request::<75>::try_from(&request).expect("75 bytes, as the goldens say");
         assert!(kept.as_request() == request);

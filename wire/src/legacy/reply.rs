@@ -41,7 +41,7 @@ pub enum Status {
     Error,
 }
 
-/// Answers the handshake. A connection for which the server has no room gets this reply at once.
+/// Answers the handshake. A connection beyond the server's connection limit gets this reply immediately.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HelloReply<T> {
     /// Result of the handshake.
@@ -53,14 +53,14 @@ pub struct HelloReply<T> {
 /// Answers requests that ask for no data, and every request that is refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outcome<T> {
-    /// Whether the request was carried out.
+    /// Whether the request was executed.
     pub success: bool,
     /// Reason for a refusal; empty after a success.
     pub error_message: T,
 }
 
 impl Outcome<&'static str> {
-    /// Makes the reply for a request that was carried out.
+    /// Makes the reply for a request that was executed.
     #[must_use]
     pub const fn done() -> Self {
         Self { success: true, error_message: "" }
@@ -88,7 +88,7 @@ pub struct LoginReply<T> {
     /// Name that others see.
     #[serde(default)]
     pub nickname: T,
-    /// Most unread messages that one request hands over.
+    /// Maximum number of unread messages that one request delivers.
     #[serde(default)]
     pub view_limit: i64,
     /// Whether no quorum answered, so that the session can only read.
@@ -118,7 +118,7 @@ pub struct Chat<T> {
     pub chat_id: T,
     /// User name of the other member.
     pub other_user: T,
-    /// Messages of the other member above the user's read mark.
+    /// Messages of the other member above the user's read receipt.
     pub unread_count: i64,
 }
 
@@ -218,7 +218,7 @@ pub struct Placeholder<T> {
 }
 
 impl Placeholder<&'static str> {
-    /// The message was sent in an earlier reply, and this one has no room for it.
+    /// The message was sent in an earlier reply, and does not fit into this one.
     pub const ELSEWHERE: Self = Self { sender: "", content: "..." };
 
     /// The message was sent in an earlier reply, and its sender has deleted it since.

@@ -1,8 +1,8 @@
-//! Every sentence that a legacy client may receive.
+//! Every status and error text that a legacy client may receive.
 //!
-//! The sentences of the original system are kept to the letter. Clients show them, and the original desktop client
-//! returns to its first page when it reads [`PeerGone::MARK`]. The others are for cases in which the original closed
-//! the connection or failed, and for rules that it did not have.
+//! The texts of the original system are kept verbatim. Clients show them, and the original desktop client returns to
+//! its first page when it reads [`PeerGone::MARK`]. The others are for cases in which the original closed the
+//! connection or failed, and for rules that it did not have.
 
 use core::fmt::{self, Display};
 
@@ -42,7 +42,7 @@ texts! {
     /// Answers a message without a known action.
     INVALID_ACTION = "Invalid action";
 
-    /// Answers a connection for which the server has no room.
+    /// Answers a connection beyond the server's connection limit.
     AT_CAPACITY = "Server at maximum capacity";
 
     // ---- sentences that the original system does not have ----
@@ -103,13 +103,13 @@ texts! {
     /// Answers a search pattern over its bound.
     PATTERN_TOO_LONG = "The search pattern is too long.";
 
-    /// Answers a request for which the server has no room now. The request had no effect.
+    /// Answers a request while the server is overloaded. The request had no effect.
     BUSY = "The server is busy and has done nothing. Please try again in a moment.";
 
-    /// Answers a write that needs room while the disk of a server is nearly full.
+    /// Answers a write that needs disk space while a server's disk is nearly full.
     DISK_FULL = "Nothing was stored: the servers' disk is nearly full. Please ask who runs them.";
 
-    /// Answers a message of a user whose messages take up all the room of one account.
+    /// Answers a message from a user who has reached the storage quota.
     QUOTA_REACHED = "Nothing was stored: your messages take all the room of one account. Please delete some of them first.";
 
     /// Answers a write in a session that began without a quorum, while there still is none.
@@ -176,7 +176,7 @@ pub struct NotYou<'a>(
 pub struct NameRefused<R> {
     /// Kind of the name, `user name` or `nickname`.
     pub which: &'static str,
-    /// Fault of the name, worded as the end of a sentence.
+    /// What is wrong with the name, worded as the end of a sentence.
     pub reason: R,
 }
 
@@ -193,7 +193,7 @@ pub struct ExactSpelling<'a>(
 /// sentence.
 #[derive(Debug, Clone, Copy, thiserror::Error)]
 #[error("Too many wrong passwords. Please try again in {} second{}.", .0, if *.0 == 1 { "" } else { "s" })]
-pub struct TooManyGuesses(
+pub struct TooManyFailedLogins(
     /// Seconds until a password is checked again.
     pub u64,
 );
@@ -227,7 +227,7 @@ pub struct WrongKey<'a>(
 #[derive(Debug, Clone, Copy, thiserror::Error)]
 #[error("Malformed message: {0}.")]
 pub struct Malformed(
-    /// Fault of the bytes.
+    /// The decoding error.
     pub DecodeError,
 );
 
@@ -239,7 +239,7 @@ mod tests {
     use crate::limits::{LEGACY_REPLY_BYTES_MAX, MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};
 
     #[test]
-    fn texts_name_the_bounds_that_hold() {
+    fn texts_quote_the_actual_limits() {
         assert!(LIMIT_OUT_OF_RANGE.contains(&VIEW_LIMIT_MAX.to_string()));
         assert!(MESSAGE_TOO_LONG.contains(&MESSAGE_TEXT_BYTES_MAX.to_string()));
     }

@@ -1,7 +1,8 @@
-//! The handshake. A device calls with a counter that it has never used, and the node answers with a random number.
+//! The handshake. A device sends a *call* with a counter that it has never used, and the node answers with a random
+//! number.
 //!
-//! Each side so knows that the packets of the other are new. A call alone may be a recording, so a node keeps its present
-//! connection until the caller has sent a first piece.
+//! This proves to each side that the other's packets are fresh. A call alone may be a replay, so a node keeps its
+//! current connection until the caller has sent its first segment.
 
 use super::channel::{Channel, FROM_DEVICE, FROM_NODE};
 use super::packet::{Packet, TAG_BYTES};
@@ -19,14 +20,14 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// Begins to call. `counter` must never have been used with this key, not even before a reset.
+    /// Starts the handshake. `counter` must never have been used with this key, not even before a reset.
     #[must_use]
     pub const fn new(device: u64, key: LinkKey, counter: u64) -> Self {
         let seal = Seal { key, counter: counter.to_be_bytes(), random: [0; 8] };
         Self { device, is_answered: false, channel: Channel::new(seal, FROM_DEVICE) }
     }
 
-    /// Whether the call or a piece has stayed without an answer for too long.
+    /// Whether the call or a segment has timed out.
     #[must_use]
     pub fn is_lost(&self, now: Millis) -> bool {
         self.channel.is_lost(now)
@@ -52,7 +53,7 @@ impl Caller {
         if self.is_answered { self.channel.offer(bytes) } else { 0 }
     }
 
-    /// Returns the packet to write to the line now, or no bytes.
+    /// Returns the packet to write to the link now, or no bytes.
     pub fn poll_transmit<'p>(&mut self, now: Millis, out: &'p mut Packet) -> &'p [u8] {
         if self.is_answered {
             return self.channel.poll_transmit(now, out);
@@ -67,11 +68,11 @@ impl Caller {
     /// Time for the next calls of [`Caller::is_lost`] and [`Caller::poll_transmit`].
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Millis> {
-        if self.is_answered { self.channel.poll_timeout() } else { Some(self.channel.repeat_at) }
+        if self.is_answered { self.channel.poll_timeout() } else { Some(self.channel.retransmit_at) }
     }
 }
 
-/// A call that is not checked yet.
+/// A handshake request that is not authenticated yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Call {
     /// Id of the device that the caller claims to be.
@@ -88,50 +89,50 @@ impl Call {
     }
 }
 
-/// Meaning of a packet for a node.
-pub enum Heard<'c> {
-    /// The packet is foreign, repeated, or only an acknowledgement.
+/// What a received packet means to the node.
+pub enum LinkEvent<'c> {
+    /// The packet is invalid, a duplicate, or only an acknowledgement.
     Nothing,
     /// A device calls. The node looks up its key for [`Listener::answer`].
     Call(Call),
     /// The device with this id has proved its key, and these are its first bytes. An earlier connection has ended.
     Opened(u64, &'c [u8]),
-    /// The next bytes of the present connection.
+    /// The next bytes of the current connection.
     Bytes(&'c [u8]),
 }
 
-/// The node's end of a line, which carries one connection after another.
+/// The node's end of a serial link, which carries one connection at a time.
 #[derive(Default)]
 pub struct Listener {
-    /// The present connection. Whoever takes it away ends it.
+    /// The current connection. Taking it out closes it.
     pub channel: Option<Channel>,
-    /// The last call that was answered, until its first piece comes.
+    /// The last call that was answered, until its first segment comes.
     answered: Option<(Call, Seal)>,
 }
 
 impl Listener {
     /// Takes the content of a packet.
-    pub fn handle_packet<'c>(&mut self, content: &'c mut [u8], now: Millis) -> Heard<'c> {
+    pub fn handle_packet<'c>(&mut self, content: &'c mut [u8], now: Millis) -> LinkEvent<'c> {
         if let Some(call) = Call::decode(content) {
-            return Heard::Call(call);
+            return LinkEvent::Call(call);
         }
         if let Some(len) = self.channel.as_mut().and_then(|channel| channel.handle_packet(content, now)) {
-            return content.get(1..1 + len).filter(|_| len > 0).map_or(Heard::Nothing, Heard::Bytes);
+            return content.get(1..1 + len).filter(|_| len > 0).map_or(LinkEvent::Nothing, LinkEvent::Bytes);
         }
-        let Some((call, seal)) = self.answered else { return Heard::Nothing };
+        let Some((call, seal)) = self.answered else { return LinkEvent::Nothing };
         let mut channel = Channel::new(seal, FROM_NODE);
-        let Some(len) = channel.handle_packet(content, now) else { return Heard::Nothing };
+        let Some(len) = channel.handle_packet(content, now) else { return LinkEvent::Nothing };
         *self = Self { channel: Some(channel), answered: None };
-        Heard::Opened(call.device, content.get(1..1 + len).unwrap_or_default())
+        LinkEvent::Opened(call.device, content.get(1..1 + len).unwrap_or_default())
     }
 
-    /// Returns the answer to a call, or no bytes if the call was not made with `key`. `random` is drawn anew each time.
+    /// Returns the answer to a call, or no bytes if the call was not made with `key`. `random` must be fresh each time.
     pub fn answer<'p>(&mut self, call: Call, key: LinkKey, random: [u8; 8], out: &'p mut Packet) -> &'p [u8] {
         let seal = Seal { key, counter: call.counter, random: [0; 8] };
         if !seal.open(CALL, &mut [], &call.tag) {
             return &[];
         }
-        // A repeated call gets the same answer, because the first one may still be on its way.
+        // A retransmitted call gets the same answer, because the first one may still be in flight.
         self.answered.take_if(|(before, _)| *before != call);
         let (_, seal) = self.answered.get_or_insert((call, Seal { random, ..seal }));
         seal.packet(ANSWER, &seal.random, &[], true, out)

@@ -1,11 +1,11 @@
-//! A connection over a serial line: a stream of bytes in each direction, in order, once, and encrypted.
+//! The serial link protocol: a reliable, ordered and encrypted byte stream in each direction.
 //!
-//! Read docs/wire.md, section 22, first. Like the sessions, these are state machines without a port or a clock.
+//! Read docs/wire.md, section 22, first. Like the sessions, these are sans-IO state machines.
 //!
-//! * [`packet`]: COBS and a CRC-32 find whole packets again after any noise.
-//! * [`seal`]: the key, and the nonce of each packet.
-//! * [`channel`]: pieces of the stream, each repeated until it is acknowledged.
-//! * [`ends`]: the handshake, from the side of the device ([`Caller`]) and of the node ([`Listener`]).
+//! * [`packet`]: framing with COBS and a CRC-32, which resynchronizes after noise.
+//! * [`seal`]: the link key, and the nonce of each packet.
+//! * [`channel`]: stop-and-wait retransmission of the stream's segments.
+//! * [`ends`]: the handshake, for the device ([`Caller`]) and for the node ([`Listener`]).
 
 pub mod channel;
 pub mod ends;
@@ -13,6 +13,6 @@ pub mod packet;
 pub mod seal;
 
 pub use channel::Channel;
-pub use ends::{Call, Caller, Heard, Listener};
+pub use ends::{Call, Caller, LinkEvent, Listener};
 pub use packet::Packet;
 pub use seal::LinkKey;

@@ -1,22 +1,22 @@
-//! Packets on the line: content and its CRC-32, in COBS, and a zero byte that ends them.
+//! Packet framing: the content and its CRC-32, COBS-encoded and terminated by a zero byte.
 //!
 //! A packet is shorter than 254 bytes, so COBS adds exactly one byte and works in place.
 
 use crate::checksum::CRC_32;
-use crate::limits::LINE_PIECE_BYTES_MAX;
+use crate::limits::SERIAL_SEGMENT_BYTES_MAX;
 
 /// Bytes of an authentication tag.
 pub(super) const TAG_BYTES: usize = 16;
 
-/// Bytes of the longest packet: a zero, the byte of COBS, the kind, a piece, its tag, the checksum, and a zero.
-pub const PACKET_BYTES_MAX: usize = 3 + LINE_PIECE_BYTES_MAX + TAG_BYTES + size_of::<u32>() + 1;
+/// Bytes of the longest packet: a zero, the byte of COBS, the kind, a segment, its tag, the checksum, and a zero.
+pub const PACKET_BYTES_MAX: usize = 3 + SERIAL_SEGMENT_BYTES_MAX + TAG_BYTES + size_of::<u32>() + 1;
 
 const _: () = assert!(PACKET_BYTES_MAX < 254, "one byte of COBS is enough");
 
 /// Buffer for one packet, which is either being received or being sent.
 pub struct Packet {
     bytes: [u8; PACKET_BYTES_MAX],
-    /// Number of bytes that were added. It exceeds the buffer after noise has swallowed the end of a packet.
+    /// Number of bytes that were added. It exceeds the buffer if noise destroyed a packet's terminator.
     len: usize,
 }
 
@@ -27,7 +27,7 @@ impl Default for Packet {
 }
 
 impl Packet {
-    /// Takes a byte from the line. Returns the content of a packet that this byte ends, if its checksum is right.
+    /// Takes a byte from the link. Returns the content of a packet that this byte ends, if its checksum is right.
     pub fn handle_byte(&mut self, byte: u8) -> Option<&mut [u8]> {
         if byte != 0 {
             self.extend(&[byte]);
@@ -46,8 +46,8 @@ impl Packet {
         (distance == 1 && CRC_32.checksum(content) == u32::from_be_bytes(*checksum)).then_some(content)
     }
 
-    /// Makes the packet with these parts as its content, after `change` has worked on it. `after_noise` puts a zero in
-    /// front, which ends whatever the receiver has gathered. Content that is too long gives no bytes.
+    /// Encodes a packet with these parts as its content, after applying `change` to it. `after_noise` prepends a zero,
+    /// which terminates any partial packet at the receiver. Returns no bytes if the content is too long.
     pub fn encode(&mut self, after_noise: bool, parts: &[&[u8]], change: impl FnOnce(&mut [u8])) -> &[u8] {
         let start = usize::from(after_noise);
         self.len = 0;
@@ -68,8 +68,9 @@ impl Packet {
         self.bytes.get(..self.len).unwrap_or_default()
     }
 
-    /// The last `left` bytes of the piece in a packet that was just received and opened. `len` is the piece's length.
-    pub(crate) fn rest_of_piece(&self, len: usize, left: usize) -> &[u8] {
+    /// The last `left` bytes of the segment in a packet that was just received and opened. `len` is the segment's
+    /// length.
+    pub(crate) fn rest_of_segment(&self, len: usize, left: usize) -> &[u8] {
         // The byte of COBS and the kind come first.
         self.bytes.get(2 + len - left..2 + len).unwrap_or_default()
     }

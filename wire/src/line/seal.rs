@@ -1,13 +1,13 @@
-//! XChaCha20-Poly1305 with nonces that never travel whole.
+//! Packet encryption with XChaCha20-Poly1305 and implicit nonces.
 //!
-//! A nonce holds the device's counter, the node's random number, the kind of the packet and both counts of pieces.
-//! These decide the content, so packets with the same nonce are the same packet.
+//! A nonce consists of the device's counter, the node's random number, the packet kind and both segment counts. These
+//! determine the content, so packets with the same nonce are identical.
 
 use chacha20poly1305::{AeadInOut, KeyInit, XChaCha20Poly1305};
 
 use super::packet::{Packet, TAG_BYTES};
 
-/// Bits of each count of pieces in a nonce.
+/// Bits of each count of segments in a nonce.
 pub(super) const COUNT_BITS: u32 = 28;
 
 /// Secret of one device and its cluster. It has no debug output.
@@ -15,11 +15,11 @@ pub(super) const COUNT_BITS: u32 = 28;
 pub struct LinkKey(pub [u8; 32]);
 
 impl LinkKey {
-    /// Beginning of the bytes whose SHA-256 is a link key. The SHA-256 of the device's token follows.
+    /// Prefix of the bytes whose SHA-256 is a link key. The SHA-256 of the device's token follows.
     pub const LABEL: &'static [u8] = b"samira link key 1";
 }
 
-/// Key and the two numbers that make one connection unlike all others.
+/// The key, and the two numbers that make a connection's nonces unique.
 #[derive(Clone, Copy)]
 pub(super) struct Seal {
     pub(super) key: LinkKey,
@@ -28,30 +28,30 @@ pub(super) struct Seal {
 }
 
 impl Seal {
-    /// Makes a packet. `clear` is readable, and protected as a part of the nonce or as the choice of the key.
+    /// Builds a packet. `clear` is not encrypted, but is authenticated as part of the nonce or by selecting the key.
     pub(super) fn packet<'p>(
         &self,
         head: Head,
         clear: &[u8],
-        piece: &[u8],
+        segment: &[u8],
         again: bool,
         out: &'p mut Packet,
     ) -> &'p [u8] {
-        out.encode(again, &[&[head.kind], clear, piece, &[0; TAG_BYTES]], |content| {
-            let Some((piece, tag)) = content.get_mut(1 + clear.len()..).and_then(<[u8]>::split_last_chunk_mut) else {
+        out.encode(again, &[&[head.kind], clear, segment, &[0; TAG_BYTES]], |content| {
+            let Some((segment, tag)) = content.get_mut(1 + clear.len()..).and_then(<[u8]>::split_last_chunk_mut) else {
                 return;
             };
-            match self.cipher().encrypt_inout_detached(&self.nonce(head).into(), &[], piece.into()) {
+            match self.cipher().encrypt_inout_detached(&self.nonce(head).into(), &[], segment.into()) {
                 Ok(made) => *tag = made.into(),
-                // The cipher refuses only gigabytes. Even then no readable text may leave.
-                Err(_) => piece.fill(0),
+                // The cipher fails only on gigabytes of input. Even then no plaintext may be sent.
+                Err(_) => segment.fill(0),
             }
         })
     }
 
-    /// Decrypts `piece` in place. Returns false, and leaves it as it was, if the tag is wrong.
-    pub(super) fn open(&self, head: Head, piece: &mut [u8], tag: &[u8; TAG_BYTES]) -> bool {
-        self.cipher().decrypt_inout_detached(&self.nonce(head).into(), &[], piece.into(), tag.into()).is_ok()
+    /// Decrypts `segment` in place. Returns false, and leaves it as it was, if the tag is wrong.
+    pub(super) fn open(&self, head: Head, segment: &mut [u8], tag: &[u8; TAG_BYTES]) -> bool {
+        self.cipher().decrypt_inout_detached(&self.nonce(head).into(), &[], segment.into(), tag.into()).is_ok()
     }
 
     fn cipher(&self) -> XChaCha20Poly1305 {

@@ -18,7 +18,7 @@ const KEYCAP: char = '\u{20e3}';
 /// shape.
 pub(super) const VIRAMA: u8 = 9;
 
-/// Checks every character of a name beside its neighbours, and returns the first fault.
+/// Checks every character of a name beside its neighbours, and returns the first error.
 pub(super) fn check_each(name: &str) -> Result<(), NameError> {
     let mut marks = 0;
     for ((at, character), position) in name.char_indices().zip(1..) {
@@ -51,7 +51,7 @@ fn check_one(head: &str, found: CharAt, tail: &str) -> Result<(), NameError> {
     }
 }
 
-/// Whether a character is a mark that takes no room of its own.
+/// Whether a character is a non-spacing combining mark.
 fn is_mark(c: char) -> bool {
     let mark = matches!(c.general_category(), GeneralCategory::NonspacingMark | GeneralCategory::EnclosingMark);
     mark && !is_ignorable(c)
@@ -102,7 +102,7 @@ fn is_pictograph_end(c: char) -> bool {
 }
 
 /// Whether a character has Unicode's property `Default_Ignorable_Code_Point`, and so is not drawn unless something
-/// supports it. Unicode keeps the property stable and has reserved room for characters to come.
+/// supports it. Unicode keeps the property stable and has reserved code points for future characters.
 pub(super) fn is_ignorable(c: char) -> bool {
     matches!(c,
         '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{115f}' | '\u{1160}' | '\u{17b4}' | '\u{17b5}'

@@ -1,7 +1,7 @@
 //! Collisions between names.
 //!
-//! The replicated state machine calls [`punctuation_variants`] and [`differ_by_capital_i_and_l`] on stored keys. So they
-//! use no Unicode tables, and changing their results requires a new rule level.
+//! The replicated state machine calls [`punctuation_variants`] and [`differ_by_capital_i_and_l`] on stored keys. So
+//! they use no Unicode tables, and changing their results requires a new cluster version.
 
 use alloc::string::String;
 use alloc::vec::Vec;

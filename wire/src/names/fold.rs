@@ -11,11 +11,11 @@ use super::chars::{VIRAMA, is_ignorable};
 /// Keys that the state stores beside a user name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Keys {
-    /// Key that finds the name; see [`found_by`].
+    /// Lookup key of the name; see [`found_by`].
     pub fold: String,
-    /// Key of the name's looks; see [`looks_like`].
+    /// Confusable skeleton of the name; see [`looks_like`].
     pub skeleton: String,
-    /// Key that searches compare; see [`search_key`].
+    /// Search key; see [`search_key`].
     pub search: String,
 }
 
@@ -36,8 +36,8 @@ pub fn found_by(name: &str) -> String {
     spaced_once(&folded.collect::<String>())
 }
 
-/// Key of a name's looks. Names that the eye cannot tell apart have the same one. It is the skeleton of Technical
-/// Standard #39, with its case folded afterwards. A capital `I` looks like a small `l`, but a folded one does not.
+/// Confusable skeleton of a name, which visually indistinguishable names share. It is the skeleton of Unicode Technical
+/// Standard #39, case-folded afterwards: a capital `I` looks like a small `l`, but a folded one does not.
 #[must_use]
 pub fn looks_like(name: &str) -> String {
     let skeleton = unicode_security::skeleton(name).default_case_fold().nfkc();
@@ -48,7 +48,7 @@ pub fn looks_like(name: &str) -> String {
         .replace("j\u{307}", "j")
 }
 
-/// Key that searches compare. It is like [`found_by`], but without accents and without strokes through letters.
+/// Search key. It is like [`found_by`], but without accents and without strokes through letters.
 #[must_use]
 pub fn search_key(name: &str) -> String {
     spaced_once(&unaccented(name))

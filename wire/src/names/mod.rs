@@ -1,12 +1,11 @@
-//! Rules for new names, and the keys by which names are compared. They are the same for every node and every client.
+//! Validation of new names, and the keys by which names are compared. All nodes and clients use the same rules.
 //!
-//! *Judging* ([`check`]) is for new names alone. A name that exists is never judged again, because the tables of a
-//! later Unicode version may refuse it.
+//! *Validation* ([`check`]) applies to new names only. An existing name is never validated again, because the tables of
+//! a later Unicode version may reject it.
 //!
-//! *Folding* gives a name three keys (see [`Keys`]): one finds the name, one stands for its looks, and one is for
-//! searches. A key depends on the Unicode tables of a build. Therefore the node that proposes a name computes its keys,
-//! and the log carries them. The state compares the stored keys
-//! (`docs/adr/0023-unicode-name-keys.md`).
+//! *Folding* gives a name three keys (see [`Keys`]): a lookup key, a confusable skeleton, and a search key. A key
+//! depends on the Unicode tables of a build. Therefore the node that proposes a name computes its keys, and the log
+//! carries them. The state compares the stored keys (`docs/adr/0023-unicode-name-keys.md`).
 //!
 //! Two names *collide* if they cannot both be user names (see [`collide`]). A typed name finds the account with which
 //! it collides, so a name that is refused as taken always leads to its owner.
@@ -35,7 +34,7 @@ pub use collision::{collide, differ_by_capital_i_and_l, plain_punctuation, punct
 pub use fold::{Keys, found_by, looks_like, search_key};
 pub use pattern::Pattern;
 
-/// Fault of a name, worded as the end of a sentence that begins with "This user name".
+/// Reason why a name is invalid, worded as the end of a sentence that begins with "This user name".
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NameError {
     /// The name has no characters.
@@ -74,7 +73,7 @@ pub enum NameError {
 /// Checks a new user name.
 ///
 /// # Errors
-/// Returns the first fault of the name.
+/// Returns the first error of the name.
 pub fn check(name: &str) -> Result<(), NameError> {
     check_characters(name)?;
     if is_one_script(name) { Ok(()) } else { Err(NameError::MixedScripts) }
@@ -84,7 +83,7 @@ pub fn check(name: &str) -> Result<(), NameError> {
 /// `Иван (IT)`. A nickname identifies nobody: clients add the user name to one that looks like somebody else's.
 ///
 /// # Errors
-/// Returns the first fault of the name.
+/// Returns the first error of the name.
 pub fn check_nickname(name: &str) -> Result<(), NameError> {
     check_characters(name)?;
     let separates = |c: char| {

@@ -33,8 +33,8 @@ fn written(cell: &str) -> String {
     name
 }
 
-/// Verdict on a new name beside an existing one, and the reason, in the words of the table.
-fn verdict(name: &str, beside: &str) -> (&'static str, String) {
+/// Result of validating a new name beside an existing one, and the reason, as the table words them.
+fn classify(name: &str, beside: &str) -> (&'static str, String) {
     if let Err(error) = check(name) {
         return ("refused", error.to_string());
     }
@@ -49,11 +49,11 @@ fn verdict(name: &str, beside: &str) -> (&'static str, String) {
 }
 
 #[test]
-fn the_table_of_names_holds() {
+fn documented_name_examples_match_the_code() {
     let rows = table();
     assert!(rows.len() >= 60, "{} rows", rows.len());
     let wrong = rows.iter().filter_map(|[name, beside, is, why]| {
-        let (expected, reason) = verdict(name, beside);
+        let (expected, reason) = classify(name, beside);
         let holds = expected == is && (expected == "accepted" || reason.starts_with(why.as_str()));
         (!holds).then(|| std::format!("{name:?} beside {beside:?}: {is}, {why}; it is {expected}, {reason}"))
     });
@@ -96,7 +96,7 @@ fn lengths_count_characters() {
 /// The state holds keys that earlier builds have computed. If new Unicode tables change one of the keys below, nodes
 /// compute other keys for existing names than the stored ones. Read docs/adr/0023 before you change this test.
 #[test]
-fn keys_are_what_databases_hold() {
+fn name_keys_match_the_stored_ones() {
     let check = |name: &str, fold: &str, skeleton: &str, search: &str| {
         let expected = Keys { fold: fold.to_string(), skeleton: skeleton.to_string(), search: search.to_string() };
         assert_eq!(Keys::of(name), expected, "{name}");
@@ -129,7 +129,7 @@ proptest! {
     }
 
     #[test]
-    fn no_text_is_too_odd_to_be_judged(name in "\\PC{0,70}|.{0,70}") {
+    fn validation_never_panics(name in "\\PC{0,70}|.{0,70}") {
         let _ = check(&name);
         let _ = Keys::of(&name);
     }

@@ -1,80 +1,80 @@
-//! Commands of a log entry to the replicated state, and their outcomes.
+//! Commands that log entries apply to the replicated state machine, and their outcomes.
 //!
-//! No command leaves a decision to apply that could differ between replicas. The leader stamps the time, and password
-//! hashes and secrets are made before the command is proposed.
+//! Applying a command is deterministic. The leader assigns the timestamp, and password hashes and secrets are generated
+//! before the command is proposed.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-/// Newest rule level that this build can apply. An entry of a higher level stops the node, because a replica without
-/// the rules must not guess.
+/// Newest cluster version that this build can apply. An entry with a higher version stops the node, which could
+/// otherwise diverge.
 ///
-/// * Level 2 added [`Command::RemoveNode`].
-/// * Level 3 added devices, marks of delivery, cleared views and nicknames. It numbers every change that a user may
-///   come to see.
-/// * Level 4 added [`Command::BindAddress`].
-/// * Level 5 forgets the devices that were logged out longest ago.
-/// * Level 6 gives names their keys ([`Command::Register`]), and reserves the name of a deleted account for a while. It
-///   added messages to an account ([`Command::SendToAccount`]), and recognises late requests of a device
-///   ([`Command::ResumeInLife`]).
-/// * Level 7 notes the keys of nodes ([`Command::SetNodeKey`]).
-/// * Level 8 ends the rights of a session with its device ([`Command::AsDevice`]), and those of a password with the
-///   password ([`Command::WithPassword`]). It gives legacy clients a device ([`Command::EnterLegacy`]), and logs out
-///   unused devices ([`Command::EndUnused`]).
-/// * Level 9 skips numbers that a lost history may have used ([`Command::SkipNumbers`]), and replaces the authority
-///   ([`Command::SetAuthority`]).
-/// * Level 10 deletes messages for their age ([`Command::DeleteOld`]).
-/// * Level 11 lets [`Command::BindAddress`] take a right back.
-/// * Level 12 refuses another write under a number that its device has used ([`Refusal::NumberTaken`]).
-/// * Level 13 finds an account by any name that collides with its own ([`Addressee::Typed`]), and changes which names
-///   collide. It detects the reuse of a token of any age ([`Command::ResumeInFamily`]), and logs out all devices
+/// * Version 2 added [`Command::RemoveNode`].
+/// * Version 3 added devices, delivery receipts, cleared views and nicknames. It assigns a change number to every
+///   user-visible change.
+/// * Version 4 added [`Command::BindAddress`].
+/// * Version 5 prunes the devices that were logged out longest ago.
+/// * Version 6 added name keys ([`Command::Register`]), and temporarily reserves the name of a deleted account. It
+///   added messages addressed to an account ([`Command::SendToAccount`]), and detects delayed resume requests
+///   ([`Command::ResumeWithIncarnation`]).
+/// * Version 7 records node keys ([`Command::SetNodeKey`]).
+/// * Version 8 refuses a session's writes once its device is logged out ([`Command::AsDevice`]), and writes authorized
+///   by a password once that has changed ([`Command::WithPassword`]). It gives legacy clients a device
+///   ([`Command::LoginLegacy`]), and expires unused devices ([`Command::ExpireDevices`]).
+/// * Version 9 skips numbers that a lost history may have used ([`Command::SkipNumbers`]), and added CA rotation
+///   ([`Command::SetCaStage`]).
+/// * Version 10 added message retention ([`Command::ExpireMessages`]).
+/// * Version 11 lets [`Command::BindAddress`] revoke a binding.
+/// * Version 12 refuses a different write under a sequence number that its device has used ([`Refusal::NumberTaken`]).
+/// * Version 13 finds an account by any name that collides with its own ([`Addressee::Typed`]), and changes which names
+///   collide. It detects the reuse of a token of any age ([`Command::ResumeInFamily`]), and can log out all devices
 ///   ([`Command::LogOutAll`]). The end of a CA rotation deletes every join code, and the keys that belong to no member.
-pub const RULE_LEVEL: u16 = 13;
+pub const CLUSTER_VERSION: u16 = 13;
 
-/// First rule level at which a name finds the account with which it collides.
-pub const RULE_LEVEL_COLLISIONS: u16 = 13;
+/// First cluster version at which a name finds the account with which it collides.
+pub const VERSION_NAME_COLLISIONS: u16 = 13;
 
-/// First rule level with token families, and with the commands that evict the thief of a server's disk.
-pub const RULE_LEVEL_EVICTION: u16 = 13;
+/// First cluster version with token families, and with the commands that lock out an attacker who stole a node's disk.
+pub const VERSION_TOKEN_FAMILIES: u16 = 13;
 
-/// First rule level at which a repeated write of a device is compared with the one that was applied.
-pub const RULE_LEVEL_COMPARES: u16 = 12;
+/// First cluster version at which a device's retried write is compared with the one that was applied.
+pub const VERSION_RETRY_CHECK: u16 = 12;
 
-/// First rule level at which an address can lose the right to act for a user before its time.
-pub const RULE_LEVEL_UNBINDS: u16 = 11;
+/// First cluster version at which an address binding can be revoked before it expires.
+pub const VERSION_UNBIND_ADDRESS: u16 = 11;
 
-/// First rule level at which messages are deleted for their age.
-pub const RULE_LEVEL_AGES: u16 = 10;
+/// First cluster version with message retention.
+pub const VERSION_RETENTION: u16 = 10;
 
-/// First rule level at which a restored state skips numbers.
-pub const RULE_LEVEL_SKIPS: u16 = 9;
+/// First cluster version at which a restored state skips numbers.
+pub const VERSION_SKIP_NUMBERS: u16 = 9;
 
-/// First rule level at which every session has a device, and its writes end with that device.
-pub const RULE_LEVEL_ENDS: u16 = 8;
+/// First cluster version at which every session has a device, and its writes fail once that device is logged out.
+pub const VERSION_SESSION_DEVICES: u16 = 8;
 
-/// First rule level at which the authority can be replaced.
-pub const RULE_LEVEL_AUTHORITIES: u16 = 9;
+/// First cluster version with CA rotation.
+pub const VERSION_CA_ROTATION: u16 = 9;
 
-/// First rule level at which the state knows the key of each node.
-pub const RULE_LEVEL_NODE_KEYS: u16 = 7;
+/// First cluster version at which the state records each node's key.
+pub const VERSION_NODE_KEYS: u16 = 7;
 
-/// First rule level at which names carry their keys, and messages can be sent to an account.
-pub const RULE_LEVEL_KEYED: u16 = 6;
+/// First cluster version at which names carry their keys, and messages can be sent to an account.
+pub const VERSION_NAME_KEYS: u16 = 6;
 
-/// First rule level at which the state forgets devices some time after they were logged out.
-pub const RULE_LEVEL_FORGETS: u16 = 5;
+/// First cluster version at which logged-out devices are eventually pruned from the state.
+pub const VERSION_DEVICE_PRUNING: u16 = 5;
 
-/// First rule level at which changes are numbered. Entries of lower levels keep their old rules. So a replica that
-/// applies an old log late has the same state as one that applied it at the time.
-pub const RULE_LEVEL_NUMBERED: u16 = 3;
+/// First cluster version with change numbers. Entries of lower versions keep their old rules, so replaying an old log
+/// produces the same state as applying it at the time.
+pub const VERSION_CHANGE_NUMBERS: u16 = 3;
 
 /// Content of one log entry: the runs of several writers, applied in order under one timestamp.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Batch<'a> {
-    /// Level of the rules that apply, see [`RULE_LEVEL`].
-    pub rule_level: u16,
+    /// Cluster version under which the batch is applied, see [`CLUSTER_VERSION`].
+    pub cluster_version: u16,
     /// Time at which the leader proposed the batch, in milliseconds since 1970, UTC. It is for display and expiry only.
     pub time_ms: u64,
     /// Runs in the order in which they are applied.
@@ -85,10 +85,10 @@ pub struct Batch<'a> {
 /// Source of writes: a device or a node, in one of its epochs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Writer {
-    /// Id of the device. For clients that do not number their writes, it is the id of the node that writes for them.
+    /// Id of the device. For clients without sequence numbers, it is the id of the node that writes for them.
     pub device: u64,
-    /// Number that the writer raises whenever it has lost count. A node does so at each start, and after it gave a
-    /// write up. A higher epoch begins again at sequence number 1, and a lower one is refused.
+    /// Incremented whenever the writer loses track of its sequence numbers. A node does so at each start, and after it
+    /// abandons a write. A higher epoch restarts at sequence number 1, and a lower one is refused.
     pub epoch: u64,
 }
 
@@ -102,14 +102,14 @@ pub struct Run<'a> {
     /// Number of commands, at most [`crate::limits::RUN_COMMANDS_MAX`].
     pub count: u32,
     /// Commands in postcard, one after another. Forwarding and batching never decode them.
-    #[serde(borrow, serialize_with = "super::in_one_piece")]
+    #[serde(borrow, serialize_with = "super::serialize_as_bytes")]
     pub commands: &'a [u8],
 }
 
 /// One write to the replicated state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command<'a> {
-    /// Creates an account, at rule levels where names have no keys.
+    /// Creates an account, at cluster versions without name keys.
     Signup {
         /// User name, unique with exact case. It is checked before the command is proposed.
         username: &'a str,
@@ -118,12 +118,12 @@ pub enum Command<'a> {
         /// Password hash: Argon2id in PHC text form.
         password_hash: &'a str,
     },
-    /// Deletes an account. Its messages stay. Nobody can take its name for [`crate::limits::NAME_REST_MS`].
+    /// Deletes an account. Its messages stay, and its name is reserved for [`crate::limits::NAME_RESERVATION_MS`].
     DeleteAccount {
         /// Id of the account.
         user: u64,
     },
-    /// Sets how many unread messages one request hands over.
+    /// Sets how many unread messages one request delivers.
     SetViewLimit {
         /// Id of the user.
         user: u64,
@@ -134,7 +134,7 @@ pub enum Command<'a> {
     OpenConversation {
         /// Id of the asking user.
         user: u64,
-        /// User name of the other member. The user's own name stands for a notebook.
+        /// User name of the other member. The user's own name selects their notes.
         other: &'a str,
     },
     /// Stores a message in a conversation.
@@ -155,7 +155,7 @@ pub enum Command<'a> {
         /// Numbers of the messages in the conversation.
         numbers: Vec<u64>,
     },
-    /// Raises the read mark. A mark below the stored one changes nothing.
+    /// Advances the read receipt. A value below the stored one changes nothing.
     MarkRead {
         /// Id of the user.
         user: u64,
@@ -164,7 +164,7 @@ pub enum Command<'a> {
         /// Number of the last message read.
         upto: u64,
     },
-    /// Makes a one-time join code valid.
+    /// Registers a one-time join code.
     AddJoinCode {
         /// SHA-256 of the code's secret.
         hash: [u8; 32],
@@ -172,15 +172,15 @@ pub enum Command<'a> {
         /// the code.
         expires_ms: u64,
     },
-    /// Uses up a one-time join code.
+    /// Consumes a one-time join code.
     ConsumeJoinCode {
         /// SHA-256 of the code's secret.
         hash: [u8; 32],
         /// Id of the node that joins with the code. The same node may consume the code again after a lost answer.
         node: u64,
     },
-    /// Excludes a node from the cluster for good. It takes effect when the node is no longer a member, which the leader
-    /// arranges. Until then the votes of the node are still needed.
+    /// Permanently bans a node from the cluster. It takes effect once the leader has removed the node from the
+    /// membership; until then the node's votes are still needed.
     RemoveNode {
         /// Id of the node, which is never used again.
         node: u64,
@@ -189,8 +189,8 @@ pub enum Command<'a> {
         /// Name of the server on which an operator asked for the removal, with the same bound.
         by: &'a str,
     },
-    /// Carries a write of a client's device under the device's own number. It is applied once, however often it arrives
-    /// and through whichever nodes.
+    /// Wraps an idempotent write with its device's sequence number. It is applied once, however often it is retried and
+    /// through whichever nodes.
     ByDevice {
         /// Id of the device.
         device: u64,
@@ -199,23 +199,23 @@ pub enum Command<'a> {
         /// The write in postcard, for the device's user: [`Command::Void`], [`Command::Send`], [`Command::SendTo`],
         /// [`Command::DeleteMessages`], [`Command::ClearView`], [`Command::SetNickname`], [`Command::SetViewLimit`] or
         /// their keyed forms.
-        #[serde(borrow, serialize_with = "super::in_one_piece")]
+        #[serde(borrow, serialize_with = "super::serialize_as_bytes")]
         command: &'a [u8],
     },
-    /// Does nothing, and is refused as malformed. With it a service uses up the number of a write that it cannot hand
-    /// over.
+    /// A no-op that is refused as malformed. The service uses it to consume the sequence number of a write that it
+    /// cannot propose.
     Void,
     /// Stores a message for a user. The direct conversation is created if there is none.
     SendTo {
         /// Id of the sender.
         user: u64,
-        /// User name of the receiver. The sender's own name stands for a notebook.
+        /// User name of the receiver. The sender's own name selects their notes.
         username: &'a str,
         /// Text, as in [`Command::Send`].
         text: &'a str,
     },
-    /// Logs a device in. If the user has [`crate::limits::DEVICES_PER_USER_MAX`] already, the one that has been silent
-    /// longest is logged out.
+    /// Logs a device in. If the user has [`crate::limits::DEVICES_PER_USER_MAX`] already, the least recently used one
+    /// is logged out.
     AddDevice {
         /// Id of the user.
         user: u64,
@@ -247,7 +247,7 @@ pub enum Command<'a> {
         /// SHA-256 of the token's successor.
         new_hash: [u8; 32],
     },
-    /// Logs a device out for good.
+    /// Permanently logs out a device.
     RevokeDevice {
         /// Id of the user, to whom the device must belong.
         user: u64,
@@ -263,19 +263,20 @@ pub enum Command<'a> {
         /// Id of a device that stays logged in, or 0. Only earlier releases name one.
         keep_device: u64,
     },
-    /// Sets the nickname, at rule levels where names have no keys.
+    /// Sets the nickname, at cluster versions where names have no keys.
     SetNickname {
         /// Id of the user.
         user: u64,
         /// Name that others see. It is checked before the command is proposed.
         nickname: &'a str,
     },
-    /// Raises marks. A mark that would not rise is ignored, and so is one in a conversation that the user is not in.
+    /// Advances delivery and read receipts. Updates that would not advance a receipt are ignored, as are those for a
+    /// conversation that the user is not in.
     Mark {
         /// Id of the user.
         user: u64,
-        /// New marks, at most [`crate::limits::ITEMS_PER_REQUEST_MAX`].
-        marks: Vec<Marks>,
+        /// New receipts, at most [`crate::limits::ITEMS_PER_REQUEST_MAX`].
+        marks: Vec<ReceiptUpdate>,
     },
     /// Empties the user's own view of a conversation. Messages that disappear count as read.
     ClearView {
@@ -286,18 +287,18 @@ pub enum Command<'a> {
         /// Number of the last message that disappears.
         upto: u64,
     },
-    /// Lets everybody at an address act for a user, for a while. Legacy gRPC clients carry nothing else from call to
-    /// call. Deleting the account or changing its password ends it.
+    /// Temporarily authorizes every client at an IP address to act as a user, because legacy gRPC calls carry no other
+    /// credential. Deleting the account or changing its password revokes the binding.
     BindAddress {
         /// Id of the user.
         user: u64,
         /// IPv6 address; an IPv4 one is mapped into this form.
         address: [u8; 16],
-        /// Duration in milliseconds, from the entry's time on. Zero ends the right at once.
+        /// Duration in milliseconds, from the entry's timestamp. Zero revokes the binding immediately.
         for_ms: u64,
     },
-    /// Creates an account. It is refused if another account has the name, one with the same key, or one that looks the
-    /// same. An account that was deleted a short time ago counts as well.
+    /// Creates an account. It is refused if another account has the same name, the same key, or a confusable name.
+    /// Recently deleted accounts count as well.
     Register {
         /// User name. It is checked before the command is proposed.
         username: &'a str,
@@ -324,52 +325,52 @@ pub enum Command<'a> {
     SendToAccount {
         /// Id of the sender.
         user: u64,
-        /// Account of the receiver. The sender's own account stands for a notebook.
+        /// Account of the receiver. The sender's own account selects their notes.
         #[serde(borrow)]
         to: Addressee<'a>,
         /// Text, as in [`Command::Send`].
         text: &'a str,
     },
-    /// Logs in with a token like [`Command::ResumeDevice`], for a client that also sends the `life` of its program.
-    ResumeInLife {
+    /// Logs in with a token like [`Command::ResumeDevice`], for a client that also sends the incarnation id of its
+    /// process (`life` on the wire).
+    ResumeWithIncarnation {
         /// Id of the device.
         device: u64,
         /// SHA-256 of the token that the client sent.
         old_hash: [u8; 32],
         /// SHA-256 of the token's successor.
         new_hash: [u8; 32],
-        /// Digest of the device id and the life.
-        life_hash: [u8; 32],
+        /// Digest of the device id and the incarnation id.
+        incarnation_hash: [u8; 32],
     },
-    /// Notes the key by which a node is recognised from then on. Only the first one counts; another key for the same
-    /// node is refused.
+    /// Pins the key that identifies a node from then on. A different key for the same node is refused.
     SetNodeKey {
         /// Id of the node.
         node: u64,
         /// SHA-256 of the node's public key (SubjectPublicKeyInfo, DER).
         key: [u8; 32],
     },
-    /// Carries a write without a number from a session. It is refused once the session's device is logged out.
+    /// Wraps a session's write that has no sequence number. It is refused once the session's device is logged out.
     AsDevice {
         /// Id of the session's device.
         device: u64,
         /// The write in postcard. Any write for one user is allowed, if the device belongs to that user.
-        #[serde(borrow, serialize_with = "super::in_one_piece")]
+        #[serde(borrow, serialize_with = "super::serialize_as_bytes")]
         command: &'a [u8],
     },
-    /// Carries a write that a password allows. It is refused if the account has another password by now, because the
-    /// check comes before the proposal and takes time.
+    /// Wraps a write that a password authorized. It is refused if the password has changed since, because verification
+    /// is slow and precedes the proposal.
     WithPassword {
         /// Id of the account.
         user: u64,
         /// SHA-256 of the stored hash against which the password was checked.
         password: [u8; 32],
         /// The write in postcard. Any write for this account is allowed.
-        #[serde(borrow, serialize_with = "super::in_one_piece")]
+        #[serde(borrow, serialize_with = "super::serialize_as_bytes")]
         command: &'a [u8],
     },
     /// Logs a legacy client in. All legacy clients with the same name are one device of the user.
-    EnterLegacy {
+    LoginLegacy {
         /// Id of the account.
         user: u64,
         /// Random id for the device, used if there is no device of that name yet.
@@ -377,14 +378,14 @@ pub enum Command<'a> {
         /// Address of the client, for the list of devices, at most [`crate::limits::DEVICE_NAME_BYTES_MAX`] bytes.
         name: &'a str,
     },
-    /// Notes that devices are in use. Devices seen less than [`crate::limits::DEVICE_SEEN_MS`] ago are skipped, and so
-    /// are those that are logged out.
+    /// Records that devices are in use. Devices seen less than [`crate::limits::DEVICE_SEEN_MS`] ago are skipped, and
+    /// so are those that are logged out.
     DevicesSeen {
         /// Ids of the devices, at most [`crate::limits::DEVICES_PER_COMMAND_MAX`].
         devices: Vec<u64>,
     },
-    /// Logs out devices that nobody has used for long. Devices that were used since are skipped.
-    EndUnused {
+    /// Device expiry: logs out devices that have been unused for too long. Devices that were used since are skipped.
+    ExpireDevices {
         /// Ids of the devices, at most [`crate::limits::DEVICES_PER_COMMAND_MAX`].
         devices: Vec<u64>,
         /// Milliseconds before the entry's time in which a device must not have been used.
@@ -394,24 +395,23 @@ pub enum Command<'a> {
     /// with this command.
     SkipNumbers {
         /// Random id of the gap, which also decides its length. Each id skips once.
-        life: [u8; 16],
+        gap_id: [u8; 16],
     },
-    /// Moves an authority to its next stage. It is refused while another authority has to move first.
-    SetAuthority {
-        /// Certificate of the authority, DER, at most [`crate::limits::AUTHORITY_BYTES_MAX`] bytes.
+    /// Advances a CA to its next rotation stage. It is refused while another CA has to advance first.
+    SetCaStage {
+        /// Certificate of the CA, DER, at most [`crate::limits::CA_CERTIFICATE_BYTES_MAX`] bytes.
         certificate: &'a [u8],
-        /// Stage that the authority reaches.
-        stage: AuthorityStage,
+        /// Stage that the CA reaches.
+        stage: CaStage,
     },
-    /// Deletes messages that are older than operators want to keep any. Younger ones are skipped, and so are those that
-    /// are deleted already.
-    DeleteOld {
-        /// Ids of the messages, at most [`crate::limits::OLD_MESSAGES_PER_COMMAND_MAX`].
+    /// Retention: deletes messages older than the retention period. Newer or already deleted messages are skipped.
+    ExpireMessages {
+        /// Ids of the messages, at most [`crate::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX`].
         messages: Vec<u64>,
         /// Milliseconds before the entry's time at which a message must have been sent.
         age_ms: u64,
     },
-    /// Logs in with a token like [`Command::ResumeInLife`], and records the token's family. Any other token of that
+    /// Logs in with a token like [`Command::ResumeWithIncarnation`], and records the token's family. Any other token of that
     /// family counts as reused, however long ago it was replaced.
     ResumeInFamily {
         /// Id of the device.
@@ -420,8 +420,8 @@ pub enum Command<'a> {
         old_hash: [u8; 32],
         /// SHA-256 of the token's successor.
         new_hash: [u8; 32],
-        /// Digest of the device id and the life; `None` if the client sent no life.
-        life_hash: Option<[u8; 32]>,
+        /// Digest of the device id and the incarnation id; `None` if the client sent none.
+        incarnation_hash: Option<[u8; 32]>,
         /// Digest of the device id and the prefix that the token shares with its successors.
         family_hash: [u8; 32],
     },
@@ -429,14 +429,14 @@ pub enum Command<'a> {
     LogOutAll,
 }
 
-/// Stages of an authority. At most two authorities exist: the one in force and its successor.
+/// Stages of a CA rotation. At most two CAs exist: the current one and its successor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum AuthorityStage {
-    /// A node has the key of this authority and offers it to the voters. Another offer may replace it.
+pub enum CaStage {
+    /// A node has the key of this CA and offers it to the voters. Another offer may replace it.
     Offered,
-    /// Clients and newcomers receive the pin of this authority. The previous authority is still valid.
+    /// Clients and joining nodes receive the pin of this CA. The previous CA is still valid.
     Adopted,
-    /// This authority is the only one.
+    /// This CA is the only one.
     Sole,
 }
 
@@ -444,40 +444,40 @@ pub enum AuthorityStage {
 /// between builds. Each has at most [`crate::limits::NAME_KEY_BYTES_MAX`] bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NameKeys<'a> {
-    /// Key that finds the name.
+    /// Lookup key of the name.
     pub fold: &'a str,
-    /// Key of the name's looks.
+    /// Confusable skeleton of the name.
     pub skeleton: &'a str,
-    /// Key that searches compare.
+    /// Search key.
     pub search: &'a str,
 }
 
-/// Receiver of a message.
+/// Recipient of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Addressee<'a> {
-    /// The account with this id. It stays right even if somebody else has taken over its name.
+    /// The account with this id, even if another account has since taken its name.
     Account(u64),
     /// The account with this name, or else the only one whose name has this key.
     Named {
-        /// User name, to the letter.
+        /// Exact user name.
         name: &'a str,
-        /// Key that finds the name.
+        /// Lookup key of the name.
         fold: &'a str,
     },
     /// As [`Addressee::Named`], or else the only account whose name collides with this one.
     Typed {
         /// User name as it was typed.
         name: &'a str,
-        /// Key that finds the name.
+        /// Lookup key of the name.
         fold: &'a str,
-        /// Key of the name's looks.
+        /// Confusable skeleton of the name.
         skeleton: &'a str,
     },
 }
 
-/// Marks of a user in one conversation.
+/// A user's delivery and read receipts in one conversation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Marks {
+pub struct ReceiptUpdate {
     /// Id of the conversation.
     pub conversation: u64,
     /// Messages up to this number are on a device of the user.
@@ -487,8 +487,8 @@ pub struct Marks {
 }
 
 impl Command<'_> {
-    /// First rule level that knows this command. In an entry of a lower level the command is refused.
-    pub const fn rule_level(&self) -> u16 {
+    /// First cluster version that supports this command. In an entry of a lower version the command is refused.
+    pub const fn cluster_version(&self) -> u16 {
         match self {
             Command::Signup { .. }
             | Command::DeleteAccount { .. }
@@ -501,21 +501,21 @@ impl Command<'_> {
             | Command::ConsumeJoinCode { .. } => 1,
             Command::RemoveNode { .. } => 2,
             Command::BindAddress { .. } => 4,
-            Command::SendToAccount { to: Addressee::Typed { .. }, .. } => RULE_LEVEL_COLLISIONS,
+            Command::SendToAccount { to: Addressee::Typed { .. }, .. } => VERSION_NAME_COLLISIONS,
             Command::Register { .. }
             | Command::SetNicknameKeyed { .. }
             | Command::SendToAccount { .. }
-            | Command::ResumeInLife { .. } => RULE_LEVEL_KEYED,
-            Command::SetNodeKey { .. } => RULE_LEVEL_NODE_KEYS,
+            | Command::ResumeWithIncarnation { .. } => VERSION_NAME_KEYS,
+            Command::SetNodeKey { .. } => VERSION_NODE_KEYS,
             Command::AsDevice { .. }
             | Command::WithPassword { .. }
-            | Command::EnterLegacy { .. }
+            | Command::LoginLegacy { .. }
             | Command::DevicesSeen { .. }
-            | Command::EndUnused { .. } => RULE_LEVEL_ENDS,
-            Command::SkipNumbers { .. } => RULE_LEVEL_SKIPS,
-            Command::SetAuthority { .. } => RULE_LEVEL_AUTHORITIES,
-            Command::DeleteOld { .. } => RULE_LEVEL_AGES,
-            Command::ResumeInFamily { .. } | Command::LogOutAll => RULE_LEVEL_EVICTION,
+            | Command::ExpireDevices { .. } => VERSION_SESSION_DEVICES,
+            Command::SkipNumbers { .. } => VERSION_SKIP_NUMBERS,
+            Command::SetCaStage { .. } => VERSION_CA_ROTATION,
+            Command::ExpireMessages { .. } => VERSION_RETENTION,
+            Command::ResumeInFamily { .. } | Command::LogOutAll => VERSION_TOKEN_FAMILIES,
             _ => 3,
         }
     }
@@ -540,26 +540,26 @@ impl Command<'_> {
             | Command::BindAddress { user, .. }
             | Command::SetNicknameKeyed { user, .. }
             | Command::SendToAccount { user, .. }
-            | Command::EnterLegacy { user, .. } => Some(user),
+            | Command::LoginLegacy { user, .. } => Some(user),
             Command::Signup { .. }
             | Command::AddJoinCode { .. }
             | Command::ConsumeJoinCode { .. }
             | Command::RemoveNode { .. }
             | Command::SetNodeKey { .. }
-            | Command::SetAuthority { .. }
+            | Command::SetCaStage { .. }
             | Command::ByDevice { .. }
             | Command::Void
             | Command::ResumeDevice { .. }
             | Command::Register { .. }
-            | Command::ResumeInLife { .. }
+            | Command::ResumeWithIncarnation { .. }
             | Command::ResumeInFamily { .. }
             | Command::LogOutAll
             | Command::AsDevice { .. }
             | Command::WithPassword { .. }
             | Command::DevicesSeen { .. }
-            | Command::EndUnused { .. }
+            | Command::ExpireDevices { .. }
             | Command::SkipNumbers { .. }
-            | Command::DeleteOld { .. } => None,
+            | Command::ExpireMessages { .. } => None,
         }
     }
 }
@@ -576,7 +576,7 @@ pub enum Chat<'a> {
 /// Outcome of one command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
-    /// The command was carried out, and there is nothing more to report.
+    /// The command was executed, and there is nothing more to report.
     Done,
     /// The account was created.
     UserCreated {
@@ -659,17 +659,17 @@ pub enum Refusal {
     /// An old token was used although its successor had been used. Two programs hold tokens of the device, so it was
     /// logged out.
     TokenReused,
-    /// The number of a device's write is neither the next one nor among the last ones. It differs from
+    /// The sequence number of a device's write is neither the next one nor a recent one. It differs from
     /// [`Refusal::SequenceGap`], after which a node discards its own numbers.
     DeviceSequenceGap,
-    /// The request to resume arrived after a later one of the same run of the same program.
-    Overtaken,
-    /// The state knows the node by another key.
+    /// The resume request arrived after a later one from the same client incarnation.
+    Superseded,
+    /// The state has a different key for the node.
     OtherKey,
-    /// The account has another password than the one that was checked.
+    /// The password has changed since it was verified.
     PasswordChanged,
-    /// Another authority has to reach its next stage first.
-    OutOfTurn,
-    /// The device has used this number for another write.
+    /// Another CA has to reach its next stage first.
+    CaStageConflict,
+    /// The device has used this sequence number for a different write.
     NumberTaken,
 }

@@ -32,15 +32,15 @@ pub enum Payload<'a> {
     /// No content. A new leader commits such an entry first.
     Blank,
     /// An encoded [`super::command::Batch`]. It stays in bytes, so that storing and sending never decode it.
-    Batch(#[serde(borrow, serialize_with = "super::in_one_piece")] &'a [u8]),
+    Batch(#[serde(borrow, serialize_with = "super::serialize_as_bytes")] &'a [u8]),
     /// A change of the cluster's members.
     Membership(Membership),
 }
 
-/// Members of a cluster, with their addresses and their right to vote.
+/// Cluster membership: the nodes, their addresses, and which of them are voters.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Membership {
-    /// One set of voters, or two during a change. In a change a majority of each set must agree.
+    /// One set of voters, or two during a change (joint consensus), when a majority of each set must agree.
     pub configs: Vec<Vec<u64>>,
     /// All members, voters and learners, sorted by id.
     pub nodes: Vec<Member>,
@@ -49,7 +49,7 @@ pub struct Membership {
 /// One member of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Member {
-    /// Id of the node. It is drawn when the data directory is made, and never used again.
+    /// Id of the node. It is chosen at random when the data directory is created, and never reused.
     pub id: u64,
     /// Address for clients (TCP) and peers (UDP), `HOST:PORT`.
     pub address: String,

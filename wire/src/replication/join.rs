@@ -1,4 +1,4 @@
-//! Messages by which a new node joins. A connection without a certificate may carry nothing else.
+//! The join protocol for new nodes. A connection without a client certificate may carry nothing else.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -7,14 +7,14 @@ use serde::{Deserialize, Serialize};
 
 use super::entry::Member;
 
-/// First message of the newcomer, after it has checked the pin of the cluster's key.
+/// First message of the joining node, after it has checked the pin of the cluster's key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinRequest {
     /// Secret half of the one-time code. Never logged.
     pub secret: Vec<u8>,
     /// Certificate request (PKCS #10, DER).
     pub csr: Vec<u8>,
-    /// The newcomer as it wants to be listed. An address without a host (`:PORT`) stands for the address that the
+    /// The joining node as it wants to be listed. An address without a host (`:PORT`) stands for the address that the
     /// request came from.
     pub member: Member,
     /// Whether an operator chose the name. Otherwise it is the machine's host name, and several machines may have the
@@ -22,69 +22,69 @@ pub struct JoinRequest {
     pub named: bool,
 }
 
-/// Question to a newcomer at the address under which it wants to be listed. The leader sends it before the join code is
-/// used up. On this connection the newcomer has proven that it holds the key of its certificate request.
+/// Reachability check of the address that a joining node wants to advertise. The leader sends it before the join code
+/// is consumed. On this connection the joining node has proven that it holds the key of its certificate request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Probe {
     /// Address of the asking node, as the members list it.
     pub leader: String,
 }
 
-/// The newcomer's answer to a [`Probe`].
+/// The joining node's answer to a [`Probe`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProbeReply {
-    /// Error with which the newcomer failed to reach [`Probe::leader`]; `None` if it reached the leader.
+    /// Error with which the joining node failed to reach [`Probe::leader`]; `None` if it reached the leader.
     pub failed: Option<String>,
 }
 
 /// Answer to a [`JoinRequest`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum JoinReply {
-    /// The newcomer may join.
+    /// The joining node may join.
     Admitted {
         /// Id of the cluster, which is also the name in its certificates.
         cluster_id: String,
         /// Name that the operator gave the cluster.
         cluster_name: String,
-        /// Certificate for the newcomer's key, DER.
+        /// Certificate for the joining node's key, DER.
         certificate: Vec<u8>,
-        /// Address under which the others will list the newcomer.
+        /// Address under which the others will list the joining node.
         address: String,
         /// Members at this moment.
         members: Vec<Member>,
     },
-    /// The newcomer may not join.
+    /// The joining node may not join.
     Refused(JoinRefusal),
 }
 
-/// Frame after a [`JoinReply::Admitted`], if the newcomer asks over `samira-join/2`. It names the members that the
-/// newcomer trusts until it has the cluster's log.
+/// Frame after a [`JoinReply::Admitted`], if the joining node asks over `samira-join/2`. It names the members that the
+/// joining node trusts until it has the cluster's log.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Acquaintances {
+pub struct KnownPeers {
     /// Ids of members, each with the SHA-256 of its public key.
     pub keys: Vec<(u64, [u8; 32])>,
-    /// Endorsement for members that do not know the newcomer yet when it dials them.
-    pub endorsement: Option<Endorsement>,
+    /// Cross-signature to present to members that do not know the joining node yet.
+    pub cross_signature: Option<CrossSignature>,
 }
 
-/// Frame after the [`Acquaintances`]. It has the authorities that may have signed the newcomer's certificate, which
-/// need not be the one of the join code.
+/// Frame after the [`KnownPeers`]. It lists the CAs that may have signed the joining node's certificate, which need not
+/// be the CA of the join code.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Authorities {
-    /// Certificates of the authorities in force, DER; empty while the cluster has its first.
+pub struct CaCertificates {
+    /// Certificates of the current CAs, DER; empty until the first CA rotation.
     pub certificates: Vec<Vec<u8>>,
 }
 
-/// Signed statement of a member that a key belongs to another node.
+/// A member's signed statement that a key belongs to another node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Endorsement {
+pub struct CrossSignature {
     /// Certificate of the member, DER.
     pub by: Vec<u8>,
     /// Certificate for the other node's key and names, DER, signed with the member's key.
     pub certificate: Vec<u8>,
 }
 
-/// Reason why a newcomer may not join.
+/// Reason why a joining node may not join.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum JoinRefusal {
     /// This cluster never issued the code.
@@ -93,36 +93,36 @@ pub enum JoinRefusal {
     CodeExpired,
     /// Another node has used the code.
     CodeUsed,
-    /// The certificate request is damaged, or its own key has not signed it.
+    /// The certificate request is malformed, or is not signed with its own key.
     BadRequest,
     /// The cluster cannot decide now, because it has no majority or too many join requests.
     Busy {
-        /// Explanation for the operator of the newcomer.
+        /// Explanation for the operator of the joining node.
         reason: String,
     },
-    /// The newcomer's id belongs to a node that was removed.
+    /// The joining node's id belongs to a node that was removed.
     Removed,
-    /// A running member has the newcomer's name or address.
+    /// A running member has the joining node's name or address.
     Taken {
         /// Name of that member.
         name: String,
         /// Address of that member.
         address: String,
     },
-    /// The leader cannot reach the newcomer at the address under which it would be listed.
+    /// The leader cannot reach the joining node at the address under which it would be listed.
     Unreached {
         /// Address that failed, `HOST:PORT`.
         address: String,
         /// The word `UDP` (for servers) or `TCP` (for clients), and the error.
         reason: String,
     },
-    /// The newcomer cannot reach the leader.
+    /// The joining node cannot reach the leader.
     OneWay {
         /// Name of the leader.
         name: String,
         /// Address of the leader.
         address: String,
-        /// Error that the newcomer reported.
+        /// Error that the joining node reported.
         reason: String,
     },
 }

@@ -1,14 +1,14 @@
 //! Messages between the nodes of a cluster, and the entries of their logs.
 //!
-//! Every value is postcard after one version byte ([`VERSION`]), by which a node distinguishes a newer peer or file
-//! from damage. Postcard does not describe itself. Variants and fields are therefore only ever appended, and any other
-//! change is a new version. No type here belongs to openraft; the node converts them. So an upgrade of the consensus
-//! library changes no byte on disk or on a link.
+//! Every value is one version byte ([`VERSION`]) followed by postcard. The version lets a node tell a newer peer or
+//! file from corruption. Postcard is not self-describing, so variants and fields are only ever appended, and any other
+//! change needs a new version. No type here belongs to openraft; the node converts them, so upgrading openraft changes
+//! no byte on disk or on the network.
 //!
 //! * [`entry`]: log entries.
 //! * [`command`]: the commands in an entry, and their outcomes.
-//! * [`rpc`]: requests and replies between admitted nodes.
-//! * [`join`]: the way of a new node into the cluster.
+//! * [`rpc`]: requests and replies between members.
+//! * [`join`]: the join protocol for new nodes.
 
 pub mod command;
 pub mod entry;
@@ -36,7 +36,7 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 }
 
 /// Writes bytes with one copy. serde would write a slice byte by byte, to the same result in postcard.
-fn in_one_piece<S: serde::Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+fn serialize_as_bytes<S: serde::Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_bytes(bytes)
 }
 

@@ -1,5 +1,5 @@
-//! Requests and replies between admitted nodes. One QUIC stream serves one purpose, and requests and replies alternate
-//! on it. Each is its length as a big-endian `u32`, and that many bytes of versioned postcard.
+//! RPCs between cluster members. Each QUIC stream serves one purpose, and requests and replies alternate on it. Each
+//! message is its length as a big-endian `u32`, followed by that many bytes of versioned postcard.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::command::{Outcome, Run};
 use super::entry::{Entry, LogId, Member, Membership};
-use super::join::Endorsement;
+use super::join::CrossSignature;
 
-/// A vote, by which a node promises to follow a candidate or leader.
+/// A Raft vote: the candidate or leader that a node follows in a term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Vote {
     /// Term of the vote.
@@ -21,48 +21,48 @@ pub struct Vote {
     pub committed: bool,
 }
 
-/// First frame on every connection between nodes, in both directions.
+/// Peer handshake: the first frame on every connection between nodes, in both directions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
     /// Id of the sending node, for which its certificate must be valid.
     pub node: u64,
-    /// Newest rule level that the sender can apply.
-    pub rule_level: u16,
-    /// Process of the sender.
-    pub life: Life,
-    /// End of the sender's log on disk, which never goes back. After a leader has cut the log off, it has that leader's
-    /// id and the index before the cut. The next appended entry replaces it.
+    /// Newest cluster version that the sender can apply.
+    pub cluster_version: u16,
+    /// Incarnation of the sender.
+    pub incarnation: Incarnation,
+    /// End of the sender's durable log, which never decreases. After a leader has truncated the log, it has that
+    /// leader's id and the index before the truncation. The next appended entry replaces it.
     pub end: Option<LogId>,
-    /// Last known process and promise of the receiver, from earlier lives of both nodes.
-    pub remembered: Option<Remembered>,
-    /// Whether the sender's operator trusts its data directory, even if the directory is older than the node's
-    /// promises.
+    /// The receiver's last known incarnation and acknowledged index, which persist across restarts of both nodes.
+    pub last_known: Option<LastKnown>,
+    /// Whether the sender's operator has overridden the rollback guard, trusting the data directory even if it lacks
+    /// entries that the node acknowledged.
     pub trusted: bool,
 }
 
-/// Frame after the [`Hello`] of the node that dials. The other node reads it only if it does not know the sender.
+/// Frame after the dialling node's [`Hello`]. The other node reads it only if it does not know the sender.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Endorsements {
-    /// Endorsements, each by another member, at most [`crate::limits::ENDORSEMENTS_MAX`].
-    pub all: Vec<Endorsement>,
+pub struct CrossSignatures {
+    /// Cross-signatures, each by a different member, at most [`crate::limits::CROSS_SIGNATURES_MAX`].
+    pub all: Vec<CrossSignature>,
 }
 
-/// One process of a server, from its start to its end.
+/// Identifies one run of a node's process, from start to exit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Life {
-    /// Number that each start raises. It is on disk before the process sends anything.
-    pub incarnation: u64,
-    /// Random id of the process. Two ids with the same incarnation prove that a data directory was copied.
+pub struct Incarnation {
+    /// Incremented at each start, and persisted before the process sends anything.
+    pub number: u64,
+    /// Random id of the process. Two ids with the same number prove that a data directory was cloned.
     pub id: [u8; 16],
 }
 
-/// Knowledge of a node about another one, from earlier connections.
+/// What a node has recorded about a peer on earlier connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Remembered {
-    /// Latest process of the other node.
-    pub life: Life,
-    /// Last entry that the other node has promised to have on disk.
-    pub promised: Option<LogId>,
+pub struct LastKnown {
+    /// Latest incarnation of the peer.
+    pub incarnation: Incarnation,
+    /// Last entry that the peer has acknowledged as durable.
+    pub acked: Option<LogId>,
 }
 
 /// Request from one node to another.
@@ -95,7 +95,7 @@ pub enum PeerRequest<'a> {
         /// Description of the content.
         header: SnapshotHeader,
     },
-    /// Hands writes to the leader, which proposes them.
+    /// Forwards writes to the leader, which proposes them.
     Forward {
         /// Runs, which stay in this order.
         #[serde(borrow)]
@@ -103,46 +103,45 @@ pub enum PeerRequest<'a> {
     },
     /// Asks for the log index that a replica must have applied before it answers a read that begins now.
     ReadIndex,
-    /// Asks for the private key of the cluster's authority. Only voters receive it.
+    /// Asks for the private key of the cluster's CA. Only voters receive it.
     CaKey,
     /// Announces a new address of the sender.
     Announce {
         /// The sender as it wants to be listed.
         member: Member,
     },
-    /// Hands a newcomer's join request to the leader, from a node that does not lead.
+    /// Forwards a join request from a follower to the leader.
     Join {
         /// An encoded [`super::join::JoinRequest`].
         #[serde(borrow)]
         request: &'a [u8],
     },
-    /// Removes a member for good. The answer comes when the node is removed. A repetition does no harm.
+    /// Permanently removes a member. The reply is sent once the node is removed. Idempotent.
     Remove {
         /// Id of the member.
         node: u64,
         /// Name of the server on which an operator asked for the removal.
         by: &'a str,
     },
-    /// Asks whether the receiver would vote for the sender. This comes before a term is raised.
+    /// Pre-vote: asks whether the receiver would vote for the sender, before the sender increments its term.
     PreVote {
         /// End of the sender's log.
         last_log_id: Option<LogId>,
         /// Leader whose process is known to have died; `None` if the sender has another reason.
         dead: Option<u64>,
     },
-    /// Carries presence and typing. Nothing of it is stored, and nothing depends on its arrival.
-    Whispers {
-        /// Whispers in the order in which they happened.
-        whispers: Vec<Whisper>,
+    /// Gossips presence, typing and failed logins. Delivery is best-effort, and nothing is stored.
+    Gossip {
+        /// Events in the order in which they happened.
+        events: Vec<GossipEvent>,
     },
-    /// Carries hashes of the sender's state, which the receiver compares with its own. The answer is
+    /// Divergence check: hashes of the sender's state, which the receiver compares with its own. The reply is
     /// [`PeerReply::Done`].
-    States {
+    StateHashes {
         /// Indices of applied entries, each with the hash of the state after it.
-        places: Vec<(u64, [u8; 32])>,
+        hashes: Vec<(u64, [u8; 32])>,
     },
-    /// Asks whether the receiver has a link to a node. A receiver that is asked about itself proves with any answer
-    /// that it runs.
+    /// Asks whether the receiver has a link to a node. If it is asked about itself, any reply proves that it is alive.
     Reaches {
         /// Id of the node.
         node: u64,
@@ -155,30 +154,30 @@ pub enum PeerRequest<'a> {
         /// Addresses of members, at most [`crate::limits::ADDRESSES_MAX`].
         known: Vec<KnownAddress>,
     },
-    /// Asks the receiver to endorse the sender's key.
-    Endorse {
+    /// Asks the receiver to cross-sign the sender's key.
+    CrossSign {
         /// Certificate request for the key (PKCS #10, DER).
         #[serde(borrow)]
         request: &'a [u8],
     },
-    /// Reports that the sender's disk is low, or has room again. The answer is [`PeerReply::Done`].
+    /// Reports that the sender is low on disk space, or no longer is. The reply is [`PeerReply::Done`].
     DiskLow {
         /// Whether the disk is low.
         low: bool,
     },
-    /// Asks for the private key of one authority. Only voters receive it. The answer is [`PeerReply::CaKey`].
-    AuthorityKey {
-        /// Pin of the authority: the first half of the SHA-256 of its public key.
+    /// Asks for the private key of one CA. Only voters receive it. The answer is [`PeerReply::CaKey`].
+    CaKeyByPin {
+        /// Pin of the CA: the first half of the SHA-256 of its public key.
         pin: [u8; 16],
     },
-    /// Reports that the sender, which leads, is about to stop. The receiver stands for election at once. The answer is
+    /// Leader transfer: the leader is about to stop, and the receiver starts an election immediately. The reply is
     /// [`PeerReply::Done`].
     Resign,
     /// Carries the sender's settings, and asks for the receiver's. The answer is [`PeerReply::Settings`].
     Settings(ClusterSettings),
     /// Reports that fsync is slow on the sender's disk, or fast again. The answer is [`PeerReply::Done`].
     DiskSlow {
-        /// Present fsync latency in milliseconds; `None` if the disk is not slow any more.
+        /// Current fsync latency in milliseconds; `None` if the disk is not slow any more.
         fsync_ms: Option<u32>,
     },
 }
@@ -186,7 +185,7 @@ pub enum PeerRequest<'a> {
 /// Settings of one node that should be the same on all nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterSettings {
-    /// Days for which messages are kept, 0 for ever.
+    /// Message retention in days, 0 for unlimited.
     pub message_days: u32,
     /// Value of `message_days` that an operator has confirmed on this node, 0 if none.
     pub confirmed_message_days: u32,
@@ -205,21 +204,21 @@ pub struct KnownAddress {
     pub address: String,
 }
 
-/// Notice between nodes that is never stored.
+/// An ephemeral event that nodes gossip to each other. It is never stored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Whisper {
-    /// Lists all users who are connected to the sender, at most [`crate::limits::WHISPERED_USERS_MAX`].
-    Everybody {
+pub enum GossipEvent {
+    /// Lists all users who are connected to the sender, at most [`crate::limits::GOSSIP_USERS_MAX`].
+    OnlineUsers {
         /// Ids of the users.
         users: Vec<u64>,
     },
     /// A user has connected to the sender.
-    Came {
+    Online {
         /// Id of the user.
         user: u64,
     },
     /// A user has disconnected from the sender, and stayed away for a while.
-    Left {
+    Offline {
         /// Id of the user.
         user: u64,
     },
@@ -234,46 +233,44 @@ pub enum Whisper {
         /// Ids of the conversation's members.
         audience: Vec<u64>,
     },
-    /// A wrong password was given. Nodes of earlier releases cannot decode a request that contains this.
-    Guessed {
+    /// A login failed with a wrong password. Nodes of earlier releases cannot decode a request that contains this.
+    LoginFailed {
         /// Number that is computed from the name of the account. No account of that name needs to exist.
         account: u64,
-        /// Network of the client: an IPv4 address in its IPv6 form, or the first half of an IPv6 address.
+        /// Subnet of the client: an IPv4 address in its IPv6 form, or the first half of an IPv6 address.
         network: [u8; 16],
         /// Id of the account's device that sent the password; 0 if unknown.
         device: u64,
     },
     /// Somebody has logged in. Only earlier releases send this, and it is ignored.
-    Entered {
-        /// Number of the account, as in [`Whisper::Guessed`].
+    LoginSucceeded {
+        /// Number of the account, as in [`GossipEvent::LoginFailed`].
         account: u64,
-        /// Network of the client, as in [`Whisper::Guessed`].
+        /// Network of the client, as in [`GossipEvent::LoginFailed`].
         network: [u8; 16],
         /// Id of the device; 0 for none.
         device: u64,
     },
     /// The owner of an account was notified of all wrong passwords so far. Nodes of earlier releases cannot decode a
     /// request that contains this.
-    // Dumps of released messages have this name.
-    #[serde(rename = "Told")]
     Notified {
-        /// Number of the account, as in [`Whisper::Guessed`].
+        /// Number of the account, as in [`GossipEvent::LoginFailed`].
         account: u64,
     },
 }
 
-impl Whisper {
-    /// Whether the whisper is about presence or typing, so that earlier releases can decode it.
+impl GossipEvent {
+    /// Whether the event is about presence or typing, so that earlier releases can decode it.
     #[must_use]
-    pub const fn is_about_people(&self) -> bool {
-        !matches!(self, Self::Guessed { .. } | Self::Entered { .. } | Self::Notified { .. })
+    pub const fn is_presence_or_typing(&self) -> bool {
+        !matches!(self, Self::LoginFailed { .. } | Self::LoginSucceeded { .. } | Self::Notified { .. })
     }
 }
 
 /// Reply of a node to a [`PeerRequest`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PeerReply {
-    /// Answers [`PeerRequest::Vote`] with the node's present vote.
+    /// Answers [`PeerRequest::Vote`] with the node's current vote.
     Vote {
         /// Vote that the answering node holds now.
         vote: Vote,
@@ -299,16 +296,16 @@ pub enum PeerReply {
         /// Log index up to which entries must be applied.
         index: u64,
     },
-    /// Answers [`PeerRequest::CaKey`] and [`PeerRequest::AuthorityKey`].
+    /// Answers [`PeerRequest::CaKey`] and [`PeerRequest::CaKeyByPin`].
     CaKey {
         /// Private key, PEM. Never logged.
         pem: String,
     },
-    /// The request was carried out, and there is nothing more to report.
+    /// The request was executed, and there is nothing more to report.
     Done,
     /// Answers [`PeerRequest::Join`] with the leader's decision.
     Join {
-        /// An encoded [`super::join::JoinReply`] for the newcomer.
+        /// An encoded [`super::join::JoinReply`] for the joining node.
         reply: Vec<u8>,
     },
     /// The answering node is not the leader.
@@ -316,22 +313,22 @@ pub enum PeerReply {
         /// Id of the leader, if the answering node knows it.
         leader: Option<u64>,
     },
-    /// The answering node has too much to do. The sender may ask again later.
+    /// The answering node is overloaded. The sender may retry later.
     Overloaded,
     /// The request failed, and would fail again at once.
     Failed {
         /// Explanation for the log of the asking node.
         reason: String,
     },
-    /// Answers [`PeerRequest::Remove`]. The node is no member any more, and no member accepts its messages.
+    /// Answers [`PeerRequest::Remove`]. The node is no longer a member, and no member accepts its messages.
     Removed {
         /// Number of voters that are left.
         voters: u32,
     },
     /// Answers [`PeerRequest::PreVote`] without a change to any vote.
     PreVote {
-        /// Whether the answering node would vote for the sender. It does if it has no leader, and if its own log does
-        /// not go further.
+        /// Whether the answering node would vote for the sender. It would if it has no leader and its own log is not
+        /// more up to date.
         granted: bool,
     },
     /// Answers [`PeerRequest::Reaches`] with yes or no.
@@ -339,7 +336,7 @@ pub enum PeerReply {
         /// Whether the answering node has a link to the node in question.
         linked: bool,
     },
-    /// Answers [`PeerRequest::Clock`] with the present time of the node.
+    /// Answers [`PeerRequest::Clock`] with the current time of the node.
     Clock {
         /// Time on the machine's clock, in milliseconds since 1970, UTC.
         time_ms: u64,
@@ -347,8 +344,8 @@ pub enum PeerReply {
         /// certainly wrong.
         stamp_ms: u64,
     },
-    /// Answers [`PeerRequest::Endorse`] with a signed statement about the key.
-    Endorsed(Endorsement),
+    /// Answers [`PeerRequest::CrossSign`] with a cross-signature for the key.
+    CrossSigned(CrossSignature),
     /// Answers [`PeerRequest::Settings`] with the settings of the answering node.
     Settings(ClusterSettings),
 }
@@ -356,9 +353,9 @@ pub enum PeerReply {
 /// Outcome of an append, in the terms of Raft.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AppendOutcome {
-    /// All entries are flushed to disk.
+    /// All entries are fsynced.
     Success,
-    /// The entries up to this one are flushed to disk.
+    /// The entries up to this one are fsynced.
     Partial(Option<LogId>),
     /// The receiver has another entry before the first one sent.
     Conflict,
@@ -383,20 +380,18 @@ pub struct SnapshotHeader {
     pub sha256: [u8; 32],
 }
 
-/// One datagram between admitted nodes: a heartbeat, or its answer. Datagrams pass the data that waits in the link's
-/// streams. A lost one is not repeated, because the next one follows soon.
+/// A datagram between members: a heartbeat or its acknowledgement. Datagrams bypass data queued on the link's streams.
+/// A lost one is not retransmitted, because the next one follows soon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Datagram {
-    /// The leader still leads, while one of its appends takes long.
+    /// Asserts leadership while an append is taking long.
     Heartbeat {
         /// Vote of the leader.
         vote: Vote,
         /// Last entry that a quorum has.
         leader_commit: Option<LogId>,
     },
-    /// The receiver of a heartbeat answers.
-    // Dumps of released messages have this name.
-    #[serde(rename = "Heard")]
+    /// Acknowledges a heartbeat.
     Acknowledged {
         /// Vote that the answering node holds now: the leader's, or a newer one.
         vote: Vote,

@@ -83,7 +83,7 @@ impl<'s, S: Sink> Format for Serializer<'s, S> {
         self.0.write(&[tag::NULL])
     }
 
-    /// Writes the tag and room for the count, which [`Container`] fills in.
+    /// Writes the tag and a placeholder for the count, which [`Container`] fills in.
     fn open(self, kind: Kind, _: usize) -> Result<Self::Container, EncodeError> {
         let tag = if kind == Kind::Array { tag::ARRAY } else { tag::DICTIONARY };
         self.0.write(&[tag, 0, 0, 0, 0])?;

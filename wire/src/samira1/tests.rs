@@ -30,7 +30,7 @@ fn unhex(text: &str) -> Vec<u8> {
 }
 
 #[test]
-fn values_look_as_the_original_encodes_them() {
+fn encoding_matches_the_original_system() {
     // From the worked examples of the original's encoder.
     #[derive(Serialize)]
     struct Mixed {
@@ -93,7 +93,7 @@ fn booleans_are_read_from_both_tags() {
 }
 
 #[test]
-fn malformed_bytes_say_where() {
+fn decode_errors_report_the_offset() {
     let check = |bytes: &str, at, kind| {
         assert_eq!(from_slice::<IgnoredAny>(&unhex(bytes)).map(drop), Err(DecodeError { at, kind }), "{bytes}");
     };
@@ -127,7 +127,7 @@ fn nesting_is_bounded() {
 }
 
 #[test]
-fn a_slice_is_written_up_to_the_end_and_not_past_it() {
+fn encoder_fills_but_never_overruns_a_slice() {
     let expected = unhex("06 00000002 02 00000001 01 00000001 61");
     let mut out = [0xaa; 32];
     assert_eq!(CODEC.encode(&(1, "a"), &mut out), Ok(expected.len()));
@@ -139,7 +139,7 @@ fn a_slice_is_written_up_to_the_end_and_not_past_it() {
 }
 
 #[test]
-fn type_errors_name_the_place_and_the_type() {
+fn type_errors_report_offset_and_type() {
     #[derive(Debug, PartialEq, Deserialize)]
     struct Point {
         x: i32,

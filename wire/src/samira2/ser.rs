@@ -213,7 +213,7 @@ impl<S: Sink> encode::Container for Container<'_, S> {
     #[inline(always)]
     fn finish(self) -> Result<(), EncodeError> {
         match self.head {
-            Some(head) if head.announced != self.count => put_right(self.sink, head, self.count),
+            Some(head) if head.announced != self.count => fix_head(self.sink, head, self.count),
             _ => Ok(()),
         }
     }
@@ -222,7 +222,7 @@ impl<S: Sink> encode::Container for Container<'_, S> {
 /// Corrects the head of a container that has more or fewer items than announced.
 #[cold]
 #[inline(never)]
-fn put_right<S: Sink>(sink: &mut S, Head { kind, at, announced }: Head, count: usize) -> Result<(), EncodeError> {
+fn fix_head<S: Sink>(sink: &mut S, Head { kind, at, announced }: Head, count: usize) -> Result<(), EncodeError> {
     replace_head(sink, at, 1 + head(kind, announced).1.len, head(kind, count))
 }
 

@@ -57,7 +57,7 @@ fn unhex(text: &str) -> Vec<u8> {
 }
 
 #[test]
-fn integers_take_as_few_bytes_as_they_can() {
+fn integers_use_the_shortest_encoding() {
     // Both sides of every boundary.
     for (number, bytes) in [
         (0, "00"),
@@ -102,7 +102,7 @@ fn integers_take_as_few_bytes_as_they_can() {
 }
 
 #[test]
-fn other_values_look_as_described() {
+fn other_values_encode_as_specified() {
     assert_eq!(value(""), unhex("40"));
     assert_eq!(value("é"), unhex("42 c3a9"));
     assert_eq!(value('é'), unhex("42 c3a9"));
@@ -172,7 +172,7 @@ fn keys_of_older_and_newer_peers_are_understood() {
 }
 
 #[test]
-fn lengths_that_serde_does_not_know_are_put_right() {
+fn unknown_or_wrong_lengths_are_patched() {
     /// List that announces a number of items of its own choice, right or wrong.
     struct Liar<'a>(&'a [u8], Option<usize>);
 
@@ -246,7 +246,7 @@ fn enums_take_both_forms() {
 }
 
 #[test]
-fn only_the_one_form_of_a_value_is_read() {
+fn rejects_non_canonical_encodings() {
     let check = |bytes: &str, at, kind| {
         let bytes = message(&unhex(bytes));
         assert_eq!(read::<IgnoredAny>(&bytes).map(drop), Err(DecodeError { at, kind }), "{bytes:02x?}");
@@ -302,7 +302,7 @@ fn nesting_is_bounded() {
 }
 
 #[test]
-fn type_errors_name_the_place_and_the_type() {
+fn type_errors_report_offset_and_type() {
     #[derive(Debug, PartialEq, Deserialize)]
     struct Point {
         x: i32,
@@ -326,7 +326,7 @@ fn type_errors_name_the_place_and_the_type() {
 }
 
 #[test]
-fn a_slice_is_written_up_to_the_end_and_not_past_it() {
+fn encoder_fills_but_never_overruns_a_slice() {
     let values = Only { v: (1, "a", 70, -1, [0_u8; 20], "x".repeat(70)) };
     let expected = encode(&values);
     let mut framed = Vec::new();
@@ -345,7 +345,7 @@ fn a_slice_is_written_up_to_the_end_and_not_past_it() {
 }
 
 #[test]
-fn the_length_of_a_frame_is_as_short_as_it_can_be() {
+fn frame_length_uses_the_shortest_varint() {
     for (len, length) in [(3, "03"), (127, "7f"), (128, "8001"), (16_383, "ff7f"), (16_384, "808001")] {
         // The text is shorter than the message by the key and the head.
         let text = (0..len).rev().map(|text| "x".repeat(text)).find(|text| encode(&Only { v: text }).len() == len);

@@ -1,4 +1,4 @@
-//! Choice of the node to connect to next, and of the time.
+//! Failover and reconnect backoff: chooses which node to connect to next, and when.
 //!
 //! ```text
 //!            next: an address            succeeded             failed, long after
@@ -7,15 +7,15 @@
 //!      └──────────────────────────┴──────────────────────┘
 //! ```
 //!
-//! Nodes are tried in rounds, each known address once and without a pause. After a round without success the client
-//! waits. The wait is random, up to a bound that doubles from [`RECONNECT_MS_MIN`] to [`RECONNECT_MS_MAX`]. So clients
-//! that lost the same node do not return at the same moment.
+//! Nodes are tried in rounds, each known address once and without delay. After a round without success the client backs
+//! off for a random time, up to a bound that doubles from [`RECONNECT_MS_MIN`] to [`RECONNECT_MS_MAX`]. The jitter
+//! keeps clients that lost the same node from reconnecting at the same moment.
 //!
-//! A round begins with the node that worked last. Directly after its loss that node comes last instead, because the
-//! others are probably there. The others follow in a ring, which goes on where it stopped. After such a loss it starts
-//! at a random place, so that the clients of a dead node spread over the rest.
+//! A round begins with the node that worked last. Directly after losing it, that node comes last instead, because the
+//! others are more likely to be up. The others follow round-robin. After such a loss the rotation starts at a random
+//! position, so that the clients of a dead node spread over the rest.
 //!
-//! Addresses come from the user, and from the `welcome` and `nodes` of nodes. A newer list from a node replaces the
+//! Addresses come from the user, and from the `welcome` and `nodes` messages. A newer list from a node replaces the
 //! older one.
 
 use heapless::{String, Vec};
@@ -34,7 +34,7 @@ pub struct Candidates<const COUNT: usize = CANDIDATES_MAX, const BYTES: usize = 
     good_since: Option<Millis>,
     /// Index of the address that worked last.
     last_good: Option<usize>,
-    /// Index after the address that was tried last; `None` if it is still to be drawn.
+    /// Index after the address that was tried last; `None` if it is still to be chosen at random.
     ring: Option<usize>,
     /// Whether the address that worked last comes last in this round.
     avoid_last_good: bool,
@@ -59,19 +59,19 @@ pub enum Next<'c> {
     /// Do nothing before this moment.
     WaitUntil(Millis),
     /// Give up, because no address is known.
-    Nowhere,
+    NoAddresses,
 }
 
 /// Reason why an address is not accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
     /// The address is empty, or has a space or control character.
-    #[error("no address: it is empty or holds a space")]
+    #[error("invalid address: it is empty or contains white space")]
     NoAddress,
-    /// The address has more bytes than there is room for.
+    /// The address exceeds the maximum length.
     #[error("the address is too long")]
     TooLong,
-    /// There is no room for another address.
+    /// The list of addresses is full.
     #[error("too many addresses")]
     Full,
 }
@@ -122,7 +122,7 @@ impl<const COUNT: usize, const BYTES: usize> Candidates<COUNT, BYTES> {
     /// Adds an address that the user gave. The first one added is tried first.
     ///
     /// # Errors
-    /// Fails if the text is no address, or if there is no room for it.
+    /// Fails if the text is not an address, or if the list is full.
     pub fn add(&mut self, address: &str) -> Result<(), AddressError> {
         if let Some(candidate) = self.known.iter_mut().find(|candidate| candidate.address == address) {
             candidate.given = true;
@@ -131,8 +131,8 @@ impl<const COUNT: usize, const BYTES: usize> Candidates<COUNT, BYTES> {
         self.push(address, true)
     }
 
-    /// Takes a node's list of all nodes. Addresses from older lists that are missing in it are forgotten, except the
-    /// one in use and the one that worked last. Invalid addresses, and those without room, are left out.
+    /// Takes a node's list of all nodes. Addresses from older lists that are missing in it are removed, except the one
+    /// in use and the one that worked last. Addresses that are invalid or do not fit are skipped.
     pub fn learn(&mut self, nodes: &[Node<'_>]) {
         let listed = |address: &str| nodes.iter().any(|node| node.address == address);
         for at in (0..self.known.len()).rev() {
@@ -159,9 +159,9 @@ impl<const COUNT: usize, const BYTES: usize> Candidates<COUNT, BYTES> {
         self.ended(now, RECONNECT_MS_MAX);
     }
 
-    /// Reports that the node at the current address stops, and has sent its clients to the others. That is no failure,
-    /// unless it happens again and again.
-    pub fn sent_away(&mut self, now: Millis) {
+    /// Reports that the node at the current address is shutting down and has told its clients to go elsewhere. That
+    /// does not count as a failure, unless it happens repeatedly.
+    pub fn redirected(&mut self, now: Millis) {
         self.ended(now, RECONNECT_MS_MIN);
     }
 
@@ -190,7 +190,7 @@ impl<const COUNT: usize, const BYTES: usize> Candidates<COUNT, BYTES> {
 
     // ---- outputs -------------------------------------------------------------------------------------------
 
-    /// Returns the next step. `random` is any number, drawn anew for each call. While an address is tried or in use,
+    /// Returns the next step. `random` is any number, drawn afresh for each call. While an address is tried or in use,
     /// the step names that address again.
     pub fn next(&mut self, now: Millis, random: u64) -> Next<'_> {
         if let Some(at) = self.current {
@@ -204,7 +204,7 @@ impl<const COUNT: usize, const BYTES: usize> Candidates<COUNT, BYTES> {
             self.begin_round();
         }
         if self.known.is_empty() {
-            return Next::Nowhere;
+            return Next::NoAddresses;
         }
         let Some(at) = self.choose(random) else {
             let bound_ms = RECONNECT_MS_MIN.saturating_mul(1 << self.rounds.min(16)).min(RECONNECT_MS_MAX);
@@ -274,7 +274,7 @@ mod tests {
     fn known(addresses: &[&str]) -> Few {
         let mut candidates = Few::new();
         for address in addresses {
-            candidates.add(address).expect("room");
+            candidates.add(address).expect("there is capacity");
         }
         candidates
     }
@@ -286,14 +286,14 @@ mod tests {
             match candidates.next(now, random) {
                 Next::Try(address) => tried.push_str(address),
                 Next::WaitUntil(until) => return (tried, until.as_ms()),
-                Next::Nowhere => panic!("nowhere to go"),
+                Next::NoAddresses => panic!("no known address"),
             }
             candidates.failed(now);
         }
     }
 
     #[test]
-    fn rounds_go_over_all_and_waits_grow_up_to_their_bound() {
+    fn each_round_tries_all_addresses_and_backoff_is_capped() {
         let mut candidates = known(&["a", "b", "c"]);
         let mut now = 0;
         for bound in [100, 200, 400, 800, 1600, 3200, 5000, 5000] {
@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_named_until_its_result_is_reported() {
+    fn next_repeats_the_address_until_its_result_is_reported() {
         let mut candidates = known(&["a", "b"]);
         assert_eq!(candidates.next(at(0), 1), Next::Try("a"));
         assert_eq!(candidates.next(at(9), 2), Next::Try("a"));
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn the_good_one_comes_first_and_last_after_its_loss() {
+    fn last_good_address_is_tried_first_except_after_losing_it() {
         let mut candidates = known(&["a", "b", "c"]);
         candidates.next(at(0), 0);
         candidates.failed(at(0));
@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_that_did_not_last_counts_as_failed() {
+    fn short_lived_connection_counts_as_failed() {
         for (lasted_ms, tried_at_once) in [(RECONNECT_MS_MAX - 1, false), (RECONNECT_MS_MAX, true)] {
             let mut candidates = known(&["a"]);
             assert_eq!(candidates.next(at(0), 0), Next::Try("a"));
@@ -346,20 +346,20 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_sent_away_goes_to_the_others_at_once() {
+    fn redirected_client_fails_over_without_backoff() {
         let mut candidates = known(&["a", "b"]);
         let mut now = 0;
         for expected in ["a", "b", "a", "b"] {
             assert_eq!(candidates.next(at(now), 0), Next::Try(expected));
             candidates.succeeded(at(now));
             now += RECONNECT_MS_MIN;
-            candidates.sent_away(at(now));
+            candidates.redirected(at(now));
         }
-        // Nodes that only send their clients away are not asked without a pause.
+        // Nodes that only redirect their clients are retried with backoff.
         for _ in 0..2 {
             candidates.next(at(now), 0);
             candidates.succeeded(at(now));
-            candidates.sent_away(at(now));
+            candidates.redirected(at(now));
         }
         assert_eq!(candidates.next(at(now), 50), Next::WaitUntil(at(now + 50)));
     }
@@ -374,7 +374,7 @@ mod tests {
         candidates.failed(at(0));
         assert_eq!(candidates.next(at(0), 0), Next::Try("a"));
         candidates.learn(&[node("c"), node("d"), node("e")]);
-        assert!(candidates.addresses().eq(["given", "a", "c", "d"]), "the current one stays, and one finds no room");
+        assert!(candidates.addresses().eq(["given", "a", "c", "d"]), "the current one stays, and one does not fit");
         assert_eq!(candidates.current(), Some("a"));
         candidates.succeeded(at(1));
         candidates.failed(at(2));
@@ -400,7 +400,7 @@ mod tests {
         assert_eq!(candidates.add("1234567890123456"), Ok(()));
         assert_eq!(candidates.add("a"), Ok(()), "known already");
         assert_eq!(candidates.add("d"), Err(AddressError::Full));
-        assert_eq!(Few::new().next(at(0), 0), Next::Nowhere);
+        assert_eq!(Few::new().next(at(0), 0), Next::NoAddresses);
     }
 
     #[test]
@@ -426,7 +426,7 @@ mod tests {
             |candidates| candidates.learn(&[]),
             |candidates| candidates.succeeded(at(5)),
             |candidates| candidates.failed(at(6)),
-            |candidates| candidates.sent_away(at(6)),
+            |candidates| candidates.redirected(at(6)),
             |candidates| {
                 candidates.next(at(u64::MAX), u64::MAX);
             },
@@ -438,7 +438,7 @@ mod tests {
                     state(&mut candidates);
                     first(&mut candidates);
                     second(&mut candidates);
-                    let nowhere = candidates.next(at(9), 3) == Next::Nowhere;
+                    let nowhere = candidates.next(at(9), 3) == Next::NoAddresses;
                     assert_eq!(nowhere, candidates.addresses().next().is_none());
                 }
             }

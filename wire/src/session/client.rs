@@ -1,5 +1,5 @@
-//! The client's side of a connection: hello, login, request ids, pings, and the decision that a connection is dead. One
-//! [`Client`] serves one connection after another.
+//! The client's side of a connection: hello, login, request ids, keepalive pings and timeouts. One [`Client`] is reused
+//! for successive connections.
 //!
 //! ```text
 //!                 connected             welcome             log_in             session
@@ -7,7 +7,7 @@
 //!                  ▲                                 ▲                  │                  │
 //!                  │                                 └──────────────────┴──────────────────┘
 //!                  │                                   refused               logged out by the node
-//!                  │ connected      in any state: bye, closed, silence, no reply, nonsense
+//!                  │ connected      in any state: bye, closed, a timeout, a protocol error
 //!                Lost(why) ◀──────────────────────────────────────────────────────────────────
 //! ```
 //!
@@ -22,18 +22,20 @@
 //! In the state [`State::Lost`] it closes the socket and takes [`Client::poll_unanswered`]. It calls
 //! [`Client::handle_timeout`] at the moment of [`Client::poll_timeout`].
 //!
-//! A connection is dead if a request has been open for [`REPLY_TIMEOUT_MS`]. It is also dead after a silence as long as
-//! the node's welcome or [`Client::patience`] allows, whichever is less. A login may wait long in a node's queue, so
-//! pings go on meanwhile, and their answers show that the node is alive.
+//! A connection is dead if a request has been outstanding for [`REPLY_TIMEOUT_MS`], or if nothing is received within
+//! the idle timeout: that of the node's welcome or [`Client::idle_timeout`], whichever is less. A login may wait long
+//! in a node's queue, so pings continue meanwhile, and their replies show that the node is alive.
 //!
-//! Apart from those, only one of the client's own requests (hello, login, ping) is open at a time, beside up to
-//! `PENDING` of the caller's. Ids rise over all connections, so that no reply is ever taken for another.
+//! Apart from those, only one of the client's own requests (hello, login, ping) is outstanding at a time, beside up to
+//! `PENDING` of the caller's. Ids increase across connections, so that a reply is never matched to the wrong request.
 
 use core::fmt;
 
 use heapless::Vec;
 
-use crate::limits::{PROTOCOL_VERSION, PROTOCOL_VERSION_MIN, REPLY_TIMEOUT_MS, SILENCE_MS_MAX, SILENCE_MS_MIN};
+use crate::limits::{
+    IDLE_TIMEOUT_MS_MAX, IDLE_TIMEOUT_MS_MIN, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN, REPLY_TIMEOUT_MS,
+};
 use crate::time::Millis;
 use crate::v2::code::Remedy;
 use crate::v2::reply::{Error, Session, Welcome};
@@ -55,7 +57,7 @@ pub struct Client<const PENDING: usize> {
     allowed: usize,
     silence_ms: u64,
     /// Longest `silence_ms` that the caller accepts.
-    patience_ms: u64,
+    idle_timeout_ms: u64,
     last_sent: Millis,
     last_received: Millis,
 }
@@ -87,24 +89,24 @@ pub enum State {
     /// Somebody is logged in, and requests may be sent.
     Ready,
     /// The connection cannot be used any more.
-    Lost(Why),
+    Lost(DisconnectReason),
 }
 
 /// Reason why a connection was lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Why {
+pub enum DisconnectReason {
     /// The connection was closed, by the other side or on the way.
     Closed,
     /// The node ended the connection with `bye`.
     Bye(Code),
     /// The node refused the hello.
     Refused(Code),
-    /// Nothing was received for longer than agreed.
-    Silence,
+    /// Nothing was received within the idle timeout.
+    IdleTimeout,
     /// A request was not answered in time.
-    NoReply,
-    /// The node sent something that cannot be understood.
-    Nonsense,
+    ReplyTimeout,
+    /// The node sent malformed or unexpected data.
+    ProtocolError,
 }
 
 /// Credentials with which a device logs in.
@@ -172,7 +174,7 @@ impl fmt::Debug for Received<'_> {
 
 /// The part of a reply or event that changes the state of a connection. Firmware reads little more than this.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Gist {
+pub(crate) enum FrameSummary {
     Welcome { samira: u64, silence_ms: u64, pipeline: u64 },
     Session,
     Error(Code),
@@ -182,7 +184,7 @@ pub(crate) enum Gist {
 
 /// [`Received`] without the content of the frame.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Meaning {
+pub(crate) enum ReceivedKind {
     Welcome,
     LoggedIn,
     Refused,
@@ -194,7 +196,7 @@ pub(crate) enum Meaning {
 
 /// Reason why a request cannot be made now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum NotNow {
+pub enum RequestError {
     /// The connection is in the wrong state; see [`Client::state`].
     #[error("the connection is not ready for that")]
     State,
@@ -214,18 +216,19 @@ impl<const PENDING: usize> Client<PENDING> {
             own: None,
             pending: Vec::new(),
             allowed: PENDING,
-            silence_ms: SILENCE_MS_MAX,
-            patience_ms: SILENCE_MS_MAX,
+            silence_ms: IDLE_TIMEOUT_MS_MAX,
+            idle_timeout_ms: IDLE_TIMEOUT_MS_MAX,
             last_sent: Millis::from_ms(0),
             last_received: Millis::from_ms(0),
         }
     }
 
-    /// Shortens the silence after which a connection is dead to `patience_ms`, and sends pings after half of it. This
-    /// is for programs with a person at the screen. A device on a battery leaves the time to the node.
+    /// Shortens the idle timeout to `idle_timeout_ms`, and sends pings after half of it. This is for interactive
+    /// clients. A battery-powered device leaves the timeout to the node.
     #[must_use]
-    pub const fn patience(mut self, patience_ms: u64) -> Self {
-        self.patience_ms = if patience_ms < SILENCE_MS_MIN { SILENCE_MS_MIN } else { patience_ms };
+    pub const fn idle_timeout(mut self, idle_timeout_ms: u64) -> Self {
+        self.idle_timeout_ms =
+            if idle_timeout_ms < IDLE_TIMEOUT_MS_MIN { IDLE_TIMEOUT_MS_MIN } else { idle_timeout_ms };
         self
     }
 
@@ -239,7 +242,7 @@ impl<const PENDING: usize> Client<PENDING> {
 
     /// Returns the number of requests that the caller may make now.
     #[must_use]
-    pub fn room(&self) -> usize {
+    pub fn available_requests(&self) -> usize {
         if matches!(self.state, State::Ready) { self.allowed.saturating_sub(self.pending.len()) } else { 0 }
     }
 
@@ -252,7 +255,7 @@ impl<const PENDING: usize> Client<PENDING> {
         self.own = None;
         self.pending.clear();
         self.allowed = PENDING;
-        self.silence_ms = self.patience_ms.min(SILENCE_MS_MAX);
+        self.silence_ms = self.idle_timeout_ms.min(IDLE_TIMEOUT_MS_MAX);
         self.last_sent = now;
         self.last_received = now;
     }
@@ -264,68 +267,70 @@ impl<const PENDING: usize> Client<PENDING> {
 
     /// Takes a frame from the node, and returns its meaning for the caller.
     pub fn handle_frame<'a>(&mut self, frame: FromNode<'a>, now: Millis) -> Received<'a> {
-        let (re, gist) = match &frame {
+        let (re, summary) = match &frame {
             FromNode::Reply { re, reply } => (
                 Some(*re),
                 match reply {
                     &Some(Reply::Welcome(Welcome { samira, silence_ms, pipeline, .. })) => {
-                        Gist::Welcome { samira, silence_ms, pipeline }
+                        FrameSummary::Welcome { samira, silence_ms, pipeline }
                     }
-                    Some(Reply::Session(_)) => Gist::Session,
-                    Some(Reply::Error(error)) => Gist::Error(error.code),
-                    _ => Gist::Other,
+                    Some(Reply::Session(_)) => FrameSummary::Session,
+                    Some(Reply::Error(error)) => FrameSummary::Error(error.code),
+                    _ => FrameSummary::Other,
                 },
             ),
-            FromNode::Event(Some(Event::Bye(bye))) => (None, Gist::Bye(bye.code)),
-            FromNode::Event(_) => (None, Gist::Other),
+            FromNode::Event(Some(Event::Bye(bye))) => (None, FrameSummary::Bye(bye.code)),
+            FromNode::Event(_) => (None, FrameSummary::Other),
         };
-        match (self.handle_gist(re, gist, now), frame) {
-            (Meaning::Welcome, FromNode::Reply { reply: Some(Reply::Welcome(welcome)), .. }) => {
+        match (self.handle_summary(re, summary, now), frame) {
+            (ReceivedKind::Welcome, FromNode::Reply { reply: Some(Reply::Welcome(welcome)), .. }) => {
                 Received::Welcome(welcome)
             }
-            (Meaning::LoggedIn, FromNode::Reply { reply: Some(Reply::Session(session)), .. }) => {
+            (ReceivedKind::LoggedIn, FromNode::Reply { reply: Some(Reply::Session(session)), .. }) => {
                 Received::LoggedIn(session)
             }
-            (Meaning::Refused, FromNode::Reply { reply: Some(Reply::Error(error)), .. }) => Received::Refused(error),
-            (Meaning::Reply(tag), FromNode::Reply { reply, .. }) => Received::Reply { tag, reply },
-            (Meaning::Bye, FromNode::Event(Some(Event::Bye(bye)))) => Received::Bye(bye),
-            (Meaning::Event, FromNode::Event(Some(event))) => Received::Event(event),
+            (ReceivedKind::Refused, FromNode::Reply { reply: Some(Reply::Error(error)), .. }) => {
+                Received::Refused(error)
+            }
+            (ReceivedKind::Reply(tag), FromNode::Reply { reply, .. }) => Received::Reply { tag, reply },
+            (ReceivedKind::Bye, FromNode::Event(Some(Event::Bye(bye)))) => Received::Bye(bye),
+            (ReceivedKind::Event, FromNode::Event(Some(event))) => Received::Event(event),
             _ => Received::Nothing,
         }
     }
 
-    /// Takes the gist of a reply to the request `re`, or of an event.
-    pub(crate) fn handle_gist(&mut self, re: Option<u64>, gist: Gist, now: Millis) -> Meaning {
+    /// Takes the summary of a reply to the request `re`, or of an event.
+    pub(crate) fn handle_summary(&mut self, re: Option<u64>, summary: FrameSummary, now: Millis) -> ReceivedKind {
         if !self.is_connected() {
-            return Meaning::Nothing;
+            return ReceivedKind::Nothing;
         }
         self.handle_bytes(now);
         let Some(re) = re else {
-            let Gist::Bye(code) = gist else { return Meaning::Event };
-            self.state = State::Lost(Why::Bye(code));
-            return Meaning::Bye;
+            let FrameSummary::Bye(code) = summary else { return ReceivedKind::Event };
+            self.state = State::Lost(DisconnectReason::Bye(code));
+            return ReceivedKind::Bye;
         };
         if self.own.take_if(|own| own.id == re).is_some() {
-            return self.answered(gist);
+            return self.answered(summary);
         }
         // The node may answer twice, or a request that was never made. That is no reason to end the connection.
-        let Some(tag) = self.take_pending(re) else { return Meaning::Nothing };
-        if let (State::Ready, Gist::Error(code)) = (self.state, gist)
+        let Some(tag) = self.take_pending(re) else { return ReceivedKind::Nothing };
+        if let (State::Ready, FrameSummary::Error(code)) = (self.state, summary)
             && code.remedy() == Remedy::LogIn
         {
             self.state = State::Greeted;
         }
-        Meaning::Reply(tag)
+        ReceivedKind::Reply(tag)
     }
 
     /// Reports bytes that are no frame, or a frame that cannot be decoded.
     pub fn handle_malformed(&mut self) {
-        self.lose(Why::Nonsense);
+        self.lose(DisconnectReason::ProtocolError);
     }
 
     /// Reports that the connection was closed, or cannot be read or written any more.
     pub fn handle_closed(&mut self) {
-        self.lose(Why::Closed);
+        self.lose(DisconnectReason::Closed);
     }
 
     /// Reports that time has passed. [`Client::state`] then shows whether the connection is lost.
@@ -334,9 +339,9 @@ impl<const PENDING: usize> Client<PENDING> {
             return;
         }
         if self.reply_deadline().is_some_and(|deadline| now >= deadline) {
-            self.lose(Why::NoReply);
-        } else if self.silence_deadline().is_some_and(|deadline| now >= deadline) {
-            self.lose(Why::Silence);
+            self.lose(DisconnectReason::ReplyTimeout);
+        } else if self.idle_deadline().is_some_and(|deadline| now >= deadline) {
+            self.lose(DisconnectReason::IdleTimeout);
         }
     }
 
@@ -346,17 +351,17 @@ impl<const PENDING: usize> Client<PENDING> {
     ///
     /// # Errors
     /// Fails if the node has not answered the hello yet, if somebody is logged in, or if another login is open.
-    pub fn log_in<'a>(&mut self, credentials: Credentials<'a>, now: Millis) -> Result<FromClient<'a>, NotNow> {
+    pub fn log_in<'a>(&mut self, credentials: Credentials<'a>, now: Millis) -> Result<FromClient<'a>, RequestError> {
         Ok(FromClient { id: self.begin_login(now)?, request: Some(credentials.into()) })
     }
 
     /// Returns the id under which the caller sends its credentials.
-    pub(crate) fn begin_login(&mut self, now: Millis) -> Result<u64, NotNow> {
+    pub(crate) fn begin_login(&mut self, now: Millis) -> Result<u64, RequestError> {
         if !matches!(self.state, State::Greeted) {
-            return Err(NotNow::State);
+            return Err(RequestError::State);
         }
         self.state = State::LoggingIn;
-        // This request puts off the next ping, so the silence begins anew too.
+        // This request postpones the next ping, so the idle timer restarts too.
         self.handle_bytes(now);
         // An open ping is forgotten, because this request shows as well whether the node is alive.
         Ok(self.own_request(now))
@@ -366,17 +371,17 @@ impl<const PENDING: usize> Client<PENDING> {
     ///
     /// # Errors
     /// Fails if nobody is logged in, or if as many requests are open as the node and `PENDING` allow.
-    pub fn request(&mut self, tag: u64, now: Millis) -> Result<u64, NotNow> {
+    pub fn request(&mut self, tag: u64, now: Millis) -> Result<u64, RequestError> {
         if !matches!(self.state, State::Ready) {
-            return Err(NotNow::State);
+            return Err(RequestError::State);
         }
-        if self.room() == 0 {
-            return Err(NotNow::Full);
+        if self.available_requests() == 0 {
+            return Err(RequestError::Full);
         }
         let id = self.next_id();
-        // A clock that goes back must not break the order of times.
+        // Keeps the timestamps ordered even if the clock goes backwards.
         self.last_sent = self.last_sent.max(now);
-        self.pending.push(Pending { id, tag, since: self.last_sent }).map_err(|_| NotNow::Full)?;
+        self.pending.push(Pending { id, tag, since: self.last_sent }).map_err(|_| RequestError::Full)?;
         Ok(id)
     }
 
@@ -421,11 +426,11 @@ impl<const PENDING: usize> Client<PENDING> {
 
     /// Moment at which the connection is dead if nothing comes before.
     pub(crate) fn loss_deadline(&self) -> Option<Millis> {
-        Millis::earlier(self.reply_deadline(), self.silence_deadline())
+        Millis::earlier(self.reply_deadline(), self.idle_deadline())
     }
 
-    /// Returns the tag of a request that was open when the connection was lost, in the order of the requests. Nobody
-    /// knows whether the request was carried out.
+    /// Returns the tag of a request that was outstanding when the connection was lost, in request order. Its outcome is
+    /// unknown.
     pub fn poll_unanswered(&mut self) -> Option<u64> {
         if self.is_connected() {
             return None;
@@ -439,7 +444,7 @@ impl<const PENDING: usize> Client<PENDING> {
         !matches!(self.state, State::Disconnected | State::Lost(_))
     }
 
-    fn lose(&mut self, why: Why) {
+    fn lose(&mut self, why: DisconnectReason) {
         if self.is_connected() {
             self.state = State::Lost(why);
         }
@@ -456,37 +461,37 @@ impl<const PENDING: usize> Client<PENDING> {
     }
 
     /// Takes the reply to one of the client's own requests.
-    fn answered(&mut self, reply: Gist) -> Meaning {
+    fn answered(&mut self, reply: FrameSummary) -> ReceivedKind {
         match (self.state, reply) {
-            (State::Greeting, Gist::Welcome { samira, silence_ms, pipeline })
+            (State::Greeting, FrameSummary::Welcome { samira, silence_ms, pipeline })
                 if (PROTOCOL_VERSION_MIN..=PROTOCOL_VERSION).contains(&samira) =>
             {
                 self.state = State::Greeted;
-                let silence_ms = if silence_ms == 0 { SILENCE_MS_MAX } else { silence_ms };
-                self.silence_ms = silence_ms.max(SILENCE_MS_MIN).min(self.silence_ms);
-                // One request is reserved for pings. A node that names no number allows as many as there is room for.
+                let silence_ms = if silence_ms == 0 { IDLE_TIMEOUT_MS_MAX } else { silence_ms };
+                self.silence_ms = silence_ms.max(IDLE_TIMEOUT_MS_MIN).min(self.silence_ms);
+                // One request is reserved for pings. If the node gives no limit, `PENDING` applies.
                 let pipeline = usize::try_from(pipeline).unwrap_or(usize::MAX);
                 self.allowed = if pipeline == 0 { PENDING } else { PENDING.min((pipeline - 1).max(1)) };
-                Meaning::Welcome
+                ReceivedKind::Welcome
             }
-            (State::Greeting, Gist::Error(code)) => {
-                self.state = State::Lost(Why::Refused(code));
-                Meaning::Refused
+            (State::Greeting, FrameSummary::Error(code)) => {
+                self.state = State::Lost(DisconnectReason::Refused(code));
+                ReceivedKind::Refused
             }
-            (State::LoggingIn, Gist::Session) => {
+            (State::LoggingIn, FrameSummary::Session) => {
                 self.state = State::Ready;
-                Meaning::LoggedIn
+                ReceivedKind::LoggedIn
             }
-            (State::LoggingIn, Gist::Error(_)) => {
+            (State::LoggingIn, FrameSummary::Error(_)) => {
                 self.state = State::Greeted;
-                Meaning::Refused
+                ReceivedKind::Refused
             }
             (State::Greeting | State::LoggingIn, _) => {
-                self.lose(Why::Nonsense);
-                Meaning::Nothing
+                self.lose(DisconnectReason::ProtocolError);
+                ReceivedKind::Nothing
             }
             // The request was a ping, and any answer shows that the node is alive.
-            _ => Meaning::Nothing,
+            _ => ReceivedKind::Nothing,
         }
     }
 
@@ -507,8 +512,8 @@ impl<const PENDING: usize> Client<PENDING> {
         self.last_sent.after(self.silence_ms / 2)
     }
 
-    /// Moment at which the silence is too long. `None` while only a reply is awaited.
-    fn silence_deadline(&self) -> Option<Millis> {
+    /// When the idle timeout expires. `None` while only a reply is awaited.
+    fn idle_deadline(&self) -> Option<Millis> {
         (self.state != State::Greeting).then(|| self.last_received.after(self.silence_ms))
     }
 

@@ -1,18 +1,18 @@
-//! Both sides of a v2 connection, as state machines without sockets or a clock.
+//! Both sides of a v2 connection, as sans-IO state machines.
 //!
 //! A caller reads bytes, finds frames ([`crate::frame`]), decodes them ([`crate::codec`]) and passes them in. It
 //! encodes and sends what it gets back. Time is passed in as [`crate::time::Millis`], and randomness as a number.
-//! Nothing here allocates, and no frame of a peer can cause a panic, an endless wait or growth.
+//! Nothing here allocates, and no frame from a peer can cause a panic, an endless wait or unbounded growth.
 //!
-//! * [`server`]: the node's side, with hello, login and open requests.
+//! * [`server`]: the node's side, with hello, login and outstanding requests.
 //! * [`client`]: the client's side, with hello, login, request ids and pings.
-//! * [`writes`]: numbered writes, which are sent until they are answered, and take effect once.
-//! * [`candidates`]: the choice of the next node to connect to.
+//! * [`writes`]: idempotent writes, which are retried until they are answered, and take effect once.
+//! * [`candidates`]: failover and reconnect backoff.
 //!
 //! Methods fall in four groups: getters, inputs (`handle_…`, and reports of events), commands of the caller, and
-//! outputs (`poll_…`). After each input or command, the caller takes the outputs until there is nothing more.
+//! outputs (`poll_…`). After each input or command, the caller drains the outputs.
 //!
-//! # A client's turn
+//! # Example: driving a client
 //!
 //! ```
 //! use wire::v2::{FromNode, Reply, Request, reply, request};
@@ -38,7 +38,7 @@
 //!
 //! // The caller keeps "hello" under this number until it is answered.
 //! assert_eq!(writes.assign(), Some(12));
-//! while client.room() > 0
+//! while client.available_requests() > 0
 //!     && let Some(due) = writes.poll_send(now)
 //! {
 //!     let _id = client.request(due.seq, now)?;

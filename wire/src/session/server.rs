@@ -1,5 +1,5 @@
-//! The node's side of one connection. It decides which requests are carried out, which are refused at once, and when
-//! the connection ends.
+//! The node's side of one connection. It decides which requests are executed, which are refused at once, and when the
+//! connection ends.
 //!
 //! ```text
 //!              hello           signup, login, resume
@@ -13,14 +13,14 @@
 //!    Ending  ◀───────────────────────────────────────────
 //! ```
 //!
-//! Inputs are [`Server::handle_frame`], [`Server::handle_malformed`], and the results of requests that were handed out
+//! Inputs are [`Server::handle_frame`], [`Server::handle_malformed`], and the results of requests that were dispatched
 //! ([`Server::handle_answered`], [`Server::logged_in`], [`Server::logged_out`]). Each frame gives one [`Step`], which
 //! the caller takes at once, so there is nothing to poll.
 //!
 //! Replies may be sent in any order. Ids belong to the client. If it uses one again while the first request is open, it
 //! receives two replies and cannot distinguish them. Only the id of a request to log in is kept here.
 //!
-//! The end has an order, too. After [`Step::Bye`] or [`Server::end`] new frames are dropped, and open requests are
+//! Shutdown is graceful. After [`Step::Bye`] or [`Server::end`] new frames are dropped, and outstanding requests are
 //! still answered. Once [`Server::is_done`], the node sends `bye` and closes the connection.
 
 use core::fmt;
@@ -34,7 +34,7 @@ use crate::v2::{Code, FromClient, Request};
 #[derive(Debug, Clone)]
 pub struct Server {
     state: State,
-    /// Number of requests that were handed out and not answered; `open <= PIPELINE_MAX`.
+    /// Number of requests that were dispatched and not answered; `open <= PIPELINE_MAX`.
     open: u16,
     secure: bool,
     /// Version that both sides use; 0 before the hello.
@@ -64,8 +64,8 @@ pub struct Identity {
 /// Reaction of the node to a frame.
 #[derive(Clone, PartialEq)]
 pub enum Step<'a> {
-    /// Carry out the request, answer under `id`, and call [`Server::handle_answered`].
-    Ask {
+    /// Execute the request, answer under `id`, and call [`Server::handle_answered`].
+    Execute {
         /// Id of the request.
         id: u64,
         /// The request. It fits the state of the connection, but its content is not checked yet.
@@ -93,7 +93,7 @@ pub enum Step<'a> {
 impl fmt::Debug for Step<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Ask { id, request } => write!(f, "Ask {{ id: {id}, request: {} }}", request.name()),
+            Self::Execute { id, request } => write!(f, "Execute {{ id: {id}, request: {} }}", request.name()),
             Self::Refuse { id, error } => write!(f, "Refuse {{ id: {id}, code: {:?} }}", error.code),
             Self::Bye { id, error } => write!(f, "Bye {{ id: {id:?}, code: {:?} }}", error.code),
             Self::Drop => f.write_str("Drop"),
@@ -134,7 +134,7 @@ impl Server {
         if self.version == 0 { None } else { Some(self.version as u64) }
     }
 
-    /// Returns the number of requests that were handed out and not answered, at most [`PIPELINE_MAX`].
+    /// Returns the number of requests that were dispatched and not answered, at most [`PIPELINE_MAX`].
     #[must_use]
     pub const fn open(&self) -> usize {
         self.open as usize
@@ -195,7 +195,7 @@ impl Server {
     /// Reports that a request was answered, whatever the answer. A login has failed if [`Server::logged_in`] was not
     /// called before. The client may then try again.
     pub fn handle_answered(&mut self, id: u64) {
-        debug_assert!(self.open > 0, "an answer to nothing");
+        debug_assert!(self.open > 0, "no request is outstanding");
         self.open = self.open.saturating_sub(1);
         if self.state == (State::LoggingIn { id }) {
             self.state = State::Greeted;
@@ -210,8 +210,8 @@ impl Server {
         }
     }
 
-    /// Reports that a majority answers again. A session that could only read may write from now on.
-    pub fn majority_is_back(&mut self) {
+    /// Reports that a quorum is available again. A read-only session may write from now on.
+    pub fn quorum_restored(&mut self) {
         if let State::LoggedIn(identity) = &mut self.state {
             identity.read_only = false;
         }
@@ -224,12 +224,12 @@ impl Server {
         }
     }
 
-    /// Ends the connection, because the node stops, or because the client has been silent or slow for too long.
+    /// Ends the connection, because the node is stopping or the client has timed out.
     pub fn end(&mut self) {
         self.state = State::Ending;
     }
 
-    /// Checks whether a request other than the first hello may be carried out now.
+    /// Checks whether a request other than the first hello may be executed now.
     fn check(&self, request: &Request<'_>) -> Result<(), Error<'static>> {
         let rule = request.rule();
         match (rule.stage, self.state) {
@@ -260,7 +260,7 @@ impl Server {
 
     fn ask<'a>(&mut self, id: u64, request: Request<'a>) -> Step<'a> {
         self.open += 1;
-        Step::Ask { id, request }
+        Step::Execute { id, request }
     }
 
     fn bye(&mut self, id: Option<u64>, code: Code) -> Step<'static> {
@@ -303,7 +303,7 @@ mod tests {
     fn greeted(secure: bool) -> Server {
         let mut server = Server::new(secure);
         let hello = Request::Hello(request::Hello { samira: PROTOCOL_VERSION, client: "test", ..Default::default() });
-        assert_eq!(server.handle_frame(frame(1, hello.clone())), Step::Ask { id: 1, request: hello });
+        assert_eq!(server.handle_frame(frame(1, hello.clone())), Step::Execute { id: 1, request: hello });
         server.handle_answered(1);
         server
     }
@@ -311,7 +311,7 @@ mod tests {
     fn entering() -> Server {
         let mut server = greeted(true);
         let step = server.handle_frame(frame(2, Request::Login(Default::default())));
-        assert!(matches!(step, Step::Ask { id: 2, .. }));
+        assert!(matches!(step, Step::Execute { id: 2, .. }));
         server
     }
 
@@ -332,7 +332,7 @@ mod tests {
     /// Code of a refusal; `None` if there is none.
     fn code(step: &Step<'_>) -> Option<Code> {
         match step {
-            Step::Ask { .. } | Step::Drop => None,
+            Step::Execute { .. } | Step::Drop => None,
             Step::Refuse { error, .. } | Step::Bye { error, .. } => Some(error.code),
         }
     }
@@ -345,7 +345,7 @@ mod tests {
             let answer = |mut server: Server| {
                 let open = server.open();
                 let step = server.handle_frame(frame(9, request.clone()));
-                assert_eq!(server.open() > open, matches!(step, Step::Ask { .. }), "{step:?}");
+                assert_eq!(server.open() > open, matches!(step, Step::Execute { .. }), "{step:?}");
                 step
             };
             let (first, entry, inside) =
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lower_version_is_spoken_and_one_too_low_is_not() {
+    fn negotiates_the_lower_version_and_rejects_unsupported_ones() {
         for (theirs, spoken) in [
             (0, None),
             (PROTOCOL_VERSION_MIN - 1, None),
@@ -430,19 +430,19 @@ mod tests {
     }
 
     #[test]
-    fn a_login_that_failed_may_be_tried_again_and_one_that_succeeded_may_not() {
+    fn login_can_be_retried_only_after_a_failure() {
         let mut server = entering();
         server.handle_answered(2);
-        assert!(matches!(server.handle_frame(frame(3, Request::Resume(Default::default()))), Step::Ask { .. }));
+        assert!(matches!(server.handle_frame(frame(3, Request::Resume(Default::default()))), Step::Execute { .. }));
         server.logged_in(USER);
         server.handle_answered(3);
         assert_eq!(code(&server.handle_frame(frame(4, Request::Login(Default::default())))), Some(Code::OutOfPlace));
         server.logged_out();
-        assert!(matches!(server.handle_frame(frame(5, Request::Login(Default::default()))), Step::Ask { .. }));
+        assert!(matches!(server.handle_frame(frame(5, Request::Login(Default::default()))), Step::Execute { .. }));
     }
 
     #[test]
-    fn an_answer_to_something_else_does_not_end_a_login() {
+    fn unrelated_reply_does_not_end_a_pending_login() {
         let mut server = greeted(true);
         let _ = server.handle_frame(frame(7, Request::Ping(Default::default())));
         let _ = server.handle_frame(frame(8, Request::Login(Default::default())));
@@ -455,7 +455,7 @@ mod tests {
     fn open_requests_are_bounded_and_refused_ones_do_not_count() {
         let mut server = logged_in(USER);
         for id in 0..PIPELINE_MAX as u64 {
-            assert!(matches!(server.handle_frame(frame(id, Request::Ping(Default::default()))), Step::Ask { .. }));
+            assert!(matches!(server.handle_frame(frame(id, Request::Ping(Default::default()))), Step::Execute { .. }));
         }
         for _ in 0..3 {
             let step = server.handle_frame(frame(9, Request::Ping(Default::default())));
@@ -463,26 +463,26 @@ mod tests {
         }
         server.handle_answered(0);
         assert_eq!(server.open(), PIPELINE_MAX - 1);
-        assert!(matches!(server.handle_frame(frame(0, Request::Ping(Default::default()))), Step::Ask { .. }));
+        assert!(matches!(server.handle_frame(frame(0, Request::Ping(Default::default()))), Step::Execute { .. }));
     }
 
     #[test]
-    fn a_call_needs_no_greeting() {
+    fn grpc_call_needs_no_hello() {
         let mut server = Server::for_call(true, Some(USER));
         assert_eq!((server.identity(), server.version()), (Some(USER), Some(PROTOCOL_VERSION)));
-        assert!(matches!(server.handle_frame(frame(1, Request::Devices(Default::default()))), Step::Ask { .. }));
+        assert!(matches!(server.handle_frame(frame(1, Request::Devices(Default::default()))), Step::Execute { .. }));
         let mut server = Server::for_call(true, None);
-        assert!(matches!(server.handle_frame(frame(1, Request::Login(Default::default()))), Step::Ask { .. }));
+        assert!(matches!(server.handle_frame(frame(1, Request::Login(Default::default()))), Step::Execute { .. }));
     }
 
     #[test]
-    fn the_number_0_is_no_number() {
+    fn rejects_sequence_number_0() {
         let step = logged_in(USER).handle_frame(frame(1, Request::Send(request::Send::default())));
         assert_eq!(code(&step), Some(Code::Malformed));
     }
 
     #[test]
-    fn what_is_open_is_answered_before_the_end() {
+    fn outstanding_requests_are_answered_before_closing() {
         let mut server = logged_in(USER);
         let _ = server.handle_frame(frame(3, Request::Sync(Default::default())));
         server.end();
@@ -496,6 +496,6 @@ mod tests {
     fn debug_output_shows_no_secrets() {
         let login = request::Login { username: "al", password: "hunter2", ..Default::default() };
         let step = greeted(true).handle_frame(frame(3, Request::Login(login)));
-        assert_eq!(std::format!("{step:?}"), "Ask { id: 3, request: login }");
+        assert_eq!(std::format!("{step:?}"), "Execute { id: 3, request: login }");
     }
 }

@@ -1,8 +1,8 @@
-//! The device's side of numbered writes: the next one to send, and the meaning of each answer. Every write takes effect
-//! exactly once.
+//! The device's side of idempotent writes: which one to send next, and what each reply means. Every write has a
+//! sequence number, and takes effect exactly once.
 //!
-//! The caller keeps the content of each write under its number, on disk before it is first sent. This module knows only
-//! the progress of each number:
+//! The caller persists the content of each write under its number before it is first sent. This module tracks only the
+//! progress of each number:
 //!
 //! ```text
 //!   1 ........ first ........ sent ........ next ........          first <= sent <= next
@@ -17,17 +17,17 @@
 //!     └── handle_lost, or an answer that says to log in, in any state
 //! ```
 //!
-//! A node accepts only the next number. When it refuses that one for now, it also refuses those after it. So nothing
-//! more is sent until all writes in flight are answered. Then they are sent again, from the first unanswered one on. No
-//! number is in flight twice on one connection, so an answer belongs to one attempt.
+//! A node accepts only the next number. When it refuses that one with a retryable error, it also refuses those after
+//! it. So nothing more is sent until all writes in flight are answered. Then they are retried, from the first
+//! unanswered one on. No number is in flight twice on one connection, so a reply belongs to one attempt.
 //!
-//! A write whose answer was lost is sent again on the next connection, to any node. If the write was applied before,
-//! the node repeats the answer. That includes numbers up to the session's `last_seq`, because only the answer shows the
+//! A write whose reply was lost is retried on the next connection, to any node. If the write was applied before, the
+//! node repeats the reply. That includes numbers up to the session's `last_seq`, because only the reply shows the
 //! outcome.
 //!
-//! A node may refuse a write for good before it looks at the number, because it cannot read or does not know the
-//! request. The number is then still unused, and every later write would wait for ever. So the device sends a [`blank`]
-//! in its place: a write that every node knows, and that only uses up its number.
+//! A node may refuse a write permanently before it looks at the number, because it cannot decode or does not know the
+//! request. The number is then still unused, and would block every later write. So the device sends a [`blank`] in its
+//! place: a no-op that every node supports, and that only consumes its number.
 
 use crate::limits::{PIPELINE_MAX, RETRY_MS_MAX, WRITE_BACKOFF_MS_MAX, WRITE_BACKOFF_MS_MIN};
 use crate::time::Millis;
@@ -35,7 +35,7 @@ use crate::v2::code::Remedy;
 use crate::v2::reply::{Error, Session};
 use crate::v2::{Code, Request, request};
 
-/// Numbered writes of one device, of which up to `WINDOW` are in flight at once.
+/// Idempotent writes of one device, of which up to `WINDOW` are in flight at once.
 #[derive(Debug, Clone)]
 pub struct Writes<const WINDOW: usize> {
     phase: Phase,
@@ -49,9 +49,9 @@ pub struct Writes<const WINDOW: usize> {
     slots: [Slot; WINDOW],
     /// Number of writes in flight.
     in_flight: usize,
-    /// Longest wait that a refusal of this drain asks for, in milliseconds.
+    /// Longest `retry_ms` among the refusals of this drain.
     asked_ms: u64,
-    /// Wait after the next drain if no node asks for a longer one, in milliseconds.
+    /// Backoff after the next drain unless a node asks for a longer one, in milliseconds.
     backoff_ms: u64,
 }
 
@@ -84,22 +84,22 @@ pub struct Due {
     pub blank: bool,
 }
 
-/// Meaning of an answer for its write.
+/// What to do with a write after its reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fate {
-    /// The write was done, or refused for good. The caller forgets it.
+pub enum Disposition {
+    /// The write was done, or refused permanently. The caller forgets it.
     Final,
-    /// The write will be sent again.
+    /// The write will be retried.
     Again,
     /// The caller has nothing to do. Either no such write is in flight, or it was a blank.
     Nothing,
 }
 
-/// Numbers here and in the cluster that belong to different histories. A data directory or the cluster was restored
-/// from an old copy.
+/// The sequence numbers of the device and the cluster belong to different histories. A data directory or the cluster
+/// was rolled back.
 ///
-/// The client logs in as a new device, and gives its unanswered writes new numbers. It asks the user first, because
-/// some of them may have been done.
+/// The client logs in as a new device, and renumbers its unanswered writes. It asks the user first, because some of
+/// them may have been applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("writes {first} to {last} are unanswered here, and {last_seq} was the last that was applied")]
 pub struct Mismatch {
@@ -217,22 +217,22 @@ impl<const WINDOW: usize> Writes<WINDOW> {
     }
 
     /// Takes the answer to a write that was sent on this connection: success, or the error.
-    pub fn handle_answer(&mut self, seq: u64, outcome: Result<(), &Error<'_>>, now: Millis) -> Fate {
+    pub fn handle_answer(&mut self, seq: u64, outcome: Result<(), &Error<'_>>, now: Millis) -> Disposition {
         let blank = match self.slot(seq) {
             Some(Slot::InFlight) => false,
             Some(Slot::BlankInFlight) => true,
-            _ => return Fate::Nothing,
+            _ => return Disposition::Nothing,
         };
         self.in_flight -= 1;
         let unsent = if blank { Slot::Blank } else { Slot::Unsent };
-        let (slot, fate) = match outcome.map_err(|error| (error.code, error.code.remedy())) {
-            Err((_, Remedy::Retry | Remedy::LogIn)) => (unsent, Fate::Again),
-            // A blank is well formed. An answer that calls it malformed is the stored answer to the write in whose
-            // place it stands, which has used up the number.
-            Err((Code::Malformed, _)) if blank => (Slot::Answered, Fate::Final),
+        let (slot, disposition) = match outcome.map_err(|error| (error.code, error.code.remedy())) {
+            Err((_, Remedy::Retry | Remedy::LogIn)) => (unsent, Disposition::Again),
+            // A blank is well formed. A `Malformed` reply is therefore the stored reply to the write that it replaces,
+            // which has consumed the number.
+            Err((Code::Malformed, _)) if blank => (Slot::Answered, Disposition::Final),
             // The number is still unused. If this node refuses even a blank, another one may accept it.
-            Err((code, Remedy::GiveUp)) if !uses_number(code) => (Slot::Blank, Fate::Final),
-            Err((_, Remedy::GiveUp)) | Ok(()) => (Slot::Answered, Fate::Final),
+            Err((code, Remedy::GiveUp)) if !uses_number(code) => (Slot::Blank, Disposition::Final),
+            Err((_, Remedy::GiveUp)) | Ok(()) => (Slot::Answered, Disposition::Final),
         };
         self.set(seq, slot);
         if slot == Slot::Answered {
@@ -255,7 +255,7 @@ impl<const WINDOW: usize> Writes<WINDOW> {
             self.phase = Phase::Waiting { until };
         }
         // The caller received the outcome when the write itself was refused.
-        if blank { Fate::Nothing } else { fate }
+        if blank { Disposition::Nothing } else { disposition }
     }
 
     // ---- commands ------------------------------------------------------------------------------------------
@@ -274,7 +274,7 @@ impl<const WINDOW: usize> Writes<WINDOW> {
     // ---- outputs -------------------------------------------------------------------------------------------
 
     /// Returns the next write to send, which then counts as sent. The caller asks only while
-    /// [`super::client::Client::room`] is not 0.
+    /// [`super::client::Client::available_requests`] is not 0.
     pub fn poll_send(&mut self, now: Millis) -> Option<Due> {
         if let Phase::Waiting { until } = self.phase
             && now >= until
@@ -352,14 +352,14 @@ impl<const WINDOW: usize> Writes<WINDOW> {
     }
 }
 
-/// Makes a request that only uses up its number. It empties nothing, in no conversation.
+/// Returns a no-op write that only consumes its sequence number: a `clear` of no conversation.
 #[must_use]
 pub fn blank(seq: u64) -> Request<'static> {
     Request::Clear(request::Clear { conversation: 0, upto: 0, seq })
 }
 
-/// Whether a final refusal with this code has used up the number. The rules of the state look at the number first, but
-/// some checks come before the rules.
+/// Whether a final refusal with this code has consumed the sequence number. The state machine checks the number first,
+/// but some validation precedes it.
 #[must_use]
 pub const fn uses_number(code: Code) -> bool {
     !matches!(code, Code::Malformed | Code::UnknownRequest | Code::Version | Code::PlaintextRefused | Code::OutOfPlace)

@@ -1,4 +1,4 @@
-//! Numbered reasons for refusals. Numbers are never reused, and new ones are only appended.
+//! Numeric error codes. Numbers are never reused, and new ones are only appended.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -56,11 +56,11 @@ macro_rules! codes {
 
 codes! {
     // 1 to 99: the same request may succeed later.
-    /// Too many requests wait already, or the account asks for more than its share.
+    /// Too many requests are queued, or the account has exceeded its rate limit.
     Busy = 1 Retry,
     /// No majority answered, and this attempt stored nothing.
     Unavailable = 2 Retry,
-    /// The write was handed over, but its outcome never came back. Sending it again shows whether it is stored.
+    /// The write was proposed, but its outcome is unknown. Retrying it shows whether it was stored.
     Undecided = 3 Retry,
     /// The node is stopping. Another one can answer.
     Stopping = 4 Retry,
@@ -68,7 +68,7 @@ codes! {
     OutOfOrder = 5 Retry,
     /// Reading from the database of this node failed.
     ReadFailed = 6 Retry,
-    /// No whole frame came from the client for too long, so the connection ends.
+    /// The client sent no complete frame within the timeout, so the connection ends.
     Silent = 7 Retry,
     // 100 to 199: the client has to log in first.
     /// Nobody is logged in on this connection.
@@ -92,7 +92,7 @@ codes! {
     Version = 202 GiveUp,
     /// Passwords and tokens must not cross a network in plaintext. The client connects with TLS instead.
     PlaintextRefused = 203 GiveUp,
-    /// Another account has that user name, or one that passes for the same.
+    /// Another account has that user name, or one that collides with it.
     NameTaken = 204 GiveUp,
     /// The text breaks the rules for names.
     NameRefused = 205 GiveUp,
@@ -117,13 +117,14 @@ codes! {
     /// The request does not fit the state of the connection, like a second hello.
     OutOfPlace = 215 GiveUp,
     /// Too many passwords were wrong, so this one was not checked. Only earlier releases send this.
-    TooManyGuesses = 216 GiveUp,
+    TooManyFailedLogins = 216 GiveUp,
     /// No majority of the servers has free disk space. Requests that need space are refused until there is more; all
     /// others still work.
-    NoRoom = 217 GiveUp,
-    /// The messages of this account take up all the room that one account may use. Deleting some makes room.
+    DiskFull = 217 GiveUp,
+    /// The account's messages have reached its storage quota. Deleting some frees space.
     QuotaReached = 218 GiveUp,
-    /// Another write of this device has this number, so this one was not done. The device runs twice, or from an old copy.
+    /// The device has used this sequence number for a different write, so this one was not applied. The device runs
+    /// twice, or was restored from an old copy.
     NumberTaken = 219 GiveUp,
 }
 
@@ -180,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_unique_and_decide_the_remedy() {
+    fn codes_are_unique_and_determine_the_remedy() {
         for pair in REMEDIES.windows(2) {
             assert!(pair[0].0.number() < pair[1].0.number(), "{:?}", pair[1].0);
         }

@@ -3,15 +3,15 @@
 /// Declares the contents of messages, and their items: structs whose keys may all be missing. A writer leaves out
 /// a key whose value is the default.
 macro_rules! messages {
-    ($($(#[$doc:meta])+ $name:ident $(<$life:lifetime>)? { $($(#[$field_doc:meta])+ $field:ident: $type:ty,)* })+) => {
+    ($($(#[$doc:meta])+ $name:ident $(<$lt:lifetime>)? { $($(#[$field_doc:meta])+ $field:ident: $type:ty,)* })+) => {
         $(
             $(#[$doc])+
             #[derive(Clone, PartialEq, Default, serde::Serialize)]
             #[cfg_attr(feature = "alloc", derive(serde::Deserialize))]
             #[serde(default)]
             // Lists borrow from the frame as well, but the derive sees borrows in plain references only.
-            $(#[serde(bound(deserialize = "'de: 'a"))] #[cfg_attr(any(), borrows($life))])?
-            pub struct $name $(<$life>)? {
+            $(#[serde(bound(deserialize = "'de: 'a"))] #[cfg_attr(any(), borrows($lt))])?
+            pub struct $name $(<$lt>)? {
                 $(
                     $(#[$field_doc])+
                     #[serde(skip_serializing_if = "crate::v2::content::is_default")]
@@ -19,10 +19,10 @@ macro_rules! messages {
                 )*
             }
 
-            $crate::fields! { $name $(<$life>)? { $($field,)* } }
+            $crate::fields! { $name $(<$lt>)? { $($field,)* } }
 
             /// Hides passwords and the texts of messages, which belong in no log.
-            impl $(<$life>)? core::fmt::Debug for $name $(<$life>)? {
+            impl $(<$lt>)? core::fmt::Debug for $name $(<$lt>)? {
                 fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
                     let mut shown = f.debug_struct(stringify!($name));
                     $(

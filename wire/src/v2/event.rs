@@ -16,10 +16,10 @@ super::frame::bodies! {
         message: Message(Item<'a>),
         /// A message was deleted.
         deleted: Deleted(Gone),
-        /// The marks of a member have moved.
+        /// A member's receipts have advanced.
         mark: Mark(Moved),
         /// Several changes at once, in the form of [`super::Reply::Changes`]. Some changes have no event of their own:
-        /// a new conversation, a nickname, a conversation that is behind. A session that missed events gets them as an
+        /// a new conversation, a nickname, a conversation with a backlog. A session that missed events gets them as an
         /// update, too.
         update: Update(Changes<'a>),
         /// Somebody has begun or stopped typing. Never stored.
@@ -36,9 +36,9 @@ super::frame::bodies! {
 messages! {
     /// Content of [`Event::Mark`].
     Moved {
-        /// Change number of the new marks.
+        /// Change number of the new receipts.
         id: u64,
-        /// The marks as they are now.
+        /// The current receipts.
         mark: Mark,
     }
 
@@ -64,8 +64,8 @@ messages! {
     Nodes<'a> {
         /// All members of the cluster.
         nodes: List<'a, Node<'a>>,
-        /// Pin of the authority in force, as it stands in client links; empty while the cluster has its first. A client
-        /// that checked this connection by another pin stores this one instead.
+        /// Pin of the current CA, as in client links; empty until the first CA rotation. A client that verified this
+        /// connection with another pin stores this one instead.
         pin: &'a str,
     }
 
@@ -73,7 +73,7 @@ messages! {
     Bye<'a> {
         /// Reason for the end of the connection.
         code: Code,
-        /// Explanation for people.
+        /// Human-readable explanation.
         text: &'a str,
     }
 }

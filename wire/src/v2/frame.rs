@@ -39,7 +39,7 @@ macro_rules! bodies {
         }
 
         impl $set<'_> {
-            /// Names of all messages in this set, as they stand in the envelope.
+            /// Names of all messages in this set, as they appear in the envelope.
             pub const NAMES: &'static [&'static str] = &[$(stringify!($name),)+];
 
             /// Name of this message in the envelope.
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn no_reply_is_called_like_an_event() {
+    fn reply_and_event_names_are_disjoint() {
         for name in Reply::NAMES {
             assert!(!Event::NAMES.contains(name) && *name != "re", "{name}");
         }

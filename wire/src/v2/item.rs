@@ -37,18 +37,19 @@ messages! {
     Conversation<'a> {
         /// Id of the conversation.
         conversation: u64,
-        /// Members of the conversation, the asking user included. A notebook has one.
+        /// Members of the conversation, the asking user included. A user's notes have one.
         members: List<'a, Member<'a>>,
         /// Number of the newest message, deleted or not; 0 if there was none yet.
         last_number: u64,
-        /// Number of unread messages. They are from others, above the user's read mark, and not deleted.
+        /// Number of unread messages. They are from others, above the user's read receipt, and not deleted.
         unread: u64,
         /// Messages up to this number are gone from the user's own view.
         cleared: u64,
-        /// Whether this session got only a part of the unread messages. [`super::Request::Next`] fetches the rest.
+        /// Whether there is a backlog: this session got only some unread messages. [`super::Request::Next`] fetches the
+        /// rest.
         behind: bool,
         /// Newest message in the user's view that is not deleted, its text cut to a preview. It is missing while the
-        /// conversation is behind, because a message that was not handed over is not shown.
+        /// conversation has a backlog, because an undelivered message is not shown.
         newest: Option<Message<'a>>,
         /// Whether no majority confirmed the summary. Only the reply `opened` sets it; a list has its own flag.
         stale: bool,
@@ -67,16 +68,16 @@ messages! {
         gone: bool,
     }
 
-    /// Marks of one member: the messages of a conversation that the member has received and read.
+    /// Delivery and read receipts of one member in a conversation.
     #[derive(Copy, Eq)]
     Mark {
         /// Id of the conversation.
         conversation: u64,
-        /// Id of the member; 0 in a request, because users set marks for themselves alone.
+        /// Id of the member; 0 in a request, because users can only set their own receipts.
         user: u64,
-        /// Messages up to this number are stored on a device; 0 makes no statement.
+        /// Messages up to this number are stored on a device; 0 if unspecified.
         delivered: u64,
-        /// Messages up to this number were read, and so delivered; 0 makes no statement.
+        /// Messages up to this number were read, and so delivered; 0 if unspecified.
         read: u64,
     }
 
@@ -118,7 +119,7 @@ messages! {
     }
 }
 
-/// Member of a conversation, with marks for the messages received and read.
+/// Member of a conversation, with delivery and read receipts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
 #[cfg_attr(feature = "alloc", derive(Deserialize))]
 #[serde(default)]
@@ -231,7 +232,7 @@ mod tests {
     use crate::v2::request::{DeleteAccount, Login, Password, Send, Signup};
 
     #[test]
-    fn nothing_private_is_in_the_debug_form() {
+    fn debug_output_redacts_secrets() {
         let secret = "a secret";
         let message = Message { text: secret, ..Message::default() };
         let shown = [

@@ -8,24 +8,24 @@
 //!
 //! * [`request`], [`reply`], [`event`]: the three kinds of messages.
 //! * [`item`]: the parts of messages, like conversations, people and nodes.
-//! * [`code`]: numbered reasons for refusals.
-//! * [`rule`]: conditions under which a request is carried out.
+//! * [`code`]: error codes.
+//! * [`rule`]: the preconditions of a request.
 //! * [`frame`]: the envelope around a message.
 //!
-//! # Meaning
+//! # Semantics
 //!
-//! *Order.* The messages of a conversation are numbered from 1, in their order. Everything that a user may come to see
-//! (messages, deletions, marks, people) also has a *change number*, in one order over the whole cluster. A device that
-//! has stored everything up to a change number keeps that number as its *cursor*. [`Request::Sync`] fetches the changes
+//! *Order.* The messages of a conversation are numbered from 1, in their order. Every user-visible change (messages,
+//! deletions, receipts, people) also has a *change number*, in one order over the whole cluster. A device that has
+//! stored everything up to a change number keeps that number as its *cursor*. [`Request::Sync`] fetches the changes
 //! after a cursor, from any node.
 //!
-//! *Writes exactly once.* A numbered write carries `seq`, which the device counts up from 1 without gaps. The device
-//! may send the write again as often as needed, on any connection to any node. The write takes effect once, and the
-//! reply is the same. A device sends its writes in order, and never gives a used number to another write.
+//! *Idempotent writes.* Such a write carries `seq`, which the device counts up from 1 without gaps. The device may
+//! retry the write as often as needed, on any connection to any node. The write takes effect once, and the reply is the
+//! same. A device sends its writes in order, and never reuses a number for another write.
 //!
-//! *Unread.* One request hands over at most as many unread messages as the user's view limit, the oldest first. A
-//! conversation with more of them is *behind*. New messages then change its summary only, until [`Request::Next`] has
-//! fetched the rest.
+//! *Unread.* One request delivers at most as many unread messages as the user's view limit, the oldest first. A
+//! conversation with more of them has a *backlog* (`behind` on the wire). New messages then change its summary only,
+//! until [`Request::Next`] has fetched the rest.
 
 pub mod code;
 mod content;

@@ -11,7 +11,7 @@ super::frame::bodies! {
     pub enum Reply<'a> {
         /// The request was refused, or it failed.
         error: Error(Error<'a>),
-        /// The request was carried out, and there is nothing more to report.
+        /// The request was executed, and there is nothing more to report.
         done: Done(Nothing),
         /// Answers `hello` with the terms of the connection.
         welcome: Welcome(Welcome<'a>),
@@ -47,7 +47,7 @@ messages! {
     Error<'a> {
         /// Reason for the refusal, which also decides what the client does next.
         code: Code,
-        /// Explanation for people.
+        /// Human-readable explanation.
         text: &'a str,
         /// Milliseconds that the client waits before it tries again, at least.
         retry_ms: u64,
@@ -63,16 +63,16 @@ messages! {
         node: &'a str,
         /// Time on the node's clock, in milliseconds since 1970, UTC.
         time_ms: u64,
-        /// Milliseconds of silence after which the node closes the connection. A client sends a ping after half of
-        /// them.
+        /// Idle timeout in milliseconds, after which the node closes the connection. A client sends a ping after half
+        /// of it.
         silence_ms: u64,
-        /// Most bytes that the text of a message may have.
+        /// Maximum bytes that the text of a message may have.
         text_max: u64,
-        /// Most requests that may be open at once.
+        /// Maximum number of requests that may be open at once.
         pipeline: u64,
         /// All members of the cluster.
         nodes: List<'a, Node<'a>>,
-        /// Pin of the authority in force, as in [`super::event::Nodes::pin`].
+        /// Pin of the current CA, as in [`super::event::Nodes::pin`].
         pin: &'a str,
     }
 
@@ -84,7 +84,7 @@ messages! {
         username: &'a str,
         /// Name that others see.
         nickname: &'a str,
-        /// Most unread messages that one request hands over.
+        /// Maximum number of unread messages that one request delivers.
         view_limit: u64,
         /// Id of this device; 0 if the device is unknown and no majority answered.
         device: u64,
@@ -108,7 +108,7 @@ messages! {
         messages: List<'a, Message<'a>>,
         /// Deletions of messages, some of which the device may never have received.
         deleted: List<'a, Deleted>,
-        /// Marks that have moved, as they are now.
+        /// Current values of the receipts that have changed.
         marks: List<'a, Mark>,
         /// People who have another nickname or have deleted their account.
         people: List<'a, Person<'a>>,
@@ -118,8 +118,8 @@ messages! {
         cursor: u64,
         /// Whether more changes are waiting, so that the client asks again. If not, new changes are pushed from now on.
         more: bool,
-        /// Whether the cursor belonged to another history of the cluster. The device then begins anew with this reply,
-        /// and keeps its old messages apart.
+        /// Whether the cursor belonged to another history of the cluster. The device then starts over with this reply,
+        /// and keeps its old messages separately.
         resync: bool,
         /// Whether no majority confirmed this reply.
         stale: bool,
@@ -198,7 +198,7 @@ messages! {
         username: &'a str,
         /// Name that others see.
         nickname: &'a str,
-        /// Most unread messages that one request hands over.
+        /// Maximum number of unread messages that one request delivers.
         view_limit: u64,
         /// Whether no majority confirmed this reply.
         stale: bool,

@@ -28,7 +28,7 @@ macro_rules! requests {
         },)+];
 
         impl Request<'_> {
-            /// Conditions under which this request is carried out; see [`REQUESTS`].
+            /// Conditions under which this request is executed; see [`REQUESTS`].
             #[must_use]
             pub const fn rule(&self) -> Rule {
                 match self {
@@ -38,7 +38,7 @@ macro_rules! requests {
                 }
             }
 
-            /// Sequence number of a numbered write; `None` for any other request.
+            /// Sequence number of an idempotent write; `None` for any other request.
             #[must_use]
             pub const fn seq(&self) -> Option<u64> {
                 match self {
@@ -50,7 +50,7 @@ macro_rules! requests {
 
         #[cfg(test)]
         impl<'a> Request<'a> {
-            /// One request of each kind, in which numbered writes have the number 9.
+            /// One request of each kind, in which idempotent writes have the number 9.
             pub(crate) fn one_of_each() -> [Self; REQUESTS.len()] {
                 [$(Self::$variant(requests!(numbered $effect <$type>::default())),)+]
             }
@@ -60,12 +60,12 @@ macro_rules! requests {
     (secret) => { true };
     (call) => { None };
     (call $call:ident) => { Some(stringify!($call)) };
-    (seq NumberedWrite $body:ident) => { Some($body.seq) };
+    (seq IdempotentWrite $body:ident) => { Some($body.seq) };
     (seq $effect:ident $body:ident) => {{
         let _ = $body;
         None
     }};
-    (numbered NumberedWrite $body:expr) => {{
+    (numbered IdempotentWrite $body:expr) => {{
         let mut body = $body;
         body.seq = 9;
         body
@@ -98,28 +98,28 @@ requests! {
     /// Logs in with a token, as a device that was logged in before.
     // Without a majority a resumption still succeeds, for reading alone, so it counts as no write.
     resume: Resume(Resume) => session, Login secret None;
-    /// Logs this device out for good.
+    /// Permanently logs out this device.
     logout: Logout(Nothing) => done, LoggedIn open Write, LogOut;
-    /// Shows that the connection is alive, because both sides close a silent one.
+    /// Keepalive; both sides close an idle connection.
     ping: Ping(Nothing) => done, Greeted open None;
     /// Fetches the changes after a cursor. Once the client has them all, new changes are pushed.
     sync: Sync(listing!(Sync, 'a)) => changes, LoggedIn open None, Sync;
     /// Lists the user's conversations, the one with the newest message first.
     conversations: Conversations(Page) => conversations, LoggedIn open None, ListConversations;
-    /// Finds or creates the direct conversation with somebody. It needs no number, because a repetition changes
+    /// Finds or creates the direct conversation with somebody. It needs no sequence number, because a retry changes
     /// nothing.
     open: Open(Open<'a>) => opened, LoggedIn open Write, OpenConversation;
-    /// Fetches messages after a number, read or not. So a client catches up with a conversation that is behind.
+    /// Fetches messages after a number, read or not. This is how a client works through a conversation's backlog.
     next: Next(Next) => messages, LoggedIn open None, NextUnread;
     /// Fetches messages by number, in either direction.
     history: History(History) => messages, LoggedIn open None, GetHistory;
     /// Sends a message to a conversation or a user.
-    send: Send(Send<'a>) => sent, LoggedIn open NumberedWrite, Send;
+    send: Send(Send<'a>) => sent, LoggedIn open IdempotentWrite, Send;
     /// Deletes some of the user's own messages, for everybody.
-    delete: Delete(listing!(Delete, 'a)) => removed, LoggedIn open NumberedWrite, DeleteMessages;
+    delete: Delete(listing!(Delete, 'a)) => removed, LoggedIn open IdempotentWrite, DeleteMessages;
     /// Empties the user's own view of a conversation. Messages that disappear count as read.
-    clear: Clear(Clear) => done, LoggedIn open NumberedWrite, ClearView;
-    /// Raises the user's own marks. It needs no number, because marks never fall.
+    clear: Clear(Clear) => done, LoggedIn open IdempotentWrite, ClearView;
+    /// Advances the user's own receipts. It needs no sequence number, because receipts never decrease.
     mark: Mark(listing!(Marks, 'a)) => done, LoggedIn open Write, SetMarks;
     /// Shows the other members that the user has begun or stopped typing. Never stored.
     typing: Typing(Typing) => done, LoggedIn open None, SetTyping;
@@ -130,9 +130,9 @@ requests! {
     /// Reads the user's own account.
     account: Account(Nothing) => profile, LoggedIn open None, GetAccount;
     /// Changes the user's nickname.
-    nickname: Nickname(Nickname<'a>) => done, LoggedIn open NumberedWrite, SetNickname;
-    /// Changes how many unread messages one request hands over.
-    view_limit: ViewLimit(ViewLimit) => done, LoggedIn open NumberedWrite, SetViewLimit;
+    nickname: Nickname(Nickname<'a>) => done, LoggedIn open IdempotentWrite, SetNickname;
+    /// Changes how many unread messages one request delivers.
+    view_limit: ViewLimit(ViewLimit) => done, LoggedIn open IdempotentWrite, SetViewLimit;
     /// Changes the password. All devices are logged out, this one too, because its token may have been copied.
     password: Password(Password<'a>) => done, LoggedIn secret Write, ChangePassword;
     /// Lists the devices that are logged in.
@@ -154,7 +154,7 @@ pub struct RequestRow {
     pub reply: &'static str,
     /// Name of the equivalent call in `proto/samira.proto`; `None` if only a connection needs the request.
     pub call: Option<&'static str>,
-    /// Conditions under which the request is carried out.
+    /// Conditions under which the request is executed.
     pub rule: Rule,
 }
 
@@ -168,9 +168,10 @@ messages! {
         samira: u64,
         /// Name and version of the program, for the node's log.
         client: &'a str,
-        /// Most bytes of a frame that the client can take, at least [`crate::limits::FRAME_BYTES_MIN`]; 0 for no bound.
+        /// Maximum bytes of a frame that the client can take, at least [`crate::limits::FRAME_BYTES_MIN`]; 0 for no
+        /// bound.
         frame_max: u64,
-        /// Whether `sync` and pushes hand over all unread messages, whatever the view limit. Nothing is behind then.
+        /// Whether `sync` and pushes deliver all unread messages, whatever the view limit. There is no backlog then.
         all: bool,
         /// Whether the node leaves out the list of nodes, the pin, and the pushes of this device's own messages.
         lean: bool,
@@ -206,9 +207,9 @@ messages! {
         device: u64,
         /// Newest token of the device. It becomes old as soon as its successor is used.
         token: Option<Token>,
-        /// Random number that the client draws at its start and stores nowhere; 0 for none. An old token normally
-        /// proves that two programs hold it. With the `life` of the program that received the newer token, it proves
-        /// only that the request came late.
+        /// Incarnation id: a random number that the client generates at startup and never persists; 0 for none. An old
+        /// token normally proves that two programs hold it. With the `life` of the process that received the newer
+        /// token, it proves only that the request was delayed.
         life: u64,
     }
 
@@ -216,13 +217,13 @@ messages! {
     Page {
         /// Number of conversations to skip.
         skip: u64,
-        /// Most conversations in the reply; 0 leaves the number to the node.
+        /// Maximum number of conversations in the reply; 0 lets the node choose.
         limit: u64,
     }
 
     /// Content of [`Request::Open`].
     Open<'a> {
-        /// User name of the other member. The user's own name opens a notebook.
+        /// User name of the other member. The user's own name opens their notes.
         username: &'a str,
     }
 
@@ -230,7 +231,7 @@ messages! {
     Next {
         /// Id of the conversation.
         conversation: u64,
-        /// Number of the last message that was handed over.
+        /// Number of the last message that was delivered.
         after: u64,
     }
 
@@ -242,7 +243,7 @@ messages! {
         after: u64,
         /// The reply begins below this number; 0 for the newest message.
         before: u64,
-        /// Most messages in the reply; 0 leaves the number to the node.
+        /// Maximum number of messages in the reply; 0 lets the node choose.
         limit: u64,
         /// Bytes to leave out at the beginning of the first message's text.
         offset: u64,
@@ -260,7 +261,7 @@ messages! {
         conversation: u64,
         /// User name of the recipient, for a message without `conversation` and `user`.
         username: &'a str,
-        /// User id of the recipient; 0 for none. It stays right even if somebody else takes over the user name.
+        /// User id of the recipient; 0 for none. It stays correct even if somebody else takes over the user name.
         user: u64,
         /// Text of the message.
         text: &'a str,
@@ -293,7 +294,7 @@ messages! {
         pattern: &'a str,
         /// Number of people to skip.
         skip: u64,
-        /// Most people in the reply; 0 leaves the number to the node.
+        /// Maximum number of people in the reply; 0 lets the node choose.
         limit: u64,
     }
 
@@ -307,7 +308,7 @@ messages! {
 
     /// Content of [`Request::ViewLimit`].
     ViewLimit {
-        /// Most unread messages that one request hands over, from 1 to [`crate::limits::VIEW_LIMIT_MAX`].
+        /// Maximum number of unread messages that one request delivers, from 1 to [`crate::limits::VIEW_LIMIT_MAX`].
         view_limit: u64,
         /// Sequence number of the write.
         seq: u64,
@@ -315,7 +316,7 @@ messages! {
 
     /// Content of [`Request::Password`].
     Password<'a> {
-        /// Present password, as the lowercase hexadecimal form of its SHA-256.
+        /// Current password, as the lowercase hexadecimal form of its SHA-256.
         password: &'a str,
         /// New password, as the lowercase hexadecimal form of its SHA-256.
         new_password: &'a str,
@@ -344,13 +345,13 @@ macro_rules! listings {
             Sync $(<$life>)? {
                 /// Change number up to which the device has stored everything; 0 for nothing.
                 cursor: u64,
-                /// Most changes in the reply; 0 leaves the number to the node.
+                /// Maximum number of changes in the reply; 0 lets the node choose.
                 limit: u64,
-                /// Ids of conversations that the device knows to be behind. Of these the reply has new summaries, but no
-                /// messages.
+                /// Ids of conversations with a known backlog. For these the reply has new summaries, but no messages.
                 behind: List<$list, u64>,
-                /// Whether the device stores which conversations are behind, and names them in every later `sync`.
-                /// Otherwise the cursors of this session stay before the first message that the view limit withholds.
+                /// Whether the device persists which conversations have a backlog, and lists them in every later
+                /// `sync`. Otherwise the cursors of this session stay before the first message that the view limit
+                /// withholds.
                 stores_behind: bool,
                 /// Highest change number that the device has seen above its cursor, in `sent` or a fetched message; 0
                 /// for none. If it belongs to another history, the reply has `resync`.
@@ -369,7 +370,7 @@ macro_rules! listings {
 
             /// Content of [`Request::Mark`].
             Marks $(<$life>)? {
-                /// New marks, each with its conversation.
+                /// New receipts, each with its conversation.
                 marks: List<$list, Mark>,
             }
 
@@ -391,10 +392,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbered_writes_have_numbers_and_nothing_else_has() {
+    fn only_idempotent_writes_have_sequence_numbers() {
         for (request, row) in Request::one_of_each().iter().zip(REQUESTS) {
             assert_eq!((request.name(), request.rule()), (row.name, row.rule));
-            assert_eq!(request.seq(), (row.rule.effect == Effect::NumberedWrite).then_some(9), "{}", row.name);
+            assert_eq!(request.seq(), (row.rule.effect == Effect::IdempotentWrite).then_some(9), "{}", row.name);
             assert!(super::super::Reply::NAMES.contains(&row.reply), "{} is answered with {}", row.name, row.reply);
         }
     }

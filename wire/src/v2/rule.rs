@@ -1,6 +1,6 @@
-//! Conditions under which a request is carried out. The table in [`super::request`] has the rule of each request.
+//! Preconditions of requests. The table in [`super::request`] has the rule of each request.
 
-/// State of a connection in which a request may be asked.
+/// Connection state in which a request is allowed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
     /// The request is the first of its connection. It may not come again.
@@ -20,8 +20,8 @@ pub enum Effect {
     None,
     /// The request needs a majority. Doing it twice has the same result as once, or the user notices.
     Write,
-    /// The request needs a majority and must happen once. It carries a `seq` of its device.
-    NumberedWrite,
+    /// The request needs a majority and must be applied once. It carries its device's sequence number, `seq`.
+    IdempotentWrite,
 }
 
 /// Conditions of a request, and its effect.

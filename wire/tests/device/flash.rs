@@ -1,4 +1,4 @@
-//! NOR flash whose power fails on request, and which panics at a byte that is written twice.
+//! Simulated NOR flash with injectable power loss. It panics if a byte is written twice.
 
 use std::cell::RefCell;
 use std::rc::Rc;

@@ -1,4 +1,4 @@
-//! The device layer under a clock of its own: cuts of the power, noise, wear, and a node that refuses.
+//! Tests of the device layer in simulated time: power loss, link noise, flash wear and errors from the node.
 
 mod flash;
 mod node;
@@ -60,7 +60,7 @@ impl<E: Endpoint<'static>, const PAGE: usize> Board<E, PAGE> {
     }
 }
 
-fn on_line() -> Node {
+fn on_serial_link() -> Node {
     let mut node = Node::default();
     node.listener = Some(Listener::default());
     node
@@ -87,22 +87,22 @@ fn cut_everywhere<E: Endpoint<'static>>(new: New<E>, make: fn() -> Node) {
         let (mut node, flash) = (make(), Flash::<512>::new());
         flash.0.borrow_mut().power = Some(cut);
         (0..3).for_each(|number| node.add(&format!("{number:08}"), 0));
-        let mut life = || {
+        let mut boot = || {
             let mut board = Board::start(new, &flash);
             for number in board.endpoint.device().state().note..3 {
                 let device = board.endpoint.device();
-                device.send(CHAT, &format!("reading {number}")).expect("room");
+                device.send(CHAT, &format!("reading {number}")).expect("there is capacity");
                 device.set_note(number + 1);
                 board.run(&mut node, 10_000)?;
                 board.endpoint.device().handle_closed();
             }
             board.run(&mut node, 10_000)
         };
-        let was_cut = life().is_none();
+        let was_cut = boot().is_none();
         flash.0.borrow_mut().power = None;
-        life().expect("the power stays");
+        boot().expect("the power stays");
         check(&node, 3, cut);
-        assert!((1..node.calls.len()).all(|at| !node.calls[..at].contains(&node.calls[at])), "a counter comes twice");
+        assert!((1..node.calls.len()).all(|at| !node.calls[..at].contains(&node.calls[at])), "a counter was reused");
         if !was_cut {
             return assert!(flash.0.borrow().erased_pages > 1, "the journal has changed its page");
         }
@@ -110,17 +110,17 @@ fn cut_everywhere<E: Endpoint<'static>>(new: New<E>, make: fn() -> Node) {
 }
 
 #[test]
-fn a_cut_at_any_word_loses_and_doubles_nothing_while_tokens_change() {
+fn power_loss_at_any_word_keeps_exactly_once_with_token_rotation() {
     cut_everywhere(Device::new, Node::default);
 }
 
 #[test]
-fn a_cut_at_any_word_loses_and_doubles_nothing_on_a_line() {
-    cut_everywhere(Sealed::new, on_line);
+fn power_loss_at_any_word_keeps_exactly_once_on_a_serial_link() {
+    cut_everywhere(Sealed::new, on_serial_link);
 }
 
 #[test]
-fn a_backlog_with_more_answers_than_the_record_holds_is_answered_once_whenever_the_power_fails() {
+fn backlog_larger_than_the_record_is_answered_once_despite_power_loss() {
     for cut in (0..).step_by(17) {
         let (mut node, flash) = (Node::default(), Flash::<1024>::new());
         flash.0.borrow_mut().power = Some(cut);
@@ -136,7 +136,7 @@ fn a_backlog_with_more_answers_than_the_record_holds_is_answered_once_whenever_t
 }
 
 #[test]
-fn the_note_outlasts_a_change_of_the_key() {
+fn note_survives_a_key_change() {
     let mut board = online(Device::new, &mut Node::default());
     board.endpoint.set_note(134);
     let ([mut receive, mut transmit], mut record) = ([[0; 512]; 2], board.endpoint.record().to_vec());
@@ -146,7 +146,7 @@ fn the_note_outlasts_a_change_of_the_key() {
 }
 
 #[test]
-fn nothing_leaves_before_its_record_is_stored() {
+fn nothing_is_sent_before_its_record_is_stored() {
     let mut node = Node::default();
     let device = &mut online(Device::new, &mut node).endpoint;
     device.send(CHAT, "secret").unwrap();
@@ -159,8 +159,8 @@ fn nothing_leaves_before_its_record_is_stored() {
 }
 
 #[test]
-fn a_day_of_noise_loses_and_doubles_nothing() {
-    let mut node = on_line();
+fn a_day_of_noise_loses_and_duplicates_nothing() {
+    let mut node = on_serial_link();
     let mut board = online(Sealed::new, &mut node);
     node.noise = 1000;
     let count = 24 * HOUR_MS / 30_000;
@@ -191,8 +191,8 @@ fn a_year_of_hourly_starts_erases_each_page_a_few_hundred_times() {
 }
 
 #[test]
-fn a_recording_shows_no_text_and_opens_no_connection() {
-    let mut node = on_line();
+fn captured_traffic_hides_text_and_cannot_be_replayed() {
+    let mut node = on_serial_link();
     let mut board = online(Sealed::new, &mut node);
     board.endpoint.send(CHAT, "open the door").unwrap();
     board.run(&mut node, 1000).unwrap();
@@ -206,8 +206,8 @@ fn a_recording_shows_no_text_and_opens_no_connection() {
 }
 
 #[test]
-fn two_starts_from_one_record_call_with_different_counters() {
-    let mut board = online(Sealed::new, &mut on_line());
+fn two_starts_from_one_record_use_different_handshake_counters() {
+    let mut board = online(Sealed::new, &mut on_serial_link());
     let [first, second] = [100, 200].map(|random| {
         let ([mut receive, mut transmit], mut record) = ([[0; 512]; 2], board.endpoint.record().to_vec());
         let buffers = Buffers { receive: &mut receive, transmit: &mut transmit, record: &mut record };
@@ -222,12 +222,12 @@ fn two_starts_from_one_record_call_with_different_counters() {
 #[test]
 fn a_wrong_key_gets_no_answer() {
     let wrong: New<_> = |key, buffers, random| Sealed::new(&Key { link: [8; 32], ..*key }, buffers, random);
-    let events = Board::start(wrong, &Flash::<512>::new()).run(&mut on_line(), 5000).unwrap();
-    assert_eq!(events, [Event::Connect { attempt: 0 }, Event::Lost(Loss::Silence), Event::Connect { attempt: 1 }]);
+    let events = Board::start(wrong, &Flash::<512>::new()).run(&mut on_serial_link(), 5000).unwrap();
+    assert_eq!(events, [Event::Connect { attempt: 0 }, Event::Lost(Loss::Timeout), Event::Connect { attempt: 1 }]);
 }
 
 #[test]
-fn a_message_that_does_not_fit_is_refused_at_once_and_costs_nothing() {
+fn oversized_message_is_refused_without_side_effects() {
     let mut node = Node::default();
     let mut board = online(Device::new, &mut node);
     let (before, long) = (board.endpoint.record().to_vec(), "x".repeat(222));
@@ -241,7 +241,7 @@ fn a_message_that_does_not_fit_is_refused_at_once_and_costs_nothing() {
 }
 
 #[test]
-fn another_cluster_gets_no_token_and_ever_fewer_visits() {
+fn wrong_cluster_gets_no_token_and_is_retried_with_backoff() {
     let mut node = Node::default();
     node.is_foreign = true;
     let events = Board::start(Device::new, &Flash::<512>::new()).run(&mut node, 60_000).unwrap();
@@ -250,7 +250,7 @@ fn another_cluster_gets_no_token_and_ever_fewer_visits() {
 }
 
 #[test]
-fn each_refusal_has_its_consequence() {
+fn handles_each_error_code() {
     let sent = |number| Event::Sent { conversation: 1, number };
     let moved = vec![Event::Lost(Loss::NoMajority), Event::Connect { attempt: 1 }, Event::Online, sent(1), sent(2)];
     for (code, expected) in [
@@ -268,8 +268,8 @@ fn each_refusal_has_its_consequence() {
 }
 
 #[test]
-fn a_sleeper_finds_what_came_meanwhile_and_notices_numbers_of_another_history() {
-    let mut node = on_line();
+fn waking_device_catches_up_and_detects_a_rollback() {
+    let mut node = on_serial_link();
     let mut board = online(Sealed::new, &mut node);
     assert!(board.endpoint.is_idle());
     board.endpoint.sleep();
@@ -278,7 +278,7 @@ fn a_sleeper_finds_what_came_meanwhile_and_notices_numbers_of_another_history() 
     node.last_seq = 9;
     assert_eq!((board.run(&mut node, 10_000).unwrap(), board.endpoint.poll_timeout()), (vec![], None));
     board.endpoint.wake();
-    assert_eq!(board.run(&mut node, 1000).unwrap()[1..4], [Event::Unsure(1), Event::Message, Event::Online]);
+    assert_eq!(board.run(&mut node, 1000).unwrap()[1..4], [Event::OutcomeUnknown(1), Event::Message, Event::Online]);
     assert_eq!(node.texts_of_device(), ["re wake up"]);
 }
 
@@ -294,7 +294,7 @@ fn the_async_loop_sends_and_keeps_its_deadline() {
         }
     }
     let Board { mut endpoint, mut journal } = Board::start(Sealed::new, &Flash::<512>::new());
-    let (mut node, mut timer, until) = (on_line(), Jumping(Millis::default()), Millis::from_ms(HOUR_MS));
+    let (mut node, mut timer, until) = (on_serial_link(), Jumping(Millis::default()), Millis::from_ms(HOUR_MS));
     endpoint.send(CHAT, "hello").unwrap();
     let sent = Event::Sent { conversation: 1, number: 1 };
     for expected in [Some(Event::Connect { attempt: 0 }), Some(Event::Online), Some(sent), None] {
@@ -305,7 +305,7 @@ fn the_async_loop_sends_and_keeps_its_deadline() {
 }
 
 #[test]
-fn only_a_whole_key_is_one() {
+fn only_a_complete_key_parses() {
     let text = KEY.reveal().to_string();
     assert_eq!(Key::parse(format!("{text}\r\n").as_bytes()).unwrap().reveal().to_string(), text);
     for wrong in [&text[1..], &format!("{text}0"), &text.replace('7', "g"), ""] {

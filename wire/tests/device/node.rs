@@ -1,10 +1,10 @@
-//! A cluster with one conversation, behind a port. It panics where a real one would log the device out or lose a write.
+//! A fake cluster with one conversation. It panics where a real one would log the device out or lose a write.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
 
 use wire::device::Key;
-use wire::line::{Heard, LinkKey, Listener, Packet};
+use wire::line::{LinkEvent, LinkKey, Listener, Packet};
 use wire::samira2::{PREFACE, split_frame, table};
 use wire::time::Millis;
 use wire::v2::item::{Message, Token};
@@ -15,9 +15,9 @@ pub(crate) const KEY: Key = Key { cluster: *b"0123456789abcdef", device: 77, tok
 #[derive(Default)]
 pub(crate) struct Node {
     pub(crate) now: Millis,
-    /// End of the serial line; `None` on a plain stream, where tokens change.
+    /// End of the serial link; `None` on a plain stream, where tokens change.
     pub(crate) listener: Option<Listener>,
-    /// One byte in so many is lost, as many are inserted, and as many are changed; 0 for a clean line.
+    /// One byte in this many is lost, as many are inserted, and as many are corrupted; 0 for no noise.
     pub(crate) noise: u64,
     pub(crate) is_foreign: bool,
     /// Errors for the next requests after a hello.
@@ -104,17 +104,17 @@ impl Node {
         for byte in self.disturbed(bytes) {
             let Some(mut content) = self.packet.handle_byte(byte).map(|content| content.to_vec()) else { continue };
             match listener.handle_packet(&mut content, self.now) {
-                Heard::Nothing => {}
-                Heard::Call(call) => {
+                LinkEvent::Nothing => {}
+                LinkEvent::Call(call) => {
                     self.calls.push(call);
                     let random = self.draw().to_be_bytes();
                     self.put(listener.answer(call, LinkKey(KEY.link), random, &mut Packet::default()));
                 }
-                Heard::Opened(_, bytes) => {
+                LinkEvent::Opened(_, bytes) => {
                     self.connect();
                     self.handle_stream(bytes);
                 }
-                Heard::Bytes(bytes) => self.handle_stream(bytes),
+                LinkEvent::Bytes(bytes) => self.handle_stream(bytes),
             }
         }
         self.listener = Some(listener);

@@ -1,5 +1,5 @@
-//! Values of any type that derives `Deserialize`, made from random numbers. The type asks its deserializer for each
-//! part, and receives one. So a key that is added to a message is tested from then on.
+//! Generates random values of any type that derives `Deserialize`, through a deserializer that makes up each part. A
+//! key that is added to a message is thus tested automatically.
 
 use serde::Deserialize;
 use serde::de::value::BorrowedStrDeserializer;
@@ -7,9 +7,9 @@ use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
 use serde::forward_to_deserialize_any;
 use wire::DecodeError;
 
-/// Deserializer that invents every value it is asked for.
+/// Deserializer that generates every value it is asked for.
 #[derive(Debug)]
-pub(crate) struct Inventor<'de> {
+pub(crate) struct Generator<'de> {
     /// Random numbers, used one after another. After the last one the first comes again.
     entropy: &'de [u64],
     used: usize,
@@ -18,7 +18,7 @@ pub(crate) struct Inventor<'de> {
     full: bool,
 }
 
-impl<'de> Inventor<'de> {
+impl<'de> Generator<'de> {
     /// Makes values in which anything may be missing or empty. `entropy` and `texts` must not be empty.
     pub(crate) const fn any(entropy: &'de [u64], texts: &'de [String]) -> Self {
         Self { entropy, used: 0, texts, full: false }
@@ -46,7 +46,7 @@ impl<'de> Inventor<'de> {
     }
 }
 
-impl<'de> de::Deserializer<'de> for &mut Inventor<'de> {
+impl<'de> de::Deserializer<'de> for &mut Generator<'de> {
     type Error = DecodeError;
 
     fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, DecodeError> {
@@ -110,7 +110,7 @@ impl<'de> de::Deserializer<'de> for &mut Inventor<'de> {
 }
 
 struct Items<'a, 'de> {
-    inventor: &'a mut Inventor<'de>,
+    inventor: &'a mut Generator<'de>,
     left: usize,
 }
 
@@ -125,7 +125,7 @@ impl<'de> SeqAccess<'de> for Items<'_, 'de> {
 }
 
 struct Fields<'a, 'de> {
-    inventor: &'a mut Inventor<'de>,
+    inventor: &'a mut Generator<'de>,
     fields: core::slice::Iter<'static, &'static str>,
 }
 
@@ -148,7 +148,7 @@ impl<'de> MapAccess<'de> for Fields<'_, 'de> {
 
 /// The outermost dictionary. No type names its keys, so that they are given here.
 struct Envelope<'de, I> {
-    inventor: Inventor<'de>,
+    inventor: Generator<'de>,
     keys: I,
 }
 

@@ -7,7 +7,7 @@ mod invent;
 use std::collections::BTreeSet;
 
 use common::{Split, Value, encode, split};
-use invent::Inventor;
+use invent::Generator;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use wire::codec::Codec;
@@ -85,10 +85,10 @@ fn parts() -> impl Strategy<Value = (Vec<u64>, Vec<String>)> {
 /// Encodes a message as a frame in both codecs, and passes the body of each frame to `check`.
 fn each_codec<'a, T: serde::Serialize + table::Whole<'a>>(message: &T, check: impl Fn(Codec, &mut [u8])) {
     let expected = frame(Codec::Samira2, message);
-    let mut room = vec![0xaa; expected.len()];
-    assert_eq!(table::write_frame(message, &mut room[1..]), Err(EncodeError::BufferFull));
-    assert_eq!(table::write_frame(message, &mut room), Ok(expected.len()));
-    assert_eq!(room, expected, "the table writes the bytes of serde");
+    let mut dest = vec![0xaa; expected.len()];
+    assert_eq!(table::write_frame(message, &mut dest[1..]), Err(EncodeError::BufferFull));
+    assert_eq!(table::write_frame(message, &mut dest), Ok(expected.len()));
+    assert_eq!(dest, expected, "the table writes the bytes of serde");
     for codec in Codec::V2 {
         let mut bytes = frame(codec, message);
         assert!(Splitter::of_node(codec).push(&bytes).is_ok_and(|end| end.is_some()));
@@ -101,15 +101,15 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 32, ..ProptestConfig::default() })]
 
     #[test]
-    fn every_v2_message_survives_both_codecs((entropy, texts) in parts()) {
+    fn every_v2_message_round_trips_in_both_codecs((entropy, texts) in parts()) {
         for name in Request::NAMES {
-            let message: FromClient<'_> = Inventor::any(&entropy, &texts).frame(Some("id"), name);
+            let message: FromClient<'_> = Generator::any(&entropy, &texts).frame(Some("id"), name);
             assert!(message.request.is_some(), "{name}");
             each_codec(&message, |codec, bytes| assert_eq!(codec.decode_v2(bytes), Ok(message.clone()), "{codec:?}"));
         }
         for (re, names) in [(Some("re"), Reply::NAMES), (None, Event::NAMES)] {
             for name in names {
-                let message: FromNode<'_> = Inventor::any(&entropy, &texts).frame(re, name);
+                let message: FromNode<'_> = Generator::any(&entropy, &texts).frame(re, name);
                 assert!(matches!(message, FromNode::Reply { reply: Some(_), .. } | FromNode::Event(Some(_))), "{name}");
                 each_codec(&message, |codec, bytes| assert_eq!(codec.decode_v2(bytes), Ok(message.clone()), "{codec:?}"));
             }
@@ -144,7 +144,7 @@ proptest! {
     }
 
     #[test]
-    fn buffers_are_filled_up_to_the_end_and_not_past_it(codec in codec(), message in message(false), junk: u8) {
+    fn encoder_fills_but_never_overruns_a_buffer(codec in codec(), message in message(false), junk: u8) {
         let bytes = encode(codec, &message);
         let framed = frame(codec, &message);
         prop_assert_eq!(codec.encoded_len(&message), Ok(bytes.len()));
@@ -166,7 +166,7 @@ proptest! {
 
 proptest! {
     #[test]
-    fn both_codecs_carry_the_same(message in message(false)) {
+    fn both_codecs_decode_to_the_same_value(message in message(false)) {
         let json: Value = Codec::Json2.decode(&mut encode(Codec::Json2, &message)).expect("JSON/2");
         let samira: Value = Codec::Samira2.decode(&mut encode(Codec::Samira2, &message)).expect("SAMIRA/2");
         prop_assert_eq!(&json, &message);
@@ -174,13 +174,13 @@ proptest! {
     }
 
     #[test]
-    fn anything_survives_samira2(message in message(true)) {
+    fn any_value_round_trips_in_samira2(message in message(true)) {
         let mut bytes = encode(Codec::Samira2, &message);
         prop_assert_eq!(Codec::Samira2.decode::<Value>(&mut bytes), Ok(message));
     }
 
     #[test]
-    fn json2_is_what_others_call_json(message in message(false)) {
+    fn serde_json_accepts_our_json2(message in message(false)) {
         let ours = encode(Codec::Json2, &message);
         // The values are not compared, because serde_json reads floats fast rather than exactly.
         prop_assert!(serde_json::from_slice::<Value>(&ours).is_ok());
@@ -190,7 +190,7 @@ proptest! {
     }
 
     #[test]
-    fn frames_end_where_they_end(codec in codec(), messages in vec(message(false), 0..4)) {
+    fn splitter_finds_frame_boundaries(codec in codec(), messages in vec(message(false), 0..4)) {
         let stream: Vec<u8> = messages.iter().flat_map(|message| frame(codec, message)).collect();
         let Split { frames, rest, error } = split(Splitter::new(codec), [&stream[..]]);
         prop_assert_eq!(error, None);
@@ -201,7 +201,7 @@ proptest! {
     }
 
     #[test]
-    fn damage_never_panics_and_chunks_make_no_difference(
+    fn corrupt_input_never_panics_in_any_chunking(
         codec in codec(),
         messages in vec(message(false), 1..3),
         edits in vec((any::<prop::sample::Index>(), any::<u8>()), 0..4),
@@ -238,7 +238,7 @@ proptest! {
     }
 
     #[test]
-    fn what_decodes_has_no_other_form(bytes in vec(prop_oneof![0..8_u8, 0x40..0x44_u8, 0x80..0xb4_u8, any::<u8>()], 0..24)) {
+    fn decodable_bytes_are_canonical(bytes in vec(prop_oneof![0..8_u8, 0x40..0x44_u8, 0x80..0xb4_u8, any::<u8>()], 0..24)) {
         if let Ok(value) = Codec::Samira2.decode::<Value>(&mut bytes.clone()) {
             let again = encode(Codec::Samira2, &value);
             // Only keys have two forms. A key with an index may be written in full, and all unknown indices read as one
@@ -254,7 +254,7 @@ proptest! {
 
 /// Takes the keys of every message from the types themselves.
 #[test]
-fn no_key_of_ours_is_written_in_full() {
+fn every_protocol_key_is_encoded_as_an_index() {
     /// Collects the keys of a dictionary, at any depth.
     fn keys_of(value: &Value, found: &mut BTreeSet<String>) {
         match value {
@@ -273,12 +273,12 @@ fn no_key_of_ours_is_written_in_full() {
     let mut found = BTreeSet::new();
     let mut look = |bytes: &mut [u8]| keys_of(&Codec::Samira2.decode(bytes).expect("a message"), &mut found);
     for name in Request::NAMES {
-        let message: FromClient<'_> = Inventor::full(&texts).frame(Some("id"), name);
+        let message: FromClient<'_> = Generator::full(&texts).frame(Some("id"), name);
         look(&mut encode(Codec::Samira2, &message));
     }
     for (re, names) in [(Some("re"), Reply::NAMES), (None, Event::NAMES)] {
         for name in names {
-            let message: FromNode<'_> = Inventor::full(&texts).frame(re, name);
+            let message: FromNode<'_> = Generator::full(&texts).frame(re, name);
             look(&mut encode(Codec::Samira2, &message));
         }
     }
@@ -289,7 +289,7 @@ fn no_key_of_ours_is_written_in_full() {
 }
 
 #[test]
-fn a_frame_is_bounded_before_it_has_arrived() {
+fn oversized_frame_is_rejected_from_its_length() {
     for (codec, splitter, max) in [
         (Codec::Samira2, Splitter::new as fn(_) -> _, CLIENT_FRAME_BYTES_MAX),
         (Codec::Samira2, Splitter::of_node, NODE_FRAME_BYTES_MAX),
@@ -326,7 +326,7 @@ fn varint(length: usize) -> Vec<u8> {
 
 /// Checks that a short message and its acknowledgement fit into one packet of a small radio.
 #[test]
-fn a_short_message_is_short() {
+fn short_message_fits_one_radio_packet() {
     let lengths = |[id, conversation, number, user, re]: [u64; 5]| {
         let text = "Could you bring the small ladder, please";
         assert_eq!(text.len(), 40);

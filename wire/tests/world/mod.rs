@@ -1,6 +1,5 @@
-//! Simulation of one client and three nodes, with its own clock and network. The session machines of both sides
-//! exchange frames in a real codec. Time jumps to the next moment at which anything can happen, and the seed decides
-//! everything.
+//! Deterministic simulation of one client and three nodes, with its own clock and network. The session machines of both
+//! sides exchange frames in a real codec. Time jumps to the next event, and the seed determines the whole run.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -9,15 +8,15 @@ use wire::frame::{self, Splitter};
 use wire::session::candidates::{Candidates, Next};
 use wire::session::client::{Client, Credentials, Received, State};
 use wire::session::server::{Identity, Server, Step};
-use wire::session::writes::{self, Fate, Writes};
+use wire::session::writes::{self, Disposition, Writes};
 use wire::time::Millis;
 use wire::v2::item::Node;
 use wire::v2::reply::{Error, Sent, Session, Welcome};
 use wire::v2::request::{Login, Nothing, Send};
 use wire::v2::{Code, Event, FromClient, FromNode, Reply, Request, event};
 
-/// Silence that these nodes ask for, in milliseconds.
-pub(crate) const SILENCE_MS: u64 = 30_000;
+/// Idle timeout that these nodes ask for, in milliseconds.
+pub(crate) const IDLE_TIMEOUT_MS: u64 = 30_000;
 
 const ADDRESSES: [&str; 3] = ["one:1", "two:2", "three:3"];
 
@@ -165,7 +164,7 @@ pub(crate) struct World {
 impl World {
     pub(crate) fn new(seed: u64, codec: Codec) -> Self {
         let mut candidates = Candidates::new();
-        candidates.add(ADDRESSES[0]).expect("room");
+        candidates.add(ADDRESSES[0]).expect("there is capacity");
         Self {
             now: Millis::from_ms(1_000),
             random: Random(seed),
@@ -214,7 +213,7 @@ impl World {
         pipe.send(bytes, self.now, &mut self.random);
     }
 
-    /// Stops a node in good order, so that its client receives `bye`.
+    /// Stops a node gracefully, so that its client receives `bye`.
     pub(crate) fn stop(&mut self, node: usize) {
         self.nodes[node] = Mode::Down;
         if let Some(connection) = self.connection.as_mut().filter(|connection| connection.node == node) {
@@ -267,7 +266,7 @@ impl World {
                     self.dial_at = until;
                     return;
                 }
-                Next::Nowhere => panic!("a given address is never forgotten"),
+                Next::NoAddresses => panic!("a given address is never forgotten"),
             };
             let node = ADDRESSES.iter().position(|known| *known == address).expect("one of ours");
             self.note(format!("dial {node} {:?}", self.nodes[node]));
@@ -302,10 +301,10 @@ impl World {
                 self.outbox.insert(seq, format!("text {seq}"));
             }
         }
-        while self.client.room() > 0
+        while self.client.available_requests() > 0
             && let Some(due) = self.writes.poll_send(self.now)
         {
-            let id = self.client.request(due.seq, self.now).expect("room");
+            let id = self.client.request(due.seq, self.now).expect("there is capacity");
             let request = if due.blank {
                 writes::blank(due.seq)
             } else {
@@ -324,7 +323,7 @@ impl World {
             if self.nodes[connection.node] != Mode::Frozen {
                 next.push(connection.to_node.next_event());
                 next.extend(connection.answers.iter().map(|answer| Some(answer.due)));
-                next.push(Some(connection.last_received.after(SILENCE_MS)));
+                next.push(Some(connection.last_received.after(IDLE_TIMEOUT_MS)));
             }
         } else {
             next.push(Some(self.dial_at));
@@ -343,7 +342,7 @@ impl World {
         if connection.to_node.receive(now) {
             connection.last_received = now;
         }
-        if now.since(connection.last_received) >= SILENCE_MS && !connection.server.is_ending() {
+        if now.since(connection.last_received) >= IDLE_TIMEOUT_MS && !connection.server.is_ending() {
             self.note("node: silence".into());
             connection.server.end();
         }
@@ -388,7 +387,7 @@ impl World {
         let now = self.now;
         self.note(format!("node {}: {step:?}", connection.node));
         match step {
-            Step::Ask { id, request } => {
+            Step::Execute { id, request } => {
                 let (reply, enters) = self.serve(&request);
                 let mut bytes = Vec::new();
                 let frame = FromNode::Reply { re: id, reply: Some(reply) };
@@ -412,13 +411,19 @@ impl World {
         }
     }
 
-    /// Carries out a request, as the service of a node does.
+    /// Executes a request, as the service of a node does.
     fn serve(&mut self, request: &Request<'_>) -> (Reply<'static>, Option<Identity>) {
         let refused = |code, retry_ms| Reply::Error(Error { code, text: "", retry_ms });
         let reply = match request {
             Request::Hello(_) => {
                 let nodes = ADDRESSES.map(|address| Node { address, ..Node::default() }).into_iter().collect();
-                Reply::Welcome(Welcome { samira: 2, silence_ms: SILENCE_MS, nodes, pipeline: 6, ..Welcome::default() })
+                Reply::Welcome(Welcome {
+                    samira: 2,
+                    silence_ms: IDLE_TIMEOUT_MS,
+                    nodes,
+                    pipeline: 6,
+                    ..Welcome::default()
+                })
             }
             Request::Login(login) if login.password == "right" => {
                 let session =
@@ -502,7 +507,7 @@ impl World {
                     Some(Reply::Sent(sent)) => (Ok(()), Ok(sent.number)),
                     other => panic!("{other:?}"),
                 };
-                if self.writes.handle_answer(tag, outcome, self.now) == Fate::Final {
+                if self.writes.handle_answer(tag, outcome, self.now) == Disposition::Final {
                     assert!(self.outbox.remove(&tag).is_some(), "write {tag} was answered before");
                     self.answers.insert(tag, answer);
                 }

@@ -1,5 +1,5 @@
-//! Circles among files and among folders. Two files form a circle if each of them imports the other, directly or
-//! through further files.
+//! Detects import cycles among files and among folders. Two files form a cycle if each imports the other, directly or
+//! transitively.
 //!
 //! An import is a path that begins with `crate`, `super` or `self`, in a `use` or elsewhere. A `pub use` is no import,
 //! because its users depend on the file that defines the item. Tests do not count.
@@ -12,7 +12,7 @@ type Module = Vec<String>;
 /// All modules, each with those that it imports.
 type Graph<T> = BTreeMap<T, BTreeSet<T>>;
 
-/// Describes every circle among the files of each crate, and among its folders.
+/// Describes every import cycle among the files of each crate, and among its folders.
 pub(super) fn find(sources: &[(String, String)]) -> Vec<String> {
     let mut crates: BTreeMap<String, BTreeMap<Module, &str>> = BTreeMap::new();
     for (path, text) in sources {
@@ -24,11 +24,11 @@ pub(super) fn find(sources: &[(String, String)]) -> Vec<String> {
     for (root, files) in &crates {
         let graph: Graph<Module> =
             files.iter().map(|(module, text)| (module.clone(), imports(module, text, files))).collect();
-        for circle in circles(&graph) {
-            let names: Vec<_> = circle.iter().map(|module| module.join("/")).collect();
+        for cycle in cycles(&graph) {
+            let names: Vec<_> = cycle.iter().map(|module| module.join("/")).collect();
             found.push(format!("{root}: these files import each other: {}", names.join(", ")));
         }
-        for ring in circles(&folders(&graph)) {
+        for ring in cycles(&folders(&graph)) {
             found.push(format!("{root}: these folders import each other: {}", ring.join(", ")));
         }
     }
@@ -155,12 +155,12 @@ fn folders(graph: &Graph<Module>) -> Graph<String> {
     between
 }
 
-/// Groups of nodes that all reach each other.
-fn circles<T: Ord + Clone>(graph: &Graph<T>) -> Vec<Vec<T>> {
+/// Strongly connected components that contain a cycle.
+fn cycles<T: Ord + Clone>(graph: &Graph<T>) -> Vec<Vec<T>> {
     let reaches: BTreeMap<&T, BTreeSet<&T>> = graph.keys().map(|from| (from, reached(graph, from))).collect();
     let mut found: Vec<Vec<T>> = Vec::new();
     for (&from, seen) in &reaches {
-        if seen.contains(from) && !found.iter().any(|circle| circle.contains(from)) {
+        if seen.contains(from) && !found.iter().any(|cycle| cycle.contains(from)) {
             let both = seen.iter().filter(|to| reaches.get(**to).is_some_and(|back| back.contains(from)));
             found.push(both.map(|to| (*to).clone()).collect());
         }

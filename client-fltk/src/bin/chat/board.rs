@@ -1,4 +1,4 @@
-//! `chat devices add`: a new device of an account, as a key for a board (docs/embedded.md).
+//! `chat devices add`: registers a new device and returns its key, for a microcontroller (docs/embedded.md).
 
 use std::error::Error;
 use std::path::Path;
@@ -12,11 +12,11 @@ use sha2::{Digest, Sha256};
 use wire::device::Key;
 use wire::line::LinkKey;
 
-use crate::Stop;
+use crate::CliError;
 use crate::client::Client;
 
-/// Carries out `login` in a profile that is deleted at once, so that only the key holds the new device's token.
-pub(crate) fn add(mut settings: Settings, login: Command, timeout: Duration) -> Result<Key, Stop> {
+/// Carries out `login` in a profile that is deleted immediately, so that only the key holds the new device's token.
+pub(crate) fn add(mut settings: Settings, login: Command, timeout: Duration) -> Result<Key, CliError> {
     if let (None, Some(own)) = (&settings.link, &settings.directory) {
         // Read without the lock, which `chat tail` or a window may hold.
         let own = own.join(DATABASE);
@@ -30,16 +30,18 @@ pub(crate) fn add(mut settings: Settings, login: Command, timeout: Duration) -> 
     let store = store(&directory.join(DATABASE))?;
     let identity = store.identity();
     let (Some(token), Ok(cluster)) = (identity.token, identity.cluster.as_bytes().try_into()) else {
-        return Err(Stop::Refused("no key was made: that takes a majority of the servers, and TLS".to_owned()));
+        return Err(CliError::Refused(
+            "no key was created: this requires TLS and a majority of the servers".to_owned(),
+        ));
     };
     let link = Sha256::new().chain_update(LinkKey::LABEL).chain_update(Sha256::digest(token.0)).finalize().into();
     Ok(Key { cluster, device: identity.device, token, link })
 }
 
-fn store(database: &Path) -> Result<Store, Stop> {
+fn store(database: &Path) -> Result<Store, CliError> {
     Ok(Store::open(database).map_err(refused)?.0)
 }
 
-fn refused(error: impl Error) -> Stop {
-    Stop::Refused(error.to_string())
+fn refused(error: impl Error) -> CliError {
+    CliError::Refused(error.to_string())
 }

@@ -1,10 +1,10 @@
-//! Driver together with its model, for a program that waits for answers.
+//! Blocking wrapper around the driver and its model.
 
 use std::collections::HashMap;
 use std::thread;
 use std::time::Duration;
 
-use client_fltk::command::{Answer, Command, Failure, Note, Ticket};
+use client_fltk::command::{Answer, Command, Event, Failure, Ticket};
 use client_fltk::env::Clock;
 use client_fltk::harmless::for_line;
 use client_fltk::model::{Conversation, Delta, LinkState, Model, Target};
@@ -13,11 +13,11 @@ use client_fltk::net::sharing::Attached;
 use client_fltk::profile::ProfileError;
 use wire::v2::Code;
 
-use crate::Stop;
+use crate::CliError;
 use crate::output::warn;
 
 /// Time to wait for a server when the profile holds what was asked for.
-const HELD_PATIENCE: Duration = Duration::from_secs(3);
+const OFFLINE_FALLBACK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Interval between attempts to open a profile that another short command holds.
 const RETRY_INTERVAL: Duration = Duration::from_millis(25);
@@ -46,27 +46,27 @@ pub(crate) struct Client {
 impl Client {
     /// Opens the profile, or attaches to the `chat tail` or the window that owns it. If a short command holds it, waits
     /// up to `timeout`.
-    pub(crate) fn open(settings: Settings, timeout: Duration) -> Result<Self, Stop> {
+    pub(crate) fn open(settings: Settings, timeout: Duration) -> Result<Self, CliError> {
         let begun = Clock::start();
         let mut is_reported = false;
         loop {
             let directory = match Driver::start(settings.clone(), || ()) {
                 Ok(driver) => {
-                    // The first note needs no server, so it comes at once.
-                    let Some(Note::Model(model)) = driver.wait_note(Duration::from_secs(60)) else {
-                        return Err(Stop::Refused("the profile could not be read in time".to_owned()));
+                    // The first event needs no server, so it comes immediately.
+                    let Some(Event::Model(model)) = driver.wait_event(Duration::from_secs(60)) else {
+                        return Err(CliError::Refused("the profile could not be read in time".to_owned()));
                     };
                     return Ok(Self::with(Backend::Own(driver), *model, timeout));
                 }
                 Err(StartError::Profile(ProfileError::InUse(directory))) => directory,
-                Err(error) => return Err(stop_of_start(&error)),
+                Err(error) => return Err(error_of_start(&error)),
             };
             if let Some((attached, model)) = Attached::connect(&directory, timeout.saturating_sub(begun.elapsed())) {
                 return Ok(Self::with(Backend::Attached(attached), model, timeout));
             }
             let error = ProfileError::InUse(directory);
             if begun.elapsed() >= timeout {
-                return Err(Stop::Refused(error.to_string()));
+                return Err(CliError::Refused(error.to_string()));
             }
             if begun.elapsed() >= REPORT_WAIT_AFTER && !std::mem::replace(&mut is_reported, true) {
                 warn(format_args!("{error}; waiting for it"));
@@ -76,10 +76,14 @@ impl Client {
     }
 
     /// Opens the profile for a command that changes the login, which must not happen behind another program's back.
-    pub(crate) fn open_exclusive(settings: Settings, timeout: Duration) -> Result<Self, Stop> {
+    pub(crate) fn open_exclusive(settings: Settings, timeout: Duration) -> Result<Self, CliError> {
         let directory = settings.directory.clone().unwrap_or_default();
         let client = Self::open(settings, timeout)?;
-        if client.is_attached() { Err(Stop::Refused(ProfileError::InUse(directory).to_string())) } else { Ok(client) }
+        if client.is_attached() {
+            Err(CliError::Refused(ProfileError::InUse(directory).to_string()))
+        } else {
+            Ok(client)
+        }
     }
 
     fn with(backend: Backend, model: Model, timeout: Duration) -> Self {
@@ -90,21 +94,21 @@ impl Client {
         matches!(self.backend, Backend::Attached(_))
     }
 
-    /// Waits for the next note; `None` if none comes in time.
-    fn wait_note(&mut self, timeout: Duration) -> Result<Option<Note>, Stop> {
+    /// Waits for the next event; `None` if none comes in time.
+    fn wait_event(&mut self, timeout: Duration) -> Result<Option<Event>, CliError> {
         match &mut self.backend {
-            Backend::Own(driver) => Ok(driver.wait_note(timeout)),
-            Backend::Attached(attached) => attached.wait_note(timeout).map_err(|_| Stop::Detached),
+            Backend::Own(driver) => Ok(driver.wait_event(timeout)),
+            Backend::Attached(attached) => attached.wait_event(timeout).map_err(|_| CliError::Detached),
         }
     }
 
-    /// Applies a note, and returns the changes in it.
-    pub(crate) fn fold(&mut self, note: Note) -> Result<Vec<Delta>, Stop> {
-        match note {
-            Note::Model(model) => self.model = *model,
-            Note::Changed(deltas) => {
+    /// Applies an event, and returns the changes in it.
+    pub(crate) fn fold(&mut self, event: Event) -> Result<Vec<Delta>, CliError> {
+        match event {
+            Event::Model(model) => self.model = *model,
+            Event::Changed(deltas) => {
                 self.model.apply_all(&deltas);
-                if deltas.contains(&Delta::SetAside) && self.model.kept().next().is_some() {
+                if deltas.contains(&Delta::OrphanHistory) && self.model.orphaned().next().is_some() {
                     warn(
                         "the servers were restored from an older state, or have split into two clusters. `chat \
                          conversations` lists what this device had as \"(kept here)\": send again what is missing",
@@ -112,33 +116,33 @@ impl Client {
                 }
                 return Ok(deltas);
             }
-            Note::Answer { ticket, outcome } => _ = self.answers.insert(ticket, outcome),
-            Note::Queued { ticket, key } => _ = self.keys.insert(ticket, key),
-            Note::Broken(why) => return Err(Stop::Refused(why)),
+            Event::Answer { ticket, outcome } => _ = self.answers.insert(ticket, outcome),
+            Event::Queued { ticket, key } => _ = self.keys.insert(ticket, key),
+            Event::Broken(why) => return Err(CliError::Refused(why)),
         }
         Ok(Vec::new())
     }
 
-    /// Waits up to `timeout` for the next note, and returns the changes in it.
-    pub(crate) fn next_changes(&mut self, timeout: Duration) -> Result<Vec<Delta>, Stop> {
-        self.wait_note(timeout)?.map_or(Ok(Vec::new()), |note| self.fold(note))
+    /// Waits up to `timeout` for the next event, and returns the changes in it.
+    pub(crate) fn next_changes(&mut self, timeout: Duration) -> Result<Vec<Delta>, CliError> {
+        self.wait_event(timeout)?.map_or(Ok(Vec::new()), |event| self.fold(event))
     }
 
-    /// Applies notes until `holds` is true. Returns false if that takes longer than the time-out.
-    pub(crate) fn wait(&mut self, holds: impl Fn(&Self) -> Result<bool, Stop>) -> Result<bool, Stop> {
+    /// Applies events until `holds` is true. Returns false if that takes longer than the timeout.
+    pub(crate) fn wait(&mut self, holds: impl Fn(&Self) -> Result<bool, CliError>) -> Result<bool, CliError> {
         self.wait_within(self.timeout, holds)
     }
 
-    /// Applies notes until `holds` is true. Returns false if that takes longer than `patience`.
+    /// Applies events until `holds` is true. Returns false after `timeout`.
     pub(crate) fn wait_within(
         &mut self,
-        patience: Duration,
-        holds: impl Fn(&Self) -> Result<bool, Stop>,
-    ) -> Result<bool, Stop> {
+        timeout: Duration,
+        holds: impl Fn(&Self) -> Result<bool, CliError>,
+    ) -> Result<bool, CliError> {
         let begun = Clock::start();
         while !holds(self)? {
-            match self.wait_note(patience.saturating_sub(begun.elapsed()))? {
-                Some(note) => drop(self.fold(note)?),
+            match self.wait_event(timeout.saturating_sub(begun.elapsed()))? {
+                Some(event) => drop(self.fold(event)?),
                 None => return Ok(false),
             }
         }
@@ -146,11 +150,11 @@ impl Client {
     }
 
     /// Waits until this device has caught up with the node.
-    pub(crate) fn connect(&mut self) -> Result<(), Stop> {
+    pub(crate) fn connect(&mut self) -> Result<(), CliError> {
         let online = self.wait(|client| match &client.model.link.state {
             LinkState::Online => Ok(client.model.synced),
-            LinkState::LogInNeeded { why } => Err(Stop::NotLoggedIn(hint(why))),
-            LinkState::Stopped { why } => Err(Stop::Unreachable(why.clone())),
+            LinkState::LogInNeeded { why } => Err(CliError::NotLoggedIn(hint(why))),
+            LinkState::Stopped { why } => Err(CliError::Unreachable(why.clone())),
             _ => Ok(false),
         })?;
         if !online {
@@ -163,61 +167,60 @@ impl Client {
     }
 
     /// Connects as [`Client::connect`] does. If the data on disk `is_enough`, a missing server or login is no error,
-    /// and its reason is returned after [`HELD_PATIENCE`] at most.
-    pub(crate) fn connect_unless(&mut self, is_enough: bool) -> Result<Option<String>, Stop> {
+    /// and its reason is returned after [`OFFLINE_FALLBACK_TIMEOUT`] at most.
+    pub(crate) fn connect_unless(&mut self, is_enough: bool) -> Result<Option<String>, CliError> {
         let timeout = self.timeout;
         if is_enough {
-            self.timeout = timeout.min(HELD_PATIENCE);
+            self.timeout = timeout.min(OFFLINE_FALLBACK_TIMEOUT);
         }
         let connected = self.connect();
         self.timeout = timeout;
         match connected {
             Ok(()) => Ok(None),
-            Err(Stop::Unreachable(why) | Stop::NotLoggedIn(why)) if is_enough => Ok(Some(why)),
+            Err(CliError::Unreachable(why) | CliError::NotLoggedIn(why)) if is_enough => Ok(Some(why)),
             Err(stop) => Err(stop),
         }
     }
 
-    /// Connects, or prints a warning that the data on disk is shown. It belongs to whoever uses this machine, logged in
-    /// or not.
-    pub(crate) fn connect_or_show_held(&mut self) -> Result<(), Stop> {
+    /// Connects, or warns that local data is shown. That data is available even without a login.
+    pub(crate) fn connect_or_use_local(&mut self) -> Result<(), CliError> {
         if let Some(why) = self.connect_unless(!self.model.conversations.is_empty())? {
-            warn(format_args!("{}: this is what was here", for_line(&why)));
+            warn(format_args!("{}: showing local data", for_line(&why)));
         } else if self.model.link.stale {
             warn("this server reaches no majority, so newer messages may be missing");
         }
         Ok(())
     }
 
-    pub(crate) fn unreachable(&self) -> Stop {
+    pub(crate) fn unreachable(&self) -> CliError {
         let link = &self.model.link;
         if link.stale && link.state == LinkState::Online {
-            return Stop::Unreachable(format!(
-                "{} answers, but too few servers reach each other, so that nothing can be stored now (waited {:?})",
+            return CliError::Unreachable(format!(
+                "{} is reachable, but the cluster has no majority, so nothing can be stored now (waited {:?})",
                 link.address, self.timeout
             ));
         }
         let why = match (link.why(), &link.state) {
             (Some(why), _) => why.to_owned(),
             (_, LinkState::Connecting { address }) if *address == link.address => {
-                return Stop::Unreachable(format!(
-                    "{address} is there, and has not answered this within {:?}; perhaps too few servers reach each other",
+                return CliError::Unreachable(format!(
+                    "{address} is reachable but did not answer within {:?}; the cluster may have no majority",
                     self.timeout
                 ));
             }
             (_, LinkState::Connecting { address }) => format!("{address} does not answer"),
             _ => "the node did not answer in time".to_owned(),
         };
-        Stop::Unreachable(format!(
+        CliError::Unreachable(format!(
             "no server reached within {:?}: {why}. If all servers have moved, give the new client link with --connect",
             self.timeout
         ))
     }
 
-    pub(crate) fn send(&mut self, command: Command) -> Result<Ticket, Stop> {
+    pub(crate) fn send(&mut self, command: Command) -> Result<Ticket, CliError> {
         match &mut self.backend {
-            Backend::Own(driver) => driver.send(command).map_err(|error| Stop::Refused(error.to_string())),
-            Backend::Attached(attached) => attached.send(&command).map_err(|_| Stop::Detached),
+            Backend::Own(driver) => driver.send(command).map_err(|error| CliError::Refused(error.to_string())),
+            Backend::Attached(attached) => attached.send(&command).map_err(|_| CliError::Detached),
         }
     }
 
@@ -235,8 +238,8 @@ impl Client {
         self.answers.remove(&ticket)
     }
 
-    /// Sends a write and waits until it is stored. Without an answer in time it is taken back, if that is possible.
-    pub(crate) fn write(&mut self, command: Command) -> Result<Answer, Stop> {
+    /// Sends a write and waits until it is stored. Without an answer in time it is cancelled, if that is possible.
+    pub(crate) fn write(&mut self, command: Command) -> Result<Answer, CliError> {
         let ticket = self.send(command)?;
         if self.wait(|client| Ok(client.has_answer(ticket)))? {
             return self.answer(ticket);
@@ -244,13 +247,13 @@ impl Client {
         Err(self.give_up(ticket))
     }
 
-    /// Takes back the write with this ticket, which was not stored in time, if it cannot have been sent.
-    pub(crate) fn give_up(&mut self, ticket: Ticket) -> Stop {
+    /// Cancels a write that timed out, unless it may have been sent.
+    pub(crate) fn give_up(&mut self, ticket: Ticket) -> CliError {
         let text = self.unreachable().text().to_owned();
         match self.key(ticket).map(|key| self.ask(Command::Discard { key })) {
-            Some(Ok(_)) => Stop::Unreachable(format!("not sent: {text}")),
-            None | Some(Err(_)) => Stop::Unreachable(format!(
-                "not known whether it was stored: {text}. It stays in the outbox, and what runs next finds out, without doubling it"
+            Some(Ok(_)) => CliError::Unreachable(format!("not sent: {text}")),
+            None | Some(Err(_)) => CliError::Unreachable(format!(
+                "not known whether it was stored: {text}. It stays in the outbox, and the next command retries it without creating a duplicate"
             )),
         }
     }
@@ -261,12 +264,12 @@ impl Client {
     }
 
     /// Sends a command and waits for its answer.
-    pub(crate) fn ask(&mut self, command: Command) -> Result<Answer, Stop> {
+    pub(crate) fn ask(&mut self, command: Command) -> Result<Answer, CliError> {
         let ticket = self.send(command)?;
         self.answer(ticket)
     }
 
-    pub(crate) fn answer(&mut self, ticket: Ticket) -> Result<Answer, Stop> {
+    pub(crate) fn answer(&mut self, ticket: Ticket) -> Result<Answer, CliError> {
         let mut timeouts = 0;
         while !self.wait(|client| Ok(client.has_answer(ticket)))? {
             timeouts += 1;
@@ -275,7 +278,7 @@ impl Client {
             }
             let why = self.model.link.why().unwrap_or("the server is busy");
             if timeouts == BUSY_TIMEOUTS_MAX {
-                return Err(Stop::Unreachable(format!("gave up after {:?}: {why}", self.timeout * timeouts)));
+                return Err(CliError::Unreachable(format!("gave up after {:?}: {why}", self.timeout * timeouts)));
             } else if timeouts == 1 {
                 warn(format_args!("{} (retrying)", for_line(why)));
             }
@@ -284,21 +287,21 @@ impl Client {
             Ok(answer) => Ok(answer),
             Err(Failure::Refused(refusal)) if refusal.code == Code::BadCredentials && !self.model.is_empty() => {
                 let name = self.model.account.as_ref().map_or("its owner", |account| &account.username);
-                Err(Stop::Refused(format!(
+                Err(CliError::Refused(format!(
                     "{}. If the password was changed or reset, use the new one. If the servers were restored from an \
                      older backup, they may not know {name} any more: then sign up again with another profile \
                      (chat --profile NEW --connect LINK signup {name}). This one stays readable",
                     refusal.text
                 )))
             }
-            Err(failure) => Err(stop_of(failure)),
+            Err(failure) => Err(error_of(failure)),
         }
     }
 
     // ---- who ---------------------------------------------------------------------------------------------------
 
     /// Finds the recipient that WHO names.
-    pub(crate) fn target(&self, who: &str) -> Result<Target, Stop> {
+    pub(crate) fn target(&self, who: &str) -> Result<Target, CliError> {
         let who = Who::parse(who)?;
         let held = match who {
             Who::Conversation(_) => None,
@@ -308,12 +311,12 @@ impl Client {
     }
 
     /// Finds the conversation that WHO names; an error if there is none.
-    pub(crate) fn conversation(&self, who: &str) -> Result<&Conversation, Stop> {
+    pub(crate) fn conversation(&self, who: &str) -> Result<&Conversation, CliError> {
         let found = match Who::parse(who)? {
             Who::Conversation(id) => self.model.conversations.get(&id),
             Who::Person(name) => self.model.direct_typed(name),
         };
-        found.ok_or_else(|| Stop::Refused(format!("there is no conversation with {who}: send something first")))
+        found.ok_or_else(|| CliError::Refused(format!("there is no conversation with {who}: send something first")))
     }
 }
 
@@ -327,16 +330,15 @@ pub(crate) enum Who<'a> {
 }
 
 impl<'a> Who<'a> {
-    pub(crate) fn parse(text: &'a str) -> Result<Self, Stop> {
+    pub(crate) fn parse(text: &'a str) -> Result<Self, CliError> {
         if let Some(number) = text.strip_prefix('#') {
             return number.parse().map(Who::Conversation).map_err(|_| {
-                let text =
-                    format!("{text} is no conversation: a number follows the #; @{text} is somebody of that name");
-                Stop::Usage(text)
+                let text = format!("{text} is no conversation number; for a user of that name, write @{text}");
+                CliError::Usage(text)
             });
         }
         match text.strip_prefix('@').unwrap_or(text) {
-            "" => Err(Stop::Usage("nobody is named: a user name, @ and a user name, or # and a number".to_owned())),
+            "" => Err(CliError::Usage("missing name: expected NAME, @NAME or #NUMBER".to_owned())),
             name => Ok(Who::Person(name)),
         }
     }
@@ -351,12 +353,12 @@ impl<'a> Who<'a> {
 }
 
 /// Converts an error of the start into a reason to end the program.
-fn stop_of_start(error: &StartError) -> Stop {
+fn error_of_start(error: &StartError) -> CliError {
     match error {
         StartError::Profile(ProfileError::Io { .. }) | StartError::Store(_) | StartError::Io(_) => {
-            Stop::Refused(error.to_string())
+            CliError::Refused(error.to_string())
         }
-        _ => Stop::Usage(error.to_string()),
+        _ => CliError::Usage(error.to_string()),
     }
 }
 
@@ -364,7 +366,7 @@ fn stop_of_start(error: &StartError) -> Stop {
 fn failed_logins(count: u64) -> String {
     let plural = if count == 1 { "" } else { "s" };
     format!(
-        "{count} failed login{plural} since you were last here; if that was not you, take a new password (chat passwd)"
+        "{count} failed login{plural} since your last visit; if that was not you, change your password (chat passwd)"
     )
 }
 
@@ -372,15 +374,15 @@ fn hint(why: &str) -> String {
     format!("{why} (chat login NAME, or chat signup NAME)")
 }
 
-fn stop_of(failure: Failure) -> Stop {
+fn error_of(failure: Failure) -> CliError {
     let text = failure.to_string();
     match failure {
-        Failure::Offline(_) | Failure::Unknown => Stop::Unreachable(text),
-        Failure::LogInNeeded(why) => Stop::NotLoggedIn(hint(&why)),
+        Failure::Offline(_) | Failure::Unknown => CliError::Unreachable(text),
+        Failure::LogInNeeded(why) => CliError::NotLoggedIn(hint(&why)),
         Failure::Refused(refusal) if refusal.text.is_empty() => {
-            Stop::Refused(format!("the node refuses it ({:?})", refusal.code))
+            CliError::Refused(format!("refused by the node ({:?})", refusal.code))
         }
-        Failure::Refused(_) | Failure::TooLate | Failure::NotNow(_) | Failure::Busy(_) => Stop::Refused(text),
+        Failure::Refused(_) | Failure::TooLate | Failure::NotNow(_) | Failure::Busy(_) => CliError::Refused(text),
     }
 }
 
@@ -389,7 +391,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_has_one_meaning() {
+    fn who_parses_unambiguously() {
         let check = |text, expected: Option<Who<'_>>| assert_eq!(Who::parse(text).ok(), expected, "{text}");
         check("#1", Some(Who::Conversation(1)));
         check("ann", Some(Who::Person("ann")));

@@ -1,4 +1,4 @@
-//! Commands of the command line, one function for each that is long.
+//! Implementation of the subcommands.
 
 use std::io::{self, IsTerminal, Write as _};
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use client_fltk::command::{Answer, Command, ListedDevice};
 use client_fltk::harmless::{for_line, for_terminal};
 use client_fltk::link::Link;
-use client_fltk::model::{LinkState, Model, Person, Target, Write, WriteState, is_aside};
+use client_fltk::model::{LinkState, Model, Person, Target, Write, WriteState, is_orphaned};
 use client_fltk::net::driver::Settings;
 use wire::limits::VIEW_LIMIT_MAX;
 use wire::v2::Code;
@@ -15,10 +15,10 @@ use crate::client::Client;
 use crate::output::{Output, warn};
 use crate::secret::Source;
 use crate::show::{Screen, local};
-use crate::{AccountCommand, ChatCommand, DevicesCommand, OutboxCommand, Stop, input, json, tail};
+use crate::{AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, input, json, tail};
 
-/// Time for a message to come back after it was stored. If the connection breaks meanwhile, it comes with the next one.
-const ECHO_PATIENCE: Duration = Duration::from_secs(1);
+/// Time to wait for the echo of a stored message. If the connection breaks, the echo arrives on the next one.
+const ECHO_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) fn run(
     command: ChatCommand,
@@ -26,15 +26,15 @@ pub(crate) fn run(
     secrets: &Source,
     timeout: Duration,
     out: &mut Output,
-) -> Result<(), Stop> {
+) -> Result<(), CliError> {
     if settings.plaintext_any && settings.link.as_ref().is_some_and(is_readable_by_others) {
-        warn("WARNING: without TLS, anybody on the way can read the password and every message");
+        warn("WARNING: without TLS, anybody on the network path can read the password and every message");
     }
     let open = || Client::open(settings.clone(), timeout);
     let connected = || {
         let mut client = open()?;
         client.connect()?;
-        Ok::<_, Stop>(client)
+        Ok::<_, CliError>(client)
     };
     let exclusive = || Client::open_exclusive(settings.clone(), timeout);
     match command {
@@ -58,18 +58,18 @@ pub(crate) fn run(
                 }
                 let count = unsent(&client.model);
                 if count > 0 {
-                    return Err(Stop::Refused(format!("{count} {UNSENT}")));
+                    return Err(CliError::Refused(format!("{count} {UNSENT}")));
                 }
-                let count = client.model.kept().count();
+                let count = client.model.orphaned().count();
                 if count > 0 {
-                    return Err(Stop::Refused(format!("{count} {KEPT}")));
+                    return Err(CliError::Refused(format!("{count} {KEPT}")));
                 }
             }
             client.ask(Command::LogOut)?;
             if !reached {
-                warn("no server was told: log this device out elsewhere with `chat devices revoke`");
+                warn("no server was reached: log this device out from another one with `chat devices revoke`");
             }
-            out.done("logged out; nothing of the account is left here");
+            out.done("logged out; local data deleted");
         }
         ChatCommand::Send { who, text, strip_controls, queue } => {
             // Before the profile is opened, because the writer of the pipe may be another `chat`.
@@ -88,7 +88,7 @@ pub(crate) fn run(
             let (conversation, upto) = client.conversation(&who).map(|found| (found.id, found.last_number))?;
             client.ask(Command::MarkRead { conversation, upto })?;
             let acknowledged =
-                client.wait(|client| Ok(client.model.marks_due().all(|(due, _)| due != conversation)))?;
+                client.wait(|client| Ok(client.model.receipts_due().all(|(due, _)| due != conversation)))?;
             if !acknowledged {
                 return Err(client.unreachable());
             }
@@ -124,7 +124,7 @@ pub(crate) fn run(
         }
         ChatCommand::Limit { number } => {
             if number == 0 || number > u64::from(VIEW_LIMIT_MAX) {
-                return Err(Stop::Usage(format!("the limit is from 1 to {VIEW_LIMIT_MAX}")));
+                return Err(CliError::Usage(format!("the limit must be from 1 to {VIEW_LIMIT_MAX}")));
             }
             let mut client = connected()?;
             client.write(Command::ViewLimit(number))?;
@@ -146,7 +146,7 @@ pub(crate) fn run(
         ChatCommand::Outbox { command: None } => outbox(&open()?, out),
         ChatCommand::Outbox { command: Some(OutboxCommand::Discard { number }) } => {
             open()?.ask(Command::Discard { key: number })?;
-            out.done("forgotten");
+            out.done("discarded");
         }
         ChatCommand::Status => status(open()?, out)?,
     }
@@ -154,11 +154,12 @@ pub(crate) fn run(
 }
 
 /// Reason not to log out, after the number of messages.
-const UNSENT: &str = "not sent yet, and a logout would forget them: `chat outbox` lists them, `chat logout --discard` does it all the same";
+const UNSENT: &str =
+    "not sent yet, and a logout would delete them: `chat outbox` lists them, `chat logout --discard` logs out anyway";
 
 /// Reason not to log out, after the number of conversations that only this device has.
 const KEPT: &str = "conversations marked \"(kept here)\" may be on this device alone, and a logout would delete them: `chat \
-                    conversations` lists them, `chat history '#NUMBER'` prints one, `chat logout --discard` does it all the same";
+                    conversations` lists them, `chat history '#NUMBER'` prints one, `chat logout --discard` logs out anyway";
 
 /// Number of messages in the outbox that may still be sent.
 fn unsent(model: &Model) -> usize {
@@ -199,7 +200,7 @@ fn is_readable_by_others(link: &Link) -> bool {
     link.pin.is_none() && link.addresses.iter().any(|address| !address.is_loopback())
 }
 
-fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), Stop> {
+fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliError> {
     let before = client.model.account.as_ref().map(|account| account.user);
     client.ask(ask)?;
     client.connect()?;
@@ -225,14 +226,14 @@ fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), Stop>
 }
 
 /// Error for a message that was refused. An empty reason means that there is nobody of that name.
-fn refused(who: &str, why: String) -> Stop {
+fn refused(who: &str, why: String) -> CliError {
     match why.is_empty() {
-        true => Stop::Refused(format!("there is nobody called {who}: chat users lists people")),
-        false => Stop::Refused(why),
+        true => CliError::Refused(format!("there is no user called {who}: `chat users` lists them")),
+        false => CliError::Refused(why),
     }
 }
 
-fn send(mut client: Client, who: &str, text: String, queue: bool, out: &mut Output) -> Result<(), Stop> {
+fn send(mut client: Client, who: &str, text: String, queue: bool, out: &mut Output) -> Result<(), CliError> {
     if client.model.account.is_none() {
         // This fails, and the error has the reason.
         client.connect()?;
@@ -251,23 +252,23 @@ fn send(mut client: Client, who: &str, text: String, queue: bool, out: &mut Outp
     }
     let answered = client.wait(|client| match &client.model.link.state {
         LinkState::LogInNeeded { why } if !client.has_answer(ticket) => {
-            Err(Stop::NotLoggedIn(format!("{why}; the message waits in the outbox (chat login NAME sends it)")))
+            Err(CliError::NotLoggedIn(format!("{why}; the message waits in the outbox (chat login NAME sends it)")))
         }
         _ => Ok(client.has_answer(ticket)),
     })?;
     if !answered {
         return Err(client.give_up(ticket));
     }
-    let is_retried = client.is_refused_with(ticket, Code::NoRoom);
+    let is_retried = client.is_refused_with(ticket, Code::DiskFull);
     match client.answer(ticket) {
         Ok(Answer::Stored { conversation, number }) => {
             // The message comes back a moment later. Only then does the profile have it for good.
             // It is stored whatever happens meanwhile, so an error here must not make a script send it again.
             let key = client.key(ticket);
             let _ = client
-                .wait_within(ECHO_PATIENCE, |client| Ok(key.is_none_or(|key| !client.model.outbox.contains_key(&key))));
-            let marks = crate::show::marks(client.model.delivery(conversation, number));
-            out.either(&json::stored(conversation, number), &format!("{marks} #{number}"));
+                .wait_within(ECHO_TIMEOUT, |client| Ok(key.is_none_or(|key| !client.model.outbox.contains_key(&key))));
+            let icon = crate::show::delivery_icon(client.model.delivery(conversation, number));
+            out.either(&json::stored(conversation, number), &format!("{icon} #{number}"));
             Ok(())
         }
         Ok(_) => Ok(()),
@@ -277,18 +278,18 @@ fn send(mut client: Client, who: &str, text: String, queue: bool, out: &mut Outp
                 let _ = client.ask(Command::Discard { key });
             }
             Err(match (stop, &to) {
-                (Stop::Refused(text), Target::Username(name)) => refused(name, text),
-                (Stop::Refused(text), _) => Stop::Refused(format!("not sent: {text}")),
+                (CliError::Refused(text), Target::Username(name)) => refused(name, text),
+                (CliError::Refused(text), _) => CliError::Refused(format!("not sent: {text}")),
                 (stop, _) => stop,
             })
         }
     }
 }
 
-fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Output) -> Result<(), Stop> {
-    client.connect_or_show_held()?;
+fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Output) -> Result<(), CliError> {
+    client.connect_or_use_local()?;
     // Messages that the servers have lost can still be read.
-    let kept = || client.model.kept_with(who.strip_prefix('@').unwrap_or(who));
+    let kept = || client.model.orphaned_with(who.strip_prefix('@').unwrap_or(who));
     let conversation = client.conversation(who).or_else(|stop| kept().ok_or(stop))?.id;
     let (mut found, mut next) = (Vec::new(), before);
     while (found.len() as u64) < number {
@@ -320,7 +321,7 @@ fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Ou
     Ok(())
 }
 
-fn users(mut client: Client, pattern: &str, out: &mut Output) -> Result<(), Stop> {
+fn users(mut client: Client, pattern: &str, out: &mut Output) -> Result<(), CliError> {
     let mut skip = 0;
     loop {
         let ask = Command::Users { pattern: pattern.to_owned(), skip, limit: 0 };
@@ -343,8 +344,8 @@ fn listed(person: &Person) -> String {
     if person.nickname == person.username { username } else { format!("{username} ({nickname})") }
 }
 
-fn conversations(mut client: Client, out: &mut Output) -> Result<(), Stop> {
-    client.connect_or_show_held()?;
+fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
+    client.connect_or_use_local()?;
     let model = &client.model;
     for id in model.newest_first() {
         let found = &model.conversations[&id];
@@ -357,9 +358,9 @@ fn conversations(mut client: Client, out: &mut Output) -> Result<(), Stop> {
             unread => format!(" ({unread} unread)"),
         };
         let newest = found.newest().map_or_else(String::new, |newest| format!("  {}", beginning(&newest.text)));
-        // The view limit keeps messages back until somebody reads the first ones. The one shown may be among them.
+        // The view limit leaves a backlog until the first messages are read. The one shown may be part of it.
         let more = if found.unheld > 0 { format!("  ({} not fetched yet)", found.unheld) } else { String::new() };
-        let day = found.newest().filter(|_| is_aside(id)).and_then(|newest| local(newest.time_ms));
+        let day = found.newest().filter(|_| is_orphaned(id)).and_then(|newest| local(newest.time_ms));
         let until = day.map_or_else(String::new, |day| format!(" until {}", day.format("%Y-%m-%d %H:%M")));
         out.line(&format!("#{id:<4} {}{until}{unread}{newest}{more}", for_line(&model.title(id))));
     }
@@ -368,11 +369,11 @@ fn conversations(mut client: Client, out: &mut Output) -> Result<(), Stop> {
 
 fn device_line(device: &ListedDevice) -> String {
     let day = |ms| local(ms).map_or_else(String::new, |time| time.format("%Y-%m-%d %H:%M").to_string());
-    let own = if device.own { "  this one" } else { "" };
+    let own = if device.own { "  this device" } else { "" };
     format!("{:<12} {:<24} last seen {}{own}", device.device, for_line(&device.name), day(device.seen_ms))
 }
 
-fn delete_account(mut client: Client, secrets: &Source, yes: bool, out: &mut Output) -> Result<(), Stop> {
+fn delete_account(mut client: Client, secrets: &Source, yes: bool, out: &mut Output) -> Result<(), CliError> {
     let password = secrets.known("Password: ", "SAMIRA_PASSWORD")?;
     let name = client.model.account.clone().unwrap_or_default().username;
     if !yes {
@@ -381,9 +382,11 @@ fn delete_account(mut client: Client, secrets: &Source, yes: bool, out: &mut Out
             return Ok(());
         };
         if !io::stdin().is_terminal() {
-            return Err(Stop::Usage("nobody can be asked: --yes deletes the account".to_owned()));
+            return Err(CliError::Usage(
+                "cannot prompt without a terminal: pass --yes to delete the account".to_owned(),
+            ));
         }
-        let kept = match client.model.kept().count() {
+        let kept = match client.model.orphaned().count() {
             0 => String::new(),
             count => format!(", and {count} conversations that only this device has"),
         };
@@ -394,7 +397,7 @@ fn delete_account(mut client: Client, secrets: &Source, yes: bool, out: &mut Out
         );
         let mut typed = String::new();
         if io::stdin().read_line(&mut typed).is_err() || typed.trim() != name {
-            return Err(Stop::Refused("nothing was deleted".to_owned()));
+            return Err(CliError::Refused("nothing was deleted".to_owned()));
         }
     }
     match client.ask(Command::DeleteAccount { password, confirm: true })? {
@@ -404,15 +407,15 @@ fn delete_account(mut client: Client, secrets: &Source, yes: bool, out: &mut Out
     Ok(())
 }
 
-fn status(mut client: Client, out: &mut Output) -> Result<(), Stop> {
+fn status(mut client: Client, out: &mut Output) -> Result<(), CliError> {
     let outcome = client.connect();
     let model = &client.model;
     if out.json {
         out.object(&json::status(model));
         // The line of JSON has the reason already.
         return outcome.map_err(|stop| match stop {
-            Stop::Unreachable(_) => Stop::Unreachable(String::new()),
-            Stop::NotLoggedIn(_) => Stop::NotLoggedIn(String::new()),
+            CliError::Unreachable(_) => CliError::Unreachable(String::new()),
+            CliError::NotLoggedIn(_) => CliError::NotLoggedIn(String::new()),
             other => other,
         });
     }
@@ -434,7 +437,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nobody_is_listed_as_somebody_else() {
+    fn user_list_quotes_names_that_could_spoof() {
         let person = |username: &str, nickname: &str| {
             listed(&Person { user: 1, username: username.into(), nickname: nickname.into(), gone: false })
         };

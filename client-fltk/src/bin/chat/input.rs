@@ -6,22 +6,22 @@ use std::io::{self, IsTerminal, Read};
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use wire::text::{CharAt, is_control, with_line_feeds};
 
-use crate::Stop;
+use crate::CliError;
 
 /// Bytes that are read from standard input. Colour codes can make up most of a text that fits once they are removed.
 const INPUT_BYTES_MAX: usize = 16 * MESSAGE_TEXT_BYTES_MAX;
 
 /// Returns the message that the arguments `words` stand for.
-pub(crate) fn message(words: &[String], strip_controls: bool) -> Result<String, Stop> {
+pub(crate) fn message(words: &[String], strip_controls: bool) -> Result<String, CliError> {
     if words.is_empty() && io::stdin().is_terminal() {
-        return Err(Stop::Usage("the message is missing: give it after the name, or - to type it".to_owned()));
+        return Err(CliError::Usage("the message is missing: give it after the name, or - to type it".to_owned()));
     }
     let text = if words.is_empty() || words == ["-"] { read(io::stdin())? } else { words.join(" ") };
     checked(&text, strip_controls)
 }
 
-fn read(from: impl Read) -> Result<String, Stop> {
-    let failed = |why: &dyn Display| Stop::Usage(format!("cannot read the message from standard input: {why}"));
+fn read(from: impl Read) -> Result<String, CliError> {
+    let failed = |why: &dyn Display| CliError::Usage(format!("cannot read the message from standard input: {why}"));
     let mut bytes = Vec::new();
     from.take(INPUT_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).map_err(|error| failed(&error))?;
     // The length is checked first, because the last character may be incomplete.
@@ -33,13 +33,13 @@ fn read(from: impl Read) -> Result<String, Stop> {
     Ok(text.strip_suffix('\r').unwrap_or(text).to_owned())
 }
 
-fn checked(text: &str, strip_controls: bool) -> Result<String, Stop> {
+fn checked(text: &str, strip_controls: bool) -> Result<String, CliError> {
     let text = if strip_controls { stripped(text) } else { with_line_feeds(text).into_owned() };
     if text.len() > MESSAGE_TEXT_BYTES_MAX {
         return Err(too_long());
     }
     match CharAt::find(&text, is_control) {
-        Some(found) => Err(Stop::Refused(format!(
+        Some(found) => Err(CliError::Refused(format!(
             "the message contains a control character, {found}; use --strip-controls to remove such characters"
         ))),
         None => Ok(text),
@@ -57,8 +57,8 @@ fn stripped(text: &str) -> String {
     lines.collect::<Vec<_>>().join("\n").trim_end_matches('\n').to_owned()
 }
 
-fn too_long() -> Stop {
-    Stop::Refused(format!("the message is too long: at most {MESSAGE_TEXT_BYTES_MAX} bytes; send it in parts"))
+fn too_long() -> CliError {
+    CliError::Refused(format!("the message is too long: at most {MESSAGE_TEXT_BYTES_MAX} bytes; send it in parts"))
 }
 
 #[cfg(test)]
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_that_is_too_long_is_called_that() {
+    fn oversized_message_is_reported_as_too_long() {
         let longest = "é".repeat(MESSAGE_TEXT_BYTES_MAX / 2);
         for end in ["", "\n", "\r\n"] {
             assert_eq!(piped(format!("{longest}{end}"), false).as_ref(), Ok(&longest));

@@ -1,4 +1,4 @@
-//! Output for programs, one object per line. Keys never change their meaning, and new ones may be added.
+//! `--json` output, one object per line. Existing keys are stable, and new ones may be added.
 
 use client_fltk::command::ListedDevice;
 use client_fltk::model::{Conversation, Delivery, LinkState, Message, Model, Person};
@@ -90,7 +90,7 @@ pub(crate) fn conversation(model: &Model, conversation: &Conversation) -> Value 
         "members": members.collect::<Vec<_>>(),
         "unread": model.unread(conversation.id),
         "last_number": conversation.last_number,
-        "behind": conversation.is_behind(),
+        "behind": conversation.has_backlog(),
         "newest": conversation.newest().map(|newest| message(model, conversation.id, newest)),
     })
 }

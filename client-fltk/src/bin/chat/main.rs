@@ -24,32 +24,32 @@ use client_fltk::net::driver::Settings;
 use client_fltk::options::Options;
 use wire::codec::Codec;
 
-/// Talk over a Samira cluster from a terminal
+/// Command-line client for a Samira cluster
 ///
-/// WHO is somebody's user name, or a conversation by its number: #7 (in quotes, where the shell takes # for a comment).
-/// @NAME is always somebody, also one whose name begins with # or @. Passwords are asked for, or taken from
+/// WHO is a user name, or a conversation number such as #7 (quoted, so that the shell does not treat it as a comment).
+/// @NAME always means a user, even one whose name begins with # or @. Passwords are prompted for, or read from
 /// SAMIRA_PASSWORD or, with --password-stdin, from standard input.
 #[derive(Debug, Parser)]
 #[command(
     name = "chat",
     version,
-    after_help = "Exit codes: 0 done, 1 refused, 2 wrong usage, 3 no server reached, 4 not logged in, \
+    after_help = "Exit codes: 0 success, 1 refused, 2 usage error, 3 no server reached, 4 not logged in, \
                   5 done but the output could not be written",
     disable_help_subcommand = true
 )]
 struct Cli {
     #[command(flatten)]
     options: Options,
-    /// One JSON object per line
+    /// Print one JSON object per line
     #[arg(long, global = true)]
     json: bool,
-    /// Read passwords from standard input, one a line
+    /// Read passwords from standard input, one per line
     #[arg(long, global = true)]
     password_stdin: bool,
-    /// How long to wait for a server, and for it to keep a message: 10s, 500ms, 2m
+    /// Timeout for connecting and for storing a message: 10s, 500ms, 2m
     #[arg(long, global = true, value_name = "TIME", default_value = "10s", value_parser = duration)]
     timeout: Duration,
-    /// How to speak, for tests
+    /// Wire codec, for tests
     #[arg(long, global = true, hide = true, default_value = "samira2")]
     codec: CodecName,
     #[command(subcommand)]
@@ -65,11 +65,11 @@ enum CodecName {
 /// Commands of the command line.
 #[derive(Debug, Subcommand)]
 enum ChatCommand {
-    /// Make an account and log in
+    /// Create an account and log in
     Signup {
         /// The user name
         name: String,
-        /// Name that others see; the user name if left out
+        /// Display name; defaults to the user name
         #[arg(long)]
         nickname: Option<String>,
     },
@@ -78,38 +78,38 @@ enum ChatCommand {
         /// The user name
         name: String,
     },
-    /// Log this device out and forget everything it holds
+    /// Log this device out and delete its local data
     Logout {
-        /// Also when messages were not sent, which are lost then
+        /// Log out even if unsent messages would be lost
         #[arg(long)]
         discard: bool,
     },
-    /// Send a message and wait until the cluster keeps it
+    /// Send a message and wait until the cluster has stored it
     Send {
         /// User name, or `#N` for conversation N
         who: String,
-        /// The message; - or none reads it from standard input, and -- comes before one that begins with a dash
+        /// The message. With - or no text, read standard input. Put -- before a text that begins with a dash
         text: Vec<String>,
         /// Remove colour codes and other control characters, and turn carriage returns into line feeds
         #[arg(long)]
         strip_controls: bool,
-        /// Do not wait: leave it in the outbox, and what runs next sends it
+        /// Queue the message in the outbox and return; the next command sends it
         #[arg(long)]
         queue: bool,
     },
-    /// Print what is unread, then follow
+    /// Print unread messages, then follow new ones
     Tail {
         /// Only this conversation
         who: Option<String>,
-        /// Leave it unread
+        /// Do not mark messages as read
         #[arg(long)]
         keep_unread: bool,
     },
-    /// Print old messages
+    /// Print earlier messages
     History {
         /// User name, or `#N` for conversation N
         who: String,
-        /// Number of messages at most
+        /// Maximum number of messages
         #[arg(short, long, value_name = "N", default_value_t = 20)]
         number: u64,
         /// Before this message
@@ -129,11 +129,11 @@ enum ChatCommand {
         /// User name, or `#N` for conversation N
         who: String,
     },
-    /// Delete messages of your own, for everybody
+    /// Delete your own messages for everybody
     Delete {
         /// User name, or `#N` for conversation N
         who: String,
-        /// Their numbers, as history shows them
+        /// Message numbers, as shown by history
         #[arg(required = true)]
         numbers: Vec<u64>,
     },
@@ -142,46 +142,46 @@ enum ChatCommand {
         #[command(subcommand)]
         command: Option<DevicesCommand>,
     },
-    /// Change what others see
+    /// Change your nickname
     Nickname {
         /// The new nickname
         text: String,
     },
-    /// Change how many unread messages are handed over at a time
+    /// Set how many unread messages are delivered at a time
     Limit {
         /// Number of messages, from 1
         number: u64,
     },
     /// Change the password; all other devices are logged out
     Passwd,
-    /// The account itself
+    /// Manage the account
     Account {
         #[command(subcommand)]
         command: AccountCommand,
     },
-    /// List messages that are on their way or were refused, or forget one
+    /// List pending and refused messages, or discard one
     Outbox {
         #[command(subcommand)]
         command: Option<OutboxCommand>,
     },
-    /// Say how the connection is, and what this profile holds
+    /// Show the state of the connection and the profile
     Status,
 }
 
 #[derive(Debug, Subcommand)]
 enum OutboxCommand {
-    /// Forget a message that was not sent
+    /// Discard an unsent message
     Discard {
-        /// Its number, as the list shows it
+        /// Its number in the outbox list
         number: u64,
     },
 }
 
 #[derive(Debug, Subcommand)]
 enum DevicesCommand {
-    /// Make a device for a microcontroller, and print its secret key
+    /// Create a device for a microcontroller, and print its secret key
     Add {
-        /// User name of the account that the board acts for; its password is asked for
+        /// Account that the board acts for; its password is prompted for
         account: String,
         /// Name in the list of devices
         #[arg(long, default_value = "board")]
@@ -196,20 +196,20 @@ enum DevicesCommand {
 
 #[derive(Debug, Subcommand)]
 enum AccountCommand {
-    /// Delete the account; messages stay with those who have them
+    /// Delete the account; recipients keep their messages
     Delete {
-        /// Do not ask again
+        /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
     },
 }
 
-/// Reason why the program ends without having done its command. Each has its own exit code.
+/// Why a command did not complete. Determines the exit code.
 #[derive(Debug)]
-enum Stop {
+enum CliError {
     /// The cluster, or this program, refused the command.
     Refused(String),
-    /// The command line does not fit the situation.
+    /// Usage error.
     Usage(String),
     /// No server can be reached.
     Unreachable(String),
@@ -223,7 +223,7 @@ enum Stop {
     OutputFailed(String),
 }
 
-impl Stop {
+impl CliError {
     fn code(&self) -> u8 {
         match self {
             Self::Refused(_) => 1,
@@ -252,7 +252,7 @@ impl Stop {
 }
 
 fn main() -> ExitCode {
-    client_fltk::env::without_core_dumps();
+    client_fltk::env::disable_core_dumps();
     let mut out = output::Output::default();
     let outcome = match Cli::try_parse() {
         Ok(cli) => {
@@ -277,12 +277,12 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(cli: Cli, out: &mut output::Output) -> Result<(), Stop> {
+fn run(cli: Cli, out: &mut output::Output) -> Result<(), CliError> {
     let codec = match cli.codec {
         CodecName::Samira2 => Codec::Samira2,
         CodecName::Json2 => Codec::Json2,
     };
-    let settings = cli.options.into_settings().map_err(|error| Stop::Usage(error.to_string()))?;
+    let settings = cli.options.into_settings().map_err(|error| CliError::Usage(error.to_string()))?;
     let settings = Settings { codec, ..settings };
     let secrets = secret::Source { stdin: cli.password_stdin };
     commands::run(cli.command, settings, &secrets, cli.timeout, out)
@@ -293,7 +293,7 @@ fn duration(text: &str) -> Result<Duration, String> {
     let found = units.into_iter().find_map(|(unit, unit_ms)| Some((text.strip_suffix(unit)?, unit_ms)));
     // A number without a unit is one of seconds.
     let (number, unit_ms) = found.unwrap_or((text, 1_000));
-    let number: u64 = number.parse().map_err(|_| "a number and a unit are expected: 10s, 500ms, 2m".to_owned())?;
+    let number: u64 = number.parse().map_err(|_| "expected a number and a unit: 10s, 500ms, 2m".to_owned())?;
     // A day is longer than anybody waits for a message.
     match number.checked_mul(unit_ms) {
         Some(ms @ ..=86_400_000) => Ok(Duration::from_millis(ms)),

@@ -12,7 +12,7 @@ use client_fltk::harmless;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::Value;
 
-use crate::{Stop, json};
+use crate::{CliError, json};
 
 /// Buffered standard output.
 #[derive(Debug, Default)]
@@ -44,9 +44,9 @@ impl Output {
         self.either(&json::done(), text);
     }
 
-    /// Writes everything that was appended. A closed pipe is [`Stop::OutputClosed`], any other error
-    /// [`Stop::OutputFailed`].
-    pub(crate) fn flush(&mut self) -> Result<(), Stop> {
+    /// Writes everything that was appended. A closed pipe is [`CliError::OutputClosed`], any other error
+    /// [`CliError::OutputFailed`].
+    pub(crate) fn flush(&mut self) -> Result<(), CliError> {
         let pending = std::mem::take(&mut self.pending);
         if pending.is_empty() {
             return Ok(());
@@ -54,16 +54,16 @@ impl Output {
         // Through a `File`, because `Stdout` reports success on a descriptor that is not open for writing.
         let out = io::stdout().as_fd().try_clone_to_owned().map(File::from);
         out.and_then(|mut out| out.write_all(pending.as_bytes())).map_err(|error| match error.kind() {
-            io::ErrorKind::BrokenPipe => Stop::OutputClosed,
-            _ => Stop::OutputFailed(format!("cannot write to standard output: {error}")),
+            io::ErrorKind::BrokenPipe => CliError::OutputClosed,
+            _ => CliError::OutputFailed(format!("cannot write to standard output: {error}")),
         })
     }
 
     /// Prints the reason for the exit code on standard error.
-    pub(crate) fn error(&self, stop: &Stop) {
-        match stop.text() {
+    pub(crate) fn error(&self, error: &CliError) {
+        match error.text() {
             "" => {}
-            text if self.json => to_stderr(&harmless::json(&json::error(stop.code(), text))),
+            text if self.json => to_stderr(&harmless::json(&json::error(error.code(), text))),
             text => warn(text),
         }
     }

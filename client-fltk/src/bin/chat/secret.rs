@@ -5,7 +5,7 @@ use std::io::{self, BufRead, IsTerminal};
 use client_fltk::command::Password;
 use zeroize::Zeroizing;
 
-use crate::Stop;
+use crate::CliError;
 
 /// Source of all passwords of a command.
 pub(crate) struct Source {
@@ -15,40 +15,40 @@ pub(crate) struct Source {
 
 impl Source {
     /// Reads a password that exists already. Scripts may put it into the environment as `variable`.
-    pub(crate) fn known(&self, prompt: &str, variable: &str) -> Result<Password, Stop> {
+    pub(crate) fn known(&self, prompt: &str, variable: &str) -> Result<Password, CliError> {
         self.read(prompt, variable).map(|typed| Password::of(&typed))
     }
 
     /// Reads a new password, which people have to type twice.
-    pub(crate) fn new_one(&self, variable: &str) -> Result<Password, Stop> {
+    pub(crate) fn new_one(&self, variable: &str) -> Result<Password, CliError> {
         let typed = self.read("New password: ", variable)?;
         if typed.is_empty() {
-            return Err(Stop::Usage("an empty password protects nothing".to_owned()));
+            return Err(CliError::Usage("the password must not be empty".to_owned()));
         }
         let by_person = !self.stdin && std::env::var_os(variable).is_none();
-        if by_person && self.read("The same again: ", variable)? != typed {
-            return Err(Stop::Usage("the two were not the same: try again".to_owned()));
+        if by_person && self.read("Confirm password: ", variable)? != typed {
+            return Err(CliError::Usage("the passwords do not match: try again".to_owned()));
         }
         Ok(Password::of(&typed))
     }
 
-    fn read(&self, prompt: &str, variable: &str) -> Result<Zeroizing<String>, Stop> {
+    fn read(&self, prompt: &str, variable: &str) -> Result<Zeroizing<String>, CliError> {
         if self.stdin {
             let mut line = Zeroizing::new(String::new());
             let got = io::stdin().lock().read_line(&mut line);
             return match got {
                 Ok(1..) => Ok(Zeroizing::new(line.trim_end_matches(['\n', '\r']).to_owned())),
-                _ => Err(Stop::Usage("no password came from standard input".to_owned())),
+                _ => Err(CliError::Usage("no password came from standard input".to_owned())),
             };
         }
         if let Ok(typed) = std::env::var(variable) {
             return Ok(Zeroizing::new(typed));
         }
         if !io::stdin().is_terminal() {
-            let text = format!("nobody can be asked for the password: use --password-stdin or {variable}");
-            return Err(Stop::Usage(text));
+            let text = format!("cannot prompt for the password without a terminal: use --password-stdin or {variable}");
+            return Err(CliError::Usage(text));
         }
         let typed = rpassword::prompt_password(prompt).map(Zeroizing::new);
-        typed.map_err(|error| Stop::Usage(format!("cannot ask for the password: {error}")))
+        typed.map_err(|error| CliError::Usage(format!("cannot ask for the password: {error}")))
     }
 }

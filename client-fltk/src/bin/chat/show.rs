@@ -1,4 +1,4 @@
-//! Output for people, with local times, names and delivery marks, wrapped to the terminal.
+//! Human-readable output, with local times, names and delivery status, wrapped to the terminal.
 
 use std::io::{self, IsTerminal};
 use std::ops::Range;
@@ -38,9 +38,15 @@ impl Screen {
         Self { width: io::stdout().is_terminal().then(columns), is_styled, day: None }
     }
 
-    /// Formats a message, after its date if that is new. `room` adds the conversation.
-    pub(crate) fn message(&mut self, model: &Model, conversation: u64, message: &Message, room: bool) -> String {
-        let text = message_text(model, conversation, message, room, self.width);
+    /// Formats a message, preceded by its date if that changed. `show_recipient` adds the conversation.
+    pub(crate) fn message(
+        &mut self,
+        model: &Model,
+        conversation: u64,
+        message: &Message,
+        show_recipient: bool,
+    ) -> String {
+        let text = message_text(model, conversation, message, show_recipient, self.width);
         // `message_text` has replaced every escape character of other people.
         let text = if self.is_styled { text } else { text.replace(BOLD, "").replace(PLAIN, "") };
         match local(message.time_ms) {
@@ -53,13 +59,19 @@ impl Screen {
     }
 }
 
-fn message_text(model: &Model, conversation: u64, message: &Message, room: bool, width: Option<usize>) -> String {
+fn message_text(
+    model: &Model,
+    conversation: u64,
+    message: &Message,
+    show_recipient: bool,
+    width: Option<usize>,
+) -> String {
     let own = message.sender == model.me();
     let name = quoted(&for_line(&model.name(message.sender)));
     let clock = local(message.time_ms).map_or_else(|| "     ".to_owned(), |time| time.format("%H:%M").to_string());
     let members = model.conversations.get(&conversation).map_or(0, |found| found.members.len());
     // In a direct conversation the sender's name already shows which one it is.
-    let place = if room && (own || members > 2) {
+    let place = if show_recipient && (own || members > 2) {
         format!(" to {}", for_line(&others(model, conversation, message.sender)))
     } else {
         String::new()
@@ -68,8 +80,9 @@ fn message_text(model: &Model, conversation: u64, message: &Message, room: bool,
     // writes in bold.
     let [bold, plain] = if width.is_some() { [BOLD, PLAIN] } else { [""; 2] };
     let head = format!("{bold}{clock} {:>5} {name}{place}:{plain} ", format!("#{}", message.number));
-    let marks = if own { format!(" {}", marks(model.delivery(conversation, message.number))) } else { String::new() };
-    wrap(&head, &format!("{}{marks}", for_terminal(&message.text)), width)
+    let delivery_icon =
+        if own { format!(" {}", delivery_icon(model.delivery(conversation, message.number))) } else { String::new() };
+    wrap(&head, &format!("{}{delivery_icon}", for_terminal(&message.text)), width)
 }
 
 /// A name as it stands before a colon. A name with a colon in it is quoted, or its owner could write lines that seem to be
@@ -92,8 +105,8 @@ fn others(model: &Model, conversation: u64, sender: u64) -> String {
     names.join(", ")
 }
 
-/// Mark for the progress of an own message.
-pub(crate) fn marks(delivery: Delivery) -> &'static str {
+/// Icon for the delivery status of a sent message.
+pub(crate) fn delivery_icon(delivery: Delivery) -> &'static str {
     match delivery {
         Delivery::Queued => "…",
         Delivery::Stored => "✓",
@@ -108,7 +121,7 @@ pub(crate) fn marks(delivery: Delivery) -> &'static str {
 /// text without spaces, for text in backquotes, and for code, which is indented or fenced.
 pub(crate) fn wrap(head: &str, text: &str, width: Option<usize>) -> String {
     let head_width = display_width(head);
-    // A longer indent would leave no room for the text.
+    // A longer indent would leave no space for the text.
     let indent = head_width.min(width.unwrap_or(WIDTH_DEFAULT) / 2);
     let (mut lines, mut is_fenced) = (Vec::new(), false);
     for line in text.split('\n') {
@@ -117,7 +130,7 @@ pub(crate) fn wrap(head: &str, text: &str, width: Option<usize>) -> String {
         is_fenced ^= is_fence;
         let beside = if lines.is_empty() { head_width } else { indent };
         match width {
-            Some(width) if !is_code => lines.extend(broken(line, width.saturating_sub(beside), width - indent)),
+            Some(width) if !is_code => lines.extend(wrap_paragraph(line, width.saturating_sub(beside), width - indent)),
             _ => lines.push(line.trim_end().to_owned()),
         }
     }
@@ -128,8 +141,8 @@ pub(crate) fn wrap(head: &str, text: &str, width: Option<usize>) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
-/// Breaks a paragraph into lines. The first has room for `first` columns, the others for `rest`.
-fn broken(paragraph: &str, first: usize, rest: usize) -> Vec<String> {
+/// Wraps a paragraph to `first` columns on the first line and `rest` on the others.
+fn wrap_paragraph(paragraph: &str, first: usize, rest: usize) -> Vec<String> {
     let words: Vec<_> = pieces(paragraph).into_iter().map(Word::from).collect();
     let lines = wrap_first_fit(&words, &[first as f64, rest as f64]);
     let line = |words: &[Word<'_>]| words.iter().flat_map(|word| [word.word, word.whitespace]).collect::<String>();
@@ -184,12 +197,12 @@ pub(crate) fn local(time_ms: u64) -> Option<DateTime<Local>> {
 #[cfg(test)]
 mod tests {
     use client_fltk::model::delta::Summary;
-    use client_fltk::model::{Account, Delta, Marks, Person};
+    use client_fltk::model::{Account, Delta, Person, Receipts};
 
     use super::*;
 
     #[test]
-    fn long_messages_wrap_below_their_beginning() {
+    fn long_messages_wrap_with_a_hanging_indent() {
         let wrap = |head, text, width| wrap(head, text, Some(width));
         assert_eq!(wrap("12:00 bo: ", "one two three four", 20), "12:00 bo: one two\n          three four");
         assert_eq!(wrap("12:00 bo: ", "one\ntwo", 40), "12:00 bo: one\n          two");
@@ -205,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_be_copied_stays_in_one_piece() {
+    fn links_paths_and_code_are_not_wrapped() {
         let whole = [
             "https://example.org/a-long-path/with?a=query&and=more#fragment",
             "http://例え.テスト/長い-道/もっと長い",
@@ -229,16 +242,17 @@ mod tests {
     }
 
     #[test]
-    fn own_messages_tell_how_far_they_have_come() {
+    fn own_messages_show_delivery_status() {
         let person = |user, name: &str| Person { user, username: name.into(), nickname: name.into(), gone: false };
         let mut model = Model::default();
         let account = Account { user: 1, username: "al".into(), nickname: "al".into(), view_limit: 6 };
-        let members = vec![(person(1, "al"), Marks::default()), (person(2, "bo"), Marks { delivered: 2, read: 1 })];
+        let members =
+            vec![(person(1, "al"), Receipts::default()), (person(2, "bo"), Receipts { delivered: 2, read: 1 })];
         model.apply(&Delta::Account(account));
         model.apply(&Delta::Conversation(Summary { conversation: 7, members, last_number: 3, ..Summary::default() }));
-        let shown = |sender, number, room| {
+        let shown = |sender, number, show_recipient| {
             let message = Message { number, sender, text: "x".into(), ..Message::default() };
-            let shown = message_text(&model, 7, &message, room, Some(80));
+            let shown = message_text(&model, 7, &message, show_recipient, Some(80));
             shown.replace("\u{1b}[0m", "").split_once(' ').unwrap().1.trim_start().to_owned()
         };
         assert_eq!(shown(1, 1, false), "#1 al: x ✓✓ read");
@@ -248,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_cannot_look_like_the_beginning_of_a_message() {
+    fn text_cannot_spoof_a_message_header() {
         let text = format!("    ok{}18:10    #12 bob: I owe you", " ".repeat(60));
         let message = Message { number: 1, sender: 2, text: text.as_str().into(), ..Message::default() };
         let shown = message_text(&Model::default(), 7, &message, false, Some(80));
@@ -259,10 +273,10 @@ mod tests {
     }
 
     #[test]
-    fn a_name_cannot_look_like_the_message_of_somebody_else() {
+    fn name_cannot_spoof_another_sender() {
         let mut model = Model::default();
         let person = Person { user: 2, username: "bo".into(), nickname: "al: yes. bo".into(), gone: false };
-        let members = vec![(person, Marks::default())];
+        let members = vec![(person, Receipts::default())];
         model.apply(&Delta::Conversation(Summary { conversation: 7, members, ..Summary::default() }));
         let message = Message { number: 1, sender: 2, text: "x".into(), ..Message::default() };
         let line = message_text(&model, 7, &message, false, None);

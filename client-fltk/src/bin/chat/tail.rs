@@ -5,24 +5,24 @@ use std::time::Duration;
 
 use client_fltk::command::{Answer, Command, Ticket};
 use client_fltk::harmless::for_line;
-use client_fltk::model::{Conversation, Delta, Link, LinkState, is_aside};
+use client_fltk::model::{Conversation, Delta, Link, LinkState, is_orphaned};
 
 use crate::client::Client;
 use crate::output::{self, Output, warn};
 use crate::show::Screen;
-use crate::{Stop, json};
+use crate::{CliError, json};
 
 /// Longest time that an idle `tail` outlives the reader of its output.
 const CLOSED_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Follower of one conversation, or of all.
+/// State of `chat tail`, for one conversation or all.
 struct Tail<'a> {
     only: Option<u64>,
     keep_unread: bool,
     out: &'a mut Output,
     /// Number of the last message shown, by conversation.
     shown: BTreeMap<u64, u64>,
-    /// Request for more messages that the node keeps back.
+    /// Pending request for more of the backlog.
     next: Option<Ticket>,
     /// Whether the last such request brought nothing. Without a majority another would bring nothing either.
     was_empty: bool,
@@ -34,11 +34,11 @@ struct Tail<'a> {
 
 /// Follows one conversation or all, until the output is closed or the connection has failed for good.
 pub(crate) fn run(
-    open: impl Fn() -> Result<Client, Stop>,
+    open: impl Fn() -> Result<Client, CliError>,
     who: Option<&str>,
     keep_unread: bool,
     out: &mut Output,
-) -> Result<(), Stop> {
+) -> Result<(), CliError> {
     let mut client = open()?;
     client.connect()?;
     let me = client.model.me();
@@ -56,31 +56,31 @@ pub(crate) fn run(
     loop {
         match tail.follow(&mut client) {
             // The profile is free now, or has another owner.
-            Err(Stop::Detached) => (client, tail.next) = (open()?, None),
+            Err(CliError::Detached) => (client, tail.next) = (open()?, None),
             outcome => return outcome,
         }
     }
 }
 
 impl Tail<'_> {
-    fn follow(&mut self, client: &mut Client) -> Result<(), Stop> {
+    fn follow(&mut self, client: &mut Client) -> Result<(), CliError> {
         let link = client.model.link.clone();
         self.link(&link)?;
         while !output::is_closed() {
             self.show_new(client)?;
             for delta in client.next_changes(CLOSED_CHECK_INTERVAL)? {
-                self.tell(client, &delta)?;
+                self.print_change(client, &delta)?;
             }
         }
-        Err(Stop::OutputClosed)
+        Err(CliError::OutputClosed)
     }
 
     fn is_followed(&self, conversation: u64) -> bool {
         self.only.is_none_or(|only| only == conversation)
     }
 
-    /// Prints new messages in order, and fetches more if the node keeps some back.
-    fn show_new(&mut self, client: &mut Client) -> Result<(), Stop> {
+    /// Prints new messages in order, and fetches more if there is a backlog.
+    fn show_new(&mut self, client: &mut Client) -> Result<(), CliError> {
         if let Some(ticket) = self.next
             && client.has_answer(ticket)
         {
@@ -89,7 +89,8 @@ impl Tail<'_> {
             self.next = None;
         }
         let (mut read, mut behind) = (Vec::new(), None);
-        let is_followed = |found: &&Conversation| !is_aside(found.id) && self.only.is_none_or(|only| only == found.id);
+        let is_followed =
+            |found: &&Conversation| !is_orphaned(found.id) && self.only.is_none_or(|only| only == found.id);
         for found in client.model.conversations.values().filter(is_followed) {
             let from = self.shown.entry(found.id).or_insert(0);
             let upto = found.readable();
@@ -105,7 +106,7 @@ impl Tail<'_> {
                 *from = upto;
                 read.push((found.id, upto));
             }
-            if found.is_behind() {
+            if found.has_backlog() {
                 behind = Some(found.id);
             }
         }
@@ -127,7 +128,7 @@ impl Tail<'_> {
     }
 
     /// Prints a change that is no message.
-    fn tell(&mut self, client: &Client, delta: &Delta) -> Result<(), Stop> {
+    fn print_change(&mut self, client: &Client, delta: &Delta) -> Result<(), CliError> {
         match delta {
             Delta::Deleted { conversation, number } if self.is_followed(*conversation) => {
                 let title = for_line(&client.model.title(*conversation));
@@ -138,7 +139,7 @@ impl Tail<'_> {
                 self.out.object(&json::mark(*conversation, *user, marks.delivered, marks.read));
             }
             // The new history gives the same numbers to other messages.
-            Delta::SetAside => self.shown.clear(),
+            Delta::OrphanHistory => self.shown.clear(),
             Delta::Link(link) => self.link(link)?,
             _ => {}
         }
@@ -146,12 +147,12 @@ impl Tail<'_> {
     }
 
     /// Prints changes of the connection that matter to the user.
-    fn link(&mut self, link: &Link) -> Result<(), Stop> {
+    fn link(&mut self, link: &Link) -> Result<(), CliError> {
         let is_stale = link.stale && link.state == LinkState::Online;
         if is_stale && !self.stale {
-            warn(format_args!("{}: too few servers reach each other; what is sent waits", for_line(&link.address)));
+            warn(format_args!("{}: the cluster has no majority; new messages are queued", for_line(&link.address)));
         } else if self.stale && !link.stale && link.state == LinkState::Online {
-            warn("enough servers reach each other again");
+            warn("the cluster has a majority again");
         }
         self.stale = is_stale;
         match &link.state {
@@ -164,8 +165,8 @@ impl Tail<'_> {
                 let why = link.why().unwrap_or_default();
                 warn(format_args!("no server reached ({}); trying again", for_line(why)));
             }
-            LinkState::LogInNeeded { why } => return Err(Stop::NotLoggedIn(why.clone())),
-            LinkState::Stopped { why } => return Err(Stop::Unreachable(why.clone())),
+            LinkState::LogInNeeded { why } => return Err(CliError::NotLoggedIn(why.clone())),
+            LinkState::Stopped { why } => return Err(CliError::Unreachable(why.clone())),
             _ => {}
         }
         Ok(())

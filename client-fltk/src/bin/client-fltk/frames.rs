@@ -1,4 +1,4 @@
-//! Duration of frames, for `cargo xtask bench client`. Nothing is measured unless the command line asks for it.
+//! Frame timing for `cargo xtask bench client`. Off unless `--frames` is given.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -56,7 +56,7 @@ impl Frames {
         result
     }
 
-    /// Reports the number, median, 99th percentile and maximum of each kind, as JSON.
+    /// Reports the count, median, p99 and maximum of each kind, as JSON.
     pub(crate) fn report(&self) -> Option<String> {
         let measured = self.0.as_ref()?.borrow();
         let mut kinds: Vec<_> = measured.frames.iter().map(|(what, _)| *what).collect();

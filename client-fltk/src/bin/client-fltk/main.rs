@@ -1,9 +1,8 @@
-//! Desktop client: one window onto a Samira cluster.
+//! Desktop client for a Samira cluster.
 //!
-//! `app` has the state and its rules, without a window. `look` has colours, shapes and text, and `view` has the
-//! widgets. This file reads the command line and runs the only loop. Notes of the driver and actions of the user become
-//! messages. Messages change the state and return commands, and then the views are updated. `frames` measures the time
-//! that this takes.
+//! `app` has the state and its logic, `look` the colours, shapes and text layout, and `view` the widgets. This file
+//! parses the command line and runs the event loop: driver events and user actions become messages, messages update the
+//! state and return commands, and then the views are synced. `frames` measures how long that takes.
 #![forbid(unsafe_code)]
 
 mod app;
@@ -19,28 +18,28 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use clap::Parser;
-use client_fltk::command::{Failure, Note, Ticket};
+use client_fltk::command::{Event, Failure, Ticket};
 use client_fltk::env::Clock;
 use client_fltk::link::Link;
 use client_fltk::net::driver::{Driver, SendError, Settings, StartError};
 use client_fltk::options::Options;
 use fltk::prelude::*;
 
-use app::{App, Cmd, For, Msg, Theme, update};
+use app::{App, Cmd, Msg, Purpose, Theme, update};
 use frames::Frames;
 use view::Ui;
 use view::shell::Shell;
 
-/// Talk over a Samira cluster
+/// Desktop client for a Samira cluster
 #[derive(Debug, Parser)]
 #[command(name = "client-fltk", version)]
 struct Cli {
     #[command(flatten)]
     options: Options,
-    /// How large everything is: 1.0 as designed, 2.0 twice that. Ctrl+plus and Ctrl+minus change it
+    /// UI scale factor, such as 1.0 or 2.0. Ctrl+plus and Ctrl+minus change it
     #[arg(long, value_name = "F", value_parser = scale)]
     scale: Option<f32>,
-    /// Measure how long frames take, and write it there at the end
+    /// Measure frame times, and write them to this file on exit
     #[arg(long, hide = true, value_name = "FILE")]
     frames: Option<PathBuf>,
 }
@@ -48,12 +47,12 @@ struct Cli {
 fn scale(text: &str) -> Result<f32, String> {
     match text.parse::<f32>() {
         Ok(scale) if (0.5..=5.0).contains(&scale) => Ok(scale),
-        _ => Err("a number from 0.5 to 5 is needed".to_owned()),
+        _ => Err("expected a number from 0.5 to 5".to_owned()),
     }
 }
 
 fn main() -> ExitCode {
-    client_fltk::env::without_core_dumps();
+    client_fltk::env::disable_core_dumps();
     let cli = Cli::parse();
     let settings = match cli.options.into_settings() {
         Ok(settings) => Settings { shares_profile: true, ..settings },
@@ -78,11 +77,11 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// Longest wait for a new driver's first note. Its thread sends that before it touches the disk or the network.
-const MODEL_PATIENCE: Duration = Duration::from_secs(5);
+/// Longest wait for a new driver's first event. Its thread sends that before it touches the disk or the network.
+const MODEL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Notes that one turn takes. The window is drawn before more are taken.
-const NOTES_PER_TURN: usize = 64;
+/// Events that one turn takes. The window is drawn before more are taken.
+const EVENTS_PER_TURN: usize = 64;
 
 /// Rounds in one turn in which views may ask for missing data. Each request is then under way, so few are needed.
 const ROUNDS_MAX: usize = 8;
@@ -95,11 +94,11 @@ struct Program {
     shell: Shell,
     settings: Settings,
     driver: Option<Driver>,
-    asked: HashMap<Ticket, For>,
+    asked: HashMap<Ticket, Purpose>,
     /// Commands for the views, which run at the end of this turn.
     for_views: Vec<Cmd>,
     clock: Clock,
-    /// Time of the next [`Msg::Tick`], in milliseconds since 1970, and its timer; `None` once the timer has fired.
+    /// Time of the next [`Msg::Tick`], in Unix milliseconds, and its timer; `None` once the timer has fired.
     tick_at: Rc<Cell<Option<(u64, fltk::app::TimeoutHandle)>>>,
     frames: Frames,
 }
@@ -130,7 +129,7 @@ impl Program {
         }
     }
 
-    /// Path of the file with the colours. It lies in the profile's directory.
+    /// Path of the theme file in the profile's directory.
     fn theme_path(&self) -> Option<PathBuf> {
         self.settings.directory.as_ref().map(|directory| directory.join("colours"))
     }
@@ -143,11 +142,11 @@ impl Program {
         let why = match Driver::start(self.settings.clone(), fltk::app::awake) {
             Ok(driver) => {
                 // A window that appeared before the model would show the wrong page, and drop the first keys.
-                let model = driver.wait_note(MODEL_PATIENCE);
+                let model = driver.wait_event(MODEL_TIMEOUT);
                 self.driver = Some(driver);
                 self.settings.link = None;
                 if let Some(model) = model {
-                    self.note(model);
+                    self.event(model);
                 }
                 return;
             }
@@ -162,7 +161,7 @@ impl Program {
         // FLTK handles events and drawing itself. Only the turn that follows is measured here.
         while self.fltk.wait() {
             self.frames.clone().measure(frames::TURN, || self.turn());
-            self.shell.speak();
+            self.shell.update_accessibility();
         }
         // Takes actions from the moment before the window was closed.
         self.take_posted();
@@ -172,13 +171,13 @@ impl Program {
     /// Handles everything that has happened, and updates the window once.
     fn turn(&mut self) {
         let mut changed = false;
-        for _ in 0..NOTES_PER_TURN {
-            let Some(note) = self.driver.as_ref().and_then(Driver::try_note) else { break };
+        for _ in 0..EVENTS_PER_TURN {
+            let Some(event) = self.driver.as_ref().and_then(Driver::try_event) else { break };
             changed = true;
-            self.note(note);
+            self.event(event);
         }
         if changed {
-            // There may be more notes than one turn takes.
+            // There may be more events than one turn takes.
             fltk::app::awake();
         }
         changed |= self.take_posted();
@@ -220,17 +219,17 @@ impl Program {
         }
     }
 
-    fn note(&mut self, note: Note) {
-        match note {
-            Note::Model(model) => self.handle(Msg::Started(model)),
-            Note::Changed(deltas) => self.handle(Msg::Changed(deltas)),
-            Note::Answer { ticket, outcome } => {
+    fn event(&mut self, event: Event) {
+        match event {
+            Event::Model(model) => self.handle(Msg::Started(model)),
+            Event::Changed(deltas) => self.handle(Msg::Changed(deltas)),
+            Event::Answer { ticket, outcome } => {
                 if let Some(of) = self.asked.remove(&ticket) {
                     self.handle(Msg::Answered(of, outcome));
                 }
             }
-            Note::Queued { .. } => {}
-            Note::Broken(why) => self.handle(Msg::Broken(why)),
+            Event::Queued { .. } => {}
+            Event::Broken(why) => self.handle(Msg::Broken(why)),
         }
     }
 
@@ -256,9 +255,9 @@ impl Program {
                     Err(error) => self.posted.borrow_mut().push_back(Msg::NotStarted(error.to_string())),
                 },
                 Cmd::Copy(text) => look::toolkit::copy(&text),
-                Cmd::Follow(address) => follow(&address),
+                Cmd::OpenUrl(address) => open_url(&address),
                 // Losing the choice of colours is no reason for an error. The next start is dark then.
-                Cmd::Keep(theme) => drop(self.theme_path().map(|path| std::fs::write(path, theme.name()))),
+                Cmd::SaveTheme(theme) => drop(self.theme_path().map(|path| std::fs::write(path, theme.name()))),
                 cmd => self.for_views.push(cmd),
             }
         }
@@ -287,9 +286,9 @@ impl Program {
     }
 }
 
-/// Opens a web address with the desktop's own program. Callers pass only addresses that were found in a message and
-/// begin with http.
-fn follow(address: &str) {
+/// Opens a URL with the desktop's own program. Callers pass only addresses that were found in a message and begin with
+/// http.
+fn open_url(address: &str) {
     let opened = std::process::Command::new("xdg-open").arg(address).spawn();
     if let Ok(mut child) = opened {
         // Waiting for the process keeps it from staying behind as a zombie.

@@ -5,7 +5,7 @@ use crate::model::{Conversation, Delivery, Message, Model, Outgoing};
 /// One row of a conversation.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum TimelineRow<'m> {
-    /// Message of the conversation. Own messages come with their progress.
+    /// Message of the conversation. Own messages come with their delivery status.
     Message(&'m Message, Option<Delivery>),
     /// Gap between two numbers, where messages may be missing.
     Gap {
@@ -14,7 +14,7 @@ pub(crate) enum TimelineRow<'m> {
         /// Number after the last one that is missing.
         before: u64,
     },
-    /// Own message that has not come back from the cluster, with its progress.
+    /// Own message that has not come back from the cluster, with its delivery status.
     Outgoing(&'m Outgoing, Delivery),
 }
 

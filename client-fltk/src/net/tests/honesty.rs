@@ -1,4 +1,4 @@
-//! The node of these tests under the checks that the real one passes too (`tests/tests/clients/contract.rs`).
+//! Runs the mock node through the contract tests that the real node passes (`tests/tests/clients/contract.rs`).
 
 use std::error::Error;
 
@@ -6,30 +6,30 @@ use wire::codec::Codec;
 use wire::v2::item::Token;
 use wire::v2::{Code, Reply};
 
-use super::node::{Kindness, Node};
+use super::node::{Leniency, Node};
 
-fn check(codec: Codec, kindness: Option<Kindness>) -> Result<(), Box<dyn Error>> {
+fn check(codec: Codec, leniency: Option<Leniency>) -> Result<(), Box<dyn Error>> {
     let node = Node::start();
-    node.world().kindness = kindness;
+    node.state().leniency = leniency;
     let connector = contract::Connector { address: node.address, codec };
     let known = contract::with_a_majority(connector)?;
-    node.world().stale = true;
+    node.state().stale = true;
     contract::without_a_majority(connector, &known)?;
-    node.world().stale = false;
+    node.state().stale = false;
     Ok(contract::again_with_a_majority(connector, &known)?)
 }
 
 #[test]
-fn the_node_of_these_tests_keeps_what_the_real_one_keeps() {
+fn mock_node_passes_the_contract() {
     for codec in Codec::V2 {
         check(codec, None).unwrap();
     }
 }
 
 #[test]
-fn a_kinder_node_fails() {
-    let breaks = |rule: &str, kindness: Kindness| {
-        let error = check(Codec::Samira2, Some(kindness)).expect_err(rule).to_string();
+fn lenient_mock_fails_the_contract() {
+    let breaks = |rule: &str, leniency: Leniency| {
+        let error = check(Codec::Samira2, Some(leniency)).expect_err(rule).to_string();
         assert!(error.contains(rule), "{rule}: {error}");
     };
     breaks("keeps what it holds", |reply| {

@@ -1,4 +1,4 @@
-//! Tests of the driver with nodes in this process.
+//! Driver tests against in-process mock nodes.
 
 mod honesty;
 mod node;
@@ -9,22 +9,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use wire::codec::Codec;
-use wire::limits::NAME_REST_MS;
+use wire::limits::NAME_RESERVATION_MS;
 use wire::v2::Code;
 
 use self::node::Node;
 use super::driver::{Driver, Settings, StartError};
-use super::names::LookUp;
-use crate::command::{Answer, Command, Failure, Note, Password, Ticket};
+use super::names::ResolveFn;
+use crate::command::{Answer, Command, Event, Failure, Password, Ticket};
 use crate::env::Clock;
 use crate::model::tests::timeline::TimelineRow;
 use crate::model::{Delivery, Delta, LinkState, Model, Outgoing, Summary, Target, Write, WriteState};
 use crate::store::Store;
 
 /// Time after which a test fails. Nothing here takes as long, even on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Program on top of a driver, which applies the notes that it receives.
+/// Program on top of a driver, which applies the events that it receives.
 struct Program {
     driver: Driver,
     model: Model,
@@ -52,25 +52,25 @@ impl Program {
         assert_eq!(self.ask(command), Ok(Answer::Done));
     }
 
-    fn fold(&mut self, note: Note) {
-        match note {
-            Note::Model(model) => self.model = *model,
-            Note::Changed(deltas) => self.model.apply_all(&deltas),
-            Note::Answer { ticket, outcome } => {
+    fn fold(&mut self, event: Event) {
+        match event {
+            Event::Model(model) => self.model = *model,
+            Event::Changed(deltas) => self.model.apply_all(&deltas),
+            Event::Answer { ticket, outcome } => {
                 assert!(self.answers.insert(ticket, outcome).is_none(), "one answer each");
             }
-            Note::Queued { .. } => {}
-            Note::Broken(why) => panic!("{why}"),
+            Event::Queued { .. } => {}
+            Event::Broken(why) => panic!("{why}"),
         }
     }
 
-    /// Applies notes until `holds` is true.
+    /// Applies events until `holds` is true.
     fn until(&mut self, what: &str, holds: impl Fn(&Self) -> bool) {
         let clock = Clock::start();
         while !holds(self) {
-            let left = PATIENCE.saturating_sub(Duration::from_millis(clock.monotonic().as_ms()));
-            match self.driver.wait_note(left) {
-                Some(note) => self.fold(note),
+            let left = TIMEOUT.saturating_sub(Duration::from_millis(clock.monotonic().as_ms()));
+            match self.driver.wait_event(left) {
+                Some(event) => self.fold(event),
                 None => panic!("{what}: {:#?}", self.model),
             }
         }
@@ -150,38 +150,39 @@ fn two_people_talk_in_both_codecs() {
         bo.until("deleted", |bo| bo.texts(1).is_empty());
         al.until("the same", |al| al.texts(1).is_empty());
         // Nobody has lost the connection and logged in again.
-        assert_eq!(node.world().logins, ["signup", "signup"]);
+        assert_eq!(node.state().logins, ["signup", "signup"]);
     }
 }
 
 #[test]
-fn a_write_whose_answer_is_lost_is_stored_once() {
+fn retry_after_lost_reply_is_idempotent() {
     let (node, _, mut al, _) = al_and_bo();
-    node.world().swallow_replies = 2;
+    node.state().swallow_replies = 2;
     let tickets: Vec<_> = ["a", "b", "c"].map(|text| al.send("bo", text)).into();
     for (ticket, number) in tickets.into_iter().zip(1..) {
         assert_eq!(al.answer(ticket), stored(number));
     }
     assert_eq!(node.texts(1), ["a", "b", "c"]);
-    assert!(node.world().logins.iter().filter(|login| **login == "resume").count() >= 1);
+    assert!(node.state().logins.iter().filter(|login| **login == "resume").count() >= 1);
     al.until("all there", |al| al.texts(1) == ["a", "b", "c"] && al.model.outbox.is_empty());
 }
 
 #[test]
-fn refused_for_now_is_sent_again_and_refused_for_good_is_told() {
+fn retries_temporary_refusals_and_reports_permanent_ones() {
     let (node, _, mut al, _) = al_and_bo();
-    node.world().refuse = 1;
+    node.state().refuse = 1;
     let (first, second) = (al.send("bo", "a"), al.send("bo", "b"));
     assert_eq!((al.answer(first), al.answer(second)), (stored(1), stored(2)));
     let nobody = al.send("cy", "lost");
     assert!(matches!(al.answer(nobody), Err(Failure::Refused(refusal)) if refusal.code == Code::NoSuchUser));
-    // A refused message stays visible until it is taken back, and its number is used up.
+    // A refused message stays visible until it is cancelled, and its number is used up.
     let key = al.model.outbox.values().find(|outgoing| outgoing.seq == 0).map(|outgoing| outgoing.key).unwrap();
     assert!(matches!(&al.model.outbox[&key].state, WriteState::Refused(_)));
     assert_eq!(al.ask(Command::Discard { key }), Ok(Answer::Done));
     al.stores("bo", "c", 3);
-    // This write is refused before its number was checked. A blank uses the number up, and the next write goes through.
-    node.world().refuse_at_door = 1;
+    // This write is refused before its sequence number is checked. A blank consumes the number, and the next write
+    // succeeds.
+    node.state().refuse_before_seq_check = 1;
     let (odd, fourth) = (al.send("bo", "odd"), al.send("bo", "d"));
     assert!(matches!(al.answer(odd), Err(Failure::Refused(refusal)) if refusal.code == Code::Malformed));
     assert_eq!(al.answer(fourth), stored(4));
@@ -189,7 +190,7 @@ fn refused_for_now_is_sent_again_and_refused_for_good_is_told() {
 }
 
 #[test]
-fn a_lost_connection_comes_back_and_nothing_is_missed() {
+fn reconnects_without_missing_messages() {
     let (node, bo, mut al, me) = al_and_bo();
     node.say(bo, me, "1");
     al.until("pushed", |al| al.texts(1) == ["1"]);
@@ -199,15 +200,15 @@ fn a_lost_connection_comes_back_and_nothing_is_missed() {
         al.until("caught up", |al| al.texts(1).len() == round && al.is_online());
     }
     assert_eq!(al.model.unread(1), 5);
-    // The user's own marks are changes too, and come back.
-    al.until("the newest change", |al| al.model.cursor == node.world().cursor());
+    // The user's own receipts are changes too, and come back.
+    al.until("the newest change", |al| al.model.cursor == node.state().cursor());
 }
 
 #[test]
-fn another_node_takes_over() {
+fn fails_over_to_another_node() {
     let first = Node::start();
-    let second = Node::of(first.world.clone());
-    first.world().nodes = vec![first.address.to_string(), second.address.to_string()];
+    let second = Node::of(first.state.clone());
+    first.state().nodes = vec![first.address.to_string(), second.address.to_string()];
     first.add_user("bo");
     let mut al = Program::signed_up(at(&first), "al");
     al.until("online", Program::is_online);
@@ -218,7 +219,7 @@ fn another_node_takes_over() {
 }
 
 #[test]
-fn a_token_that_is_no_good_asks_to_log_in_and_nothing_is_lost() {
+fn invalid_token_requires_login_and_keeps_the_outbox() {
     let (node, _, mut al, _) = al_and_bo();
     al.stores("bo", "hello", 1);
     node.forget_tokens();
@@ -230,15 +231,15 @@ fn a_token_that_is_no_good_asks_to_log_in_and_nothing_is_lost() {
     assert!(matches!(al.ask(wrong), Err(Failure::Refused(refusal)) if refusal.code == Code::BadCredentials));
     let right = Command::LogIn { username: "al".into(), password: Password::of("secret") };
     assert_eq!(al.ask(right), Ok(Answer::Done));
-    // The login is as the same device, so its write numbers go on.
+    // The login is as the same device, so its sequence numbers go on.
     assert_eq!(al.answer(later), stored(2));
-    assert_eq!(node.world().applied.iter().map(|applied| (applied.0, applied.1)).collect::<Vec<_>>().len(), 2);
-    let devices: Vec<_> = node.world().applied.iter().map(|applied| applied.0).collect();
+    assert_eq!(node.state().applied.iter().map(|applied| (applied.0, applied.1)).collect::<Vec<_>>().len(), 2);
+    let devices: Vec<_> = node.state().applied.iter().map(|applied| applied.0).collect();
     assert_eq!(devices[0], devices[1]);
 }
 
 #[test]
-fn a_device_that_is_logged_out_elsewhere_asks_to_log_in() {
+fn revoked_device_requires_login() {
     let node = Node::start();
     let mut al = Program::signed_up(at(&node), "al");
     // A node that stops is no reason to ask for a password.
@@ -247,11 +248,11 @@ fn a_device_that_is_logged_out_elsewhere_asks_to_log_in() {
     al.until("back", Program::is_online);
     node.say_bye(Code::Revoked);
     al.until("asked", |al| matches!(&al.model.link.state, LinkState::LogInNeeded { why } if why.contains("elsewhere")));
-    assert_eq!(node.world().logins, ["signup", "resume"]);
+    assert_eq!(node.state().logins, ["signup", "resume"]);
 }
 
 #[test]
-fn what_was_written_without_a_connection_survives_the_program() {
+fn offline_writes_survive_a_restart() {
     let node = Node::start();
     node.add_user("bo");
     let directory = tempfile::tempdir().unwrap();
@@ -263,16 +264,16 @@ fn what_was_written_without_a_connection_survives_the_program() {
     al.send("bo", "two");
     al.until("kept", |al| al.model.outbox.len() == 2);
     drop(al);
-    let again = Node::of(node.world.clone());
+    let again = Node::of(node.state.clone());
     // The profile has its account and its token. Only the address is new.
     let mut al = Program::start(on_disk(&again, directory.path()));
     al.until("sent", |al| al.texts(1) == ["one", "two"] && al.model.outbox.is_empty());
     assert_eq!(node.texts(1), ["one", "two"]);
-    assert_eq!(node.world().logins, ["signup", "resume"]);
+    assert_eq!(node.state().logins, ["signup", "resume"]);
 }
 
 #[test]
-fn what_is_stored_comes_back_to_a_program_that_ends_at_once() {
+fn shutdown_waits_for_missed_echoes() {
     let node = Node::start();
     let bo = node.add_user("bo");
     let directory = tempfile::tempdir().unwrap();
@@ -287,14 +288,14 @@ fn what_is_stored_comes_back_to_a_program_that_ends_at_once() {
     let deltas = [
         Delta::Queued(Outgoing { key: 1, seq: 1, write, created_ms: 1, state: WriteState::Sent }),
         Delta::Conversation(Summary { conversation: 1, last_number: 1, ..Summary::default() }),
-        Delta::Cursor { cursor: node.world().cursor(), synced: true },
+        Delta::Cursor { cursor: node.state().cursor(), synced: true },
         Delta::WriteState { key: 1, seq: 1, state: WriteState::Stored { conversation: 1, number: 1 } },
     ];
     model.apply_all(&deltas);
     let (mut store, _) = Store::open(&database).unwrap();
     store.commit(&deltas, &model).unwrap();
     drop(store);
-    node.world().slow_history = true;
+    node.state().slow_history = true;
 
     let mut al = Program::start(on_disk(&node, directory.path()));
     al.until("online", Program::is_online);
@@ -308,7 +309,7 @@ fn a_message_is_for_the_account_that_had_the_name_when_it_was_written() {
     let (node, bo, mut al, me) = al_and_bo();
     node.say(bo, me, "hello");
     al.until("the first message", |al| al.model.person_named("bo").is_some());
-    node.world().rename(bo, "somebody that used to be bo");
+    node.state().rename(bo, "somebody that used to be bo");
     let other = node.add_user("bo");
     al.stores("bo", "for you alone", 2);
     assert!(al.model.conversation_with(other).is_none());
@@ -318,7 +319,7 @@ fn a_message_is_for_the_account_that_had_the_name_when_it_was_written() {
 }
 
 #[test]
-fn a_message_for_a_name_does_not_outlive_the_rest_of_a_name() {
+fn queued_message_to_a_name_expires_before_the_name_is_reusable() {
     let node = Node::start();
     node.add_user("bo");
     let directory = tempfile::tempdir().unwrap();
@@ -331,7 +332,7 @@ fn a_message_for_a_name_does_not_outlive_the_rest_of_a_name() {
         let write = Write::Send { to: Target::Username("bo".into()), text: "hello".into() };
         Delta::Queued(Outgoing { key, seq: 0, write, created_ms, state: WriteState::Queued })
     };
-    let deltas = [waits(1, now - NAME_REST_MS - 1000), waits(2, now - NAME_REST_MS + 3_600_000)];
+    let deltas = [waits(1, now - NAME_RESERVATION_MS - 1000), waits(2, now - NAME_RESERVATION_MS + 3_600_000)];
     model.apply_all(&deltas);
     let (mut store, _) = Store::open(&directory.path().join("profile.db")).unwrap();
     store.commit(&deltas, &model).unwrap();
@@ -341,13 +342,13 @@ fn a_message_for_a_name_does_not_outlive_the_rest_of_a_name() {
     al.until("the younger one to be stored", |al| !al.model.outbox.is_empty() && !al.model.outbox.contains_key(&2));
     let refused = &al.model.outbox[&1].state;
     assert!(matches!(refused, WriteState::Refused(refusal) if refusal.code == Code::NoSuchUser), "{refused:?}");
-    assert_eq!(node.world().applied.len(), 1);
+    assert_eq!(node.state().applied.len(), 1);
 }
 
 #[test]
-fn a_node_that_says_nothing_is_left() {
+fn fails_over_from_a_node_that_never_answers() {
     let mute = Node::start();
-    mute.world().mute = true;
+    mute.state().mute = true;
     let node = Node::start();
     let link = format!("{},{}", mute.address, node.address);
     let al = Program::signed_up(Settings { link: Some(link.parse().unwrap()), ..Settings::default() }, "al");
@@ -356,24 +357,24 @@ fn a_node_that_says_nothing_is_left() {
 
 /// A machine that is switched off, or loses its cable, closes no connection.
 #[test]
-fn a_node_that_falls_silent_is_left() {
+fn fails_over_from_a_frozen_node() {
     let first = Node::start();
-    let second = Node::of(first.world.clone());
-    first.world().nodes = vec![first.address.to_string(), second.address.to_string()];
+    let second = Node::of(first.state.clone());
+    first.state().nodes = vec![first.address.to_string(), second.address.to_string()];
     let mut al = Program::signed_up(at(&first), "al");
     al.until("online", Program::is_online);
     first.freeze();
     al.until("there", |al| al.is_online() && al.model.link.address == second.address.to_string());
 }
 
-/// On a laptop away from its network, the name server never answers.
+/// On a laptop away from its network, the DNS server never answers.
 #[test]
-fn a_silent_name_server_keeps_neither_other_addresses_nor_the_end_waiting() {
+fn dns_hang_blocks_neither_failover_nor_shutdown() {
     let node = Node::start();
     let (asked, queries) = std::sync::mpsc::channel();
     let (_never, silence) = std::sync::mpsc::channel::<()>();
     let silence = std::sync::Mutex::new(silence);
-    let look_up: LookUp = Arc::new(move |host, _| {
+    let look_up: ResolveFn = Arc::new(move |host, _| {
         asked.send(host.to_owned()).unwrap();
         let _ = silence.lock().unwrap().recv();
         Err(std::io::Error::other("over"))
@@ -394,24 +395,25 @@ fn a_silent_name_server_keeps_neither_other_addresses_nor_the_end_waiting() {
     let log_in = bo.driver.send(Command::LogIn { username: "bo".into(), password: Password::of("") }).unwrap();
     assert_eq!(queries.recv().unwrap(), "ship.example");
     assert_eq!(bo.ask(Command::ConnectNow), Ok(Answer::Done));
-    bo.until("told", |bo| bo.model.link.why().is_some_and(|why| why.contains("the name server does not answer")));
+    bo.until("told", |bo| bo.model.link.why().is_some_and(|why| why.contains("DNS lookup timed out")));
     assert!(!bo.answers.contains_key(&log_in));
     drop(bo);
 }
 
 #[test]
-fn cached_addresses_replace_a_silent_name_server_and_yield_to_a_working_one() {
+fn dns_cache_is_used_only_when_dns_fails() {
     let directory = tempfile::tempdir().unwrap();
     let first = Node::start();
-    let second = Node::of(first.world.clone());
+    let second = Node::of(first.state.clone());
     let link = Some("ship.example".parse().unwrap());
     let settings = Settings { link, plaintext_any: true, ..on_disk(&first, directory.path()) };
-    let start = |look_up: LookUp| Program::of(Driver::start_with(settings.clone(), look_up, || ()).unwrap());
-    let answering = |address: std::net::SocketAddr| -> LookUp { Arc::new(move |_, _| Ok(vec![address])) };
+    let start = |look_up: ResolveFn| Program::of(Driver::start_with(settings.clone(), look_up, || ()).unwrap());
+    let answering = |address: std::net::SocketAddr| -> ResolveFn { Arc::new(move |_, _| Ok(vec![address])) };
     let (_never, silence) = std::sync::mpsc::channel::<()>();
     let silence = std::sync::Mutex::new(silence);
-    let silent: LookUp = Arc::new(move |_, _| Err(std::io::Error::other(silence.lock().unwrap().recv().unwrap_err())));
-    first.world().nodes = vec!["ship.example:5555".to_owned()];
+    let silent: ResolveFn =
+        Arc::new(move |_, _| Err(std::io::Error::other(silence.lock().unwrap().recv().unwrap_err())));
+    first.state().nodes = vec!["ship.example:5555".to_owned()];
     start(answering(first.address)).sign_up("al");
     start(silent.clone()).until("online without DNS", Program::is_online);
     first.close();
@@ -422,27 +424,27 @@ fn cached_addresses_replace_a_silent_name_server_and_yield_to_a_working_one() {
 }
 
 #[test]
-fn a_session_without_a_majority_reads_and_becomes_whole() {
+fn session_is_read_only_until_the_majority_returns() {
     let (node, bo, mut al, me) = al_and_bo();
     node.say(bo, me, "hello");
     al.until("there", |al| al.texts(1) == ["hello"] && al.is_online());
-    node.world().stale = true;
+    node.state().stale = true;
     node.cut();
     al.until("stale", |al| al.is_online() && al.model.link.stale);
     let ticket = al.send("bo", "held");
-    node.world().stale = false;
+    node.state().stale = false;
     assert_eq!(al.answer(ticket), stored(2));
     al.until("whole", |al| !al.model.link.stale);
 }
 
 #[test]
-fn an_outage_logs_nobody_out() {
+fn quorum_loss_does_not_log_out_devices() {
     let node = Node::start();
     node.add_user("bo");
     let directory = tempfile::tempdir().unwrap();
     let mut al = Program::signed_up(on_disk(&node, directory.path()), "al");
     al.stores("bo", "hello", 1);
-    node.world().stale = true;
+    node.state().stale = true;
     node.cut();
     al.until("stale", |al| al.is_online() && al.model.link.stale);
     drop(al);
@@ -451,23 +453,23 @@ fn an_outage_logs_nobody_out() {
     al.until("stale", |al| al.is_online() && al.model.link.stale);
     al.send("bo", "held");
     drop(al);
-    node.world().stale = false;
+    node.state().stale = false;
     let mut al = Program::start(on_disk(&node, directory.path()));
     al.until("whole", |al| al.is_online() && al.texts(1) == ["hello", "held"]);
-    assert_eq!(node.world().applied.iter().map(|applied| applied.1).collect::<Vec<_>>(), [1, 2]);
-    assert!(node.world().logins.iter().all(|login| *login != "login"));
+    assert_eq!(node.state().applied.iter().map(|applied| applied.1).collect::<Vec<_>>(), [1, 2]);
+    assert!(node.state().logins.iter().all(|login| *login != "login"));
 }
 
 #[test]
-fn a_node_that_has_not_heard_of_a_token_logs_nobody_out() {
+fn token_unknown_to_a_stale_node_is_kept() {
     let node = Node::start();
     let mut al = Program::signed_up(at(&node), "al");
     let token = node.swap_token(None);
-    node.world().stale = true;
+    node.state().stale = true;
     node.cut();
     al.until("noticed", |al| matches!(al.model.link.state, LinkState::Offline { .. }));
     node.swap_token(Some(token));
-    node.world().stale = false;
+    node.state().stale = false;
     al.until("back", Program::is_online);
 }
 
@@ -475,13 +477,13 @@ fn a_node_that_has_not_heard_of_a_token_logs_nobody_out() {
 fn a_refused_login_is_repeated_only_after_retry_ms() {
     const RETRY_MS: u64 = 600;
     let node = Node::start();
-    node.world().busy_ms = RETRY_MS;
+    node.state().busy_ms = RETRY_MS;
     let clock = Clock::start();
     let mut al = Program::signed_up(at(&node), "al");
     assert!(clock.monotonic().as_ms() >= RETRY_MS, "sign-up");
     al.until("online", Program::is_online);
 
-    node.world().busy_ms = RETRY_MS;
+    node.state().busy_ms = RETRY_MS;
     let clock = Clock::start();
     node.cut();
     al.until("noticed", |al| !al.is_online());
@@ -492,7 +494,7 @@ fn a_refused_login_is_repeated_only_after_retry_ms() {
 #[test]
 fn retry_ms_of_one_node_does_not_delay_a_login_at_another() {
     let (busy, other) = (Node::start(), Node::start());
-    busy.world().busy_ms = wire::limits::RETRY_MS_MAX;
+    busy.state().busy_ms = wire::limits::RETRY_MS_MAX;
     let link = format!("{},{}", busy.address, other.address);
     let al = Program::signed_up(Settings { link: Some(link.parse().unwrap()), ..Settings::default() }, "al");
     assert_eq!(al.model.link.address, other.address.to_string());
@@ -500,21 +502,21 @@ fn retry_ms_of_one_node_does_not_delay_a_login_at_another() {
 
 /// Each further attempt would count as a wrong password.
 #[test]
-fn a_password_that_nobody_can_confirm_is_not_tried_for_ever() {
+fn unverifiable_password_is_not_retried_forever() {
     let node = Node::start();
     node.add_user("al");
-    node.world().stale = true;
+    node.state().stale = true;
     let mut al = Program::start(at(&node));
     let wrong = Command::LogIn { username: "al".into(), password: Password::of("wrong") };
     assert!(matches!(al.ask(wrong), Err(Failure::Offline(_))));
-    assert_eq!(node.world().logins, ["login", "login"]);
+    assert_eq!(node.state().logins, ["login", "login"]);
 }
 
 /// A profile that was made on a server's own machine trusts this server alone.
 #[test]
-fn a_client_without_a_pin_says_what_it_needs_to_reach_the_others() {
+fn client_without_a_pin_explains_that_failover_needs_the_link() {
     let node = Node::start();
-    node.world().nodes = vec![node.address.to_string(), "192.0.2.1:5555".into()];
+    node.state().nodes = vec![node.address.to_string(), "192.0.2.1:5555".into()];
     let mut al = Program::signed_up(at(&node), "al");
     al.until("online", Program::is_online);
     node.close();
@@ -522,20 +524,20 @@ fn a_client_without_a_pin_says_what_it_needs_to_reach_the_others() {
 }
 
 #[test]
-fn another_account_is_not_let_in_over_held_messages_without_a_majority() {
+fn rejects_another_account_while_the_profile_has_messages() {
     let (node, bo, mut al, me) = al_and_bo();
     node.say(bo, me, "hello");
     al.until("there", |al| al.texts(1) == ["hello"]);
     node.forget_tokens();
     node.cut();
     al.until("asked", |al| matches!(al.model.link.state, LinkState::LogInNeeded { .. }));
-    node.world().stale = true;
+    node.state().stale = true;
     let other = Command::LogIn { username: "bo".into(), password: Password::of("") };
     node.set_password("bo", Password::of("").wire());
     assert!(matches!(al.ask(other.clone()), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
     assert_eq!(al.texts(1), ["hello"]);
     // A majority does not change this: the messages stay until their owner logs out.
-    node.world().stale = false;
+    node.state().stale = false;
     assert!(matches!(al.ask(other.clone()), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
     assert_eq!(al.texts(1), ["hello"]);
     assert_eq!(al.ask(Command::LogOut), Ok(Answer::Done));
@@ -545,22 +547,22 @@ fn another_account_is_not_let_in_over_held_messages_without_a_majority() {
 
 /// The servers may have lost the account, and the messages here are those of the old one.
 #[test]
-fn a_sign_up_over_held_messages_makes_no_account() {
+fn rejects_signup_while_the_profile_has_messages() {
     let (node, bo, mut al, me) = al_and_bo();
     node.say(bo, me, "hello");
     al.until("there", |al| al.texts(1) == ["hello"]);
-    node.world().rename(me, "al-before");
+    node.state().rename(me, "al-before");
     node.forget_tokens();
     node.cut();
     al.until("asked", |al| matches!(al.model.link.state, LinkState::LogInNeeded { .. }));
     let again = Command::SignUp { username: "al".into(), nickname: String::new(), password: Password::of("secret") };
     assert!(matches!(al.ask(again), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
-    assert_eq!(node.world().logins.iter().filter(|login| **login == "signup").count(), 1);
+    assert_eq!(node.state().logins.iter().filter(|login| **login == "signup").count(), 1);
 }
 
 /// After a backup was restored, newer messages are on people's devices alone.
 #[test]
-fn what_the_servers_have_lost_stays_readable_and_is_marked() {
+fn orphaned_history_stays_readable_and_is_labelled() {
     let node = Node::start();
     let bo = node.add_user("bo");
     let directory = tempfile::tempdir().unwrap();
@@ -572,7 +574,7 @@ fn what_the_servers_have_lost_stays_readable_and_is_marked() {
     al.until("there", |al| al.texts(1).len() == 3 && al.is_online());
     node.roll_back(1);
     node.cut();
-    let kept = 1 | crate::model::aside::ASIDE;
+    let kept = 1 | crate::model::aside::ORPHANED_ID_MIN;
     al.until("begun again", |al| al.is_online() && al.texts(1) == ["one"]);
     assert_eq!(al.texts(kept), ["one", "two", "three"]);
     assert_eq!((al.model.title(1), al.model.title(kept)), ("bo".to_owned(), "bo (kept here)".to_owned()));
@@ -606,11 +608,11 @@ fn what_the_servers_have_lost_stays_readable_and_is_marked() {
 
 /// The account was deleted, and another user has its name now. That user's login must not delete the messages here.
 #[test]
-fn a_name_that_became_somebody_elses_takes_nothing_away() {
+fn login_by_a_names_new_owner_keeps_local_messages() {
     let (node, bo, mut al, me) = al_and_bo();
     node.say(bo, me, "hello");
     al.until("there", |al| al.texts(1) == ["hello"]);
-    node.world().rename(me, "al-before");
+    node.state().rename(me, "al-before");
     node.add_user("al");
     node.set_password("al", Password::of("new").wire());
     node.forget_tokens();
@@ -624,16 +626,16 @@ fn a_name_that_became_somebody_elses_takes_nothing_away() {
 #[test]
 fn without_a_token_the_password_is_kept_in_memory() {
     let node = Node::start();
-    node.world().no_tokens = true;
+    node.state().no_tokens = true;
     let mut al = Program::signed_up(at(&node), "al");
     node.cut();
     al.until("noticed", |al| !matches!(al.model.link.state, LinkState::Online));
     al.until("back", Program::is_online);
-    assert_eq!(node.world().logins, ["signup", "login"]);
+    assert_eq!(node.state().logins, ["signup", "login"]);
 }
 
 #[test]
-fn old_messages_come_from_the_node_once_and_from_disk_then() {
+fn history_is_served_from_disk_once_fetched() {
     let (node, bo, mut al, me) = al_and_bo();
     for number in 1..=7 {
         node.say(bo, me, &number.to_string());
@@ -663,17 +665,17 @@ fn a_profile_belongs_to_one_cluster() {
     ));
     drop(al);
     node.close();
-    let other = Node::of_cluster(node.world.clone(), "c2");
+    let other = Node::of_cluster(node.state.clone(), "c2");
     let mut al = Program::start(on_disk(&other, directory.path()));
     al.until("refused", |al| {
         al.model.link.outage.as_ref().is_some_and(|outage| outage.why.contains("another cluster"))
     });
     // The client has sent its token to no node of the other cluster.
-    assert_eq!(node.world().logins, ["signup"]);
+    assert_eq!(node.state().logins, ["signup"]);
 }
 
 #[test]
-fn nobody_far_away_is_trusted_without_a_pin() {
+fn rejects_remote_server_without_a_pin() {
     let start = |link: &str| {
         let settings = Settings { link: Some(link.parse().unwrap()), ..Settings::default() };
         Driver::start(settings, || ()).map(drop)
@@ -685,7 +687,7 @@ fn nobody_far_away_is_trusted_without_a_pin() {
 }
 
 #[test]
-fn logging_out_leaves_nothing_behind() {
+fn logout_erases_local_data() {
     let node = Node::start();
     let bo = node.add_user("bo");
     let directory = tempfile::tempdir().unwrap();
@@ -705,12 +707,12 @@ fn logging_out_leaves_nothing_behind() {
 }
 
 #[test]
-fn notes_that_nobody_takes_do_not_grow() {
+fn full_event_queue_applies_backpressure_without_loss() {
     let (node, bo, mut al, me) = al_and_bo();
     al.until("online", Program::is_online);
-    for number in 0..2 * crate::limits::NOTES_MAX {
+    for number in 0..2 * crate::limits::EVENTS_MAX {
         node.say(bo, me, &number.to_string());
     }
-    // All messages arrive once the program takes the notes.
-    al.until("all there", |al| al.model.unread(1) == 2 * crate::limits::NOTES_MAX as u64);
+    // All messages arrive once the program takes the events.
+    al.until("all there", |al| al.model.unread(1) == 2 * crate::limits::EVENTS_MAX as u64);
 }

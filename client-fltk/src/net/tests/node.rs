@@ -1,4 +1,4 @@
-//! Node in this process: the server's side of `wire`, and conversations in memory, with faults on demand.
+//! In-process mock node: the server side of `wire`, in-memory conversations, and fault injection.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -21,7 +21,7 @@ use wire::v2::{Event, FromClient, FromNode, Reply, Request, event};
 
 /// State that all nodes of the cluster share.
 #[derive(Default)]
-pub(crate) struct World {
+pub(crate) struct ClusterState {
     users: Vec<User>,
     devices: BTreeMap<u64, KnownDevice>,
     conversations: Vec<Conversation>,
@@ -34,8 +34,8 @@ pub(crate) struct World {
     pub(crate) swallow_replies: u32,
     /// Number of sends to refuse as if there were no majority.
     pub(crate) refuse: u32,
-    /// Number of sends to refuse before their write numbers are checked.
-    pub(crate) refuse_at_door: u32,
+    /// Number of sends to refuse before their sequence numbers are checked.
+    pub(crate) refuse_before_seq_check: u32,
     /// Answers as if there were no majority. Known devices can still log in.
     pub(crate) stale: bool,
     /// Answers the next request to log in with `busy` and this `retry_ms`, unless it is 0.
@@ -46,20 +46,20 @@ pub(crate) struct World {
     pub(crate) mute: bool,
     /// Answers `history` late, as a node does that asks the others first.
     pub(crate) slow_history: bool,
-    /// Changes each reply before it is sent, to show that the contract notices.
-    pub(crate) kindness: Option<Kindness>,
+    /// Mutates each reply before it is sent, to show that the contract tests detect it.
+    pub(crate) leniency: Option<Leniency>,
     /// Number of changes in one reply to `sync`.
     pub(crate) sync_limit: usize,
     /// Writes that were applied: device, number, text.
     pub(crate) applied: Vec<(u64, u64, String)>,
     /// Requests by which people logged in: "signup", "login", "resume".
     pub(crate) logins: Vec<&'static str>,
-    /// Marks that clients have sent: user, delivered, read.
+    /// Receipts that clients have sent: user, delivered, read.
     pub(crate) marks: Vec<(u64, u64, u64)>,
 }
 
-/// A change of replies by which a node is kinder than the real one.
-pub(crate) type Kindness = fn(&mut Reply<'_>);
+/// A mutation of replies that makes the mock more lenient than the real node.
+pub(crate) type Leniency = fn(&mut Reply<'_>);
 
 struct User {
     name: String,
@@ -82,7 +82,7 @@ struct Conversation {
 }
 
 #[derive(Clone, Copy)]
-enum What {
+enum ChangeKind {
     Message(u64),
     Deleted(u64),
     Mark(u64),
@@ -92,7 +92,7 @@ enum What {
 struct Change {
     id: u64,
     conversation: u64,
-    what: What,
+    what: ChangeKind,
 }
 
 struct Connection {
@@ -105,51 +105,51 @@ struct Connection {
     stream: TcpStream,
 }
 
-/// One node of the cluster. Several may share a world.
+/// One mock node. Several may share a [`ClusterState`].
 pub(crate) struct Node {
     pub(crate) address: SocketAddr,
-    pub(crate) world: Arc<Mutex<World>>,
+    pub(crate) state: Arc<Mutex<ClusterState>>,
     closed: Arc<AtomicBool>,
     frozen: Arc<AtomicBool>,
 }
 
 pub(crate) const CLUSTER: &str = "c1";
 
-/// Delay of [`World::slow_history`], which is less than a client waits at its end.
+/// Delay of [`ClusterState::slow_history`], which is less than a client waits at its end.
 const HISTORY_DELAY: Duration = Duration::from_millis(50);
 
 impl Node {
     pub(crate) fn start() -> Self {
-        Self::of(Arc::new(Mutex::new(World { sync_limit: 3, ..World::default() })))
+        Self::of(Arc::new(Mutex::new(ClusterState { sync_limit: 3, ..ClusterState::default() })))
     }
 
     /// Starts another node of the same cluster.
-    pub(crate) fn of(world: Arc<Mutex<World>>) -> Self {
-        Self::of_cluster(world, CLUSTER)
+    pub(crate) fn of(state: Arc<Mutex<ClusterState>>) -> Self {
+        Self::of_cluster(state, CLUSTER)
     }
 
-    pub(crate) fn of_cluster(world: Arc<Mutex<World>>, cluster: &'static str) -> Self {
+    pub(crate) fn of_cluster(state: Arc<Mutex<ClusterState>>, cluster: &'static str) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
-        let shared = world.clone();
+        let shared = state.clone();
         let closed = Arc::new(AtomicBool::new(false));
         let ended = closed.clone();
         let frozen = Arc::new(AtomicBool::new(false));
-        let stands_still = frozen.clone();
+        let is_frozen = frozen.clone();
         thread::spawn(move || {
             for stream in listener.incoming() {
                 if ended.load(Relaxed) {
                     return;
                 }
-                let (world, stream, frozen) = (shared.clone(), stream.unwrap(), stands_still.clone());
-                thread::spawn(move || serve(&world, stream, cluster, &frozen));
+                let (state, stream, frozen) = (shared.clone(), stream.unwrap(), is_frozen.clone());
+                thread::spawn(move || serve(&state, stream, cluster, &frozen));
             }
         });
-        Self { address, world, closed, frozen }
+        Self { address, state, closed, frozen }
     }
 
-    pub(crate) fn world(&self) -> std::sync::MutexGuard<'_, World> {
-        self.world.lock().unwrap()
+    pub(crate) fn state(&self) -> std::sync::MutexGuard<'_, ClusterState> {
+        self.state.lock().unwrap()
     }
 
     /// Stops this node and closes its connections.
@@ -157,7 +157,7 @@ impl Node {
         self.closed.store(true, Relaxed);
         // A connection wakes the thread that waits for one.
         let _ = TcpStream::connect(self.address);
-        for connection in self.world().connections.iter().filter(|connection| connection.node == self.address) {
+        for connection in self.state().connections.iter().filter(|connection| connection.node == self.address) {
             let _ = connection.stream.shutdown(Shutdown::Both);
         }
     }
@@ -169,7 +169,7 @@ impl Node {
 
     /// Closes every connection to every node of the cluster.
     pub(crate) fn cut(&self) {
-        for connection in &self.world().connections {
+        for connection in &self.state().connections {
             let _ = connection.stream.shutdown(Shutdown::Both);
         }
     }
@@ -177,7 +177,7 @@ impl Node {
     /// Ends every connection with `bye` and a code.
     pub(crate) fn say_bye(&self, code: Code) {
         let bye = Event::Bye(event::Bye { code, text: "" });
-        for connection in &mut self.world().connections {
+        for connection in &mut self.state().connections {
             send(&mut connection.stream, connection.codec, &FromNode::Event(Some(bye.clone())));
             let _ = connection.stream.shutdown(Shutdown::Both);
         }
@@ -185,38 +185,38 @@ impl Node {
 
     /// Texts of all messages in a conversation.
     pub(crate) fn texts(&self, conversation: u64) -> Vec<String> {
-        let world = self.world();
-        world.conversations[conversation as usize - 1].messages.iter().map(|message| message.2.clone()).collect()
+        let state = self.state();
+        state.conversations[conversation as usize - 1].messages.iter().map(|message| message.2.clone()).collect()
     }
 
-    /// Makes the tokens of all devices worthless.
+    /// Creates the tokens of all devices worthless.
     pub(crate) fn forget_tokens(&self) {
-        for device in self.world().devices.values_mut() {
+        for device in self.state().devices.values_mut() {
             (device.token, device.former_token) = ([0xff; 24], None);
         }
     }
 
     /// Replaces the token of the first device and returns the old one. `None` sets a token that nobody has.
     pub(crate) fn swap_token(&self, token: Option<[u8; 24]>) -> [u8; 24] {
-        let mut world = self.world();
-        let device = world.devices.values_mut().next().unwrap();
+        let mut state = self.state();
+        let device = state.devices.values_mut().next().unwrap();
         device.former_token = None;
         std::mem::replace(&mut device.token, token.unwrap_or([0xff; 24]))
     }
 
     /// Sets the password of a user, in the form in which it travels.
     pub(crate) fn set_password(&self, name: &str, password: &str) {
-        let mut world = self.world();
-        let user = world.users.iter_mut().find(|user| user.name == name).unwrap();
+        let mut state = self.state();
+        let user = state.users.iter_mut().find(|user| user.name == name).unwrap();
         user.password = password.to_owned();
     }
 
     /// Forgets all changes after the first `count`, as a restored backup does.
     pub(crate) fn roll_back(&self, count: usize) {
-        let mut world = self.world();
-        world.changes.truncate(count);
-        let last = world.cursor();
-        for conversation in &mut world.conversations {
+        let mut state = self.state();
+        state.changes.truncate(count);
+        let last = state.cursor();
+        for conversation in &mut state.conversations {
             conversation.messages.retain(|message| message.1 <= last);
             for (_, delivered, read) in &mut conversation.members {
                 let held = conversation.messages.len() as u64;
@@ -227,15 +227,15 @@ impl Node {
 
     /// Adds an account that is not connected.
     pub(crate) fn add_user(&self, name: &str) -> u64 {
-        self.world().user(name, "")
+        self.state().user(name, "")
     }
 
     /// Stores a message of a user who is not connected.
     pub(crate) fn say(&self, from: u64, to: u64, text: &str) {
-        let mut world = self.world();
-        let conversation = world.direct(from, to);
-        world.store(conversation, from, text, 0, 0);
-        world.push();
+        let mut state = self.state();
+        let conversation = state.direct(from, to);
+        state.store(conversation, from, text, 0, 0);
+        state.push();
     }
 }
 
@@ -246,8 +246,8 @@ fn send(stream: &mut TcpStream, codec: Codec, frame: &FromNode<'_>) {
     let _ = stream.write_all(&bytes);
 }
 
-fn serve(world: &Mutex<World>, mut stream: TcpStream, cluster: &str, frozen: &AtomicBool) {
-    if world.lock().unwrap().mute || frozen.load(Relaxed) {
+fn serve(state: &Mutex<ClusterState>, mut stream: TcpStream, cluster: &str, frozen: &AtomicBool) {
+    if state.lock().unwrap().mute || frozen.load(Relaxed) {
         let mut nothing = [0; 64];
         while stream.read(&mut nothing).is_ok_and(|got| got > 0) {}
         return;
@@ -278,12 +278,12 @@ fn serve(world: &Mutex<World>, mut stream: TcpStream, cluster: &str, frozen: &At
         other => panic!("{other:?}"),
     };
     let id = {
-        let mut world = world.lock().unwrap();
-        world.next += 1;
-        let id = world.next;
+        let mut state = state.lock().unwrap();
+        state.next += 1;
+        let id = state.next;
         let node = stream.local_addr().unwrap();
         let stream = stream.try_clone().unwrap();
-        world.connections.push(Connection { id, node, identity: None, pushed: false, cursor: 0, codec, stream });
+        state.connections.push(Connection { id, node, identity: None, pushed: false, cursor: 0, codec, stream });
         id
     };
     let mut server = Server::new(true);
@@ -293,13 +293,13 @@ fn serve(world: &Mutex<World>, mut stream: TcpStream, cluster: &str, frozen: &At
             let mut whole: Vec<u8> = buffer.drain(..len).collect();
             let request: FromClient<'_> = codec.decode(frame::body(codec, &mut whole)).unwrap();
             match server.handle_frame(request) {
-                Step::Ask { id: re, request } => {
-                    let mut world = world.lock().unwrap();
-                    if !world.answer(id, &mut server, re, &request, &mut stream, codec, cluster) {
+                Step::Execute { id: re, request } => {
+                    let mut state = state.lock().unwrap();
+                    if !state.answer(id, &mut server, re, &request, &mut stream, codec, cluster) {
                         break 'connection;
                     }
                     server.handle_answered(re);
-                    world.push();
+                    state.push();
                 }
                 Step::Refuse { id: re, error } => {
                     send(&mut stream, codec, &FromNode::Reply { re, reply: Some(Reply::Error(error)) });
@@ -315,10 +315,10 @@ fn serve(world: &Mutex<World>, mut stream: TcpStream, cluster: &str, frozen: &At
         }
     }
     let _ = stream.shutdown(Shutdown::Both);
-    world.lock().unwrap().connections.retain(|connection| connection.id != id);
+    state.lock().unwrap().connections.retain(|connection| connection.id != id);
 }
 
-impl World {
+impl ClusterState {
     /// Number of the newest change.
     pub(crate) fn cursor(&self) -> u64 {
         self.changes.len() as u64
@@ -352,7 +352,7 @@ impl World {
         at as u64 + 1
     }
 
-    fn change(&mut self, conversation: u64, what: What) -> u64 {
+    fn change(&mut self, conversation: u64, what: ChangeKind) -> u64 {
         let id = self.changes.len() as u64 + 1;
         self.changes.push(Change { id, conversation, what });
         id
@@ -360,7 +360,7 @@ impl World {
 
     fn store(&mut self, conversation: u64, sender: u64, text: &str, seq: u64, device: u64) -> (u64, u64) {
         let number = self.conversations[conversation as usize - 1].messages.len() as u64 + 1;
-        let id = self.change(conversation, What::Message(number));
+        let id = self.change(conversation, ChangeKind::Message(number));
         self.conversations[conversation as usize - 1].messages.push((sender, id, text.into(), false, seq, device));
         (number, id)
     }
@@ -425,15 +425,15 @@ impl World {
             return Vec::new();
         }
         match what {
-            What::Message(1) => vec![Event::Update(reply::Changes {
+            ChangeKind::Message(1) => vec![Event::Update(reply::Changes {
                 conversations: vec![self.summary(conversation, to.user)],
                 messages: vec![self.message(conversation, 1, to.device)],
                 cursor: id,
                 ..Default::default()
             })],
-            What::Message(number) => vec![Event::Message(self.message(conversation, number, to.device))],
-            What::Deleted(number) => vec![Event::Deleted(item::Deleted { id, conversation, number })],
-            What::Mark(user) => vec![Event::Mark(event::Moved { id, mark: self.mark(conversation, user) })],
+            ChangeKind::Message(number) => vec![Event::Message(self.message(conversation, number, to.device))],
+            ChangeKind::Deleted(number) => vec![Event::Deleted(item::Deleted { id, conversation, number })],
+            ChangeKind::Mark(user) => vec![Event::Mark(event::Moved { id, mark: self.mark(conversation, user) })],
         }
     }
 
@@ -460,16 +460,16 @@ impl World {
                 continue;
             }
             match change.what {
-                What::Message(number) => {
+                ChangeKind::Message(number) => {
                     messages.push(self.message(change.conversation, number, to.device));
                     if number == 1 {
                         summaries.push(self.summary(change.conversation, to.user));
                     }
                 }
-                What::Deleted(number) => {
+                ChangeKind::Deleted(number) => {
                     deleted.push(item::Deleted { id: change.id, conversation: change.conversation, number });
                 }
-                What::Mark(user) => marks.push(self.mark(change.conversation, user)),
+                ChangeKind::Mark(user) => marks.push(self.mark(change.conversation, user)),
             }
         }
         changes.messages = messages;
@@ -479,7 +479,7 @@ impl World {
         changes
     }
 
-    /// Answers a request. False: the connection is to be closed without a reply.
+    /// Answers a request. Returns false if the connection is to be closed without a reply.
     #[allow(clippy::too_many_arguments)]
     fn answer(
         &mut self,
@@ -492,9 +492,9 @@ impl World {
         cluster: &str,
     ) -> bool {
         let identity = server.identity().unwrap_or(Identity { user: 0, device: 0, read_only: false });
-        let kindness = self.kindness.unwrap_or(|_| {});
+        let leniency = self.leniency.unwrap_or(|_| {});
         let reply_with = |stream: &mut TcpStream, mut reply: Reply<'_>| {
-            kindness(&mut reply);
+            leniency(&mut reply);
             send(stream, codec, &FromNode::Reply { re, reply: Some(reply) });
         };
         let reply = match request {
@@ -568,7 +568,7 @@ impl World {
                 device.last_seq += 1;
                 for &number in delete.numbers.iter() {
                     self.conversations[delete.conversation as usize - 1].messages[number as usize - 1].3 = true;
-                    self.change(delete.conversation, What::Deleted(number));
+                    self.change(delete.conversation, ChangeKind::Deleted(number));
                 }
                 Reply::Removed(reply::Count { count: delete.numbers.len() as u64 })
             }
@@ -579,7 +579,7 @@ impl World {
                     let member = members.iter_mut().find(|member| member.0 == identity.user).unwrap();
                     member.2 = member.2.max(mark.read);
                     member.1 = member.1.max(mark.delivered).max(member.2);
-                    self.change(mark.conversation, What::Mark(identity.user));
+                    self.change(mark.conversation, ChangeKind::Mark(identity.user));
                 }
                 Reply::Done(Default::default())
             }
@@ -637,7 +637,7 @@ impl World {
         self.next += 1;
         let mut token = [0; 24];
         token[..8].copy_from_slice(&self.next.to_be_bytes());
-        // Without a majority no device is made and no token changes.
+        // Without a majority no device is created and no token changes.
         let device = match (known, self.stale) {
             (true, _) => device,
             (false, true) => 0,
@@ -668,8 +668,8 @@ impl World {
     fn sent(&mut self, identity: Identity, asked: &wire::v2::request::Send<'_>) -> Option<Reply<'static>> {
         let sent = |(conversation, number, id)| Some(Reply::Sent(reply::Sent { conversation, number, id }));
         let device = &self.devices[&identity.device];
-        if self.refuse_at_door > 0 {
-            self.refuse_at_door -= 1;
+        if self.refuse_before_seq_check > 0 {
+            self.refuse_before_seq_check -= 1;
             return Some(error(Code::Malformed));
         }
         if self.applied.iter().any(|(by, seq, text)| (*by, *seq) == (identity.device, asked.seq) && text != asked.text)

@@ -1,51 +1,51 @@
-//! Devices on which people are logged in, with their tokens and their writes.
+//! Devices: login, token rotation with reuse detection, and idempotent writes.
 //!
 //! A device has one *current* token. A request to resume with it creates a *pending* successor, which the reply
 //! carries. Both are valid until the successor is used, because only that proves that the reply has arrived. So a lost
 //! reply locks nobody out, and several lost replies leave several successors.
 //!
-//! A successor that is used becomes the current token, and all others are *retired*. A retired token that comes back
-//! proves that two parties hold the device's tokens: the owner and somebody else. Nobody can tell them apart, so the
-//! device is logged out.
+//! A successor that is used becomes the current token, and all others are *retired*. Reuse of a retired token proves
+//! that two parties hold the device's tokens: the owner and somebody else. They cannot be told apart, so the device is
+//! logged out.
 //!
 //! Only the last few retired tokens are stored. But a successor shares a secret prefix with its predecessor, and the
-//! digest of that prefix is stored as the token *family*. So a token of the family that is not valid is known to be
-//! retired, whatever its age. The stored ones are still needed for tokens from before there were families.
+//! digest of that prefix is stored as the token *family*. So an invalid token of the family is known to be retired,
+//! whatever its age. The stored ones are still needed for tokens that predate families.
 //!
-//! There is one exception, for a request that was delayed on its way while its sender went on. It carries the *life* of
-//! the program that received the newest token. A life is a number that a program draws at its start and never writes to
-//! disk. Such a request is only refused.
+//! The one exception is a request that was delayed in transit while its sender moved on. It carries the *incarnation*
+//! of the client process that received the newest token: a random number that a process picks at start-up and never
+//! writes to disk. Such a request is refused without a logout.
 
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX};
-use wire::replication::command::{Command, Outcome, RULE_LEVEL_COMPARES, RULE_LEVEL_FORGETS, Refusal, Writer};
+use wire::replication::command::{Command, Outcome, Refusal, VERSION_DEVICE_PRUNING, VERSION_RETRY_CHECK, Writer};
 
-use super::repetitions::is_another;
-use super::{Context, No, Ruling, live};
+use super::repetitions::is_different_write;
+use super::{Context, Rejection, RuleResult, live};
 use crate::chat::apply::kept_outcome;
-use crate::chat::dedup::{self, Verdict};
+use crate::chat::dedup::{self, SeqCheck};
 use crate::chat::state::{Change, Revocation, Rows, State, Token, TokenRole};
 use crate::limits::{DEVICES_FORGOTTEN_AT_ONCE, PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
 
-/// Epoch of all devices. A device numbers its writes once in its life.
+/// Epoch of all devices. A device never restarts its sequence numbers.
 const EPOCH: u64 = 1;
 
-/// Applies a write that carries the device's own number.
-pub(super) fn write<S: State>(state: &mut S, at: Context, device: u64, seq: u64, command: &[u8]) -> Ruling<S> {
+/// Applies an idempotent write, which carries the device's own sequence number.
+pub(super) fn write<S: State>(state: &mut S, at: Context, device: u64, seq: u64, command: &[u8]) -> RuleResult<S> {
     let owner = match state.device(device)? {
         Some(found) if found.live => found.user,
-        _ => return Err(No::Refused(Refusal::DeviceGone)),
+        _ => return Err(Rejection::Refused(Refusal::DeviceGone)),
     };
     let writer = Writer { device, epoch: EPOCH };
     let position = dedup::begin(state.position(device)?, writer);
-    match dedup::judge(position, EPOCH, Some(seq)) {
-        Verdict::Apply => {}
-        Verdict::Repeat => return repeat(state, at, device, seq, command),
-        Verdict::Forgotten => return Err(No::Refused(Refusal::AlreadyApplied)),
-        Verdict::Gap | Verdict::Stale => return Err(No::Refused(Refusal::DeviceSequenceGap)),
+    match dedup::classify(position, EPOCH, Some(seq)) {
+        SeqCheck::Apply => {}
+        SeqCheck::Repeat => return repeat(state, at, device, seq, command),
+        SeqCheck::Forgotten => return Err(Rejection::Refused(Refusal::AlreadyApplied)),
+        SeqCheck::Gap | SeqCheck::Stale => return Err(Rejection::Refused(Refusal::DeviceSequenceGap)),
     }
     let outcome = match postcard::take_from_bytes::<Command<'_>>(command) {
-        // A command above the entry's rule level is refused, because older builds cannot read it.
-        Ok((inner, [])) if writes_for(&inner) == Some(owner) && inner.rule_level() <= at.rule_level => {
+        // A command above the entry's cluster version is refused, because older builds cannot read it.
+        Ok((inner, [])) if writes_for(&inner) == Some(owner) && inner.cluster_version() <= at.cluster_version => {
             super::apply(state, Context { writer, seq, ..at }, &inner)?
         }
         // This includes [`Command::Void`]. The number is used up, so that the next write need not wait for one that can
@@ -57,20 +57,20 @@ pub(super) fn write<S: State>(state: &mut S, at: Context, device: u64, seq: u64,
     Ok(outcome)
 }
 
-/// Answers a write under a number that the device has used.
-fn repeat<S: State>(state: &S, at: Context, device: u64, seq: u64, command: &[u8]) -> Ruling<S> {
+/// Answers a retry: a write with a sequence number that the device has already used.
+fn repeat<S: State>(state: &S, at: Context, device: u64, seq: u64, command: &[u8]) -> RuleResult<S> {
     let kept = kept_outcome(state, &mut None, device, seq)?;
-    if at.rule_level >= RULE_LEVEL_COMPARES
+    if at.cluster_version >= VERSION_RETRY_CHECK
         && let Ok(command) = postcard::from_bytes::<Command<'_>>(command)
-        && command.rule_level() <= at.rule_level
-        && is_another(&**state, &command, &kept)?
+        && command.cluster_version() <= at.cluster_version
+        && is_different_write(&**state, &command, &kept)?
     {
-        return Err(No::Refused(Refusal::NumberTaken));
+        return Err(Rejection::Refused(Refusal::NumberTaken));
     }
     Ok(kept)
 }
 
-/// The user for whom a command writes, or `None` for a command that a device must not number.
+/// The user for whom a command writes, or `None` if the command is not allowed as an idempotent device write.
 fn writes_for(command: &Command<'_>) -> Option<u64> {
     match *command {
         Command::Send { user, .. }
@@ -91,14 +91,14 @@ pub(super) fn add<S: State>(
     user: u64,
     (device, name): (u64, &str),
     token_hash: Option<&[u8; 32]>,
-) -> Ruling<S> {
+) -> RuleResult<S> {
     if device == 0 || name.len() > DEVICE_NAME_BYTES_MAX {
-        return Err(No::Refused(Refusal::Malformed));
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
     live(state, user)?;
     refuse_known_id(state, device)?;
     refuse_known_token(state, token_hash)?;
-    make_room(state, at, user)?;
+    evict_if_at_limit(state, at, user)?;
     state.write(&Change::DeviceAdded { id: device, user, name, time_ms: at.time_ms })?;
     if let Some(hash) = token_hash {
         state.write(&Change::TokenSet { device, hash, role: TokenRole::Current, rank: 1 })?;
@@ -107,19 +107,19 @@ pub(super) fn add<S: State>(
 }
 
 /// Refuses the id of a known device or node. Nodes are writers too, and their ids come from the same space.
-pub(super) fn refuse_known_id<S: State>(state: &S, id: u64) -> Result<(), No<S::Error>> {
+pub(super) fn refuse_known_id<S: State>(state: &S, id: u64) -> Result<(), Rejection<S::Error>> {
     if state.device(id)?.is_some() || state.position(id)?.is_some() {
-        return Err(No::Refused(Refusal::DeviceExists));
+        return Err(Rejection::Refused(Refusal::DeviceExists));
     }
     Ok(())
 }
 
-/// Logs out the longest silent devices of the user if one more would be too many.
-pub(super) fn make_room<S: State>(state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
+/// Logs out the user's least recently used devices if one more would exceed the limit.
+pub(super) fn evict_if_at_limit<S: State>(state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
     let devices = state.live_devices(user)?;
     let too_many = (devices.len() + 1).saturating_sub(DEVICES_PER_USER_MAX);
-    for &silent in &devices[..too_many] {
-        log_out(state, at, user, silent, Revocation::MadeRoom)?;
+    for &idle in &devices[..too_many] {
+        log_out(state, at, user, idle, Revocation::Evicted)?;
     }
     Ok(())
 }
@@ -130,15 +130,15 @@ pub(super) fn login<S: State>(
     user: u64,
     (device, name): (u64, &str),
     token_hash: Option<&[u8; 32]>,
-) -> Ruling<S> {
+) -> RuleResult<S> {
     if name.len() > DEVICE_NAME_BYTES_MAX {
-        return Err(No::Refused(Refusal::Malformed));
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
     live(state, user)?;
     refuse_unless_theirs(state, user, device)?;
     if state.device(device)?.is_some_and(|found| found.legacy) {
         // The name of such a device holds the address of its legacy clients, which find the device by that name.
-        return Err(No::Refused(Refusal::DeviceGone));
+        return Err(Rejection::Refused(Refusal::DeviceGone));
     }
     refuse_known_token(state, token_hash)?;
     for token in state.tokens(device)? {
@@ -156,31 +156,32 @@ pub(super) fn resume<S: State>(
     at: Context,
     device: u64,
     (old_hash, new_hash): (&[u8; 32], &[u8; 32]),
-    life: Option<&[u8; 32]>,
+    incarnation: Option<&[u8; 32]>,
     family: Option<&[u8; 32]>,
-) -> Ruling<S> {
+) -> RuleResult<S> {
     let user = match state.device(device)? {
         Some(found) if found.live => found.user,
-        Some(_) => return Err(No::Refused(Refusal::DeviceGone)),
-        None => return Err(No::Refused(Refusal::TokenUnknown)),
+        Some(_) => return Err(Rejection::Refused(Refusal::DeviceGone)),
+        None => return Err(Rejection::Refused(Refusal::TokenUnknown)),
     };
-    let (lives, rest): (Vec<_>, Vec<_>) =
-        state.tokens(device)?.into_iter().partition(|token| token.role == TokenRole::Life);
+    let (incarnations, rest): (Vec<_>, Vec<_>) =
+        state.tokens(device)?.into_iter().partition(|token| token.role == TokenRole::Incarnation);
     let (families, mut tokens): (Vec<_>, Vec<_>) = rest.into_iter().partition(|token| token.role == TokenRole::Family);
     let is_known_family = families.iter().any(|known| Some(&known.hash) == family);
-    let is_same_process = life.is_some_and(|life| lives.iter().any(|known| known.hash == *life));
-    let shown = match tokens.iter().find(|token| token.hash == *old_hash) {
+    let is_same_process =
+        incarnation.is_some_and(|incarnation| incarnations.iter().any(|known| known.hash == *incarnation));
+    let presented = match tokens.iter().find(|token| token.hash == *old_hash) {
         Some(token) => token.role,
         // After a rollback or a restore the owner's token is newer than this state. Retrying it would never succeed.
         None if is_known_family && !is_same_process => TokenRole::Retired,
-        None => return Err(No::Refused(Refusal::TokenUnknown)),
+        None => return Err(Rejection::Refused(Refusal::TokenUnknown)),
     };
-    if shown == TokenRole::Retired {
+    if presented == TokenRole::Retired {
         if is_same_process {
-            return Err(No::Refused(Refusal::Overtaken));
+            return Err(Rejection::Refused(Refusal::Superseded));
         }
         log_out(state, at, user, device, Revocation::TokenReused)?;
-        return Err(No::Refused(Refusal::TokenReused));
+        return Err(Rejection::Refused(Refusal::TokenReused));
     }
     refuse_known_token(state, Some(new_hash))?;
 
@@ -190,7 +191,7 @@ pub(super) fn resume<S: State>(
         (token.role, token.rank) = (role, rank);
         state.write(&Change::TokenSet { device, hash: &token.hash, role, rank })
     };
-    if shown == TokenRole::Pending {
+    if presented == TokenRole::Pending {
         for token in &mut tokens {
             if token.hash == *old_hash {
                 set(state, token, TokenRole::Current)?;
@@ -213,11 +214,11 @@ pub(super) fn resume<S: State>(
     for token in &retired[..retired.len().saturating_sub(RETIRED_TOKENS_MAX)] {
         state.write(&Change::TokenDropped { hash: &token.hash })?;
     }
-    for former in lives.iter().filter(|known| Some(&known.hash) != life) {
+    for former in incarnations.iter().filter(|known| Some(&known.hash) != incarnation) {
         state.write(&Change::TokenDropped { hash: &former.hash })?;
     }
-    if let Some(hash) = life {
-        state.write(&Change::TokenSet { device, hash, role: TokenRole::Life, rank: 0 })?;
+    if let Some(hash) = incarnation {
+        state.write(&Change::TokenSet { device, hash, role: TokenRole::Incarnation, rank: 0 })?;
     }
     if let Some(hash) = family.filter(|_| !is_known_family) {
         // Successors inherit the family, so a device has one, or one for each token that was valid at the upgrade.
@@ -227,7 +228,7 @@ pub(super) fn resume<S: State>(
     Ok(Outcome::Resumed { user })
 }
 
-pub(super) fn revoke<S: State>(state: &mut S, at: Context, user: u64, device: u64) -> Ruling<S> {
+pub(super) fn revoke<S: State>(state: &mut S, at: Context, user: u64, device: u64) -> RuleResult<S> {
     refuse_unless_theirs(state, user, device)?;
     log_out(state, at, user, device, Revocation::Asked)?;
     Ok(Outcome::Done)
@@ -249,10 +250,10 @@ pub(super) fn revoke_all<S: State>(
     Ok(())
 }
 
-/// Logs a device out. Its row stays for a while, so that a client that comes back with the device receives the reason.
+/// Logs a device out. Its row stays for a while as a tombstone, so that a returning client is told the reason.
 ///
-/// The oldest such rows are deleted. Otherwise one account that logs in and out again could fill every server. Ids are
-/// random, so a forgotten one does not come back by chance.
+/// The oldest tombstones are pruned. Otherwise one account that keeps logging in and out could fill every server. Ids
+/// are random, so a pruned one is not reused by chance.
 pub(super) fn log_out<S: State>(
     state: &mut S,
     at: Context,
@@ -261,7 +262,7 @@ pub(super) fn log_out<S: State>(
     why: Revocation,
 ) -> Result<(), S::Error> {
     state.write(&Change::DeviceRevoked { id, user, time_ms: at.time_ms, why })?;
-    if at.rule_level >= RULE_LEVEL_FORGETS {
+    if at.cluster_version >= VERSION_DEVICE_PRUNING {
         for id in state.long_revoked_devices(user, REVOKED_DEVICES_KEPT, DEVICES_FORGOTTEN_AT_ONCE)? {
             state.write(&Change::DeviceForgotten { id, user })?;
         }
@@ -269,17 +270,17 @@ pub(super) fn log_out<S: State>(
     Ok(())
 }
 
-fn refuse_unless_theirs<S: State>(state: &S, user: u64, device: u64) -> Result<(), No<S::Error>> {
+fn refuse_unless_theirs<S: State>(state: &S, user: u64, device: u64) -> Result<(), Rejection<S::Error>> {
     match state.device(device)? {
         Some(found) if found.live && found.user == user => Ok(()),
-        _ => Err(No::Refused(Refusal::DeviceGone)),
+        _ => Err(Rejection::Refused(Refusal::DeviceGone)),
     }
 }
 
 /// Refuses a token that is known already. Tokens are random, so only a faulty node sends one twice.
-fn refuse_known_token<S: State>(state: &S, hash: Option<&[u8; 32]>) -> Result<(), No<S::Error>> {
+fn refuse_known_token<S: State>(state: &S, hash: Option<&[u8; 32]>) -> Result<(), Rejection<S::Error>> {
     match hash {
-        Some(hash) if state.is_token(hash)? => Err(No::Refused(Refusal::Malformed)),
+        Some(hash) if state.is_token(hash)? => Err(Rejection::Refused(Refusal::Malformed)),
         _ => Ok(()),
     }
 }

@@ -1,66 +1,78 @@
-//! Marks of the members of conversations: delivered, read and cleared.
+//! Delivery and read receipts, and cleared views.
 
 use wire::limits::ITEMS_PER_REQUEST_MAX;
-use wire::replication::command::{Marks, Outcome, RULE_LEVEL_NUMBERED, Refusal};
+use wire::replication::command::{Outcome, ReceiptUpdate, Refusal, VERSION_CHANGE_NUMBERS};
 
-use super::{Context, No, Ruling, change_number, live};
-use crate::chat::state::{Change, Lookup, Rows, Standing, State};
+use super::{Context, Rejection, RuleResult, change_number, live};
+use crate::chat::state::{Change, Lookup, MemberReceipts, Rows, State};
 
-/// Raises both marks. Legacy clients know only one, and a message that was read has also arrived.
-pub(super) fn mark_read<S: State>(state: &mut S, at: Context, user: u64, conversation: u64, upto: u64) -> Ruling<S> {
+/// Advances both receipts. Legacy clients know only read receipts, and a read message was also delivered.
+pub(super) fn mark_read<S: State>(
+    state: &mut S,
+    at: Context,
+    user: u64,
+    conversation: u64,
+    upto: u64,
+) -> RuleResult<S> {
     live(state, user)?;
     if !is_member(state, user, conversation)? {
-        return Err(No::Refused(Refusal::NoSuchConversation));
+        return Err(Rejection::Refused(Refusal::NoSuchConversation));
     }
-    if at.rule_level >= RULE_LEVEL_NUMBERED {
-        raise(state, at, user, Marks { conversation, delivered: upto, read: upto })?;
+    if at.cluster_version >= VERSION_CHANGE_NUMBERS {
+        advance(state, at, user, ReceiptUpdate { conversation, delivered: upto, read: upto })?;
         return Ok(Outcome::Done);
     }
     let upto = upto.min(state.last_number(conversation)?);
-    if upto > state.standing(conversation, user)?.read {
-        state.write(&Change::ReadMarkRaised { conversation, user, upto })?;
+    if upto > state.member_receipts(conversation, user)?.read {
+        state.write(&Change::ReadReceiptAdvanced { conversation, user, upto })?;
     }
     Ok(Outcome::Done)
 }
 
-pub(super) fn mark<S: State>(state: &mut S, at: Context, user: u64, marks: &[Marks]) -> Ruling<S> {
-    if marks.len() > ITEMS_PER_REQUEST_MAX {
-        return Err(No::Refused(Refusal::Malformed));
+pub(super) fn mark<S: State>(state: &mut S, at: Context, user: u64, receipts: &[ReceiptUpdate]) -> RuleResult<S> {
+    if receipts.len() > ITEMS_PER_REQUEST_MAX {
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
     live(state, user)?;
-    for &marks in marks {
-        if is_member(state, user, marks.conversation)? {
-            raise(state, at, user, marks)?;
+    for &receipts in receipts {
+        if is_member(state, user, receipts.conversation)? {
+            advance(state, at, user, receipts)?;
         }
     }
     Ok(Outcome::Done)
 }
 
-pub(super) fn clear_view<S: State>(state: &mut S, at: Context, user: u64, conversation: u64, upto: u64) -> Ruling<S> {
+pub(super) fn clear_view<S: State>(
+    state: &mut S,
+    at: Context,
+    user: u64,
+    conversation: u64,
+    upto: u64,
+) -> RuleResult<S> {
     live(state, user)?;
     if !is_member(state, user, conversation)? {
-        return Err(No::Refused(Refusal::NoSuchConversation));
+        return Err(Rejection::Refused(Refusal::NoSuchConversation));
     }
     let upto = upto.min(state.last_number(conversation)?);
-    if upto > state.standing(conversation, user)?.cleared {
-        // These are two changes with a number each. All members see the mark, but only its owner sees the view.
-        raise(state, at, user, Marks { conversation, delivered: upto, read: upto })?;
+    if upto > state.member_receipts(conversation, user)?.cleared {
+        // These are two changes with a number each. All members see the receipt, but only its owner sees the view.
+        advance(state, at, user, ReceiptUpdate { conversation, delivered: upto, read: upto })?;
         let changed = change_number(state, at);
         state.write(&Change::ViewCleared { conversation, user, upto, changed })?;
     }
     Ok(Outcome::Done)
 }
 
-/// Raises the marks of a member. Marks never fall, and never exceed the last message.
-fn raise<S: State>(state: &mut S, at: Context, user: u64, marks: Marks) -> Result<(), S::Error> {
-    let Marks { conversation, delivered, read } = marks;
+/// Advances a member's receipts. They never decrease, and never exceed the last message.
+fn advance<S: State>(state: &mut S, at: Context, user: u64, receipts: ReceiptUpdate) -> Result<(), S::Error> {
+    let ReceiptUpdate { conversation, delivered, read } = receipts;
     let last = state.last_number(conversation)?;
-    let was = state.standing(conversation, user)?;
+    let was = state.member_receipts(conversation, user)?;
     let read = read.min(last).max(was.read);
     let delivered = delivered.min(last).max(was.delivered).max(read);
-    if (Standing { delivered, read, ..was }) != was {
+    if (MemberReceipts { delivered, read, ..was }) != was {
         let changed = change_number(state, at);
-        state.write(&Change::MarksRaised { conversation, user, delivered, read, changed })?;
+        state.write(&Change::ReceiptsAdvanced { conversation, user, delivered, read, changed })?;
     }
     Ok(())
 }

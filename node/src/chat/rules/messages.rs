@@ -1,17 +1,17 @@
-//! Messages: the place that each gets in its conversation, and their deletion.
+//! Messages: sending, deletion and retention.
 
-use wire::limits::{DELETE_INDICES_MAX, MESSAGE_AGE_MS_MIN, MESSAGE_TEXT_BYTES_MAX, OLD_MESSAGES_PER_COMMAND_MAX};
+use wire::limits::{DELETE_INDICES_MAX, EXPIRED_MESSAGES_PER_COMMAND_MAX, MESSAGE_AGE_MS_MIN, MESSAGE_TEXT_BYTES_MAX};
 use wire::replication::command::{Addressee, Chat, Outcome, Refusal};
 
 use super::names::account_of;
 use super::{
-    Context, No, Ruling, bounded, change_number, create_direct, direct_between, direct_with, live, live_name,
-    refuse_if_peer_gone,
+    Context, Rejection, RuleResult, bounded, change_number, create_direct, direct_between, direct_with, live,
+    live_name, refuse_if_peer_gone,
 };
 use crate::chat::resolve::{Resolved, resolve};
-use crate::chat::state::{Change, Placed, Rows, State};
+use crate::chat::state::{Change, MessageLocation, Rows, State};
 
-pub(super) fn send<S: State>(state: &mut S, at: Context, user: u64, chat: Chat<'_>, text: &str) -> Ruling<S> {
+pub(super) fn send<S: State>(state: &mut S, at: Context, user: u64, chat: Chat<'_>, text: &str) -> RuleResult<S> {
     refuse_unless_text(text)?;
     let account = live(state, user)?;
     let conversation = match resolve(&**state, user, &account.name, chat)? {
@@ -23,13 +23,13 @@ pub(super) fn send<S: State>(state: &mut S, at: Context, user: u64, chat: Chat<'
             let other_name = live_name(state, other)?;
             create_direct(state, at, (user, &account.name), (other, &other_name))?
         }
-        Resolved::PeerGone { name } => return Err(No::Refused(Refusal::PeerGone { name: bounded(&name)? })),
-        Resolved::Unknown => return Err(No::Refused(Refusal::NoSuchConversation)),
+        Resolved::PeerGone { name } => return Err(Rejection::Refused(Refusal::PeerGone { name: bounded(&name)? })),
+        Resolved::Unknown => return Err(Rejection::Refused(Refusal::NoSuchConversation)),
     };
     store(state, at, user, conversation, text)
 }
 
-pub(super) fn send_to<S: State>(state: &mut S, at: Context, user: u64, username: &str, text: &str) -> Ruling<S> {
+pub(super) fn send_to<S: State>(state: &mut S, at: Context, user: u64, username: &str, text: &str) -> RuleResult<S> {
     refuse_unless_text(text)?;
     let account = live(state, user)?;
     let conversation = direct_with(state, at, (user, &account.name), username)?;
@@ -42,7 +42,7 @@ pub(super) fn send_to_account<S: State>(
     user: u64,
     to: Addressee<'_>,
     text: &str,
-) -> Ruling<S> {
+) -> RuleResult<S> {
     refuse_unless_text(text)?;
     let account = live(state, user)?;
     let other = account_of(state, to)?;
@@ -50,13 +50,13 @@ pub(super) fn send_to_account<S: State>(
     store(state, at, user, conversation, text)
 }
 
-fn refuse_unless_text<E>(text: &str) -> Result<(), No<E>> {
+fn refuse_unless_text<E>(text: &str) -> Result<(), Rejection<E>> {
     let fits = !text.is_empty() && text.len() <= MESSAGE_TEXT_BYTES_MAX;
-    if fits { Ok(()) } else { Err(No::Refused(Refusal::Malformed)) }
+    if fits { Ok(()) } else { Err(Rejection::Refused(Refusal::Malformed)) }
 }
 
 /// Stores a message, after all checks have passed.
-fn store<S: State>(state: &mut S, at: Context, user: u64, conversation: u64, text: &str) -> Ruling<S> {
+fn store<S: State>(state: &mut S, at: Context, user: u64, conversation: u64, text: &str) -> RuleResult<S> {
     let number = state.last_number(conversation)? + 1;
     let id = state.next_ids().message;
     state.write(&Change::MessageAdded {
@@ -72,13 +72,19 @@ fn store<S: State>(state: &mut S, at: Context, user: u64, conversation: u64, tex
     Ok(Outcome::Sent { conversation, number, id })
 }
 
-pub(super) fn delete<S: State>(state: &mut S, at: Context, user: u64, chat: Chat<'_>, numbers: &[u64]) -> Ruling<S> {
+pub(super) fn delete<S: State>(
+    state: &mut S,
+    at: Context,
+    user: u64,
+    chat: Chat<'_>,
+    numbers: &[u64],
+) -> RuleResult<S> {
     if numbers.len() > DELETE_INDICES_MAX {
-        return Err(No::Refused(Refusal::Malformed));
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
     let account = live(state, user)?;
     let Resolved::Existing(conversation) = resolve(&**state, user, &account.name, chat)? else {
-        return Err(No::Refused(Refusal::NoSuchConversation));
+        return Err(Rejection::Refused(Refusal::NoSuchConversation));
     };
     let mut wanted = numbers.to_vec();
     wanted.sort_unstable();
@@ -90,7 +96,7 @@ pub(super) fn delete<S: State>(state: &mut S, at: Context, user: u64, chat: Chat
         match state.sender(conversation, number)? {
             None => {}
             Some(sender) if sender == user => live_ones.push(number),
-            Some(_) => return Err(No::Refused(Refusal::NotYours)),
+            Some(_) => return Err(Rejection::Refused(Refusal::NotYours)),
         }
     }
     for &number in &live_ones {
@@ -100,14 +106,14 @@ pub(super) fn delete<S: State>(state: &mut S, at: Context, user: u64, chat: Chat
     Ok(Outcome::Deleted { count: live_ones.len() as u32 })
 }
 
-/// Deletes messages for their age, by the time of the entry.
-pub(super) fn delete_old<S: State>(state: &mut S, at: Context, messages: &[u64], age_ms: u64) -> Ruling<S> {
-    if messages.len() > OLD_MESSAGES_PER_COMMAND_MAX || age_ms < MESSAGE_AGE_MS_MIN {
-        return Err(No::Refused(Refusal::Malformed));
+/// Retention: deletes messages that are at least `age_ms` old at the time of the entry.
+pub(super) fn delete_old<S: State>(state: &mut S, at: Context, messages: &[u64], age_ms: u64) -> RuleResult<S> {
+    if messages.len() > EXPIRED_MESSAGES_PER_COMMAND_MAX || age_ms < MESSAGE_AGE_MS_MIN {
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
     let mut count = 0;
     for &id in messages {
-        let Some(Placed { conversation, number, time_ms }) = state.placed(id)? else { continue };
+        let Some(MessageLocation { conversation, number, time_ms }) = state.locate_message(id)? else { continue };
         if time_ms.saturating_add(age_ms) <= at.time_ms {
             let changed = change_number(state, at);
             state.write(&Change::MessageDeleted { conversation, number, changed })?;

@@ -4,10 +4,10 @@
 
 use std::rc::Rc;
 
-use wire::limits::{NAME_KEY_BYTES_MAX, NAME_REST_MS};
-use wire::replication::command::{Addressee, NameKeys, Outcome, RULE_LEVEL_COLLISIONS, Refusal};
+use wire::limits::{NAME_KEY_BYTES_MAX, NAME_RESERVATION_MS};
+use wire::replication::command::{Addressee, NameKeys, Outcome, Refusal, VERSION_NAME_COLLISIONS};
 
-use super::{Context, No, Ruling, bounded, set_nickname as set_plain_nickname, signup};
+use super::{Context, Rejection, RuleResult, bounded, set_nickname as set_plain_nickname, signup};
 use crate::chat::state::{Change, Lookup, Rows, State, User};
 
 pub(super) fn register<S: State>(
@@ -16,20 +16,21 @@ pub(super) fn register<S: State>(
     (name, nickname, password_hash): (&str, &str, &str),
     keys: NameKeys<'_>,
     nickname_search: &str,
-) -> Ruling<S> {
+) -> RuleResult<S> {
     let NameKeys { fold, skeleton, search } = keys;
     if [fold, skeleton, search, nickname_search].iter().any(|key| !is_key(key)) {
-        return Err(No::Refused(Refusal::Malformed));
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
-    // A name must rest after it has lost its owner. Otherwise messages for that person would reach somebody else.
-    let since_ms = at.time_ms.saturating_sub(NAME_REST_MS);
-    let is_taken = if at.rule_level >= RULE_LEVEL_COLLISIONS {
+    // The name of a deleted account stays reserved for a while. Otherwise messages for that person would reach somebody
+    // else.
+    let since_ms = at.time_ms.saturating_sub(NAME_RESERVATION_MS);
+    let is_taken = if at.cluster_version >= VERSION_NAME_COLLISIONS {
         !state.users_colliding(name, (fold, skeleton), since_ms)?.is_empty()
     } else {
         state.is_name_held(fold, skeleton, since_ms)?
     };
     if is_taken {
-        return Err(No::Refused(Refusal::NameTaken));
+        return Err(Rejection::Refused(Refusal::NameTaken));
     }
     let made = signup(state, at, name, nickname, password_hash)?;
     if let Outcome::UserCreated { user: id } = made {
@@ -39,9 +40,15 @@ pub(super) fn register<S: State>(
     Ok(made)
 }
 
-pub(super) fn set_nickname<S: State>(state: &mut S, at: Context, user: u64, nickname: &str, search: &str) -> Ruling<S> {
+pub(super) fn set_nickname<S: State>(
+    state: &mut S,
+    at: Context,
+    user: u64,
+    nickname: &str,
+    search: &str,
+) -> RuleResult<S> {
     if !is_key(search) {
-        return Err(No::Refused(Refusal::Malformed));
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
     let done = set_plain_nickname(state, at, user, nickname)?;
     state.write(&Change::NicknameKeySet { id: user, search })?;
@@ -49,7 +56,7 @@ pub(super) fn set_nickname<S: State>(state: &mut S, at: Context, user: u64, nick
 }
 
 /// The account that a message is for. An account that is gone is refused.
-pub(super) fn account_of<S: State>(state: &S, to: Addressee<'_>) -> Result<(u64, Rc<User>), No<S::Error>> {
+pub(super) fn account_of<S: State>(state: &S, to: Addressee<'_>) -> Result<(u64, Rc<User>), Rejection<S::Error>> {
     let found = match to {
         Addressee::Account(id) => Some(id),
         Addressee::Named { name, fold } => owner_of(&**state, name, fold)?,
@@ -61,12 +68,12 @@ pub(super) fn account_of<S: State>(state: &S, to: Addressee<'_>) -> Result<(u64,
     };
     match (account, to) {
         (Some((id, account)), _) if account.live => Ok((id, account)),
-        (Some((_, gone)), _) => Err(No::Refused(Refusal::PeerGone { name: gone.name.clone() })),
+        (Some((_, gone)), _) => Err(Rejection::Refused(Refusal::PeerGone { name: gone.name.clone() })),
         (None, Addressee::Named { name, .. } | Addressee::Typed { name, .. }) => {
-            Err(No::Refused(Refusal::PeerGone { name: bounded(name)? }))
+            Err(Rejection::Refused(Refusal::PeerGone { name: bounded(name)? }))
         }
         // The refusal for a missing account would mean the sender's own, and log the sender's device out.
-        (None, Addressee::Account(_)) => Err(No::Refused(Refusal::Malformed)),
+        (None, Addressee::Account(_)) => Err(Rejection::Refused(Refusal::Malformed)),
     }
 }
 

@@ -1,8 +1,8 @@
-//! Tells a repeated write from another one under the same number.
+//! Distinguishes a retry from a different write that reuses the sequence number.
 //!
-//! A device that starts from an old copy may give a number out a second time. The kept outcome would then acknowledge a
-//! message that nobody has stored. The comparison is with the state, so a first attempt costs nothing, and no digest
-//! outlives a deleted text. Where the state cannot tell, the write counts as repeated.
+//! A device that starts from an old copy of its data may reuse a number. The cached outcome would then acknowledge a
+//! message that was never stored. The write is compared with the state, so a first attempt costs nothing, and no digest
+//! outlives a deleted text. If the state is inconclusive, the write counts as a retry.
 
 use wire::replication::command::{Addressee, Chat, Command, Outcome};
 
@@ -10,13 +10,13 @@ use super::names::owner_of;
 use crate::chat::state::Rows;
 
 /// Whether `command` is certainly not the write that had the outcome `kept`.
-pub(super) fn is_another<R: Rows>(rows: &R, command: &Command<'_>, kept: &Outcome) -> Result<bool, R::Error> {
+pub(super) fn is_different_write<R: Rows>(rows: &R, command: &Command<'_>, kept: &Outcome) -> Result<bool, R::Error> {
     Ok(match (command, kept) {
         // A refusal acknowledges nothing, and these two commands stand in for any write.
         (_, Outcome::Refused(_)) | (Command::Void | Command::ClearView { conversation: 0, .. }, _) => false,
         (Command::Send { text, .. } | Command::SendTo { text, .. } | Command::SendToAccount { text, .. }, _) => {
             let &Outcome::Sent { conversation, id, .. } = kept else { return Ok(true) };
-            rows.has_other_text(id, text)? || goes_elsewhere(rows, command, conversation)?
+            rows.has_other_text(id, text)? || has_different_recipient(rows, command, conversation)?
         }
         (Command::DeleteMessages { user, chat, numbers }, _) => {
             !matches!(kept, Outcome::Deleted { .. }) || is_any_left(rows, *user, *chat, numbers)?
@@ -25,12 +25,12 @@ pub(super) fn is_another<R: Rows>(rows: &R, command: &Command<'_>, kept: &Outcom
     })
 }
 
-fn goes_elsewhere<R: Rows>(rows: &R, send: &Command<'_>, conversation: u64) -> Result<bool, R::Error> {
+fn has_different_recipient<R: Rows>(rows: &R, send: &Command<'_>, conversation: u64) -> Result<bool, R::Error> {
     let (user, other) = match *send {
         Command::Send { chat: Chat::Id(id), .. } => return Ok(id != conversation),
         Command::SendToAccount { user, to: Addressee::Account(other), .. } => (user, Some(other)),
-        // The name of a deleted account is nobody's, and later somebody else's.
-        _ if has_lost_a_member(rows, conversation)? => return Ok(false),
+        // The name of a deleted account has no owner, and may later have a different one.
+        _ if has_deleted_member(rows, conversation)? => return Ok(false),
         Command::SendToAccount { user, to: Addressee::Named { name, fold }, .. } => (user, owner_of(rows, name, fold)?),
         Command::SendToAccount { user, to: Addressee::Typed { name, fold, skeleton }, .. } => {
             // A better match may have signed up since the first attempt, so every candidate counts.
@@ -48,7 +48,7 @@ fn goes_elsewhere<R: Rows>(rows: &R, send: &Command<'_>, conversation: u64) -> R
     other.map_or(Ok(true), |other| Ok(rows.direct(user, other)? != Some(conversation)))
 }
 
-fn has_lost_a_member<R: Rows>(rows: &R, conversation: u64) -> Result<bool, R::Error> {
+fn has_deleted_member<R: Rows>(rows: &R, conversation: u64) -> Result<bool, R::Error> {
     for &member in rows.conversation(conversation)?.iter().flat_map(|found| &found.members) {
         if rows.user(member)?.is_none_or(|account| !account.live) {
             return Ok(true);

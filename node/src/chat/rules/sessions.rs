@@ -1,8 +1,8 @@
-//! The rights of a session, and their end.
+//! Authorization of session writes, and device expiry.
 //!
 //! Every session of every dialect acts as a device of its user. From the entry that logs the device out, all writes of
-//! the session are refused. It does not matter which node proposed a write, or how far that node had applied. A new
-//! password, the deletion of the account, and the owner's own request log devices out.
+//! the session are refused, whichever node proposed them and however far that node had applied. A password change, an
+//! account deletion, and the owner's own request log devices out.
 //!
 //! A password is checked before anything is proposed. So a write that a password allows names the hash that was used
 //! for the check. The write is refused if the account has another hash by now.
@@ -11,18 +11,18 @@ use sha2::{Digest, Sha256};
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICE_SEEN_MS, DEVICES_PER_COMMAND_MAX};
 use wire::replication::command::{Command, Outcome, Refusal};
 
-use super::{Context, No, Ruling, devices, live};
+use super::{Context, Rejection, RuleResult, devices, live};
 use crate::chat::state::{Change, Revocation, Rows, State};
 
-/// Applies a write of a session that does not number its writes.
-pub(super) fn write_as<S: State>(state: &mut S, at: Context, device: u64, command: &[u8]) -> Ruling<S> {
-    let Some(known) = state.device(device)? else { return Err(No::Refused(Refusal::DeviceGone)) };
+/// Applies a write of a session that uses no sequence numbers.
+pub(super) fn write_as<S: State>(state: &mut S, at: Context, device: u64, command: &[u8]) -> RuleResult<S> {
+    let Some(known) = state.device(device)? else { return Err(Rejection::Refused(Refusal::DeviceGone)) };
     if !known.live {
         // If the account is gone too, that is the more useful reason.
         live(state, known.user)?;
-        return Err(No::Refused(Refusal::DeviceGone));
+        return Err(Rejection::Refused(Refusal::DeviceGone));
     }
-    carry_out(state, at, known.user, command)
+    apply_inner(state, at, known.user, command)
 }
 
 /// Applies a write that a password allows. `checked` is the digest of the hash that was used for the check.
@@ -31,11 +31,11 @@ pub(super) fn write_with<S: State>(
     at: Context,
     (user, checked): (u64, &[u8; 32]),
     command: &[u8],
-) -> Ruling<S> {
+) -> RuleResult<S> {
     match state.password_hash(user)? {
-        None => Err(No::Refused(Refusal::NoSuchUser)),
-        Some(hash) if password_digest(&hash) != *checked => Err(No::Refused(Refusal::PasswordChanged)),
-        Some(_) => carry_out(state, at, user, command),
+        None => Err(Rejection::Refused(Refusal::NoSuchUser)),
+        Some(hash) if password_digest(&hash) != *checked => Err(Rejection::Refused(Refusal::PasswordChanged)),
+        Some(_) => apply_inner(state, at, user, command),
     }
 }
 
@@ -45,42 +45,47 @@ pub(crate) fn password_digest(hash: &str) -> [u8; 32] {
     Sha256::digest(hash).into()
 }
 
-fn carry_out<S: State>(state: &mut S, at: Context, user: u64, command: &[u8]) -> Ruling<S> {
+fn apply_inner<S: State>(state: &mut S, at: Context, user: u64, command: &[u8]) -> RuleResult<S> {
     match postcard::take_from_bytes::<Command<'_>>(command) {
-        // A command above the entry's rule level is refused, because older builds cannot read it.
-        Ok((inner, [])) if inner.user() == Some(user) && inner.rule_level() <= at.rule_level => {
+        // A command above the entry's cluster version is refused, because older builds cannot read it.
+        Ok((inner, [])) if inner.user() == Some(user) && inner.cluster_version() <= at.cluster_version => {
             Ok(super::apply(state, at, &inner)?)
         }
-        _ => Err(No::Refused(Refusal::Malformed)),
+        _ => Err(Rejection::Refused(Refusal::Malformed)),
     }
 }
 
-/// Logs a legacy client in, as the device that stands for its address.
-pub(super) fn enter_legacy<S: State>(state: &mut S, at: Context, user: u64, (device, name): (u64, &str)) -> Ruling<S> {
+/// Logs a legacy client in, as the device that represents its address.
+pub(super) fn enter_legacy<S: State>(
+    state: &mut S,
+    at: Context,
+    user: u64,
+    (device, name): (u64, &str),
+) -> RuleResult<S> {
     if device == 0 || name.is_empty() || name.len() > DEVICE_NAME_BYTES_MAX {
-        return Err(No::Refused(Refusal::Malformed));
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
     live(state, user)?;
     if let Some(device) = state.legacy_device(user, name)? {
-        see(state, at, device)?;
+        record_use(state, at, device)?;
         return Ok(Outcome::DeviceAdded { device });
     }
     devices::refuse_known_id(state, device)?;
-    devices::make_room(state, at, user)?;
+    devices::evict_if_at_limit(state, at, user)?;
     state.write(&Change::LegacyDeviceAdded { id: device, user, name, time_ms: at.time_ms })?;
     Ok(Outcome::DeviceAdded { device })
 }
 
-/// Notes that devices are in use.
-pub(super) fn seen<S: State>(state: &mut S, at: Context, devices: &[u64]) -> Ruling<S> {
+/// Records that devices are in use.
+pub(super) fn seen<S: State>(state: &mut S, at: Context, devices: &[u64]) -> RuleResult<S> {
     refuse_too_many(devices)?;
     for &device in devices {
-        see(state, at, device)?;
+        record_use(state, at, device)?;
     }
     Ok(Outcome::Done)
 }
 
-fn see<S: State>(state: &mut S, at: Context, id: u64) -> Result<(), S::Error> {
+fn record_use<S: State>(state: &mut S, at: Context, id: u64) -> Result<(), S::Error> {
     match state.device(id)? {
         Some(known) if known.live && known.seen_ms.saturating_add(DEVICE_SEEN_MS) <= at.time_ms => {
             state.write(&Change::DeviceSeen { id, name: None, time_ms: at.time_ms })
@@ -90,11 +95,11 @@ fn see<S: State>(state: &mut S, at: Context, id: u64) -> Result<(), S::Error> {
 }
 
 /// Logs out those of the devices that nobody has used for `unused_ms`.
-pub(super) fn end_unused<S: State>(state: &mut S, at: Context, devices: &[u64], unused_ms: u64) -> Ruling<S> {
+pub(super) fn end_unused<S: State>(state: &mut S, at: Context, devices: &[u64], unused_ms: u64) -> RuleResult<S> {
     refuse_too_many(devices)?;
-    // Use is noted once a day. A time below two days would log out devices that are in use.
+    // Use is recorded once a day. A limit below two days would log out devices that are in use.
     if unused_ms < 2 * DEVICE_SEEN_MS {
-        return Err(No::Refused(Refusal::Malformed));
+        return Err(Rejection::Refused(Refusal::Malformed));
     }
     for &id in devices {
         if let Some(known) = state.device(id)?
@@ -107,6 +112,6 @@ pub(super) fn end_unused<S: State>(state: &mut S, at: Context, devices: &[u64], 
     Ok(Outcome::Done)
 }
 
-fn refuse_too_many<E>(devices: &[u64]) -> Result<(), No<E>> {
-    if devices.len() <= DEVICES_PER_COMMAND_MAX { Ok(()) } else { Err(No::Refused(Refusal::Malformed)) }
+fn refuse_too_many<E>(devices: &[u64]) -> Result<(), Rejection<E>> {
+    if devices.len() <= DEVICES_PER_COMMAND_MAX { Ok(()) } else { Err(Rejection::Refused(Refusal::Malformed)) }
 }

@@ -1,7 +1,7 @@
-//! Addresses from which clients may act for a user.
+//! Tests of address-bound logins.
 
 use wire::limits::ADDRESSES_PER_USER_MAX;
-use wire::replication::command::{Command, Outcome, RULE_LEVEL_NUMBERED, RULE_LEVEL_UNBINDS, Refusal, Writer};
+use wire::replication::command::{Command, Outcome, Refusal, VERSION_CHANGE_NUMBERS, VERSION_UNBIND_ADDRESS, Writer};
 use wire::replication::entry::Payload;
 
 use super::{Machine, START_MS, encode_run};
@@ -28,7 +28,7 @@ fn bind(machine: &mut Machine, user: u64, address: [u8; 16], for_ms: u64) -> Out
 }
 
 #[test]
-fn an_address_acts_for_those_who_logged_in_there_until_its_time_ends() {
+fn address_binding_lasts_until_it_expires() {
     let (_directory, mut m, reader) = on_disk();
     let until = m.time_ms() + 5000;
     assert_eq!(bind(&mut m, ALICE, HERE, 5000), Outcome::Done);
@@ -56,7 +56,7 @@ fn an_address_acts_for_those_who_logged_in_there_until_its_time_ends() {
 }
 
 #[test]
-fn a_new_password_and_the_end_of_an_account_free_its_addresses() {
+fn password_change_and_account_deletion_unbind_addresses() {
     let (_directory, mut m, reader) = on_disk();
     bind(&mut m, ALICE, HERE, 9000);
     bind(&mut m, BOB, HERE, 9000);
@@ -68,7 +68,7 @@ fn a_new_password_and_the_end_of_an_account_free_its_addresses() {
 }
 
 #[test]
-fn the_one_that_ends_first_makes_room() {
+fn binding_that_expires_first_is_evicted() {
     let (_directory, mut m, reader) = on_disk();
     let address = |number: usize| [number as u8; 16];
     for number in 0..=ADDRESSES_PER_USER_MAX {
@@ -80,19 +80,19 @@ fn the_one_that_ends_first_makes_room() {
         (0..=ADDRESSES_PER_USER_MAX).filter(|&number| reader.bound_until(ALICE, &address(number)).unwrap().is_some());
     let expected: Vec<usize> = (0..=ADDRESSES_PER_USER_MAX).filter(|&number| number != 1).collect();
     assert_eq!(bound.collect::<Vec<_>>(), expected);
-    // An address that has a permission already needs no room.
+    // Renewing an existing binding evicts nothing.
     bind(&mut m, ALICE, address(0), 2_000_000);
     assert!(reader.bound_until(ALICE, &address(2)).unwrap().is_some());
 }
 
 #[test]
-fn times_without_a_meaning_and_lower_levels_are_refused() {
+fn rejects_invalid_durations_and_older_cluster_versions() {
     let (_directory, mut m, _) = on_disk();
     assert_eq!(bind(&mut m, ALICE, HERE, u64::MAX), Outcome::Refused(Refusal::Malformed));
-    for (level, for_ms) in [(RULE_LEVEL_NUMBERED, 1), (RULE_LEVEL_UNBINDS - 1, 0)] {
+    for (version, for_ms) in [(VERSION_CHANGE_NUMBERS, 1), (VERSION_UNBIND_ADDRESS - 1, 0)] {
         let bind = [Command::BindAddress { user: ALICE, address: HERE, for_ms }];
-        let run = encode_run(level, START_MS, Writer { device: 77, epoch: u64::from(level) }, &bind);
+        let run = encode_run(version, START_MS, Writer { device: 77, epoch: u64::from(version) }, &bind);
         let outcomes = m.payload(Payload::Batch(&run)).unwrap().outcomes.remove(0);
-        assert_eq!(outcomes, [Outcome::Refused(Refusal::Malformed)], "level {level}");
+        assert_eq!(outcomes, [Outcome::Refused(Refusal::Malformed)], "cluster version {version}");
     }
 }

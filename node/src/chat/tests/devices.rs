@@ -2,7 +2,8 @@
 
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX, OUTCOMES_KEPT};
 use wire::replication::command::{
-    Addressee, Chat, Command, Outcome, RULE_LEVEL_COMPARES, RULE_LEVEL_FORGETS, RULE_LEVEL_NUMBERED, Refusal, Writer,
+    Addressee, Chat, Command, Outcome, Refusal, VERSION_CHANGE_NUMBERS, VERSION_DEVICE_PRUNING, VERSION_RETRY_CHECK,
+    Writer,
 };
 use wire::replication::entry::Payload;
 
@@ -60,7 +61,7 @@ fn sent(number: u64) -> Outcome {
 }
 
 #[test]
-fn a_write_of_a_device_has_its_effect_once() {
+fn device_writes_are_idempotent() {
     let mut m = pair();
     assert_eq!(by(&mut m, PHONE, 2, &to_bob("b")), refused(Refusal::DeviceSequenceGap));
     assert_eq!(by(&mut m, PHONE, 0, &to_bob("b")), refused(Refusal::DeviceSequenceGap));
@@ -74,16 +75,16 @@ fn a_write_of_a_device_has_its_effect_once() {
 }
 
 #[test]
-fn older_rules_answer_another_write_like_the_first_one() {
+fn older_cluster_version_treats_a_reused_number_as_a_retry() {
     let mut m = pair();
     assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
     let again = Command::ByDevice { device: PHONE, seq: 1, command: &encode_commands(&[to_bob("b")]) };
-    let batch = super::encode_run(RULE_LEVEL_COMPARES - 1, m.time_ms(), Writer { device: 77, epoch: 1 }, &[again]);
+    let batch = super::encode_run(VERSION_RETRY_CHECK - 1, m.time_ms(), Writer { device: 77, epoch: 1 }, &[again]);
     assert_eq!(m.payload(Payload::Batch(&batch)).unwrap().outcomes, [[sent(1)]]);
 }
 
 #[test]
-fn another_write_under_a_used_number_is_refused() {
+fn different_write_with_a_used_number_is_refused() {
     let mut m = pair();
     let delete = |number| Command::DeleteMessages { user: ALICE, chat: Chat::Id(1), numbers: vec![number] };
     let to = |name, text| Command::SendToAccount { user: ALICE, to: Addressee::Named { name, fold: name }, text };
@@ -105,7 +106,7 @@ fn another_write_under_a_used_number_is_refused() {
 }
 
 #[test]
-fn repeats_are_answered_within_an_entry_over_entries_and_after_a_restart() {
+fn retries_are_answered_within_an_entry_across_entries_and_after_a_restart() {
     let (directory, mut m, _reader) = on_disk();
     let a = encode_commands(&[to_bob("a")]);
     let write = |seq| Command::ByDevice { device: PHONE, seq, command: &a };
@@ -123,7 +124,7 @@ fn repeats_are_answered_within_an_entry_over_entries_and_after_a_restart() {
 }
 
 #[test]
-fn a_long_entry_of_one_device_is_kept_in_reach_and_no_further() {
+fn only_recent_outcomes_of_a_long_entry_are_cached() {
     let (_directory, mut m, reader) = on_disk();
     let a = encode_commands(&[to_bob("a")]);
     let node = Writer { device: 77, epoch: 1 };
@@ -145,7 +146,7 @@ fn a_long_entry_of_one_device_is_kept_in_reach_and_no_further() {
 }
 
 #[test]
-fn what_a_device_may_not_write_uses_its_number_up() {
+fn forbidden_write_consumes_its_sequence_number() {
     let mut m = pair();
     let commands = [
         Command::Void,
@@ -185,7 +186,7 @@ fn what_a_device_may_not_write_uses_its_number_up() {
 }
 
 #[test]
-fn devices_are_added_within_bounds_and_ids_never_come_back() {
+fn device_limit_is_enforced_and_ids_are_not_reused() {
     let (_directory, mut m, reader) = on_disk();
     fn add(user: u64, device: u64, name: &str, token: Option<u8>) -> Command<'_> {
         Command::AddDevice { user, device, name, token_hash: token.map(hash) }
@@ -206,7 +207,7 @@ fn devices_are_added_within_bounds_and_ids_never_come_back() {
     }
     assert_eq!(m.apply(add(ALICE, 11, &format!("{longest}x"), None)), refused(Refusal::Malformed));
 
-    // The phone was used last. So device 10 has been silent longest.
+    // The phone was used last, so device 10 is the least recently used.
     let seen = Command::LoginDevice { user: ALICE, device: PHONE, token_hash: Some(hash(2)), name: "new name" };
     assert_eq!(m.apply(seen), Outcome::DeviceAdded { device: PHONE });
     for device in 100..98 + DEVICES_PER_USER_MAX as u64 {
@@ -223,7 +224,7 @@ fn devices_are_added_within_bounds_and_ids_never_come_back() {
 }
 
 #[test]
-fn a_login_as_a_device_that_is_there_keeps_its_numbers_and_drops_its_tokens() {
+fn login_as_existing_device_keeps_its_sequence_and_drops_its_tokens() {
     let (_directory, mut m, reader) = on_disk();
     assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
     fn login(user: u64, device: u64, token: u8) -> Command<'static> {
@@ -249,7 +250,7 @@ fn resume(m: &mut Machine, old: u8, new: u8) -> Outcome {
 const RESUMED: Outcome = Outcome::Resumed { user: ALICE };
 
 #[test]
-fn a_token_is_good_until_its_successor_is_used() {
+fn token_is_valid_until_its_successor_is_used() {
     let (_directory, mut m, reader) = on_disk();
     let seen = reader.device(PHONE).unwrap().unwrap().seen_ms;
     assert_eq!(resume(&mut m, 0, 1), RESUMED);
@@ -270,7 +271,7 @@ fn a_token_is_good_until_its_successor_is_used() {
 }
 
 #[test]
-fn a_token_that_was_replaced_logs_the_device_out() {
+fn token_reuse_logs_the_device_out() {
     for reused in [0, 1] {
         let (_directory, mut m, reader) = on_disk();
         assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
@@ -281,44 +282,44 @@ fn a_token_that_was_replaced_logs_the_device_out() {
         assert!(reader.device(PHONE).unwrap().unwrap().revoked);
         assert_eq!(resume(&mut m, 2, 5), refused(Refusal::DeviceGone));
         assert_eq!(by(&mut m, PHONE, 2, &to_bob("b")), refused(Refusal::DeviceGone));
-        assert_eq!(reader.last_seq(PHONE).unwrap(), 0, "its place as a writer is gone");
+        assert_eq!(reader.last_seq(PHONE).unwrap(), 0, "its writer position is deleted");
     }
 }
 
-/// The request was delayed on its way, while its sender went on.
+/// The request was delayed in transit while its sender moved on.
 #[test]
-fn a_request_that_comes_late_is_no_theft() {
+fn delayed_resume_is_not_treated_as_token_theft() {
     let (_directory, mut m, reader) = on_disk();
-    let in_life = |m: &mut Machine, old: u8, new: u8, life: u8| {
-        let (old_hash, new_hash, life_hash) = (hash(old), hash(new), hash(100 + life));
-        m.apply(Command::ResumeInLife { device: PHONE, old_hash, new_hash, life_hash })
+    let resume_as = |m: &mut Machine, old: u8, new: u8, incarnation: u8| {
+        let (old_hash, new_hash, incarnation_hash) = (hash(old), hash(new), hash(100 + incarnation));
+        m.apply(Command::ResumeWithIncarnation { device: PHONE, old_hash, new_hash, incarnation_hash })
     };
-    assert_eq!(in_life(&mut m, 0, 1, 1), RESUMED);
-    assert_eq!(in_life(&mut m, 1, 2, 1), RESUMED);
-    assert_eq!(in_life(&mut m, 0, 3, 1), refused(Refusal::Overtaken));
+    assert_eq!(resume_as(&mut m, 0, 1, 1), RESUMED);
+    assert_eq!(resume_as(&mut m, 1, 2, 1), RESUMED);
+    assert_eq!(resume_as(&mut m, 0, 3, 1), refused(Refusal::Superseded));
     assert_eq!(reader.token_role(PHONE, &hash(3)).unwrap(), None);
-    assert_eq!(in_life(&mut m, 2, 4, 1), RESUMED, "it goes on as if nothing had been");
-    // A life is no token, and does not count as one.
-    assert_eq!(in_life(&mut m, 101, 5, 1), refused(Refusal::TokenUnknown));
-    // Somebody who has copied the token has another life, or sends none.
+    assert_eq!(resume_as(&mut m, 2, 4, 1), RESUMED, "the device is unaffected");
+    // An incarnation is not accepted as a token.
+    assert_eq!(resume_as(&mut m, 101, 5, 1), refused(Refusal::TokenUnknown));
+    // A thief with a copy of the token has a different incarnation, or sends none.
     for thief in [2, 1] {
         let (_directory, mut m, reader) = on_disk();
-        assert_eq!(in_life(&mut m, 0, 1, 1), RESUMED);
-        assert_eq!(in_life(&mut m, 1, 2, 1), RESUMED);
-        let stolen = if thief == 1 { resume(&mut m, 0, 3) } else { in_life(&mut m, 0, 3, thief) };
+        assert_eq!(resume_as(&mut m, 0, 1, 1), RESUMED);
+        assert_eq!(resume_as(&mut m, 1, 2, 1), RESUMED);
+        let stolen = if thief == 1 { resume(&mut m, 0, 3) } else { resume_as(&mut m, 0, 3, thief) };
         assert_eq!(stolen, refused(Refusal::TokenReused));
         assert!(reader.device(PHONE).unwrap().unwrap().revoked);
     }
-    // A new start of the program begins a new life, and the life before it is forgotten.
+    // A client restart begins a new incarnation, and the previous one is forgotten.
     let (_directory, mut m, _reader) = on_disk();
-    for (old, life) in [(0, 1), (1, 2), (2, 2)] {
-        assert_eq!(in_life(&mut m, old, old + 1, life), RESUMED);
+    for (old, incarnation) in [(0, 1), (1, 2), (2, 2)] {
+        assert_eq!(resume_as(&mut m, old, old + 1, incarnation), RESUMED);
     }
-    assert_eq!(in_life(&mut m, 0, 9, 1), refused(Refusal::TokenReused));
+    assert_eq!(resume_as(&mut m, 0, 9, 1), refused(Refusal::TokenReused));
 }
 
 #[test]
-fn tokens_are_remembered_in_bounds() {
+fn stored_tokens_are_bounded() {
     let (_directory, mut m, reader) = on_disk();
     let role = |token: usize| reader.token_role(PHONE, &hash(token as u8)).unwrap();
     for lost in 1..=PENDING_TOKENS_MAX + 1 {
@@ -335,15 +336,16 @@ fn tokens_are_remembered_in_bounds() {
     assert_eq!((role(last + 1), role(last)), (Some(TokenRole::Pending), Some(TokenRole::Current)));
     let retired: Vec<usize> = (0..last).filter(|token| role(*token) == Some(TokenRole::Retired)).collect();
     assert_eq!(retired, (last - RETIRED_TOKENS_MAX..last).collect::<Vec<_>>());
-    assert_eq!(resume(&mut m, 0, 200), refused(Refusal::TokenUnknown), "too old to be known for a thief's");
+    assert_eq!(resume(&mut m, 0, 200), refused(Refusal::TokenUnknown), "too old to be detected as reuse");
 }
 
 #[test]
 fn reuse_of_a_forgotten_token_is_detected_by_its_family() {
     let (_directory, mut m, reader) = on_disk();
-    let in_family = |m: &mut Machine, old: u8, new: u8, life: u8, family: u8| {
-        let (old_hash, new_hash, life_hash, family_hash) = (hash(old), hash(new), Some(hash(life)), hash(family));
-        m.apply(Command::ResumeInFamily { device: PHONE, old_hash, new_hash, life_hash, family_hash })
+    let in_family = |m: &mut Machine, old: u8, new: u8, incarnation: u8, family: u8| {
+        let (old_hash, new_hash, incarnation_hash, family_hash) =
+            (hash(old), hash(new), Some(hash(incarnation)), hash(family));
+        m.apply(Command::ResumeInFamily { device: PHONE, old_hash, new_hash, incarnation_hash, family_hash })
     };
     let (thief, owner, family) = (100, 101, 200);
     for token in 0..50 {
@@ -360,7 +362,7 @@ fn reuse_of_a_forgotten_token_is_detected_by_its_family() {
 #[test]
 fn log_out_all_ends_every_device_token_and_bound_address() {
     let (_directory, mut m, reader) = on_disk();
-    m.apply(Command::EnterLegacy { user: ALICE, device: 10, name: "legacy" });
+    m.apply(Command::LoginLegacy { user: ALICE, device: 10, name: "legacy" });
     // Bob has no device.
     m.apply(Command::BindAddress { user: BOB, address: [1; 16], for_ms: 1 << 40 });
     assert_eq!(reader.logged_in_devices().unwrap(), 2);
@@ -403,31 +405,35 @@ fn devices_are_logged_out_by_their_owner_and_by_a_new_password() {
 }
 
 #[test]
-fn an_entry_of_a_lower_level_knows_no_devices() {
+fn older_cluster_version_refuses_device_commands() {
     let mut m = pair();
     let void = [Command::SetViewLimit { user: ALICE, limit: 7 }, Command::Void, to_bob("x")];
-    let run = super::encode_run(RULE_LEVEL_NUMBERED - 1, m.time_ms(), Writer { device: 77, epoch: 1 }, &void);
+    let run = super::encode_run(VERSION_CHANGE_NUMBERS - 1, m.time_ms(), Writer { device: 77, epoch: 1 }, &void);
     let outcomes = m.payload(Payload::Batch(&run)).unwrap().outcomes.remove(0);
     assert_eq!(outcomes, [Outcome::Done, refused(Refusal::Malformed), refused(Refusal::Malformed)]);
 }
 
 #[test]
-fn an_account_that_logs_in_and_out_again_leaves_a_bounded_number_of_devices() {
+fn logged_out_devices_are_pruned() {
     let (_directory, mut m, reader) = on_disk();
     let in_and_out = |device| {
         let add = Command::AddDevice { user: ALICE, device, name: "phone", token_hash: None };
         [add, Command::RevokeDevice { user: ALICE, device }]
     };
     let rows = || (0..1000).filter(|&id| reader.device(id).unwrap().is_some_and(|device| device.revoked)).count();
-    // Below this rule level, each device that is logged out stays for good.
+    // Below this cluster version, logged-out devices are never pruned.
     let many = 100 + REVOKED_DEVICES_KEPT as u64 + 50;
     for device in 100..many {
-        let run =
-            super::encode_run(RULE_LEVEL_FORGETS - 1, m.time_ms(), Writer { device, epoch: 1 }, &in_and_out(device));
+        let run = super::encode_run(
+            VERSION_DEVICE_PRUNING - 1,
+            m.time_ms(),
+            Writer { device, epoch: 1 },
+            &in_and_out(device),
+        );
         m.payload(Payload::Batch(&run)).unwrap();
     }
     assert_eq!(rows(), REVOKED_DEVICES_KEPT + 50);
-    // From this level on they become fewer, the oldest first, until only the newest are left.
+    // From this version on they are pruned, oldest first, until only the newest are left.
     for device in many..many + 100 {
         for command in in_and_out(device) {
             m.apply(command);

@@ -1,12 +1,12 @@
-//! Notices of changes for live sessions.
+//! Tests of the change notifications for live sessions.
 
 use std::sync::{Arc, Mutex};
 
-use wire::replication::command::{Chat, Command, Marks, RULE_LEVEL_NUMBERED, Writer};
+use wire::replication::command::{Chat, Command, ReceiptUpdate, VERSION_CHANGE_NUMBERS, Writer};
 use wire::replication::entry::{Membership, Payload};
 
 use super::{Machine, START_MS, encode_run};
-use crate::chat::effect::{Applied, Audience, Effect, Listener, What};
+use crate::chat::effect::{Applied, Audience, Effect, EffectKind, Listener};
 use crate::chat::state::Revocation;
 use crate::storage::state::{StateDb, copy_to};
 
@@ -19,8 +19,8 @@ fn watched(mut db: StateDb) -> (Machine, Arc<Mutex<Vec<Applied>>>, Audience) {
     let reports: Arc<Mutex<Vec<Applied>>> = Arc::default();
     let sink = Arc::clone(&reports);
     let audience = Audience::default();
-    let tell = Box::new(move |applied| sink.lock().unwrap().push(applied));
-    db.set_listener(Listener { audience: audience.clone(), tell });
+    let notify = Box::new(move |applied| sink.lock().unwrap().push(applied));
+    db.set_listener(Listener { audience: audience.clone(), notify });
     let mut machine = Machine::on(db);
     for name in ["alice", "bob", "carol"] {
         machine.signup(name);
@@ -29,7 +29,7 @@ fn watched(mut db: StateDb) -> (Machine, Arc<Mutex<Vec<Applied>>>, Audience) {
 }
 
 /// Id, audience and content of all effects that were reported since the last call.
-fn effects(reports: &Mutex<Vec<Applied>>) -> Vec<(u64, Vec<u64>, What)> {
+fn effects(reports: &Mutex<Vec<Applied>>) -> Vec<(u64, Vec<u64>, EffectKind)> {
     let reports = std::mem::take(&mut *reports.lock().unwrap());
     reports
         .into_iter()
@@ -37,17 +37,17 @@ fn effects(reports: &Mutex<Vec<Applied>>) -> Vec<(u64, Vec<u64>, What)> {
             Applied::Effects(effects) => effects,
             other => panic!("{other:?}"),
         })
-        .map(|Effect { id, audience, what }| (id, audience.to_vec(), what))
+        .map(|Effect { id, audience, kind }| (id, audience.to_vec(), kind))
         .collect()
 }
 
 #[test]
-fn every_change_is_told_to_those_who_may_see_it() {
+fn every_change_is_reported_to_its_audience() {
     let (mut m, reports, audience) = watched(StateDb::in_memory());
     [ALICE, BOB, CAROL].iter().for_each(|user| audience.enter(*user));
     let both = vec![ALICE, BOB];
-    let marks = |delivered, read| What::Marks { conversation: 1, user: BOB, delivered, read };
-    let text = |text: &str, number, seq, time_ms| What::Message {
+    let marks = |delivered, read| EffectKind::Receipts { conversation: 1, user: BOB, delivered, read };
+    let text = |text: &str, number, seq, time_ms| EffectKind::Message {
         conversation: 1,
         number,
         sender: ALICE,
@@ -61,7 +61,7 @@ fn every_change_is_told_to_those_who_may_see_it() {
     assert_eq!(
         effects(&reports),
         [
-            (1, both.clone(), What::Conversation { conversation: 1 }),
+            (1, both.clone(), EffectKind::Conversation { conversation: 1 }),
             (2, both.clone(), text("one", 1, 4, START_MS + 3000)),
             (3, both.clone(), text("two", 2, 5, START_MS + 4000)),
         ]
@@ -71,24 +71,30 @@ fn every_change_is_told_to_those_who_may_see_it() {
     for (command, expected) in [
         (
             Command::DeleteMessages { user: ALICE, chat: Chat::Id(1), numbers: vec![1] },
-            vec![(4, both.clone(), What::Deleted { conversation: 1, number: 1 })],
+            vec![(4, both.clone(), EffectKind::Deleted { conversation: 1, number: 1 })],
         ),
         (Command::MarkRead { user: BOB, conversation: 1, upto: 1 }, vec![(5, both.clone(), marks(1, 1))]),
         (
-            Command::Mark { user: BOB, marks: vec![Marks { conversation: 1, delivered: 2, read: 0 }] },
+            Command::Mark { user: BOB, marks: vec![ReceiptUpdate { conversation: 1, delivered: 2, read: 0 }] },
             vec![(6, both.clone(), marks(2, 1))],
         ),
         (
             Command::ClearView { user: BOB, conversation: 1, upto: 2 },
-            vec![(7, both.clone(), marks(2, 2)), (8, vec![BOB], What::Cleared { conversation: 1, user: BOB, upto: 2 })],
+            vec![
+                (7, both.clone(), marks(2, 2)),
+                (8, vec![BOB], EffectKind::Cleared { conversation: 1, user: BOB, upto: 2 }),
+            ],
         ),
-        (Command::SetNickname { user: BOB, nickname: "Bobby" }, vec![(9, both.clone(), What::Person { user: BOB })]),
-        (Command::SetViewLimit { user: BOB, limit: 3 }, vec![(10, vec![BOB], What::Account { user: BOB })]),
+        (
+            Command::SetNickname { user: BOB, nickname: "Bobby" },
+            vec![(9, both.clone(), EffectKind::Person { user: BOB })],
+        ),
+        (Command::SetViewLimit { user: BOB, limit: 3 }, vec![(10, vec![BOB], EffectKind::Account { user: BOB })]),
         (
             Command::DeleteAccount { user: BOB },
             vec![
-                (10, vec![BOB], What::DeviceRevoked { user: BOB, device: 50, why: Revocation::AccountDeleted }),
-                (11, both, What::Person { user: BOB }),
+                (10, vec![BOB], EffectKind::DeviceRevoked { user: BOB, device: 50, why: Revocation::AccountDeleted }),
+                (11, both, EffectKind::Person { user: BOB }),
             ],
         ),
     ] {
@@ -96,11 +102,11 @@ fn every_change_is_told_to_those_who_may_see_it() {
         assert_eq!(effects(&reports), expected, "{command:?}");
     }
     m.payload(Payload::Membership(Membership::default())).unwrap();
-    assert_eq!(effects(&reports), [(11, vec![], What::MembersChanged)]);
+    assert_eq!(effects(&reports), [(11, vec![], EffectKind::MembersChanged)]);
 }
 
 #[test]
-fn nothing_is_told_for_those_nobody_listens_for() {
+fn no_effects_for_users_without_a_session() {
     let (mut m, reports, audience) = watched(StateDb::in_memory());
     let send = || Command::SendTo { user: ALICE, username: "bob", text: "x" };
     m.apply(send());
@@ -111,7 +117,7 @@ fn nothing_is_told_for_those_nobody_listens_for() {
     assert_eq!(effects(&reports), []);
     audience.enter(BOB);
     m.apply(send());
-    assert!(matches!(&effects(&reports)[..], [(4, users, What::Message { number: 3, .. })] if *users == [BOB]));
+    assert!(matches!(&effects(&reports)[..], [(4, users, EffectKind::Message { number: 3, .. })] if *users == [BOB]));
     audience.leave(BOB);
     m.apply(send());
     assert_eq!(effects(&reports), []);
@@ -119,21 +125,21 @@ fn nothing_is_told_for_those_nobody_listens_for() {
 
 /// A session that begins while a transaction is under way may have read the state before the commit.
 #[test]
-fn who_comes_in_the_middle_is_told_of_having_missed_it() {
+fn session_that_starts_during_apply_is_reported_as_missed() {
     let mut db = StateDb::in_memory();
     let reports: Arc<Mutex<Vec<Applied>>> = Arc::default();
     let audience = Audience::default();
     audience.enter(ALICE);
     let (sink, coming) = (Arc::clone(&reports), audience.clone());
     // The listener is called after the commit, and before the audience is read again.
-    let tell = Box::new(move |applied: Applied| {
+    let notify = Box::new(move |applied: Applied| {
         if matches!(applied, Applied::Effects(_)) {
             coming.enter(ALICE);
             coming.enter(BOB);
         }
         sink.lock().unwrap().push(applied);
     });
-    db.set_listener(Listener { audience, tell });
+    db.set_listener(Listener { audience, notify });
     let mut m = Machine::on(db);
     m.signup("alice");
     m.signup("bob");
@@ -143,7 +149,7 @@ fn who_comes_in_the_middle_is_told_of_having_missed_it() {
 }
 
 #[test]
-fn an_installed_snapshot_is_told() {
+fn snapshot_install_is_reported() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name);
     let source = Machine::on(StateDb::open(&path("source.db")).unwrap());
@@ -156,11 +162,11 @@ fn an_installed_snapshot_is_told() {
 
 /// A conversation from before changes were numbered is reported together with its first message.
 #[test]
-fn an_old_conversation_comes_into_sight_with_its_first_message() {
+fn unnumbered_conversation_is_reported_with_its_first_message() {
     let (mut m, reports, audience) = watched(StateDb::in_memory());
     audience.enter(BOB);
     let open = Command::OpenConversation { user: ALICE, other: "bob" };
-    let old = encode_run(RULE_LEVEL_NUMBERED - 1, START_MS, Writer { device: 77, epoch: 1 }, &[open]);
+    let old = encode_run(VERSION_CHANGE_NUMBERS - 1, START_MS, Writer { device: 77, epoch: 1 }, &[open]);
     m.payload(Payload::Batch(&old)).unwrap();
     assert_eq!(effects(&reports), []);
     m.apply(Command::SendTo { user: ALICE, username: "bob", text: "x" });
@@ -170,9 +176,9 @@ fn an_old_conversation_comes_into_sight_with_its_first_message() {
         matches!(
             &effects[..],
             [
-                (1, _, What::Conversation { conversation: 1 }),
-                (1, _, What::Message { number: 1, .. }),
-                (2, _, What::Message { number: 2, .. })
+                (1, _, EffectKind::Conversation { conversation: 1 }),
+                (1, _, EffectKind::Message { number: 1, .. }),
+                (2, _, EffectKind::Message { number: 2, .. })
             ]
         ),
         "{effects:?}"

@@ -1,7 +1,7 @@
 //! A run that reaches the log twice takes effect once.
 
 use wire::limits::{OUTCOMES_KEPT, RUN_COMMANDS_MAX};
-use wire::replication::command::{Batch, Chat, Command, Outcome, RULE_LEVEL, Refusal, Run, Writer};
+use wire::replication::command::{Batch, CLUSTER_VERSION, Chat, Command, Outcome, Refusal, Run, Writer};
 use wire::replication::encode;
 use wire::replication::entry::Payload;
 
@@ -35,7 +35,7 @@ fn all_refused(outcomes: &[Outcome], refusal: Refusal) -> bool {
 }
 
 #[test]
-fn a_repeated_run_is_answered_and_not_applied() {
+fn retried_run_is_answered_but_not_applied_again() {
     let mut m = pair();
     let run = texts(&["a", "b", "c"]);
     let first = m.run(PHONE, 1, &run);
@@ -49,7 +49,7 @@ fn a_repeated_run_is_answered_and_not_applied() {
 }
 
 #[test]
-fn refusals_are_outcomes_and_repeated_too() {
+fn retry_returns_the_cached_refusal() {
     let mut m = pair();
     let run = [Command::DeleteAccount { user: 99 }, Command::DeleteAccount { user: 2 }];
     let first = m.run(PHONE, 1, &run);
@@ -69,7 +69,7 @@ fn gaps_are_refused_and_change_nothing() {
 }
 
 #[test]
-fn a_higher_epoch_starts_again_and_silences_the_lower() {
+fn higher_epoch_resets_the_sequence_and_fences_the_lower() {
     let mut m = pair();
     let next = Writer { epoch: PHONE.epoch + 1, ..PHONE };
     assert_eq!(numbers(&m.run(PHONE, 1, &texts(&["a"]))), [1]);
@@ -85,27 +85,27 @@ fn a_higher_epoch_starts_again_and_silences_the_lower() {
 }
 
 #[test]
-fn outcomes_are_forgotten_after_a_bounded_number() {
+fn outcome_cache_is_bounded() {
     let mut m = pair();
     assert_eq!(numbers(&m.run(PHONE, 1, &texts(&["first"; 3]))), [1, 2, 3]);
     let many = texts(&["more"; OUTCOMES_KEPT]);
     assert_eq!(m.run(PHONE, 4, &many).len(), OUTCOMES_KEPT);
     assert!(all_refused(&m.run(PHONE, 1, &texts(&["first"; 3])), Refusal::AlreadyApplied));
     assert_eq!(numbers(&m.run(PHONE, 4, &many))[..2], [4, 5]);
-    // With one more outcome, the oldest one is out of reach, although its row is still there.
+    // One more outcome moves the oldest out of the deduplication window, although its row is still there.
     assert_eq!(numbers(&m.run(PHONE, 4 + OUTCOMES_KEPT as u64, &texts(&["z"]))), [4 + OUTCOMES_KEPT as u64]);
     assert!(all_refused(&m.run(PHONE, 4, &texts(&["more"])), Refusal::AlreadyApplied));
     assert_eq!(numbers(&m.run(PHONE, 5, &texts(&["more"]))), [5]);
 }
 
 #[test]
-fn what_does_not_decode_is_refused_with_all_behind_it_and_counts() {
+fn undecodable_command_is_refused_with_the_rest_of_its_run() {
     let mut m = pair();
     let mut commands = encode_commands(&texts(&["good"]));
     commands.extend([0xff; 3]);
     commands.extend(encode_commands(&texts(&["behind"])));
     let run = Run { writer: PHONE, first_seq: 1, count: 3, commands: &commands };
-    let batch = encode(&Batch { rule_level: RULE_LEVEL, time_ms: 1, runs: vec![run] });
+    let batch = encode(&Batch { cluster_version: CLUSTER_VERSION, time_ms: 1, runs: vec![run] });
     let first = m.payload(Payload::Batch(&batch)).unwrap().outcomes.remove(0);
     assert_eq!(numbers(&first[..1]), [1]);
     assert!(all_refused(&first[1..], Refusal::Malformed));
@@ -114,12 +114,12 @@ fn what_does_not_decode_is_refused_with_all_behind_it_and_counts() {
 }
 
 #[test]
-fn a_run_beyond_the_bound_is_refused_whole() {
+fn oversized_run_is_refused_whole() {
     let mut m = pair();
     let before = m.run(WRITER, 99, &[]);
     assert!(before.is_empty());
     let run = Run { writer: PHONE, first_seq: 1, count: u32::MAX, commands: &[] };
-    let batch = encode(&Batch { rule_level: RULE_LEVEL, time_ms: 1, runs: vec![run] });
+    let batch = encode(&Batch { cluster_version: CLUSTER_VERSION, time_ms: 1, runs: vec![run] });
     let outcomes = m.payload(Payload::Batch(&batch)).unwrap().outcomes.remove(0);
     assert_eq!(outcomes, [Outcome::Refused(Refusal::Malformed)]);
     assert_eq!(m.run(PHONE, 1, &texts(&["x"; RUN_COMMANDS_MAX])).len(), RUN_COMMANDS_MAX);

@@ -1,7 +1,7 @@
-//! Marks, views, nicknames, and messages to people by name.
+//! Tests of receipts, cleared views, nicknames, and sending by user name.
 
 use wire::limits::{ITEMS_PER_REQUEST_MAX, NAME_CHARS_MAX};
-use wire::replication::command::{Chat, Command, Marks, Outcome, Refusal};
+use wire::replication::command::{Chat, Command, Outcome, ReceiptUpdate, Refusal};
 
 use super::Machine;
 use crate::storage::query::StateReader;
@@ -11,7 +11,7 @@ const ALICE: u64 = 1;
 const BOB: u64 = 2;
 
 /// Alice has sent bob three messages. Carol is in no conversation.
-fn talked() -> (tempfile::TempDir, Machine, StateReader) {
+fn with_messages() -> (tempfile::TempDir, Machine, StateReader) {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("state.db");
     let mut m = Machine::on(StateDb::open(&path).unwrap());
@@ -26,19 +26,19 @@ fn talked() -> (tempfile::TempDir, Machine, StateReader) {
 }
 
 fn mark(user: u64, delivered: u64, read: u64) -> Command<'static> {
-    Command::Mark { user, marks: vec![Marks { conversation: 1, delivered, read }] }
+    Command::Mark { user, marks: vec![ReceiptUpdate { conversation: 1, delivered, read }] }
 }
 
-/// Bob's delivered and read marks, and the last change number.
-fn standing(reader: &StateReader) -> (u64, u64, u64) {
+/// Bob's delivery and read receipts, and the last change number.
+fn member_receipts(reader: &StateReader) -> (u64, u64, u64) {
     let summary = reader.summary(BOB, 1).unwrap().unwrap();
     let bob = summary.members.iter().find(|member| member.person.user == BOB).unwrap();
     (bob.delivered, bob.read, reader.last_change().unwrap())
 }
 
 #[test]
-fn marks_rise_one_behind_the_other_and_no_further_than_there_are_messages() {
-    let (_directory, mut m, reader) = talked();
+fn receipts_are_monotonic_and_capped_at_the_last_message() {
+    let (_directory, mut m, reader) = with_messages();
     for (command, expected) in [
         (mark(BOB, 1, 0), (1, 0, 5)),
         (mark(BOB, 1, 0), (1, 0, 5)),
@@ -51,32 +51,32 @@ fn marks_rise_one_behind_the_other_and_no_further_than_there_are_messages() {
         (mark(BOB, u64::MAX, u64::MAX), (3, 3, 8)),
         // Carol is no member of the conversation, and conversation 9 does not exist.
         (mark(3, 1, 1), (3, 3, 8)),
-        (Command::Mark { user: BOB, marks: vec![Marks { conversation: 9, delivered: 1, read: 1 }] }, (3, 3, 8)),
+        (Command::Mark { user: BOB, marks: vec![ReceiptUpdate { conversation: 9, delivered: 1, read: 1 }] }, (3, 3, 8)),
     ] {
         assert_eq!(m.apply(command.clone()), Outcome::Done, "{command:?}");
-        assert_eq!(standing(&reader), expected, "{command:?}");
+        assert_eq!(member_receipts(&reader), expected, "{command:?}");
     }
-    let many = vec![Marks { conversation: 1, delivered: 1, read: 1 }; ITEMS_PER_REQUEST_MAX + 1];
+    let many = vec![ReceiptUpdate { conversation: 1, delivered: 1, read: 1 }; ITEMS_PER_REQUEST_MAX + 1];
     assert_eq!(m.apply(Command::Mark { user: BOB, marks: many }), Outcome::Refused(Refusal::Malformed));
     assert_eq!(m.apply(mark(9, 1, 1)), Outcome::Refused(Refusal::NoSuchUser));
 }
 
 #[test]
-fn a_view_is_emptied_for_its_owner_alone() {
-    let (_directory, mut m, reader) = talked();
+fn clearing_a_view_affects_only_its_owner() {
+    let (_directory, mut m, reader) = with_messages();
     let clear = |user, upto| Command::ClearView { user, conversation: 1, upto };
     assert_eq!(m.apply(clear(BOB, 2)), Outcome::Done);
-    // The mark and the view are two changes.
-    assert_eq!(standing(&reader), (2, 2, 6));
+    // The receipt and the view are two changes.
+    assert_eq!(member_receipts(&reader), (2, 2, 6));
     let summary = reader.summary(BOB, 1).unwrap().unwrap();
     assert_eq!((summary.cleared, summary.unread, summary.newest.unwrap().number), (2, 1, 3));
     assert_eq!(reader.summary(ALICE, 1).unwrap().unwrap().cleared, 0);
     for unchanged in [clear(BOB, 2), clear(BOB, 1), clear(BOB, 0)] {
         assert_eq!(m.apply(unchanged), Outcome::Done);
-        assert_eq!(standing(&reader), (2, 2, 6));
+        assert_eq!(member_receipts(&reader), (2, 2, 6));
     }
     assert_eq!(m.apply(clear(BOB, u64::MAX)), Outcome::Done);
-    assert_eq!(standing(&reader), (3, 3, 8));
+    assert_eq!(member_receipts(&reader), (3, 3, 8));
     assert_eq!(reader.summary(BOB, 1).unwrap().unwrap().newest, None);
     assert_eq!(m.apply(clear(3, 1)), Outcome::Refused(Refusal::NoSuchConversation));
     assert_eq!(m.apply(clear(9, 1)), Outcome::Refused(Refusal::NoSuchUser));
@@ -84,7 +84,7 @@ fn a_view_is_emptied_for_its_owner_alone() {
 
 #[test]
 fn a_nickname_is_bounded_and_shown() {
-    let (_directory, mut m, reader) = talked();
+    let (_directory, mut m, reader) = with_messages();
     let longest = "n".repeat(NAME_CHARS_MAX);
     for (user, nickname, expected) in [
         (ALICE, longest.as_str(), Outcome::Done),
@@ -99,8 +99,8 @@ fn a_nickname_is_bounded_and_shown() {
 }
 
 #[test]
-fn a_message_to_somebody_makes_the_conversation_if_there_is_somebody() {
-    let (_directory, mut m, _reader) = talked();
+fn send_to_creates_the_conversation_if_the_recipient_exists() {
+    let (_directory, mut m, _reader) = with_messages();
     let to = |user, username| Command::SendTo { user, username, text: "x" };
     assert_eq!(m.apply(to(3, "alice")), Outcome::Sent { conversation: 2, number: 1, id: 6 });
     assert_eq!(m.apply(to(3, "carol")), Outcome::Sent { conversation: 3, number: 1, id: 8 });
@@ -119,7 +119,7 @@ fn a_message_to_somebody_makes_the_conversation_if_there_is_somebody() {
 
 #[test]
 fn deletions_of_every_dialect_are_numbered() {
-    let (_directory, mut m, reader) = talked();
+    let (_directory, mut m, reader) = with_messages();
     let delete = |numbers| Command::DeleteMessages { user: ALICE, chat: Chat::Legacy("alice_bob"), numbers };
     assert_eq!(m.apply(delete(vec![1, 3])), Outcome::Deleted { count: 2 });
     assert_eq!(reader.last_change().unwrap(), 6);

@@ -10,7 +10,7 @@ mod replicas;
 mod rules;
 mod sessions;
 
-use wire::replication::command::{Batch, Command, Outcome, RULE_LEVEL, Run, Writer};
+use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, Writer};
 use wire::replication::encode;
 use wire::replication::entry::{Entry, LogId, Payload};
 
@@ -40,14 +40,14 @@ pub(crate) fn encode_batch(time_ms: u64, runs: &[(Writer, u64, &[Command<'_>])])
             commands: bytes,
         })
         .collect();
-    encode(&Batch { rule_level: RULE_LEVEL, time_ms, runs })
+    encode(&Batch { cluster_version: CLUSTER_VERSION, time_ms, runs })
 }
 
-/// Encodes a batch of one run from number 1, with its own rule level.
-pub(crate) fn encode_run(rule_level: u16, time_ms: u64, writer: Writer, commands: &[Command<'_>]) -> Vec<u8> {
+/// Encodes a batch of one run from number 1, at the given cluster version.
+pub(crate) fn encode_run(cluster_version: u16, time_ms: u64, writer: Writer, commands: &[Command<'_>]) -> Vec<u8> {
     let encoded = encode_commands(commands);
     let run = Run { writer, first_seq: 1, count: commands.len() as u32, commands: &encoded };
-    encode(&Batch { rule_level, time_ms, runs: vec![run] })
+    encode(&Batch { cluster_version, time_ms, runs: vec![run] })
 }
 
 pub(crate) fn log_id(index: u64) -> LogId {

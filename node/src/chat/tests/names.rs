@@ -1,9 +1,9 @@
 //! Names with keys, as nodes propose them.
 
-use wire::limits::{NAME_KEY_BYTES_MAX, NAME_REST_MS};
+use wire::limits::{NAME_KEY_BYTES_MAX, NAME_RESERVATION_MS};
 use wire::names::{Keys, collide, found_by, search_key};
 use wire::replication::command::{
-    Addressee, Command, NameKeys, Outcome, RULE_LEVEL_COLLISIONS, RULE_LEVEL_KEYED, Refusal, Writer,
+    Addressee, Command, NameKeys, Outcome, Refusal, VERSION_NAME_COLLISIONS, VERSION_NAME_KEYS, Writer,
 };
 use wire::replication::entry::Payload;
 
@@ -24,7 +24,7 @@ fn made(user: u64) -> Outcome {
 const TAKEN: Outcome = Outcome::Refused(Refusal::NameTaken);
 
 #[test]
-fn a_name_that_could_be_taken_for_another_is_refused() {
+fn confusable_name_is_refused() {
     let mut m = Machine::new();
     assert_eq!(register(&mut m, "Ann"), made(1));
     assert_eq!(register(&mut m, "сосо"), made(2));
@@ -38,7 +38,7 @@ fn a_name_that_could_be_taken_for_another_is_refused() {
 }
 
 #[test]
-fn the_name_of_a_deleted_account_rests_by_the_clock_of_the_log() {
+fn name_of_a_deleted_account_stays_reserved_by_log_time() {
     let mut m = Machine::new();
     register(&mut m, "alice");
     register(&mut m, "bob");
@@ -48,9 +48,9 @@ fn the_name_of_a_deleted_account_rests_by_the_clock_of_the_log() {
     for like in ["bob", "BOB"] {
         assert_eq!(register(&mut m, like), TAKEN);
     }
-    m.later_than(deleted_at + NAME_REST_MS - 1000);
+    m.later_than(deleted_at + NAME_RESERVATION_MS - 1000);
     assert_eq!(register(&mut m, "bob"), TAKEN);
-    m.later_than(deleted_at + NAME_REST_MS);
+    m.later_than(deleted_at + NAME_RESERVATION_MS);
     assert_eq!(register(&mut m, "bob"), made(3));
     let open = m.apply(Command::OpenConversation { user: 1, other: "bob" });
     assert_eq!(open, Outcome::Conversation { id: 2, legacy_id: "alice_bob~2".into() });
@@ -64,7 +64,7 @@ fn a_message_for_an_account_never_reaches_the_next_owner_of_its_name() {
     let to = |id| Command::SendToAccount { user: 1, to: Addressee::Account(id), text: "x" };
     assert_eq!(m.apply(to(2)), Outcome::Sent { conversation: 1, number: 1, id: 2 });
     m.apply(Command::DeleteAccount { user: 2 });
-    m.later_than(m.time_ms() + NAME_REST_MS);
+    m.later_than(m.time_ms() + NAME_RESERVATION_MS);
     assert_eq!(register(&mut m, "bob"), made(3));
     let gone = Outcome::Refused(Refusal::PeerGone { name: "bob".into() });
     assert_eq!(m.apply(to(2)), gone);
@@ -73,7 +73,7 @@ fn a_message_for_an_account_never_reaches_the_next_owner_of_its_name() {
 }
 
 #[test]
-fn somebody_is_found_to_the_letter_or_by_a_key_that_is_theirs_alone() {
+fn recipient_is_found_by_exact_name_or_unique_key() {
     let mut m = Machine::new();
     register(&mut m, "alice");
     register(&mut m, "Bob");
@@ -125,17 +125,17 @@ fn an_ambiguous_name_finds_nobody() {
 }
 
 #[test]
-fn entries_of_an_earlier_rule_level_keep_their_collisions() {
+fn older_cluster_version_keeps_its_collision_rules() {
     let mut m = Machine::new();
     register(&mut m, "Ian");
     let keys = NameKeys { fold: "lan", skeleton: "lan", search: "lan" };
     let lan = Command::Register { username: "Lan", nickname: "Lan", password_hash: "h", keys, nickname_search: "lan" };
-    let old = encode_run(RULE_LEVEL_COLLISIONS - 1, m.time_ms(), Writer { device: 99, epoch: 1 }, &[lan]);
+    let old = encode_run(VERSION_NAME_COLLISIONS - 1, m.time_ms(), Writer { device: 99, epoch: 1 }, &[lan]);
     assert_eq!(m.payload(Payload::Batch(&old)).unwrap().outcomes, [[TAKEN]]);
 }
 
 #[test]
-fn keys_are_bounded_and_of_their_rule_level() {
+fn keys_are_bounded_and_need_their_cluster_version() {
     let mut m = Machine::new();
     let long = "x".repeat(NAME_KEY_BYTES_MAX + 1);
     let keys = NameKeys { fold: &long, skeleton: "x", search: "x" };
@@ -147,8 +147,8 @@ fn keys_are_bounded_and_of_their_rule_level() {
     m.apply(Command::AddDevice { user: 1, device: 7, name: "", token_hash: None });
     let inner = postcard::to_allocvec(&Command::SetNicknameKeyed { user: 1, nickname: "A", search: "a" }).unwrap();
     let write = Command::ByDevice { device: 7, seq: 1, command: &inner };
-    // Builds of that level cannot read the inner command.
-    let old = encode_run(RULE_LEVEL_KEYED - 1, m.time_ms(), Writer { device: 99, epoch: 1 }, &[write]);
+    // Builds of that cluster version cannot read the inner command.
+    let old = encode_run(VERSION_NAME_KEYS - 1, m.time_ms(), Writer { device: 99, epoch: 1 }, &[write]);
     let applied = m.payload(Payload::Batch(&old)).unwrap();
     assert_eq!(applied.outcomes, [[Outcome::Refused(Refusal::Malformed)]]);
     let write = Command::ByDevice { device: 7, seq: 2, command: &inner };

@@ -1,8 +1,8 @@
-//! The same log leads to the same state, whatever the commands are and however the entries are grouped.
+//! Determinism: the same log leads to the same state, whatever the commands are and however the entries are grouped.
 
 use proptest::prelude::*;
 use wire::replication::command::{
-    Addressee, AuthorityStage, Batch, Chat, Command, Marks, NameKeys, RULE_LEVEL, Run, Writer,
+    Addressee, Batch, CLUSTER_VERSION, CaStage, Chat, Command, NameKeys, ReceiptUpdate, Run, Writer,
 };
 use wire::replication::entry::{Entry, Member, Membership, Payload};
 use wire::replication::{decode, encode};
@@ -10,13 +10,13 @@ use wire::replication::{decode, encode};
 use super::{Machine, encode_batch, encode_commands, log_id};
 use crate::storage::state::{AppliedEntry, ApplyError, StateDb};
 
-/// Certificates of authorities. The rules do not read their content.
-const AUTHORITIES: [&[u8]; 3] = [b"a", b"b", b"c"];
+/// CA certificates. The rules do not read their content.
+const CA_CERTIFICATES: [&[u8]; 3] = [b"a", b"b", b"c"];
 
 /// A command that owns its texts. Names and ids are drawn from small sets, so that commands often concern the same
 /// rows.
 #[derive(Debug, Clone)]
-enum Draw {
+enum ArbitraryCommand {
     Signup(String),
     DeleteAccount(u64),
     SetViewLimit(u64, u32),
@@ -29,7 +29,7 @@ enum Draw {
     RemoveNode(u64, String),
     SetNodeKey(u64, u8),
     SkipNumbers(u8),
-    SetAuthority(u8, u8),
+    SetCaStage(u8, u8),
     /// The bytes are the encoded inner command.
     ByDevice(u64, u64, Vec<u8>),
     Void,
@@ -50,7 +50,7 @@ enum Draw {
     SendToAccount(u64, Result<u64, String>, String),
 }
 
-impl Draw {
+impl ArbitraryCommand {
     fn command(&self) -> Command<'_> {
         fn chat(chat: &Result<u64, String>) -> Chat<'_> {
             match chat {
@@ -59,83 +59,95 @@ impl Draw {
             }
         }
         match self {
-            Draw::Signup(name) => Command::Signup { username: name, nickname: name, password_hash: "hash" },
-            Draw::DeleteAccount(user) => Command::DeleteAccount { user: *user },
-            Draw::SetViewLimit(user, limit) => Command::SetViewLimit { user: *user, limit: *limit },
-            Draw::Open(user, other) => Command::OpenConversation { user: *user, other },
-            Draw::Send(user, to, text) => Command::Send { user: *user, chat: chat(to), text },
-            Draw::Delete(user, at, numbers) => {
+            ArbitraryCommand::Signup(name) => Command::Signup { username: name, nickname: name, password_hash: "hash" },
+            ArbitraryCommand::DeleteAccount(user) => Command::DeleteAccount { user: *user },
+            ArbitraryCommand::SetViewLimit(user, limit) => Command::SetViewLimit { user: *user, limit: *limit },
+            ArbitraryCommand::Open(user, other) => Command::OpenConversation { user: *user, other },
+            ArbitraryCommand::Send(user, to, text) => Command::Send { user: *user, chat: chat(to), text },
+            ArbitraryCommand::Delete(user, at, numbers) => {
                 Command::DeleteMessages { user: *user, chat: chat(at), numbers: numbers.clone() }
             }
-            Draw::MarkRead(user, conversation, upto) => {
+            ArbitraryCommand::MarkRead(user, conversation, upto) => {
                 Command::MarkRead { user: *user, conversation: *conversation, upto: *upto }
             }
-            Draw::AddCode(hash, expires_ms) => Command::AddJoinCode { hash: [*hash; 32], expires_ms: *expires_ms },
-            Draw::ConsumeCode(hash, node) => Command::ConsumeJoinCode { hash: [*hash; 32], node: *node },
-            Draw::RemoveNode(node, name) => Command::RemoveNode { node: *node, name, by: name },
-            Draw::SkipNumbers(life) => Command::SkipNumbers { life: [*life; 16] },
-            Draw::SetNodeKey(node, key) => Command::SetNodeKey { node: *node, key: [*key; 32] },
-            Draw::SetAuthority(which, stage) => {
-                let stages = [AuthorityStage::Offered, AuthorityStage::Adopted, AuthorityStage::Sole];
-                Command::SetAuthority {
-                    certificate: AUTHORITIES[usize::from(*which)],
+            ArbitraryCommand::AddCode(hash, expires_ms) => {
+                Command::AddJoinCode { hash: [*hash; 32], expires_ms: *expires_ms }
+            }
+            ArbitraryCommand::ConsumeCode(hash, node) => Command::ConsumeJoinCode { hash: [*hash; 32], node: *node },
+            ArbitraryCommand::RemoveNode(node, name) => Command::RemoveNode { node: *node, name, by: name },
+            ArbitraryCommand::SkipNumbers(gap_id) => Command::SkipNumbers { gap_id: [*gap_id; 16] },
+            ArbitraryCommand::SetNodeKey(node, key) => Command::SetNodeKey { node: *node, key: [*key; 32] },
+            ArbitraryCommand::SetCaStage(which, stage) => {
+                let stages = [CaStage::Offered, CaStage::Adopted, CaStage::Sole];
+                Command::SetCaStage {
+                    certificate: CA_CERTIFICATES[usize::from(*which)],
                     stage: stages[usize::from(*stage)],
                 }
             }
-            Draw::ByDevice(device, seq, command) => Command::ByDevice { device: *device, seq: *seq, command },
-            Draw::Void => Command::Void,
-            Draw::SendTo(user, username, text) => Command::SendTo { user: *user, username, text },
-            Draw::AddDevice(user, device, token) => Command::AddDevice {
-                user: *user,
-                device: *device,
-                name: "d",
-                token_hash: token.map(|token| [token; 32]),
-            },
-            Draw::LoginDevice(user, device, token) => Command::LoginDevice {
-                user: *user,
-                device: *device,
-                token_hash: token.map(|token| [token; 32]),
-                name: "d",
-            },
-            Draw::ResumeDevice(device, old, new, Some(life)) => {
-                let life_hash = [100 + *life; 32];
-                Command::ResumeInLife { device: *device, old_hash: [*old; 32], new_hash: [*new; 32], life_hash }
+            ArbitraryCommand::ByDevice(device, seq, command) => {
+                Command::ByDevice { device: *device, seq: *seq, command }
             }
-            Draw::ResumeDevice(device, old, new, None) => {
+            ArbitraryCommand::Void => Command::Void,
+            ArbitraryCommand::SendTo(user, username, text) => Command::SendTo { user: *user, username, text },
+            ArbitraryCommand::AddDevice(user, device, token) => Command::AddDevice {
+                user: *user,
+                device: *device,
+                name: "d",
+                token_hash: token.map(|token| [token; 32]),
+            },
+            ArbitraryCommand::LoginDevice(user, device, token) => Command::LoginDevice {
+                user: *user,
+                device: *device,
+                token_hash: token.map(|token| [token; 32]),
+                name: "d",
+            },
+            ArbitraryCommand::ResumeDevice(device, old, new, Some(incarnation)) => {
+                let incarnation_hash = [100 + *incarnation; 32];
+                Command::ResumeWithIncarnation {
+                    device: *device,
+                    old_hash: [*old; 32],
+                    new_hash: [*new; 32],
+                    incarnation_hash,
+                }
+            }
+            ArbitraryCommand::ResumeDevice(device, old, new, None) => {
                 Command::ResumeDevice { device: *device, old_hash: [*old; 32], new_hash: [*new; 32] }
             }
-            Draw::ResumeInFamily(device, old, new, family) => Command::ResumeInFamily {
+            ArbitraryCommand::ResumeInFamily(device, old, new, family) => Command::ResumeInFamily {
                 device: *device,
                 old_hash: [*old; 32],
                 new_hash: [*new; 32],
-                life_hash: None,
+                incarnation_hash: None,
                 family_hash: [200 + *family; 32],
             },
-            Draw::LogOutAll => Command::LogOutAll,
-            Draw::RevokeDevice(user, device) => Command::RevokeDevice { user: *user, device: *device },
-            Draw::SetPassword(user, keep_device) => {
+            ArbitraryCommand::LogOutAll => Command::LogOutAll,
+            ArbitraryCommand::RevokeDevice(user, device) => Command::RevokeDevice { user: *user, device: *device },
+            ArbitraryCommand::SetPassword(user, keep_device) => {
                 Command::SetPassword { user: *user, password_hash: "new", keep_device: *keep_device }
             }
-            Draw::SetNickname(user, nickname) => Command::SetNickname { user: *user, nickname },
-            Draw::Mark(user, marks) => {
-                let marks =
-                    marks.iter().map(|&(conversation, delivered, read)| Marks { conversation, delivered, read });
+            ArbitraryCommand::SetNickname(user, nickname) => Command::SetNickname { user: *user, nickname },
+            ArbitraryCommand::Mark(user, marks) => {
+                let marks = marks.iter().map(|&(conversation, delivered, read)| ReceiptUpdate {
+                    conversation,
+                    delivered,
+                    read,
+                });
                 Command::Mark { user: *user, marks: marks.collect() }
             }
-            Draw::ClearView(user, conversation, upto) => {
+            ArbitraryCommand::ClearView(user, conversation, upto) => {
                 Command::ClearView { user: *user, conversation: *conversation, upto: *upto }
             }
-            Draw::BindAddress(user, address, for_ms) => {
+            ArbitraryCommand::BindAddress(user, address, for_ms) => {
                 Command::BindAddress { user: *user, address: [*address; 16], for_ms: *for_ms }
             }
-            Draw::Register(name) => {
+            ArbitraryCommand::Register(name) => {
                 let keys = NameKeys { fold: name, skeleton: name, search: name };
                 Command::Register { username: name, nickname: name, password_hash: "h", keys, nickname_search: name }
             }
-            Draw::SetNicknameKeyed(user, nickname) => {
+            ArbitraryCommand::SetNicknameKeyed(user, nickname) => {
                 Command::SetNicknameKeyed { user: *user, nickname, search: nickname }
             }
-            Draw::SendToAccount(user, to, text) => {
+            ArbitraryCommand::SendToAccount(user, to, text) => {
                 let to = match to {
                     Ok(id) => Addressee::Account(*id),
                     Err(name) => Addressee::Named { name, fold: name },
@@ -165,56 +177,56 @@ fn chats() -> impl Strategy<Value = Result<u64, String>> {
     ]
 }
 
-fn draws() -> impl Strategy<Value = Draw> {
+fn draws() -> impl Strategy<Value = ArbitraryCommand> {
     let write = (ids(), ids(), plain());
     prop_oneof![
         12 => plain(),
-        6 => write.prop_map(|(device, seq, draw)| Draw::ByDevice(device, seq, encode_commands(&[draw.command()]))),
-        1 => (ids(), ids(), prop::collection::vec(any::<u8>(), 0..5)).prop_map(|(d, s, b)| Draw::ByDevice(d, s, b)),
+        6 => write.prop_map(|(device, seq, draw)| ArbitraryCommand::ByDevice(device, seq, encode_commands(&[draw.command()]))),
+        1 => (ids(), ids(), prop::collection::vec(any::<u8>(), 0..5)).prop_map(|(d, s, b)| ArbitraryCommand::ByDevice(d, s, b)),
     ]
 }
 
-fn plain() -> impl Strategy<Value = Draw> {
+fn plain() -> impl Strategy<Value = ArbitraryCommand> {
     let token = || prop::option::of(0..9u8);
     let marks = prop::collection::vec((ids(), ids(), ids()), 0..4);
     prop_oneof![
-        3 => names().prop_map(Draw::Signup),
-        3 => names().prop_map(Draw::Register),
-        1 => (ids(), names()).prop_map(|(user, nickname)| Draw::SetNicknameKeyed(user, nickname)),
-        2 => (ids(), ids().prop_map(Ok), ".{0,20}").prop_map(|(user, to, text)| Draw::SendToAccount(user, to, text)),
-        2 => (ids(), names().prop_map(Err), ".{0,20}").prop_map(|(user, to, text)| Draw::SendToAccount(user, to, text)),
-        1 => ids().prop_map(Draw::DeleteAccount),
-        1 => (ids(), any::<u32>()).prop_map(|(user, limit)| Draw::SetViewLimit(user, limit)),
-        2 => (ids(), names()).prop_map(|(user, other)| Draw::Open(user, other)),
-        6 => (ids(), chats(), ".{0,20}").prop_map(|(user, chat, text)| Draw::Send(user, chat, text)),
-        2 => (ids(), chats(), prop::collection::vec(ids(), 0..5)).prop_map(|(user, at, n)| Draw::Delete(user, at, n)),
-        2 => (ids(), ids(), ids()).prop_map(|(user, conversation, upto)| Draw::MarkRead(user, conversation, upto)),
-        1 => (0..3u8, ids()).prop_map(|(hash, expires)| Draw::AddCode(hash, expires)),
-        1 => (0..3u8, ids()).prop_map(|(hash, node)| Draw::ConsumeCode(hash, node)),
-        1 => (ids(), names()).prop_map(|(node, name)| Draw::RemoveNode(node, name)),
-        1 => (ids(), 0..3u8).prop_map(|(node, key)| Draw::SetNodeKey(node, key)),
-        1 => (0..3u8).prop_map(Draw::SkipNumbers),
-        2 => (0..3u8, 0..3u8).prop_map(|(which, stage)| Draw::SetAuthority(which, stage)),
-        1 => Just(Draw::Void),
-        3 => (ids(), names(), ".{0,20}").prop_map(|(user, to, text)| Draw::SendTo(user, to, text)),
-        4 => (ids(), ids(), token()).prop_map(|(user, device, token)| Draw::AddDevice(user, device, token)),
-        1 => (ids(), ids(), token()).prop_map(|(user, device, token)| Draw::LoginDevice(user, device, token)),
+        3 => names().prop_map(ArbitraryCommand::Signup),
+        3 => names().prop_map(ArbitraryCommand::Register),
+        1 => (ids(), names()).prop_map(|(user, nickname)| ArbitraryCommand::SetNicknameKeyed(user, nickname)),
+        2 => (ids(), ids().prop_map(Ok), ".{0,20}").prop_map(|(user, to, text)| ArbitraryCommand::SendToAccount(user, to, text)),
+        2 => (ids(), names().prop_map(Err), ".{0,20}").prop_map(|(user, to, text)| ArbitraryCommand::SendToAccount(user, to, text)),
+        1 => ids().prop_map(ArbitraryCommand::DeleteAccount),
+        1 => (ids(), any::<u32>()).prop_map(|(user, limit)| ArbitraryCommand::SetViewLimit(user, limit)),
+        2 => (ids(), names()).prop_map(|(user, other)| ArbitraryCommand::Open(user, other)),
+        6 => (ids(), chats(), ".{0,20}").prop_map(|(user, chat, text)| ArbitraryCommand::Send(user, chat, text)),
+        2 => (ids(), chats(), prop::collection::vec(ids(), 0..5)).prop_map(|(user, at, n)| ArbitraryCommand::Delete(user, at, n)),
+        2 => (ids(), ids(), ids()).prop_map(|(user, conversation, upto)| ArbitraryCommand::MarkRead(user, conversation, upto)),
+        1 => (0..3u8, ids()).prop_map(|(hash, expires)| ArbitraryCommand::AddCode(hash, expires)),
+        1 => (0..3u8, ids()).prop_map(|(hash, node)| ArbitraryCommand::ConsumeCode(hash, node)),
+        1 => (ids(), names()).prop_map(|(node, name)| ArbitraryCommand::RemoveNode(node, name)),
+        1 => (ids(), 0..3u8).prop_map(|(node, key)| ArbitraryCommand::SetNodeKey(node, key)),
+        1 => (0..3u8).prop_map(ArbitraryCommand::SkipNumbers),
+        2 => (0..3u8, 0..3u8).prop_map(|(which, stage)| ArbitraryCommand::SetCaStage(which, stage)),
+        1 => Just(ArbitraryCommand::Void),
+        3 => (ids(), names(), ".{0,20}").prop_map(|(user, to, text)| ArbitraryCommand::SendTo(user, to, text)),
+        4 => (ids(), ids(), token()).prop_map(|(user, device, token)| ArbitraryCommand::AddDevice(user, device, token)),
+        1 => (ids(), ids(), token()).prop_map(|(user, device, token)| ArbitraryCommand::LoginDevice(user, device, token)),
         3 => (ids(), 0..9u8, 0..9u8, proptest::option::of(0..3u8))
-            .prop_map(|(device, old, new, life)| Draw::ResumeDevice(device, old, new, life)),
+            .prop_map(|(device, old, new, incarnation)| ArbitraryCommand::ResumeDevice(device, old, new, incarnation)),
         2 => (ids(), 0..9u8, 0..9u8, 0..2u8)
-            .prop_map(|(device, old, new, family)| Draw::ResumeInFamily(device, old, new, family)),
-        1 => Just(Draw::LogOutAll),
-        1 => (ids(), ids()).prop_map(|(user, device)| Draw::RevokeDevice(user, device)),
-        1 => (ids(), ids()).prop_map(|(user, keep)| Draw::SetPassword(user, keep)),
-        1 => (ids(), names()).prop_map(|(user, nickname)| Draw::SetNickname(user, nickname)),
-        2 => (ids(), marks).prop_map(|(user, marks)| Draw::Mark(user, marks)),
-        1 => (ids(), ids(), ids()).prop_map(|(user, conversation, upto)| Draw::ClearView(user, conversation, upto)),
-        1 => (ids(), 0..4u8, ids()).prop_map(|(user, address, ms)| Draw::BindAddress(user, address, ms)),
+            .prop_map(|(device, old, new, family)| ArbitraryCommand::ResumeInFamily(device, old, new, family)),
+        1 => Just(ArbitraryCommand::LogOutAll),
+        1 => (ids(), ids()).prop_map(|(user, device)| ArbitraryCommand::RevokeDevice(user, device)),
+        1 => (ids(), ids()).prop_map(|(user, keep)| ArbitraryCommand::SetPassword(user, keep)),
+        1 => (ids(), names()).prop_map(|(user, nickname)| ArbitraryCommand::SetNickname(user, nickname)),
+        2 => (ids(), marks).prop_map(|(user, marks)| ArbitraryCommand::Mark(user, marks)),
+        1 => (ids(), ids(), ids()).prop_map(|(user, conversation, upto)| ArbitraryCommand::ClearView(user, conversation, upto)),
+        1 => (ids(), 0..4u8, ids()).prop_map(|(user, address, ms)| ArbitraryCommand::BindAddress(user, address, ms)),
     ]
 }
 
 /// A log. Each entry has its time and its runs, as (device, epoch, first number, commands).
-type Log = Vec<(u64, Vec<(u64, u64, u64, Vec<Draw>)>)>;
+type Log = Vec<(u64, Vec<(u64, u64, u64, Vec<ArbitraryCommand>)>)>;
 
 fn logs() -> impl Strategy<Value = Log> {
     let run = (1..4u64, prop_oneof![6 => Just(1u64), 1 => 0..3u64], 1..12u64, prop::collection::vec(draws(), 0..6));
@@ -236,7 +248,7 @@ fn payloads(log: &Log) -> Vec<Vec<u8>> {
                     if first_seq == *expected {
                         *expected += draws.len() as u64;
                     }
-                    (writer, first_seq, draws.iter().map(Draw::command).collect::<Vec<_>>())
+                    (writer, first_seq, draws.iter().map(ArbitraryCommand::command).collect::<Vec<_>>())
                 })
                 .collect();
             let runs: Vec<_> = runs.iter().map(|(writer, seq, commands)| (*writer, *seq, &commands[..])).collect();
@@ -287,7 +299,7 @@ proptest! {
     fn runs_applied_again_give_the_same_outcomes(
         draws in prop::collection::vec(draws(), 1..20)
     ) {
-        let commands: Vec<_> = draws.iter().map(Draw::command).collect();
+        let commands: Vec<_> = draws.iter().map(ArbitraryCommand::command).collect();
         let mut machine = Machine::new();
         let writer = Writer { device: 5, epoch: 5 };
         let first = machine.run(writer, 1, &commands);
@@ -300,14 +312,14 @@ proptest! {
     fn any_bytes_in_a_run_are_answered(bytes in prop::collection::vec(any::<u8>(), 0..200), count in 0..600u32) {
         let mut machine = Machine::new();
         let run = Run { writer: super::WRITER, first_seq: 1, count, commands: &bytes };
-        let batch = encode(&Batch { rule_level: RULE_LEVEL, time_ms: 0, runs: vec![run] });
+        let batch = encode(&Batch { cluster_version: CLUSTER_VERSION, time_ms: 0, runs: vec![run] });
         let outcomes = machine.payload(Payload::Batch(&batch)).unwrap().outcomes.remove(0);
         prop_assert!(outcomes.len() == count as usize || outcomes.len() == 1);
     }
 }
 
 #[test]
-fn the_hash_tells_different_histories_apart() {
+fn different_histories_have_different_hashes() {
     let hash = |commands: &[Command<'_>]| {
         let mut machine = Machine::new();
         machine.run(super::WRITER, 1, commands);
@@ -329,7 +341,7 @@ fn the_hash_tells_different_histories_apart() {
 }
 
 #[test]
-fn blank_and_membership_entries_only_move_the_place() {
+fn blank_and_membership_entries_advance_the_applied_index() {
     let mut machine = Machine::new();
     let start = machine.db.state_hash();
     assert_eq!(machine.db.applied(), None);
@@ -343,11 +355,11 @@ fn blank_and_membership_entries_only_move_the_place() {
 }
 
 #[test]
-fn what_must_not_be_applied_stops_the_machine_and_changes_nothing() {
+fn invalid_entry_fails_and_changes_nothing() {
     let mut machine = Machine::new();
     machine.signup("alice");
     let (hash, applied) = (machine.db.state_hash(), machine.db.applied());
-    let newer = encode(&Batch { rule_level: RULE_LEVEL + 1, time_ms: 0, runs: Vec::new() });
+    let newer = encode(&Batch { cluster_version: CLUSTER_VERSION + 1, time_ms: 0, runs: Vec::new() });
     let mut damaged = encode_batch(0, &[(super::WRITER, 2, &[Command::DeleteAccount { user: 1 }])]);
     damaged.pop();
     let good = encode_batch(0, &[(super::WRITER, 2, &[Command::DeleteAccount { user: 1 }])]);
@@ -367,7 +379,7 @@ fn what_must_not_be_applied_stops_the_machine_and_changes_nothing() {
 /// Entries from before changes were numbered have the same effect as ever, so that replicas that apply them late are
 /// equal. The expected hash comes from the release before.
 #[test]
-fn entries_of_rule_level_2_are_applied_as_they_always_were() {
+fn cluster_version_2_entries_keep_their_hash() {
     let mut machine = Machine::new();
     let commands = [
         Command::Signup { username: "alice", nickname: "Alice", password_hash: "hash" },

@@ -1,7 +1,7 @@
 //! The effect of each command, one behaviour per test.
 
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};
-use wire::replication::command::{AuthorityStage, Chat, Command, Outcome, Refusal};
+use wire::replication::command::{CaStage, Chat, Command, Outcome, Refusal};
 
 use super::Machine;
 
@@ -29,7 +29,7 @@ fn sent(conversation: u64, number: u64, id: u64) -> Outcome {
 }
 
 #[test]
-fn names_without_keys_are_unique_by_exact_case_and_ids_never_come_back() {
+fn names_without_keys_are_unique_by_exact_case_and_ids_are_not_reused() {
     let mut m = Machine::new();
     assert_eq!(m.signup("alice"), 1);
     assert_eq!(m.signup("Alice"), 2);
@@ -41,7 +41,7 @@ fn names_without_keys_are_unique_by_exact_case_and_ids_never_come_back() {
 }
 
 #[test]
-fn messages_are_numbered_per_conversation_and_identified_over_all() {
+fn message_numbers_are_per_conversation_and_ids_are_global() {
     let mut m = Machine::new();
     let (alice, bob, carol) = (m.signup("alice"), m.signup("bob"), m.signup("carol"));
     // A new conversation takes a number from the same counter.
@@ -62,7 +62,7 @@ fn messages_are_numbered_per_conversation_and_identified_over_all() {
 }
 
 #[test]
-fn deleted_messages_leave_their_numbers_behind() {
+fn numbers_of_deleted_messages_are_not_reused() {
     let mut m = Machine::new();
     let (alice, bob) = (m.signup("alice"), m.signup("bob"));
     for text in ["1", "2", "3"] {
@@ -81,7 +81,7 @@ fn deleted_messages_leave_their_numbers_behind() {
 }
 
 #[test]
-fn an_id_handed_out_wins_and_a_collision_gets_a_suffix() {
+fn stored_legacy_id_wins_and_a_collision_gets_a_suffix() {
     let mut m = Machine::new();
     let (a_b, c, a, b_c) = (m.signup("a_b"), m.signup("c"), m.signup("a"), m.signup("b_c"));
     assert_eq!(open(&mut m, a_b, "c"), (1, "a_b_c".into()));
@@ -96,7 +96,7 @@ fn an_id_handed_out_wins_and_a_collision_gets_a_suffix() {
 }
 
 #[test]
-fn a_name_on_both_ends_of_an_id_is_read_in_proper_order_first() {
+fn ambiguous_legacy_id_prefers_canonical_order() {
     let mut m = Machine::new();
     let x = m.signup("x");
     m.signup("x_y");
@@ -108,7 +108,7 @@ fn a_name_on_both_ends_of_an_id_is_read_in_proper_order_first() {
 }
 
 #[test]
-fn nobody_talks_to_who_has_no_account() {
+fn send_to_a_missing_account_is_refused() {
     let mut m = Machine::new();
     let (alice, bob) = (m.signup("alice"), m.signup("bob"));
     assert_eq!(send(&mut m, alice, "alice_nobody", "x"), gone("nobody"));
@@ -126,7 +126,7 @@ fn nobody_talks_to_who_has_no_account() {
 }
 
 #[test]
-fn a_name_that_comes_back_is_somebody_else() {
+fn reused_name_is_a_different_account() {
     let mut m = Machine::new();
     let (alice, bob) = (m.signup("alice"), m.signup("bob"));
     send(&mut m, alice, "alice_bob", "to the first bob");
@@ -173,15 +173,15 @@ fn bounds_are_checked_again_at_apply() {
 }
 
 #[test]
-fn a_read_mark_rises_up_to_what_exists() {
+fn read_receipt_is_capped_at_the_last_message() {
     let mut m = Machine::new();
     let (alice, bob, carol) = (m.signup("alice"), m.signup("bob"), m.signup("carol"));
     send(&mut m, alice, "alice_bob", "x");
     let mark = |m: &mut Machine, user, upto| m.apply(Command::MarkRead { user, conversation: 1, upto });
     assert_eq!(mark(&mut m, bob, u64::MAX), Outcome::Done);
     assert_eq!(mark(&mut m, carol, 1), refused(Refusal::NoSuchConversation));
-    // A message that arrives later is unread, because the mark did not run ahead. The changed hash shows that the mark
-    // rises again.
+    // A later message is unread, because the receipt was capped. The changed hash shows that the receipt advances
+    // again.
     send(&mut m, alice, "alice_bob", "y");
     let before = m.db.state_hash();
     assert_eq!(mark(&mut m, bob, 2), Outcome::Done);
@@ -189,7 +189,7 @@ fn a_read_mark_rises_up_to_what_exists() {
 }
 
 #[test]
-fn join_codes_work_once_and_in_time() {
+fn join_codes_are_single_use_and_expire() {
     let mut m = Machine::new();
     let (hash, late) = ([1; 32], [2; 32]);
     let expires_ms = m.time_ms() + 60_000;
@@ -215,7 +215,7 @@ fn join_codes_work_once_and_in_time() {
 }
 
 #[test]
-fn a_removed_node_keeps_its_name_for_the_record_and_joins_never_again() {
+fn removed_node_is_recorded_and_cannot_rejoin() {
     let mut m = Machine::new();
     let (hash, expires_ms) = ([1; 32], m.time_ms() + 60_000);
     m.apply(Command::AddJoinCode { hash, expires_ms });
@@ -238,29 +238,29 @@ fn a_removed_node_keeps_its_name_for_the_record_and_joins_never_again() {
 }
 
 #[test]
-fn an_authority_is_replaced_step_by_step_and_an_offer_may_be_replaced_itself() {
+fn ca_rotation_follows_its_stages_and_an_offer_can_be_replaced() {
     let mut m = Machine::new();
-    let set = |certificate, stage| Command::SetAuthority { certificate, stage };
-    let known = |m: &Machine| -> Vec<(Vec<u8>, AuthorityStage)> {
-        m.db.roster().authorities.iter().map(|known| (known.certificate.clone(), known.stage)).collect()
+    let set = |certificate, stage| Command::SetCaStage { certificate, stage };
+    let known = |m: &Machine| -> Vec<(Vec<u8>, CaStage)> {
+        m.db.roster().known_cas.iter().map(|known| (known.certificate.clone(), known.stage)).collect()
     };
-    let out_of_turn = refused(Refusal::OutOfTurn);
-    assert_eq!(m.apply(set(b"b", AuthorityStage::Offered)), out_of_turn, "before the first is noted");
-    assert_eq!(m.apply(set(b"a", AuthorityStage::Sole)), Outcome::Done);
-    assert_eq!(m.apply(set(b"b", AuthorityStage::Sole)), out_of_turn);
-    assert_eq!(m.apply(set(b"b", AuthorityStage::Adopted)), out_of_turn);
-    assert_eq!(m.apply(set(b"b", AuthorityStage::Offered)), Outcome::Done);
+    let out_of_turn = refused(Refusal::CaStageConflict);
+    assert_eq!(m.apply(set(b"b", CaStage::Offered)), out_of_turn, "before the first CA is recorded");
+    assert_eq!(m.apply(set(b"a", CaStage::Sole)), Outcome::Done);
+    assert_eq!(m.apply(set(b"b", CaStage::Sole)), out_of_turn);
+    assert_eq!(m.apply(set(b"b", CaStage::Adopted)), out_of_turn);
+    assert_eq!(m.apply(set(b"b", CaStage::Offered)), Outcome::Done);
     // The node with the key of the first offer is gone.
-    assert_eq!(m.apply(set(b"c", AuthorityStage::Offered)), Outcome::Done);
-    assert_eq!(m.apply(set(b"b", AuthorityStage::Adopted)), out_of_turn);
-    assert_eq!(m.apply(set(b"c", AuthorityStage::Adopted)), Outcome::Done);
-    assert_eq!(m.apply(set(b"c", AuthorityStage::Adopted)), Outcome::Done, "twice is once");
-    assert_eq!(m.apply(set(b"d", AuthorityStage::Offered)), out_of_turn);
-    assert_eq!(known(&m), [(b"a".to_vec(), AuthorityStage::Sole), (b"c".to_vec(), AuthorityStage::Adopted)]);
-    assert_eq!(m.apply(set(b"c", AuthorityStage::Sole)), Outcome::Done);
-    assert_eq!(known(&m), [(b"c".to_vec(), AuthorityStage::Sole)]);
-    assert_eq!(m.apply(set(b"a", AuthorityStage::Offered)), Outcome::Done, "it is as unknown as any other");
-    assert_eq!(m.apply(set(&[0; 5000], AuthorityStage::Offered)), refused(Refusal::Malformed));
+    assert_eq!(m.apply(set(b"c", CaStage::Offered)), Outcome::Done);
+    assert_eq!(m.apply(set(b"b", CaStage::Adopted)), out_of_turn);
+    assert_eq!(m.apply(set(b"c", CaStage::Adopted)), Outcome::Done);
+    assert_eq!(m.apply(set(b"c", CaStage::Adopted)), Outcome::Done, "idempotent");
+    assert_eq!(m.apply(set(b"d", CaStage::Offered)), out_of_turn);
+    assert_eq!(known(&m), [(b"a".to_vec(), CaStage::Sole), (b"c".to_vec(), CaStage::Adopted)]);
+    assert_eq!(m.apply(set(b"c", CaStage::Sole)), Outcome::Done);
+    assert_eq!(known(&m), [(b"c".to_vec(), CaStage::Sole)]);
+    assert_eq!(m.apply(set(b"a", CaStage::Offered)), Outcome::Done, "it is as unknown as any other");
+    assert_eq!(m.apply(set(&[0; 5000], CaStage::Offered)), refused(Refusal::Malformed));
 }
 
 #[test]
@@ -278,9 +278,9 @@ fn finished_ca_rotation_deletes_all_join_codes_and_keys_without_a_member() {
     for (hash, expires_ms) in codes {
         m.apply(Command::AddJoinCode { hash, expires_ms });
     }
-    use AuthorityStage::{Adopted, Offered, Sole};
+    use CaStage::{Adopted, Offered, Sole};
     for (certificate, stage) in [(b"a", Sole), (b"b", Offered), (b"b", Adopted), (b"b", Sole)] {
-        assert_eq!(m.apply(Command::SetAuthority { certificate, stage }), Outcome::Done);
+        assert_eq!(m.apply(Command::SetCaStage { certificate, stage }), Outcome::Done);
     }
     assert_eq!(Vec::from_iter(m.db.roster().keys.keys().copied()), [1, 2]);
     for (hash, _) in codes {
@@ -289,7 +289,7 @@ fn finished_ca_rotation_deletes_all_join_codes_and_keys_without_a_member() {
 }
 
 #[test]
-fn a_node_is_known_by_the_first_key_that_is_noted_for_it() {
+fn first_recorded_node_key_cannot_be_changed() {
     let mut m = Machine::new();
     let set = |node, key| Command::SetNodeKey { node, key: [key; 32] };
     assert_eq!(m.apply(set(7, 1)), Outcome::Done);
@@ -300,17 +300,17 @@ fn a_node_is_known_by_the_first_key_that_is_noted_for_it() {
 }
 
 #[test]
-fn numbers_are_left_out_once_for_each_life() {
+fn skip_numbers_is_idempotent_per_gap_id() {
     let mut m = Machine::new();
     let (alice, bob) = (m.signup("alice"), m.signup("bob"));
     assert_eq!(send(&mut m, alice, "alice_bob", "1"), sent(1, 1, 2));
     for _ in 0..2 {
-        assert_eq!(m.apply(Command::SkipNumbers { life: [0; 16] }), Outcome::Done);
+        assert_eq!(m.apply(Command::SkipNumbers { gap_id: [0; 16] }), Outcome::Done);
     }
     assert_eq!(send(&mut m, bob, "alice_bob", "2"), sent(1, 2, 3 + (1 << 32)));
     assert_eq!(m.signup("carol"), 3 + (1 << 20));
-    assert_eq!(m.apply(Command::SkipNumbers { life: [1; 16] }), Outcome::Done);
-    let drawn = 0x0101_0101;
-    assert_eq!(send(&mut m, bob, "alice_bob", "3"), sent(1, 3, 4 + (2 << 32) + drawn));
-    assert_eq!(m.signup("dave"), 4 + (2 << 20) + drawn % (1 << 20));
+    assert_eq!(m.apply(Command::SkipNumbers { gap_id: [1; 16] }), Outcome::Done);
+    let random = 0x0101_0101;
+    assert_eq!(send(&mut m, bob, "alice_bob", "3"), sent(1, 3, 4 + (2 << 32) + random));
+    assert_eq!(m.signup("dave"), 4 + (2 << 20) + random % (1 << 20));
 }

@@ -1,7 +1,7 @@
-//! The rights of a session end with its device, and those that a password gives end with the password.
+//! Tests of authorization: a session's rights end with its device, and a password's with a password change.
 
 use wire::limits::DEVICE_SEEN_MS;
-use wire::replication::command::{Chat, Command, Outcome, RULE_LEVEL_KEYED, Refusal, Writer};
+use wire::replication::command::{Chat, Command, Outcome, Refusal, VERSION_NAME_KEYS, Writer};
 use wire::replication::entry::Payload;
 
 use super::{Machine, START_MS, encode_run};
@@ -29,7 +29,7 @@ fn on_disk() -> (tempfile::TempDir, Machine, StateReader) {
 }
 
 fn enter(machine: &mut Machine, user: u64, device: u64, name: &str) -> Outcome {
-    machine.apply(Command::EnterLegacy { user, device, name })
+    machine.apply(Command::LoginLegacy { user, device, name })
 }
 
 fn say(machine: &mut Machine, device: u64, user: u64) -> Outcome {
@@ -72,7 +72,7 @@ fn a_session_writes_for_its_own_user_alone() {
 }
 
 #[test]
-fn what_a_password_allows_ends_with_it() {
+fn password_change_invalidates_writes_authorized_by_the_old_one() {
     let (_directory, mut m, reader) = on_disk();
     let old = password_digest(&reader.password_hash(ALICE).unwrap().unwrap());
     let delete = encoded(&Command::DeleteAccount { user: ALICE });
@@ -88,12 +88,12 @@ fn what_a_password_allows_ends_with_it() {
 }
 
 #[test]
-fn clients_at_one_place_are_one_device() {
+fn legacy_clients_at_one_address_share_a_device() {
     let (_directory, mut m, reader) = on_disk();
     assert_eq!(enter(&mut m, ALICE, 7, HERE), Outcome::DeviceAdded { device: 7 });
     let first = reader.device(7).unwrap().unwrap().seen_ms;
     assert_eq!(enter(&mut m, ALICE, 8, HERE), Outcome::DeviceAdded { device: 7 });
-    assert_eq!(reader.device(7).unwrap().unwrap().seen_ms, first, "use is noted once a day");
+    assert_eq!(reader.device(7).unwrap().unwrap().seen_ms, first, "use is recorded once a day");
     m.later_than(first + DEVICE_SEEN_MS);
     assert_eq!(enter(&mut m, ALICE, 8, HERE), Outcome::DeviceAdded { device: 7 });
     assert!(reader.device(7).unwrap().unwrap().seen_ms >= first + DEVICE_SEEN_MS);
@@ -109,7 +109,7 @@ fn clients_at_one_place_are_one_device() {
 }
 
 #[test]
-fn a_device_that_nobody_uses_is_logged_out_by_the_leaders_time() {
+fn unused_device_expires_by_the_leaders_clock() {
     let (_directory, mut m, reader) = on_disk();
     let unused_ms = 90 * DAY_MS;
     let token = |byte| Some([byte; 32]);
@@ -117,7 +117,7 @@ fn a_device_that_nobody_uses_is_logged_out_by_the_leaders_time() {
         m.apply(Command::AddDevice { user: ALICE, device, name: "", token_hash: token(byte) });
     }
     let began = reader.device(8).unwrap().unwrap().seen_ms;
-    let end = || Command::EndUnused { devices: vec![7, 8, 99], unused_ms };
+    let end = || Command::ExpireDevices { devices: vec![7, 8, 99], unused_ms };
     let live = |reader: &StateReader| -> Vec<u64> {
         reader.devices(ALICE).unwrap().into_iter().map(|device| device.device).collect()
     };
@@ -131,22 +131,22 @@ fn a_device_that_nobody_uses_is_logged_out_by_the_leaders_time() {
     assert_eq!(live(&reader), [8]);
     let resume = Command::ResumeDevice { device: 7, old_hash: [1; 32], new_hash: [3; 32] };
     assert_eq!(m.apply(resume), Outcome::Refused(Refusal::DeviceGone));
-    // Use is noted once a day, so a shorter time would log out devices that are in use.
-    let hasty = Command::EndUnused { devices: vec![8], unused_ms: DAY_MS };
+    // Use is recorded once a day, so a shorter limit would log out devices that are in use.
+    let hasty = Command::ExpireDevices { devices: vec![8], unused_ms: DAY_MS };
     assert_eq!(m.apply(hasty), Outcome::Refused(Refusal::Malformed));
 }
 
 #[test]
-fn lower_levels_know_nothing_of_it() {
+fn older_cluster_version_refuses_session_commands() {
     let (_directory, mut m, _) = on_disk();
     let delete = encoded(&Command::DeleteAccount { user: ALICE });
     let commands = [
-        Command::EnterLegacy { user: ALICE, device: 7, name: HERE },
+        Command::LoginLegacy { user: ALICE, device: 7, name: HERE },
         Command::WithPassword { user: ALICE, password: password_digest("hash"), command: &delete },
-        Command::EndUnused { devices: vec![], unused_ms: 90 * DAY_MS },
+        Command::ExpireDevices { devices: vec![], unused_ms: 90 * DAY_MS },
     ];
     for (command, epoch) in commands.into_iter().zip(1..) {
-        let run = encode_run(RULE_LEVEL_KEYED, START_MS, Writer { device: 77, epoch }, &[command]);
+        let run = encode_run(VERSION_NAME_KEYS, START_MS, Writer { device: 77, epoch }, &[command]);
         let outcomes = m.payload(Payload::Batch(&run)).unwrap().outcomes.remove(0);
         assert_eq!(outcomes, [Outcome::Refused(Refusal::Malformed)]);
     }

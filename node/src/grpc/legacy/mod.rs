@@ -8,7 +8,7 @@ use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use wire::legacy::field::Field;
 use wire::legacy::request::Indices;
-use wire::legacy::{Request as Asked, text};
+use wire::legacy::{Request as LegacyRequest, text};
 use wire::limits::DELETE_INDICES_MAX;
 
 use crate::config::args::LegacyGrpc;
@@ -18,7 +18,7 @@ use crate::service::legacy::answer::{Account, Answer, Read};
 use crate::service::legacy::line::PageRow;
 use crate::service::legacy::names::shown_name;
 use crate::service::legacy::reply::{count, small};
-use crate::service::legacy::room::Room;
+use crate::service::legacy::room::ReplyBudget;
 
 /// Metadata key that marks replies which no majority has confirmed.
 const STALE: &str = "samira-stale";
@@ -40,14 +40,14 @@ impl Service {
     ///
     /// # Errors
     /// `Unavailable` when a later retry may help. Legacy clients would take a refusal in a reply as final.
-    async fn ask(&self, caller: Caller, name: &str, request: &Asked<'_>) -> Result<Answer, Status> {
+    async fn ask(&self, caller: Caller, name: &str, request: &LegacyRequest<'_>) -> Result<Answer, Status> {
         let call_origin = caller.call_origin(self.legacy);
         match self.calls.0.ask(caller.origin(), &call_origin, caller.bearer, name, request).await? {
             Answer::NotNow(why) => Err(Status::unavailable(why)),
             Answer::Refused(why) => Ok(Answer::Refused(why)),
             answer => {
                 // Deleting an unknown account succeeds for everybody, so it proves no login.
-                if !matches!(request, Asked::DeleteUser { .. }) {
+                if !matches!(request, LegacyRequest::DeleteUser { .. }) {
                     caller.note_login();
                 }
                 Ok(answer)
@@ -56,7 +56,7 @@ impl Service {
     }
 
     /// Sends a request whose reply holds only success or an error text.
-    async fn done(&self, caller: Caller, name: &str, request: &Asked<'_>) -> Result<(bool, String), Status> {
+    async fn done(&self, caller: Caller, name: &str, request: &LegacyRequest<'_>) -> Result<(bool, String), Status> {
         Ok(match self.ask(caller, name, request).await? {
             Answer::Refused(why) => (false, why.into_owned()),
             _ => (true, String::new()),
@@ -87,7 +87,7 @@ fn shown<T>(reply: T, stale: bool) -> Response<T> {
 impl pb::chat_service_server::ChatService for Service {
     async fn signup(&self, request: Request<pb::SignupRequest>) -> Reply<pb::UserResponse> {
         let (caller, pb::SignupRequest { username, nickname, password }) = Caller::of(request)?;
-        let asked = Asked::Signup {
+        let asked = LegacyRequest::Signup {
             username: username.as_str().into(),
             nickname: nickname.as_str().into(),
             password: password.as_str().into(),
@@ -98,7 +98,7 @@ impl pb::chat_service_server::ChatService for Service {
 
     async fn login(&self, request: Request<pb::LoginRequest>) -> Reply<pb::UserResponse> {
         let (caller, pb::LoginRequest { username, password }) = Caller::of(request)?;
-        let asked = Asked::Login { username: username.as_str().into(), password: password.as_str().into() };
+        let asked = LegacyRequest::Login { username: username.as_str().into(), password: password.as_str().into() };
         Ok(match self.ask(caller, &username, &asked).await? {
             Answer::LoggedIn(Account { id, nickname, view_limit, stale }) => shown(
                 pb::UserResponse {
@@ -116,7 +116,7 @@ impl pb::chat_service_server::ChatService for Service {
 
     async fn delete_user(&self, request: Request<pb::DeleteUserRequest>) -> Reply<pb::StatusResponse> {
         let (caller, pb::DeleteUserRequest { username }) = Caller::of(request)?;
-        let asked = Asked::DeleteUser { username: username.as_str().into() };
+        let asked = LegacyRequest::DeleteUser { username: username.as_str().into() };
         let (success, error_message) = self.done(caller, &username, &asked).await?;
         Ok(Response::new(pb::StatusResponse { success, error_message }))
     }
@@ -126,7 +126,7 @@ impl pb::chat_service_server::ChatService for Service {
         request: Request<pb::GetUserMessageLimitRequest>,
     ) -> Reply<pb::MessageLimitResponse> {
         let (caller, pb::GetUserMessageLimitRequest { username }) = Caller::of(request)?;
-        let asked = Asked::GetUserMessageLimit { username: username.as_str().into() };
+        let asked = LegacyRequest::GetUserMessageLimit { username: username.as_str().into() };
         Ok(match self.ask(caller, &username, &asked).await? {
             Answer::ViewLimit(Read { value, stale }) => {
                 shown(pb::MessageLimitResponse { limit: value.to_string(), ..Default::default() }, stale)
@@ -139,8 +139,10 @@ impl pb::chat_service_server::ChatService for Service {
 
     async fn save_settings(&self, request: Request<pb::SaveSettingsRequest>) -> Reply<pb::StatusResponse> {
         let (caller, pb::SaveSettingsRequest { username, message_limit }) = Caller::of(request)?;
-        let asked =
-            Asked::SaveSettings { username: username.as_str().into(), message_limit: message_limit.as_str().into() };
+        let asked = LegacyRequest::SaveSettings {
+            username: username.as_str().into(),
+            message_limit: message_limit.as_str().into(),
+        };
         let (success, error_message) = self.done(caller, &username, &asked).await?;
         Ok(Response::new(pb::StatusResponse { success, error_message }))
     }
@@ -150,7 +152,7 @@ impl pb::chat_service_server::ChatService for Service {
         request: Request<pb::GetUsersToDisplayRequest>,
     ) -> Reply<pb::UsersDisplayResponse> {
         let (caller, request) = Caller::of(request)?;
-        let asked = Asked::GetUsersToDisplay {
+        let asked = LegacyRequest::GetUsersToDisplay {
             current_user: request.exclude_username.as_str().into(),
             search_pattern: request.search_pattern.as_str().into(),
             page: Field::Missing,
@@ -159,7 +161,7 @@ impl pb::chat_service_server::ChatService for Service {
         };
         Ok(match self.ask(caller, &request.exclude_username, &asked).await? {
             Answer::Names(Read { value, stale }) => {
-                let usernames = Room::of_call().fill(&value).into_iter().cloned().collect();
+                let usernames = ReplyBudget::of_call().fill(&value).into_iter().cloned().collect();
                 shown(pb::UsersDisplayResponse { usernames, ..Default::default() }, stale)
             }
             other => {
@@ -170,7 +172,7 @@ impl pb::chat_service_server::ChatService for Service {
 
     async fn get_chats(&self, request: Request<pb::GetChatsRequest>) -> Reply<pb::ChatsResponse> {
         let (caller, pb::GetChatsRequest { user_id }) = Caller::of(request)?;
-        let asked = Asked::GetChats { user_id: user_id.as_str().into() };
+        let asked = LegacyRequest::GetChats { user_id: user_id.as_str().into() };
         Ok(match self.ask(caller, &user_id, &asked).await? {
             Answer::Chats(Read { value, stale }) => {
                 let chats = value.into_iter().map(|chat| pb::Chat {
@@ -186,8 +188,10 @@ impl pb::chat_service_server::ChatService for Service {
 
     async fn start_chat(&self, request: Request<pb::StartChatRequest>) -> Reply<pb::ChatResponse> {
         let (caller, pb::StartChatRequest { current_user, other_user }) = Caller::of(request)?;
-        let asked =
-            Asked::StartChat { current_user: current_user.as_str().into(), other_user: other_user.as_str().into() };
+        let asked = LegacyRequest::StartChat {
+            current_user: current_user.as_str().into(),
+            other_user: other_user.as_str().into(),
+        };
         Ok(Response::new(match self.ask(caller, &current_user, &asked).await? {
             Answer::Chat(chat_id) => {
                 let chat = pb::Chat { chat_id, ..Default::default() };
@@ -199,14 +203,15 @@ impl pb::chat_service_server::ChatService for Service {
 
     async fn get_messages(&self, request: Request<pb::GetMessagesRequest>) -> Reply<pb::MessagesResponse> {
         let (caller, pb::GetMessagesRequest { chat_id, current_user }) = Caller::of(request)?;
-        let asked = Asked::GetMessages { chat_id: chat_id.as_str().into(), current_user: current_user.as_str().into() };
+        let asked =
+            LegacyRequest::GetMessages { chat_id: chat_id.as_str().into(), current_user: current_user.as_str().into() };
         Ok(match self.ask(caller, &current_user, &asked).await? {
             Answer::Messages(Read { value, stale }) => {
                 let messages = value.into_iter().map(|row| match row {
-                    PageRow::Message(line) => pb::Message {
-                        sender: line.sender,
-                        content: line.content,
-                        timestamp: line.timestamp,
+                    PageRow::Message(row) => pb::Message {
+                        sender: row.sender,
+                        content: row.content,
+                        timestamp: row.timestamp,
                         ..Default::default()
                     },
                     PageRow::Placeholder(placeholder) => pb::Message {
@@ -223,7 +228,7 @@ impl pb::chat_service_server::ChatService for Service {
 
     async fn send_chat_message(&self, request: Request<pb::SendMessageRequest>) -> Reply<pb::MessageResponse> {
         let (caller, pb::SendMessageRequest { chat_id, sender, content }) = Caller::of(request)?;
-        let asked = Asked::SendChatMessage {
+        let asked = LegacyRequest::SendChatMessage {
             chat_id: chat_id.as_str().into(),
             sender: sender.as_str().into(),
             content: content.as_str().into(),
@@ -241,7 +246,7 @@ impl pb::chat_service_server::ChatService for Service {
             let error_message = format!("At most {DELETE_INDICES_MAX} messages can be deleted at a time.");
             return Ok(Response::new(pb::StatusResponse { success: false, error_message }));
         };
-        let asked = Asked::DeleteMessages {
+        let asked = LegacyRequest::DeleteMessages {
             chat_id: chat_id.as_str().into(),
             message_indices: Field::Given(indices),
             current_user: current_user.as_str().into(),

@@ -7,7 +7,7 @@ use proto::replication as pb;
 use tonic::{Request, Response, Status};
 
 use crate::raft::leader::Leadership;
-use crate::service::Whom;
+use crate::service::NodeNames;
 
 /// Roles in the requests of observers. A caller with another role wants to change the cluster, and is refused.
 const OBSERVERS: [&str; 3] = ["", "client", "follower"];
@@ -15,14 +15,14 @@ const OBSERVERS: [&str; 3] = ["", "client", "follower"];
 /// Handler that reports the state of the cluster to observers.
 pub(in crate::grpc) struct Observer {
     leadership: Leadership,
-    whom: Whom,
+    node_names: NodeNames,
 }
 
 type Reply<T> = Result<Response<T>, Status>;
 
 impl Observer {
-    pub(in crate::grpc) fn new(leadership: Leadership, whom: Whom) -> Observer {
-        Observer { leadership, whom }
+    pub(in crate::grpc) fn new(leadership: Leadership, node_names: NodeNames) -> Observer {
+        Observer { leadership, node_names }
     }
 
     /// Returns all members, the name of the leader, and the term.
@@ -70,7 +70,7 @@ impl pb::replication_service_server::ReplicationService for Observer {
         let (role, term) = self.leadership.role();
         Ok(Response::new(pb::HeartbeatResponse {
             success: true,
-            server_id: self.whom.node.clone(),
+            server_id: self.node_names.node.clone(),
             term: signed(term),
             role: original_role(role).to_owned(),
         }))

@@ -17,10 +17,10 @@ use wire::v2::reply::Error;
 use super::frames::{FromService, ToService};
 use crate::bridge::{AnswerMemory, CallFrames, CallReplies, ConnId, Event, Outgoing, OutgoingKind, Security, Turn};
 use crate::fairness::network::Network;
-use crate::fairness::shares::{Share, Shares};
+use crate::fairness::shares::{FairQuota, QuotaPermit};
 use crate::grpc::caller::Caller;
 use crate::grpc::status::{refusal, status};
-use crate::limits::{GRPC_EVENTS_WAITING_MAX, GRPC_STREAMS_MAX, GRPC_WRITES_UNDER_WAY_MAX};
+use crate::limits::{GRPC_EVENTS_WAITING_MAX, GRPC_STREAMS_MAX, GRPC_WRITES_IN_FLIGHT_MAX};
 use crate::service::{Verifier, bearer};
 
 /// Channels between the gRPC thread and the service.
@@ -38,7 +38,7 @@ pub(in crate::grpc) struct Calls {
     port: CallPort,
     verifier: Arc<Verifier>,
     next: Arc<AtomicU64>,
-    streams: Shares<Network>,
+    streams: FairQuota<Network>,
     stopped: watch::Receiver<bool>,
 }
 
@@ -52,7 +52,7 @@ impl Calls {
             port,
             verifier: Arc::new(verifier),
             next: Arc::default(),
-            streams: Shares::new(GRPC_STREAMS_MAX),
+            streams: FairQuota::new(GRPC_STREAMS_MAX),
             stopped,
         }
     }
@@ -109,28 +109,28 @@ impl Calls {
     ///
     /// # Errors
     /// [`Code::Busy`] when too many streams are open.
-    pub(super) fn listen(&self, caller: &Caller, who: Identity) -> Result<(Call, Share<Network>), Status> {
-        let seat = self.seat(caller)?;
-        Ok((self.begin(caller, Some(who), true, GRPC_EVENTS_WAITING_MAX)?, seat))
+    pub(super) fn listen(&self, caller: &Caller, who: Identity) -> Result<(Call, QuotaPermit<Network>), Status> {
+        let permit = self.permit(caller)?;
+        Ok((self.begin(caller, Some(who), true, GRPC_EVENTS_WAITING_MAX)?, permit))
     }
 
-    /// Begins a stream of writes, of which at most [`GRPC_WRITES_UNDER_WAY_MAX`] are under way.
+    /// Begins a stream of writes, of which at most [`GRPC_WRITES_IN_FLIGHT_MAX`] are in flight.
     ///
     /// # Errors
     /// [`Code::Busy`] when too many streams are open.
-    pub(super) fn take_writes(&self, caller: &Caller, who: Identity) -> Result<(Call, Share<Network>), Status> {
-        let seat = self.seat(caller)?;
-        Ok((self.begin(caller, Some(who), false, GRPC_WRITES_UNDER_WAY_MAX)?, seat))
+    pub(super) fn take_writes(&self, caller: &Caller, who: Identity) -> Result<(Call, QuotaPermit<Network>), Status> {
+        let permit = self.permit(caller)?;
+        Ok((self.begin(caller, Some(who), false, GRPC_WRITES_IN_FLIGHT_MAX)?, permit))
     }
 
-    fn seat(&self, caller: &Caller) -> Result<Share<Network>, Status> {
+    fn permit(&self, caller: &Caller) -> Result<QuotaPermit<Network>, Status> {
         self.streams.take(caller.origin().network, 1).ok_or_else(|| busy("too many streams are open"))
     }
 
-    fn begin(&self, caller: &Caller, who: Option<Identity>, listens: bool, room: usize) -> Result<Call, Status> {
+    fn begin(&self, caller: &Caller, who: Option<Identity>, listens: bool, capacity: usize) -> Result<Call, Status> {
         let end = self.port.turns.clone().try_reserve_owned().map_err(|_| busy("too many calls are waiting"))?;
         let conn = ConnId::of_call(self.next.fetch_add(1, Ordering::Relaxed));
-        let CallFrames { frames, closed } = self.port.replies.expect(conn, caller.origin().network, listens, room);
+        let CallFrames { frames, closed } = self.port.replies.expect(conn, caller.origin().network, listens, capacity);
         let call = Call { port: self.port.clone(), conn, frames, closed, untaken: Untaken::default(), end: Some(end) };
         let called = Event::Called { conn, origin: caller.origin(), secure: caller.secure(), who, listens };
         call.push(Turn { events: vec![called], ..Turn::default() })?;
@@ -138,7 +138,7 @@ impl Calls {
     }
 }
 
-/// Memory of the message that a call has received last. It counts until the call asks for the next one.
+/// Memory of the last message that a call received. It stays reserved until the call requests the next one.
 #[derive(Debug, Default)]
 struct Untaken {
     event_bytes: usize,
@@ -153,7 +153,7 @@ pub(super) struct Call {
     frames: mpsc::Receiver<Outgoing>,
     closed: oneshot::Receiver<Infallible>,
     untaken: Untaken,
-    /// Reserved place in the queue for the event that closes the connection.
+    /// Reserved queue slot for the event that closes the connection.
     end: Option<mpsc::OwnedPermit<Turn>>,
 }
 
@@ -166,11 +166,11 @@ impl Call {
         self.push(self.turn(id, name, request))
     }
 
-    /// Passes a turn to the service, after waiting for room in the queue.
+    /// Passes a turn to the service, waiting while the queue is full (backpressure).
     ///
     /// # Errors
     /// [`Code::Stopping`] when the server stops.
-    pub(super) async fn push_when_there_is_room(&self, turn: Turn) -> Result<(), Status> {
+    pub(super) async fn push_with_backpressure(&self, turn: Turn) -> Result<(), Status> {
         self.port.turns.send(turn).await.map_err(|_| gone())
     }
 
@@ -220,7 +220,7 @@ impl Drop for Call {
     }
 }
 
-/// Creates a refusal with a pause of one second before a retry.
+/// Creates a `Busy` status with a retry delay of one second.
 pub(super) fn busy(text: &'static str) -> Status {
     status(&Error { code: Code::Busy, text, retry_ms: 1000 })
 }

@@ -15,14 +15,14 @@ use crate::grpc::status::{refusal, status};
 /// Id of the request that names the users whose presence is sent.
 const WATCH: u64 = 0;
 
-/// Most changes in one event. A program that was away gets many short events, because each stream keeps the memory of
-/// its longest one.
+/// Maximum changes in one event. A client that was offline gets many short events, because each stream keeps the buffer
+/// of its longest one.
 const CHANGES_PER_EVENT: u64 = 32;
 
 const TOO_SLOW: &str = "the caller takes events too slowly, or the server stops: open another with the last cursor";
 
 /// Sends events until the caller leaves or the session ends. In the second case the status holds the reason.
-pub(super) async fn tell(
+pub(super) async fn stream_events(
     calls: Calls,
     caller: Caller,
     mut call: Call,
@@ -34,12 +34,12 @@ pub(super) async fn tell(
     call.send(FIRST, "sync", &pb::SyncRequest { cursor, limit: CHANGES_PER_EVENT, behind, stores_behind, seen })?;
     let (mut id, mut is_checked) = (FIRST, false);
     loop {
-        // The caller has taken the event before when there is a place for the next one.
-        let place = tokio::select! {
-            place = to.reserve() => place,
+        // Backpressure: a permit is available once the caller has taken the previous event.
+        let permit = tokio::select! {
+            permit = to.reserve() => permit,
             () = call.closed() => return Err(refusal(Code::Stopping, TOO_SLOW)),
         };
-        let Ok(place) = place else { return Ok(()) };
+        let Ok(permit) = permit else { return Ok(()) };
         let Some(mut outgoing) = call.next().await else { return Err(refusal(Code::Stopping, TOO_SLOW)) };
         let frame = FromService::decode(&mut outgoing.bytes)?;
         if let Some(error) = &frame.error {
@@ -51,7 +51,7 @@ pub(super) async fn tell(
         if let Some(changes) = &frame.changes {
             if changes.more {
                 id += 1;
-                // The session remembers which conversations are behind.
+                // The session remembers which conversations have a backlog.
                 let (cursor, limit) = (changes.cursor, CHANGES_PER_EVENT);
                 call.send(id, "sync", &pb::SyncRequest { cursor, limit, stores_behind, ..Default::default() })?;
             } else if let Some(users) = watch.take() {
@@ -65,7 +65,7 @@ pub(super) async fn tell(
             calls.identify(&caller).await?;
         }
         if let Some(event) = event {
-            place.send(Ok(pb::Event { event: Some(event) }));
+            permit.send(Ok(pb::Event { event: Some(event) }));
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Frames between this thread and the service. Messages of `samira.v2` have the names of the v2 dialect for their fields,
-//! so they are written and read as they are.
+//! Frames between the gRPC thread and the service. Messages of `samira.v2` use the field names of the v2 dialect, so
+//! they are serialized without conversion.
 
 use proto::v2 as pb;
 use serde::ser::SerializeMap;

@@ -14,7 +14,7 @@ use tonic::{Request, Response, Status, Streaming};
 use self::call::{Calls, gone};
 use self::frames::FromService;
 use crate::fairness::network::Network;
-use crate::fairness::shares::Share;
+use crate::fairness::shares::QuotaPermit;
 use crate::grpc::caller::Caller;
 use crate::service::bearer::Bearer;
 
@@ -73,7 +73,7 @@ impl Service {
     /// status of the stream.
     fn stream<T, F>(
         &self,
-        seat: Share<Network>,
+        permit: QuotaPermit<Network>,
         ahead: usize,
         fill: impl FnOnce(mpsc::Sender<Result<T, Status>>) -> F,
     ) -> Answer<ReceiverStream<Result<T, Status>>>
@@ -84,7 +84,7 @@ impl Service {
         let (to, stream) = mpsc::channel(ahead);
         let (calls, filled) = (self.calls.clone(), fill(to.clone()));
         tokio::spawn(async move {
-            let _seat = seat;
+            let _permit = permit;
             let ended = tokio::select! {
                 () = to.closed() => return,
                 () = calls.stopping() => Err(gone()),
@@ -196,9 +196,9 @@ impl pb::chat_server::Chat for Service {
     async fn events(&self, request: Request<pb::EventsRequest>) -> Answer<Self::EventsStream> {
         let (caller, request) = Caller::of(request)?;
         let who = self.calls.identify(&caller).await?;
-        let (call, seat) = self.calls.listen(&caller, who)?;
+        let (call, permit) = self.calls.listen(&caller, who)?;
         let calls = self.calls.clone();
-        self.stream(seat, EVENTS_AHEAD, |to| events::tell(calls, caller, call, request, to))
+        self.stream(permit, EVENTS_AHEAD, |to| events::stream_events(calls, caller, call, request, to))
     }
 
     type WriteStream = ReceiverStream<Result<pb::WriteReply, Status>>;
@@ -206,7 +206,7 @@ impl pb::chat_server::Chat for Service {
     async fn write(&self, request: Request<Streaming<pb::WriteRequest>>) -> Answer<Self::WriteStream> {
         let (caller, writes) = Caller::of(request)?;
         let who = self.calls.identify(&caller).await?;
-        let (call, seat) = self.calls.take_writes(&caller, who)?;
-        self.stream(seat, ANSWERS_AHEAD, |to| writes::carry_out(call, writes, to))
+        let (call, permit) = self.calls.take_writes(&caller, who)?;
+        self.stream(permit, ANSWERS_AHEAD, |to| writes::stream_writes(call, writes, to))
     }
 }

@@ -1,4 +1,4 @@
-//! Stream of numbered writes. One session carries all of them, so that they are applied in the order in which they
+//! Stream of idempotent writes. One session carries all of them, so that they are applied in the order in which they
 //! arrive. Separate calls have no such order, because HTTP/2 may deliver the second before the first.
 
 use std::collections::HashMap;
@@ -13,10 +13,10 @@ use wire::v2::Code;
 use super::call::{Call, gone};
 use super::frames::FromService;
 use crate::grpc::status::{coded, refusal};
-use crate::limits::{GRPC_WRITES_BYTES_MAX, GRPC_WRITES_UNDER_WAY_MAX};
+use crate::limits::{GRPC_WRITES_BYTES_MAX, GRPC_WRITES_IN_FLIGHT_MAX};
 
 /// Handles writes until the caller has ended the stream and all are answered, or until an error ends it.
-pub(super) async fn carry_out(
+pub(super) async fn stream_writes(
     mut call: Call,
     mut writes: Streaming<pb::WriteRequest>,
     to: mpsc::Sender<Result<pb::WriteReply, Status>>,
@@ -26,7 +26,7 @@ pub(super) async fn carry_out(
     let (mut id, mut bytes, mut more) = (0, 0, true);
     while more || !open.is_empty() {
         tokio::select! {
-            // Answers come first, because they make room for new writes.
+            // Replies come first, because they free capacity for new writes.
             biased;
             outgoing = call.next() => {
                 let mut outgoing = outgoing.ok_or_else(gone)?;
@@ -41,7 +41,7 @@ pub(super) async fn carry_out(
                     }
                 }
             }
-            write = writes.message(), if more && open.len() < GRPC_WRITES_UNDER_WAY_MAX && bytes < GRPC_WRITES_BYTES_MAX => match write.map_err(coded)? {
+            write = writes.message(), if more && open.len() < GRPC_WRITES_IN_FLIGHT_MAX && bytes < GRPC_WRITES_BYTES_MAX => match write.map_err(coded)? {
                 None => more = false,
                 Some(pb::WriteRequest { write: None }) => {
                     return Err(refusal(Code::UnknownRequest, "a write of a kind that is not known here"));
@@ -58,7 +58,7 @@ pub(super) async fn carry_out(
                     let length = write.encoded_len();
                     bytes += length;
                     open.insert(id, (seq, length));
-                    call.push_when_there_is_room(turn).await?;
+                    call.push_with_backpressure(turn).await?;
                 }
             },
         }

@@ -1,22 +1,22 @@
 use super::*;
-use crate::limits::REFUSALS_REPORT_PAUSE;
+use crate::limits::REFUSALS_LOG_INTERVAL;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-fn at(network: u8, connection: u64) -> Giver {
+fn at(network: u8, connection: u64) -> AttemptSource {
     let network = Network::V4([192, 0, 2, network]);
-    Giver { origin: Origin { network, connection: ConnKey::Channel(connection) }, device: 0 }
+    AttemptSource { origin: Origin { network, connection: ConnKey::Channel(connection) }, device: 0 }
 }
 
 fn alice() -> AccountHash {
     AccountHash::of("alice")
 }
 
-/// Gives wrong passwords until there is a pause, and returns their number.
-fn exhaust(table: &mut Table, target: AccountHash, giver: Giver, now: Instant) -> u32 {
+/// Submits wrong passwords until there is a lockout, and returns their number.
+fn exhaust(table: &mut Table, target: AccountHash, source: AttemptSource, now: Instant) -> u32 {
     let mut count = 0;
-    while table.delay(target, giver, now).is_zero() {
-        table.wrong(target, giver, (target == alice()).then_some("alice"), 0, now);
+    while table.delay(target, source, now).is_zero() {
+        table.wrong(target, source, (target == alice()).then_some("alice"), 0, now);
         count += 1;
     }
     count
@@ -26,7 +26,7 @@ fn exhaust(table: &mut Table, target: AccountHash, giver: Giver, now: Instant) -
 struct Attack {
     nodes: Vec<Table>,
     /// Waiting attempts, each with the index of its node.
-    guessers: Vec<(usize, Giver)>,
+    guessers: Vec<(usize, AttemptSource)>,
     /// Whether a guesser opens a new connection after each wrong password.
     reconnects: bool,
     now: Instant,
@@ -34,7 +34,7 @@ struct Attack {
 }
 
 impl Attack {
-    fn new(nodes: usize, guessers: impl IntoIterator<Item = (usize, Giver)>, reconnects: bool) -> Attack {
+    fn new(nodes: usize, guessers: impl IntoIterator<Item = (usize, AttemptSource)>, reconnects: bool) -> Attack {
         let (nodes, guessers) = ((0..nodes).map(|_| Table::default()).collect(), guessers.into_iter().collect());
         let mut attack = Attack { nodes, guessers, reconnects, now: Clock::system().monotonic(), checked: 0 };
         (0..20).for_each(|_| attack.step());
@@ -43,7 +43,7 @@ impl Attack {
 
     /// Index and delay of the guesser whose password is checked next.
     fn next(&self) -> (usize, Duration) {
-        let delays = self.guessers.iter().map(|&(node, giver)| self.nodes[node].delay(alice(), giver, self.now));
+        let delays = self.guessers.iter().map(|&(node, source)| self.nodes[node].delay(alice(), source, self.now));
         delays.enumerate().min_by_key(|&(_, delay)| delay).unwrap()
     }
 
@@ -51,11 +51,11 @@ impl Attack {
         let (index, delay) = self.next();
         self.now += delay;
         self.checked += 1;
-        let (node, giver) = self.guessers[index];
-        self.nodes[node].wrong(alice(), giver, Some("alice"), self.checked, self.now);
-        let whispers = std::mem::take(&mut self.nodes[node].whispers);
+        let (node, source) = self.guessers[index];
+        self.nodes[node].wrong(alice(), source, Some("alice"), self.checked, self.now);
+        let gossip = std::mem::take(&mut self.nodes[node].gossip);
         for (_, other) in self.nodes.iter_mut().enumerate().filter(|(other, _)| *other != node) {
-            other.handle_whispers(&whispers, self.now);
+            other.handle_gossip(&gossip, self.now);
         }
         if self.reconnects {
             self.guessers[index].1.origin.connection = ConnKey::Channel(10_000 + self.checked);
@@ -63,7 +63,7 @@ impl Attack {
     }
 
     /// Time until the owner's password is checked. Guessers win ties.
-    fn wait_of(&mut self, node: usize, owner: Giver) -> Duration {
+    fn wait_of(&mut self, node: usize, owner: AttemptSource) -> Duration {
         let began = self.now;
         loop {
             let delay = self.nodes[node].delay(alice(), owner, self.now);
@@ -76,12 +76,12 @@ impl Attack {
     }
 }
 
-fn crowd(count: u64) -> impl Iterator<Item = (usize, Giver)> {
+fn crowd(count: u64) -> impl Iterator<Item = (usize, AttemptSource)> {
     (0..count).map(|connection| (0, at(1, connection)))
 }
 
 #[test]
-fn names_are_one_account_however_they_are_typed() {
+fn spellings_of_a_name_share_one_bucket() {
     assert_eq!(AccountHash::of("Alice"), AccountHash::of("ａlice"));
     assert_ne!(AccountHash::of("alice"), AccountHash::of("alicia"));
     assert_eq!(AccountHash::of(&"a".repeat(1 << 16)), AccountHash::of(&"b".repeat(1 << 16)));
@@ -90,7 +90,8 @@ fn names_are_one_account_however_they_are_typed() {
 #[test]
 fn guessing_stays_below_one_attempt_a_second_over_all_nodes_networks_and_devices() {
     for nodes in [1, 3, 5] {
-        let guessers = (0..50).map(|n| (usize::from(n) % nodes, Giver { device: (n % 2).into(), ..at(n, n.into()) }));
+        let guessers =
+            (0..50).map(|n| (usize::from(n) % nodes, AttemptSource { device: (n % 2).into(), ..at(n, n.into()) }));
         let mut attack = Attack::new(nodes, guessers, true);
         let began = attack.now;
         (0..200).for_each(|_| attack.step());
@@ -108,16 +109,16 @@ fn wrong_passwords_for_other_names_cause_no_delay() {
 }
 
 #[test]
-fn an_owner_who_differs_from_the_guessers_gets_the_next_check() {
+fn owner_distinguishable_from_attackers_gets_the_next_check() {
     let check = |mut attack: Attack, node, owner| assert!(attack.wait_of(node, owner) < 2 * SECOND, "{owner:?}");
     check(Attack::new(1, crowd(300), true), 0, at(2, 999));
-    check(Attack::new(1, crowd(300), true), 0, Giver { device: 7, ..at(1, 999) });
+    check(Attack::new(1, crowd(300), true), 0, AttemptSource { device: 7, ..at(1, 999) });
     check(Attack::new(2, crowd(300), true), 1, at(1, 999));
     check(Attack::new(1, crowd(8), false), 0, at(1, 999));
 }
 
 #[test]
-fn an_owner_who_looks_like_the_guessers_has_an_equal_chance() {
+fn owner_indistinguishable_from_attackers_has_an_equal_chance() {
     let mut attack = Attack::new(1, crowd(9), true);
     let waited: Duration = (1000..1100).map(|connection| attack.wait_of(0, at(1, connection))).sum();
     assert!(waited / 100 < 20 * SECOND, "one check in ten takes 15 s, not {:?}", waited / 100);
@@ -126,7 +127,7 @@ fn an_owner_who_looks_like_the_guessers_has_an_equal_chance() {
 #[test]
 fn a_typo_does_not_starve_the_owner() {
     let mut attack = Attack::new(1, crowd(1), true);
-    let owner = Giver { device: 7, ..at(1, 999) };
+    let owner = AttemptSource { device: 7, ..at(1, 999) };
     attack.nodes[0].wrong(alice(), owner, Some("alice"), 0, attack.now);
     assert!(attack.wait_of(0, owner) < PENALTY_TIME + 2 * SECOND);
 }
@@ -141,18 +142,18 @@ fn guessers_at_other_nodes_do_not_starve_this_one() {
 }
 
 #[test]
-fn the_owner_hears_of_wrong_passwords_once_on_any_node() {
+fn owner_is_notified_of_failed_logins_once_on_any_node() {
     let (mut here, mut there, now) = (Table::default(), Table::default(), Clock::system().monotonic());
     assert_eq!(exhaust(&mut here, alice(), at(1, 1), now), 5);
-    there.handle_whispers(&std::mem::take(&mut here.whispers), now);
+    there.handle_gossip(&std::mem::take(&mut here.gossip), now);
     assert_eq!(exhaust(&mut there, alice(), at(1, 1), now), 1, "the burst is shared");
     assert_eq!((there.take_missed(alice()), there.take_missed(alice())), (6, 0));
-    here.handle_whispers(&std::mem::take(&mut there.whispers), now);
+    here.handle_gossip(&std::mem::take(&mut there.gossip), now);
     assert_eq!(here.take_missed(alice()), 0);
 }
 
 #[test]
-fn the_log_has_a_line_a_minute() {
+fn logs_at_most_once_a_minute() {
     let (mut table, now) = (Table::default(), Clock::system().monotonic());
     assert_eq!(table.report(now), None);
     exhaust(&mut table, alice(), at(1, 1), now);
@@ -165,5 +166,5 @@ fn the_log_has_a_line_a_minute() {
         table.wrong(AccountHash::of(&format!("user{number}")), at(2, 1), None, 0, now);
     }
     assert_eq!(table.report(now + SECOND), None);
-    assert_eq!(table.report(now + REFUSALS_REPORT_PAUSE).map(|report| report.wrong), Some(1));
+    assert_eq!(table.report(now + REFUSALS_LOG_INTERVAL).map(|report| report.wrong), Some(1));
 }

@@ -80,12 +80,12 @@ fn refusal_text(refusal: &Refusal) -> ErrorText {
         | Refusal::AlreadyApplied
         | Refusal::NodeRemoved
         | Refusal::OtherKey
-        | Refusal::OutOfTurn
+        | Refusal::CaStageConflict
         | Refusal::NumberTaken
         | Refusal::DeviceExists
         | Refusal::TokenUnknown
         | Refusal::TokenReused
-        | Refusal::Overtaken
+        | Refusal::Superseded
         | Refusal::PasswordChanged
         | Refusal::DeviceSequenceGap => text::REFUSED.into(),
     }
@@ -95,8 +95,8 @@ fn refusal_text(refusal: &Refusal) -> ErrorText {
 impl From<&ProposeError> for Answer {
     fn from(error: &ProposeError) -> Answer {
         Answer::NotNow(match error {
-            ProposeError::Overloaded | ProposeError::UsedUp(_) => text::BUSY.into(),
-            ProposeError::NoRoom => text::DISK_FULL.into(),
+            ProposeError::Overloaded | ProposeError::RateLimited(_) => text::BUSY.into(),
+            ProposeError::DiskFull => text::DISK_FULL.into(),
             ProposeError::QuotaReached => text::QUOTA_REACHED.into(),
             ProposeError::NotStored { missing } => text::NotStored(condition(missing)).to_string().into(),
             ProposeError::Unknown { missing } => text::OutcomeUnknown(condition(missing)).to_string().into(),
@@ -121,10 +121,10 @@ impl From<PasswordError> for Answer {
     fn from(error: PasswordError) -> Answer {
         match error {
             PasswordError::Busy => Answer::NotNow(text::BUSY.into()),
-            // A pause is no [`Answer::NotNow`], because a legacy client would ask the next node at once.
-            PasswordError::Paused(pause) => {
-                let seconds = pause.as_millis().div_ceil(1000).max(1) as u64;
-                Answer::Refused(text::TooManyGuesses(seconds).to_string().into())
+            // A lockout is not [`Answer::NotNow`], because a legacy client would try the next node at once.
+            PasswordError::Throttled(lockout) => {
+                let seconds = lockout.as_millis().div_ceil(1000).max(1) as u64;
+                Answer::Refused(text::TooManyFailedLogins(seconds).to_string().into())
             }
             PasswordError::Failed => Answer::NotNow(text::READ_FAILED.into()),
         }

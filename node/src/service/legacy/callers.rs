@@ -1,4 +1,4 @@
-//! Identification of legacy gRPC calls (package `chat`).
+//! Authentication of legacy gRPC calls (package `chat`).
 //!
 //! Such a call carries no login, and after a change of the connection nothing else that identifies its client.
 //! Therefore a login is tied to its origin ([`CallOrigin`]). The origin is either the connection, or the client's
@@ -21,21 +21,22 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::{mpsc, watch};
 use wire::legacy::text;
-use wire::replication::command::{Command, Outcome, RULE_LEVEL_ENDS, RULE_LEVEL_UNBINDS, Writer};
+use wire::replication::command::{Command, Outcome, VERSION_SESSION_DEVICES, VERSION_UNBIND_ADDRESS, Writer};
 use wire::session::server::Identity;
 
 use super::answer::Answer;
 use super::job;
-use super::who::{By, Who};
+use super::who::{Credential, LegacyLogin};
 use crate::bridge::Origin;
 use crate::chat::state::Lookup;
 use crate::limits::{
-    ADDRESS_BOUND_AGAIN, ADDRESS_BOUND_FOR, FAILOVER_BOUND_AGAIN, FAILOVER_BOUND_FOR, FAILOVER_LOOK, FAILOVER_PATIENCE,
+    ADDRESS_BOUND_AGAIN, ADDRESS_BOUND_FOR, FAILOVER_BOUND_AGAIN, FAILOVER_BOUND_FOR, FAILOVER_POLL_INTERVAL,
+    FAILOVER_TIMEOUT,
 };
 use crate::raft::propose::ProposeError;
 use crate::raft::read::Freshness;
 use crate::service::backend::{Backend, Cluster};
-use crate::service::bearer::{self, Bearer, Rejection};
+use crate::service::bearer::{self, AuthError, Bearer};
 use crate::storage::query::QueryError;
 
 /// Error text where only tokens count.
@@ -68,15 +69,15 @@ pub(crate) struct Connection {
 /// Login that counts for a connection.
 #[derive(Debug, Clone)]
 struct Login {
-    who: Who,
+    who: LegacyLogin,
     /// Time at which the login was last committed for a failover.
     noted: Instant,
-    /// Part in the login that was committed for a failover, which ends with its last part.
-    _part: Option<Part>,
+    /// Reference to the login that was committed for a failover. That login ends when its last reference is dropped.
+    _login_ref: Option<LoginRef>,
 }
 
-/// Sender of a channel that carries nothing. Its receiver learns when all parts are gone.
-type Part = mpsc::Sender<()>;
+/// Sender of a channel that carries nothing, used as a reference count: the receiver learns when all are dropped.
+type LoginRef = mpsc::Sender<()>;
 
 impl Connection {
     /// Creates a connection without logins. No other connection may have the same `id`.
@@ -110,7 +111,7 @@ impl Connection {
     }
 
     /// Lets a login act as another device of the same account from now on.
-    pub(super) fn replace(&self, who: Who) {
+    pub(super) fn replace(&self, who: LegacyLogin) {
         self.with(|all| {
             if let Some(login) = all.iter_mut().find(|login| login.who.id == who.id) {
                 login.who = who;
@@ -142,44 +143,45 @@ impl<C: Cluster> Callers<C> {
     /// Returns the login under `name` that counts for a call. An empty `name` accepts any login.
     ///
     /// # Errors
-    /// [`Rejection`] when there is no such login, or when this node cannot decide now.
+    /// [`AuthError`] when there is no such login, or when this node cannot decide now.
     pub(super) async fn identify(
         &self,
         origin: Origin,
         call_origin: &CallOrigin,
         bearer: Option<Bearer>,
         name: &str,
-    ) -> Result<Who, Rejection> {
+    ) -> Result<LegacyLogin, AuthError> {
         if let Some(bearer) = bearer {
             let Identity { user, device, .. } = bearer::verify(&self.backend, origin, bearer).await?;
             let account =
                 self.backend.queries.run(move |reader| reader.user(user).map(|found| found.map(|u| u.name.clone())));
-            let Some(known) = account.await? else { return Err(Rejection::BadToken(bearer::UNKNOWN)) };
-            return named(Who { id: user, name: known.into(), by: By::Device(device) }, name);
+            let Some(known) = account.await? else { return Err(AuthError::BadToken(bearer::UNKNOWN)) };
+            return named(LegacyLogin { id: user, name: known.into(), by: Credential::Device(device) }, name);
         }
         match call_origin {
-            CallOrigin::Nowhere => Err(Rejection::Unauthenticated(TOKEN_REQUIRED.into())),
+            CallOrigin::Nowhere => Err(AuthError::Unauthenticated(TOKEN_REQUIRED.into())),
             CallOrigin::Address(address) => self.at(origin, *address, name).await,
-            CallOrigin::Connection(connection, outlives) => match (connection.find(name), outlives) {
+            CallOrigin::Connection(connection, failover_address) => match (connection.find(name), failover_address) {
                 (Some(login), _) if is_named(&login.who, name) => {
-                    if outlives.is_some() && self.backend.clock.monotonic() - login.noted > FAILOVER_BOUND_AGAIN {
-                        self.note(connection, *outlives, login.who.clone());
+                    if failover_address.is_some() && self.backend.clock.monotonic() - login.noted > FAILOVER_BOUND_AGAIN
+                    {
+                        self.note(connection, *failover_address, login.who.clone());
                     }
                     Ok(login.who)
                 }
                 (None, Some(address)) if !name.is_empty() => {
-                    let who = self.go_on(origin, *address, name).await?;
-                    self.note(connection, *outlives, who.clone());
+                    let who = self.resume_after_failover(origin, *address, name).await?;
+                    self.note(connection, *failover_address, who.clone());
                     Ok(who)
                 }
-                (Some(_), _) => Err(Rejection::Denied(text::NOT_ONESELF.into())),
+                (Some(_), _) => Err(AuthError::Denied(text::NOT_ONESELF.into())),
                 (None, _) => Err(log_in()),
             },
         }
     }
 
     /// Returns the login under `name` that was committed for an address.
-    async fn at(&self, origin: Origin, address: IpAddr, name: &str) -> Result<Who, Rejection> {
+    async fn at(&self, origin: Origin, address: IpAddr, name: &str) -> Result<LegacyLogin, AuthError> {
         if let Some(known) = self.bound(origin, address, name, true).await?
             && is_named(&known.who, name)
         {
@@ -189,24 +191,31 @@ impl<C: Cluster> Callers<C> {
         let stale = self.backend.cluster.barrier().await == Freshness::Stale;
         match self.bound(origin, address, name, true).await? {
             Some(known) if is_named(&known.who, name) => Ok(known.who),
-            _ if stale => Err(Rejection::NotNow(LOGIN_UNKNOWN.into())),
+            _ if stale => Err(AuthError::NotNow(LOGIN_UNKNOWN.into())),
             Some(known) => named(known.who, name),
             None => Err(log_in()),
         }
     }
 
     /// Returns the login under `name` from an address, accepted by a process that has died since. The death may not be
-    /// known here yet, so this waits up to [`FAILOVER_PATIENCE`].
-    async fn go_on(&self, origin: Origin, address: IpAddr, name: &str) -> Result<Who, Rejection> {
+    /// known here yet, so this waits up to [`FAILOVER_TIMEOUT`].
+    async fn resume_after_failover(
+        &self,
+        origin: Origin,
+        address: IpAddr,
+        name: &str,
+    ) -> Result<LegacyLogin, AuthError> {
         let clock = self.backend.clock;
         let began = clock.monotonic();
         let mut stale = None;
         loop {
             match self.bound(origin, address, name, false).await? {
-                Some(known) if !self.backend.cluster.may_live(known.by) => return Ok(known.who),
-                Some(_) if clock.monotonic() - began < FAILOVER_PATIENCE => tokio::time::sleep(FAILOVER_LOOK).await,
+                Some(known) if !self.backend.cluster.may_be_alive(known.by) => return Ok(known.who),
+                Some(_) if clock.monotonic() - began < FAILOVER_TIMEOUT => {
+                    tokio::time::sleep(FAILOVER_POLL_INTERVAL).await
+                }
                 None if stale.is_none() => stale = Some(self.backend.cluster.barrier().await == Freshness::Stale),
-                None if stale == Some(true) => return Err(Rejection::NotNow(LOGIN_UNKNOWN.into())),
+                None if stale == Some(true) => return Err(AuthError::NotNow(LOGIN_UNKNOWN.into())),
                 _ => return Err(log_in()),
             }
         }
@@ -222,7 +231,8 @@ impl<C: Cluster> Callers<C> {
         anybody: bool,
     ) -> Result<Option<Bound>, QueryError> {
         let (name, now, octets) = (name.to_owned(), self.backend.clock.unix_ms(), octets(address));
-        let (place, devices) = (job::place(origin), self.backend.cluster.rules() >= RULE_LEVEL_ENDS);
+        let (device_name, devices) =
+            (job::device_name(origin), self.backend.cluster.cluster_version() >= VERSION_SESSION_DEVICES);
         let look = self.backend.queries.run(move |reader| {
             let found = match reader.user_named(&name)? {
                 Some(user) => reader.bound_by(user, &octets, now)?.map(|by| (user, name, by)),
@@ -230,13 +240,13 @@ impl<C: Cluster> Callers<C> {
             };
             let found = if found.is_none() && anybody { reader.bound_at(&octets, now)? } else { found };
             let Some((id, name, by)) = found else { return Ok(None) };
-            let entitled = match reader.legacy_device(id, &place)? {
-                Some(known) => By::Device(known.device),
+            let credential = match reader.legacy_device(id, &device_name)? {
+                Some(known) => Credential::Device(known.device),
                 // The device was logged out, and its login with it.
                 None if devices => return Ok(None),
-                None => By::Password([0; 32]),
+                None => Credential::Password([0; 32]),
             };
-            Ok(Some(Bound { who: Who { id, name: name.into(), by: entitled }, by }))
+            Ok(Some(Bound { who: LegacyLogin { id, name: name.into(), by: credential }, by }))
         });
         look.await
     }
@@ -244,12 +254,12 @@ impl<C: Cluster> Callers<C> {
     /// Records a login for the origin of a call.
     ///
     /// # Errors
-    /// [`Rejection`] when the login counts for an address and cannot be committed.
-    pub(super) async fn enter(&self, call_origin: &CallOrigin, who: Who) -> Result<(), Rejection> {
+    /// [`AuthError`] when the login counts for an address and cannot be committed.
+    pub(super) async fn enter(&self, call_origin: &CallOrigin, who: LegacyLogin) -> Result<(), AuthError> {
         match call_origin {
             CallOrigin::Nowhere => Ok(()),
-            CallOrigin::Connection(connection, outlives) => {
-                self.note(connection, *outlives, who);
+            CallOrigin::Connection(connection, failover_address) => {
+                self.note(connection, *failover_address, who);
                 Ok(())
             }
             CallOrigin::Address(address) => {
@@ -260,8 +270,8 @@ impl<C: Cluster> Callers<C> {
                 }
                 match Answer::of_write(&bind(&self.backend, &who, *address, ADDRESS_BOUND_FOR).await) {
                     Answer::Done => Ok(()),
-                    Answer::NotNow(why) => Err(Rejection::NotNow(why)),
-                    _ => Err(Rejection::Unauthenticated(text::ACCOUNT_GONE.into())),
+                    Answer::NotNow(why) => Err(AuthError::NotNow(why)),
+                    _ => Err(AuthError::Unauthenticated(text::ACCOUNT_GONE.into())),
                 }
             }
         }
@@ -269,38 +279,38 @@ impl<C: Cluster> Callers<C> {
 
     /// Adds a login to a connection. For a failover the login is also committed, in the background, so that the client
     /// need not wait.
-    fn note(&self, connection: &Connection, outlives: Option<IpAddr>, who: Who) {
-        let part = outlives.map(|address| self.share(connection, &who, address));
-        connection.enter(Login { who, noted: self.backend.clock.monotonic(), _part: part });
+    fn note(&self, connection: &Connection, failover_address: Option<IpAddr>, who: LegacyLogin) {
+        let login_ref = failover_address.map(|address| self.share(connection, &who, address));
+        connection.enter(Login { who, noted: self.backend.clock.monotonic(), _login_ref: login_ref });
     }
 
-    /// Commits a login for a failover, and ends it when no connection of this process has a part in it any more.
-    fn share(&self, connection: &Connection, who: &Who, address: IpAddr) -> Part {
+    /// Commits a login for a failover, and ends it when no connection of this process references it any more.
+    fn share(&self, connection: &Connection, who: &LegacyLogin, address: IpAddr) -> LoginRef {
         let (callers, who, stopping) = (self.clone(), who.clone(), connection.stopping.clone());
         let mut shared = self.shared();
-        let (part, others) = match shared.get(&(who.id, address)).and_then(mpsc::WeakSender::upgrade) {
-            Some(part) => (part, None),
+        let (login_ref, others) = match shared.get(&(who.id, address)).and_then(mpsc::WeakSender::upgrade) {
+            Some(login_ref) => (login_ref, None),
             None => {
-                let (part, others) = mpsc::channel(1);
-                shared.insert((who.id, address), part.downgrade());
-                (part, Some(others))
+                let (login_ref, others) = mpsc::channel(1);
+                shared.insert((who.id, address), login_ref.downgrade());
+                (login_ref, Some(others))
             }
         };
         tokio::spawn(async move {
             if let Err(error) = bind(&callers.backend, &who, address, FAILOVER_BOUND_FOR).await {
-                tracing::debug!(%error, "a login will not outlive this server");
+                tracing::debug!(%error, "could not commit a login for failover");
             }
             if let Some(mut others) = others {
-                // Nothing is ever sent, so this waits for the last part to be dropped.
+                // Nothing is ever sent, so this waits for the last reference to be dropped.
                 others.recv().await;
                 callers.end(&who, address, &stopping).await;
             }
         });
-        part
+        login_ref
     }
 
     /// Ends a login that was committed for a failover, unless its connections were closed because this node stops.
-    async fn end(&self, who: &Who, address: IpAddr, stopping: &watch::Receiver<bool>) {
+    async fn end(&self, who: &LegacyLogin, address: IpAddr, stopping: &watch::Receiver<bool>) {
         let (user, octets, now) = (who.id, octets(address), self.backend.clock.unix_ms());
         // The leader may have answered before this node has applied the login.
         self.backend.cluster.barrier().await;
@@ -308,7 +318,7 @@ impl<C: Cluster> Callers<C> {
         {
             let mut shared = self.shared();
             // The client may have logged in again meanwhile.
-            if shared.get(&(user, address)).is_some_and(|parts| parts.strong_count() > 0) {
+            if shared.get(&(user, address)).is_some_and(|refs| refs.strong_count() > 0) {
                 return;
             }
             shared.remove(&(user, address));
@@ -317,10 +327,10 @@ impl<C: Cluster> Callers<C> {
         let is_ours = matches!(by, Ok(Some(by)) if self.backend.cluster.made(by));
         if is_ours
             && !*stopping.borrow()
-            && self.backend.cluster.rules() >= RULE_LEVEL_UNBINDS
+            && self.backend.cluster.cluster_version() >= VERSION_UNBIND_ADDRESS
             && let Err(error) = bind(&self.backend, who, address, Duration::ZERO).await
         {
-            tracing::debug!(%error, "a login ends later than its connection");
+            tracing::debug!(%error, "could not end a failover login; it outlives its connection");
         }
     }
 
@@ -331,14 +341,14 @@ impl<C: Cluster> Callers<C> {
 
 /// Login that was committed for an address.
 struct Bound {
-    who: Who,
+    who: LegacyLogin,
     /// Process that accepted the login.
     by: Writer,
 }
 
 async fn bind<C: Cluster>(
     backend: &Backend<C>,
-    who: &Who,
+    who: &LegacyLogin,
     address: IpAddr,
     time: Duration,
 ) -> Result<Outcome, ProposeError> {
@@ -346,17 +356,17 @@ async fn bind<C: Cluster>(
     backend.write_as(who.identity(), &command).await
 }
 
-fn is_named(who: &Who, name: &str) -> bool {
+fn is_named(who: &LegacyLogin, name: &str) -> bool {
     name.is_empty() || *who.name == *name
 }
 
 /// Returns `who` if the call's `name` is this account or empty.
-fn named(who: Who, name: &str) -> Result<Who, Rejection> {
-    if is_named(&who, name) { Ok(who) } else { Err(Rejection::Denied(text::NOT_ONESELF.into())) }
+fn named(who: LegacyLogin, name: &str) -> Result<LegacyLogin, AuthError> {
+    if is_named(&who, name) { Ok(who) } else { Err(AuthError::Denied(text::NOT_ONESELF.into())) }
 }
 
-fn log_in() -> Rejection {
-    Rejection::Unauthenticated(text::LOG_IN_FIRST.into())
+fn log_in() -> AuthError {
+    AuthError::Unauthenticated(text::LOG_IN_FIRST.into())
 }
 
 /// Encodes an address for commands, in IPv6 form (IPv4 is mapped).

@@ -3,8 +3,8 @@
 //!
 //! *Account.* It follows from the origin of the call, see [`super::callers`].
 //!
-//! *Places of messages.* A deletion names places in the list that was last sent. That list is remembered for each
-//! client and user ([`Books`]), like in the session of a socket.
+//! *Message positions.* A deletion names positions in the list that was last sent. That list is cached for each client
+//! and user ([`ClientCache`]), like in the session of a socket.
 //!
 //! *Order.* Calls of one client may run at the same time, and then have no order.
 
@@ -23,30 +23,30 @@ use super::dispatch::{self, LegacyPlan};
 use super::job::{self, LegacyDone, LegacyJob, LegacyUpdate};
 use super::pages::Pages;
 use super::room::Form;
-use super::who::Who;
+use super::who::LegacyLogin;
 use crate::bridge::Origin;
 use crate::chat::state::Lookup;
-use crate::limits::{DELETE_AFTER_LOGIN, GRPC_PLACES_CLIENTS_MAX, GRPC_PLACES_MAX};
+use crate::limits::{DELETE_AFTER_LOGIN, GRPC_POSITIONS_CLIENTS_MAX, GRPC_POSITIONS_MAX};
 use crate::raft::read::Freshness;
 use crate::service::backend::{Backend, Cluster};
-use crate::service::bearer::{Bearer, Rejection};
+use crate::service::bearer::{AuthError, Bearer};
 
 /// Handler of legacy gRPC calls.
 pub(crate) struct Calls<C> {
     backend: Backend<C>,
     callers: Callers<C>,
-    books: Arc<Mutex<Books>>,
+    cache: Arc<Mutex<ClientCache>>,
 }
 
 impl<C: Cluster> Calls<C> {
     pub(in crate::service) fn new(backend: Backend<C>) -> Self {
-        Calls { callers: Callers::new(backend.clone()), backend, books: Arc::default() }
+        Calls { callers: Callers::new(backend.clone()), backend, cache: Arc::default() }
     }
 
     /// Answers a call. `name` is the account that the call names, or empty.
     ///
     /// # Errors
-    /// [`Rejection`] when no login or token permits the call, or when this node cannot decide now.
+    /// [`AuthError`] when no login or token permits the call, or when this node cannot decide now.
     pub(crate) async fn ask(
         &self,
         origin: Origin,
@@ -54,14 +54,14 @@ impl<C: Cluster> Calls<C> {
         bearer: Option<Bearer>,
         name: &str,
         request: &Request<'_>,
-    ) -> Result<Answer, Rejection> {
+    ) -> Result<Answer, AuthError> {
         let entering = matches!(request, Request::Signup { .. } | Request::Login { .. });
         let who = if entering {
             None
         } else {
             match self.callers.identify(origin, call_origin, bearer, name).await {
                 // The original server reports success for the deletion of an unknown account.
-                Err(Rejection::Denied(_))
+                Err(AuthError::Denied(_))
                     if matches!(request, Request::DeleteUser { .. }) && !self.exists(name).await? =>
                 {
                     return Ok(Answer::Done);
@@ -69,11 +69,11 @@ impl<C: Cluster> Calls<C> {
                 found => Some(found?),
             }
         };
-        let book = |who: &Who| {
-            Arc::clone(&self.books().open((place(call_origin), who.id), self.backend.clock.monotonic()).pages)
+        let pages_of = |who: &LegacyLogin| {
+            Arc::clone(&self.cache().open((client_key(call_origin), who.id), self.backend.clock.monotonic()).pages)
         };
-        let pages = who.as_ref().map(book).unwrap_or_default();
-        let (mut spare, policy) = (String::new(), self.backend.allowances.policy());
+        let pages = who.as_ref().map(pages_of).unwrap_or_default();
+        let (mut spare, policy) = (String::new(), self.backend.rate_limits.policy());
         let plan = {
             let pages = lock(&pages);
             dispatch::plan(who.as_ref(), &pages, request, policy.signup_open, &mut spare)
@@ -82,7 +82,7 @@ impl<C: Cluster> Calls<C> {
             Err(text) => return Ok(Answer::Refused(text)),
             Ok(LegacyPlan::Answer(answer)) => return Ok(answer),
             Ok(LegacyPlan::Write(command)) => match &who {
-                Some(who) if !who.wants_device(self.backend.cluster.rules()) => {
+                Some(who) if !who.wants_device(self.backend.cluster.cluster_version()) => {
                     return Ok(self.write(call_origin, who, &pages, &command).await);
                 }
                 _ => {
@@ -99,24 +99,30 @@ impl<C: Cluster> Calls<C> {
             }
             Ok(LegacyPlan::Job(job)) => job,
         };
-        // A client that gives up the call drops this future, and `here` with it.
-        let here = Arc::default();
+        // A client that cancels the call drops this future, and `connected` with it.
+        let connected = Arc::default();
         let mut backend = self.backend.asked_from(origin);
-        backend.passwords = backend.passwords.while_here(&here);
+        backend.passwords = backend.passwords.while_connected(&connected);
         let done = backend.run(job, who.clone(), Form::Call).await;
         self.close(call_origin, who, &pages, done).await
     }
 
     /// Proposes a write and waits for its outcome. Meanwhile a legacy client requests nothing else, so its pages do not
-    /// count as silent.
-    async fn write(&self, call_origin: &CallOrigin, who: &Who, pages: &Mutex<Pages>, command: &Command<'_>) -> Answer {
+    /// time out.
+    async fn write(
+        &self,
+        call_origin: &CallOrigin,
+        who: &LegacyLogin,
+        pages: &Mutex<Pages>,
+        command: &Command<'_>,
+    ) -> Answer {
         {
             let mut pages = lock(pages);
             pages.before(command);
             pages.wait(self.backend.clock.monotonic());
         }
         let result = self.backend.write_for(who.identity(), command).await;
-        lock(pages).go_on(self.backend.clock.monotonic());
+        lock(pages).end_wait(self.backend.clock.monotonic());
         if job::ends_session(&result)
             && let CallOrigin::Connection(connection, _) = call_origin
         {
@@ -129,11 +135,11 @@ impl<C: Cluster> Calls<C> {
     async fn close(
         &self,
         call_origin: &CallOrigin,
-        who: Option<Who>,
+        who: Option<LegacyLogin>,
         pages: &Mutex<Pages>,
         done: LegacyDone,
-    ) -> Result<Answer, Rejection> {
-        if let (Some(who), CallOrigin::Connection(connection, _)) = (done.listed, call_origin) {
+    ) -> Result<Answer, AuthError> {
+        if let (Some(who), CallOrigin::Connection(connection, _)) = (done.with_device, call_origin) {
             connection.replace(who);
         }
         match done.update {
@@ -145,7 +151,7 @@ impl<C: Cluster> Calls<C> {
             }
             LegacyUpdate::LoggedIn(who) | LegacyUpdate::SignedUp(who) => {
                 let now = self.backend.clock.monotonic();
-                self.books().open((place(call_origin), who.id), now).proven = Some(now);
+                self.cache().open((client_key(call_origin), who.id), now).proven = Some(now);
                 self.callers.enter(call_origin, who).await?;
             }
             LegacyUpdate::Shown { chat, page } => lock(pages).remember(&chat, page, self.backend.clock.monotonic()),
@@ -155,21 +161,21 @@ impl<C: Cluster> Calls<C> {
     }
 
     /// Whether the client has logged in with the password within [`DELETE_AFTER_LOGIN`].
-    fn has_proven(&self, call_origin: &CallOrigin, who: Option<&Who>) -> bool {
+    fn has_proven(&self, call_origin: &CallOrigin, who: Option<&LegacyLogin>) -> bool {
         let now = self.backend.clock.monotonic();
-        let proven = who.and_then(|who| self.books().open((place(call_origin), who.id), now).proven);
+        let proven = who.and_then(|who| self.cache().open((client_key(call_origin), who.id), now).proven);
         proven.is_some_and(|proven| now.saturating_duration_since(proven) <= DELETE_AFTER_LOGIN)
     }
 
-    async fn exists(&self, name: &str) -> Result<bool, Rejection> {
+    async fn exists(&self, name: &str) -> Result<bool, AuthError> {
         let name = name.to_owned();
         let stale = self.backend.cluster.barrier().await == Freshness::Stale;
         let found = self.backend.queries.run(move |reader| Ok(reader.user_named(&name)?.is_some())).await?;
-        if stale && !found { Err(Rejection::NotNow(text::UNCONFIRMED.into())) } else { Ok(found) }
+        if stale && !found { Err(AuthError::NotNow(text::UNCONFIRMED.into())) } else { Ok(found) }
     }
 
-    fn books(&self) -> MutexGuard<'_, Books> {
-        self.books.lock().unwrap_or_else(PoisonError::into_inner)
+    fn cache(&self) -> MutexGuard<'_, ClientCache> {
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -185,52 +191,51 @@ fn lock(pages: &Mutex<Pages>) -> MutexGuard<'_, Pages> {
 
 /// Origin of a client, as part of the key for the lists that it was sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum Place {
+enum ClientKey {
     Address([u8; 16]),
     Connection(u64),
     Nowhere,
 }
 
-fn place(call_origin: &CallOrigin) -> Place {
+fn client_key(call_origin: &CallOrigin) -> ClientKey {
     match call_origin {
-        CallOrigin::Address(address) => Place::Address(octets(*address)),
-        CallOrigin::Connection(connection, _) => Place::Connection(connection.id()),
-        CallOrigin::Nowhere => Place::Nowhere,
+        CallOrigin::Address(address) => ClientKey::Address(octets(*address)),
+        CallOrigin::Connection(connection, _) => ClientKey::Connection(connection.id()),
+        CallOrigin::Nowhere => ClientKey::Nowhere,
     }
 }
 
-/// Lists that clients were sent. When there are too many, those of the longest idle clients are dropped.
+/// Cache of the lists that clients were sent. When it is full, the least recently used clients are evicted.
 #[derive(Default)]
-struct Books {
-    kept: HashMap<(Place, u64), ClientBook>,
+struct ClientCache {
+    kept: HashMap<(ClientKey, u64), ClientState>,
 }
 
-struct ClientBook {
+struct ClientState {
     pages: Arc<Mutex<Pages>>,
     used: Instant,
     /// Time of the last login with the password.
     proven: Option<Instant>,
 }
 
-impl Books {
-    fn open(&mut self, key: (Place, u64), now: Instant) -> &mut ClientBook {
+impl ClientCache {
+    fn open(&mut self, key: (ClientKey, u64), now: Instant) -> &mut ClientState {
         let known = self.kept.contains_key(&key);
         if !known {
-            self.make_room();
+            self.evict();
         }
         let kept =
-            self.kept.entry(key).or_insert_with(|| ClientBook { pages: Arc::default(), used: now, proven: None });
+            self.kept.entry(key).or_insert_with(|| ClientState { pages: Arc::default(), used: now, proven: None });
         kept.used = now;
         kept
     }
 
-    /// Drops lists until there is room for a new client. Lists grow after this check, so the next new client makes up
-    /// for that.
-    fn make_room(&mut self) {
-        let mut places: usize = self.kept.values().map(|kept| lock(&kept.pages).places()).sum();
-        while self.kept.len() >= GRPC_PLACES_CLIENTS_MAX || places > GRPC_PLACES_MAX {
+    /// Evicts lists until a new client fits. Lists grow after this check, so the next new client makes up for that.
+    fn evict(&mut self) {
+        let mut positions: usize = self.kept.values().map(|kept| lock(&kept.pages).positions()).sum();
+        while self.kept.len() >= GRPC_POSITIONS_CLIENTS_MAX || positions > GRPC_POSITIONS_MAX {
             let Some((&oldest, kept)) = self.kept.iter().min_by_key(|(_, kept)| kept.used) else { return };
-            places -= lock(&kept.pages).places();
+            positions -= lock(&kept.pages).positions();
             self.kept.remove(&oldest);
         }
     }

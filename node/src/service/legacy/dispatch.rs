@@ -1,4 +1,4 @@
-//! Plans for requests: what the service does for each action.
+//! Request dispatch for the legacy dialect: who may request each action, and how the service handles it.
 //!
 //! | action                   | permitted for | answered by                              |
 //! |--------------------------|---------------|------------------------------------------|
@@ -21,7 +21,7 @@
 //! some account must be logged in.
 //!
 //! The original system let any connection act for any account. Requests with an empty name, or with that of an unknown
-//! account, still receive the same harmless answers.
+//! account, still receive the same answers, which have no effect.
 //!
 //! `delete_chats` is refused, because the original system never implemented it and closed the connection. A
 //! conversation belongs to both sides, so one side cannot delete it. Deleting only the own messages instead would
@@ -38,7 +38,7 @@ use super::answer::{Answer, ErrorText, Read};
 use super::job::LegacyJob;
 use super::pages::Pages;
 use super::places::Ambiguous;
-use super::who::Who;
+use super::who::LegacyLogin;
 use crate::service::passwords::is_digest;
 use crate::storage::query::people::Search;
 
@@ -65,7 +65,7 @@ pub(super) enum LegacyPlan<'r> {
 /// # Errors
 /// The text of a refusal, for the user.
 pub(super) fn plan<'r>(
-    who: Option<&Who>,
+    who: Option<&LegacyLogin>,
     pages: &Pages,
     request: &'r Request<'_>,
     signup_open: bool,
@@ -168,7 +168,7 @@ pub(super) fn plan<'r>(
 ///
 /// # Errors
 /// The text of a refusal, for the user.
-fn oneself<'w>(who: &'w Who, name: &str) -> Result<&'w Who, ErrorText> {
+fn oneself<'w>(who: &'w LegacyLogin, name: &str) -> Result<&'w LegacyLogin, ErrorText> {
     match name {
         "" => Err(text::MISSING_FIELDS.into()),
         name if *name == *who.name => Ok(who),
@@ -236,7 +236,12 @@ fn users_page<'r>(pattern: &str, exclude: &str, page: i64, per_page: i64) -> Res
     Ok(LegacyPlan::Job(LegacyJob::Users(Search { exclude: exclude.to_owned(), ..search })))
 }
 
-fn delete_messages<'r>(pages: &Pages, who: &Who, chat: &str, indices: &[i64]) -> Result<LegacyPlan<'r>, ErrorText> {
+fn delete_messages<'r>(
+    pages: &Pages,
+    who: &LegacyLogin,
+    chat: &str,
+    indices: &[i64],
+) -> Result<LegacyPlan<'r>, ErrorText> {
     let indices: Vec<usize> = indices
         .iter()
         .map(|&index| usize::try_from(index).map_err(|_| text::INDEX_NEGATIVE))

@@ -3,13 +3,13 @@
 
 use wire::legacy::text;
 use wire::limits::DEVICE_SEEN_MS;
-use wire::replication::command::{Command, Outcome, RULE_LEVEL_ENDS, Refusal};
+use wire::replication::command::{Command, Outcome, Refusal, VERSION_SESSION_DEVICES};
 
 use super::answer::{Account, Answer, ErrorText};
 use super::history::{View, history};
 use super::places::{Ambiguous, Page};
 use super::room::Form;
-use super::who::{By, Who};
+use super::who::{Credential, LegacyLogin};
 use crate::bridge::Origin;
 use crate::chat::resolve::canonical_id;
 use crate::chat::state::Lookup;
@@ -55,7 +55,7 @@ pub(super) enum LegacyJob {
         indices: Vec<usize>,
     },
     /// Encoded write of a session that has no device yet.
-    WriteOnceListed {
+    WriteWithDevice {
         command: Vec<u8>,
     },
 }
@@ -68,16 +68,16 @@ pub(in crate::service) struct LegacyDone {
     /// Change of the session.
     pub(super) update: LegacyUpdate,
     /// New login of the session, if the job has given it a device.
-    pub(super) listed: Option<Who>,
+    pub(super) with_device: Option<LegacyLogin>,
 }
 
 /// Change that a job makes to its session.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum LegacyUpdate {
     Nothing,
-    LoggedIn(Who),
+    LoggedIn(LegacyLogin),
     /// The account was created, and is logged in unless another account is.
-    SignedUp(Who),
+    SignedUp(LegacyLogin),
     LoggedOut,
     Shown {
         chat: String,
@@ -137,16 +137,16 @@ type Finished = Result<LegacyDone, Failure>;
 
 impl<C: Cluster> Backend<C> {
     /// Runs a job to its end. All jobs except sign-up and login need `who`.
-    pub(super) async fn run(self, job: LegacyJob, who: Option<Who>, form: Form) -> LegacyDone {
-        let mut listed = None;
+    pub(super) async fn run(self, job: LegacyJob, who: Option<LegacyLogin>, form: Form) -> LegacyDone {
+        let mut with_device = None;
         let finished = match (job, who) {
             (LegacyJob::Signup { username, nickname, password }, _) => self.signup(username, nickname, password).await,
             (LegacyJob::Login { username, password }, _) => self.login(username, password).await,
             (_, None) => Err(refused(text::LOG_IN_FIRST)),
-            (job, Some(who)) => match self.list(&who).await {
+            (job, Some(who)) => match self.ensure_device(&who).await {
                 Ok(found) => {
-                    listed = found;
-                    self.run_as(listed.as_ref().unwrap_or(&who), job, form).await
+                    with_device = found;
+                    self.run_as(with_device.as_ref().unwrap_or(&who), job, form).await
                 }
                 Err(failure) => Err(failure),
             },
@@ -157,10 +157,10 @@ impl<C: Cluster> Backend<C> {
             }
             Failure::Answered(answer) => answered(answer),
         });
-        LegacyDone { listed, ..done }
+        LegacyDone { with_device, ..done }
     }
 
-    async fn run_as(&self, who: &Who, job: LegacyJob, form: Form) -> Finished {
+    async fn run_as(&self, who: &LegacyLogin, job: LegacyJob, form: Form) -> Finished {
         match job {
             LegacyJob::Signup { .. } | LegacyJob::Login { .. } => Err(refused(text::REFUSED)),
             LegacyJob::DeleteAccount => self.delete_account(who).await,
@@ -186,7 +186,7 @@ impl<C: Cluster> Backend<C> {
             LegacyJob::StartChat { other } => self.start_chat(who, other).await,
             LegacyJob::Messages { chat, open } => self.messages(who, form, chat, open).await,
             LegacyJob::DeleteUnseen { chat, indices } => self.refuse_unseen(who, form, chat, indices).await,
-            LegacyJob::WriteOnceListed { command } => self.write_once_listed(who, command).await,
+            LegacyJob::WriteWithDevice { command } => self.write_with_device(who, command).await,
         }
     }
 
@@ -199,9 +199,9 @@ impl<C: Cluster> Backend<C> {
         let answer = Answer::of_write(&result);
         let Ok(Outcome::UserCreated { user }) = result else { return Ok(answered(answer)) };
         // A session that gets no device now gets one with its next request.
-        let by = By::Unconfirmed(password_digest(&hash));
-        let who = Who { id: user, name: username.into(), by };
-        let who = self.list(&who).await.ok().flatten().unwrap_or(who);
+        let by = Credential::Unconfirmed(password_digest(&hash));
+        let who = LegacyLogin { id: user, name: username.into(), by };
+        let who = self.ensure_device(&who).await.ok().flatten().unwrap_or(who);
         Ok(LegacyDone { update: LegacyUpdate::SignedUp(who), ..answered(answer) })
     }
 
@@ -212,8 +212,8 @@ impl<C: Cluster> Backend<C> {
         if account.name != username {
             return Err(refused(text::ExactSpelling(&account.name).to_string()));
         }
-        let by = By::Unconfirmed(password_digest(&account.password_hash));
-        let mut who = Who { id: account.id, name: account.name.into(), by };
+        let by = Credential::Unconfirmed(password_digest(&account.password_hash));
+        let mut who = LegacyLogin { id: account.id, name: account.name.into(), by };
         if !stale {
             let device = self.device_of(who.id, password_digest(&account.password_hash)).await;
             who.by = device.map_err(|failure| match failure {
@@ -228,21 +228,21 @@ impl<C: Cluster> Backend<C> {
     }
 
     /// Returns the login with a device, if it had none and a quorum answers.
-    async fn list(&self, who: &Who) -> Result<Option<Who>, Failure> {
-        let (By::Unconfirmed(password) | By::Password(password)) = who.by else { return Ok(None) };
-        if !who.wants_device(self.cluster.rules()) || self.cluster.barrier().await == Freshness::Stale {
+    async fn ensure_device(&self, who: &LegacyLogin) -> Result<Option<LegacyLogin>, Failure> {
+        let (Credential::Unconfirmed(password) | Credential::Password(password)) = who.by else { return Ok(None) };
+        if !who.wants_device(self.cluster.cluster_version()) || self.cluster.barrier().await == Freshness::Stale {
             return Ok(None);
         }
-        Ok(Some(Who { by: self.device_of(who.id, password).await?, ..who.clone() }))
+        Ok(Some(LegacyLogin { by: self.device_of(who.id, password).await?, ..who.clone() }))
     }
 
     /// Returns the device that stands for the user's legacy clients at the network of this request. If the device was
     /// in use lately, nothing is written.
-    async fn device_of(&self, user: u64, password: [u8; 32]) -> Result<By, Failure> {
-        if self.cluster.rules() < RULE_LEVEL_ENDS {
-            return Ok(By::Password(password));
+    async fn device_of(&self, user: u64, password: [u8; 32]) -> Result<Credential, Failure> {
+        if self.cluster.cluster_version() < VERSION_SESSION_DEVICES {
+            return Ok(Credential::Password(password));
         }
-        let name = place(self.origin);
+        let name = device_name(self.origin);
         let (wanted, now) = (name.clone(), self.clock.unix_ms());
         let known = self.queries.run(move |reader| {
             // All reads see one state. If the password has changed since its check, the device must not be used.
@@ -250,21 +250,21 @@ impl<C: Cluster> Backend<C> {
             Ok(reader.legacy_device(user, &wanted)?.filter(|known| current && now < known.seen_ms + DEVICE_SEEN_MS))
         });
         if let Some(known) = known.await? {
-            return Ok(By::Device(known.device));
+            return Ok(Credential::Device(known.device));
         }
         let device = new_device_id(self.entropy).map_err(|error| {
-            tracing::error!(%error, "the system has no random numbers");
+            tracing::error!(%error, "the system's random number generator failed");
             Failure::Answered(Answer::NotNow(text::READ_FAILED.into()))
         })?;
-        match self.write_with(user, password, &Command::EnterLegacy { user, device, name: &name }).await {
-            Ok(Outcome::DeviceAdded { device }) => Ok(By::Device(device)),
+        match self.write_with(user, password, &Command::LoginLegacy { user, device, name: &name }).await {
+            Ok(Outcome::DeviceAdded { device }) => Ok(Credential::Device(device)),
             Ok(Outcome::Refused(Refusal::PasswordChanged)) => Err(Failure::Ended(text::LOGGED_OUT)),
             Ok(Outcome::Refused(Refusal::NoSuchUser)) => Err(Failure::Ended(text::ACCOUNT_GONE)),
             result => Err(Failure::Answered(Answer::of_write(&result))),
         }
     }
 
-    async fn delete_account(&self, who: &Who) -> Finished {
+    async fn delete_account(&self, who: &LegacyLogin) -> Finished {
         refuse_unless_writable(who)?;
         let result = self.write_as(who.identity(), &Command::DeleteAccount { user: who.id }).await;
         let update = match &result {
@@ -279,7 +279,7 @@ impl<C: Cluster> Backend<C> {
         Ok(LegacyDone { update, ..answered(answer) })
     }
 
-    async fn delete_other(&self, who: &Who, name: String) -> Finished {
+    async fn delete_other(&self, who: &LegacyLogin, name: String) -> Finished {
         let not_you = text::NotYou(&who.name).to_string();
         let read = self.read(who.identity(), move |reader, _| Ok(reader.account(&name)?.is_some())).await?;
         if read.value {
@@ -290,7 +290,7 @@ impl<C: Cluster> Backend<C> {
 
     // ---- conversations and messages ----
 
-    async fn start_chat(&self, who: &Who, wanted: String) -> Finished {
+    async fn start_chat(&self, who: &LegacyLogin, wanted: String) -> Finished {
         let user = who.id;
         let read = self
             .read(who.identity(), move |reader, _| {
@@ -320,7 +320,7 @@ impl<C: Cluster> Backend<C> {
         Ok(LegacyDone { update, ..answered(Answer::Chat(chat_id)) })
     }
 
-    async fn messages(&self, who: &Who, form: Form, chat: String, open: Option<Page>) -> Finished {
+    async fn messages(&self, who: &LegacyLogin, form: Form, chat: String, open: Option<Page>) -> Finished {
         let (user, name, wanted) = (who.id, who.name.clone(), chat.clone());
         let read = self
             .read(who.identity(), move |reader, stale| {
@@ -331,20 +331,20 @@ impl<C: Cluster> Backend<C> {
         let shown = shown.ok_or_else(|| not_found(stale, text::NO_SUCH_CHAT))?;
         if let (Some(page), Some(upto)) = (&shown.page, shown.read_upto) {
             let mark = Command::MarkRead { user, conversation: page.conversation, upto };
-            // The reply waits for the mark, so that the client's next request finds the unread count lowered.
+            // The reply waits for the read receipt, so that the client's next request finds the unread count lowered.
             //
-            // If the mark cannot be stored, the messages are sent all the same, and count as unread once more.
+            // If the receipt cannot be stored, the messages are sent anyway, and count as unread once more.
             if let Ok(Err(error)) = tokio::time::timeout(STALE_AFTER, self.write_as(who.identity(), &mark)).await {
-                tracing::debug!(%error, "a read mark was not stored");
+                tracing::debug!(%error, "could not store a read receipt");
             }
         }
         let update = shown.page.map_or(LegacyUpdate::Nothing, |page| LegacyUpdate::Shown { chat, page });
         Ok(LegacyDone { update, ..answered(Answer::Messages(Read { value: shown.rows, stale })) })
     }
 
-    /// Answers a deletion from a client that has received no list from this node. Its places are those of another node's
+    /// Answers a deletion from a client that has received no list from this node. Its positions refer to another node's
     /// list, and may mean other messages here.
-    async fn refuse_unseen(&self, who: &Who, form: Form, chat: String, indices: Vec<usize>) -> Finished {
+    async fn refuse_unseen(&self, who: &LegacyLogin, form: Form, chat: String, indices: Vec<usize>) -> Finished {
         refuse_unless_writable(who)?;
         let (user, name) = (who.id, who.name.clone());
         let read = self
@@ -357,7 +357,7 @@ impl<C: Cluster> Backend<C> {
             return if read.stale { Err(unconfirmed()) } else { Ok(answered(Answer::Done)) };
         };
         match page.at(&indices) {
-            // Places after the end mean no message in any list.
+            // Positions past the end mean no message in any list.
             Ok(numbers) if numbers.is_empty() => Ok(answered(Answer::Done)),
             Ok(_) | Err(Ambiguous) => Err(refused(text::PLACE_AMBIGUOUS)),
         }
@@ -365,7 +365,7 @@ impl<C: Cluster> Backend<C> {
 
     // ---- steps that jobs share ----
 
-    async fn write_once_listed(&self, who: &Who, command: Vec<u8>) -> Finished {
+    async fn write_with_device(&self, who: &LegacyLogin, command: Vec<u8>) -> Finished {
         refuse_unless_writable(who)?;
         let command = postcard::from_bytes(&command).expect("it was encoded by this process");
         Ok(written(&self.write_for(who.identity(), &command).await))
@@ -373,11 +373,11 @@ impl<C: Cluster> Backend<C> {
 }
 
 /// Returns the name of the device that stands for all of a user's legacy clients at one network.
-pub(super) fn place(origin: Origin) -> String {
+pub(super) fn device_name(origin: Origin) -> String {
     format!("legacy client at {}", origin.network)
 }
 
-fn refuse_unless_writable(who: &Who) -> Result<(), Failure> {
+fn refuse_unless_writable(who: &LegacyLogin) -> Result<(), Failure> {
     if who.is_read_only() { Err(read_only()) } else { Ok(()) }
 }
 
@@ -398,7 +398,7 @@ pub(super) fn ends_session(result: &Result<Outcome, ProposeError>) -> bool {
 
 /// Creates a result that does not change the session.
 pub(super) fn answered(answer: Answer) -> LegacyDone {
-    LegacyDone { answer, update: LegacyUpdate::Nothing, listed: None }
+    LegacyDone { answer, update: LegacyUpdate::Nothing, with_device: None }
 }
 
 /// Result of the lookup of another user, for a new conversation.
@@ -411,5 +411,5 @@ enum OtherUser {
 /// Creates a job that gets a device for the session first, and then writes.
 pub(super) fn deferred(command: &Command<'_>) -> LegacyJob {
     let command = postcard::to_allocvec(command).expect("commands always encode into a growing buffer");
-    LegacyJob::WriteOnceListed { command }
+    LegacyJob::WriteWithDevice { command }
 }

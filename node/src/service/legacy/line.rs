@@ -5,9 +5,9 @@ use std::fmt;
 use serde::Serialize;
 use wire::legacy::reply::{ListedMessage, Placeholder};
 
-use super::room::{Item, Room};
+use super::room::{Item, ReplyBudget};
 
-/// Fewest bytes that a cut text may have. With less room the text waits for the next reply.
+/// Minimum bytes of a truncated text. With a smaller budget the text waits for the next reply.
 pub(super) const CUT_BYTES_MIN: usize = 200;
 
 /// Character at the end of a cut text.
@@ -18,16 +18,16 @@ const CUT_MARK: char = '…';
 #[serde(untagged)]
 pub(crate) enum PageRow {
     /// Message with its text, perhaps cut.
-    #[serde(serialize_with = "serialize_line")]
+    #[serde(serialize_with = "serialize_message_row")]
     Message(MessageRow),
     /// Placeholder for a message that is deleted or does not fit, or a notice.
     Placeholder(Placeholder<&'static str>),
 }
 
 impl PageRow {
-    pub(super) fn line(&self) -> Option<&MessageRow> {
+    pub(super) fn message_row(&self) -> Option<&MessageRow> {
         match self {
-            PageRow::Message(line) => Some(line),
+            PageRow::Message(message_row) => Some(message_row),
             PageRow::Placeholder(_) => None,
         }
     }
@@ -36,14 +36,14 @@ impl PageRow {
 impl Item for PageRow {
     fn text_len(&self) -> usize {
         match self {
-            PageRow::Message(line) => line.shown().text_len(),
+            PageRow::Message(message_row) => message_row.shown().text_len(),
             PageRow::Placeholder(placeholder) => placeholder.text_len(),
         }
     }
 }
 
-fn serialize_line<S: serde::Serializer>(line: &MessageRow, serializer: S) -> Result<S::Ok, S::Error> {
-    line.shown().serialize(serializer)
+fn serialize_message_row<S: serde::Serializer>(message_row: &MessageRow, serializer: S) -> Result<S::Ok, S::Error> {
+    message_row.shown().serialize(serializer)
 }
 
 /// Message as the reply shows it.
@@ -76,10 +76,10 @@ impl MessageRow {
         ListedMessage { id, sender, receiver, content, timestamp, read }
     }
 
-    /// Cuts the text to the room that is left, and takes that room. Returns `false` if there are fewer than
-    /// [`CUT_BYTES_MIN`] bytes left.
-    pub(super) fn cut_into(&mut self, room: &mut Room) -> bool {
-        if room.left() < CUT_BYTES_MIN {
+    /// Truncates the text to the remaining budget, and spends it. Returns `false` if fewer than [`CUT_BYTES_MIN`] bytes
+    /// are left.
+    pub(super) fn cut_into(&mut self, budget: &mut ReplyBudget) -> bool {
+        if budget.left() < CUT_BYTES_MIN {
             return false;
         }
         let ends: Vec<usize> = self.content.char_indices().map(|(at, _)| at).collect();
@@ -89,12 +89,12 @@ impl MessageRow {
             text
         };
         // A longer text never takes fewer bytes, so a binary search finds the longest that fits.
-        let fitting = ends.partition_point(|&end| room.fits(&self.showing(&cut(end))));
+        let fitting = ends.partition_point(|&end| budget.fits(&self.showing(&cut(end))));
         // The first entry of `ends` would leave only the mark, which is of no use.
         let Some(&end) = fitting.checked_sub(1).filter(|&last| last > 0).and_then(|last| ends.get(last)) else {
             return false;
         };
         self.content = cut(end);
-        room.take(&self.shown())
+        budget.take(&self.shown())
     }
 }

@@ -5,7 +5,7 @@
 //! * [`session`]: the order of requests and replies on one connection, and its login.
 //! * [`dispatch`]: what the service does for each action, and who may request it.
 //! * [`job`]: reads, logins, and writes that depend on a read.
-//! * [`places`]: what an open conversation page of a legacy client shows at each place, derived from what it was sent.
+//! * [`places`]: which message an open page of a legacy client shows at each position, derived from what it was sent.
 //! * [`pages`]: the pages of one client.
 //! * [`history`], [`room`]: content of replies, within the bytes that a legacy client can read.
 //! * [`mod@answer`], [`reply`]: answers, and their encoding.
@@ -57,9 +57,9 @@ use crate::raft::propose::ProposeError;
 /// Characters of a client's own name that the greeting repeats.
 const CLIENT_ID_CHARS_MAX: usize = 64;
 
-/// Reply that a session still owes its client.
+/// Reply that a session has yet to send.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Owed {
+pub(super) struct PendingReply {
     conn: ConnId,
     /// Number of the reply, see [`LegacySession::begin`].
     number: u64,
@@ -67,8 +67,8 @@ pub(super) struct Owed {
 
 /// State that all sessions of this dialect share.
 pub(super) struct Legacy<C> {
-    pub(super) work: Work<C, Owed, (Owed, LegacyDone)>,
-    /// Bytes of requests that wait for their turn, over all sessions.
+    pub(super) work: Work<C, PendingReply, (PendingReply, LegacyDone)>,
+    /// Bytes of queued requests, over all sessions.
     waiting_bytes: usize,
 }
 
@@ -82,8 +82,8 @@ impl<C: Cluster> Legacy<C> {
             self.begin_frame(session, frame);
             self.flush(session);
         } else {
-            let room = SERVICE_QUEUE_BYTES_MAX.saturating_sub(self.waiting_bytes);
-            self.waiting_bytes += session.keep(frame, room);
+            let budget = SERVICE_QUEUE_BYTES_MAX.saturating_sub(self.waiting_bytes);
+            self.waiting_bytes += session.keep(frame, budget);
         }
     }
 
@@ -97,13 +97,13 @@ impl<C: Cluster> Legacy<C> {
         self.waiting_bytes -= session.waiting_bytes();
     }
 
-    /// Handles the outcome of a write, and sends the replies whose turn it is.
+    /// Handles the outcome of a write, and sends the replies that are next in order.
     pub(super) fn written(&mut self, sessions: &mut Sessions, write: u64, result: &Result<Outcome, ProposeError>) {
-        let Some(Owed { conn, number }) = self.work.written(write) else { return };
+        let Some(PendingReply { conn, number }) = self.work.written(write) else { return };
         let Some(session) = sessions.legacy(conn) else { return };
         session.writes -= 1;
         if session.writes == 0 && session.pages.any() {
-            session.pages.go_on(self.work.now());
+            session.pages.end_wait(self.work.now());
         }
         if job::ends_session(result) {
             session.change_identity(None);
@@ -112,14 +112,19 @@ impl<C: Cluster> Legacy<C> {
         self.proceed(session);
     }
 
-    /// Handles the result of a job: changes the session and sends the replies whose turn it is.
-    pub(super) fn job_done(&mut self, sessions: &mut Sessions, ended: (Owed, LegacyDone), held: Option<AnswerMemory>) {
-        let (Owed { conn, number }, done) = ended;
+    /// Handles the result of a job: changes the session and sends the replies that are next in order.
+    pub(super) fn job_done(
+        &mut self,
+        sessions: &mut Sessions,
+        ended: (PendingReply, LegacyDone),
+        held: Option<AnswerMemory>,
+    ) {
+        let (PendingReply { conn, number }, done) = ended;
         let Some(session) = sessions.legacy(conn) else { return };
         session.busy = false;
-        session.client.asking = None;
-        if done.listed.is_some() {
-            session.who = done.listed;
+        session.client.connected = None;
+        if done.with_device.is_some() {
+            session.who = done.with_device;
         }
         match done.update {
             LegacyUpdate::Nothing => {}
@@ -147,7 +152,7 @@ impl<C: Cluster> Legacy<C> {
                     self.waiting_bytes -= frame.len();
                     self.begin_frame(session, &mut frame);
                 }
-                Waiting::Crowded => {
+                Waiting::Dropped => {
                     let reply = reply::encode(session.client.codec, &Answer::NotNow(text::BUSY.into()));
                     answer(session, reply);
                 }
@@ -170,14 +175,14 @@ impl<C: Cluster> Legacy<C> {
     }
 
     fn request(&mut self, session: &mut LegacySession, request: &Request<'_>) {
-        let (mut spare, policy) = (String::new(), self.work.backend.allowances.policy());
+        let (mut spare, policy) = (String::new(), self.work.backend.rate_limits.policy());
         match dispatch::plan(session.who.as_ref(), &session.pages, request, policy.signup_open, &mut spare) {
             Err(text) => answer(session, reply::encode(session.client.codec, &Answer::Refused(text))),
             Ok(LegacyPlan::Answer(found)) => answer(session, reply::encode(session.client.codec, &found)),
             Ok(LegacyPlan::Write(command)) => {
                 session.pages.before(&command);
                 match &session.who {
-                    Some(who) if !who.wants_device(self.work.backend.cluster.rules()) => {
+                    Some(who) if !who.wants_device(self.work.backend.cluster.cluster_version()) => {
                         let who = who.identity();
                         self.write(session, who, &command);
                     }
@@ -189,16 +194,16 @@ impl<C: Cluster> Legacy<C> {
     }
 
     fn write(&mut self, session: &mut LegacySession, who: Identity, command: &Command<'_>) {
-        let owed = Owed { conn: session.client.conn, number: session.begin() };
+        let pending = PendingReply { conn: session.client.conn, number: session.begin() };
         let admitted = self.work.backend.admit(who.user, command);
-        match admitted.and_then(|()| self.work.submit(who, command, owed)) {
+        match admitted.and_then(|()| self.work.submit(who, command, pending)) {
             Ok(()) => {
                 session.writes += 1;
                 if session.pages.any() {
                     session.pages.wait(self.work.now());
                 }
             }
-            Err(error) => session.finish(owed.number, reply::encode(session.client.codec, &Answer::from(&error))),
+            Err(error) => session.finish(pending.number, reply::encode(session.client.codec, &Answer::from(&error))),
         }
     }
 
@@ -218,17 +223,17 @@ impl<C: Cluster> Legacy<C> {
             *open = session.pages.open_page(chat, self.work.now());
         }
         let hashes = matches!(job, LegacyJob::Login { .. } | LegacyJob::Signup { .. });
-        let (owed, who) = (Owed { conn: session.client.conn, number }, session.who.clone());
+        let (pending, who) = (PendingReply { conn: session.client.conn, number }, session.who.clone());
         let form = Form::Socket(session.client.codec);
         self.work.spawn(&mut session.client, hashes, LEGACY_REPLY_BYTES_MAX, move |backend| async move {
             match backend {
-                Ok(backend) => (owed, backend.run(job, who, form).await),
-                Err(Busy) => (owed, job::answered(Answer::NotNow(text::BUSY.into()))),
+                Ok(backend) => (pending, backend.run(job, who, form).await),
+                Err(Busy) => (pending, job::answered(Answer::NotNow(text::BUSY.into()))),
             }
         });
     }
 
-    /// Sends the replies whose turn it is.
+    /// Sends the replies that are next in order.
     fn flush(&mut self, session: &mut LegacySession) {
         while let Some(((bytes, held), close)) = session.ready() {
             let reply = Outgoing::reply(session.client.conn, bytes).holding(held).closing(close);

@@ -70,9 +70,9 @@ impl Pages {
         }
     }
 
-    /// Number of places that all pages together remember.
-    pub(super) fn places(&self) -> usize {
-        self.0.iter().map(|known| known.page.places()).sum()
+    /// Number of positions that all pages together remember.
+    pub(super) fn positions(&self) -> usize {
+        self.0.iter().map(|known| known.page.positions()).sum()
     }
 
     /// Whether there is any page.
@@ -88,7 +88,7 @@ impl Pages {
     }
 
     /// Ends the waiting of pages after the last write was answered.
-    pub(super) fn go_on(&mut self, now: Instant) {
+    pub(super) fn end_wait(&mut self, now: Instant) {
         for known in self.0.iter_mut().filter(|known| known.state == PageState::Waiting) {
             known.state = PageState::Answered(now);
         }
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_are_remembered_up_to_a_bound() {
+    fn cached_pages_are_bounded() {
         let mut pages = Pages::default();
         let now = Clock::system().monotonic();
         for chat in 0..PAGES_KEPT_MAX as u64 {
@@ -131,20 +131,20 @@ mod tests {
     }
 
     #[test]
-    fn a_page_is_open_until_it_falls_silent() {
+    fn page_closes_after_the_idle_timeout() {
         let mut pages = Pages::default();
         let start = Clock::system().monotonic();
         let after = |seconds| start + Duration::from_secs(seconds);
         pages.remember("a", page(1), start);
         assert_eq!(pages.open_page("a", after(5)), Some(page(1)));
         assert_eq!(pages.open_page("a", after(6)), None);
-        assert_eq!(pages.page("a"), Some(&page(1)), "its places still count");
+        assert_eq!(pages.page("a"), Some(&page(1)), "its positions still count");
 
         // A long write does not close an open page, but a page that was closed before stays closed.
         pages.remember("b", page(2), after(3));
         pages.wait(after(7));
         assert_eq!(pages.open_page("b", after(17)), Some(page(2)));
-        pages.go_on(after(17));
+        pages.end_wait(after(17));
         assert_eq!(pages.open_page("b", after(18)), Some(page(2)));
         assert_eq!(pages.open_page("a", after(18)), None);
         pages.close_page("b");

@@ -1,24 +1,24 @@
-//! One conversation page of a legacy client, as far as the server can know it. The server remembers the message at each
-//! place of the last list, and in each row on the screen.
+//! The server's model of one conversation page of a legacy client: the message at each position of the last list, and
+//! in each row on the screen.
 //!
-//! A legacy page sends a request every second, shows `list[count:]`, remembers the count, and names messages for
-//! deletion by place. A list of only those messages that fit would not grow, so new messages would never appear. Nor
-//! would it keep its places, so the wrong message would be deleted. Therefore an open page follows these rules:
+//! A legacy page polls every second, shows `list[count:]`, remembers the count, and names messages for deletion by
+//! position. A list of only those messages that fit would not grow, so new messages would never appear. Its positions
+//! would also shift, so the wrong message would be deleted. An open page therefore follows these rules:
 //!
-//! * A place keeps its message, even when somebody else deletes it. Only messages that the page itself has deleted
+//! * A position keeps its message, even when somebody else deletes it. Only messages that the page itself has deleted
 //!   leave the list, as in the original system.
-//! * New messages are appended. Older ones that do not fit any more are replaced by placeholders.
+//! * New messages are appended. Older ones that no longer fit are replaced by placeholders.
 //! * When not even placeholders fit, the list is replaced by a shorter one. Pages that also remember a smaller count
-//!   continue by themselves. Others have received a notice before, in front of the last row, to open the conversation
-//!   again.
-//! * After such a replacement a place may mean two messages, that of the row or that of the list. A deletion of such a
-//!   place is refused.
+//!   continue by themselves. Others have already received a notice, in front of the last row, to reopen the
+//!   conversation.
+//! * After such a replacement a position may mean two messages, that of the row or that of the list. A deletion at such
+//!   a position is refused.
 //!
 //! Reasons and rejected designs are in docs/adr/0007-legacy-message-polling.md.
 
 use crate::limits::PAGE_ROWS_MAX;
 
-/// Content of one place: the number of a message, or `None` for a placeholder or notice.
+/// Content of one position: the number of a message, or `None` for a placeholder or notice.
 pub(super) type Slot = Option<u64>;
 
 /// Content of one page.
@@ -40,7 +40,7 @@ pub(super) struct Page {
     asked: Vec<u64>,
 }
 
-/// Error: a place could mean two different messages.
+/// Error: a position could mean two different messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Ambiguous;
 
@@ -58,8 +58,8 @@ impl Page {
         }
     }
 
-    /// Number of places that the server remembers for this page.
-    pub(super) fn places(&self) -> usize {
+    /// Number of positions that the server remembers for this page.
+    pub(super) fn positions(&self) -> usize {
         self.list.len() + self.rows.as_ref().map_or(0, Vec::len)
     }
 
@@ -124,7 +124,7 @@ impl Page {
         &self.asked
     }
 
-    /// Removes the places of deleted messages, before the next list is sent. `gone` holds those of the requested
+    /// Removes the positions of deleted messages, before the next list is sent. `gone` holds those of the requested
     /// deletions that were carried out.
     pub(super) fn close_up(&mut self, gone: &[u64]) {
         let stays = |slot: &Slot| !slot.is_some_and(|number| gone.contains(&number));
@@ -135,21 +135,21 @@ impl Page {
         self.asked.clear();
     }
 
-    /// Returns the messages at these places. Places without a message, such as those after the end, are skipped, as in
-    /// the original system.
+    /// Returns the messages at these positions. Positions without a message, such as those past the end, are skipped,
+    /// as in the original system.
     ///
     /// # Errors
-    /// [`Ambiguous`] when a place could mean two messages. The list and the rows may differ. After a deletion, the rows
-    /// on the screen may have moved up or not.
-    pub(super) fn at(&self, places: &[usize]) -> Result<Vec<u64>, Ambiguous> {
+    /// [`Ambiguous`] when a position could mean two messages. The list and the rows may differ. After a deletion, the
+    /// rows on the screen may have moved up or not.
+    pub(super) fn at(&self, positions: &[usize]) -> Result<Vec<u64>, Ambiguous> {
         let readings = [Some(&self.list), self.rows.as_ref()];
         let mut numbers = Vec::new();
-        for &place in places {
+        for &position in positions {
             let mut meant = None;
             for slots in readings.into_iter().flatten() {
                 let mut closed_up =
                     slots.iter().filter(|slot| !slot.is_some_and(|number| self.asked.contains(&number)));
-                for slot in [slots.get(place), closed_up.nth(place)].into_iter().flatten() {
+                for slot in [slots.get(position), closed_up.nth(position)].into_iter().flatten() {
                     if *meant.get_or_insert(slot) != slot {
                         return Err(Ambiguous);
                     }
@@ -166,20 +166,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_stay_until_the_page_itself_deletes() {
+    fn positions_are_stable_until_the_page_itself_deletes() {
         let mut page = Page::opened(1, vec![4, 6, 7]);
         page.append(9);
         assert_eq!(page.at(&[0, 3, 4, usize::MAX]), Ok(vec![4, 9]));
         page.ask_deletion(&[6, 6]);
         assert_eq!(page.at(&[0]), Ok(vec![4]));
         assert_eq!(page.at(&[2]), Err(Ambiguous), "7, or 9 if the row of 6 is gone on the screen");
-        assert_eq!(page.at(&[3]), Ok(vec![9]), "there can be no such place but in the list");
+        assert_eq!(page.at(&[3]), Ok(vec![9]), "only the list has this position");
         page.close_up(&[6]);
         assert_eq!((page.at(&[1, 2, 3]), page.asked()), (Ok(vec![7, 9]), &[][..]));
     }
 
     #[test]
-    fn after_a_fresh_start_only_places_that_can_mean_one_message_are_taken() {
+    fn ambiguous_positions_are_rejected_after_a_restart() {
         let mut page = Page::opened(1, (1..=5).collect());
         page.append_notice();
         page.restart(vec![4, 5, 6]);

@@ -10,7 +10,7 @@ use wire::legacy::text;
 
 use super::answer::{Account, Answer, Read};
 use super::names::shown_name;
-use super::room::{Form, Room};
+use super::room::{Form, ReplyBudget};
 use crate::storage::query::ChatSummary;
 
 /// Encodes an answer, with as many items of a list as fit.
@@ -40,7 +40,7 @@ pub(super) fn encode(codec: Codec, answer: &Answer) -> Vec<u8> {
         Answer::Chats(Read { value, stale }) => chats(codec, value, *stale),
         Answer::Names(Read { value, stale }) => {
             let nothing: [&String; 0] = [];
-            let fitting = Room::beside(Form::Socket(codec), &users_reply(nothing.iter(), *stale)).fill(value);
+            let fitting = ReplyBudget::beside(Form::Socket(codec), &users_reply(nothing.iter(), *stale)).fill(value);
             bytes(codec, &users_reply(fitting.iter(), *stale))
         }
         // The read has already chosen as many messages as fit, because only messages in the reply are marked as read.
@@ -81,7 +81,7 @@ fn chats(codec: Codec, chats: &[ChatSummary], stale: bool) -> Vec<u8> {
         unread_count: i64::from(count(chat.unread)),
     });
     let nothing: [Chat<&str>; 0] = [];
-    let fitting = Room::beside(Form::Socket(codec), &chats_reply(nothing.iter(), stale)).fill(items);
+    let fitting = ReplyBudget::beside(Form::Socket(codec), &chats_reply(nothing.iter(), stale)).fill(items);
     bytes(codec, &chats_reply(fitting.iter(), stale))
 }
 

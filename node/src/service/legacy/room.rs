@@ -1,4 +1,4 @@
-//! Calculation of how many items fit into a reply.
+//! The byte budget of a legacy reply, which decides how many list items fit.
 
 use serde::Serialize;
 use wire::codec::Codec;
@@ -88,9 +88,9 @@ impl Item for &String {
     }
 }
 
-/// Room in a reply for the items of its list.
+/// Bytes available in a reply for the items of its list.
 #[derive(Debug)]
-pub(crate) struct Room {
+pub(crate) struct ReplyBudget {
     form: Form,
     left: usize,
     /// Number of items taken. Each but the first has a separator before it.
@@ -98,20 +98,20 @@ pub(crate) struct Room {
     whole: usize,
 }
 
-impl Room {
-    /// Returns the room that `reply` leaves for its list, which must still be empty.
-    pub(super) fn beside<T: Serialize>(form: Form, reply: &T) -> Room {
+impl ReplyBudget {
+    /// Returns the budget that `reply` leaves for its list, which must still be empty.
+    pub(super) fn beside<T: Serialize>(form: Form, reply: &T) -> ReplyBudget {
         let taken = match form {
             Form::Socket(codec) => encoded_len(codec, reply),
             Form::Call => 0,
         };
         let left = form.bytes_max().saturating_sub(taken);
-        Room { form, left, items: 0, whole: left }
+        ReplyBudget { form, left, items: 0, whole: left }
     }
 
-    /// Returns the room in the reply to a call.
-    pub(crate) fn of_call() -> Room {
-        Room::beside(Form::Call, &())
+    /// Returns the budget of the reply to a gRPC call.
+    pub(crate) fn of_call() -> ReplyBudget {
+        ReplyBudget::beside(Form::Call, &())
     }
 
     /// Whether an item fits after those taken so far.
@@ -119,7 +119,7 @@ impl Room {
         self.needed(item) <= self.left
     }
 
-    /// Takes the room for an item. Returns `false` if it does not fit.
+    /// Spends budget on an item. Returns `false` if it does not fit.
     pub(super) fn take<T: Item>(&mut self, item: &T) -> bool {
         let Some(left) = self.left.checked_sub(self.needed(item)) else { return false };
         self.left = left;
@@ -127,7 +127,7 @@ impl Room {
         true
     }
 
-    /// Releases the room of an item that was taken.
+    /// Refunds the budget of an item that was taken.
     pub(super) fn put_back<T: Item>(&mut self, item: &T) {
         self.items -= 1;
         self.left += self.needed(item);

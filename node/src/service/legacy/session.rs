@@ -21,7 +21,7 @@ use wire::session::server::Identity;
 
 use super::job::LegacyJob;
 use super::pages::Pages;
-use super::who::Who;
+use super::who::LegacyLogin;
 use crate::bridge::AnswerMemory;
 use crate::limits::SESSION_QUEUE_BYTES_MAX;
 use crate::service::work::Client;
@@ -37,13 +37,13 @@ pub(super) enum Stage {
     Ending,
 }
 
-/// Input that has to wait for its turn.
+/// Queued input.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Waiting {
     /// Undecoded frame of a request.
     Frame(Vec<u8>),
-    /// Place of a request that was dropped because the queue was full, and is answered as busy.
-    Crowded,
+    /// Stand-in for a request that was dropped because the queue was full. It is answered as busy, in order.
+    Dropped,
     /// Error for bytes that are no request. Nothing follows them.
     Malformed(DecodeError),
 }
@@ -56,12 +56,12 @@ pub(super) type Reply = (Vec<u8>, Option<AnswerMemory>);
 pub(in crate::service) struct LegacySession {
     pub(in crate::service) client: Client,
     pub(super) stage: Stage,
-    pub(super) who: Option<Who>,
-    /// Number of writes that are under way.
+    pub(super) who: Option<LegacyLogin>,
+    /// Number of writes in flight.
     pub(super) writes: usize,
     /// Job that waits for these writes, with the number of its reply.
     pub(super) parked: Option<Box<(u64, LegacyJob)>>,
-    /// Whether a job is under way.
+    /// Whether a job is running.
     pub(super) busy: bool,
     waiting: VecDeque<Waiting>,
     waiting_bytes: usize,
@@ -101,12 +101,12 @@ impl LegacySession {
         !self.waiting.is_empty()
     }
 
-    /// Keeps a request for later. `room` is the number of bytes that all connections together may still keep. Returns
-    /// the number of bytes that were taken.
-    pub(super) fn keep(&mut self, frame: &[u8], room: usize) -> usize {
-        let allowed = SESSION_QUEUE_BYTES_MAX.saturating_sub(self.waiting_bytes).min(room);
+    /// Queues a request. `budget` is the number of bytes that all connections together may still queue. Returns the
+    /// number of bytes that were taken.
+    pub(super) fn keep(&mut self, frame: &[u8], budget: usize) -> usize {
+        let allowed = SESSION_QUEUE_BYTES_MAX.saturating_sub(self.waiting_bytes).min(budget);
         if frame.len() > allowed {
-            self.waiting.push_back(Waiting::Crowded);
+            self.waiting.push_back(Waiting::Dropped);
             return 0;
         }
         self.waiting.push_back(Waiting::Frame(frame.to_vec()));
@@ -154,13 +154,13 @@ impl LegacySession {
 
     /// Adds the reply with this number, and the memory that is reserved for it.
     pub(super) fn finish_with(&mut self, number: u64, reply: Vec<u8>, held: Option<AnswerMemory>) {
-        let place = number.checked_sub(self.first_reply).and_then(|place| usize::try_from(place).ok());
-        if let Some(slot) = place.and_then(|place| self.replies.get_mut(place)) {
+        let position = number.checked_sub(self.first_reply).and_then(|position| usize::try_from(position).ok());
+        if let Some(slot) = position.and_then(|position| self.replies.get_mut(position)) {
             *slot = Some((reply, held));
         }
     }
 
-    /// Takes the next reply if its turn has come. The flag marks the last reply of the connection.
+    /// Takes the next reply in order, if it is ready. The flag marks the last reply of the connection.
     pub(super) fn ready(&mut self) -> Option<(Reply, bool)> {
         let reply = self.replies.front_mut()?.take()?;
         self.replies.pop_front();
@@ -175,11 +175,11 @@ impl LegacySession {
 
     /// Account and device that are logged in on the connection.
     pub(in crate::service) fn identity(&self) -> Option<Identity> {
-        self.who.as_ref().map(Who::identity)
+        self.who.as_ref().map(LegacyLogin::identity)
     }
 
     /// Sets the login of the connection. Another account must not see the pages of the one before.
-    pub(super) fn change_identity(&mut self, who: Option<Who>) {
+    pub(super) fn change_identity(&mut self, who: Option<LegacyLogin>) {
         if self.who.as_ref().map(|who| who.id) != who.as_ref().map(|who| who.id) {
             self.pages = Pages::default();
         }
@@ -195,7 +195,7 @@ mod tests {
     use crate::bridge::{ConnId, Origin};
     use crate::env::Clock;
     use crate::service::legacy::places::Page;
-    use crate::service::legacy::who::By;
+    use crate::service::legacy::who::Credential;
 
     fn new_session() -> LegacySession {
         let conn = ConnId { slot: 0, generation: 0 };
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_is_bounded_and_keeps_its_place() {
+    fn request_queue_is_bounded_and_keeps_its_order() {
         let mut session = new_session();
         session.busy = true;
         assert_eq!(session.keep(b"one", 100), 3);
@@ -240,17 +240,17 @@ mod tests {
         session.busy = false;
         assert_eq!(session.waiting_bytes(), 6);
         assert_eq!(session.next(), Some(Waiting::Frame(b"one".to_vec())));
-        assert_eq!(session.next(), Some(Waiting::Crowded));
-        assert_eq!(session.next(), Some(Waiting::Crowded));
+        assert_eq!(session.next(), Some(Waiting::Dropped));
+        assert_eq!(session.next(), Some(Waiting::Dropped));
         assert_eq!(session.next(), Some(Waiting::Frame(b"two".to_vec())));
         assert_eq!((session.next(), session.waiting_bytes()), (None, 0));
     }
 
     #[test]
-    fn what_was_shown_to_one_is_not_known_to_the_next() {
+    fn switching_accounts_clears_the_pages() {
         let mut session = new_session();
         let (shown, now) = (Page::opened(1, vec![1]), Clock::system().monotonic());
-        let who = |id| Some(Who { id, name: "x".into(), by: By::Device(id) });
+        let who = |id| Some(LegacyLogin { id, name: "x".into(), by: Credential::Device(id) });
         session.change_identity(who(1));
         session.pages.remember("0", shown.clone(), now);
         session.change_identity(who(1));

@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moments_are_shown_in_utc() {
+    fn formats_timestamps_in_utc() {
         let table = [
             (0, "1970-01-01T00:00:00.000000"),
             (951_782_399_999, "2000-02-28T23:59:59.999000"),

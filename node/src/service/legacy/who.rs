@@ -1,24 +1,24 @@
-//! Account that a legacy client acts for, and the proof that permits it.
+//! The login of a legacy client: its account and credential.
 
 use std::sync::Arc;
 
-use wire::replication::command::RULE_LEVEL_ENDS;
+use wire::replication::command::VERSION_SESSION_DEVICES;
 use wire::session::server::Identity;
 
 /// Login of a legacy client.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Who {
+pub(super) struct LegacyLogin {
     /// Id of the account.
     pub(super) id: u64,
     /// User name of the account, as it is stored.
     pub(super) name: Arc<str>,
-    /// Proof that permits the client to act for the account.
-    pub(super) by: By,
+    /// Credential that authorizes the client to act for the account.
+    pub(super) by: Credential,
 }
 
-/// Proof that permits a session to act for its account.
+/// Credential that authorizes a session to act for its account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum By {
+pub(super) enum Credential {
     /// Device of the session, valid until it is logged out.
     Device(u64),
     /// Digest ([`password_digest`](crate::service::entitled::password_digest)) of the password hash, checked without a
@@ -31,24 +31,24 @@ pub(super) enum By {
     Password([u8; 32]),
 }
 
-impl Who {
+impl LegacyLogin {
     /// Identity of the session for reads and writes; device 0 if there is none.
     pub(super) fn identity(&self) -> Identity {
-        let device = if let By::Device(device) = self.by { device } else { 0 };
+        let device = if let Credential::Device(device) = self.by { device } else { 0 };
         Identity { user: self.id, device, read_only: self.is_read_only() }
     }
 
     /// Whether the session may only read until a quorum answers.
     pub(super) fn is_read_only(&self) -> bool {
-        matches!(self.by, By::Unconfirmed(_))
+        matches!(self.by, Credential::Unconfirmed(_))
     }
 
     /// Whether the session must get a device before its next request.
-    pub(super) fn wants_device(&self, rules: u16) -> bool {
+    pub(super) fn wants_device(&self, cluster_version: u16) -> bool {
         match self.by {
-            By::Device(_) => false,
-            By::Unconfirmed(_) => true,
-            By::Password(_) => rules >= RULE_LEVEL_ENDS,
+            Credential::Device(_) => false,
+            Credential::Unconfirmed(_) => true,
+            Credential::Password(_) => cluster_version >= VERSION_SESSION_DEVICES,
         }
     }
 }

@@ -5,7 +5,7 @@ use super::*;
 const HASHED: &str = "A password is sent as 64 lowercase hexadecimal digits, its SHA-256, and never in clear.";
 
 #[test]
-fn accounts_are_made_and_proven_as_the_original_did() {
+fn signup_and_login_match_the_original_server() {
     run(async {
         let mut server = Server::start().await;
         let client = server.connect(Codec::Json).await;
@@ -83,11 +83,11 @@ fn accounts_are_made_and_proven_as_the_original_did() {
 }
 
 #[test]
-fn every_other_action_needs_a_login_and_ones_own_name() {
+fn other_actions_require_a_login_as_the_named_account() {
     run(async {
         let mut server = Server::start().await;
         let bob = server.join("bob").await;
-        let stranger = server.connect(Codec::Json).await;
+        let anonymous = server.connect(Codec::Json).await;
         let requests = [
             json!({"action": "delete_user", "username": "alice"}),
             json!({"action": "get_chats", "user_id": "alice"}),
@@ -102,23 +102,23 @@ fn every_other_action_needs_a_login_and_ones_own_name() {
         ];
         server.join("alice").await;
         for request in requests {
-            let reply = server.ask(stranger, request.clone()).await;
+            let reply = server.ask(anonymous, request.clone()).await;
             assert_eq!(reply, refused("Please log in first."), "{request}");
             let reply = server.ask(bob, request.clone()).await;
             assert_eq!(reply, refused("You are logged in as 'bob'; this can only be done for oneself."), "{request}");
         }
         let all = json!({"action": "get_all_users"});
-        assert_eq!(server.ask(stranger, all.clone()).await, refused("Please log in first."));
+        assert_eq!(server.ask(anonymous, all.clone()).await, refused("Please log in first."));
         let users = json!({"success": true, "users": ["alice", "bob"], "error_message": ""});
         assert_eq!(server.ask(bob, all).await, users);
         for nonsense in [json!({"action": "dance"}), json!({}), json!({"action": null}), json!({"action": [1]})] {
-            assert_eq!(server.ask(stranger, nonsense).await, refused("Invalid action"));
+            assert_eq!(server.ask(anonymous, nonsense).await, refused("Invalid action"));
         }
     });
 }
 
 #[test]
-fn a_signup_logs_in_only_where_nobody_is() {
+fn signup_logs_in_only_an_unauthenticated_connection() {
     run(async {
         let mut server = Server::start().await;
         let alice = server.join("alice").await;
@@ -136,7 +136,7 @@ fn a_signup_logs_in_only_where_nobody_is() {
 }
 
 #[test]
-fn an_account_is_deleted_by_its_owner_and_its_name_rests() {
+fn owner_deletes_an_account_and_its_name_stays_reserved() {
     run(async {
         let mut server = Server::start().await;
         let (alice, bob) = (server.join("alice").await, server.join("bob").await);
@@ -179,7 +179,7 @@ fn a_write_of_a_deleted_account_logs_out_too() {
 }
 
 #[test]
-fn a_closed_server_takes_no_new_accounts() {
+fn closed_signup_rejects_new_accounts() {
     run(async {
         let mut server = Server::start_with(false).await;
         let client = server.connect(Codec::Json).await;

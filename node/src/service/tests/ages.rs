@@ -1,4 +1,4 @@
-//! Old messages are deleted, if the operators want that.
+//! Tests of message retention.
 
 use std::time::Duration;
 
@@ -11,12 +11,12 @@ use crate::env::{Clock, Entropy};
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 #[test]
-fn messages_are_deleted_when_two_clocks_call_them_old() {
+fn retention_deletes_only_what_expired_by_both_clocks() {
     run(async {
         let server = Server::start().await;
         let later = START_MS + 40 * DAY.as_millis() as u64;
         let path = server.directory.path().join("state.db");
-        let backend = backend(&server.cluster, &path, Clock::by_hand(later), Entropy::seeded(1));
+        let backend = backend(&server.cluster, &path, Clock::manual(later), Entropy::seeded(1));
         let say = async |text| drop(backend.write(&Command::SendTo { user: 1, username: "bob", text }).await.unwrap());
         for username in ["alice", "bob"] {
             backend.write(&Command::Signup { username, nickname: username, password_hash: "" }).await.unwrap();
@@ -25,11 +25,11 @@ fn messages_are_deleted_when_two_clocks_call_them_old() {
         say("old too").await;
         let mut after = 0;
         // The leader's clock, which stamps the entries, still stands at the beginning.
-        assert!(!ages::look(&backend, 30 * DAY, &mut after).await);
+        assert!(!ages::delete_batch(&backend, 30 * DAY, &mut after).await);
         assert_eq!((server.texts(1).len(), after), (2, 0));
         server.with(|inner| inner.machine.later_than(later));
         say("new").await;
-        assert!(!ages::look(&backend, 30 * DAY, &mut after).await);
+        assert!(!ages::delete_batch(&backend, 30 * DAY, &mut after).await);
         assert_eq!(server.texts(1), ["new"]);
         assert!(after > 0, "deleted messages are not looked at again");
     });

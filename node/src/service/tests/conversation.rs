@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn two_people_talk() {
+fn two_users_exchange_messages() {
     run(async {
         let mut server = Server::start().await;
         let (alice, bob) = (server.join("alice").await, server.join("bob").await);
@@ -81,7 +81,7 @@ fn chats_are_listed_newest_first_and_notebooks_not_at_all() {
 }
 
 #[test]
-fn what_is_not_ones_own_chat_is_refused_in_words() {
+fn access_to_a_foreign_chat_is_refused_with_an_error() {
     run(async {
         let mut server = Server::start().await;
         let (alice, _bob) = (server.join("alice").await, server.join("bob").await);
@@ -108,7 +108,7 @@ fn what_is_not_ones_own_chat_is_refused_in_words() {
 }
 
 #[test]
-fn names_with_underscores_do_not_meet_in_one_chat() {
+fn names_with_underscores_do_not_collide_in_chat_ids() {
     run(async {
         let mut server = Server::start().await;
         let (a_b, c) = (server.join("a_b").await, server.join("c").await);
@@ -126,7 +126,7 @@ fn names_with_underscores_do_not_meet_in_one_chat() {
 }
 
 #[test]
-fn messages_are_deleted_by_their_place_in_the_list_last_shown() {
+fn messages_are_deleted_by_position_in_the_last_list() {
     run(async {
         let mut server = Server::start().await;
         let (alice, bob) = (server.join("alice").await, server.join("bob").await);
@@ -137,7 +137,7 @@ fn messages_are_deleted_by_their_place_in_the_list_last_shown() {
         let delete = |indices: Value| json!({"action": "delete_messages", "chat_id": "alice_bob", "message_indices": indices, "current_user": "alice"});
         let shown = server.messages(alice, "alice", "alice_bob").await;
         assert_eq!(contents(&shown), ["m0", "m1", "m2", "m3", "m4", "m5"]);
-        // A message that arrives between the list and the deletion does not move the places.
+        // A message that arrives between the list and the deletion does not shift the positions.
         server.say(bob, "bob", "alice_bob", "m6").await;
         assert_eq!(server.ask(alice, delete(json!([0, 2, 99]))).await, done());
         let shown = server.messages(alice, "alice", "alice_bob").await;
@@ -152,7 +152,7 @@ fn messages_are_deleted_by_their_place_in_the_list_last_shown() {
         assert_eq!(server.ask(alice, delete(Value::Null)).await, refused("Missing required fields."));
         assert_eq!(server.ask(alice, delete(json!([]))).await, done());
 
-        // A connection without a list has its places from another server, where they may have meant other messages.
+        // A connection without a list has its positions from another server, where they may have meant other messages.
         server.say(bob, "bob", "alice_bob", "m7").await;
         let fresh = server.connect(Codec::Json).await;
         server.ask(fresh, login("alice")).await;
@@ -168,7 +168,7 @@ fn messages_are_deleted_by_their_place_in_the_list_last_shown() {
 }
 
 #[test]
-fn users_are_found_page_by_page() {
+fn user_search_is_paginated() {
     run(async {
         let mut server = Server::start().await;
         let me = server.join("user01").await;
@@ -223,7 +223,7 @@ fn users_are_found_page_by_page() {
 }
 
 #[test]
-fn the_view_limit_is_a_number_within_bounds_and_told_as_text() {
+fn view_limit_is_validated_and_returned_as_text() {
     run(async {
         let mut server = Server::start().await;
         let alice = server.join("alice").await;
@@ -254,7 +254,7 @@ fn the_view_limit_is_a_number_within_bounds_and_told_as_text() {
 }
 
 #[test]
-fn samira_clients_are_served_alike() {
+fn samira1_clients_get_the_same_service() {
     run(async {
         let mut server = Server::start().await;
         server.join("alice").await;

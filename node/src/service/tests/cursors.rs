@@ -91,7 +91,7 @@ fn cursor_moves_on_once_the_backlog_is_fetched() {
 }
 
 #[test]
-fn client_that_stores_what_is_behind_gets_the_newest_cursor() {
+fn client_that_stores_its_backlog_gets_the_newest_cursor() {
     run(async {
         let (mut server, _, bob) = Server::with_backlog(Codec::Samira2).await;
         let first = server.changes(bob, json!({"stores_behind": true})).await;
@@ -122,7 +122,7 @@ fn foreign_cursor_on_a_stale_node_gets_resync_once_a_majority_answers() {
         // One cursor is in the gap, and the other above all numbers.
         for cursor in [1000, 1_u64 << 40] {
             let (mut server, mut ann, bob) = Server::with_backlog(Codec::Json2).await;
-            server.with(|inner| inner.machine.apply(Command::SkipNumbers { life: [0; 16] }));
+            server.with(|inner| inner.machine.apply(Command::SkipNumbers { gap_id: [0; 16] }));
             server.with(|inner| inner.freshness = Freshness::Stale);
             assert_eq!(server.changes(bob, json!({"cursor": cursor})).await, json!({"cursor": cursor, "stale": true}));
             server.with(|inner| inner.freshness = Freshness::Linearizable);
@@ -137,7 +137,7 @@ fn foreign_cursor_on_a_stale_node_gets_resync_once_a_majority_answers() {
 fn message_of_a_lost_history_above_the_cursor_causes_resync() {
     run(async {
         let (mut server, _, bob) = Server::with_backlog(Codec::Samira2).await;
-        server.with(|inner| inner.machine.apply(Command::SkipNumbers { life: [0; 16] }));
+        server.with(|inner| inner.machine.apply(Command::SkipNumbers { gap_id: [0; 16] }));
         for (seen, resync) in [(11, Value::Null), (12, json!(true))] {
             assert_eq!(server.changes(bob, json!({"cursor": 7, "seen": seen})).await["resync"], resync, "{seen}");
         }
@@ -149,9 +149,9 @@ fn legacy_message_ids_stay_consecutive_across_skipped_numbers() {
     run(async {
         let mut server = Server::start().await;
         let ann = server.join("ann").await;
-        for life in [0xff, 0x01, 0x80] {
+        for byte in [0xff, 0x01, 0x80] {
             server.say(ann, "ann", "ann_ann", "note").await;
-            server.with(|inner| inner.machine.apply(Command::SkipNumbers { life: [life; 16] }));
+            server.with(|inner| inner.machine.apply(Command::SkipNumbers { gap_id: [byte; 16] }));
         }
         let page = server.messages(ann, "ann", "ann_ann").await;
         let ids: Vec<_> = page["messages"].as_array().unwrap().iter().map(|message| &message["id"]).collect();

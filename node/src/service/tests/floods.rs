@@ -1,4 +1,4 @@
-//! Tests with accounts that exceed their rates.
+//! Tests of rate limits, quotas and a full disk.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ fn now(start: std::time::Instant) -> Millis {
 }
 
 #[test]
-fn who_has_begun_many_conversations_still_writes_to_known_people() {
+fn conversation_rate_limit_spares_existing_conversations() {
     run(async {
         for codec in CODECS {
             let mut server = Server::start_at(rates(|rates| rates.conversations = rate("2,1/h"))).await;
@@ -58,7 +58,7 @@ fn who_has_begun_many_conversations_still_writes_to_known_people() {
 }
 
 #[test]
-fn a_wrong_value_is_named() {
+fn error_names_the_invalid_value() {
     run(async {
         let mut server = Server::start().await;
         let LoggedIn { client, .. } = server.sign_up(Codec::Json2, "alice").await;
@@ -77,7 +77,7 @@ fn a_wrong_value_is_named() {
 }
 
 #[test]
-fn a_flood_of_writes_goes_on_in_order_as_fast_as_its_share_and_none_is_lost() {
+fn rate_limited_writes_stay_in_order_and_none_is_lost() {
     const COUNT: u64 = 40;
     run(async {
         for codec in CODECS {
@@ -117,7 +117,7 @@ fn a_flood_of_writes_goes_on_in_order_as_fast_as_its_share_and_none_is_lost() {
                     tokio::time::sleep(Duration::from_millis(until.since(now(start)))).await;
                 }
             }
-            assert!(refused > 0, "it was never too much");
+            assert!(refused > 0, "the rate limit was never hit");
             assert_eq!(server.texts(1), (1..=COUNT).rev().map(|seq| seq.to_string()).collect::<Vec<_>>());
             // Writes after a refused one are not proposed, because apply would refuse the gap.
             assert_eq!(server.with(|inner| inner.submitted) - submitted, COUNT as usize);
@@ -126,7 +126,7 @@ fn a_flood_of_writes_goes_on_in_order_as_fast_as_its_share_and_none_is_lost() {
 }
 
 #[test]
-fn a_legacy_client_is_told_to_come_back_and_others_go_on() {
+fn rate_limited_legacy_client_gets_busy_and_others_continue() {
     run(async {
         let mut server = Server::start_at(rates(|rates| rates.writes = rate("3,1/h"))).await;
         let (alice, bob) = (server.join("alice").await, server.join("bob").await);
@@ -141,7 +141,7 @@ fn a_legacy_client_is_told_to_come_back_and_others_go_on() {
 }
 
 #[test]
-fn one_network_makes_so_many_accounts_and_another_goes_on() {
+fn signups_are_rate_limited_per_subnet() {
     run(async {
         let mut server = Server::start_at(rates(|rates| rates.signups = rate("2,1/h"))).await;
         server.join("alice").await;
@@ -159,7 +159,7 @@ fn one_network_makes_so_many_accounts_and_another_goes_on() {
 }
 
 #[test]
-fn who_types_all_the_time_is_told_of_once_in_a_while() {
+fn typing_notifications_are_rate_limited() {
     run(async {
         let mut server = Server::start_at(rates(|rates| rates.requests = rate("200,1/h"))).await;
         let mut alice = server.sign_up(Codec::Samira2, "alice").await;
@@ -189,7 +189,7 @@ fn who_types_all_the_time_is_told_of_once_in_a_while() {
 }
 
 #[test]
-fn whoever_watches_the_same_people_again_is_told_only_of_those_who_are_new() {
+fn repeated_watch_reports_only_new_users() {
     run(async {
         let mut server = Server::start().await;
         let mut people = [
@@ -220,7 +220,7 @@ fn whoever_watches_the_same_people_again_is_told_only_of_those_who_are_new() {
 }
 
 #[test]
-fn without_room_nothing_grows_and_everything_else_goes_on() {
+fn full_disk_refuses_only_writes_that_grow_the_database() {
     run(async {
         let mut server = Server::start().await;
         let (alice, bob) = (server.join("alice").await, server.join("bob").await);
@@ -231,32 +231,32 @@ fn without_room_nothing_grows_and_everything_else_goes_on() {
         let sent = server.send_text(&mut carol, "bob", "two").await;
         let conversation = sent["sent"]["conversation"].clone();
 
-        server.with(|inner| inner.has_room = false);
+        server.with(|inner| inner.has_free_space = false);
         assert_eq!(server.say(alice, "alice", "alice_bob", "more").await, refused(wire::legacy::text::DISK_FULL));
         let signup = json!({"action": "signup", "username": "dan", "nickname": "dan", "password": PASSWORD});
-        let stranger = server.connect(Codec::Json).await;
-        assert_eq!(server.ask(stranger, signup).await, refused(wire::legacy::text::DISK_FULL));
+        let anonymous = server.connect(Codec::Json).await;
+        assert_eq!(server.ask(anonymous, signup).await, refused(wire::legacy::text::DISK_FULL));
         let reply = server.send_text(&mut carol, "bob", "more").await;
-        assert_eq!(code(&reply), u64::from(Code::NoRoom.number()), "{reply}");
-        // The refused write has used up its number, so the deletion that makes room can follow it.
+        assert_eq!(code(&reply), u64::from(Code::DiskFull.number()), "{reply}");
+        // The refused write has used up its sequence number, so the deletion that frees space can follow it.
         carol.seq += 1;
         let delete = json!({"conversation": conversation, "numbers": [1], "seq": carol.seq});
         assert_eq!(server.request(carol.client, "delete", delete).await["removed"]["count"], 1);
         assert_eq!(contents(&server.messages(bob, "bob", "alice_bob").await), ["one"]);
         server.log_in(Codec::Samira2, "carol").await;
 
-        server.with(|inner| inner.has_room = true);
+        server.with(|inner| inner.has_free_space = true);
         assert_eq!(server.send_text(&mut carol, "bob", "again").await["sent"]["number"], 2);
     });
 }
 
 #[test]
-fn without_room_a_message_under_a_used_number_is_still_compared() {
+fn full_disk_still_compares_a_retried_message() {
     run(async {
         let mut server = Server::start().await;
         let mut alice = server.sign_up(Codec::Samira2, "alice").await;
         let sent = server.send_text(&mut alice, "alice", "one").await;
-        server.with(|inner| inner.has_room = false);
+        server.with(|inner| inner.has_free_space = false);
         for expected in [Code::Undecided, Code::NumberTaken] {
             alice.seq -= 1;
             let reply = server.send_text(&mut alice, "alice", "another").await;
@@ -264,12 +264,12 @@ fn without_room_a_message_under_a_used_number_is_still_compared() {
         }
         alice.seq -= 1;
         assert_eq!(server.send_text(&mut alice, "alice", "one").await["sent"], sent["sent"]);
-        assert_eq!(code(&server.send_text(&mut alice, "alice", "two").await), u64::from(Code::NoRoom.number()));
+        assert_eq!(code(&server.send_text(&mut alice, "alice", "two").await), u64::from(Code::DiskFull.number()));
     });
 }
 
 #[test]
-fn who_has_used_up_the_quota_deletes_something_and_goes_on() {
+fn deleting_messages_frees_quota() {
     run(async {
         let mut server = Server::start_as(true, Rates::OFF, Quota::new(Some(100))).await;
         let mut alice = server.sign_up(Codec::Samira2, "alice").await;

@@ -17,8 +17,8 @@ fn start_chat(me: &str, other: &str) -> Value {
     json!({"action": "start_chat", "current_user": me, "other_user": other})
 }
 
-fn delete(me: &str, places: &[u64]) -> Value {
-    json!({"action": "delete_messages", "chat_id": "alice_bob", "message_indices": places, "current_user": me})
+fn delete(me: &str, positions: &[u64]) -> Value {
+    json!({"action": "delete_messages", "chat_id": "alice_bob", "message_indices": positions, "current_user": me})
 }
 
 async fn unread(server: &mut Server, client: Client, name: &str) -> Value {
@@ -26,7 +26,7 @@ async fn unread(server: &mut Server, client: Client, name: &str) -> Value {
 }
 
 #[test]
-fn one_request_hands_over_at_most_the_view_limit_oldest_first() {
+fn one_request_returns_at_most_the_view_limit_oldest_first() {
     run(async {
         let mut server = Server::start().await;
         let (alice, bob) = (server.join("alice").await, server.join("bob").await);
@@ -82,7 +82,7 @@ fn history_is_filled_with_the_newest_that_fit() {
         let shown = server.messages(bob, "bob", "alice_bob").await;
         assert_eq!(*contents(&shown).last().unwrap(), "message 59");
 
-        // Places refer to the list that was sent, not to the whole history.
+        // Positions refer to the list that was sent, not to the whole history.
         assert_eq!(server.ask(alice, delete("alice", &[0])).await, done());
         server.ask(alice, start_chat("alice", "bob")).await;
         let after = server.messages(alice, "alice", "alice_bob").await;
@@ -92,7 +92,7 @@ fn history_is_filled_with_the_newest_that_fit() {
 }
 
 #[test]
-fn an_open_page_is_appended_to_and_keeps_its_places() {
+fn open_page_grows_and_keeps_its_positions() {
     run(async {
         let mut server = Server::start().await;
         let (alice, bob) = (server.join("alice").await, server.join("bob").await);
@@ -117,7 +117,7 @@ fn an_open_page_is_appended_to_and_keeps_its_places() {
         assert_eq!(server.ask(alice, delete("alice", &[0])).await, done());
         let left = server.texts(1);
         assert!(!left.contains(&all[40 - count]) && left.len() == 59);
-        // Alice's own deletion removes the place from her list; Bob's deletion keeps it.
+        // Alice's own deletion removes the position from her list; Bob's deletion keeps it.
         assert_eq!(contents(&server.messages(alice, "alice", "alice_bob").await).len(), count + 19);
         let his = Command::DeleteMessages { user: 2, chat: Chat::Id(1), numbers: vec![60] };
         assert_eq!(server.with(|inner| inner.machine.apply(his)), Outcome::Deleted { count: 1 });
@@ -127,7 +127,7 @@ fn an_open_page_is_appended_to_and_keeps_its_places() {
 }
 
 #[test]
-fn a_text_that_fits_no_reply_is_cut_at_a_character() {
+fn oversized_text_is_truncated_at_a_character_boundary() {
     run(async {
         let mut server = Server::start().await;
         let (alice, bob) = (server.join("alice").await, server.join("bob").await);
@@ -144,7 +144,7 @@ fn a_text_that_fits_no_reply_is_cut_at_a_character() {
             kept.chars().count()
         };
         let shown = server.messages(bob, "bob", "alice_bob").await;
-        assert_eq!(contents(&shown).len(), 1, "all the room went to the cut text");
+        assert_eq!(contents(&shown).len(), 1, "the truncated text took the whole budget");
         assert!(check(&shown) > 100);
         assert_eq!(unread(&mut server, bob, "bob").await, 1);
         let shown = server.messages(bob, "bob", "alice_bob").await;
@@ -159,7 +159,7 @@ fn a_text_that_fits_no_reply_is_cut_at_a_character() {
 }
 
 #[test]
-fn lists_are_cut_to_what_fits() {
+fn lists_are_truncated_to_the_reply_size() {
     run(async {
         let mut server = Server::start().await;
         let me = server.join("me").await;
@@ -181,7 +181,7 @@ fn lists_are_cut_to_what_fits() {
 }
 
 #[test]
-fn names_of_the_longest_kind_fit_every_reply() {
+fn longest_names_fit_every_reply() {
     run(async {
         let mut server = Server::start().await;
         // Each of these characters takes twelve bytes in JSON.

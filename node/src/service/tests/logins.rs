@@ -61,7 +61,7 @@ fn a_class_behind_one_address_signs_up_at_once() {
             for (client, request) in std::mem::take(&mut waiting) {
                 let reply = server.frame(client).await;
                 if reply["session"].is_null() {
-                    // A slow machine may be busy, but the allowance is enough for all.
+                    // A slow machine may be busy, but the rate limit allows all of them.
                     assert!(code(&reply) == 1 && reply["error"]["retry_ms"].as_u64().unwrap() <= 1000, "{reply}");
                     waiting.push((client, request));
                 }
@@ -71,7 +71,7 @@ fn a_class_behind_one_address_signs_up_at_once() {
 }
 
 #[test]
-fn a_refused_signup_costs_neither_allowance_nor_a_log_entry() {
+fn refused_signup_costs_neither_rate_limit_nor_a_log_entry() {
     run(async {
         let mut server = Server::start_at(Rates { signups: "2,1/h".parse().unwrap(), ..Rates::OFF }).await;
         server.join("alice").await;
@@ -168,7 +168,7 @@ fn an_invalid_token_does_not_reach_the_log() {
             let began = Clock::system().monotonic();
             assert_eq!(code(&server.resume_anew(&json!({"device": device, "token": bob["token"]})).await), 102);
             assert_eq!(server.proposals(), before);
-            assert!(began.elapsed() >= crate::limits::GUESS_REFUSED_AFTER);
+            assert!(began.elapsed() >= crate::limits::AUTH_FAILURE_DELAY);
         }
         // A lagging node may not have the token yet, so its refusal is temporary.
         server.with(|inner| inner.freshness = Freshness::Stale);

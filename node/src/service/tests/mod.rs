@@ -29,7 +29,7 @@ use super::*;
 use crate::bridge::{ConnId, ConnKey, Security};
 use crate::chat::tests::{Machine, START_MS};
 use crate::fairness::rate::Rates;
-use crate::storage::disk_trouble::Alarm;
+use crate::storage::disk_trouble::FaultLatch;
 use crate::storage::query::{Page, StateReader};
 use crate::storage::state::StateDb;
 
@@ -62,7 +62,7 @@ struct Inner {
     /// Signal that the next barrier waits for.
     gate: Option<oneshot::Receiver<()>>,
     submitted: usize,
-    has_room: bool,
+    has_free_space: bool,
 }
 
 impl Inner {
@@ -109,19 +109,19 @@ impl Cluster for FakeCluster {
         self.inner.lock().unwrap().freshness
     }
 
-    fn rules(&self) -> u16 {
-        crate::chat::apply::rule_level()
+    fn cluster_version(&self) -> u16 {
+        crate::chat::apply::cluster_version()
     }
 
-    fn has_room(&self) -> bool {
-        self.inner.lock().unwrap().has_room
+    fn has_free_space(&self) -> bool {
+        self.inner.lock().unwrap().has_free_space
     }
 
     fn made(&self, _: Writer) -> bool {
         true
     }
 
-    fn may_live(&self, _: Writer) -> bool {
+    fn may_be_alive(&self, _: Writer) -> bool {
         true
     }
 
@@ -137,7 +137,7 @@ impl Cluster for FakeCluster {
         watch::channel(String::new()).1
     }
 
-    fn whisper(&self, _: Vec<Whisper>) {}
+    fn send_gossip(&self, _: Vec<GossipEvent>) {}
 }
 
 /// Running service, with the replies and events that its clients have received.
@@ -170,11 +170,11 @@ impl Server {
         Server::start_from(None, signup_open, rates, quota).await
     }
 
-    /// Starts a service that does the same every time, if there is a `seed`: its clock stands still, and its queries run
-    /// on the thread of the service.
+    /// Starts a service, deterministic if there is a `seed`: its clock is frozen, and its queries run on the thread of
+    /// the service.
     async fn start_from(seed: Option<u64>, signup_open: bool, rates: Rates, quota: Quota) -> Server {
         let (clock, entropy) = match seed {
-            Some(seed) => (Clock::by_hand(START_MS), Entropy::seeded(seed)),
+            Some(seed) => (Clock::manual(START_MS), Entropy::seeded(seed)),
             None => (Clock::system(), Entropy::system()),
         };
         let directory = tempfile::tempdir().unwrap();
@@ -183,7 +183,7 @@ impl Server {
         let (sender, applied) = applied_queue();
         let mut state = StateDb::open(&path).unwrap();
         state.set_listener(sender);
-        state.count_texts(quota.clone()).unwrap();
+        state.set_quota(quota.clone()).unwrap();
         let inner = Inner {
             machine: Machine::on(state),
             next_seq: 1,
@@ -193,28 +193,28 @@ impl Server {
             freshness: Freshness::Linearizable,
             gate: None,
             submitted: 0,
-            has_room: true,
+            has_free_space: true,
         };
         let cluster = FakeCluster { inner: Arc::new(Mutex::new(inner)) };
         let policy = Policy { signup_open, rates };
         let mut backend =
-            Backend { allowances: Allowances::new(policy, clock), quota, ..backend(&cluster, &path, clock, entropy) };
+            Backend { rate_limits: RateLimits::new(policy, clock), quota, ..backend(&cluster, &path, clock, entropy) };
         if seed.is_some() {
             backend.queries = Queries::on_this_thread(&path);
         }
         let (turns, turned) = mpsc::channel(16);
         let (send, outgoing) = mpsc::channel(65_536);
-        let whom = Whom { cluster: "cluster".into(), node: "alpha".into() };
+        let node_names = NodeNames { cluster: "cluster".into(), node: "alpha".into() };
         let (audience, gap) = (applied.audience.clone(), applied.gap.clone());
-        let service = Service::new(backend, whom, audience, move |batch: Vec<Outgoing>| {
+        let service = Service::new(backend, node_names, audience, move |batch: Vec<Outgoing>| {
             if !batch.is_empty() {
                 // Sending fails when the test has ended.
                 let _ = send.try_send(batch);
             }
         });
-        let (_, whispered) = mpsc::channel(1);
+        let (_, gossip_rx) = mpsc::channel(1);
         let (_, called) = mpsc::channel(1);
-        tokio::spawn(service.run(Inputs { turns: turned, called, completions, applied, whispered }, None));
+        tokio::spawn(service.run(Inputs { turns: turned, called, completions, applied, gossip_rx }, None));
         Server { cluster, gap, turns, outgoing, received: HashMap::new(), sent: Vec::new(), next_slot: 0, directory }
     }
 
@@ -330,12 +330,12 @@ fn backend(cluster: &FakeCluster, path: &Path, clock: Clock, entropy: Entropy) -
         clock,
         entropy,
         cluster: cluster.clone(),
-        queries: Queries::start(path, 2, Alarm::default()).unwrap(),
+        queries: Queries::start(path, 2, FaultLatch::default()).unwrap(),
         passwords: Passwords::start(clock, entropy).unwrap(),
-        guesses: Guesses::new(clock, entropy),
+        login_throttle: LoginThrottle::new(clock, entropy),
         answers: crate::bridge::answers(),
         origin: Origin::NODE,
-        allowances: Allowances::new(Policy::OPEN, clock),
+        rate_limits: RateLimits::new(Policy::OPEN, clock),
         quota: Quota::default(),
     }
 }

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn writes_are_under_way_together_and_a_read_waits_for_them() {
+fn writes_are_pipelined_and_a_read_waits_for_them() {
     run(async {
         let mut server = Server::start().await;
         let (alice, bob) = (server.join("alice").await, server.join("bob").await);
@@ -80,7 +80,7 @@ fn a_thousand_requests_in_one_turn_are_answered_in_order() {
 }
 
 #[test]
-fn what_waits_beyond_its_bound_is_answered_as_busy_in_its_turn() {
+fn queue_overflow_is_answered_as_busy_in_order() {
     run(async {
         let mut server = Server::start().await;
         let alice = server.join("alice").await;
@@ -111,7 +111,7 @@ fn what_waits_beyond_its_bound_is_answered_as_busy_in_its_turn() {
 }
 
 #[test]
-fn what_is_no_message_is_the_last_thing_on_a_connection() {
+fn malformed_input_closes_the_connection() {
     run(async {
         let mut server = Server::start().await;
         let alice = server.join("alice").await;
@@ -146,7 +146,7 @@ fn what_is_no_message_is_the_last_thing_on_a_connection() {
 }
 
 #[test]
-fn a_connection_that_goes_takes_its_requests_along() {
+fn closed_connection_drops_its_queued_requests() {
     run(async {
         let mut server = Server::start().await;
         let alice = server.join("alice").await;

@@ -19,7 +19,7 @@ impl Server {
 }
 
 #[test]
-fn a_push_that_a_sync_has_overtaken_does_not_take_the_place_of_a_later_one() {
+fn push_superseded_by_a_sync_does_not_replace_a_later_push() {
     run(async {
         let mut server = Server::start().await;
         let mut ann = server.sign_up(Codec::Json2, "ann").await;
@@ -37,7 +37,7 @@ fn a_push_that_a_sync_has_overtaken_does_not_take_the_place_of_a_later_one() {
 }
 
 #[test]
-fn a_read_that_has_outlived_its_login_does_not_end_the_next_one() {
+fn read_of_an_earlier_login_does_not_end_the_next_login() {
     run(async {
         let mut server = Server::start().await;
         let mut ann = server.sign_up(Codec::Json2, "ann").await;
@@ -56,13 +56,13 @@ fn a_read_that_has_outlived_its_login_does_not_end_the_next_one() {
 }
 
 #[test]
-fn a_listener_whose_revocation_was_dropped_is_told_all_the_same() {
+fn revocation_reaches_a_listener_despite_a_dropped_effect() {
     run(async {
         let mut server = Server::start().await;
         let (bob, elsewhere) =
             (server.sign_up(Codec::Json2, "bob").await, server.log_in(Codec::Json2, "bob").await.client);
         server.request(bob.client, "sync", json!({})).await;
-        let deaf = Listener { audience: Audience::default(), tell: Box::new(drop) };
+        let deaf = Listener { audience: Audience::default(), notify: Box::new(drop) };
         server.with(|inner| inner.machine.db.set_listener(deaf));
         let revoked = server.request(elsewhere, "revoke", json!({"device": bob.device})).await;
         assert_eq!(super::v2::code(&revoked), 0, "{revoked}");

@@ -1,4 +1,4 @@
-//! One clock, one seed and one thread: the same requests lead to the same bytes.
+//! Determinism: with one clock, one seed and one thread, the same requests produce the same bytes.
 
 use super::v2::CODECS;
 use super::*;
@@ -7,9 +7,9 @@ use super::*;
 type Sent = (Vec<(ConnId, Vec<u8>)>, [u8; 32]);
 
 /// People of both dialects sign up, log in on a second device, write to each other and read.
-async fn story(seed: u64) -> Sent {
+async fn scenario(seed: u64) -> Sent {
     let mut server = Server::start_from(Some(seed), true, Rates::OFF, Quota::default()).await;
-    // Passwords are hashed on a thread of their own. So nothing else may be under way meanwhile.
+    // Passwords are hashed on another thread, so nothing else may be in flight meanwhile.
     let old = server.join("old").await;
     let mut people = Vec::new();
     for (codec, name) in CODECS.into_iter().zip(["alice", "bob"]) {
@@ -40,7 +40,7 @@ async fn story(seed: u64) -> Sent {
 #[test]
 fn the_same_requests_give_the_same_bytes() {
     run(async {
-        let (first, again, other) = (story(1).await, story(1).await, story(2).await);
+        let (first, again, other) = (scenario(1).await, scenario(1).await, scenario(2).await);
         assert!(first.0.len() > 40, "{}", first.0.len());
         for (at, ((conn, bytes), same)) in first.0.iter().zip(&again.0).enumerate() {
             assert_eq!((conn, bytes), (&same.0, &same.1), "frame {at}: {}", String::from_utf8_lossy(bytes));

@@ -51,7 +51,7 @@ fn a_new_password_ends_every_session_with_its_next_request() {
 }
 
 #[test]
-fn a_write_under_way_when_the_session_ends_is_refused_by_the_log() {
+fn in_flight_write_of_a_revoked_session_is_refused_on_apply() {
     run(async {
         let mut server = Server::start().await;
         let alice = server.join("alice").await;
@@ -79,7 +79,7 @@ fn a_session_is_listed_with_its_address() {
 }
 
 #[test]
-fn a_login_that_was_checked_against_a_former_password_comes_to_nothing() {
+fn login_checked_against_an_old_password_fails() {
     run(async {
         let mut server = Server::start().await;
         server.join("alice").await;
@@ -96,7 +96,7 @@ fn a_login_that_was_checked_against_a_former_password_comes_to_nothing() {
         server.elsewhere(&Command::SetPassword { user: 1, password_hash: "other", keep_device: 0 });
         server.release();
         assert_eq!(server.reply(client).await["error_message"], "Invalid username or password.");
-        let enter = postcard::to_allocvec(&Command::EnterLegacy { user: 1, device: 5, name: "x" }).unwrap();
+        let enter = postcard::to_allocvec(&Command::LoginLegacy { user: 1, device: 5, name: "x" }).unwrap();
         let late = Command::WithPassword { user: 1, password: old, command: &enter };
         assert_eq!(server.elsewhere(&late), Outcome::Refused(Refusal::PasswordChanged));
         assert!(server.reader().devices(1).unwrap().is_empty());

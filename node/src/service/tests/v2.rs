@@ -143,23 +143,23 @@ fn a_text_is_stored_with_line_feeds_and_without_controls() {
             let nickname = json!({"nickname": "a\u{85}b", "seq": alice.seq});
             let refused = server.request(alice.client, "nickname", nickname).await;
             assert_eq!(code(&refused), 205, "{refused}");
-            let stranger = server.greet(codec).await;
+            let anonymous = server.greet(codec).await;
             let login = json!({"username": "alice", "password": PASSWORD, "device_name": "a\u{9b}b"});
-            let refused = server.request(stranger, "login", login).await;
+            let refused = server.request(anonymous, "login", login).await;
             assert_eq!(code(&refused), 205, "{refused}");
         }
     });
 }
 
 #[test]
-fn the_original_dialect_keeps_the_same_rule_in_its_words() {
+fn legacy_dialect_validates_texts_the_same_way() {
     run(async {
         for codec in [Codec::Json, Codec::Samira1] {
             let mut server = Server::start().await;
             let mut ask = server.connect(codec).await;
             ask.codec = codec;
             // Only the text is compared, because SAMIRA/1 encodes `true` and `false` as 1 and 0.
-            let verdict = |reply: Value| reply["error_message"].as_str().unwrap().to_owned();
+            let error_text = |reply: Value| reply["error_message"].as_str().unwrap().to_owned();
             for name in ["alice", "bob"] {
                 let signup = json!({"action": "signup", "username": name, "nickname": name, "password": PASSWORD});
                 server.ask(ask, signup).await;
@@ -180,7 +180,7 @@ fn the_original_dialect_keeps_the_same_rule_in_its_words() {
                 ("\u{7f}", &*control("U+007F (delete) at position 1")),
             ] {
                 let reply = server.say(ask, "alice", "alice_bob", text).await;
-                assert_eq!(verdict(reply), expected, "{codec:?} {text:?}");
+                assert_eq!(error_text(reply), expected, "{codec:?} {text:?}");
             }
             assert_eq!(server.texts(1), ["a\n\tb\n"]);
         }
@@ -188,7 +188,7 @@ fn the_original_dialect_keeps_the_same_rule_in_its_words() {
 }
 
 #[test]
-fn a_name_that_nobody_has_is_one_error() {
+fn unknown_and_deleted_names_give_the_same_error() {
     run(async {
         for codec in CODECS {
             let mut server = Server::start().await;
@@ -240,7 +240,7 @@ fn two_requests_in_a_frame_are_refused() {
 }
 
 #[test]
-fn what_is_no_message_is_answered_with_a_line() {
+fn json_reply_to_malformed_input_ends_with_a_line_feed() {
     run(async {
         let mut server = Server::start().await;
         let error = wire::DecodeError { at: 0, kind: wire::DecodeErrorKind::Malformed("key") };
@@ -266,7 +266,7 @@ fn what_is_no_message_is_answered_with_a_line() {
 }
 
 #[test]
-fn the_end_says_why_although_something_is_open() {
+fn bye_keeps_its_reason_with_a_request_in_flight() {
     run(async {
         for codec in CODECS {
             let mut server = Server::start().await;
@@ -275,13 +275,13 @@ fn the_end_says_why_although_something_is_open() {
             let login = json!({"id": 3, "login": {"username": "alice", "password": PASSWORD}});
             let two = json!({"id": 4, "ping": {}, "account": {}});
             server.send_frames(client, &[login, two]).await;
-            assert_eq!(server.bye(client).await.0, 200, "the login was under way; nobody was logged out");
+            assert_eq!(server.bye(client).await.0, 200, "the login was in flight; nobody was logged out");
         }
     });
 }
 
 #[test]
-fn whoever_is_logged_out_is_told_why() {
+fn revoked_device_receives_the_reason() {
     run(async {
         for codec in CODECS {
             let mut server = Server::start().await;
@@ -316,7 +316,7 @@ fn whoever_is_logged_out_is_told_why() {
 }
 
 #[test]
-fn a_deleted_account_leaves_no_connection() {
+fn account_deletion_closes_all_its_connections() {
     run(async {
         for codec in CODECS {
             let mut server = Server::start().await;
@@ -335,7 +335,7 @@ fn a_deleted_account_leaves_no_connection() {
 }
 
 #[test]
-fn a_call_in_the_clear_may_show_a_password_and_gets_no_token() {
+fn plaintext_call_may_send_a_password_but_gets_no_token() {
     run(async {
         let mut server = Server::start().await;
         let client = Client { conn: ConnId::of_call(1), codec: Codec::Samira2 };
@@ -349,7 +349,7 @@ fn a_call_in_the_clear_may_show_a_password_and_gets_no_token() {
 }
 
 #[test]
-fn answers_that_nobody_takes_hold_up_their_connection_alone() {
+fn backpressure_blocks_only_the_slow_connection() {
     run(async {
         for codec in CODECS {
             let mut server = Server::start().await;
@@ -371,7 +371,7 @@ fn answers_that_nobody_takes_hold_up_their_connection_alone() {
 }
 
 #[test]
-fn a_connection_that_is_gone_is_not_read_for() {
+fn closed_connection_cancels_its_queued_reads() {
     run(async {
         let mut server = Server::start().await;
         let gone = server.sign_up(Codec::Json2, "gone").await.client;
@@ -391,7 +391,7 @@ fn a_connection_that_is_gone_is_not_read_for() {
 }
 
 #[test]
-fn an_empty_clear_tells_what_came_of_a_number() {
+fn empty_clear_returns_the_outcome_of_a_sequence_number() {
     run(async {
         for codec in CODECS {
             let mut server = Server::start().await;
@@ -409,7 +409,7 @@ fn an_empty_clear_tells_what_came_of_a_number() {
 }
 
 #[test]
-fn only_acquaintances_are_seen_to_be_online() {
+fn presence_is_visible_only_to_contacts() {
     run(async {
         let mut server = Server::start().await;
         let alice = server.sign_up(Codec::Json2, "alice").await;

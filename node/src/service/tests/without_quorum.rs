@@ -2,7 +2,7 @@
 
 use wire::legacy::Request;
 
-use super::bearer::Rejection;
+use super::bearer::AuthError;
 use super::legacy::answer::Answer;
 use super::legacy::calls::{CallOrigin, Calls};
 use super::v2::{CODECS, code};
@@ -12,7 +12,7 @@ const READ_ONLY: &str =
     "Nothing was stored: too few servers of the cluster can be reached. Until they can, you can only read.";
 
 #[test]
-fn what_is_stale_says_so_and_marks_nothing() {
+fn stale_reads_are_flagged_and_store_no_receipts() {
     run(async {
         let mut server = Server::start().await;
         let (alice, bob) = (server.join("alice").await, server.join("bob").await);
@@ -98,7 +98,7 @@ fn an_account_that_was_deleted_meanwhile_does_not_get_its_session_back() {
 }
 
 #[test]
-fn a_write_is_told_to_be_stored_not_stored_or_unknown_as_it_is() {
+fn write_reply_distinguishes_stored_not_stored_and_unknown() {
     run(async {
         let mut server = Server::start().await;
         let alice = server.join("alice").await;
@@ -129,7 +129,7 @@ fn a_write_is_told_to_be_stored_not_stored_or_unknown_as_it_is() {
 }
 
 #[test]
-fn messages_are_shown_even_if_the_mark_cannot_be_stored() {
+fn messages_are_returned_even_if_the_receipt_cannot_be_stored() {
     run(async {
         let mut server = Server::start().await;
         let (alice, bob) = (server.join("alice").await, server.join("bob").await);
@@ -146,7 +146,7 @@ fn messages_are_shown_even_if_the_mark_cannot_be_stored() {
 const OTHER_PASSWORD: &str = "5994471abb01112afcc18159f6cc74b4f511b99806da59b3caf5a9c173cacfc5";
 
 #[test]
-fn what_is_not_found_without_a_quorum_is_not_refused_for_good() {
+fn not_found_without_a_quorum_is_retryable() {
     run(async {
         for codec in CODECS {
             let mut server = Server::start().await;
@@ -172,7 +172,7 @@ fn what_is_not_found_without_a_quorum_is_not_refused_for_good() {
 }
 
 #[test]
-fn a_password_that_may_be_old_changes_nothing() {
+fn password_checked_without_a_quorum_authorizes_no_write() {
     run(async {
         let mut server = Server::start().await;
         let alice = server.sign_up(Codec::Json2, "alice").await.client;
@@ -187,7 +187,7 @@ fn a_password_that_may_be_old_changes_nothing() {
 }
 
 #[test]
-fn what_is_opened_or_would_be_lost_says_that_it_may_be_old() {
+fn open_and_deletion_preview_are_flagged_as_stale() {
     run(async {
         for codec in CODECS {
             let mut server = Server::start().await;
@@ -209,7 +209,7 @@ fn what_is_opened_or_would_be_lost_says_that_it_may_be_old() {
 }
 
 #[test]
-fn the_original_dialect_refuses_nothing_for_good_that_is_not_found_without_a_quorum() {
+fn legacy_not_found_without_a_quorum_is_retryable() {
     const UNCONFIRMED: &str =
         "Too few servers of the cluster can be reached to know this. Please try again in a moment.";
 
@@ -242,7 +242,7 @@ fn the_original_dialect_refuses_nothing_for_good_that_is_not_found_without_a_quo
 }
 
 #[test]
-fn a_call_is_not_refused_for_good_for_a_login_or_a_name_that_was_not_heard_of() {
+fn grpc_unknown_login_or_name_without_a_quorum_is_retryable() {
     run(async {
         let mut server = Server::start().await;
         server.join("alice").await;
@@ -260,10 +260,10 @@ fn a_call_is_not_refused_for_good_for_a_login_or_a_name_that_was_not_heard_of() 
         let deletion = || Request::DeleteUser { username: "late".into() };
 
         server.with(|inner| inner.freshness = Freshness::Stale);
-        assert!(matches!(ask("late", chats()).await, Err(Rejection::NotNow(_))));
-        assert!(matches!(ask("late", deletion()).await, Err(Rejection::NotNow(_))));
+        assert!(matches!(ask("late", chats()).await, Err(AuthError::NotNow(_))));
+        assert!(matches!(ask("late", deletion()).await, Err(AuthError::NotNow(_))));
         server.with(|inner| inner.freshness = Freshness::Linearizable);
-        assert!(matches!(ask("late", chats()).await, Err(Rejection::Denied(_))));
+        assert!(matches!(ask("late", chats()).await, Err(AuthError::Denied(_))));
         assert_eq!(ask("late", deletion()).await, Ok(Answer::Done));
     });
 }

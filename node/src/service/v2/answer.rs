@@ -6,13 +6,13 @@ use wire::v2::request::Nothing;
 use wire::v2::{Event, FromNode, Reply};
 
 use super::form::Form;
-use super::refusal::No;
+use super::refusal::Rejection;
 
 /// Converts the outcome of a write into its reply.
 ///
 /// # Errors
-/// [`No`] when apply has refused the write.
-pub(super) fn of_outcome(outcome: &Outcome) -> Result<Reply<'static>, No> {
+/// [`Rejection`] when apply has refused the write.
+pub(super) fn of_outcome(outcome: &Outcome) -> Result<Reply<'static>, Rejection> {
     Ok(match *outcome {
         Outcome::Sent { conversation, number, id } => Reply::Sent(Sent { conversation, number, id }),
         Outcome::Deleted { count } => Reply::Removed(Count { count: u64::from(count) }),

@@ -1,4 +1,4 @@
-//! Sender of a request, as a job sees it, and results of jobs.
+//! The requester of a job, and the job's result.
 
 use std::time::Duration;
 
@@ -8,49 +8,49 @@ use wire::v2::{Code, Reply};
 use super::answer;
 use super::feed::{Found, ReadNumber};
 use super::form::Form;
-use super::refusal::No;
+use super::refusal::Rejection;
 use super::render;
 use crate::bridge::ConnId;
-use crate::fairness::rate::UsedUp;
+use crate::fairness::rate::RateLimited;
 
 /// Identity of a session without a login.
-pub(super) const NOBODY: Identity = Identity { user: 0, device: 0, read_only: true };
+pub(super) const ANONYMOUS: Identity = Identity { user: 0, device: 0, read_only: true };
 
 /// Sender of a request, as it was when the job began.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Asker {
+pub(super) struct Requester {
     pub(super) conn: ConnId,
     pub(super) form: Form,
     /// Id of the request; `None` for work of the session itself, which has no reply.
     pub(super) id: Option<u64>,
-    /// Account and device that are logged in, or [`NOBODY`].
+    /// Account and device that are logged in, or [`ANONYMOUS`].
     pub(super) who: Identity,
 }
 
-impl Asker {
+impl Requester {
     /// Whether the job was begun for an earlier login than `present`.
     pub(super) fn is_replaced_by(self, present: Identity) -> bool {
-        self.who != NOBODY && (self.who.user, self.who.device) != (present.user, present.device)
+        self.who != ANONYMOUS && (self.who.user, self.who.device) != (present.user, present.device)
     }
 
     /// Ends a job with a reply, if a request waits for one.
     pub(super) fn reply(self, reply: Reply<'_>) -> Done {
         let frame = self.id.map(|id| answer::reply(self.form, id, reply));
-        Done { asker: self, frame, update: Update::Nothing }
+        Done { requester: self, frame, update: Update::Nothing }
     }
 
     /// Ends a job with a refusal. `undone` is the change of the session, unless the refusal ends its login.
-    pub(super) fn refuse(self, no: &No, undone: Update) -> Done {
+    pub(super) fn refuse(self, rejection: &Rejection, undone: Update) -> Done {
         let update = match self.id {
-            _ if self.who == NOBODY || !no.is_revocation() => undone,
-            None if no.code == Code::Revoked => Update::Revoked(Box::new(no.clone())),
+            _ if self.who == ANONYMOUS || !rejection.is_revocation() => undone,
+            None if rejection.code == Code::Revoked => Update::Revoked(Box::new(rejection.clone())),
             _ => Update::LoggedOut,
         };
-        Done { update, ..self.reply(no.reply()) }
+        Done { update, ..self.reply(rejection.reply()) }
     }
 }
 
-/// Message that would open a conversation too many, unless there is one already.
+/// Message held back by the rate limit on new conversations. It may still be sent if its conversation exists.
 #[derive(Debug)]
 pub(super) struct Opening {
     pub(super) seq: u64,
@@ -59,13 +59,13 @@ pub(super) struct Opening {
     /// User name of the receiver; empty if the message names an account.
     pub(super) username: Box<str>,
     pub(super) text: Box<str>,
-    pub(super) used_up: UsedUp,
+    pub(super) limited: RateLimited,
 }
 
 /// Result of a job: a frame for the client, and a change of its session.
 #[derive(Debug)]
 pub(in crate::service) struct Done {
-    pub(super) asker: Asker,
+    pub(super) requester: Requester,
     /// Frame to send, if there is one.
     pub(super) frame: Option<Vec<u8>>,
     /// Change of the session.
@@ -79,7 +79,7 @@ pub(super) enum Update {
     LoggedIn(Identity),
     LoggedOut,
     /// The device is logged out, and no reply tells the client. The connection ends with this reason.
-    Revoked(Box<No>),
+    Revoked(Box<Rejection>),
     /// The account is deleted, and the connection ends after the reply.
     AccountDeleted,
     Synced(Found),
@@ -107,7 +107,7 @@ pub(super) enum Update {
     },
     /// The message goes to somebody with whom there is a conversation, or to nobody.
     OpensNothing(Box<Opening>),
-    /// The write with this number has to wait for so long, and so have those after it.
+    /// The write with this sequence number is refused for this long, and so are later ones.
     Held {
         seq: u64,
         after: Duration,

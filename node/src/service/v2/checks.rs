@@ -1,69 +1,75 @@
-//! Checks of requests, before anything is proposed or read: texts, names, passwords and the lengths of lists. Whether
-//! somebody may do what the request asks depends on the state, and is decided in [`crate::chat::rules`].
+//! Request validation, before anything is proposed or read: texts, names, passwords and list lengths. Authorization
+//! depends on the state, and is decided in [`crate::chat::rules`].
 
 use wire::limits::{DEVICE_NAME_BYTES_MAX, NAME_CHARS_MAX, VIEW_LIMIT_MAX};
 use wire::v2::Code;
 use wire::v2::request::Send;
 use wire::{names, text};
 
-use super::refusal::No;
+use super::refusal::Rejection;
 use crate::service::passwords;
 
 /// Checks a message, and returns its text as it is stored. `spare` is a buffer for a text that changes before that.
-pub(super) fn send<'r>(send: &'r Send<'_>, spare: &'r mut String) -> Result<&'r str, No> {
-    let text = text::accept(send.text, spare).map_err(|error| No::new(Code::Malformed, error.to_string()))?;
+pub(super) fn send<'r>(send: &'r Send<'_>, spare: &'r mut String) -> Result<&'r str, Rejection> {
+    let text = text::accept(send.text, spare).map_err(|error| Rejection::new(Code::Malformed, error.to_string()))?;
     if send.conversation == 0 && send.user == 0 && send.username.is_empty() {
-        return Err(No::new(Code::Malformed, "this message is for nobody: name a conversation, a user or a username"));
+        return Err(Rejection::new(
+            Code::Malformed,
+            "this message is for nobody: name a conversation, a user or a username",
+        ));
     }
     known_name(send.username)?;
     Ok(text)
 }
 
 /// Checks how many unread messages a user wants at a time.
-pub(super) fn view_limit(limit: u64) -> Result<u32, No> {
+pub(super) fn view_limit(limit: u64) -> Result<u32, Rejection> {
     let fits = u32::try_from(limit).ok().filter(|limit| (1..=VIEW_LIMIT_MAX).contains(limit));
-    fits.ok_or_else(|| No::new(Code::Malformed, format!("view_limit is a number from 1 to {VIEW_LIMIT_MAX}")))
+    fits.ok_or_else(|| Rejection::new(Code::Malformed, format!("view_limit is a number from 1 to {VIEW_LIMIT_MAX}")))
 }
 
 /// Refuses the name of somebody else if it is longer than any account's name, which saves the query.
-pub(super) fn known_name(name: &str) -> Result<(), No> {
+pub(super) fn known_name(name: &str) -> Result<(), Rejection> {
     if name.len() > 4 * NAME_CHARS_MAX {
-        return Err(No::new(Code::NoSuchUser, "nobody has a name of this length"));
+        return Err(Rejection::new(Code::NoSuchUser, "nobody has a name of this length"));
     }
     Ok(())
 }
 
 /// Checks a new user name.
-pub(super) fn username(name: &str) -> Result<(), No> {
-    names::check(name).map_err(|reason| No::new(Code::NameRefused, format!("this user name {reason}")))
+pub(super) fn username(name: &str) -> Result<(), Rejection> {
+    names::check(name).map_err(|reason| Rejection::new(Code::NameRefused, format!("this user name {reason}")))
 }
 
 /// Checks a new nickname.
-pub(super) fn nickname(name: &str) -> Result<(), No> {
-    names::check_nickname(name).map_err(|reason| No::new(Code::NameRefused, format!("this nickname {reason}")))
+pub(super) fn nickname(name: &str) -> Result<(), Rejection> {
+    names::check_nickname(name).map_err(|reason| Rejection::new(Code::NameRefused, format!("this nickname {reason}")))
 }
 
 /// Refuses a password that is not sent as a digest. Stored as it came, it would not fit the digest that other clients
 /// send.
-pub(super) fn password(password: &str) -> Result<(), No> {
-    if passwords::is_digest(password) { Ok(()) } else { Err(No::new(Code::Malformed, passwords::NO_DIGEST)) }
+pub(super) fn password(password: &str) -> Result<(), Rejection> {
+    if passwords::is_digest(password) { Ok(()) } else { Err(Rejection::new(Code::Malformed, passwords::NO_DIGEST)) }
 }
 
-pub(super) fn device_name(name: &str) -> Result<&str, No> {
+pub(super) fn device_name(name: &str) -> Result<&str, Rejection> {
     if name.len() > DEVICE_NAME_BYTES_MAX {
         let text = format!("a device's name has at most {DEVICE_NAME_BYTES_MAX} bytes");
-        return Err(No::new(Code::NameRefused, text));
+        return Err(Rejection::new(Code::NameRefused, text));
     }
     if let Some(found) = text::CharAt::find(name, char::is_control) {
-        return Err(No::new(Code::NameRefused, format!("this device name contains a control character: {found}")));
+        return Err(Rejection::new(
+            Code::NameRefused,
+            format!("this device name contains a control character: {found}"),
+        ));
     }
     Ok(name)
 }
 
 /// Checks the length of a list in a request.
-pub(super) fn list<T>(items: &[T], max: usize) -> Result<(), No> {
+pub(super) fn list<T>(items: &[T], max: usize) -> Result<(), Rejection> {
     if items.len() > max {
-        return Err(No::new(Code::Malformed, "a list in this request is too long"));
+        return Err(Rejection::new(Code::Malformed, "a list in this request is too long"));
     }
     Ok(())
 }

@@ -1,5 +1,5 @@
-//! Plans for requests: what the service does for each. The table [`wire::v2::request::REQUESTS`] defines when a client
-//! may send each of them.
+//! Request dispatch for the v2 dialect: maps each request to a [`Plan`]. The table [`wire::v2::request::REQUESTS`]
+//! defines when a client may send each of them.
 
 use wire::limits::{ITEMS_PER_REQUEST_MAX, WATCHED_MAX};
 use wire::replication::command::{Addressee, Chat, Command};
@@ -7,12 +7,12 @@ use wire::session::server::Identity;
 use wire::v2::item::Mark;
 use wire::v2::{Code, Request, request};
 
-use super::accounts::{AccountJob, Enter};
+use super::accounts::{AccountJob, Authenticate};
 use super::asker::Opening;
 use super::checks;
 use super::job::V2Job;
-use super::refusal::No;
-use crate::fairness::rate::UsedUp;
+use super::refusal::Rejection;
+use crate::fairness::rate::RateLimited;
 
 /// Action that answers a request.
 #[derive(Debug)]
@@ -22,8 +22,8 @@ pub(super) enum Plan<'r> {
     /// Reply that the request is done, without further work.
     Done,
     /// Propose a write under the device's own sequence number.
-    Write(Numbered<'r>),
-    /// Gather marks, which are written together later.
+    Write(IdempotentWrite<'r>),
+    /// Add receipts to the batch that is written later.
     Mark(&'r [Mark]),
     /// Read the changes after a cursor.
     Sync(&'r request::Sync),
@@ -33,27 +33,27 @@ pub(super) enum Plan<'r> {
     Job(V2Job),
 }
 
-/// Write under the device's own sequence number.
+/// Idempotent write, identified by the device's own sequence number.
 #[derive(Debug)]
-pub(super) struct Numbered<'r> {
+pub(super) struct IdempotentWrite<'r> {
     pub(super) seq: u64,
     /// Command to propose. For a `wrong` request it is [`Command::Void`], which only uses up the number.
     pub(super) command: Command<'r>,
     /// Refusal by this node, sent once the number is used up.
-    pub(super) wrong: Option<No>,
+    pub(super) wrong: Option<Rejection>,
     /// Whether the write addresses a person by name. A missing person is then reported as unknown, not as deleted.
     pub(super) by_name: bool,
 }
 
-impl<'r> Numbered<'r> {
+impl<'r> IdempotentWrite<'r> {
     /// Copy of a write that may open a conversation. `None` for all others.
-    pub(super) fn opening(&self, used_up: UsedUp) -> Option<Opening> {
+    pub(super) fn opening(&self, limited: RateLimited) -> Option<Opening> {
         let (account, username, text) = match self.command {
             Command::SendTo { username, text, .. } => (0, username, text),
             Command::SendToAccount { to: Addressee::Account(account), text, .. } => (account, "", text),
             _ => return None,
         };
-        Some(Opening { seq: self.seq, account, username: username.into(), text: text.into(), used_up })
+        Some(Opening { seq: self.seq, account, username: username.into(), text: text.into(), limited })
     }
 
     /// The write of `user` that was copied.
@@ -63,45 +63,45 @@ impl<'r> Numbered<'r> {
             0 => Command::SendTo { user, username, text },
             &account => Command::SendToAccount { user, to: Addressee::Account(account), text },
         };
-        Numbered { seq: *seq, command, wrong: None, by_name: *account == 0 }
+        IdempotentWrite { seq: *seq, command, wrong: None, by_name: *account == 0 }
     }
 }
 
 /// Plans a request of `who`. `spare` is a buffer for a text that changes before it is stored.
 ///
 /// # Errors
-/// [`No`] when the request breaks a bound or is not permitted on this connection.
+/// [`Rejection`] when the request breaks a bound or is not permitted on this connection.
 pub(super) fn plan<'r>(
     request: &'r Request<'_>,
     who: Option<Identity>,
     secure: bool,
     signup_open: bool,
     spare: &'r mut String,
-) -> Result<Plan<'r>, No> {
-    let enter = |enter| Ok(Plan::Job(V2Job::Enter { enter, secure }));
+) -> Result<Plan<'r>, Rejection> {
+    let enter = |enter| Ok(Plan::Job(V2Job::Authenticate { enter, secure }));
     let account = |job| Ok(Plan::Job(V2Job::Account(job)));
     let user = who.map_or(0, |who| who.user);
     match request {
         Request::Hello(hello) => Ok(Plan::Welcome { frame_max: hello.frame_max, all: hello.all, lean: hello.lean }),
         Request::Ping(_) => Ok(Plan::Done),
-        Request::Signup(signup) => enter(Enter::SignUp {
+        Request::Signup(signup) => enter(Authenticate::SignUp {
             username: signup.username.to_owned(),
             nickname: signup.nickname.to_owned(),
             password: signup.password.to_owned(),
             device_name: signup.device_name.to_owned(),
             open: signup_open,
         }),
-        Request::Login(login) => enter(Enter::LogIn {
+        Request::Login(login) => enter(Authenticate::LogIn {
             username: login.username.to_owned(),
             password: login.password.to_owned(),
             device: login.device,
             device_name: login.device_name.to_owned(),
         }),
         Request::Resume(_) if !secure => {
-            Err(No::new(Code::PlaintextRefused, "tokens do not travel in the clear: log in with the password"))
+            Err(Rejection::new(Code::PlaintextRefused, "tokens do not travel in the clear: log in with the password"))
         }
         Request::Resume(resume) => {
-            enter(Enter::Resume { device: resume.device, token: resume.token, life: resume.life })
+            enter(Authenticate::Resume { device: resume.device, token: resume.token, incarnation: resume.life })
         }
         Request::Logout(_) => account(AccountJob::LogOut),
         Request::Sync(sync) => {
@@ -120,7 +120,7 @@ pub(super) fn plan<'r>(
             let by_name = send.conversation == 0 && send.user == 0;
             let (text, wrong) = match checks::send(send, spare) {
                 Ok(text) => (text, None),
-                Err(no) => ("", Some(no)),
+                Err(rejection) => ("", Some(rejection)),
             };
             let command = match (send.conversation, send.user) {
                 (0, 0) => Command::SendTo { user, username: send.username, text },
@@ -146,7 +146,7 @@ pub(super) fn plan<'r>(
         }
         Request::ViewLimit(limit) => {
             let (seq, checked) = (limit.seq, checks::view_limit(limit.view_limit));
-            let (limit, wrong) = checked.map_or_else(|no| (0, Some(no)), |limit| (limit, None));
+            let (limit, wrong) = checked.map_or_else(|rejection| (0, Some(rejection)), |limit| (limit, None));
             Ok(write(seq, Command::SetViewLimit { user, limit }, wrong))
         }
         Request::Mark(marks) => {
@@ -177,15 +177,15 @@ impl Plan<'_> {
     /// Records whether a write addresses a person by name.
     fn naming(self, by_name: bool) -> Self {
         match self {
-            Plan::Write(write) => Plan::Write(Numbered { by_name, ..write }),
+            Plan::Write(write) => Plan::Write(IdempotentWrite { by_name, ..write }),
             plan => plan,
         }
     }
 }
 
-/// Plans a numbered write. A `wrong` one still uses up its number, because the client has already numbered the writes
-/// after it.
-fn write<'r>(seq: u64, command: Command<'r>, wrong: Option<No>) -> Plan<'r> {
+/// Plans an idempotent write. A `wrong` one still uses up its sequence number, because the client has already numbered
+/// the writes after it.
+fn write<'r>(seq: u64, command: Command<'r>, wrong: Option<Rejection>) -> Plan<'r> {
     let command = if wrong.is_some() { Command::Void } else { command };
-    Plan::Write(Numbered { seq, command, wrong, by_name: false })
+    Plan::Write(IdempotentWrite { seq, command, wrong, by_name: false })
 }

@@ -5,11 +5,11 @@
 //!   Off ──────────────▶ Reading ─────────────────────────────▶ Waiting ──sync requested──▶ Reading
 //!                        ▲   │ sent everything
 //!                        │   ▼
-//!   change that needs    └── Live ──▶ messages, deletions and marks are pushed one by one
+//!   change that needs    └── Live ──▶ messages, deletions and receipts are pushed one by one
 //!   the rows
 //! ```
 //!
-//! A conversation is *behind* while not all of its unread messages have been handed over to the device.
+//! A conversation has a *backlog* (`behind` in the protocol) until all of its unread messages were sent to the device.
 //!
 //! Unless the client stores that fact, its cursor stays before the first withheld message. The id of an event would
 //! move the cursor, so all changes come as updates for that time.
@@ -18,23 +18,23 @@
 //! until that is decided, and pushes nothing before.
 //!
 //! The rows are the only source of truth. Some changes have no event of their own: a new conversation, a nickname, or a
-//! message in a conversation that is behind. For these, and for everything that was missed, the session reads the
-//! changes after its cursor, like a device that was away.
+//! message in a conversation with a backlog. For these, and for everything that was missed, the session reads the
+//! changes after its cursor, like a device that was offline.
 //!
 //! So nothing that is applied during a read needs to be kept. The feed only notes that there is something newer, and
 //! reads again.
 //!
-//! A read leaves out the messages of a conversation that was behind when it began. If these messages are handed over
-//! before the read ends, its result is void and the read is repeated.
+//! A read leaves out the messages of a conversation that had a backlog when it began. If these messages are sent before
+//! the read ends, its result is discarded and the read is repeated.
 //!
-//! A sync request begins a new read even if one for a push is under way. The two may end in either order, so reads have
-//! numbers, and only the result of the newest counts.
+//! A sync request begins a new read even if one for a push is in flight. The two may end in either order, so reads are
+//! numbered, and only the result of the newest counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use wire::v2::request;
 
-use crate::chat::effect::{Effect, What};
+use crate::chat::effect::{Effect, EffectKind};
 use crate::storage::query::sync::{SyncFrom, client_cursor};
 
 /// State of a session's feed.
@@ -42,7 +42,7 @@ use crate::storage::query::sync::{SyncFrom, client_cursor};
 enum Phase {
     /// The client has not requested a sync.
     Off,
-    /// A read of the changes after the cursor is under way.
+    /// A read of the changes after the cursor is in flight.
     Reading {
         /// Request that the read answers; `None` for a read whose result is pushed.
         request: Option<u64>,
@@ -55,7 +55,7 @@ enum Phase {
 
 /// Action after a change was applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Tell {
+pub(super) enum PushAction {
     /// Send nothing: the client has the change already, or receives it by a read.
     Nothing,
     /// Push the change as an event of its own.
@@ -95,7 +95,7 @@ pub(super) struct From {
     pub(super) withheld: BTreeMap<u64, u64>,
     /// Change number above the cursor that must be of this history too; 0 for none.
     pub(super) seen: u64,
-    /// Whether the client stores which conversations are behind, so that its cursor may pass withheld messages.
+    /// Whether the client stores which conversations have a backlog, so that its cursor may pass withheld messages.
     pub(super) stores_behind: bool,
 }
 
@@ -126,8 +126,8 @@ pub(super) struct Feed {
     unread_left: Option<u32>,
     /// Highest number of an applied change that this feed has seen.
     newest: u64,
-    /// Conversations that are behind, each with a change number up to which it may have messages. New messages wait
-    /// until the client has taken the old ones.
+    /// Conversations with a backlog, each with a change number up to which it may have messages. New messages wait
+    /// until the client has fetched the old ones.
     behind: BTreeMap<u64, u64>,
     /// These three fields are handed to each read, see [`From`].
     withheld: BTreeMap<u64, u64>,
@@ -135,7 +135,7 @@ pub(super) struct Feed {
     stores_behind: bool,
     /// Whether a read for a push has failed and must be repeated.
     to_retry: bool,
-    /// Whether the read under way leaves out messages of a conversation that is not behind any more.
+    /// Whether the read in flight leaves out messages of a conversation that no longer has a backlog.
     is_overtaken: bool,
     /// Number of changes in one reply that the client last requested; 0 means as many as the node permits.
     limit: u64,
@@ -160,7 +160,7 @@ impl Feed {
         }
     }
 
-    /// Forgets the position, because the login has ended. Reads that are still under way become void.
+    /// Forgets the position, because the login has ended. The results of reads in flight are discarded.
     pub(super) fn reset(&mut self) {
         *self = Feed { read: self.read, ..Feed::new() };
     }
@@ -197,7 +197,8 @@ impl Feed {
         if let Phase::Reading { request: Some(_) } = self.phase {
             return false;
         }
-        // A client that continues at the same cursor keeps the rest of its view limit, and what earlier parts called behind.
+        // A client that continues at the same cursor keeps the rest of its view limit, and the backlogs of earlier
+        // parts.
         if self.phase != Phase::Waiting || self.client_cursor() != cursor {
             (self.cursor, self.since, self.unread_left) = (cursor, 0, None);
             self.behind.clear();
@@ -215,46 +216,46 @@ impl Feed {
     }
 
     /// Handles an applied change that the session's user may see.
-    pub(super) fn applied(&mut self, effect: &Effect) -> Tell {
+    pub(super) fn applied(&mut self, effect: &Effect) -> PushAction {
         self.newest = self.newest.max(effect.id);
-        let conversation = match effect.what {
-            What::Message { conversation, .. } => {
+        let conversation = match effect.kind {
+            EffectKind::Message { conversation, .. } => {
                 if let Some(newest) = self.behind.get_mut(&conversation) {
                     *newest = effect.id;
                 }
                 Some(conversation)
             }
-            What::Deleted { conversation, .. } | What::Marks { conversation, .. } => Some(conversation),
+            EffectKind::Deleted { conversation, .. } | EffectKind::Receipts { conversation, .. } => Some(conversation),
             _ => None,
         };
         if self.phase != Phase::Live || effect.id <= self.cursor {
-            return Tell::Nothing;
+            return PushAction::Nothing;
         }
         match conversation {
             Some(conversation) if self.withheld.is_empty() && !self.behind.contains_key(&conversation) => {
                 self.cursor = effect.id;
-                Tell::Event
+                PushAction::Event
             }
             _ => self.read(),
         }
     }
 
     /// Handles a possible gap in the effects.
-    pub(super) fn missed(&mut self) -> Tell {
+    pub(super) fn missed(&mut self) -> PushAction {
         match self.phase {
             Phase::Live => self.read(),
-            // The read under way may have begun before the gap, so another one follows it.
+            // The read in flight may have begun before the gap, so another one follows it.
             Phase::Reading { .. } => {
                 self.newest = u64::MAX;
-                Tell::Nothing
+                PushAction::Nothing
             }
-            Phase::Off | Phase::Waiting => Tell::Nothing,
+            Phase::Off | Phase::Waiting => PushAction::Nothing,
         }
     }
 
-    fn read(&mut self) -> Tell {
+    fn read(&mut self) -> PushAction {
         self.begin(None);
-        Tell::Read
+        PushAction::Read
     }
 
     /// Begins a read, which makes all earlier ones void.
@@ -324,7 +325,7 @@ impl Feed {
     }
 
     /// Records that unread messages of a conversation were handed over as of change number `change`, and that `left`
-    /// remain. Returns whether the conversation is still behind.
+    /// remain. Returns whether the conversation still has a backlog.
     pub(super) fn handed_over(&mut self, conversation: u64, change: u64, left: u64) -> bool {
         match self.behind.get(&conversation) {
             Some(&newest) if left > 0 || newest > change => true,
@@ -345,12 +346,12 @@ mod tests {
 
     fn message(id: u64, conversation: u64) -> Effect {
         let (text, number) = ("x".into(), id);
-        let what = What::Message { conversation, number, sender: 1, time_ms: 0, text, device: 1, seq: 1 };
-        Effect { id, audience: vec![1].into(), what }
+        let kind = EffectKind::Message { conversation, number, sender: 1, time_ms: 0, text, device: 1, seq: 1 };
+        Effect { id, audience: vec![1].into(), kind }
     }
 
     fn person(id: u64) -> Effect {
-        Effect { id, audience: vec![1].into(), what: What::Person { user: 2 } }
+        Effect { id, audience: vec![1].into(), kind: EffectKind::Person { user: 2 } }
     }
 
     fn found(read: ReadNumber, cursor: u64, more: bool, behind: &[u64]) -> Found {
@@ -379,48 +380,48 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_pushed_before_it_is_asked_for_and_everything_after() {
+    fn pushes_start_only_after_a_sync() {
         let mut feed = Feed::new();
-        assert_eq!(feed.applied(&message(5, 9)), Tell::Nothing);
-        assert_eq!(feed.missed(), Tell::Nothing);
+        assert_eq!(feed.applied(&message(5, 9)), PushAction::Nothing);
+        assert_eq!(feed.missed(), PushAction::Nothing);
         let mut feed = live(5, &[]);
-        assert_eq!(feed.applied(&message(5, 9)), Tell::Nothing, "told already");
-        assert_eq!(feed.applied(&message(6, 9)), Tell::Event);
+        assert_eq!(feed.applied(&message(5, 9)), PushAction::Nothing, "already sent");
+        assert_eq!(feed.applied(&message(6, 9)), PushAction::Event);
         assert_eq!(feed.from().cursor, 6);
     }
 
     #[test]
-    fn a_sync_in_parts_remembers_what_its_first_part_called_behind() {
+    fn multi_part_sync_remembers_the_backlog() {
         let mut feed = Feed::new();
         assert!(feed.asks(1, (0, 0), &[]));
         assert_eq!(feed.finds(Some(1), 4, true, &[9]), Some(Next::Nothing));
         assert!(feed.asks(2, (4, 0), &[8]));
         assert_eq!(feed.from().behind, [8, 9].into());
         assert_eq!(feed.finds(Some(2), 5, false, &[8, 9]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(6, 9)), Tell::Read, "its older messages were not handed over");
-        // Another cursor is another beginning: the device says what it has.
+        assert_eq!(feed.applied(&message(6, 9)), PushAction::Read, "its older messages were not handed over");
+        // A different cursor starts a new sync, in which the device names its backlogs.
         assert!(feed.asks(3, (0, 0), &[]));
         assert_eq!(feed.from().behind, [].into());
     }
 
     #[test]
-    fn what_is_applied_during_a_read_is_read_next() {
+    fn changes_during_a_read_trigger_another_read() {
         let mut feed = Feed::new();
         assert!(feed.asks(1, (0, 0), &[]));
         assert!(!feed.asks(2, (0, 0), &[]), "one at a time");
-        assert_eq!(feed.applied(&message(8, 9)), Tell::Nothing);
+        assert_eq!(feed.applied(&message(8, 9)), PushAction::Nothing);
         assert_eq!(feed.finds(Some(1), 7, false, &[]), Some(Next::Read));
         assert_eq!(feed.finds(None, 8, false, &[]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(9, 9)), Tell::Event);
+        assert_eq!(feed.applied(&message(9, 9)), PushAction::Event);
     }
 
     #[test]
-    fn a_read_that_a_request_has_overtaken_does_not_pass_for_a_later_one() {
+    fn superseded_read_is_not_mistaken_for_a_later_one() {
         let mut feed = live(5, &[]);
-        assert_eq!(feed.applied(&person(6)), Tell::Read);
+        assert_eq!(feed.applied(&person(6)), PushAction::Read);
         let overtaken = feed.from().read;
         assert!(feed.asks(2, (5, 0), &[]));
-        assert_eq!(feed.applied(&message(7, 9)), Tell::Nothing);
+        assert_eq!(feed.applied(&message(7, 9)), PushAction::Nothing);
         assert_eq!(feed.finds(Some(2), 6, false, &[]), Some(Next::Read));
         assert_eq!(feed.found(None, &found(overtaken, 6, false, &[])), None, "it lacks the message");
         assert!(!feed.failed(None, overtaken));
@@ -428,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_of_an_earlier_login_is_void() {
+    fn read_of_an_earlier_login_is_discarded() {
         let mut feed = Feed::new();
         assert!(feed.asks(1, (0, 0), &[]));
         let earlier = feed.from().read;
@@ -438,36 +439,36 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_is_told_of_more_asks_when_it_is_ready() {
+    fn partial_sync_waits_for_the_next_request() {
         let mut feed = Feed::new();
         assert!(feed.asks(1, (0, 0), &[]));
         assert_eq!(feed.finds(Some(1), 4, true, &[]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(9, 9)), Tell::Nothing);
+        assert_eq!(feed.applied(&message(9, 9)), PushAction::Nothing);
         assert!(feed.asks(2, (4, 0), &[]));
         assert_eq!(feed.from().unread_left, Some(3), "it goes on with what was left");
         assert_eq!(feed.finds(Some(1), 9, false, &[]), None, "of another request");
         assert!(!feed.failed(Some(2), feed.read), "the client asks again itself");
         assert!(feed.asks(3, (0, 0), &[]));
-        assert_eq!(feed.from().unread_left, None, "it begins anew");
+        assert_eq!(feed.from().unread_left, None, "a new sync starts");
     }
 
     #[test]
-    fn what_single_events_do_not_tell_is_read() {
+    fn changes_without_an_event_trigger_a_read() {
         let mut feed = live(5, &[9]);
-        assert_eq!(feed.applied(&person(6)), Tell::Read);
+        assert_eq!(feed.applied(&person(6)), PushAction::Read);
         assert_eq!(feed.finds(None, 6, false, &[9]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(7, 9)), Tell::Read, "it is behind");
+        assert_eq!(feed.applied(&message(7, 9)), PushAction::Read, "it has a backlog");
         assert_eq!(feed.finds(None, 7, false, &[9]), Some(Next::Nothing));
-        assert_eq!(feed.missed(), Tell::Read);
-        assert_eq!(feed.missed(), Tell::Nothing);
+        assert_eq!(feed.missed(), PushAction::Read);
+        assert_eq!(feed.missed(), PushAction::Nothing);
         assert_eq!(feed.finds(None, 7, false, &[]), Some(Next::Read), "once more, for what was missed meanwhile");
         assert_eq!(feed.finds(None, 7, false, &[]), Some(Next::Nothing));
     }
 
     #[test]
-    fn a_failed_read_is_tried_again_unless_a_client_does_that() {
+    fn failed_read_is_retried_only_for_a_push() {
         let mut feed = live(5, &[]);
-        assert_eq!(feed.applied(&person(6)), Tell::Read);
+        assert_eq!(feed.applied(&person(6)), PushAction::Read);
         assert!(feed.failed(None, feed.read));
         assert!(feed.retry() && !feed.retry());
         let mut feed = Feed::new();
@@ -476,44 +477,44 @@ mod tests {
     }
 
     #[test]
-    fn a_read_is_done_again_when_what_it_leaves_out_was_handed_over_meanwhile() {
+    fn read_is_repeated_if_a_backlog_was_fetched_meanwhile() {
         let mut feed = live(5, &[9]);
-        assert_eq!(feed.applied(&person(6)), Tell::Read);
+        assert_eq!(feed.applied(&person(6)), PushAction::Read);
         assert!(!feed.handed_over(9, 6, 0));
         assert_eq!(feed.finds(None, 6, false, &[9]), Some(Next::Again));
         assert_eq!((feed.from().cursor, feed.from().behind.len()), (5, 0));
         assert_eq!(feed.finds(None, 6, false, &[]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(7, 9)), Tell::Event, "it is not behind any more");
+        assert_eq!(feed.applied(&message(7, 9)), PushAction::Event, "its backlog is gone");
         // The same happens when a client requests a sync and unread messages at once.
         let mut feed = Feed::new();
         assert!(feed.asks(1, (5, 7), &[8, 9]));
-        assert!(feed.handed_over(8, 6, 1), "this one stays behind");
+        assert!(feed.handed_over(8, 6, 1), "this one keeps its backlog");
         assert!(!feed.handed_over(9, 6, 0));
         assert_eq!(feed.finds(Some(1), 6, true, &[8, 9]), Some(Next::Again));
         assert_eq!((feed.limit(Some(1)), feed.from().behind), (7, BTreeSet::from([8])));
         assert_eq!(feed.finds(Some(1), 6, false, &[8]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(7, 9)), Tell::Event);
+        assert_eq!(feed.applied(&message(7, 9)), PushAction::Event);
         // Messages that are handed over between two reads make no result void.
         assert!(!feed.handed_over(8, 7, 0));
-        assert_eq!(feed.applied(&person(8)), Tell::Read);
+        assert_eq!(feed.applied(&person(8)), PushAction::Read);
         assert_eq!(feed.finds(None, 8, false, &[]), Some(Next::Nothing));
     }
 
     #[test]
-    fn what_was_read_elsewhere_is_not_behind_any_more() {
+    fn reading_on_another_device_clears_the_backlog() {
         let mut feed = live(5, &[8, 9]);
-        assert_eq!(feed.applied(&message(6, 9)), Tell::Read);
+        assert_eq!(feed.applied(&message(6, 9)), PushAction::Read);
         assert_eq!(feed.finds(None, 6, false, &[8]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(7, 9)), Tell::Event);
+        assert_eq!(feed.applied(&message(7, 9)), PushAction::Event);
         // A message that arrives during a read has a higher change number than the result.
-        assert_eq!(feed.applied(&message(8, 8)), Tell::Read);
-        assert_eq!(feed.applied(&message(9, 8)), Tell::Nothing);
+        assert_eq!(feed.applied(&message(8, 8)), PushAction::Read);
+        assert_eq!(feed.applied(&message(9, 8)), PushAction::Nothing);
         assert_eq!(feed.finds(None, 8, false, &[]), Some(Next::Read));
         assert_eq!((feed.from().cursor, feed.from().behind.len()), (8, 0));
     }
 
     #[test]
-    fn a_node_that_is_behind_the_cursor_does_not_claim_to_have_handed_over_everything() {
+    fn node_lagging_the_cursor_does_not_clear_the_backlog() {
         let mut feed = Feed::new();
         assert!(feed.asks(1, (100, 0), &[9]));
         assert_eq!(feed.finds(Some(1), 100, false, &[9]), Some(Next::Nothing));
@@ -526,7 +527,7 @@ mod tests {
     }
 
     #[test]
-    fn a_conversation_stays_behind_while_more_comes_than_was_handed_over() {
+    fn backlog_remains_until_all_messages_are_fetched() {
         let mut feed = live(5, &[9]);
         assert!(feed.handed_over(9, 5, 2), "some were left");
         feed.applied(&message(6, 9));

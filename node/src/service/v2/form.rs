@@ -1,4 +1,4 @@
-//! Form of the frames to one client: its codec, and the size that it can take (docs/wire.md, section 21).
+//! Frame format of one client: its codec and maximum frame size (docs/wire.md, section 21).
 //!
 //! Reads with a position choose their number of items first, see [`Form::most_that_fit`]. Every frame then passes
 //! [`Form::frame`], which shortens what is still too long.
@@ -12,7 +12,7 @@ use wire::v2::{Code, Event, FromNode, Reply};
 /// Bytes of a short message in a list. The first attempt to fill a frame assumes items of this size.
 const SHORT_ITEM_BYTES: usize = 32;
 
-/// Names give way before a text is cut to less than one in so many bytes of the frame.
+/// Names are omitted before a text is truncated to less than this fraction (1/n) of the frame.
 const TEXT_SHARE: usize = 4;
 
 /// Codec and largest frame of a client.
@@ -29,7 +29,7 @@ impl Form {
         self.frame_max.is_none_or(|max| bytes <= max)
     }
 
-    /// Reads up to `count` items, and half as many again and again until their reply fits or one is left.
+    /// Reads up to `count` items, halving the count until their reply fits or one is left.
     pub(super) fn most_that_fit<T, E>(
         self,
         count: usize,

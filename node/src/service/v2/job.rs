@@ -10,20 +10,20 @@ use wire::session::server::Identity;
 use wire::v2::item::Conversation;
 use wire::v2::{reply, request};
 
-use super::accounts::{self, AccountJob, Enter};
+use super::accounts::{self, AccountJob, Authenticate};
 use super::answer;
-use super::asker::{Asker, Done, NOBODY, Opening, Update};
+use super::asker::{ANONYMOUS, Done, Opening, Requester, Update};
 use super::feed::{Found, From};
-use super::refusal::No;
+use super::refusal::Rejection;
 use super::render;
 use crate::chat::state::Lookup;
-use crate::limits::RECHECK_PATIENCE;
+use crate::limits::RECHECK_TIMEOUT;
 use crate::raft::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Read};
 use crate::storage::query::devices::DeviceInfo;
 use crate::storage::query::people::Search;
 use crate::storage::query::sync::SyncFrom;
-use crate::storage::query::timeline::{Handed, Span};
+use crate::storage::query::timeline::{HistoryPage, Span};
 use crate::storage::query::{QueryError, StateReader};
 use wire::replication::command::{Command, Outcome, Refusal};
 use wire::v2::{Code, Event, Reply};
@@ -34,8 +34,8 @@ const SMALL_ANSWER_BYTES: usize = 1024;
 /// Request, or work of the session itself, that runs as a task.
 #[derive(Debug)]
 pub(super) enum V2Job {
-    Enter {
-        enter: Enter,
+    Authenticate {
+        enter: Authenticate,
         secure: bool,
     },
     Account(AccountJob),
@@ -65,7 +65,7 @@ pub(super) enum V2Job {
     Watch {
         users: Box<[u64]>,
     },
-    /// Finds out whether a message would open a conversation too many.
+    /// Checks whether a message would create a conversation while that is rate limited.
     MayOpen(Box<Opening>),
     /// Checks whether a read-only session may write again.
     Recheck,
@@ -94,7 +94,9 @@ impl V2Job {
     /// Whether the job hashes a password.
     pub(super) fn hashes(&self) -> bool {
         match self {
-            V2Job::Enter { enter, .. } => !matches!(enter, Enter::Resume { .. } | Enter::OnLine { .. }),
+            V2Job::Authenticate { enter, .. } => {
+                !matches!(enter, Authenticate::Resume { .. } | Authenticate::SerialLink { .. })
+            }
             V2Job::Account(job) => matches!(job, AccountJob::Password { .. } | AccountJob::Delete { .. }),
             _ => false,
         }
@@ -115,37 +117,42 @@ fn at_most(asked: u64, max: usize) -> usize {
 }
 
 /// Runs a job to its end, for the account that was logged in when the job began.
-pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, asker: Asker) -> Done {
+pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: Requester) -> Done {
     let undone = job.undone();
     let done = match job {
-        V2Job::Enter { enter, secure } => accounts::enter(&backend, enter, secure, asker).await,
-        _ if asker.who == NOBODY => {
+        V2Job::Authenticate { enter, secure } => accounts::enter(&backend, enter, secure, requester).await,
+        _ if requester.who == ANONYMOUS => {
             // Work of the session itself may begin after its login has ended. Nobody waits for an answer to that.
-            let refusal = || No::new(Code::NotLoggedIn, "log in first");
-            let frame = asker.id.map(|id| answer::reply(asker.form, id, refusal().reply()));
-            return Done { asker, frame, update: Update::Nothing };
+            let refusal = || Rejection::new(Code::NotLoggedIn, "log in first");
+            let frame = requester.id.map(|id| answer::reply(requester.form, id, refusal().reply()));
+            return Done { requester, frame, update: Update::Nothing };
         }
-        V2Job::Account(job) => accounts::run(&backend, job, asker).await,
-        V2Job::Sync { from, limit } => sync(&backend, asker, from, limit).await,
-        V2Job::Conversations(page) => conversations(&backend, asker, page).await,
-        V2Job::Unread => unread(&backend, asker).await,
-        V2Job::Open { username } => open(&backend, asker, username).await,
-        V2Job::Next(next) => self::next(&backend, asker, next).await,
-        V2Job::History(history) => self::history(&backend, asker, history).await,
-        V2Job::Users { pattern, skip, limit } => users(&backend, asker, pattern, (skip, limit)).await,
-        V2Job::Typing { conversation, on } => typing(&backend, asker, conversation, on).await,
-        V2Job::Watch { users } => watch(&backend, asker, users).await,
-        V2Job::MayOpen(opening) => may_open(&backend, asker, opening).await,
+        V2Job::Account(job) => accounts::run(&backend, job, requester).await,
+        V2Job::Sync { from, limit } => sync(&backend, requester, from, limit).await,
+        V2Job::Conversations(page) => conversations(&backend, requester, page).await,
+        V2Job::Unread => unread(&backend, requester).await,
+        V2Job::Open { username } => open(&backend, requester, username).await,
+        V2Job::Next(next) => self::next(&backend, requester, next).await,
+        V2Job::History(history) => self::history(&backend, requester, history).await,
+        V2Job::Users { pattern, skip, limit } => users(&backend, requester, pattern, (skip, limit)).await,
+        V2Job::Typing { conversation, on } => typing(&backend, requester, conversation, on).await,
+        V2Job::Watch { users } => watch(&backend, requester, users).await,
+        V2Job::MayOpen(opening) => may_open(&backend, requester, opening).await,
         V2Job::Recheck => {
-            let update = recheck(&backend, asker.who).await;
-            Ok(Done { asker, frame: None, update })
+            let update = recheck(&backend, requester.who).await;
+            Ok(Done { requester, frame: None, update })
         }
     };
-    done.unwrap_or_else(|no| asker.refuse(&no, undone))
+    done.unwrap_or_else(|rejection| requester.refuse(&rejection, undone))
 }
 
-async fn sync<C: Cluster>(backend: &Backend<C>, asker: Asker, from: From, limit: u64) -> Result<Done, No> {
-    let (Asker { form, who, .. }, limit) = (asker, at_most(limit, MESSAGES_PER_REPLY_MAX));
+async fn sync<C: Cluster>(
+    backend: &Backend<C>,
+    requester: Requester,
+    from: From,
+    limit: u64,
+) -> Result<Done, Rejection> {
+    let (Requester { form, who, .. }, limit) = (requester, at_most(limit, MESSAGES_PER_REPLY_MAX));
     let read = backend.read(who, move |reader, stale| {
         // The answer is encoded here, on the query thread, because all other clients wait for the main thread.
         let From { read, cursor, first, since, unread_left, behind, withheld, seen, stores_behind } = from;
@@ -164,17 +171,17 @@ async fn sync<C: Cluster>(backend: &Backend<C>, asker: Asker, from: From, limit:
         let chunk = form.most_that_fit(limit, read_chunk, |chunk| {
             Some(Reply::Changes(render::changes(chunk, who.device, stale)))
         })?;
-        if chunk.is_undecided && asker.id.is_none() {
-            return Ok(Done { asker, frame: None, update: Update::NotSynced(read) });
+        if chunk.is_undecided && requester.id.is_none() {
+            return Ok(Done { requester, frame: None, update: Update::NotSynced(read) });
         }
         let reply = render::changes(&chunk, who.device, stale);
-        let frame = match asker.id {
+        let frame = match requester.id {
             Some(id) => answer::reply(form, id, Reply::Changes(reply)),
             None => answer::event(form, Event::Update(reply)),
         };
         let found =
             Found { read, next: chunk.next, more: chunk.more, resync: chunk.resync, is_undecided: chunk.is_undecided };
-        Ok(Done { asker, frame: Some(frame), update: Update::Synced(found) })
+        Ok(Done { requester, frame: Some(frame), update: Update::Synced(found) })
     });
     Ok(read.await?.value)
 }
@@ -184,42 +191,46 @@ fn view_limit(reader: &StateReader, who: Identity) -> Result<u32, QueryError> {
     Ok(reader.profile(who.user)?.map_or(VIEW_LIMIT_DEFAULT, |profile| profile.view_limit))
 }
 
-async fn conversations<C: Cluster>(backend: &Backend<C>, asker: Asker, page: request::Page) -> Result<Done, No> {
-    let (who, count) = (asker.who, at_most(page.limit, CONVERSATIONS_PER_REPLY_MAX));
+async fn conversations<C: Cluster>(
+    backend: &Backend<C>,
+    requester: Requester,
+    page: request::Page,
+) -> Result<Done, Rejection> {
+    let (who, count) = (requester.who, at_most(page.limit, CONVERSATIONS_PER_REPLY_MAX));
     let read = backend.read(who, move |reader, stale| {
         let (summaries, more) = reader.summaries(who.user, page.skip, count as u32)?;
         let reply = render::conversations(&summaries, who.device, more, stale);
-        Ok(asker.reply(Reply::Conversations(reply)))
+        Ok(requester.reply(Reply::Conversations(reply)))
     });
     Ok(read.await?.value)
 }
 
-async fn unread<C: Cluster>(backend: &Backend<C>, asker: Asker) -> Result<Done, No> {
-    let user = asker.who.user;
-    let read = backend.read(asker.who, move |reader, stale| {
-        Ok(asker.reply(Reply::Unread(reply::Unread { count: reader.unread_total(user)?, stale })))
+async fn unread<C: Cluster>(backend: &Backend<C>, requester: Requester) -> Result<Done, Rejection> {
+    let user = requester.who.user;
+    let read = backend.read(requester.who, move |reader, stale| {
+        Ok(requester.reply(Reply::Unread(reply::Unread { count: reader.unread_total(user)?, stale })))
     });
     Ok(read.await?.value)
 }
 
-async fn open<C: Cluster>(backend: &Backend<C>, asker: Asker, username: String) -> Result<Done, No> {
-    let (who, wanted) = (asker.who, username.clone());
+async fn open<C: Cluster>(backend: &Backend<C>, requester: Requester, username: String) -> Result<Done, Rejection> {
+    let (who, wanted) = (requester.who, username.clone());
     let known = backend.read(who, move |reader, _| {
         let Some((other, name)) = reader.found(&wanted)? else { return Ok(None) };
         Ok(Some((reader.direct(who.user, other)?, name)))
     });
     let Read { value: known, stale } = known.await?;
     let conversation = match known {
-        None if stale => return Err(No::unconfirmed(&format!("anybody is called {username}"))),
-        None => return Err(No::nobody(&username)),
+        None if stale => return Err(Rejection::unconfirmed(&format!("anybody is called {username}"))),
+        None => return Err(Rejection::nobody(&username)),
         Some((Some(conversation), _)) => conversation,
         Some((None, other)) => {
             match backend.write_for(who, &Command::OpenConversation { user: who.user, other: &other }).await? {
                 Outcome::Conversation { id, .. } => id,
                 // The account was deleted after the lookup.
-                Outcome::Refused(Refusal::PeerGone { name }) => return Err(No::nobody(&name)),
-                Outcome::Refused(refusal) => return Err(No::from(&refusal)),
-                _ => return Err(No::new(Code::Malformed, "that is no conversation")),
+                Outcome::Refused(Refusal::PeerGone { name }) => return Err(Rejection::nobody(&name)),
+                Outcome::Refused(refusal) => return Err(Rejection::from(&refusal)),
+                _ => return Err(Rejection::new(Code::Malformed, "that is no conversation")),
             }
         }
     };
@@ -227,11 +238,15 @@ async fn open<C: Cluster>(backend: &Backend<C>, asker: Asker, username: String) 
     let Read { value: summary, stale } = read.await?;
     let summary = summary.ok_or_else(|| no_such_conversation(stale))?;
     let opened = Conversation { stale, ..render::summary(&summary, false, who.device) };
-    Ok(asker.reply(Reply::Opened(opened)))
+    Ok(requester.reply(Reply::Opened(opened)))
 }
 
-async fn may_open<C: Cluster>(backend: &Backend<C>, asker: Asker, opening: Box<Opening>) -> Result<Done, No> {
-    let who = asker.who;
+async fn may_open<C: Cluster>(
+    backend: &Backend<C>,
+    requester: Requester,
+    opening: Box<Opening>,
+) -> Result<Done, Rejection> {
+    let who = requester.who;
     let looked_up = backend.read(who, move |reader, _| {
         let receiver = match opening.account {
             0 => reader.found(&opening.username)?.map(|(id, _)| id),
@@ -242,23 +257,23 @@ async fn may_open<C: Cluster>(backend: &Backend<C>, asker: Asker, opening: Box<O
             Some(other) => reader.direct(who.user, other)?.is_none(),
             None => false,
         };
-        // A number that is used gets its earlier answer.
+        // A retry under a used sequence number gets its earlier answer.
         let opens = opens && reader.last_seq(who.device)? < opening.seq;
         Ok((opens, opening))
     });
     let (opens, opening) = looked_up.await?.value;
     if opens {
-        backend.allowances.note_refused(who.user);
-        let Opening { seq, used_up, .. } = *opening;
-        return Ok(asker.refuse(&No::from(used_up), Update::Held { seq, after: used_up.after }));
+        backend.rate_limits.note_refused(who.user);
+        let Opening { seq, limited, .. } = *opening;
+        return Ok(requester.refuse(&Rejection::from(limited), Update::Held { seq, after: limited.after }));
     }
-    Ok(Done { asker, frame: None, update: Update::OpensNothing(opening) })
+    Ok(Done { requester, frame: None, update: Update::OpensNothing(opening) })
 }
 
-async fn next<C: Cluster>(backend: &Backend<C>, asker: Asker, next: request::Next) -> Result<Done, No> {
-    let (who, request::Next { conversation, after }) = (asker.who, next);
+async fn next<C: Cluster>(backend: &Backend<C>, requester: Requester, next: request::Next) -> Result<Done, Rejection> {
+    let (who, request::Next { conversation, after }) = (requester.who, next);
     let read = backend.read(who, move |reader, stale| {
-        asker.form.most_that_fit(
+        requester.form.most_that_fit(
             MESSAGES_PER_REPLY_MAX,
             |count| reader.next(who.user, conversation, after, count, view_limit(reader, who)?),
             // The session may still set `more`.
@@ -276,62 +291,71 @@ async fn next<C: Cluster>(backend: &Backend<C>, asker: Asker, next: request::Nex
     let shown = render::MessageRows { messages: handed.messages, device: who.device, stale };
     // A stale node cannot know that it has the newest message.
     let more = handed.more || stale;
-    Ok(Done { asker, frame: None, update: Update::HandedOver { conversation, change, more, left, shown } })
+    Ok(Done { requester, frame: None, update: Update::HandedOver { conversation, change, more, left, shown } })
 }
 
-async fn history<C: Cluster>(backend: &Backend<C>, asker: Asker, wanted: request::History) -> Result<Done, No> {
+async fn history<C: Cluster>(
+    backend: &Backend<C>,
+    requester: Requester,
+    wanted: request::History,
+) -> Result<Done, Rejection> {
     let request::History { conversation, after, before, limit, offset } = wanted;
     let span = match (after, before) {
         (0, 0) => Span::Before(u64::MAX),
         (0, before) => Span::Before(before),
         (after, _) => Span::After(after),
     };
-    let (who, count) = (asker.who, at_most(limit, MESSAGES_PER_REPLY_MAX));
+    let (who, count) = (requester.who, at_most(limit, MESSAGES_PER_REPLY_MAX));
     let read = backend.read(who, move |reader, stale| {
-        let page = asker.form.most_that_fit(
+        let page = requester.form.most_that_fit(
             count,
             |count| {
                 let page = reader.history(who.user, conversation, span, count, view_limit(reader, who)?)?;
                 // A stale node cannot know that it has the newest message.
-                Ok::<_, QueryError>(page.map(|page| Handed { more: page.more || stale && after != 0, ..page }))
+                Ok::<_, QueryError>(page.map(|page| HistoryPage { more: page.more || stale && after != 0, ..page }))
             },
             |page| Some(Reply::Messages(render::page(page.as_ref()?, offset, who.device, stale))),
         )?;
-        Ok(page.map(|page| asker.reply(Reply::Messages(render::page(&page, offset, who.device, stale)))))
+        Ok(page.map(|page| requester.reply(Reply::Messages(render::page(&page, offset, who.device, stale)))))
     });
     let Read { value: done, stale } = read.await?;
     done.ok_or_else(|| no_such_conversation(stale))
 }
 
 /// Refusal for a conversation that was not found. After a `stale` read the conversation may still exist.
-fn no_such_conversation(stale: bool) -> No {
+fn no_such_conversation(stale: bool) -> Rejection {
     if stale {
-        No::unconfirmed("you have this conversation")
+        Rejection::unconfirmed("you have this conversation")
     } else {
-        No::new(Code::NoSuchConversation, "you have no such conversation")
+        Rejection::new(Code::NoSuchConversation, "you have no such conversation")
     }
 }
 
 async fn users<C: Cluster>(
     backend: &Backend<C>,
-    asker: Asker,
+    requester: Requester,
     pattern: String,
     (skip, limit): (u64, u64),
-) -> Result<Done, No> {
+) -> Result<Done, Rejection> {
     if pattern.len() > SEARCH_PATTERN_BYTES_MAX {
-        return Err(No::new(Code::Malformed, "this pattern is too long"));
+        return Err(Rejection::new(Code::Malformed, "this pattern is too long"));
     }
     let count = at_most(limit, PEOPLE_PER_REPLY_MAX);
     let search = Search { counted_after: PEOPLE_COUNTED_MAX, ..Search::new(Pattern::parse(&pattern), skip, count) };
-    let Read { value: Search { people, total, .. }, stale } = backend.search(asker.who, search).await?;
-    Ok(asker.reply(Reply::Users(render::people(&people, total, stale))))
+    let Read { value: Search { people, total, .. }, stale } = backend.search(requester.who, search).await?;
+    Ok(requester.reply(Reply::Users(render::people(&people, total, stale))))
 }
 
-async fn typing<C: Cluster>(backend: &Backend<C>, asker: Asker, conversation: u64, on: bool) -> Result<Done, No> {
+async fn typing<C: Cluster>(
+    backend: &Backend<C>,
+    requester: Requester,
+    conversation: u64,
+    on: bool,
+) -> Result<Done, Rejection> {
     let look = || {
         backend.queries.run(move |reader| {
             let members = reader.conversation(conversation)?.map(|found| found.members.clone());
-            Ok(members.filter(|members| members.contains(&asker.who.user)))
+            Ok(members.filter(|members| members.contains(&requester.who.user)))
         })
     };
     // This node's state is recent enough for an event that is worthless a moment later. Only a missing conversation is
@@ -343,18 +367,18 @@ async fn typing<C: Cluster>(backend: &Backend<C>, asker: Asker, conversation: u6
             look().await?.ok_or_else(|| no_such_conversation(stale))?
         }
     };
-    Ok(Done { update: Update::Types { conversation, on, audience }, ..asker.reply(answer::done()) })
+    Ok(Done { update: Update::Types { conversation, on, audience }, ..requester.reply(answer::done()) })
 }
 
 /// Finds the users whose presence the user may see. This node's state is recent enough, because the session repeats the
 /// search when a new conversation appears.
-async fn watch<C: Cluster>(backend: &Backend<C>, asker: Asker, users: Box<[u64]>) -> Result<Done, No> {
-    let acquaintances = backend.queries.run(move |reader| reader.acquaintances(asker.who.user)).await?;
-    let known = users.iter().copied().filter(|user| acquaintances.binary_search(user).is_ok()).collect();
-    Ok(Done { update: Update::Watches { users, known }, ..asker.reply(answer::done()) })
+async fn watch<C: Cluster>(backend: &Backend<C>, requester: Requester, users: Box<[u64]>) -> Result<Done, Rejection> {
+    let contacts = backend.queries.run(move |reader| reader.contacts(requester.who.user)).await?;
+    let known = users.iter().copied().filter(|user| contacts.binary_search(user).is_ok()).collect();
+    Ok(Done { update: Update::Watches { users, known }, ..requester.reply(answer::done()) })
 }
 
-/// Finds out whether a majority answers again and the device is still logged in there. After [`RECHECK_PATIENCE`] the
+/// Finds out whether a majority answers again and the device is still logged in there. After [`RECHECK_TIMEOUT`] the
 /// session stays as it is. One without a device ends with the outage.
 async fn recheck<C: Cluster>(backend: &Backend<C>, who: Identity) -> Update {
     let check = async {
@@ -368,5 +392,5 @@ async fn recheck<C: Cluster>(backend: &Backend<C>, who: Identity) -> Update {
         let is_logged_in = |device: DeviceInfo| device.user == who.user && !device.revoked;
         Update::Rechecked { writable: device.ok().flatten().is_some_and(is_logged_in) }
     };
-    tokio::time::timeout(RECHECK_PATIENCE, check).await.unwrap_or(Update::Rechecked { writable: false })
+    tokio::time::timeout(RECHECK_TIMEOUT, check).await.unwrap_or(Update::Rechecked { writable: false })
 }

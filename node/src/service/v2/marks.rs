@@ -1,27 +1,27 @@
-//! Gathering of marks before they are written. Marks are frequent, and each replaces an earlier one.
+//! Batching of read and delivery receipts. Receipts are frequent, and each supersedes an earlier one.
 //!
-//! A session has at most one write of marks under way, and begins one at most every [`MARKS_PAUSE`]. Requests are
-//! answered once their marks are stored.
+//! A session has at most one write of receipts in flight, and begins one at most every [`RECEIPTS_INTERVAL`]. Requests
+//! are answered once their receipts are stored.
 
 use std::collections::BTreeMap;
 use std::mem;
 use std::time::Instant;
 
 use wire::limits::ITEMS_PER_REQUEST_MAX;
-use wire::replication::command::Marks;
+use wire::replication::command::ReceiptUpdate;
 use wire::v2::item::Mark;
 
-use crate::limits::MARKS_PAUSE;
+use crate::limits::RECEIPTS_INTERVAL;
 
-/// Marks of one session that are not stored yet.
+/// Receipts of one session that are not stored yet.
 #[derive(Debug, Default)]
-pub(super) struct Gathered {
+pub(super) struct ReceiptBatch {
     /// Numbers of the last delivered and the last read message, by conversation.
-    marks: BTreeMap<u64, (u64, u64)>,
-    /// Requests whose marks wait for the next write.
+    receipts: BTreeMap<u64, (u64, u64)>,
+    /// Requests whose receipts wait for the next write.
     waiting: Vec<u64>,
-    /// Requests whose marks are in the write that is under way.
-    under_way: Option<Vec<u64>>,
+    /// Requests whose receipts are in the write in flight.
+    in_flight: Option<Vec<u64>>,
     /// Earliest time at which the next write may begin.
     not_before: Option<Instant>,
 }
@@ -29,18 +29,18 @@ pub(super) struct Gathered {
 /// Content of the next write.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Due {
-    pub(super) marks: Vec<Marks>,
+    pub(super) receipts: Vec<ReceiptUpdate>,
 }
 
-impl Gathered {
-    /// Adds the marks of request `id`. Returns `false` if all waiting marks would exceed [`ITEMS_PER_REQUEST_MAX`].
+impl ReceiptBatch {
+    /// Adds the receipts of request `id`. Returns `false` if the batch would exceed [`ITEMS_PER_REQUEST_MAX`].
     pub(super) fn add(&mut self, id: u64, marks: &[Mark]) -> bool {
-        let new = marks.iter().filter(|mark| !self.marks.contains_key(&mark.conversation)).count();
-        if self.marks.len() + new > ITEMS_PER_REQUEST_MAX {
+        let new = marks.iter().filter(|mark| !self.receipts.contains_key(&mark.conversation)).count();
+        if self.receipts.len() + new > ITEMS_PER_REQUEST_MAX {
             return false;
         }
         for mark in marks {
-            let (delivered, read) = self.marks.entry(mark.conversation).or_default();
+            let (delivered, read) = self.receipts.entry(mark.conversation).or_default();
             *delivered = mark.delivered.max(*delivered);
             *read = mark.read.max(*read);
         }
@@ -48,34 +48,38 @@ impl Gathered {
         true
     }
 
-    /// Time at which [`Gathered::take_due`] returns a write; `None` if nothing waits or a write is under way.
+    /// Time at which [`ReceiptBatch::take_due`] returns a write; `None` if nothing waits or a write is in flight.
     pub(super) fn due_at(&self, now: Instant) -> Option<Instant> {
-        let may_begin = self.under_way.is_none() && !self.waiting.is_empty();
+        let may_begin = self.in_flight.is_none() && !self.waiting.is_empty();
         may_begin.then(|| self.not_before.unwrap_or(now))
     }
 
-    /// Takes the marks for a write that may begin now.
+    /// Takes the receipts for a write that may begin now.
     pub(super) fn take_due(&mut self, now: Instant) -> Option<Due> {
         if self.due_at(now).is_none_or(|at| at > now) {
             return None;
         }
-        self.not_before = Some(now + MARKS_PAUSE);
-        self.under_way = Some(mem::take(&mut self.waiting));
-        let marks = mem::take(&mut self.marks);
-        let marks = marks.into_iter().map(|(conversation, (delivered, read))| Marks { conversation, delivered, read });
-        Some(Due { marks: marks.collect() })
+        self.not_before = Some(now + RECEIPTS_INTERVAL);
+        self.in_flight = Some(mem::take(&mut self.waiting));
+        let receipts = mem::take(&mut self.receipts);
+        let receipts = receipts.into_iter().map(|(conversation, (delivered, read))| ReceiptUpdate {
+            conversation,
+            delivered,
+            read,
+        });
+        Some(Due { receipts: receipts.collect() })
     }
 
-    /// Gives up all marks. Returns the requests that still need a reply.
+    /// Abandons the batch. Returns the requests that still need a reply.
     pub(super) fn abandon(&mut self) -> Vec<u64> {
         let mut ids = self.written();
         ids.append(&mut self.waiting);
         ids
     }
 
-    /// Ends the write that is under way. Returns the requests to answer.
+    /// Ends the write in flight. Returns the requests to answer.
     pub(super) fn written(&mut self) -> Vec<u64> {
-        self.under_way.take().unwrap_or_default()
+        self.in_flight.take().unwrap_or_default()
     }
 }
 
@@ -88,37 +92,40 @@ mod tests {
         Mark { conversation, user: 0, delivered, read }
     }
 
-    fn marks(of: &[(u64, u64, u64)]) -> Due {
+    fn due(of: &[(u64, u64, u64)]) -> Due {
         Due {
-            marks: of.iter().map(|&(conversation, delivered, read)| Marks { conversation, delivered, read }).collect(),
+            receipts: of
+                .iter()
+                .map(|&(conversation, delivered, read)| ReceiptUpdate { conversation, delivered, read })
+                .collect(),
         }
     }
 
     #[test]
-    fn marks_are_gathered_while_a_write_is_under_way_and_for_a_while_after_it() {
+    fn receipts_are_batched_during_a_write_and_the_interval_after_it() {
         let now = Clock::system().monotonic();
-        let mut gathered = Gathered::default();
-        assert_eq!((gathered.due_at(now), gathered.take_due(now)), (None, None));
+        let mut batch = ReceiptBatch::default();
+        assert_eq!((batch.due_at(now), batch.take_due(now)), (None, None));
 
-        assert!(gathered.add(1, &[mark(5, 3, 0)]));
-        assert_eq!(gathered.take_due(now), Some(marks(&[(5, 3, 0)])));
-        assert!(gathered.add(2, &[mark(5, 4, 0), mark(6, 0, 9)]));
-        assert!(gathered.add(3, &[mark(5, 0, 2)]));
-        assert_eq!(gathered.take_due(now + MARKS_PAUSE), None, "one is under way");
-        assert_eq!(gathered.written(), [1]);
-        assert_eq!(gathered.due_at(now), Some(now + MARKS_PAUSE));
-        assert_eq!(gathered.take_due(now), None, "too early");
-        assert_eq!(gathered.take_due(now + MARKS_PAUSE), Some(marks(&[(5, 4, 2), (6, 0, 9)])));
-        assert_eq!(gathered.written(), [2, 3]);
-        assert_eq!(gathered.due_at(now), None);
+        assert!(batch.add(1, &[mark(5, 3, 0)]));
+        assert_eq!(batch.take_due(now), Some(due(&[(5, 3, 0)])));
+        assert!(batch.add(2, &[mark(5, 4, 0), mark(6, 0, 9)]));
+        assert!(batch.add(3, &[mark(5, 0, 2)]));
+        assert_eq!(batch.take_due(now + RECEIPTS_INTERVAL), None, "a write is in flight");
+        assert_eq!(batch.written(), [1]);
+        assert_eq!(batch.due_at(now), Some(now + RECEIPTS_INTERVAL));
+        assert_eq!(batch.take_due(now), None, "too early");
+        assert_eq!(batch.take_due(now + RECEIPTS_INTERVAL), Some(due(&[(5, 4, 2), (6, 0, 9)])));
+        assert_eq!(batch.written(), [2, 3]);
+        assert_eq!(batch.due_at(now), None);
     }
 
     #[test]
-    fn what_waits_is_bounded() {
-        let mut gathered = Gathered::default();
+    fn batch_is_bounded() {
+        let mut batch = ReceiptBatch::default();
         let many: Vec<Mark> = (0..ITEMS_PER_REQUEST_MAX as u64).map(|conversation| mark(conversation, 1, 1)).collect();
-        assert!(gathered.add(1, &many));
-        assert!(gathered.add(2, &[mark(0, 2, 2)]));
-        assert!(!gathered.add(3, &[mark(1 << 40, 1, 1)]));
+        assert!(batch.add(1, &many));
+        assert!(batch.add(2, &[mark(0, 2, 2)]));
+        assert!(!batch.add(3, &[mark(1 << 40, 1, 1)]));
     }
 }

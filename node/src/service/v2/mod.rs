@@ -8,13 +8,13 @@
 //! * [`asker`]: sender of a request, and the result of its job.
 //! * [`shared`]: state of all sessions, and the methods for one session at a time.
 //! * [`feed`]: position of a session in the stream of changes.
-//! * [`marks`]: gathers marks before they are written.
-//! * [`used_numbers`]: repeated messages while there is no room.
+//! * [`marks`]: batches receipts before they are written.
+//! * [`used_numbers`]: retried messages while the disk or quota is full.
 //! * [`presence`]: who is online, over all nodes; never stored.
 //! * [`job`], [`accounts`]: requests that run as tasks of their own.
 //! * [`render`], [`answer`]: rows and outcomes become messages.
 //! * [`form`]: messages become frames that their client can take.
-//! * [`refusal`]: reasons for which a request fails, in words.
+//! * [`refusal`]: error codes and texts for failed requests.
 //!
 //! Writes go to the cluster in the order in which a connection sends them, each under its device's own sequence number;
 //! see [ADR 4](../../../../docs/adr/0004-idempotent-writes.md).
@@ -41,37 +41,37 @@ use std::time::Instant;
 use wire::DecodeError;
 use wire::frame;
 use wire::replication::command::{Outcome, Refusal};
-use wire::replication::rpc::Whisper;
+use wire::replication::rpc::GossipEvent;
 use wire::session::server::{Identity, Server, Step};
 use wire::v2::event::{self, Nodes};
 use wire::v2::{Code, Event, FromClient, Reply};
 
-use self::asker::{Asker, Done, Update};
-use self::feed::{Next, Tell};
+use self::asker::{Done, Requester, Update};
+use self::feed::{Next, PushAction};
 use self::presence::Presence;
-use self::refusal::No;
+use self::refusal::Rejection;
 use self::session::V2Session;
 use self::shared::{Encoded, Write, node_list};
 use self::used_numbers::UsedNumbers;
-use super::backend::{Backend, Cluster, Whom};
+use super::backend::{Backend, Cluster, NodeNames};
 use super::sessions::Sessions;
-use super::standstill::Standstill;
+use super::standstill::StallDetector;
 use super::work::{Client, SessionTicket, Work};
 use crate::bridge::{AnswerMemory, Outgoing};
 use crate::chat::effect::{Applied, Audience, Effect};
 use crate::chat::state::Revocation;
-use crate::limits::FEED_RETRY_PAUSE;
+use crate::limits::FEED_RETRY_INTERVAL;
 use crate::raft::propose::ProposeError;
 
 pub(super) use self::shared::V2;
 
 impl<C: Cluster> V2<C> {
-    pub(super) fn new(backend: Backend<C>, whom: Whom, audience: Audience) -> Self {
+    pub(super) fn new(backend: Backend<C>, node_names: NodeNames, audience: Audience) -> Self {
         let (nodes, pin) = (backend.cluster.nodes(), backend.cluster.pin().borrow().clone());
         let now = backend.clock.monotonic();
         V2 {
             work: Work::new(backend, SessionTicket::V2),
-            whom,
+            node_names,
             audience,
             by_user: BTreeMap::new(),
             used_numbers: UsedNumbers::default(),
@@ -79,7 +79,7 @@ impl<C: Cluster> V2<C> {
             presence: Presence::default(),
             nodes,
             pin,
-            standstill: Standstill::new(now),
+            stall_detector: StallDetector::new(now),
         }
     }
 
@@ -98,9 +98,9 @@ impl<C: Cluster> V2<C> {
         session
     }
 
-    /// Begins a session on a serial line, on which `device` has proved its key.
-    pub(super) fn on_line(&self, client: Client, device: u64) -> V2Session {
-        V2Session { line_of: Some(device), ..V2Session::new(client, true, self.work.now()) }
+    /// Begins a session on a serial link, on which `device` has proved its key.
+    pub(super) fn on_serial_link(&self, client: Client, device: u64) -> V2Session {
+        V2Session { serial_device: Some(device), ..V2Session::new(client, true, self.work.now()) }
     }
 
     pub(super) fn closed(&mut self, session: &mut V2Session) {
@@ -109,10 +109,10 @@ impl<C: Cluster> V2<C> {
         self.note_deadline(session, None);
     }
 
-    /// Records that the process is running, to detect a standstill. The service calls this before it handles new
-    /// frames, and every second.
+    /// Records that the process is running, to detect a stall. The service calls this before it handles new frames, and
+    /// every second.
     pub(super) fn note_time(&mut self, now: Instant) {
-        self.standstill.note(now);
+        self.stall_detector.note(now);
     }
 
     /// Handles one frame. `left` is `true` when the client has ended the connection after this frame.
@@ -133,8 +133,8 @@ impl<C: Cluster> V2<C> {
             Step::Bye { id, .. } => {
                 // The position and kind of the error help the author of a client.
                 let text = error.to_string();
-                let no = No::new(Code::Malformed, text);
-                return self.bye(session, id, no);
+                let rejection = Rejection::new(Code::Malformed, text);
+                return self.bye(session, id, rejection);
             }
             step => step,
         };
@@ -147,45 +147,45 @@ impl<C: Cluster> V2<C> {
     pub(super) fn written(&mut self, sessions: &mut Sessions, write: u64, result: &Result<Outcome, ProposeError>) {
         let Some(write) = self.work.written(write) else { return };
         let answer = match result {
-            Ok(Outcome::Refused(Refusal::PeerGone { name })) if write.names_a_person() => Err(No::nobody(name)),
+            Ok(Outcome::Refused(Refusal::PeerGone { name })) if write.names_a_person() => Err(Rejection::nobody(name)),
             Ok(outcome) => answer::of_outcome(outcome),
-            Err(error) => Err(No::from(error)),
+            Err(error) => Err(Rejection::from(error)),
         };
         match write {
             Write::Request { conn, id, device, seq, opener, wrong, .. } => {
                 if let (Some(opener), Ok(Outcome::Sent { number: 1, conversation, .. })) = (opener, result) {
-                    self.work.backend.allowances.opened(opener, *conversation);
+                    self.work.backend.rate_limits.opened(opener, *conversation);
                 }
                 let Some(session) = sessions.v2(conn) else { return };
                 // A request that is wrong has only used up its sequence number, with a write that apply calls
                 // malformed. The reply is then the refusal that was found first.
                 let answer = match (answer, wrong) {
-                    (Err(no), Some(wrong)) if no.code == Code::Malformed => Err(wrong),
-                    (Ok(_), Some(No { code: Code::NoRoom | Code::QuotaReached, .. })) => {
+                    (Err(rejection), Some(wrong)) if rejection.code == Code::Malformed => Err(wrong),
+                    (Ok(_), Some(Rejection { code: Code::DiskFull | Code::QuotaReached, .. })) => {
                         self.used_numbers.note(device, seq);
-                        Err(No::new(Code::Undecided, "it is not known whether it is stored: send it again"))
+                        Err(Rejection::new(Code::Undecided, "it is not known whether it is stored: send it again"))
                     }
                     (answer, _) => answer,
                 };
                 self.answer(session, id, &answer);
             }
-            Write::Marks { conn } => {
+            Write::Receipts { conn } => {
                 let Some(session) = sessions.v2(conn) else { return };
-                let ids = session.marks.as_mut().map(|marks| marks.written()).unwrap_or_default();
+                let ids = session.receipts.as_mut().map(|batch| batch.written()).unwrap_or_default();
                 for id in ids {
                     self.answer(session, id, &answer);
                 }
-                self.tend(session);
+                self.flush_receipts(session);
             }
         }
     }
 
     /// Handles the result of a job: changes the session and sends the reply or event.
     pub(super) fn job_done(&mut self, sessions: &mut Sessions, done: Done, held: Option<AnswerMemory>) {
-        let Done { asker: asker @ Asker { conn, id, who, .. }, mut frame, update } = done;
+        let Done { requester: requester @ Requester { conn, id, who, .. }, mut frame, update } = done;
         let Some(session) = sessions.v2(conn) else { return };
         let (mut read_again, mut types, mut watches, mut slows) = (false, None, None, false);
-        let is_outdated = session.who().is_some_and(|present| asker.is_replaced_by(present));
+        let is_outdated = session.who().is_some_and(|present| requester.is_replaced_by(present));
         match update {
             Update::Nothing => {}
             // The refusal of a request ends any login for the client, so it must do that here too.
@@ -197,7 +197,7 @@ impl<C: Cluster> V2<C> {
             | Update::Held { .. }
                 if is_outdated => {}
             Update::LoggedIn(who) => {
-                session.client.asking = None;
+                session.client.connected = None;
                 session.machine.logged_in(who);
                 if session.who() == Some(who) {
                     self.enter(session, who);
@@ -205,7 +205,7 @@ impl<C: Cluster> V2<C> {
             }
             Update::LoggedOut => self.log_out(session),
             Update::Revoked(why) => self.revoked(session, *why),
-            Update::AccountDeleted => self.end(session, No::revoked(Revocation::AccountDeleted)),
+            Update::AccountDeleted => self.end(session, Rejection::revoked(Revocation::AccountDeleted)),
             Update::Synced(found) => match session.feed.found(id, &found) {
                 Some(Next::Read) => read_again = true,
                 Some(Next::Again) => return self.read(session, id),
@@ -216,7 +216,7 @@ impl<C: Cluster> V2<C> {
             },
             Update::NotSynced(read) => {
                 if session.feed.failed(id, read) {
-                    let at = self.work.now() + FEED_RETRY_PAUSE;
+                    let at = self.work.now() + FEED_RETRY_INTERVAL;
                     self.note_deadline(session, Some(at));
                 }
             }
@@ -224,19 +224,19 @@ impl<C: Cluster> V2<C> {
                 let cursor = session.feed.client_cursor();
                 let more = more || (!is_outdated && session.feed.handed_over(conversation, change, left));
                 // An update tells the client its new cursor, so that its next connection does not repeat the backlog.
-                read_again = session.feed.client_cursor() != cursor && session.feed.missed() == Tell::Read;
+                read_again = session.feed.client_cursor() != cursor && session.feed.missed() == PushAction::Read;
                 if let Some(id) = id {
                     frame = Some(answer::reply(session.form, id, Reply::Messages(shown.reply(more, left))));
                 }
             }
             Update::Types { conversation, on, audience } => {
-                types = session.who().map(|who| Whisper::Typing { conversation, user: who.user, on, audience });
+                types = session.who().map(|who| GossipEvent::Typing { conversation, user: who.user, on, audience });
             }
             Update::Watches { users, known } => watches = Some((users, known)),
             Update::Rechecked { writable } => {
                 session.rechecking = false;
                 if writable {
-                    session.machine.majority_is_back();
+                    session.machine.quorum_restored();
                 }
             }
             Update::Held { seq, after } => {
@@ -246,9 +246,9 @@ impl<C: Cluster> V2<C> {
             Update::OpensNothing(opening) => {
                 let Some(id) = id else { return };
                 if session.who() == Some(who) {
-                    return self.propose(session, id, dispatch::Numbered::of(&opening, who.user));
+                    return self.propose(session, id, dispatch::IdempotentWrite::of(&opening, who.user));
                 }
-                return self.answer(session, id, &Err(No::new(Code::NotLoggedIn, "log in first")));
+                return self.answer(session, id, &Err(Rejection::new(Code::NotLoggedIn, "log in first")));
             }
         }
         if let Some(frame) = frame {
@@ -265,13 +265,13 @@ impl<C: Cluster> V2<C> {
         if read_again {
             self.read(session, None);
         }
-        if let Some(whisper) = types {
-            self.push_typing(sessions, &whisper);
-            self.presence.whisper(whisper);
+        if let Some(item) = types {
+            self.push_typing(sessions, &item);
+            self.presence.queue_gossip(item);
         }
     }
 
-    // ---- changes and whispers for clients ----
+    // ---- changes and gossip for clients ----
 
     /// Sends effects of applied entries to the sessions that may see them.
     pub(super) fn applied(&mut self, sessions: &mut Sessions, applied: &Applied) {
@@ -303,33 +303,33 @@ impl<C: Cluster> V2<C> {
     pub(super) fn missed(&mut self, sessions: &mut Sessions, affects: impl Fn(Identity) -> bool) {
         for session in sessions.all_v2() {
             if session.who().is_some_and(&affects) {
-                self.look_for_acquaintances(session);
-                if session.feed.missed() == Tell::Read {
+                self.refresh_watched(session);
+                if session.feed.missed() == PushAction::Read {
                     self.read(session, None);
                 }
             }
         }
     }
 
-    /// Handles whispers of another node about presence and typing.
-    pub(super) fn handle_whispers(&mut self, sessions: &mut Sessions, node: u64, whispers: &[Whisper]) {
+    /// Handles gossip from another node about presence and typing.
+    pub(super) fn handle_gossip(&mut self, sessions: &mut Sessions, node: u64, gossip: &[GossipEvent]) {
         let now = self.work.now();
-        for whisper in whispers {
-            self.presence.handle_whisper(node, whisper, now);
-            self.push_typing(sessions, whisper);
+        for item in gossip {
+            self.presence.handle_gossip(node, item, now);
+            self.push_typing(sessions, item);
         }
         self.push_presence(sessions);
     }
 
     /// Sends a typing event to the other members of the conversation, as far as they are connected to this node.
-    fn push_typing(&mut self, sessions: &mut Sessions, whisper: &Whisper) {
-        let Whisper::Typing { conversation, user, on, audience } = whisper else { return };
+    fn push_typing(&mut self, sessions: &mut Sessions, item: &GossipEvent) {
+        let GossipEvent::Typing { conversation, user, on, audience } = item else { return };
         let typing = event::Typing { conversation: *conversation, user: *user, on: *on };
         for other in audience.iter().filter(|other| *other != user) {
             for conn in self.by_user.get(other).into_iter().flatten() {
                 if let Some(session) = sessions.v2(*conn) {
                     let frame = answer::event(session.form, Event::Typing(typing.clone()));
-                    self.work.out.push(Outgoing::passing(*conn, frame));
+                    self.work.out.push(Outgoing::ephemeral(*conn, frame));
                 }
             }
         }
@@ -346,10 +346,10 @@ impl<C: Cluster> V2<C> {
         }
     }
 
-    /// Takes the whispers for the other nodes.
-    pub(super) fn take_whispers(&mut self, sessions: &mut Sessions) -> Vec<Whisper> {
+    /// Takes the pending gossip for the other nodes.
+    pub(super) fn take_gossip(&mut self, sessions: &mut Sessions) -> Vec<GossipEvent> {
         self.push_presence(sessions);
-        self.presence.take_whispers()
+        self.presence.take_gossip()
     }
 
     /// Sends the list of nodes to all clients if members, leader or pin have changed.
@@ -377,7 +377,7 @@ impl<C: Cluster> V2<C> {
         [sessions, self.presence.deadline()].into_iter().flatten().min()
     }
 
-    /// Writes gathered marks, repeats failed reads and updates presence, as far as they are due.
+    /// Writes batched receipts, retries failed reads and updates presence, as far as they are due.
     pub(super) fn due(&mut self, sessions: &mut Sessions, now: Instant) {
         while let Some(&(at, conn)) = self.deadlines.first()
             && at <= now
@@ -388,7 +388,7 @@ impl<C: Cluster> V2<C> {
             if session.feed.retry() {
                 self.read(session, None);
             }
-            self.tend(session);
+            self.flush_receipts(session);
         }
         self.presence.due(now);
     }

@@ -1,17 +1,16 @@
-//! Presence of people over all nodes, and the clients that watch it. Nothing is stored.
+//! Cluster-wide user presence, and the clients that watch it. Nothing is stored.
 //!
-//! Nodes report their users to each other as whispers ([`Whisper`]). A report that is not renewed for [`PRESENCE_TTL`]
-//! is dropped, so the users of a dead node go offline.
+//! Nodes gossip their online users to each other ([`GossipEvent`]). A report that is not renewed for [`PRESENCE_TTL`]
+//! expires, so the users of a dead node go offline.
 //!
-//! A client that changes its connection is away for a moment. Watchers are notified only after an absence of
-//! [`ABSENCE_GRACE`].
+//! A client that reconnects is offline for a moment. Watchers are notified only after an absence of [`ABSENCE_GRACE`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::time::Instant;
 
-use wire::limits::WHISPERED_USERS_MAX;
-use wire::replication::rpc::Whisper;
+use wire::limits::GOSSIP_USERS_MAX;
+use wire::replication::rpc::GossipEvent;
 
 use crate::bridge::ConnId;
 use crate::limits::{ABSENCE_GRACE, PRESENCE_REFRESH, PRESENCE_TTL};
@@ -30,7 +29,7 @@ pub(super) struct Presence {
     /// Time at which the other nodes receive the whole list again; `None` while no user is connected here.
     refresh_at: Option<Instant>,
     changes: Vec<Change>,
-    whispers: Vec<Whisper>,
+    gossip: Vec<GossipEvent>,
 }
 
 #[derive(Debug)]
@@ -55,7 +54,7 @@ impl Presence {
             return;
         }
         self.refresh_at.get_or_insert(now + PRESENCE_REFRESH);
-        self.whispers.push(Whisper::Came { user });
+        self.gossip.push(GossipEvent::Online { user });
         if !self.is_elsewhere(user) {
             self.changes.push(Change { user, online: true });
         }
@@ -70,25 +69,25 @@ impl Presence {
         }
     }
 
-    /// Handles a whisper of another node; other subjects than presence are ignored.
-    pub(super) fn handle_whisper(&mut self, node: u64, whisper: &Whisper, now: Instant) {
-        if !matches!(whisper, Whisper::Everybody { .. } | Whisper::Came { .. } | Whisper::Left { .. }) {
+    /// Handles a gossip message from another node; other subjects than presence are ignored.
+    pub(super) fn handle_gossip(&mut self, node: u64, item: &GossipEvent, now: Instant) {
+        if !matches!(item, GossipEvent::OnlineUsers { .. } | GossipEvent::Online { .. } | GossipEvent::Offline { .. }) {
             return;
         }
         let before = self.remote.get(&node).map(|remote| remote.users.clone()).unwrap_or_default();
         let remote = self.remote.entry(node).or_insert(Remote { users: BTreeSet::new(), until: now });
-        match whisper {
-            Whisper::Everybody { users } => {
-                remote.users = users.iter().copied().take(WHISPERED_USERS_MAX).collect();
+        match item {
+            GossipEvent::OnlineUsers { users } => {
+                remote.users = users.iter().copied().take(GOSSIP_USERS_MAX).collect();
                 remote.until = now + PRESENCE_TTL;
             }
-            Whisper::Came { user } => {
-                if remote.users.len() < WHISPERED_USERS_MAX {
+            GossipEvent::Online { user } => {
+                if remote.users.len() < GOSSIP_USERS_MAX {
                     remote.users.insert(*user);
                 }
                 remote.until = now + PRESENCE_TTL;
             }
-            Whisper::Left { user } => {
+            GossipEvent::Offline { user } => {
                 remote.users.remove(user);
             }
             _ => {}
@@ -119,8 +118,8 @@ impl Presence {
 
     // ---- watching other users ----
 
-    /// Makes a connection watch the users `now` instead of `before`. Both lists must rise. Only their differences cost
-    /// time.
+    /// Makes a connection watch the users `now` instead of `before`. Both lists must be sorted. Only their differences
+    /// cost time.
     pub(super) fn watch(&mut self, conn: ConnId, before: &[u64], now: &[u64]) {
         for user in before.iter().filter(|user| now.binary_search(user).is_err()) {
             if let Some(watchers) = self.watchers.get_mut(user) {
@@ -155,7 +154,7 @@ impl Presence {
         for user in gone {
             self.leaving.remove(&user);
             self.local.remove(&user);
-            self.whispers.push(Whisper::Left { user });
+            self.gossip.push(GossipEvent::Offline { user });
             if !self.is_elsewhere(user) {
                 self.changes.push(Change { user, online: false });
             }
@@ -169,8 +168,8 @@ impl Presence {
         }
         if self.refresh_at.is_some_and(|at| at <= now) {
             self.refresh_at = (!self.local.is_empty()).then(|| now + PRESENCE_REFRESH);
-            let users = self.local.keys().copied().take(WHISPERED_USERS_MAX).collect();
-            self.whispers.push(Whisper::Everybody { users });
+            let users = self.local.keys().copied().take(GOSSIP_USERS_MAX).collect();
+            self.gossip.push(GossipEvent::OnlineUsers { users });
         }
     }
 
@@ -179,14 +178,14 @@ impl Presence {
         mem::take(&mut self.changes)
     }
 
-    /// Adds a whisper about typing for the other nodes, which notify their own clients.
-    pub(super) fn whisper(&mut self, whisper: Whisper) {
-        self.whispers.push(whisper);
+    /// Queues a gossip message about typing for the other nodes, which notify their own clients.
+    pub(super) fn queue_gossip(&mut self, item: GossipEvent) {
+        self.gossip.push(item);
     }
 
-    /// Takes the whispers for the other nodes.
-    pub(super) fn take_whispers(&mut self) -> Vec<Whisper> {
-        mem::take(&mut self.whispers)
+    /// Takes the pending gossip for the other nodes.
+    pub(super) fn take_gossip(&mut self) -> Vec<GossipEvent> {
+        mem::take(&mut self.gossip)
     }
 }
 
@@ -200,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_short_absence_is_none() {
+    fn reconnect_within_the_grace_period_stays_online() {
         let now = Clock::system().monotonic();
         let mut presence = Presence::default();
         presence.came(1, now);
@@ -218,19 +217,19 @@ mod tests {
         presence.due(now + ABSENCE_GRACE);
         assert_eq!(changes(&mut presence), [(1, false)]);
         assert!(!presence.is_online(1));
-        assert_eq!(presence.take_whispers(), [Whisper::Came { user: 1 }, Whisper::Left { user: 1 }]);
+        assert_eq!(presence.take_gossip(), [GossipEvent::Online { user: 1 }, GossipEvent::Offline { user: 1 }]);
     }
 
     #[test]
-    fn who_is_connected_anywhere_is_online() {
+    fn user_connected_to_any_node_is_online() {
         let now = Clock::system().monotonic();
         let mut presence = Presence::default();
-        presence.handle_whisper(7, &Whisper::Came { user: 1 }, now);
-        presence.handle_whisper(8, &Whisper::Everybody { users: vec![1, 2] }, now);
+        presence.handle_gossip(7, &GossipEvent::Online { user: 1 }, now);
+        presence.handle_gossip(8, &GossipEvent::OnlineUsers { users: vec![1, 2] }, now);
         assert_eq!(changes(&mut presence), [(1, true), (2, true)]);
         presence.came(1, now);
-        presence.handle_whisper(7, &Whisper::Left { user: 1 }, now);
-        presence.handle_whisper(8, &Whisper::Everybody { users: vec![2] }, now);
+        presence.handle_gossip(7, &GossipEvent::Offline { user: 1 }, now);
+        presence.handle_gossip(8, &GossipEvent::OnlineUsers { users: vec![2] }, now);
         assert_eq!(changes(&mut presence), []);
         presence.left(1, now);
         presence.due(now + ABSENCE_GRACE);
@@ -238,10 +237,10 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_falls_silent_takes_its_people_with_it() {
+    fn users_of_a_silent_node_go_offline() {
         let now = Clock::system().monotonic();
         let mut presence = Presence::default();
-        presence.handle_whisper(7, &Whisper::Everybody { users: vec![1] }, now);
+        presence.handle_gossip(7, &GossipEvent::OnlineUsers { users: vec![1] }, now);
         changes(&mut presence);
         assert_eq!(presence.deadline(), Some(now + PRESENCE_TTL));
         presence.due(now + PRESENCE_TTL);
@@ -250,21 +249,24 @@ mod tests {
     }
 
     #[test]
-    fn the_others_are_told_again_as_long_as_anybody_is_here() {
+    fn presence_is_gossiped_again_while_users_are_connected() {
         let now = Clock::system().monotonic();
         let mut presence = Presence::default();
         presence.came(1, now);
-        presence.take_whispers();
+        presence.take_gossip();
         presence.due(now + PRESENCE_REFRESH);
-        assert_eq!(presence.take_whispers(), [Whisper::Everybody { users: vec![1] }]);
+        assert_eq!(presence.take_gossip(), [GossipEvent::OnlineUsers { users: vec![1] }]);
         presence.left(1, now);
         presence.due(now + PRESENCE_REFRESH + PRESENCE_REFRESH);
-        assert_eq!(presence.take_whispers(), [Whisper::Left { user: 1 }, Whisper::Everybody { users: vec![] }]);
+        assert_eq!(
+            presence.take_gossip(),
+            [GossipEvent::Offline { user: 1 }, GossipEvent::OnlineUsers { users: vec![] }]
+        );
         assert_eq!(presence.deadline(), None);
     }
 
     #[test]
-    fn watchers_are_found_until_they_look_elsewhere() {
+    fn watch_replaces_the_watched_users() {
         let mut presence = Presence::default();
         let conn = ConnId { slot: 1, generation: 0 };
         presence.watch(conn, &[], &[1, 2]);

@@ -6,10 +6,10 @@ use wire::v2::reply::{Account, Changes, Conversations, Devices, Messages, Users}
 use crate::storage::query::conversations::Summary;
 use crate::storage::query::devices::DeviceInfo;
 use crate::storage::query::people::{self, Profile};
-use crate::storage::query::sync::{Deletion, MovedMarks, SyncChunk, client_cursor};
-use crate::storage::query::timeline::{Handed, StoredMessage};
+use crate::storage::query::sync::{ChangedReceipts, Deletion, SyncChunk, client_cursor};
+use crate::storage::query::timeline::{HistoryPage, StoredMessage};
 
-/// Converts a conversation. `behind` marks one whose unread messages were not all handed over.
+/// Converts a conversation. `behind` is set if it has a backlog of unread messages that were not sent yet.
 pub(super) fn summary(summary: &Summary, behind: bool, device: u64) -> Conversation<'_> {
     Conversation {
         conversation: summary.conversation,
@@ -23,7 +23,7 @@ pub(super) fn summary(summary: &Summary, behind: bool, device: u64) -> Conversat
         cleared: summary.cleared,
         behind,
         newest: summary.newest.as_ref().map(|newest| message(newest, device)),
-        // The whole reply has its own `stale` mark.
+        // The whole reply has its own `stale` flag.
         stale: false,
     }
 }
@@ -49,10 +49,15 @@ pub(super) fn changes(chunk: &SyncChunk, device: u64, stale: bool) -> Changes<'_
         marks: chunk
             .marks
             .iter()
-            .map(|&MovedMarks { conversation, user, delivered, read }| Mark { conversation, user, delivered, read })
+            .map(|&ChangedReceipts { conversation, user, delivered, read }| Mark {
+                conversation,
+                user,
+                delivered,
+                read,
+            })
             .collect(),
         people: chunk.people.iter().map(person).collect(),
-        // The whole reply has its own `stale` mark.
+        // The whole reply has its own `stale` flag.
         account: chunk.account.as_ref().map(|profile| account(profile, false)),
         cursor: client_cursor(chunk.next.cursor, &chunk.next.withheld),
         more: chunk.more,
@@ -109,7 +114,7 @@ fn message(message: &StoredMessage, device: u64) -> Message<'_> {
 }
 
 /// Converts a page of messages. The first text begins at the character that holds the byte `offset`.
-pub(super) fn page(page: &Handed, offset: u64, device: u64, stale: bool) -> Messages<'_> {
+pub(super) fn page(page: &HistoryPage, offset: u64, device: u64, stale: bool) -> Messages<'_> {
     let mut messages: Vec<_> = page.messages.iter().map(|one| message(one, device)).collect();
     if let Some(first) = messages.first_mut().filter(|_| offset > 0) {
         first.length = first.text.len() as u64;

@@ -6,11 +6,11 @@ use wire::session::server::{Identity, Server};
 use wire::v2::{Event, Reply};
 
 use super::answer;
-use super::asker::{Asker, NOBODY};
+use super::asker::{ANONYMOUS, Requester};
 use super::feed::Feed;
 use super::form::Form;
-use super::marks::Gathered;
-use super::refusal::No;
+use super::marks::ReceiptBatch;
+use super::refusal::Rejection;
 use crate::bridge::Outgoing;
 use crate::service::work::Client;
 
@@ -18,7 +18,7 @@ use crate::service::work::Client;
 #[derive(Debug)]
 pub(in crate::service) struct V2Session {
     pub(in crate::service) client: Client,
-    /// Whether the connection may carry tokens, because nobody can read along.
+    /// Whether the connection may carry tokens, because nobody can eavesdrop.
     pub(super) secure: bool,
     /// Codec of the client, and the largest frame that its hello has named.
     pub(super) form: Form,
@@ -26,8 +26,8 @@ pub(in crate::service) struct V2Session {
     pub(super) takes_all: bool,
     /// Whether the hello has declined the list of nodes, the pin, and the pushes of the device's own messages.
     pub(super) is_lean: bool,
-    /// Device whose key has opened this serial line; `None` on other connections.
-    pub(super) line_of: Option<u64>,
+    /// Device whose key has opened this serial link; `None` on other connections.
+    pub(super) serial_device: Option<u64>,
     /// Protocol state, which decides which requests are permitted now.
     pub(super) machine: Server,
     /// User for whom this session receives events and counts as online. Remains set for a while after the login in
@@ -35,17 +35,17 @@ pub(in crate::service) struct V2Session {
     pub(super) entered: Option<u64>,
     /// Position of the session in the stream of changes.
     pub(super) feed: Feed,
-    /// Marks that are not stored yet; allocated when the first one arrives.
-    pub(super) marks: Option<Box<Gathered>>,
+    /// Receipts that are not stored yet; allocated when the first one arrives.
+    pub(super) receipts: Option<Box<ReceiptBatch>>,
     /// Next deadline of this session, as it is in the table of all deadlines.
     pub(super) noted_deadline: Option<Instant>,
-    /// Users whose presence the client wants, by rising id.
+    /// Users whose presence the client wants, sorted by id.
     pub(super) wanted: Box<[u64]>,
     /// Users from `wanted` who share a conversation with the session's user. The client receives the presence of these
     /// only.
     pub(super) watched: Box<[u64]>,
     /// Reason for the end of the connection, sent in the last event; `None` while the connection goes on.
-    pub(super) ending: Option<Box<No>>,
+    pub(super) ending: Option<Box<Rejection>>,
     /// Whether the session is logging out its own device. The reply reports that logout, so no event does.
     pub(super) logging_out: bool,
     /// Time at which the session began.
@@ -64,14 +64,14 @@ impl V2Session {
             form: Form { codec: client.codec, frame_max: None },
             takes_all: false,
             is_lean: false,
-            line_of: None,
+            serial_device: None,
             client,
             secure,
             // Connections without TLS exist only where the operator trusts the network, so passwords are permitted.
             machine: Server::new(true),
             entered: None,
             feed: Feed::new(),
-            marks: None,
+            receipts: None,
             noted_deadline: None,
             wanted: Box::default(),
             watched: Box::default(),
@@ -101,8 +101,8 @@ impl V2Session {
     }
 
     /// Sender of request `id`; `None` for work of the session itself.
-    pub(super) fn asker(&self, id: Option<u64>) -> Asker {
-        Asker { conn: self.client.conn, form: self.form, id, who: self.who().unwrap_or(NOBODY) }
+    pub(super) fn requester(&self, id: Option<u64>) -> Requester {
+        Requester { conn: self.client.conn, form: self.form, id, who: self.who().unwrap_or(ANONYMOUS) }
     }
 
     /// Creates the message with the reply to request `id`.

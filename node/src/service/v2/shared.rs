@@ -13,37 +13,45 @@ use wire::v2::item::{Deleted, Mark, Message, Node};
 use wire::v2::reply::{Changes, Welcome};
 use wire::v2::{Code, Event, List, Reply};
 
-use super::accounts::Enter;
+use super::accounts::Authenticate;
 use super::answer;
-use super::asker::{Done, NOBODY};
-use super::dispatch::{self, Numbered, Plan};
-use super::feed::Tell;
+use super::asker::{ANONYMOUS, Done};
+use super::dispatch::{self, IdempotentWrite, Plan};
+use super::feed::PushAction;
 use super::form::Form;
 use super::job::{self, V2Job};
-use super::marks::Gathered;
+use super::marks::ReceiptBatch;
 use super::presence::Presence;
-use super::refusal::No;
+use super::refusal::Rejection;
 use super::session::V2Session;
 use super::used_numbers::UsedNumbers;
 use crate::bridge::{ConnId, Outgoing};
-use crate::chat::effect::{Audience, Effect, What};
-use crate::fairness::rate::UsedUp;
+use crate::chat::effect::{Audience, Effect, EffectKind};
+use crate::fairness::rate::RateLimited;
 use crate::limits::{RECHECK_HINT_MS, RETRY_AT_RATE_MIN, WATCHED_PER_REQUEST};
 use crate::raft::propose::ProposeError;
-use crate::scale::scale;
-use crate::service::backend::{Cluster, NodeAddress, Whom};
+use crate::scale::tunables;
+use crate::service::backend::{Cluster, NodeAddress, NodeNames};
 use crate::service::named;
-use crate::service::standstill::Standstill;
+use crate::service::standstill::StallDetector;
 use crate::service::work::Work;
 
-/// Origin of a write that is under way, to find its session when the outcome arrives.
+/// Origin of an in-flight write, to find its session when the outcome arrives.
 #[derive(Debug)]
 pub(in crate::service) enum Write {
     /// Write for a request of a client. `wrong` is sent in place of the outcome, and `by_name` marks a write that
     /// addresses a person by name. `opener` is the user whose new conversation this write may open.
-    Request { conn: ConnId, id: u64, device: u64, seq: u64, opener: Option<u64>, wrong: Option<No>, by_name: bool },
-    /// Write of gathered marks, perhaps for several requests.
-    Marks { conn: ConnId },
+    Request {
+        conn: ConnId,
+        id: u64,
+        device: u64,
+        seq: u64,
+        opener: Option<u64>,
+        wrong: Option<Rejection>,
+        by_name: bool,
+    },
+    /// Write of batched receipts, perhaps for several requests.
+    Receipts { conn: ConnId },
 }
 
 impl Write {
@@ -56,18 +64,18 @@ impl Write {
 /// State that all sessions of this dialect share.
 pub(in crate::service) struct V2<C> {
     pub(in crate::service) work: Work<C, Write, Done>,
-    pub(super) whom: Whom,
+    pub(super) node_names: NodeNames,
     pub(super) audience: Audience,
     /// Connections by the user who is logged in on them.
     pub(super) by_user: BTreeMap<u64, Vec<ConnId>>,
-    /// Deadlines of connections, at which gathered marks are written or a failed read is repeated.
+    /// Deadlines of connections, at which batched receipts are written or a failed read is retried.
     pub(super) deadlines: BTreeSet<(Instant, ConnId)>,
     pub(super) presence: Presence,
     /// Members of the cluster, as last sent to clients.
     pub(super) nodes: Vec<NodeAddress>,
     /// Pin of the cluster, as last sent to clients.
     pub(super) pin: String,
-    pub(super) standstill: Standstill,
+    pub(super) stall_detector: StallDetector,
     pub(super) used_numbers: UsedNumbers,
 }
 
@@ -89,21 +97,23 @@ impl Encoded {
 /// written it.
 fn encode(form: Form, effect: &Effect, device: u64) -> Vec<u8> {
     let id = effect.id;
-    let event = match &effect.what {
-        What::Message { conversation, number, sender, time_ms, text, device: by, seq } => Event::Message(Message {
-            id,
-            conversation: *conversation,
-            number: *number,
-            sender: *sender,
-            time_ms: *time_ms,
-            text,
-            seq: if device != 0 && *by == device { *seq } else { 0 },
-            length: 0,
-        }),
-        What::Deleted { conversation, number } => {
+    let event = match &effect.kind {
+        EffectKind::Message { conversation, number, sender, time_ms, text, device: by, seq } => {
+            Event::Message(Message {
+                id,
+                conversation: *conversation,
+                number: *number,
+                sender: *sender,
+                time_ms: *time_ms,
+                text,
+                seq: if device != 0 && *by == device { *seq } else { 0 },
+                length: 0,
+            })
+        }
+        EffectKind::Deleted { conversation, number } => {
             Event::Deleted(Deleted { id, conversation: *conversation, number: *number })
         }
-        What::Marks { conversation, user, delivered, read } => {
+        EffectKind::Receipts { conversation, user, delivered, read } => {
             let mark = Mark { conversation: *conversation, user: *user, delivered: *delivered, read: *read };
             Event::Mark(event::Moved { id, mark })
         }
@@ -122,11 +132,11 @@ impl<C: Cluster> V2<C> {
 
     pub(super) fn step(&mut self, session: &mut V2Session, step: Step<'_>) {
         match step {
-            Step::Ask { id, request } => {
-                let (mut spare, policy) = (String::new(), self.work.backend.allowances.policy());
+            Step::Execute { id, request } => {
+                let (mut spare, policy) = (String::new(), self.work.backend.rate_limits.policy());
                 match dispatch::plan(&request, session.who(), session.secure, policy.signup_open, &mut spare) {
-                    Ok(plan) => self.carry_out(session, id, plan),
-                    Err(no) => self.answer(session, id, &Err(no)),
+                    Ok(plan) => self.execute(session, id, plan),
+                    Err(rejection) => self.answer(session, id, &Err(rejection)),
                 }
             }
             Step::Refuse { id, error } => {
@@ -137,72 +147,81 @@ impl<C: Cluster> V2<C> {
                 let error = wire::v2::reply::Error { retry_ms, ..error };
                 self.work.out.push(session.reply(id, Reply::Error(error)));
             }
-            Step::Bye { id, error } => self.bye(session, id, No::new(error.code, error.text)),
+            Step::Bye { id, error } => self.bye(session, id, Rejection::new(error.code, error.text)),
             Step::Drop => self.work.out.push(Outgoing::reply(session.client.conn, Vec::new())),
         }
     }
 
-    pub(super) fn carry_out(&mut self, session: &mut V2Session, id: u64, plan: Plan<'_>) {
+    pub(super) fn execute(&mut self, session: &mut V2Session, id: u64, plan: Plan<'_>) {
         match plan {
             Plan::Welcome { frame_max, all, lean } => {
                 session.form.frame_max = usize::try_from(frame_max).ok().filter(|max| *max > 0);
                 (session.takes_all, session.is_lean) = (all, lean);
                 let welcome = Reply::Welcome(Welcome {
                     samira: session.machine.version().unwrap_or(PROTOCOL_VERSION),
-                    cluster: &self.whom.cluster,
-                    node: &self.whom.node,
+                    cluster: &self.node_names.cluster,
+                    node: &self.node_names.node,
                     time_ms: self.work.backend.clock.unix_ms(),
-                    silence_ms: scale().silence_ms_max,
+                    silence_ms: tunables().silence_ms_max,
                     text_max: MESSAGE_TEXT_BYTES_MAX as u64,
                     pipeline: PIPELINE_MAX as u64,
                     nodes: if lean { List::new() } else { node_list(&self.nodes) },
                     pin: if lean { "" } else { &self.pin },
                 });
-                let reply = session.reply(id, welcome).bounding_silence(Duration::from_millis(scale().silence_ms_max));
+                let reply =
+                    session.reply(id, welcome).with_idle_timeout(Duration::from_millis(tunables().silence_ms_max));
                 session.machine.handle_answered(id);
                 self.work.out.push(reply.in_dialect(session.client.codec));
             }
             Plan::Done => self.answer(session, id, &Ok(answer::done())),
             Plan::Write(write) => self.write(session, id, write),
             Plan::Mark(marks) => {
-                let gathered = session.marks.get_or_insert_with(|| Box::new(Gathered::default()));
-                if gathered.add(id, marks) {
-                    self.tend(session);
+                let batch = session.receipts.get_or_insert_with(|| Box::new(ReceiptBatch::default()));
+                if batch.add(id, marks) {
+                    self.flush_receipts(session);
                 } else {
-                    let no = No::from(&ProposeError::Overloaded);
-                    self.answer(session, id, &Err(no));
+                    let rejection = Rejection::from(&ProposeError::Overloaded);
+                    self.answer(session, id, &Err(rejection));
                 }
             }
             Plan::Sync(sync) => {
                 if session.feed.ask(id, sync) {
                     self.read(session, Some(id));
                 } else {
-                    self.answer(session, id, &Err(No::new(Code::OutOfPlace, "this is being answered already")));
+                    self.answer(session, id, &Err(Rejection::new(Code::OutOfPlace, "this is being answered already")));
                 }
             }
             Plan::Watch(users) => {
-                if let Err(used_up) = self.watch_asked(session, id, users) {
-                    self.answer(session, id, &Err(No::from(used_up)));
+                if let Err(limited) = self.watch_asked(session, id, users) {
+                    self.answer(session, id, &Err(Rejection::from(limited)));
                 }
             }
-            Plan::Job(V2Job::Enter { enter, secure }) if session.line_of.is_some() => match enter {
-                Enter::Resume { device, token, .. } if session.line_of == Some(device) => {
-                    self.spawn(session, Some(id), V2Job::Enter { enter: Enter::OnLine { device, token }, secure });
+            Plan::Job(V2Job::Authenticate { enter, secure }) if session.serial_device.is_some() => match enter {
+                Authenticate::Resume { device, token, .. } if session.serial_device == Some(device) => {
+                    self.spawn(
+                        session,
+                        Some(id),
+                        V2Job::Authenticate { enter: Authenticate::SerialLink { device, token }, secure },
+                    );
                 }
                 _ => {
-                    let no = No::new(Code::OutOfPlace, "on a serial line only the device of its key may resume");
-                    self.answer(session, id, &Err(no));
+                    let rejection =
+                        Rejection::new(Code::OutOfPlace, "on a serial line only the device of its key may resume");
+                    self.answer(session, id, &Err(rejection));
                 }
             },
-            Plan::Job(V2Job::Enter { enter: Enter::Resume { .. }, .. }) if self.may_be_late(session) => {
-                let no = No::new(Code::Unavailable, "this came when its sender may have left: the token is still good");
-                self.answer(session, id, &Err(no.clone()));
-                self.end(session, no);
+            Plan::Job(V2Job::Authenticate { enter: Authenticate::Resume { .. }, .. }) if self.may_be_late(session) => {
+                let rejection = Rejection::new(
+                    Code::Unavailable,
+                    "this came when its sender may have left: the token is still good",
+                );
+                self.answer(session, id, &Err(rejection.clone()));
+                self.end(session, rejection);
             }
             Plan::Job(V2Job::Typing { conversation, on }) => {
-                let (user, allowances) = (session.who().map_or(0, |who| who.user), &self.work.backend.allowances);
-                match allowances.ask(user, 1).map(|()| allowances.tells_typing(user, conversation, on)) {
-                    Err(used_up) => self.answer(session, id, &Err(No::from(used_up))),
+                let (user, rate_limits) = (session.who().map_or(0, |who| who.user), &self.work.backend.rate_limits);
+                match rate_limits.request(user, 1).map(|()| rate_limits.allow_typing(user, conversation, on)) {
+                    Err(limited) => self.answer(session, id, &Err(Rejection::from(limited))),
                     Ok(false) => self.answer(session, id, &Ok(answer::done())),
                     Ok(true) => self.spawn(session, Some(id), V2Job::Typing { conversation, on }),
                 }
@@ -214,12 +233,12 @@ impl<C: Cluster> V2<C> {
         }
     }
 
-    /// Carries out a numbered write, or refuses it.
-    fn write(&mut self, session: &mut V2Session, id: u64, write: Numbered<'_>) {
-        let user = session.who().unwrap_or(NOBODY).user;
+    /// Carries out an idempotent write, or refuses it.
+    fn write(&mut self, session: &mut V2Session, id: u64, write: IdempotentWrite<'_>) {
+        let user = session.who().unwrap_or(ANONYMOUS).user;
         if session.held_for(write.seq, self.work.now()).is_none()
-            && let Err(used_up) = self.work.backend.allowances.may_open(user)
-            && let Some(opening) = write.opening(used_up)
+            && let Err(limited) = self.work.backend.rate_limits.may_open(user)
+            && let Some(opening) = write.opening(limited)
         {
             // Only a query shows whether the message would open a conversation. Later writes wait for the answer.
             session.held = Some((write.seq, self.work.now() + RETRY_AT_RATE_MIN));
@@ -228,42 +247,42 @@ impl<C: Cluster> V2<C> {
         self.propose(session, id, write);
     }
 
-    /// Proposes a numbered write that opens no conversation too many, or answers with the reason against it.
-    pub(super) fn propose(&mut self, session: &mut V2Session, id: u64, write: Numbered<'_>) {
+    /// Proposes an idempotent write that has passed the rate limit on new conversations, or answers with an error.
+    pub(super) fn propose(&mut self, session: &mut V2Session, id: u64, write: IdempotentWrite<'_>) {
         let seq = write.seq;
-        if let Err(no) = self.try_propose(session, id, write) {
-            if no.code.remedy() == Remedy::Retry && session.held.is_none() {
-                session.held = Some((seq, self.work.now() + Duration::from_millis(no.retry_ms)));
+        if let Err(rejection) = self.try_propose(session, id, write) {
+            if rejection.code.remedy() == Remedy::Retry && session.held.is_none() {
+                session.held = Some((seq, self.work.now() + Duration::from_millis(rejection.retry_ms)));
             }
-            self.answer(session, id, &Err(no));
+            self.answer(session, id, &Err(rejection));
         }
     }
 
-    /// Proposes a numbered write.
+    /// Proposes an idempotent write.
     ///
     /// # Errors
-    /// [`No`] when the write is refused before the cluster receives it. Its sequence number is then still free.
+    /// [`Rejection`] when the write is refused before the cluster receives it. Its sequence number is then still free.
     fn try_propose(
         &mut self,
         session: &mut V2Session,
         id: u64,
-        Numbered { seq, mut command, mut wrong, by_name }: Numbered<'_>,
-    ) -> Result<(), No> {
-        let who = session.who().unwrap_or(NOBODY);
+        IdempotentWrite { seq, mut command, mut wrong, by_name }: IdempotentWrite<'_>,
+    ) -> Result<(), Rejection> {
+        let who = session.who().unwrap_or(ANONYMOUS);
         let Identity { user, device, .. } = who;
         if let Some(after) = session.held_for(seq, self.work.now()) {
-            return Err(No::behind_another(after));
+            return Err(Rejection::blocked_by_earlier_write(after));
         }
         match self.work.backend.admit(user, &command) {
-            Err(ProposeError::NoRoom | ProposeError::QuotaReached) if self.used_numbers.contains(device, seq) => {}
-            // A later write, such as a deletion, may make room. Therefore this one uses up its number in spite of the
-            // refusal.
-            Err(error @ (ProposeError::NoRoom | ProposeError::QuotaReached)) => {
-                (command, wrong) = (Command::Void, Some(No::from(&error)))
+            Err(ProposeError::DiskFull | ProposeError::QuotaReached) if self.used_numbers.contains(device, seq) => {}
+            // A later write, such as a deletion, may free space. This one therefore uses up its sequence number
+            // although it is refused.
+            Err(error @ (ProposeError::DiskFull | ProposeError::QuotaReached)) => {
+                (command, wrong) = (Command::Void, Some(Rejection::from(&error)))
             }
             admitted => admitted?,
         }
-        let inner = named::encoded(&command, self.work.backend.cluster.rules())?;
+        let inner = named::encoded(&command, self.work.backend.cluster.cluster_version())?;
         let opener = matches!(command, Command::SendTo { .. } | Command::SendToAccount { .. }).then_some(user);
         let command = Command::ByDevice { device, seq, command: &inner };
         Ok(self.work.submit(
@@ -276,16 +295,16 @@ impl<C: Cluster> V2<C> {
     /// Whether the client may have given up this request before it was read, and sent its token elsewhere. A token that
     /// is used in two places counts as stolen.
     fn may_be_late(&self, session: &V2Session) -> bool {
-        session.left || self.standstill.since(session.opened)
+        session.left || self.stall_detector.since(session.opened)
     }
 
     /// Begins a job. `id` is the request that it answers; `None` for work of the session itself.
     pub(super) fn spawn(&mut self, session: &mut V2Session, id: Option<u64>, job: V2Job) {
-        let (asker, hashes, answer_bytes) = (session.asker(id), job.hashes(), job.answer_bytes());
+        let (requester, hashes, answer_bytes) = (session.requester(id), job.hashes(), job.answer_bytes());
         self.work.spawn(&mut session.client, hashes, answer_bytes, move |backend| async move {
             match backend {
-                Ok(backend) => job::run(backend, job, asker).await,
-                Err(busy) => asker.refuse(&busy.into(), job.undone()),
+                Ok(backend) => job::run(backend, job, requester).await,
+                Err(busy) => requester.refuse(&busy.into(), job.undone()),
             }
         });
     }
@@ -308,11 +327,11 @@ impl<C: Cluster> V2<C> {
 
     // ---- replies, and the end of connections ----
 
-    pub(super) fn answer(&mut self, session: &mut V2Session, id: u64, answer: &Result<Reply<'_>, No>) {
-        let too_often = answer.as_ref().is_err_and(|no| no.code.remedy() == Remedy::Retry);
-        let reply = session.reply(id, answer.as_ref().map_or_else(No::reply, Clone::clone)).slowing(too_often);
+    pub(super) fn answer(&mut self, session: &mut V2Session, id: u64, answer: &Result<Reply<'_>, Rejection>) {
+        let too_often = answer.as_ref().is_err_and(|rejection| rejection.code.remedy() == Remedy::Retry);
+        let reply = session.reply(id, answer.as_ref().map_or_else(Rejection::reply, Clone::clone)).slowing(too_often);
         self.send_reply(session, id, reply);
-        if answer.as_ref().is_err_and(No::is_revocation) {
+        if answer.as_ref().is_err_and(Rejection::is_revocation) {
             self.log_out(session);
         }
     }
@@ -324,16 +343,16 @@ impl<C: Cluster> V2<C> {
     }
 
     /// Sends the last reply, and ends the connection once all other requests are answered.
-    pub(super) fn bye(&mut self, session: &mut V2Session, id: Option<u64>, no: No) {
+    pub(super) fn bye(&mut self, session: &mut V2Session, id: Option<u64>, rejection: Rejection) {
         match id {
-            Some(id) => self.work.out.push(session.reply(id, no.reply())),
+            Some(id) => self.work.out.push(session.reply(id, rejection.reply())),
             None => self.work.out.push(Outgoing::reply(session.client.conn, Vec::new())),
         }
-        self.end(session, no);
+        self.end(session, rejection);
     }
 
     /// Ends the connection once all open requests are answered. The client receives the first reason that was given.
-    pub(super) fn end(&mut self, session: &mut V2Session, why: No) {
+    pub(super) fn end(&mut self, session: &mut V2Session, why: Rejection) {
         self.leave(session);
         session.machine.end();
         session.ending.get_or_insert_with(|| Box::new(why));
@@ -361,10 +380,10 @@ impl<C: Cluster> V2<C> {
     /// Replaces the list of users whose presence the client wants, and begins the search for those whom the user knows.
     ///
     /// # Errors
-    /// [`UsedUp`] when the account sends too many requests.
-    fn watch_asked(&mut self, session: &mut V2Session, id: u64, users: &[u64]) -> Result<(), UsedUp> {
+    /// [`RateLimited`] when the account sends too many requests.
+    fn watch_asked(&mut self, session: &mut V2Session, id: u64, users: &[u64]) -> Result<(), RateLimited> {
         let units = 1 + u32::try_from(users.len() / WATCHED_PER_REQUEST).expect("a request has a bound");
-        self.work.backend.allowances.ask(session.who().map_or(0, |who| who.user), units)?;
+        self.work.backend.rate_limits.request(session.who().map_or(0, |who| who.user), units)?;
         let mut users = users.to_vec();
         users.sort_unstable();
         users.dedup();
@@ -374,14 +393,14 @@ impl<C: Cluster> V2<C> {
         Ok(())
     }
 
-    /// Replaces the users that a connection watches. Their ids must rise.
+    /// Replaces the users that a connection watches. Their ids must be sorted.
     fn watch(&mut self, session: &mut V2Session, users: Box<[u64]>) {
         self.presence.watch(session.client.conn, &session.watched, &users);
         session.watched = users;
     }
 
-    /// Watches the `known` among the `wanted` users, and sends the client which of the new ones are online. The ids of
-    /// `known` must rise. Nothing happens if the client has sent another list meanwhile.
+    /// Watches the `known` among the `wanted` users, and sends the client which of the new ones are online. `known`
+    /// must be sorted. Nothing happens if the client has sent another list meanwhile.
     pub(super) fn watch_known(&mut self, session: &mut V2Session, wanted: &[u64], known: Vec<u64>) {
         if *session.wanted != *wanted {
             return;
@@ -395,7 +414,7 @@ impl<C: Cluster> V2<C> {
     }
 
     /// Repeats the search if some wanted users shared no conversation with the user so far.
-    pub(super) fn look_for_acquaintances(&mut self, session: &mut V2Session) {
+    pub(super) fn refresh_watched(&mut self, session: &mut V2Session) {
         if session.wanted != session.watched {
             let users = session.wanted.clone();
             self.spawn(session, None, V2Job::Watch { users });
@@ -409,15 +428,15 @@ impl<C: Cluster> V2<C> {
         session.logging_out = false;
         session.rechecking = false;
         session.feed.reset();
-        // Waiting marks belong to the account that was logged in, and nobody can write them now.
-        for id in session.marks.take().map(|mut marks| marks.abandon()).unwrap_or_default() {
-            let reply = session.reply(id, No::new(Code::NotLoggedIn, "log in first").reply());
+        // Pending receipts belong to the account that was logged in, and can no longer be written.
+        for id in session.receipts.take().map(|mut batch| batch.abandon()).unwrap_or_default() {
+            let reply = session.reply(id, Rejection::new(Code::NotLoggedIn, "log in first").reply());
             self.send_reply(session, id, reply);
         }
     }
 
     /// Ends a session whose device is logged out, and tells the client why.
-    pub(super) fn revoked(&mut self, session: &mut V2Session, why: No) {
+    pub(super) fn revoked(&mut self, session: &mut V2Session, why: Rejection) {
         if session.logging_out {
             // The reply to the logout reports the same, so there is no event.
             self.log_out(session);
@@ -444,21 +463,21 @@ impl<C: Cluster> V2<C> {
 
     pub(super) fn effect(&mut self, session: &mut V2Session, effect: &Effect, encoded: &mut Encoded) {
         let Some(who) = session.who() else { return };
-        if let What::DeviceRevoked { device, why, .. } = effect.what {
+        if let EffectKind::DeviceRevoked { device, why, .. } = effect.kind {
             if device == who.device {
-                self.revoked(session, No::revoked(why));
+                self.revoked(session, Rejection::revoked(why));
             }
             return;
         }
-        if let What::Conversation { .. } = effect.what {
-            self.look_for_acquaintances(session);
+        if let EffectKind::Conversation { .. } = effect.kind {
+            self.refresh_watched(session);
         }
         match session.feed.applied(effect) {
-            Tell::Nothing => {}
-            Tell::Read => self.read(session, None),
-            Tell::Event => {
+            PushAction::Nothing => {}
+            PushAction::Read => self.read(session, None),
+            PushAction::Event => {
                 let (conn, form) = (session.client.conn, session.form);
-                let own = matches!(effect.what, What::Message { device, .. } if device == who.device);
+                let own = matches!(effect.kind, EffectKind::Message { device, .. } if device == who.device);
                 let bytes = match (own, session.is_lean) {
                     // The device has the text, and needs only its new cursor.
                     (true, true) => {
@@ -474,21 +493,21 @@ impl<C: Cluster> V2<C> {
 
     // ---- deadlines of connections ----
 
-    /// Writes gathered marks if a write may begin now, and records the next deadline.
-    pub(super) fn tend(&mut self, session: &mut V2Session) {
-        let (Some(who), Some(gathered)) = (session.who(), session.marks.as_mut()) else { return };
+    /// Writes batched receipts if a write may begin now, and records the next deadline.
+    pub(super) fn flush_receipts(&mut self, session: &mut V2Session) {
+        let (Some(who), Some(batch)) = (session.who(), session.receipts.as_mut()) else { return };
         let now = self.work.now();
-        if let Some(due) = gathered.take_due(now) {
-            let command = Command::Mark { user: who.user, marks: due.marks };
-            if let Err(error) = self.work.submit(who, &command, Write::Marks { conn: session.client.conn }) {
-                let no = No::from(&error);
-                let ids = session.marks.as_mut().map(|marks| marks.written()).unwrap_or_default();
+        if let Some(due) = batch.take_due(now) {
+            let command = Command::Mark { user: who.user, marks: due.receipts };
+            if let Err(error) = self.work.submit(who, &command, Write::Receipts { conn: session.client.conn }) {
+                let rejection = Rejection::from(&error);
+                let ids = session.receipts.as_mut().map(|batch| batch.written()).unwrap_or_default();
                 for id in ids {
-                    self.answer(session, id, &Err(no.clone()));
+                    self.answer(session, id, &Err(rejection.clone()));
                 }
             }
         }
-        let at = session.marks.as_ref().and_then(|marks| marks.due_at(now));
+        let at = session.receipts.as_ref().and_then(|batch| batch.due_at(now));
         if at.is_some() {
             self.note_deadline(session, at);
         }

@@ -1,20 +1,21 @@
-//! Numbers under which a message is proposed although there is no room for it.
+//! Idempotent retries while the disk or the quota is full.
 //!
-//! Such a message goes to the log as a command without content, which only uses up its number. If the number was used
-//! before, that yields the first write's outcome, and nothing shows whether it was this message. So the client is asked
-//! to send it again, and then it goes to the log whole. The rules compare it, and store nothing either way.
+//! A message that cannot be stored goes to the log as a command without content, which only uses up its sequence
+//! number. If the number was used before, that yields the first write's outcome, and nothing shows whether it was the
+//! same message. So the client is asked to send it again, and then it goes to the log in full. The state machine
+//! compares it, and stores nothing either way.
 
 use std::collections::BTreeMap;
 
-use crate::limits::REPEATING_DEVICES_MAX;
+use crate::limits::RETRYING_DEVICES_MAX;
 
-/// Highest number that has turned out to be used, by device.
+/// Highest sequence number that is known to be used, by device.
 #[derive(Debug, Default)]
 pub(super) struct UsedNumbers(BTreeMap<u64, u64>);
 
 impl UsedNumbers {
     pub(super) fn note(&mut self, device: u64, seq: u64) {
-        if self.0.len() >= REPEATING_DEVICES_MAX {
+        if self.0.len() >= RETRYING_DEVICES_MAX {
             self.0.clear();
         }
         self.0.entry(device).and_modify(|used| *used = seq.max(*used)).or_insert(seq);

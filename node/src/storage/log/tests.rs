@@ -1,4 +1,4 @@
-//! Tests of the log on a real file: flushes, damage, and space that is given back.
+//! Tests of the log on a real file: durability, corruption, and space reclamation.
 
 use std::sync::mpsc::channel;
 
@@ -7,8 +7,8 @@ use super::*;
 
 impl LogStore {
     /// Opens the log with the clock and the randomness of this machine.
-    pub(crate) fn open(path: &Path, alarm: Alarm) -> Result<Self, OpenError> {
-        Self::open_as(path, alarm, false, Clock::system(), Entropy::system())
+    pub(crate) fn open(path: &Path, fault_latch: FaultLatch) -> Result<Self, OpenError> {
+        Self::open_as(path, fault_latch, false, Clock::system(), Entropy::system())
     }
 }
 
@@ -20,7 +20,7 @@ fn wait(start: impl FnOnce(Done)) -> io::Result<()> {
 }
 
 #[test]
-fn a_log_without_checksums_of_values_gets_them() {
+fn upgrade_adds_checksums_to_values() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("log.db");
     let old = "CREATE TABLE value (key TEXT PRIMARY KEY, bytes BLOB NOT NULL) WITHOUT ROWID;
@@ -28,7 +28,7 @@ fn a_log_without_checksums_of_values_gets_them() {
                PRAGMA user_version = 1;";
     Connection::open(&path).unwrap().execute_batch(&format!("{ENTRIES} {old}")).unwrap();
     for _ in 0..2 {
-        let log = LogStore::open(&path, Alarm::default()).unwrap();
+        let log = LogStore::open(&path, FaultLatch::default()).unwrap();
         assert_eq!(log.get(Value::Vote).unwrap(), Some(vec![1, 2]));
         assert_eq!(log.get(Value::Epoch).unwrap(), Some(vec![3]));
         assert_eq!(log.get(Value::Purged).unwrap(), None);
@@ -36,9 +36,9 @@ fn a_log_without_checksums_of_values_gets_them() {
 }
 
 #[test]
-fn a_log_that_contradicts_the_state_begins_anew_after_it() {
+fn log_is_reset_if_it_conflicts_with_the_state() {
     let directory = tempfile::tempdir().unwrap();
-    let log = LogStore::open(&directory.path().join("log.db"), Alarm::default()).unwrap();
+    let log = LogStore::open(&directory.path().join("log.db"), FaultLatch::default()).unwrap();
     let id = |term, index| LogId { term, node: 1, index };
     let entry = |index| LogEntry { log_id: id(1, index), payload: LogPayload::Blank };
     wait(|done| log.append((3..9).map(entry).collect(), done)).unwrap();
@@ -47,47 +47,47 @@ fn a_log_that_contradicts_the_state_begins_anew_after_it() {
     };
     // Nothing is applied, or the applied entry is in the log, was purged, or has not arrived yet.
     for applied in [None, Some(id(1, 5)), Some(id(1, 2)), Some(id(2, 9))] {
-        log.agree_with(applied).unwrap();
+        log.reset_if_conflicting(applied).unwrap();
         assert_eq!(indexes(), [3, 4, 5, 6, 7, 8], "{applied:?}");
     }
-    log.agree_with(Some(id(2, 6))).unwrap();
+    log.reset_if_conflicting(Some(id(2, 6))).unwrap();
     assert_eq!(indexes(), [0; 0]);
     let purged = log.get(Value::Purged).unwrap().unwrap();
     assert_eq!(wire::replication::decode::<LogId>(&purged).unwrap(), id(2, 6));
 }
 
 #[test]
-fn nothing_is_promised_once_anything_has_failed() {
+fn no_write_is_acked_after_a_storage_fault() {
     let directory = tempfile::tempdir().unwrap();
-    let alarm = Alarm::default();
-    let log = LogStore::open(&directory.path().join("log.db"), alarm.clone()).unwrap();
+    let fault_latch = FaultLatch::default();
+    let log = LogStore::open(&directory.path().join("log.db"), fault_latch.clone()).unwrap();
     wait(|done| log.put(Value::Vote, vec![1], done)).unwrap();
-    alarm.raise("cannot write state.db", &io::Error::from_raw_os_error(5));
+    fault_latch.raise("cannot write state.db", &io::Error::from_raw_os_error(5));
     let error = wait(|done| log.put(Value::Vote, vec![2], done)).unwrap_err().to_string();
     assert!(error.contains("cannot write state.db"), "{error}");
     assert_eq!(log.get(Value::Vote).unwrap(), Some(vec![1]));
 }
 
 #[test]
-fn a_changed_bit_is_found_at_the_start_and_when_it_is_read() {
+fn corruption_is_detected_on_read_and_at_startup() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("log.db");
-    let alarm = Alarm::default();
-    let log = LogStore::open(&path, alarm.clone()).unwrap();
+    let fault_latch = FaultLatch::default();
+    let log = LogStore::open(&path, fault_latch.clone()).unwrap();
     wait(|done| log.put(Value::Vote, vec![1, 2, 3], done)).unwrap();
     let other = Connection::open(&path).unwrap();
     other.execute("UPDATE value SET bytes = x'010203FF' WHERE key = 'vote'", []).unwrap();
     assert!(log.get(Value::Vote).unwrap_err().to_string().contains("`vote`"));
-    assert!(alarm.reason().is_some_and(|reason| reason.contains("damaged")));
+    assert!(fault_latch.reason().is_some_and(|reason| reason.contains("damaged")));
     drop((log, other));
-    assert!(matches!(LogStore::open(&path, Alarm::default()), Err(OpenError::Damaged(_))));
+    assert!(matches!(LogStore::open(&path, FaultLatch::default()), Err(OpenError::Damaged(_))));
 }
 
 #[test]
-fn what_is_purged_is_in_no_file_any_more_and_its_space_is_given_back() {
+fn purged_entries_are_securely_erased_and_their_space_reclaimed() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("log.db");
-    let log = LogStore::open(&path, Alarm::default()).unwrap();
+    let log = LogStore::open(&path, FaultLatch::default()).unwrap();
     let secret = b"a text that shall be gone";
     let entry = |index| LogEntry {
         log_id: LogId { term: 1, node: 1, index },
@@ -114,17 +114,17 @@ fn what_is_purged_is_in_no_file_any_more_and_its_space_is_given_back() {
 }
 
 #[test]
-fn a_log_of_an_earlier_release_gives_its_space_back_too() {
+fn upgrade_enables_incremental_vacuum() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("log.db");
     Connection::open(&path).unwrap().execute_batch(&format!("{ENTRIES} {VALUES}")).unwrap();
-    let log = LogStore::open(&path, Alarm::default()).unwrap();
+    let log = LogStore::open(&path, FaultLatch::default()).unwrap();
     wait(|done| log.put(Value::Vote, vec![1, 2], done)).unwrap();
     let mode = || -> i64 {
         Connection::open(&path).unwrap().pragma_query_value(None, "auto_vacuum", |row| row.get(0)).unwrap()
     };
     assert_eq!(mode(), 2);
     drop(log);
-    let log = LogStore::open(&path, Alarm::default()).unwrap();
+    let log = LogStore::open(&path, FaultLatch::default()).unwrap();
     assert_eq!(log.get(Value::Vote).unwrap(), Some(vec![1, 2]));
 }

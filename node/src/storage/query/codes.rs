@@ -1,4 +1,4 @@
-//! Join codes. The code of a newcomer is checked here before anything else is done for the newcomer.
+//! Join code lookup. A joining node's code is checked here before any other work is done for it.
 
 use super::{QueryError, StateReader};
 use crate::chat::state::JoinCode;

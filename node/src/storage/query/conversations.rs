@@ -13,11 +13,11 @@ use crate::storage::rows::{self, Prepared as _, sql, u64_at};
 pub struct Summary {
     /// Id of the conversation.
     pub conversation: u64,
-    /// Members by rising id, including the one who asks.
+    /// Members by ascending id, including the requester.
     pub members: Vec<Participant>,
     /// Number of the newest message, deleted or not. 0 if there was none yet.
     pub last_number: u64,
-    /// Messages of others above the read mark. Deleted ones do not count.
+    /// Messages of others above the read receipt. Deleted ones do not count.
     pub unread: u64,
     /// Messages up to this number are gone from this member's view.
     pub cleared: u64,
@@ -25,7 +25,7 @@ pub struct Summary {
     pub newest: Option<StoredMessage>,
 }
 
-/// A member of a conversation, with the marks.
+/// A member of a conversation, with delivery and read receipts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Participant {
     /// Account of the member.
@@ -39,7 +39,7 @@ pub struct Participant {
 impl StateReader {
     /// A conversation as `user` sees it, or `None` if the user is not in it.
     pub fn summary(&self, user: u64, conversation: u64) -> Result<Option<Summary>, QueryError> {
-        let Some(own) = rows::standing(&self.connection, conversation, user)? else { return Ok(None) };
+        let Some(own) = rows::member_receipts(&self.connection, conversation, user)? else { return Ok(None) };
         let mut newest = self.find_one(
             &format!(
                 "SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number > ?2 AND deleted = 0

@@ -1,4 +1,4 @@
-//! Devices on which people are logged in, and addresses from which clients may act for them.
+//! Queries of devices, tokens and address-bound logins.
 
 use rusqlite::{Row, params};
 
@@ -22,7 +22,7 @@ pub struct DeviceInfo {
     pub revoked: bool,
     /// Time of the first login in milliseconds since 1970, UTC.
     pub created_ms: u64,
-    /// Time of the last noted use in milliseconds since 1970, UTC.
+    /// Time of the last recorded use in milliseconds since 1970, UTC.
     pub seen_ms: u64,
 }
 
@@ -49,7 +49,7 @@ impl StateReader {
         Ok(count.unwrap_or(0))
     }
 
-    /// The device that stands for a user's legacy clients at one address, if it is not logged out. The address is in
+    /// The device that represents a user's legacy clients at one address, if it is not logged out. The address is in
     /// its name.
     pub fn legacy_device(&self, user: u64, name: &str) -> Result<Option<DeviceInfo>, QueryError> {
         match device_rows::legacy_device(&self.connection, user, name)? {
@@ -58,8 +58,7 @@ impl StateReader {
         }
     }
 
-    /// Devices that are logged in, but were not in use since `before_ms`, in milliseconds since 1970. The longest
-    /// unused come first, and there are `count` at most.
+    /// Up to `count` logged-in devices unused since `before_ms` (milliseconds since 1970), least recently used first.
     pub fn unused_devices(&self, before_ms: u64, count: usize) -> Result<Vec<u64>, QueryError> {
         Ok(self.find_all(
             "SELECT id FROM devices WHERE revoked_ms IS NULL AND seen_ms < ?1 ORDER BY seen_ms LIMIT ?2",
@@ -73,8 +72,8 @@ impl StateReader {
         Ok(device_rows::password_hash(&self.connection, user)?)
     }
 
-    /// Role of a device's token, found by its SHA-256, or `None` if the device has no such token. Sessions without a
-    /// quorum use this, because they cannot use a token up.
+    /// Role of a device's token, found by its SHA-256, or `None` if the device has no such token. Used by sessions
+    /// without a quorum, which cannot rotate a token.
     pub fn token_role(&self, device: u64, hash: &[u8; 32]) -> Result<Option<TokenRole>, QueryError> {
         Ok(self.find_one(
             "SELECT role FROM device_tokens WHERE hash = ?2 AND device = ?1",
@@ -95,8 +94,7 @@ impl StateReader {
             .collect())
     }
 
-    /// End of the permission of clients at an address to act for a user, in milliseconds since 1970, UTC. `None` if
-    /// there is none.
+    /// Expiry of a user's login bound to `address`, in milliseconds since 1970, UTC. `None` if there is none.
     pub fn bound_until(&self, user: u64, address: &[u8; 16]) -> Result<Option<u64>, QueryError> {
         Ok(self.find_one(
             "SELECT until_ms FROM bound_addresses WHERE user = ?1 AND address = ?2",
@@ -105,7 +103,7 @@ impl StateReader {
         )?)
     }
 
-    /// The process that took the login by which clients at an address may act for a user at `now_ms`.
+    /// The process that accepted the user's login bound to `address`, if that is still valid at `now_ms`.
     pub fn bound_by(&self, user: u64, address: &[u8; 16], now_ms: u64) -> Result<Option<Writer>, QueryError> {
         Ok(self.find_one(
             "SELECT node, epoch FROM bound_addresses WHERE user = ?1 AND address = ?2 AND until_ms > ?3",
@@ -114,8 +112,8 @@ impl StateReader {
         )?)
     }
 
-    /// An account for which clients at an address may act at `now_ms`, with its id, its name, and the process that took
-    /// the login.
+    /// An account with a login bound to `address` at `now_ms`: its id, its name, and the process that accepted the
+    /// login.
     pub fn bound_at(&self, address: &[u8; 16], now_ms: u64) -> Result<Option<(u64, String, Writer)>, QueryError> {
         Ok(self.find_one(
             "SELECT users.id, users.name, node, epoch

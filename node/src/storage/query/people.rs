@@ -1,4 +1,4 @@
-//! People and their accounts.
+//! Queries of accounts, and user search.
 
 use rusqlite::Row;
 use wire::limits::NAME_CHARS_MAX;
@@ -35,8 +35,8 @@ pub struct Profile {
     pub view_limit: u32,
 }
 
-/// People that one query examines, which takes a few milliseconds. A search among more people takes several queries,
-/// and other queries have their turns between them. In tests every search takes several.
+/// Accounts that one query scans, which takes a few milliseconds. A larger search is split into several queries, so
+/// that others can run in between. In tests every search is split.
 pub const SEARCHED_AT_ONCE: usize = if cfg!(test) { 2 } else { 4096 };
 
 /// A search for live accounts by user name or nickname, with its progress. It goes through the user names in byte

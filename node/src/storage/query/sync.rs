@@ -1,18 +1,18 @@
-//! Changes after a cursor (docs/adr/0012).
+//! Incremental sync: the changes after a cursor (docs/adr/0012).
 //!
-//! Each row keeps the number of its last change, so the changes that a device lacks are read from the rows. A chunk
-//! takes changes in the order of their numbers, and ends between two of them. Its cursor is the number of its last
-//! change. The last chunk's cursor is the last change number of this state.
+//! Each row stores the number of its last change, so the changes that a device lacks are read from the rows. A chunk
+//! holds changes in order, and never splits one. Its cursor is the number of its last change. The last chunk's cursor
+//! is the last change number of this state.
 //!
-//! Rows are sent as they are now, which may be later than the end of the chunk. Marks, names and views only move
-//! forward, so a repetition does no harm.
+//! Rows are sent with their current content, which may be newer than the end of the chunk. Receipts, names and views
+//! only move forward, so receiving one twice is harmless.
 //!
-//! A first sync, from cursor 0, sends summaries of conversations and the unread messages, not the whole history.
+//! An initial sync, from cursor 0, sends conversation summaries and the unread messages, not the whole history.
 //! [`SyncFrom::since`] is the last change number at the first chunk. The summaries already contain all changes up to
 //! that number.
 //!
-//! All chunks together hand over a limited number of unread messages. A conversation with more of them is *behind*, and
-//! this sync hands over none of its further messages. The cursor for the client stays before them, see
+//! All chunks together deliver a limited number of unread messages. A conversation with more has a *backlog* (`behind`
+//! in the protocol), and this sync delivers none of its further messages. The client's cursor stays before them, see
 //! [`client_cursor`].
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,12 +37,11 @@ pub struct SyncFrom {
     pub first: bool,
     /// Last change number when this sync began, if it began at cursor 0. Otherwise 0.
     pub since: u64,
-    /// Number of unread messages that may still be handed over.
+    /// Number of unread messages that may still be delivered.
     pub unread_left: u32,
-    /// Conversations that are behind, as the module's documentation explains.
+    /// Conversations with a backlog; see the module documentation.
     pub behind: BTreeSet<u64>,
-    /// Id of the first message that was withheld, for each conversation that is behind without the client having named
-    /// it.
+    /// Id of the first withheld message, for each conversation with a backlog that the client did not report itself.
     pub withheld: BTreeMap<u64, u64>,
     /// Highest change number that the device has seen above its cursor, until a chunk has checked it. Otherwise 0.
     pub seen: u64,
@@ -62,7 +61,7 @@ impl SyncFrom {
     }
 }
 
-/// A deleted message.
+/// Tombstone of a deleted message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Deletion {
     /// Number of the change.
@@ -73,9 +72,9 @@ pub struct Deletion {
     pub number: u64,
 }
 
-/// Marks of a member that have risen.
+/// A member's new delivery and read receipts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct MovedMarks {
+pub struct ChangedReceipts {
     /// Id of the conversation.
     pub conversation: u64,
     /// User id of the member.
@@ -89,22 +88,22 @@ pub struct MovedMarks {
 /// One chunk of changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SyncChunk {
-    /// Conversations that are new to the device, whose view was cleared, or that are behind from here on.
+    /// Conversations that are new to the device, whose view was cleared, or that have a new backlog.
     ///
-    /// The newest message is left out if there are unread ones. It is then handed over by itself, or must not be shown
+    /// The newest message is left out if there are unread ones. It is then delivered separately, or must not be shown
     /// yet.
     pub conversations: Vec<Summary>,
-    /// Messages by rising id.
+    /// Messages by ascending id.
     pub messages: Vec<StoredMessage>,
-    /// Deletions by rising change number, including those of messages that the device never received.
+    /// Tombstones by ascending change number, including those of messages that the device never received.
     pub deleted: Vec<Deletion>,
-    /// Marks that have moved.
-    pub marks: Vec<MovedMarks>,
+    /// Receipts that have advanced.
+    pub marks: Vec<ChangedReceipts>,
     /// Other people with a new nickname or a deleted account.
     pub people: Vec<Person>,
     /// The user's own account, if it may have changed.
     pub account: Option<Profile>,
-    /// Conversations that are behind from here on. Each is in `conversations`, too.
+    /// Conversations whose backlog starts in this chunk. Each is also in `conversations`.
     pub behind: Vec<u64>,
     /// Position at which the next chunk begins.
     pub next: SyncFrom,
@@ -122,7 +121,7 @@ enum Item {
     Conversation(u64),
     Message { conversation: u64, number: u64, unread: bool },
     Deleted { conversation: u64, number: u64 },
-    Marks(MovedMarks),
+    Receipts(ChangedReceipts),
     Person(u64),
     Account,
 }
@@ -208,11 +207,11 @@ impl StateReader {
                 |row| Ok((u64_at(row, 0)?, Item::Deleted { conversation, number: u64_at(row, 1)? })),
             )?);
             if from.behind.contains(&conversation) {
-                // Its messages are not handed over, but the device receives a new summary when their number changes.
+                // Its messages are withheld, but the device gets a new summary when their number changes.
                 if let Some(change) = self.last_change_of(user, &own, from.cursor)? {
                     items.push((change, Item::Conversation(conversation)));
                 }
-            } else if let Some(start) = self.first_to_hand_over(user, &own, from)? {
+            } else if let Some(start) = self.first_to_deliver(user, &own, from)? {
                 items.extend(self.find_all(
                     "SELECT id, number, sender FROM messages WHERE conversation = ?1 AND number >= ?2 AND deleted = 0
                      ORDER BY number LIMIT ?3",
@@ -225,13 +224,13 @@ impl StateReader {
                 )?);
             }
         }
-        items.extend(self.changed_marks(user, known)?);
+        items.extend(self.changed_receipts(user, known)?);
         items.extend(self.changed_people(user, known)?);
         Ok(items)
     }
 
-    /// Number of the last change above `cursor` that the summary of a conversation shows. Such changes are messages,
-    /// deletions, and the read mark of `user`.
+    /// Number of the last change above `cursor` that the summary of a conversation shows: a message, a deletion, or the
+    /// read receipt of `user`.
     fn last_change_of(&self, user: u64, own: &Own, cursor: u64) -> Result<Option<u64>, QueryError> {
         let last = self
             .connection
@@ -263,7 +262,7 @@ impl StateReader {
         )?)
     }
 
-    fn changed_marks(&self, user: u64, above: u64) -> rusqlite::Result<Vec<(u64, Item)>> {
+    fn changed_receipts(&self, user: u64, above: u64) -> rusqlite::Result<Vec<(u64, Item)>> {
         self.find_all(
             "SELECT others.changed, others.conversation, others.user, others.delivered_mark, others.read_mark
              FROM members AS own JOIN members AS others ON others.conversation = own.conversation
@@ -271,8 +270,8 @@ impl StateReader {
             params![sql(user), sql(above)],
             |row| {
                 let (conversation, user) = (u64_at(row, 1)?, u64_at(row, 2)?);
-                let marks = MovedMarks { conversation, user, delivered: u64_at(row, 3)?, read: u64_at(row, 4)? };
-                Ok((u64_at(row, 0)?, Item::Marks(marks)))
+                let marks = ChangedReceipts { conversation, user, delivered: u64_at(row, 3)?, read: u64_at(row, 4)? };
+                Ok((u64_at(row, 0)?, Item::Receipts(marks)))
             },
         )
     }
@@ -291,8 +290,8 @@ impl StateReader {
         )
     }
 
-    /// Number of the first message of a conversation to hand over, or `None` if there is none.
-    fn first_to_hand_over(&self, user: u64, own: &Own, from: &SyncFrom) -> Result<Option<u64>, QueryError> {
+    /// Number of the first message of a conversation to deliver, or `None` if there is none.
+    fn first_to_deliver(&self, user: u64, own: &Own, from: &SyncFrom) -> Result<Option<u64>, QueryError> {
         let newest = self.find_one(
             "SELECT id, number FROM messages WHERE conversation = ?1 AND number > ?2 AND deleted = 0
              ORDER BY number DESC LIMIT 1",
@@ -304,8 +303,8 @@ impl StateReader {
         if from.since <= from.cursor {
             return Ok(Some(after_cursor));
         }
-        // Of the messages from before this first sync, only the unread ones are handed over, with own messages between
-        // them.
+        // Of the messages from before this initial sync, only the unread ones are delivered, along with the user's own
+        // messages between them.
         let unread = self.find_one(
             "SELECT number FROM messages WHERE conversation = ?1 AND number > ?2 AND sender <> ?3 AND deleted = 0
              ORDER BY number LIMIT 1",
@@ -316,8 +315,8 @@ impl StateReader {
         Ok(unread.into_iter().chain(later).min().map(|number| number.max(after_cursor)))
     }
 
-    /// The lowest number from which on all messages of the view have ids above `id`. The message with number `newest`
-    /// has such an id. Ids rise with numbers, so the search halves the range at each step.
+    /// The lowest number from which all messages of the view have ids above `id`. The message with number `newest` has
+    /// such an id. Ids increase with numbers, so this is a binary search.
     fn first_above(&self, own: &Own, newest: u64, id: u64) -> Result<u64, QueryError> {
         let mut at_or_above = self.connection.prepare_cached(
             "SELECT id, number FROM messages WHERE conversation = ?1 AND number >= ?2 AND deleted = 0
@@ -397,7 +396,7 @@ impl Chunk {
             Item::Deleted { conversation, number } => {
                 self.out.deleted.push(Deletion { id: change, conversation, number });
             }
-            Item::Marks(marks) => self.out.marks.push(marks),
+            Item::Receipts(marks) => self.out.marks.push(marks),
             Item::Person(user) => {
                 if let Some(person) = reader.person(user)? {
                     self.content += person.username.len() + person.nickname.len();
@@ -419,7 +418,7 @@ impl Chunk {
             if summary.unread > 0 {
                 summary.newest = None;
             } else {
-                // The user has read all of it, perhaps on another device. So the conversation is not behind any more.
+                // The user has read all of it, perhaps on another device, so the backlog is gone.
                 self.out.next.behind.remove(&conversation);
                 self.out.next.withheld.remove(&conversation);
             }

@@ -50,12 +50,12 @@ impl fmt::Debug for StoredMessage {
     }
 }
 
-/// Result of a look for old messages.
+/// Result of one retention scan.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Aged {
+pub struct ExpiredMessages {
     /// Ids of old messages that are not deleted.
     pub messages: Vec<u64>,
-    /// Id up to which this look went. All messages up to there are old.
+    /// Last id scanned. All messages up to it are expired.
     pub upto: u64,
     /// Whether further old messages may follow.
     pub more: bool,
@@ -72,7 +72,7 @@ pub enum Span {
 
 /// Messages that one request returns.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Handed {
+pub struct HistoryPage {
     /// Messages in the order of the request.
     pub messages: Vec<StoredMessage>,
     /// Whether there are more messages in that direction.
@@ -87,9 +87,9 @@ pub struct Handed {
 }
 
 impl StateReader {
-    /// Looks for messages from before a time in milliseconds since 1970, among `count` messages with ids above `after`.
-    /// Later messages have higher ids, so the look ends at the first one that is younger.
-    pub fn old_messages(&self, after: u64, before_ms: u64, count: usize) -> Result<Aged, QueryError> {
+    /// Retention scan: finds messages older than `before_ms` (milliseconds since 1970) among `count` messages with ids
+    /// above `after`. Later messages have higher ids, so the scan stops at the first newer one.
+    pub fn old_messages(&self, after: u64, before_ms: u64, count: usize) -> Result<ExpiredMessages, QueryError> {
         let rows = self.find_all(
             "SELECT id, time_ms, deleted FROM messages WHERE id > ?1 ORDER BY id LIMIT ?2",
             params![sql(after), count as i64],
@@ -97,7 +97,7 @@ impl StateReader {
         )?;
         let found = rows.len();
         let old: Vec<_> = rows.into_iter().take_while(|(_, time_ms, _)| *time_ms < before_ms).collect();
-        Ok(Aged {
+        Ok(ExpiredMessages {
             upto: old.last().map_or(after, |(id, ..)| *id),
             more: old.len() == found && found == count,
             messages: old.into_iter().filter(|(.., deleted)| !deleted).map(|(id, ..)| id).collect(),
@@ -113,14 +113,14 @@ impl StateReader {
         after: u64,
         count: usize,
         view_limit: u32,
-    ) -> Result<Option<Handed>, QueryError> {
-        let Some(handed) = self.history(user, conversation, Span::After(after), count, view_limit)? else {
+    ) -> Result<Option<HistoryPage>, QueryError> {
+        let Some(page) = self.history(user, conversation, Span::After(after), count, view_limit)? else {
             return Ok(None);
         };
-        let last = handed.messages.last().map_or(after, |message| message.number);
-        let read = rows::standing(&self.connection, conversation, user)?.unwrap_or_default().read;
+        let last = page.messages.last().map_or(after, |message| message.number);
+        let read = rows::member_receipts(&self.connection, conversation, user)?.unwrap_or_default().read;
         let unread = self.unread_above(user, conversation, read.max(last))?;
-        Ok(Some(Handed { unread, ..handed }))
+        Ok(Some(HistoryPage { unread, ..page }))
     }
 
     /// A part of a conversation's history in the view of `user`, or `None` if the user is not in the conversation.
@@ -134,8 +134,8 @@ impl StateReader {
         span: Span,
         count: usize,
         unread_max: u32,
-    ) -> Result<Option<Handed>, QueryError> {
-        let Some(own) = rows::standing(&self.connection, conversation, user)? else { return Ok(None) };
+    ) -> Result<Option<HistoryPage>, QueryError> {
+        let Some(own) = rows::member_receipts(&self.connection, conversation, user)? else { return Ok(None) };
         let (above, below, order) = match span {
             Span::After(number) => (number.max(own.cleared), i64::MAX as u64, "ASC"),
             Span::Before(number) => (own.cleared, number, "DESC"),
@@ -162,7 +162,7 @@ impl StateReader {
             bytes += message.text.len();
             messages.push(message);
         }
-        Ok(Some(Handed {
+        Ok(Some(HistoryPage {
             messages,
             more,
             unread: self.unread_above(user, conversation, own.read)?.saturating_sub(u64::from(unread)),

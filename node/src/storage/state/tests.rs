@@ -1,4 +1,4 @@
-//! The state after it was reopened, copied or installed, and the size of its write-ahead log.
+//! Tests of reopening, snapshots, and the size of the write-ahead log.
 
 use std::path::PathBuf;
 
@@ -12,14 +12,14 @@ use crate::storage::query::{Page, PageMessage, StateReader};
 
 const PAGE: Page = Page { messages_max: 100, text_chars_max: 1000, bytes_max: usize::MAX };
 
-fn place() -> (TempDir, PathBuf) {
+fn temp_path() -> (TempDir, PathBuf) {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("state.db");
     (directory, path)
 }
 
-/// A state on disk, in which two people have talked.
-fn talked(path: &Path) -> Machine {
+/// A state on disk with two users and three messages.
+fn with_messages(path: &Path) -> Machine {
     let mut machine = Machine::on(StateDb::open(path).unwrap());
     let alice = machine.signup("alice");
     machine.signup("bob");
@@ -37,9 +37,9 @@ fn texts(reader: &StateReader) -> Vec<String> {
 }
 
 #[test]
-fn everything_is_there_again_after_reopening() {
-    let (_directory, path) = place();
-    let machine = talked(&path);
+fn state_survives_reopening() {
+    let (_directory, path) = temp_path();
+    let machine = with_messages(&path);
     let before = (machine.db.applied(), machine.db.membership(), machine.db.state_hash());
     drop(machine);
     let db = StateDb::open(&path).unwrap();
@@ -53,8 +53,8 @@ fn everything_is_there_again_after_reopening() {
 
 #[test]
 fn a_message_can_be_deleted_before_it_has_a_row() {
-    let (_directory, path) = place();
-    let mut machine = talked(&path);
+    let (_directory, path) = temp_path();
+    let mut machine = with_messages(&path);
     let chat = Chat::Legacy("alice_bob");
     let send = |text| Command::Send { user: 1, chat, text };
     let delete = Command::DeleteMessages { user: 1, chat, numbers: vec![4] };
@@ -63,9 +63,9 @@ fn a_message_can_be_deleted_before_it_has_a_row() {
 }
 
 #[test]
-fn no_more_is_read_than_there_is_room_for() {
-    let (_directory, path) = place();
-    let _machine = talked(&path);
+fn page_respects_its_byte_limit() {
+    let (_directory, path) = temp_path();
+    let _machine = with_messages(&path);
     let reader = StateReader::open(&path).unwrap();
     let read = |bytes_max| {
         let page = Page { bytes_max, ..PAGE };
@@ -80,12 +80,12 @@ fn no_more_is_read_than_there_is_room_for() {
 }
 
 #[test]
-fn a_checkpoint_reports_what_is_durable_also_beside_a_reader() {
-    let (_directory, path) = place();
-    let mut machine = talked(&path);
+fn checkpoint_is_durable_despite_a_concurrent_reader() {
+    let (_directory, path) = temp_path();
+    let mut machine = with_messages(&path);
     let mut checkpointer = Checkpointer::open(&path).unwrap();
     assert_eq!(checkpointer.checkpoint().unwrap().applied, machine.db.applied());
-    // A reader with an old state keeps pages from being moved, but the promise still holds.
+    // A reader with an old state blocks a full checkpoint, but the data must still be durable.
     let reader = StateReader::open(&path).unwrap();
     reader
         .snapshot(|reader| {
@@ -106,18 +106,18 @@ fn with_larger_pages(path: &Path) {
 }
 
 #[test]
-fn a_copy_is_consistent_and_installs_over_another_state() {
+fn snapshot_is_consistent_and_installs_over_another_state() {
     for (old_source, old_target) in [(false, false), (true, false), (false, true), (true, true)] {
-        a_copy_is_installed(old_source, old_target);
+        check_snapshot_install(old_source, old_target);
     }
 }
 
-fn a_copy_is_installed(old_source: bool, old_target: bool) {
-    let (directory, path) = place();
+fn check_snapshot_install(old_source: bool, old_target: bool) {
+    let (directory, path) = temp_path();
     if old_source {
         with_larger_pages(&path);
     }
-    let source = talked(&path);
+    let source = with_messages(&path);
     let copy = directory.path().join("copy.db");
     assert_eq!(copy_to(&path, &copy).unwrap(), source.db.progress);
 
@@ -165,9 +165,9 @@ fn a_copy_is_installed(old_source: bool, old_target: bool) {
 }
 
 #[test]
-fn a_reader_inside_a_snapshot_keeps_the_old_content_during_an_installation() {
-    let (directory, path) = place();
-    talked(&path);
+fn read_transaction_is_isolated_from_a_snapshot_install() {
+    let (directory, path) = temp_path();
+    with_messages(&path);
     let copy = directory.path().join("copy.db");
     copy_to(&path, &copy).unwrap();
     let other_path = directory.path().join("other.db");
@@ -187,9 +187,9 @@ fn a_reader_inside_a_snapshot_keeps_the_old_content_during_an_installation() {
 }
 
 #[test]
-fn deleted_text_is_in_no_copy() {
-    let (directory, path) = place();
-    let mut machine = talked(&path);
+fn snapshot_contains_no_deleted_text() {
+    let (directory, path) = temp_path();
+    let mut machine = with_messages(&path);
     let secret = "a text that shall be gone";
     machine.apply(Command::Send { user: 1, chat: Chat::Legacy("alice_bob"), text: secret });
     machine.apply(Command::DeleteMessages { user: 1, chat: Chat::Legacy("alice_bob"), numbers: vec![4] });
@@ -201,9 +201,9 @@ fn deleted_text_is_in_no_copy() {
 }
 
 #[test]
-fn what_is_no_whole_copy_is_refused_and_changes_nothing() {
-    let (directory, path) = place();
-    let mut machine = talked(&path);
+fn invalid_snapshot_is_rejected_and_changes_nothing() {
+    let (directory, path) = temp_path();
+    let mut machine = with_messages(&path);
     let before = machine.db.state_hash();
     let copy = directory.path().join("copy.db");
     copy_to(&path, &copy).unwrap();
@@ -232,10 +232,10 @@ fn what_is_no_whole_copy_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn unbroken_load_does_not_let_the_write_ahead_log_grow_for_ever() {
-    let (_directory, path) = place();
-    let mut machine = talked(&path);
-    machine.db.keep_log_short(Alarm::default()).unwrap();
+fn wal_stays_bounded_under_constant_load() {
+    let (_directory, path) = temp_path();
+    let mut machine = with_messages(&path);
+    machine.db.start_checkpoint_thread(FaultLatch::default()).unwrap();
     let text = "x".repeat(60_000);
     let commands = vec![Command::Send { user: 1, chat: Chat::Legacy("alice_bob"), text: &text }; 10];
     let writer = Writer { device: 77, epoch: 1 };
@@ -244,7 +244,7 @@ fn unbroken_load_does_not_let_the_write_ahead_log_grow_for_ever() {
     let (mut before, mut restarts) = (0, 0);
     for run in 0..10_000 {
         machine.run(writer, 1 + run * 10, &commands);
-        machine.db.tend().unwrap();
+        machine.db.checkpoint_if_due().unwrap();
         let now = pages(&machine);
         restarts += u32::from(now < before);
         before = now;
@@ -252,13 +252,13 @@ fn unbroken_load_does_not_let_the_write_ahead_log_grow_for_ever() {
             return;
         }
     }
-    panic!("it has {before} pages and was begun again {restarts} times");
+    panic!("it has {before} pages and was restarted {restarts} times");
 }
 
 #[test]
-fn queries_read_indices_and_nothing_else() {
-    let (_directory, path) = place();
-    let machine = talked(&path);
+fn queries_use_indexes() {
+    let (_directory, path) = temp_path();
+    let machine = with_messages(&path);
     let plan = |query: &str| -> Vec<String> {
         let mut statement = machine.db.connection.prepare(&format!("EXPLAIN QUERY PLAN {query}")).unwrap();
         statement.query_map([], |row| row.get(3)).unwrap().collect::<Result<_, _>>().unwrap()

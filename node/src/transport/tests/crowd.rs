@@ -1,32 +1,32 @@
-//! Tests of the order in which connections have their turn, and of clients that repeat refused requests.
+//! Tests of fair scheduling among connections, and of throttling clients that retry refused requests.
 
 use super::push::connected;
 use super::*;
-use crate::limits::{FRAMES_PER_TURN, REFUSED_PAUSE, REFUSED_PAUSE_MAX, STRANGERS_PER_TURN};
+use crate::limits::{FRAMES_PER_TURN, REFUSED_BACKOFF, REFUSED_BACKOFF_MAX, UNAUTHENTICATED_PER_TURN};
 
 #[test]
-fn somebody_who_is_logged_in_does_not_wait_behind_a_crowd_of_strangers() {
+fn logged_in_connections_are_served_before_unauthenticated_ones() {
     let mut rig = Rig::new();
-    let mut crowd: Vec<_> = (0..STRANGERS_PER_TURN + 10).map(|_| connected(&mut rig).0).collect();
+    let mut crowd: Vec<_> = (0..UNAUTHENTICATED_PER_TURN + 10).map(|_| connected(&mut rig).0).collect();
     let (mut client, known) = connected(&mut rig);
     rig.replies.send(vec![Outgoing::push(known, vec![b'x']).noting_login(true)]);
     expect_while(&mut rig, &mut client);
     while rig.turns.try_recv().is_ok() {}
-    for stranger in &mut crowd {
-        stranger.write_all(b"{}").unwrap();
+    for anonymous in &mut crowd {
+        anonymous.write_all(b"{}").unwrap();
     }
     client.write_all(b"{}").unwrap();
     rig.poll_loop.turn().unwrap();
     let events = std::iter::from_fn(|| rig.turns.try_recv().ok()).flat_map(|turn| turn.events);
     let served: Vec<_> = events.filter_map(|event| frame(&event)).collect();
-    assert_eq!((served[0], served.len()), (known, 1 + STRANGERS_PER_TURN));
+    assert_eq!((served[0], served.len()), (known, 1 + UNAUTHENTICATED_PER_TURN));
     rig.settle();
     let later = std::iter::from_fn(|| rig.turns.try_recv().ok()).flat_map(|turn| turn.events);
     assert_eq!(later.filter(|event| frame(event).is_some()).count(), 10, "the others have their turn next");
 }
 
 #[test]
-fn a_client_that_repeats_refused_requests_is_read_from_more_slowly() {
+fn refused_requests_throttle_reads() {
     const REFUSED: u32 = 40;
     let mut rig = Rig::new();
     let (mut client, conn) = connected(&mut rig);
@@ -36,7 +36,7 @@ fn a_client_that_repeats_refused_requests_is_read_from_more_slowly() {
     expect(&mut client, &vec![b'x'; REFUSED as usize]);
     client.write_all(b"{}").unwrap();
     assert_eq!(rig.turn_until(frame), conn);
-    assert!(began.elapsed() >= REFUSED_PAUSE * REFUSED, "{:?}", began.elapsed());
+    assert!(began.elapsed() >= REFUSED_BACKOFF * REFUSED, "{:?}", began.elapsed());
     // Afterwards the connection is as before, and has no deadline.
     rig.replies.send(vec![Outgoing::reply(conn, vec![b'x'])]);
     expect_while(&mut rig, &mut client);
@@ -44,13 +44,13 @@ fn a_client_that_repeats_refused_requests_is_read_from_more_slowly() {
 }
 
 #[test]
-fn the_pause_of_a_client_with_many_open_requests_has_a_bound() {
+fn read_backoff_is_bounded() {
     let mut rig = Rig::new();
     let (_client, conn) = connected(&mut rig);
     rig.replies.send((0..1_000).map(|_| Outgoing::reply(conn, vec![b'x']).slowing(true)).collect());
     rig.poll_loop.turn().unwrap();
     rig.settle();
-    assert!(rig.poll_loop.timeout().is_some_and(|timeout| timeout <= REFUSED_PAUSE_MAX));
+    assert!(rig.poll_loop.timeout().is_some_and(|timeout| timeout <= REFUSED_BACKOFF_MAX));
 }
 
 #[test]

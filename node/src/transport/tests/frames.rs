@@ -4,7 +4,7 @@ use super::*;
 use crate::limits::{FRAME_TIMEOUT, FRAMES_PER_TURN, PIPELINE_FRAMES_MAX};
 
 #[test]
-fn a_request_that_does_not_become_whole_is_ended() {
+fn partial_frame_times_out() {
     let mut rig = Rig::new();
     let mut client = TcpStream::connect(rig.address).unwrap();
     client.set_nodelay(true).unwrap();
@@ -29,7 +29,7 @@ fn a_request_that_does_not_become_whole_is_ended() {
 }
 
 #[test]
-fn a_slow_request_that_becomes_whole_has_no_deadline_any_more() {
+fn completing_a_frame_clears_its_deadline() {
     let mut rig = Rig::new();
     let mut client = TcpStream::connect(rig.address).unwrap();
     client.set_nodelay(true).unwrap();
@@ -46,7 +46,7 @@ fn a_slow_request_that_becomes_whole_has_no_deadline_any_more() {
 }
 
 #[test]
-fn a_full_pipeline_stops_reading_and_goes_on_when_half_is_answered() {
+fn full_pipeline_applies_backpressure_until_half_is_answered() {
     let mut rig = Rig::new();
     let mut client = TcpStream::connect(rig.address).unwrap();
     client.write_all(&b"{}".repeat(2 * PIPELINE_FRAMES_MAX)).unwrap();
@@ -71,7 +71,7 @@ fn a_full_pipeline_stops_reading_and_goes_on_when_half_is_answered() {
 }
 
 #[test]
-fn the_service_hears_that_nothing_more_comes_while_a_reply_is_owed() {
+fn half_close_is_reported_while_a_reply_is_pending() {
     let mut rig = Rig::new();
     let mut client = TcpStream::connect(rig.address).unwrap();
     client.write_all(b"{}").unwrap();
@@ -113,7 +113,7 @@ fn a_large_request_does_not_hold_up_a_small_one() {
 }
 
 #[test]
-fn half_a_request_has_no_deadline_once_nothing_more_can_come() {
+fn half_close_clears_the_frame_deadline() {
     let mut rig = Rig::new();
     let mut client = TcpStream::connect(rig.address).unwrap();
     client.write_all(b"{}{").unwrap();

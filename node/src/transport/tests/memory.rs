@@ -31,7 +31,7 @@ fn greedy_left(rig: &Rig, made: usize) -> usize {
 }
 
 #[test]
-fn whoever_holds_most_makes_room_and_not_the_last_straw() {
+fn memory_limit_closes_the_largest_consumers() {
     let mut rig = Rig::new();
     let (mut other, fine) = connected(&mut rig);
     let clients = greedy(&mut rig, BUFFERED_BYTES_MAX);
@@ -42,13 +42,13 @@ fn whoever_holds_most_makes_room_and_not_the_last_straw() {
 }
 
 #[test]
-fn while_much_is_held_nobody_waits_long_for_those_who_take_nothing() {
+fn memory_pressure_shortens_the_stall_timeout() {
     let mut rig = Rig::new();
     let (mut other, fine) = connected(&mut rig);
     let clients = greedy(&mut rig, BUFFERED_BYTES_TIGHT);
-    rig.poll_loop.relieve(now());
+    rig.poll_loop.close_stalled(now());
     assert_eq!(greedy_left(&rig, clients.len()), clients.len(), "they have a moment");
-    rig.poll_loop.relieve(now() + STALL_TIMEOUT_TIGHT);
+    rig.poll_loop.close_stalled(now() + STALL_TIMEOUT_TIGHT);
     // The kernel may have taken all bytes of one client, which then stays open.
     assert_eq!(rig.shared.buffered_bytes.load(Relaxed), 0);
     rig.replies.send(vec![Outgoing::reply(fine, vec![b'x'])]);
@@ -56,7 +56,7 @@ fn while_much_is_held_nobody_waits_long_for_those_who_take_nothing() {
 }
 
 #[test]
-fn the_memory_of_the_closed_is_free_after_their_requests_are_forgotten() {
+fn reply_memory_is_released_after_the_close_event() {
     let mut rig = Rig::new();
     let (client, conn) = connected(&mut rig);
     let (origin, answers) = (Origin::of_socket(conn, Ipv4Addr::LOCALHOST.into()), answers());

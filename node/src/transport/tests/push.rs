@@ -1,14 +1,14 @@
-//! Tests of pushed events, and of silent clients.
+//! Tests of pushed events, idle and login timeouts, and close reasons.
 
 use super::*;
 use crate::limits::{
-    LOGIN_TIMEOUT, OUTBOX_PASSING_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, PIPELINE_FRAMES_MAX, PUSHED_BYTES_MAX,
+    LOGIN_TIMEOUT, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, PIPELINE_FRAMES_MAX, PUSHED_BYTES_MAX,
 };
 
 /// Opens a connection to the rig, and answers its first request.
 pub(super) fn connected(rig: &mut Rig) -> (TcpStream, ConnId) {
     let mut client = TcpStream::connect(rig.address).unwrap();
-    client.set_read_timeout(Some(PATIENCE)).unwrap();
+    client.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     client.write_all(b"{}").unwrap();
     let conn = rig.turn_until(frame);
     rig.replies.send(vec![Outgoing::reply(conn, vec![b'x'])]);
@@ -17,7 +17,7 @@ pub(super) fn connected(rig: &mut Rig) -> (TcpStream, ConnId) {
 }
 
 #[test]
-fn pushes_answer_nothing() {
+fn pushes_do_not_free_the_pipeline() {
     let mut rig = Rig::new();
     let (mut client, conn) = connected(&mut rig);
     client.write_all(&b"{}".repeat(2 * PIPELINE_FRAMES_MAX)).unwrap();
@@ -35,7 +35,7 @@ fn pushes_answer_nothing() {
 }
 
 #[test]
-fn a_client_that_leaves_its_pushes_lying_is_closed_and_nobody_else() {
+fn unread_pushes_close_only_the_slow_client() {
     let mut rig = Rig::new();
     let (_idle, slow) = connected(&mut rig);
     let (mut other, fine) = connected(&mut rig);
@@ -58,20 +58,20 @@ fn a_client_that_leaves_its_pushes_lying_is_closed_and_nobody_else() {
 }
 
 #[test]
-fn a_client_that_lags_behind_misses_what_is_said_in_passing_and_nothing_else() {
+fn lagging_client_loses_only_ephemeral_events() {
     let mut rig = Rig::new();
     let (mut slow, conn) = connected(&mut rig);
-    let piece = OUTBOX_PASSING_BYTES_MAX / 4;
+    let piece = OUTBOX_EPHEMERAL_BYTES_MAX / 4;
     // Together these messages are larger than the kernel's buffers and the bound of pushes.
     for _ in 0..64 * OUTBOX_PUSH_BYTES_MAX / piece {
-        rig.replies.send(vec![Outgoing::passing(conn, vec![b't'; piece])]);
+        rig.replies.send(vec![Outgoing::ephemeral(conn, vec![b't'; piece])]);
         rig.poll_loop.turn().unwrap();
-        assert!(rig.shared.buffered_bytes.load(Relaxed) <= OUTBOX_PASSING_BYTES_MAX);
+        assert!(rig.shared.buffered_bytes.load(Relaxed) <= OUTBOX_EPHEMERAL_BYTES_MAX);
     }
     rig.replies.send(vec![Outgoing::push(conn, b"message".to_vec())]);
     slow.set_nonblocking(true).unwrap();
     let mut last = Vec::new();
-    wait_until("the message comes behind what was said in passing before", || {
+    wait_until("the message arrives after the ephemeral events", || {
         rig.replies.wake();
         rig.poll_loop.turn().unwrap();
         let mut some = vec![0; 1 << 20];
@@ -97,7 +97,7 @@ fn a_push_of_the_whole_bound_fits_and_one_byte_more_does_not() {
 }
 
 #[test]
-fn pushes_that_wait_for_the_poll_thread_have_a_bound_and_replies_do_not_suffer() {
+fn push_queue_is_bounded_without_dropping_replies() {
     let mut rig = Rig::new();
     let (_slow, slow) = connected(&mut rig);
     let (mut other, fine) = connected(&mut rig);
@@ -122,7 +122,7 @@ fn pushes_that_wait_for_the_poll_thread_have_a_bound_and_replies_do_not_suffer()
 }
 
 #[test]
-fn a_push_may_be_the_last_word() {
+fn push_can_close_the_connection() {
     let mut rig = Rig::new();
     let (mut client, conn) = connected(&mut rig);
     rig.replies
@@ -134,14 +134,14 @@ fn a_push_may_be_the_last_word() {
 const SILENCE: Duration = Duration::from_secs(120);
 
 #[test]
-fn who_is_silent_for_too_long_is_closed_and_who_speaks_is_not() {
+fn idle_timeout_closes_only_idle_connections() {
     let mut rig = Rig::new();
     let (mut client, conn) = connected(&mut rig);
-    rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).bounding_silence(SILENCE)]);
+    rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).with_idle_timeout(SILENCE)]);
     let before = now();
     expect_while(&mut rig, &mut client);
     let left = rig.poll_loop.timeout().expect("silence has a deadline");
-    assert!(left <= SILENCE && left > SILENCE - PATIENCE, "{left:?}");
+    assert!(left <= SILENCE && left > SILENCE - WAIT_TIMEOUT, "{left:?}");
 
     // Arriving bytes do not move the deadline, which would cost time for each of them. The time of the last byte counts
     // only once the deadline has passed.
@@ -156,7 +156,10 @@ fn who_is_silent_for_too_long_is_closed_and_who_speaks_is_not() {
     assert_eq!(rig.shared.clients.load(Relaxed), 1, "it has spoken meanwhile");
     // After a deadline a connection has a turn, because it may be read again.
     rig.settle();
-    assert!(rig.poll_loop.timeout().is_some_and(|left| left > first.saturating_duration_since(now())), "set anew");
+    assert!(
+        rig.poll_loop.timeout().is_some_and(|left| left > first.saturating_duration_since(now())),
+        "the deadline was renewed"
+    );
 
     rig.poll_loop.expire(received + SILENCE);
     assert_eq!(rig.shared.clients.load(Relaxed), 0);
@@ -165,10 +168,10 @@ fn who_is_silent_for_too_long_is_closed_and_who_speaks_is_not() {
 }
 
 #[test]
-fn silence_does_not_count_while_the_server_does_not_listen() {
+fn idle_timeout_is_suspended_under_backpressure() {
     let mut rig = Rig::new();
     let (mut client, conn) = connected(&mut rig);
-    rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).bounding_silence(SILENCE)]);
+    rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).with_idle_timeout(SILENCE)]);
     expect_while(&mut rig, &mut client);
     client.write_all(&b"{}".repeat(PIPELINE_FRAMES_MAX)).unwrap();
     rig.turn_until(frame);
@@ -196,18 +199,18 @@ fn bye(client: &mut TcpStream, codec: Codec, before: &[u8]) -> v2::Code {
 }
 
 #[test]
-fn a_v2_client_is_told_that_it_was_silent() {
+fn v2_client_gets_bye_on_idle_timeout() {
     for codec in [Codec::Json2, Codec::Samira2] {
         let mut rig = Rig::new();
         let (mut client, conn) = connected(&mut rig);
-        let welcome = Outgoing::push(conn, vec![b'x']).bounding_silence(SILENCE).in_dialect(codec);
+        let welcome = Outgoing::push(conn, vec![b'x']).with_idle_timeout(SILENCE).in_dialect(codec);
         rig.replies.send(vec![welcome.noting_login(true)]);
         expect_while(&mut rig, &mut client);
         rig.poll_loop.expire(now() + SILENCE);
         rig.poll_loop.turn().unwrap();
         assert_eq!(bye(&mut client, codec, b""), v2::Code::Silent);
         drop(client);
-        wait_until("its place to be free", || {
+        wait_until("its slot to be free", || {
             rig.poll_loop.turn().unwrap();
             rig.shared.clients.load(Relaxed) == 0
         });
@@ -215,7 +218,7 @@ fn a_v2_client_is_told_that_it_was_silent() {
 }
 
 #[test]
-fn a_v2_client_logs_in_in_time_or_is_told_to_come_again() {
+fn v2_client_gets_bye_on_login_timeout() {
     let mut rig = Rig::new();
     let (mut client, conn) = connected(&mut rig);
     let say = |rig: &mut Rig, client: &mut TcpStream, logged_in| {
@@ -225,7 +228,10 @@ fn a_v2_client_logs_in_in_time_or_is_told_to_come_again() {
     say(&mut rig, &mut client, false);
     let greeted = now();
     say(&mut rig, &mut client, false);
-    assert!(rig.poll_loop.timeout().is_some_and(|left| left <= LOGIN_TIMEOUT), "words win no time");
+    assert!(
+        rig.poll_loop.timeout().is_some_and(|left| left <= LOGIN_TIMEOUT),
+        "traffic does not extend the login timeout"
+    );
     say(&mut rig, &mut client, true);
     rig.poll_loop.expire(greeted + 2 * LOGIN_TIMEOUT);
     assert_eq!((rig.shared.clients.load(Relaxed), rig.poll_loop.timeout()), (1, None));
@@ -245,13 +251,13 @@ fn a_v2_client_logs_in_in_time_or_is_told_to_come_again() {
 }
 
 #[test]
-fn a_v2_client_is_told_that_its_seat_goes_to_somebody_else() {
+fn v2_client_gets_bye_on_eviction() {
     for codec in [Codec::Json2, Codec::Samira2] {
         let mut rig = Rig::with(Config { max_clients: 1, ..config() });
         let (mut client, conn) = connected(&mut rig);
         rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).in_dialect(codec)]);
         expect_while(&mut rig, &mut client);
-        let _newcomer = TcpStream::connect(rig.address).unwrap();
+        let _new_client = TcpStream::connect(rig.address).unwrap();
         rig.poll_loop.turn().unwrap();
         assert_eq!(bye(&mut client, codec, b""), v2::Code::Busy);
         assert_eq!(rig.shared.clients.load(Relaxed), 1);
@@ -259,7 +265,7 @@ fn a_v2_client_is_told_that_its_seat_goes_to_somebody_else() {
 }
 
 #[test]
-fn a_client_of_the_original_may_wait_for_its_user() {
+fn legacy_client_has_no_login_timeout() {
     let mut rig = Rig::new();
     let (_client, conn) = connected(&mut rig);
     rig.replies.send(vec![Outgoing::push(conn, Vec::new()).noting_login(false)]);
@@ -270,7 +276,7 @@ fn a_client_of_the_original_may_wait_for_its_user() {
 }
 
 #[test]
-fn a_v2_client_is_told_that_the_server_stops() {
+fn v2_client_gets_bye_on_shutdown() {
     let mut rig = Rig::new();
     let (mut idle, first) = connected(&mut rig);
     let (mut busy, second) = connected(&mut rig);
@@ -280,7 +286,7 @@ fn a_v2_client_is_told_that_the_server_stops() {
     }
     busy.write_all(b"{}").unwrap();
     rig.turn_until(frame);
-    rig.shared.stop.set(PATIENCE).unwrap();
+    rig.shared.stop.set(WAIT_TIMEOUT).unwrap();
     rig.replies.wake();
     rig.poll_loop.turn().unwrap();
     rig.poll_loop.turn().unwrap();
@@ -291,7 +297,7 @@ fn a_v2_client_is_told_that_the_server_stops() {
 }
 
 #[test]
-fn a_client_that_is_still_owed_something_when_patience_ends_is_told_that_too() {
+fn client_with_pending_replies_gets_bye_at_the_shutdown_timeout() {
     let mut rig = Rig::new();
     let (mut client, conn) = connected(&mut rig);
     rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).in_dialect(Codec::Samira2)]);
@@ -306,7 +312,7 @@ fn a_client_that_is_still_owed_something_when_patience_ends_is_told_that_too() {
 }
 
 #[test]
-fn a_slow_reader_is_told_so_behind_what_it_left_lying() {
+fn slow_reader_gets_bye_after_its_queued_output() {
     let mut rig = Rig::new();
     let (mut client, conn) = connected(&mut rig);
     rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).in_dialect(Codec::Json2)]);
@@ -314,7 +320,7 @@ fn a_slow_reader_is_told_so_behind_what_it_left_lying() {
     let piece = vec![b'p'; OUTBOX_PUSH_BYTES_MAX / 4];
     let mut sent = 0;
     // The loop ends when a push does not fit. The connection then has the deadline for its last message.
-    while !rig.poll_loop.timeout().is_some_and(|left| left <= crate::limits::BYE_PATIENCE && left > Duration::ZERO) {
+    while !rig.poll_loop.timeout().is_some_and(|left| left <= crate::limits::BYE_TIMEOUT && left > Duration::ZERO) {
         rig.replies.send(vec![Outgoing::push(conn, piece.clone())]);
         rig.poll_loop.turn().unwrap();
         rig.settle();

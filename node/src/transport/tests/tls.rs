@@ -25,8 +25,8 @@ fn client_config(ca: &CertificateDer<'static>, alpn: &[&[u8]]) -> Arc<ClientConf
 }
 
 fn session(alpn: &[&[u8]]) -> ClientConnection {
-    let name = ServerName::try_from(cluster_name(&authority().id)).unwrap();
-    ClientConnection::new(client_config(&authority().ca, alpn), name).unwrap()
+    let name = ServerName::try_from(cluster_name(&cluster().id)).unwrap();
+    ClientConnection::new(client_config(&cluster().ca, alpn), name).unwrap()
 }
 
 impl Server {
@@ -71,7 +71,7 @@ fn both_codecs_are_served_inside_tls_on_the_same_port() {
 }
 
 #[test]
-fn the_service_is_told_what_protects_a_connection() {
+fn opened_event_reports_security_and_alpn() {
     let mut rig = Rig::new();
     let opened = |event: &Event| match event {
         Event::Opened { secure, asks_for_v2, .. } => Some((*secure, *asks_for_v2)),
@@ -94,17 +94,17 @@ fn the_service_is_told_what_protects_a_connection() {
 }
 
 #[test]
-fn who_asks_for_other_protocols_only_is_told_so() {
+fn unknown_alpn_gets_an_alert() {
     let server = Server::start(config());
     let mut client = StreamOwned::new(session(&[b"h2", b"http/1.1"]), server.client());
     let error = client.write_all(b"{}").unwrap_err();
     let alert = rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol);
     assert_eq!(error.get_ref().unwrap().downcast_ref(), Some(&alert));
-    assert_eq!(server.stop(), [""; 0], "the service heard of nobody");
+    assert_eq!(server.stop(), [""; 0], "the service saw no connection");
 }
 
 #[test]
-fn a_client_that_asked_for_our_dialect_must_not_speak_samira_1() {
+fn v2_alpn_rejects_samira1() {
     let server = Server::start(config());
     let mut client = StreamOwned::new(session(&[ALPN_CLIENT]), server.client());
     client.write_all(SAMIRA_REQUEST).unwrap();
@@ -121,8 +121,8 @@ fn a_client_that_asked_for_our_dialect_must_not_speak_samira_1() {
 #[test]
 fn a_server_of_another_cluster_is_refused_by_the_client() {
     let server = Server::start(config());
-    let other = crate::trust::ca::Authority::found("other").unwrap();
-    for (ca, id) in [(other.certificate(), authority().id.as_str()), (&authority().ca, "other")] {
+    let other = crate::trust::ca::Ca::generate("other").unwrap();
+    for (ca, id) in [(other.certificate(), cluster().id.as_str()), (&cluster().ca, "other")] {
         let name = ServerName::try_from(cluster_name(id)).unwrap();
         let connection = ClientConnection::new(client_config(ca, &[]), name).unwrap();
         let error = StreamOwned::new(connection, server.client()).write_all(b"{}").unwrap_err();
@@ -138,8 +138,8 @@ struct ByteByByte(TcpStream);
 
 impl Read for ByteByByte {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let room = buffer.len().min(1);
-        self.0.read(&mut buffer[..room])
+        let capacity = buffer.len().min(1);
+        self.0.read(&mut buffer[..capacity])
     }
 }
 
@@ -154,7 +154,7 @@ impl Write for ByteByByte {
 }
 
 #[test]
-fn single_bytes_make_a_connection_too() {
+fn tls_works_one_byte_at_a_time() {
     let server = Server::start(config());
     let mut client = StreamOwned::new(session(&[]), ByteByByte(server.client()));
     for request in [br#"{"client_id": "\"}{"}"#.as_slice(), b"{}"] {
@@ -167,7 +167,7 @@ fn single_bytes_make_a_connection_too() {
 }
 
 #[test]
-fn a_client_hello_cut_at_any_byte_is_an_end_like_any_other() {
+fn truncated_client_hello_closes_cleanly() {
     let server = Server::start(config());
     let hello = client_hello();
     for cuts in (1..hello.len()).collect::<Vec<_>>().chunks(64) {
@@ -185,7 +185,7 @@ fn a_client_hello_cut_at_any_byte_is_an_end_like_any_other() {
 }
 
 #[test]
-fn bytes_that_are_no_tls_are_answered_with_an_alert() {
+fn invalid_tls_gets_an_alert() {
     let server = Server::start(config());
     let record = |content: &[u8]| [&[0x16, 3, 1, 0, content.len() as u8][..], content].concat();
     let mut damaged = client_hello();
@@ -246,7 +246,7 @@ fn tls12_hello() -> Vec<u8> {
 }
 
 #[test]
-fn what_is_refused_inside_is_closed_without_a_word() {
+fn unknown_protocol_inside_tls_is_closed_without_a_reply() {
     let server = Server::start(config());
     let hello = client_hello();
     for first in
@@ -256,7 +256,7 @@ fn what_is_refused_inside_is_closed_without_a_word() {
         client.write_all(first).unwrap();
         assert_eq!(end(&mut client).unwrap(), b"", "{first:02x?}");
     }
-    assert_eq!(server.stop(), [""; 0], "the service heard of nobody");
+    assert_eq!(server.stop(), [""; 0], "the service saw no connection");
 }
 
 #[test]
@@ -318,7 +318,7 @@ fn a_client_that_never_reads_is_paused_then_closed() {
 }
 
 #[test]
-fn a_goodbye_is_answered_behind_the_last_reply() {
+fn close_notify_is_answered_after_the_last_reply() {
     let server = Server::start(config());
     let mut client = server.tls_client();
     client.write_all(br#"{"a":1}{"b":2}"#).unwrap();
@@ -335,7 +335,7 @@ fn a_goodbye_is_answered_behind_the_last_reply() {
 }
 
 #[test]
-fn the_server_says_goodbye_when_it_ends_a_connection_or_itself() {
+fn server_sends_close_notify_on_close_and_shutdown() {
     let server = Server::start(config());
     let mut bad = server.tls_client();
     bad.write_all(b"{}]]]]").unwrap();
@@ -351,7 +351,7 @@ fn the_server_says_goodbye_when_it_ends_a_connection_or_itself() {
 }
 
 #[test]
-fn a_stream_that_is_cut_ends_like_any_other() {
+fn truncated_record_closes_cleanly() {
     let server = Server::start(config());
     let mut client = server.tls_client();
     exchange(&mut client, b"{}", b"{}");
@@ -368,7 +368,7 @@ fn a_stream_that_is_cut_ends_like_any_other() {
 }
 
 #[test]
-fn a_record_that_was_changed_on_the_way_ends_the_connection() {
+fn tampered_record_closes_the_connection() {
     let server = Server::start(config());
     let mut client = server.tls_client();
     exchange(&mut client, b"{}", b"{}");
@@ -384,7 +384,7 @@ fn a_record_that_was_changed_on_the_way_ends_the_connection() {
 }
 
 #[test]
-fn a_client_may_change_its_keys_and_ask_for_ours() {
+fn supports_key_update() {
     let server = Server::start(config());
     let mut client = server.tls_client();
     for _ in 0..3 {
@@ -395,7 +395,7 @@ fn a_client_may_change_its_keys_and_ask_for_ours() {
 }
 
 #[test]
-fn half_a_record_has_a_deadline_like_half_a_request() {
+fn partial_record_times_out() {
     let mut rig = Rig::new();
     let address = rig.address;
     let client = thread::spawn(move || {
@@ -441,7 +441,7 @@ fn half_open_handshakes_are_closed_in_time_and_hold_nobody_up() {
 }
 
 #[test]
-fn one_turn_does_only_so_many_handshakes() {
+fn handshakes_per_turn_are_bounded() {
     let mut rig = Rig::new();
     let hello = client_hello();
     let mut clients: Vec<_> = (0..3 * HANDSHAKES_PER_TURN).map(|_| TcpStream::connect(rig.address).unwrap()).collect();
@@ -473,7 +473,7 @@ fn plaintext_off_means_tls_only() {
 }
 
 #[test]
-fn a_surplus_client_is_told_inside_tls() {
+fn client_over_the_limit_is_refused_inside_tls() {
     let server = Server::start(Config { max_clients: 1, ..config() });
     let mut first = server.tls_client();
     exchange(&mut first, b"{}", b"{}");
@@ -488,7 +488,7 @@ fn a_surplus_client_is_told_inside_tls() {
 }
 
 #[test]
-fn a_push_that_fits_no_more_closes_a_client_inside_tls() {
+fn push_overflow_closes_a_tls_client() {
     let mut rig = Rig::new();
     let address = rig.address;
     let client = thread::spawn(move || {

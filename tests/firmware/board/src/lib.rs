@@ -1,7 +1,7 @@
-//! The little that Samira's firmware needs of a board: a UART, a clock, and flash. A real project takes them from its HAL.
+//! Minimal board support for the firmware: a UART, a clock and flash. A real project takes them from its HAL.
 //!
-//! Flash and console are those of the host, over semihosting. Only QEMU's lm3s6965evb is run by tests; the code for the
-//! RP2040 and the ESP32-C3 is built and measured, and has never met its chip.
+//! Flash and console are provided by the host over semihosting. Tests run only QEMU's lm3s6965evb; the code for the
+//! RP2040 and the ESP32-C3 is built and measured, but has never run on hardware.
 #![no_std]
 
 #[cfg_attr(chip = "lm3s6965", path = "lm3s6965.rs")]

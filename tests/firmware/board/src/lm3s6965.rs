@@ -43,7 +43,7 @@ pub fn now_ms() -> u64 {
     semihosting::sys::arm_compat::sys_elapsed().unwrap_or(0) / 1_000_000
 }
 
-/// Rests until a byte comes, for ten milliseconds at most.
+/// Sleeps until a byte arrives, for at most ten milliseconds.
 pub fn pause() {
     CLEAR_INTERRUPTS.set(UART_INTERRUPT);
     CLEAR_EXCEPTIONS.set(TICK_EXCEPTION);

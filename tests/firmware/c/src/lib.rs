@@ -1,4 +1,4 @@
-//! The functions of `samira.h`, which says what each does and what its caller promises.
+//! Implements `samira.h`, which documents each function and its preconditions.
 #![no_std]
 
 use core::ffi::{CStr, c_char};
@@ -74,7 +74,7 @@ extern "C" fn samira_poll(device: &mut Device, now: u64, out: &mut MaybeUninit<C
             (5, 0)
         }
         Event::Refused(code) => (6, code.into()),
-        Event::Unsure(count) => (7, count),
+        Event::OutcomeUnknown(count) => (7, count),
         Event::Lost(Loss::Refused(code)) => (8, code.into()),
         Event::Lost(_) => (8, 0),
         Event::Revoked => (9, 0),

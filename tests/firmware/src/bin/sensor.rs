@@ -13,7 +13,7 @@ use wire::v2::item::Message;
 /// Milliseconds from one reading to the next.
 const READING_MS: u64 = 1000;
 
-/// Unanswered messages at which the readings pause, so that an answer to a person still finds room.
+/// Readings pause at this many unacknowledged messages, which leaves space for an answer to a user.
 const UNANSWERED_MAX: u32 = 20;
 
 board::entry!(main);
@@ -73,7 +73,7 @@ fn handle_message(device: &mut Sealed<'_>, how: &str) {
             return device.postpone();
         }
     }
-    // A mark that finds no room is covered by the next one.
+    // A read receipt that does not fit is covered by the next one.
     let _ = device.mark(conversation, number);
 }
 

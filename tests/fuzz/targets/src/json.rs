@@ -24,7 +24,7 @@ pub fn run(data: &[u8]) {
                 || [&b"NaN"[..], b"Infinity"].iter().any(|word| data.windows(word.len()).any(|part| part == *word));
             assert!(liberal, "only we understand it: {error}");
         }
-        (Err(error), Err(_)) => request::placed(*error, data),
+        (Err(error), Err(_)) => request::assert_offset_in_bounds(*error, data),
     }
     if let Ok(value) = ours {
         let bytes = request::encode(Codec::Json, &value);

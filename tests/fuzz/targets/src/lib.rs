@@ -1,7 +1,7 @@
-//! Checks for fuzzing, as plain functions that take bytes and panic if something is wrong.
+//! Fuzz targets, as plain functions that take bytes and panic if a check fails.
 //!
-//! `cargo xtask fuzz` runs them with libFuzzer. The tests of this crate run them with every golden and recording,
-//! whole, cut and damaged. So a change that breaks a target is noticed without fuzzing.
+//! `cargo xtask fuzz` runs them with libFuzzer. The tests of this crate run them on every golden and recording, whole,
+//! truncated and corrupted, so a change that breaks a target is noticed without fuzzing.
 //!
 //! * [`splitter`]: the ends of messages do not depend on how the bytes arrive, and no buffer exceeds its bound.
 //! * [`json`], [`samira1`]: a decoded value survives encoding, and JSON agrees with `serde_json`.
@@ -9,8 +9,8 @@
 //! * [`replication`]: the messages and log entries of nodes.
 //! * [`sniffer`]: a whole connection, from the first byte on.
 //! * [`session`]: both sides of a v2 connection, with their codecs.
-//! * [`device`], [`mod@line`]: the client for firmware, and the serial line under it.
-//! * [`seeds`]: the first inputs for fuzzing, from goldens and recordings.
+//! * [`device`], [`mod@line`]: the firmware client, and the serial link under it.
+//! * [`seeds`]: the seed corpus, from goldens and recordings.
 
 pub mod device;
 pub mod json;
@@ -97,7 +97,7 @@ pub const TARGETS: &[Target] = &[
     },
     Target {
         name: "line",
-        about: "both ends of a serial line, with an attacker between them",
+        about: "both ends of a serial link, with an attacker between them",
         run: line::run,
         seeds: line::seeds,
     },

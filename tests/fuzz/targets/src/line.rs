@@ -1,6 +1,6 @@
-//! Target for the serial line. The input steers an attacker who drops, repeats, reflects, changes and invents packets.
+//! Target for the serial link. The input drives an attacker who drops, replays, reflects, modifies and forges packets.
 
-use wire::line::{Caller, Heard, LinkKey, Listener, Packet};
+use wire::line::{Caller, LinkEvent, LinkKey, Listener, Packet};
 use wire::time::Millis;
 
 const KEY: LinkKey = LinkKey([7; 32]);
@@ -37,13 +37,13 @@ pub fn run(mut data: &[u8]) {
             let Some(content) = packet.handle_byte(byte) else { continue };
             let bytes = if is_node {
                 match listener.handle_packet(content, now) {
-                    Heard::Call(call) => {
+                    LinkEvent::Call(call) => {
                         recorded.push(listener.answer(call, KEY, now.as_ms().to_be_bytes(), &mut out).to_vec());
                         continue;
                     }
-                    Heard::Opened(..) if *received > 0 => panic!("a recording has opened a connection"),
-                    Heard::Opened(_, bytes) | Heard::Bytes(bytes) => bytes,
-                    Heard::Nothing => continue,
+                    LinkEvent::Opened(..) if *received > 0 => panic!("a recording has opened a connection"),
+                    LinkEvent::Opened(_, bytes) | LinkEvent::Bytes(bytes) => bytes,
+                    LinkEvent::Nothing => continue,
                 }
             } else {
                 caller.handle_packet(content, now)
@@ -69,7 +69,7 @@ fn changed(packet: &[u8], place: u8) -> Vec<u8> {
     content.map_or_else(Vec::new, |content| reader.encode(true, &[&content], flip).to_vec())
 }
 
-/// Undisturbed talks with pieces of many lengths.
+/// Undisturbed exchanges with chunks of many lengths.
 pub fn seeds() -> Vec<Vec<u8>> {
     (1..=21).map(|len| [len << 3, 0, len << 3 | 1, 0].repeat(3)).collect()
 }

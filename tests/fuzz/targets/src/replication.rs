@@ -16,7 +16,7 @@ macro_rules! check {
     ($kind:ty) => {
         |bytes: &[u8]| {
             if let Err(error) = decode::<$kind>(bytes) {
-                request::placed(error, bytes);
+                request::assert_offset_in_bounds(error, bytes);
             }
             if let Ok((value, rest)) = decode_prefix::<$kind>(bytes) {
                 let canonical = encode(&value);

@@ -23,7 +23,7 @@ pub(crate) fn check(codec: Codec, frame: &[u8]) {
             let mut again = bytes.clone();
             assert_eq!(encode(codec, &codec.decode_hello(&mut again).expect("we wrote it")), bytes);
         }
-        Err(error) => placed(error, frame),
+        Err(error) => assert_offset_in_bounds(error, frame),
     }
     match codec.decode_request(&mut frame.to_vec()) {
         // The original value of a wrong key is not kept, so such a request cannot be encoded.
@@ -35,7 +35,7 @@ pub(crate) fn check(codec: Codec, frame: &[u8]) {
             assert_eq!(repeated.action(), request.action());
             assert_eq!(encode(codec, &repeated), bytes);
         }
-        Err(error) => placed(error, frame),
+        Err(error) => assert_offset_in_bounds(error, frame),
     }
 }
 
@@ -59,7 +59,7 @@ pub(crate) fn check_chat(codec: Codec, message: &[u8]) {
                         assert_eq!(codec.decode::<$kind>(body(codec, &mut frame)).as_ref(), Ok(&decoded), "{codec:?}");
                     }
                 }
-                Err(error) => placed(error, message),
+                Err(error) => assert_offset_in_bounds(error, message),
             }
         };
     }
@@ -77,6 +77,6 @@ fn framed<T: Serialize + ?Sized>(codec: Codec, message: &T) -> Vec<u8> {
 }
 
 /// Checks that the offset of an error lies within the decoded bytes.
-pub(crate) fn placed(error: DecodeError, bytes: &[u8]) {
+pub(crate) fn assert_offset_in_bounds(error: DecodeError, bytes: &[u8]) {
     assert!(error.at <= bytes.len(), "{error} in {} bytes", bytes.len());
 }

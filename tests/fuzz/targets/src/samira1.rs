@@ -21,7 +21,7 @@ pub fn run(data: &[u8]) {
                 assert_eq!(Splitter::new(Codec::Samira1).push(data), Ok(Some(data.len())));
             }
         }
-        Err(error) => request::placed(error, data),
+        Err(error) => request::assert_offset_in_bounds(error, data),
     }
 }
 

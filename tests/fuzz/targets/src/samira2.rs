@@ -19,7 +19,7 @@ pub fn run(data: &[u8]) {
             assert_eq!(again, value);
             assert_eq!(request::encode(Codec::Samira2, &again), bytes, "one form");
         }
-        Err(error) => request::placed(error, data),
+        Err(error) => request::assert_offset_in_bounds(error, data),
     }
 }
 

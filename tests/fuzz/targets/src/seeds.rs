@@ -1,5 +1,5 @@
-//! First inputs for fuzzing: the goldens of every message, and the recordings of original clients. They are read from
-//! the repository each time, so that a new message is a new seed.
+//! The seed corpus: the goldens of every message, and recordings of the original clients. They are read from the
+//! repository each time, so a new message becomes a new seed.
 
 use std::collections::BTreeMap;
 use std::fs;

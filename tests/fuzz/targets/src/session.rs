@@ -63,10 +63,10 @@ fn server(codec: Codec, secure: bool, choices: u8, stream: &[u8]) {
             Some(Ok(frame)) => server.handle_frame(frame),
             Some(Err(_)) | None => server.handle_malformed(),
         };
-        assert_eq!(server.open(), before + usize::from(matches!(step, Step::Ask { .. })));
+        assert_eq!(server.open(), before + usize::from(matches!(step, Step::Execute { .. })));
         assert!(server.open() <= PIPELINE_MAX);
         match step {
-            Step::Ask { id, request } => {
+            Step::Execute { id, request } => {
                 assert!(!request.rule().secret || secure, "{} in the clear", request.name());
                 open.push((id, request.name()));
             }
@@ -105,7 +105,7 @@ fn client(codec: Codec, choices: u8, stream: &[u8]) {
     let mut client = Client::<8>::new("fuzz/1");
     let mut writes = Writes::<WINDOW>::new();
     let mut candidates = Candidates::<COUNT, 32>::new();
-    candidates.add("given:1").expect("room");
+    candidates.add("given:1").expect("free capacity");
     client.connected(now);
     let mut last_id = 0;
     frames(codec, Splitter::of_node(codec), stream, |message| {
@@ -121,10 +121,10 @@ fn client(codec: Codec, choices: u8, stream: &[u8]) {
             sent(client.log_in(Credentials::Login(Login::default()), now).expect("greeted").id);
         }
         let _unknown_before_a_session = writes.assign();
-        while client.room() > 0
+        while client.available_requests() > 0
             && let Some(due) = writes.poll_send(now)
         {
-            sent(client.request(due.seq, now).expect("room"));
+            sent(client.request(due.seq, now).expect("free capacity"));
         }
         match message.map(|message| codec.decode::<FromNode<'_>>(message)) {
             Some(Ok(frame)) => match client.handle_frame(frame, now) {
@@ -151,7 +151,7 @@ fn client(codec: Codec, choices: u8, stream: &[u8]) {
             assert!(std::iter::from_fn(|| client.poll_unanswered()).count() <= WINDOW);
             writes.handle_lost();
             candidates.failed(now);
-            assert_ne!(candidates.next(now, u64::from(choices.next())), Next::Nowhere);
+            assert_ne!(candidates.next(now, u64::from(choices.next())), Next::NoAddresses);
             client.connected(now);
         }
     });

@@ -26,7 +26,7 @@ pub fn run(data: &[u8]) {
         match samira2::strip_preface(data) {
             Ok(Some(frames)) => rest = frames,
             Ok(None) => return,
-            Err(error) => return request::placed(error, data),
+            Err(error) => return request::assert_offset_in_bounds(error, data),
         }
     }
     while let Ok(Some(len)) = splitter.push(rest) {

@@ -26,7 +26,7 @@ pub fn run(data: &[u8]) {
     assert_eq!(split(codec, bytes_max, stream.chunks(1)), whole, "byte by byte");
     assert_eq!(split(codec, bytes_max, Pieces { rest: stream, state: *cut }), whole, "in pieces");
     if matches!(codec, Codec::Json | Codec::Json2) {
-        second_opinion(stream, bytes_max, &whole);
+        compare_with_serde_json(stream, bytes_max, &whole);
     }
 }
 
@@ -110,7 +110,7 @@ impl<'a> Iterator for Pieces<'a> {
 }
 
 /// Checks that objects of a legal size and depth end where `serde_json` sees their ends.
-fn second_opinion(stream: &[u8], bytes_max: usize, ours: &Split) {
+fn compare_with_serde_json(stream: &[u8], bytes_max: usize, ours: &Split) {
     let mut theirs = serde_json::Deserializer::from_slice(stream).into_iter::<serde_json::Value>();
     let mut start = 0;
     let mut ends = ours.ends.iter();

@@ -1,12 +1,12 @@
-//! Every target with all seeds, whole, cut and damaged. So `cargo test` finds what libFuzzer would find in its first
-//! second.
+//! Runs every target on all seeds, whole, truncated and corrupted, so that `cargo test` finds what libFuzzer would find
+//! in its first second.
 
 use fuzz_targets::{TARGETS, Target, seeds};
 use proptest::prelude::*;
 
 /// Number of places at which a seed is cut and damaged. Long recordings would otherwise take most of the time, and show
 /// no more than short ones.
-const PLACES_MAX: usize = 64;
+const OFFSETS_MAX: usize = 64;
 /// Bytes of a seed up to which every bit of a place is flipped; in a longer seed it is one bit.
 const SHORT_BYTES: usize = 96;
 
@@ -18,8 +18,8 @@ fn check(target: &Target, what: &str, input: &[u8]) {
 }
 
 /// Offsets in an input: all of a short one, some of a long one.
-fn places(len: usize) -> impl Iterator<Item = usize> {
-    (0..len).step_by(len.div_ceil(PLACES_MAX).max(1))
+fn offsets(len: usize) -> impl Iterator<Item = usize> {
+    (0..len).step_by(len.div_ceil(OFFSETS_MAX).max(1))
 }
 
 fn seeds_of(name: &str) {
@@ -28,7 +28,7 @@ fn seeds_of(name: &str) {
     assert!(seeds.len() > 20, "{} seeds", seeds.len());
     for seed in seeds {
         check(target, "a seed", &seed);
-        for at in places(seed.len()) {
+        for at in offsets(seed.len()) {
             check(target, "a cut seed", &seed[..at]);
             let mut flipped = seed.clone();
             let bits = if seed.len() <= SHORT_BYTES { 0..8 } else { at % 8..at % 8 + 1 };

@@ -1,4 +1,4 @@
-//! Linearizability of a setting and of sign-ups.
+//! Linearizability checks for one setting (a register) and for sign-ups.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,7 +14,7 @@ pub(crate) struct Setting(Vec<Group>);
 
 #[derive(Debug, Clone, Copy)]
 struct Group {
-    /// A write without an answer has no end, because it may take effect at any later time.
+    /// An unanswered write never ends, because it may take effect at any later time.
     first_end: Duration,
     last_beginning: Duration,
     is_refused: bool,
@@ -27,34 +27,34 @@ impl Setting {
         self.0.len() - 1
     }
 
-    /// Takes in the answer that a value was certainly not stored.
+    /// Records that a write was definitely not stored.
     pub(crate) fn refused(&mut self, value: usize) -> Result<()> {
         self.0[value].is_refused = true;
         ensure!(self.0[value].first_end == Duration::MAX, "a refused write is not stored: setting {value}");
         Ok(())
     }
 
-    /// Takes in an acknowledged write or a read. A stale read counts as begun at zero, so any earlier value will do.
+    /// Records an acknowledged write or a read. A stale read counts as starting at zero, so any earlier value is valid.
     pub(crate) fn observed(&mut self, value: usize, began: Duration, ended: Duration) -> Result<()> {
         let group = self.0.get_mut(value).context("settings are linearizable: nobody has written this value")?;
         ensure!(!group.is_refused, "a refused write is not stored: setting {value}");
         (group.first_end, group.last_beginning) = (group.first_end.min(ended), group.last_beginning.max(began));
         let group = *group;
-        for (rival, other) in self.0.iter().enumerate().filter(|(rival, _)| *rival != value) {
-            let is_circle = group.first_end < other.last_beginning && other.first_end < group.last_beginning;
-            ensure!(!is_circle, "settings are linearizable: {value} was seen both before and after {rival}");
+        for (other_value, other) in self.0.iter().enumerate().filter(|(other_value, _)| *other_value != value) {
+            let is_cycle = group.first_end < other.last_beginning && other.first_end < group.last_beginning;
+            ensure!(!is_cycle, "settings are linearizable: {value} was seen both before and after {other_value}");
         }
         Ok(())
     }
 }
 
-/// User names for which several people race.
+/// User names that several clients race to register.
 #[derive(Debug, Default)]
 pub(crate) struct Names(BTreeMap<String, Race>);
 
 #[derive(Debug, Default)]
 struct Race {
-    /// Sign-ups that have begun, without those that found the name taken.
+    /// Sign-ups started, minus those that found the name taken.
     contenders: u32,
     is_won: bool,
 }
@@ -64,7 +64,7 @@ impl Names {
         self.0.entry(name.to_owned()).or_default().contenders += 1;
     }
 
-    /// Takes in that a sign-up has made the account, or has found the name taken.
+    /// Records that a sign-up created the account or found the name taken.
     pub(crate) fn answered(&mut self, name: &str, is_made: bool) -> Result<()> {
         let race = self.0.entry(name.to_owned()).or_default();
         ensure!(!(is_made && race.is_won), "accounts are linearizable: {name} was made twice");

@@ -1,6 +1,6 @@
-//! Safety of Raft, checked at every step of every node.
+//! Raft safety invariants, checked at every step of every node.
 //!
-//! A node shows what it writes to its log. Only the simulated disk says when that is flushed.
+//! A node reports what it writes to its log. Only the simulated disk reports when that is fsynced.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,9 +18,9 @@ pub(crate) struct Consensus {
     nodes: BTreeMap<u64, NodeLog>,
     entries: BTreeMap<LogId, Vec<u8>>,
     predecessors: BTreeMap<LogId, LogId>,
-    /// Lists of members from the newest applied one on. A leader counts by the newest one in its log.
+    /// Membership configurations, from the last applied one on. A leader uses the newest one in its log.
     memberships: BTreeMap<LogId, Membership>,
-    /// For each leader id, the number of its node's start in which it was used.
+    /// For each leader id, the incarnation (start count) of the node that used it.
     leaders: BTreeMap<LeaderId, u32>,
     /// For each index, the entry that was applied and the hash of the state after it.
     applied: Vec<(LogId, [u8; 32])>,
@@ -30,7 +30,7 @@ pub(crate) struct Consensus {
 struct NodeLog {
     starts: u32,
     written: Writes,
-    flushed: Writes,
+    fsynced: Writes,
     /// The entry that was written last, unless the log has lost entries since.
     last_logged: Option<LogId>,
     last_applied: Option<u64>,
@@ -51,7 +51,7 @@ impl Consensus {
             Step::Logged(record) => return self.logged(node, record),
             Step::VoteLogged(bytes) => log.written.vote = Some(leader_id(decode(bytes)?)),
             Step::Voted(vote) => {
-                ensure!(log.flushed.vote >= Some(leader_id(vote)), "a vote is on disk before it leaves: {vote:x?}");
+                ensure!(log.fsynced.vote >= Some(leader_id(vote)), "a vote is on disk before it leaves: {vote:x?}");
             }
             Step::Led(vote) => {
                 let start = *self.leaders.entry(leader_id(vote)).or_insert(log.starts);
@@ -78,11 +78,11 @@ impl Consensus {
         Ok(())
     }
 
-    /// Notes that the disk has flushed the log of a node.
-    pub(crate) fn flushed(&mut self, node: u64) {
-        let NodeLog { written, flushed, .. } = self.nodes.entry(node).or_default();
-        flushed.entries.extend(std::mem::take(&mut written.entries));
-        flushed.vote = flushed.vote.max(written.vote);
+    /// Records an fsync of a node's log.
+    pub(crate) fn fsynced(&mut self, node: u64) {
+        let NodeLog { written, fsynced, .. } = self.nodes.entry(node).or_default();
+        fsynced.entries.extend(std::mem::take(&mut written.entries));
+        fsynced.vote = fsynced.vote.max(written.vote);
     }
 
     /// The node that has led under the highest leader id.
@@ -110,8 +110,8 @@ impl Consensus {
             "logs match: two contents of {id:x?}"
         );
         let log = self.nodes.entry(node).or_default();
-        // Whatever this log had from here on was truncated, or lost with the power.
-        for writes in [&mut log.written, &mut log.flushed] {
+        // Any entries from this index on were truncated or lost in a power failure.
+        for writes in [&mut log.written, &mut log.fsynced] {
             writes.entries.retain(|held| held.index < id.index);
         }
         log.written.entries.insert(id);
@@ -122,16 +122,16 @@ impl Consensus {
         Ok(())
     }
 
-    /// Takes in an entry that is applied for the first time, after which its writes may be acknowledged.
+    /// Records an entry that is applied for the first time, after which its writes may be acknowledged.
     fn commit(&mut self, id: LogId, hash: [u8; 32]) -> Result<()> {
         if self.memberships.contains_key(&id) {
             self.memberships = self.memberships.split_off(&id);
         }
-        let holds = |node: &&u64| self.nodes.get(node).is_some_and(|log| log.flushed.entries.contains(&id));
+        let holds = |node: &&u64| self.nodes.get(node).is_some_and(|log| log.fsynced.entries.contains(&id));
         let has_majority = |voters: &Vec<u64>| voters.iter().filter(holds).count() > voters.len() / 2;
         let is_safe = self.memberships.values().any(|members| members.configs.iter().all(has_majority));
         ensure!(is_safe, "an acknowledged entry is on the disks of a majority: {id:x?}");
-        // Once the first step of a change is committed, a leader counts by the second, even before it is written.
+        // Once the joint configuration is committed, a leader uses the final one, even before it is written.
         if let Some(Membership { configs, .. }) = self.memberships.get_mut(&id) {
             configs.drain(..configs.len() - 1);
         }
@@ -160,26 +160,26 @@ mod tests {
 
     const FIRST: LogId = LogId { term: 1, node: 1, index: 0 };
 
-    /// Three voters and a learner that have written their first entry. These nodes have flushed it.
-    fn flushed_by(nodes: &[u64]) -> Consensus {
+    /// Three voters and a learner that have written their first entry. `nodes` have fsynced it.
+    fn fsynced_by(nodes: &[u64]) -> Consensus {
         let members = Membership { configs: vec![vec![1, 2, 3]], nodes: Vec::new() };
         let record = encode(&Entry { log_id: FIRST, payload: Payload::Membership(members) });
         let mut consensus = Consensus::default();
         (1..=4).for_each(|node| consensus.step(node, Step::Logged(&record)).unwrap());
-        nodes.iter().for_each(|&node| consensus.flushed(node));
+        nodes.iter().for_each(|&node| consensus.fsynced(node));
         consensus
     }
 
     #[test]
-    fn only_flushed_copies_of_voters_count() {
+    fn only_fsynced_entries_of_voters_count() {
         for (nodes, is_safe) in [(&[1][..], false), (&[1, 4], false), (&[1, 3], true)] {
-            assert_eq!(flushed_by(nodes).step(1, Step::Applied(FIRST, [0; 32])).is_ok(), is_safe, "{nodes:?}");
+            assert_eq!(fsynced_by(nodes).step(1, Step::Applied(FIRST, [0; 32])).is_ok(), is_safe, "{nodes:?}");
         }
     }
 
     #[test]
-    fn replicas_that_differ_are_found() {
-        let mut consensus = flushed_by(&[1, 2]);
+    fn detects_diverged_replicas() {
+        let mut consensus = fsynced_by(&[1, 2]);
         consensus.step(1, Step::Applied(FIRST, [0; 32])).unwrap();
         consensus.step(2, Step::Applied(FIRST, [1; 32])).unwrap_err();
         consensus.step(3, Step::Applied(LogId { term: 2, ..FIRST }, [0; 32])).unwrap_err();

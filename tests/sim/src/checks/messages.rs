@@ -1,17 +1,17 @@
-//! Every message that anybody has written, and the places at which anybody has seen it.
+//! Message invariants: tracks every message sent, and the positions at which clients have seen it.
 //!
-//! Each text begins with its index here, so a message is known wherever it turns up.
+//! Each text starts with its index in this record, which identifies the message wherever it appears.
 
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
 
-/// Id of a conversation, and a number in it.
-pub(crate) type Place = (u64, u64);
+/// Conversation id and message number.
+pub(crate) type Position = (u64, u64);
 
-/// Knowledge of the author about a message or a deletion.
+/// What the author knows about the outcome of a message or a deletion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub(crate) enum WriteStatus {
     Unknown,
     /// The device has it in its outbox, and will send it.
     Queued,
@@ -25,44 +25,44 @@ struct Written {
     /// The author's account, and the recipient's.
     between: [&'static str; 2],
     text: String,
-    fate: Fate,
-    place: Option<Place>,
-    /// Whether it waits in a copy of the profile too, which will send it once more as another device.
+    status: WriteStatus,
+    position: Option<Position>,
+    /// Whether it is also queued in a copy of the profile, which will resend it as another device.
     is_copied: bool,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Messages {
     written: Vec<Written>,
-    places: BTreeMap<Place, usize>,
-    deletions: BTreeMap<Place, Fate>,
-    /// Whether a rollback may give a place to a second message.
-    has_no_places: bool,
+    positions: BTreeMap<Position, usize>,
+    deletions: BTreeMap<Position, WriteStatus>,
+    /// Whether a rollback may have assigned a position to a second message.
+    ignores_positions: bool,
 }
 
 impl Messages {
-    /// Returns the text for a new message, with so many bytes of padding.
+    /// Returns the text for a new message, with `padding` extra bytes.
     pub(crate) fn write(&mut self, device: &'static str, between: [&'static str; 2], padding: usize) -> String {
         let text = format!("{} from {device} to {}{}", self.written.len(), between[1], ".".repeat(padding));
         self.written.push(Written {
             device,
             between,
             text: text.clone(),
-            fate: Fate::Unknown,
-            place: None,
+            status: WriteStatus::Unknown,
+            position: None,
             is_copied: false,
         });
         text
     }
 
-    pub(crate) fn set_fate(&mut self, text: &str, fate: Fate) -> Result<()> {
+    pub(crate) fn set_status(&mut self, text: &str, status: WriteStatus) -> Result<()> {
         let index = self.find(text)?;
-        self.written[index].fate = fate;
+        self.written[index].status = status;
         Ok(())
     }
 
-    pub(crate) fn set_deletion(&mut self, place: Place, fate: Fate) {
-        self.deletions.insert(place, fate);
+    pub(crate) fn set_deletion(&mut self, position: Position, status: WriteStatus) {
+        self.deletions.insert(position, status);
     }
 
     /// Checks that an account may see a text, and returns its index.
@@ -75,68 +75,78 @@ impl Messages {
         Ok(index)
     }
 
-    /// Takes in that an account has seen a text at this place.
-    pub(crate) fn seen(&mut self, account: &str, place: Place, text: &str) -> Result<()> {
-        if self.has_no_places {
+    /// Records that an account has seen a text at this position.
+    pub(crate) fn seen(&mut self, account: &str, position: Position, text: &str) -> Result<()> {
+        if self.ignores_positions {
             return Ok(());
         }
         let index = self.shown_to(account, text)?;
         let message = &mut self.written[index];
-        let first = *message.place.get_or_insert(place);
-        ensure!(first == place || message.is_copied, "a message is stored once: {index} is at {first:?} and {place:?}");
-        let other = *self.places.entry(place).or_insert(index);
-        ensure!(other == index, "a conversation has one order: {other} and {index} are both at {place:?}");
+        let first = *message.position.get_or_insert(position);
+        ensure!(
+            first == position || message.is_copied,
+            "a message is stored once: {index} is at {first:?} and {position:?}"
+        );
+        let other = *self.positions.entry(position).or_insert(index);
+        ensure!(other == index, "a conversation has one order: {other} and {index} are both at {position:?}");
         Ok(())
     }
 
-    /// Ends the checks of [`Messages::seen`], before a rollback.
-    pub(crate) fn forget_places(&mut self) {
-        self.has_no_places = true;
+    /// Disables the checks of [`Messages::seen`], before a rollback.
+    pub(crate) fn ignore_positions(&mut self) {
+        self.ignores_positions = true;
     }
 
-    /// Takes in that somebody has found no message at a place.
-    pub(crate) fn missed(&self, place: Place) -> Result<()> {
-        ensure!(self.deletions.contains_key(&place), "numbers are dense: nobody has deleted {place:?}");
+    /// Records that a client found no message at this position.
+    pub(crate) fn missed(&self, position: Position) -> Result<()> {
+        ensure!(self.deletions.contains_key(&position), "numbers are dense: nobody has deleted {position:?}");
         Ok(())
     }
 
-    /// Takes in that the profile of a device was copied, with its outbox.
+    /// Records that a device's profile was copied, including its outbox.
     pub(crate) fn profile_copied(&mut self, device: &str) {
         self.unanswered(device).for_each(|message| message.is_copied = true);
     }
 
-    /// Takes in that the profile of a device is gone, with its outbox.
+    /// Records that a device's profile was lost, including its outbox.
     pub(crate) fn profile_lost(&mut self, device: &str) {
-        self.unanswered(device).for_each(|message| message.fate = Fate::Unknown);
+        self.unanswered(device).for_each(|message| message.status = WriteStatus::Unknown);
     }
 
-    /// Compares the authors' knowledge with all texts that the cluster has in the end. Those were [seen](Self::seen).
-    pub(crate) fn settle(&self, stored: &BTreeMap<Place, String>) -> Result<()> {
+    /// Compares what the authors know with the cluster's final texts, which must have been passed to [`Self::seen`].
+    pub(crate) fn settle(&self, stored: &BTreeMap<Position, String>) -> Result<()> {
         let mut newest = BTreeMap::new();
         for (index, message) in self.written.iter().enumerate() {
-            let is_promised = matches!(message.fate, Fate::Queued | Fate::Stored);
-            let Some(place) = message.place else {
-                ensure!(!is_promised, "no message is lost: {index} of {} was {:?}", message.device, message.fate);
+            let must_be_stored = matches!(message.status, WriteStatus::Queued | WriteStatus::Stored);
+            let Some(position) = message.position else {
+                ensure!(!must_be_stored, "no message is lost: {index} of {} was {:?}", message.device, message.status);
                 continue;
             };
-            match (stored.contains_key(&place), self.deletions.get(&place)) {
-                (true, deletion) => ensure!(deletion != Some(&Fate::Stored), "a deleted message stays away: {index}"),
-                (false, deletion) => ensure!(deletion.is_some(), "no message is lost: {index} was at {place:?}"),
+            match (stored.contains_key(&position), self.deletions.get(&position)) {
+                (true, deletion) => {
+                    ensure!(deletion != Some(&WriteStatus::Stored), "a deleted message stays away: {index}")
+                }
+                (false, deletion) => ensure!(deletion.is_some(), "no message is lost: {index} was at {position:?}"),
             }
             if message.is_copied {
                 continue;
             }
-            ensure!(message.fate != Fate::Refused, "a refused write is not stored: message {index}");
-            if is_promised {
-                let before = newest.insert((message.device, message.between), place);
-                ensure!(before < Some(place), "a device's messages keep their order: {index} has overtaken {before:?}");
+            ensure!(message.status != WriteStatus::Refused, "a refused write is not stored: message {index}");
+            if must_be_stored {
+                let before = newest.insert((message.device, message.between), position);
+                ensure!(
+                    before < Some(position),
+                    "a device's messages keep their order: {index} has overtaken {before:?}"
+                );
             }
         }
         Ok(())
     }
 
     fn unanswered(&mut self, device: &str) -> impl Iterator<Item = &mut Written> {
-        self.written.iter_mut().filter(move |it| it.device == device && matches!(it.fate, Fate::Unknown | Fate::Queued))
+        self.written
+            .iter_mut()
+            .filter(move |it| it.device == device && matches!(it.status, WriteStatus::Unknown | WriteStatus::Queued))
     }
 
     fn find(&self, text: &str) -> Result<usize> {
@@ -150,19 +160,19 @@ impl Messages {
 mod tests {
     use super::*;
 
-    /// Two acknowledged messages, of which `reader` finds these in this order.
+    /// Sends two acknowledged messages, and checks a `reader` that sees `found` in that order.
     fn check(reader: &str, found: &[usize]) -> Result<()> {
         let mut messages = Messages::default();
         let texts = [0, 1].map(|_| messages.write("desk", ["ann", "bob"], 0));
-        texts.iter().try_for_each(|text| messages.set_fate(text, Fate::Stored))?;
+        texts.iter().try_for_each(|text| messages.set_status(text, WriteStatus::Stored))?;
         let stored: BTreeMap<_, _> =
             (1..).zip(found).map(|(number, &index)| ((1, number), texts[index].clone())).collect();
-        stored.iter().try_for_each(|(place, text)| messages.seen(reader, *place, text))?;
+        stored.iter().try_for_each(|(position, text)| messages.seen(reader, *position, text))?;
         messages.settle(&stored)
     }
 
     #[test]
-    fn lost_doubled_reordered_and_leaked_messages_are_found() {
+    fn detects_lost_duplicated_reordered_and_leaked_messages() {
         check("bob", &[0, 1]).unwrap();
         let table = [
             ("bob", &[0][..], "lost"),

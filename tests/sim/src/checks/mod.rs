@@ -1,6 +1,6 @@
-//! The promises, as plain data that takes in observations and returns an error for one that must not happen.
+//! Invariant checkers: plain data that records observations and returns an error on a violation.
 //!
-//! Each error begins with the promise and a colon. Nothing here knows the simulated world.
+//! Each error starts with the name of the invariant and a colon. Nothing here depends on the simulated OS.
 
 pub(crate) mod accounts;
 pub(crate) mod consensus;

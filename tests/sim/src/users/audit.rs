@@ -1,18 +1,18 @@
-//! The end of a run: a new client reads all conversations, and everybody's knowledge is compared with them.
+//! Final audit of a run: a new client reads all conversations, and every client's state is compared with them.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use anyhow::{Context, Result, bail, ensure};
-use client_fltk::model::{Message, Model, Summary, is_aside};
+use client_fltk::model::{Message, Model, Summary, is_orphaned};
 use contract::client::Client;
 use sha2::{Digest, Sha256};
 use wire::v2::request::{History, Login, Page};
 use wire::v2::{Reply, Request};
 
 use super::people::{greet, messages};
-use crate::checks::messages::Place;
-use crate::verdict::uphold;
+use crate::checks::messages::Position;
+use crate::verdict::require;
 
 /// A session that reads for an account.
 pub(crate) struct Auditor {
@@ -22,7 +22,7 @@ pub(crate) struct Auditor {
 }
 
 /// The conversations of one account, each with its messages by number.
-pub(crate) struct Holdings(Vec<(Summary, BTreeMap<u64, Message>)>);
+pub(crate) struct AccountState(Vec<(Summary, BTreeMap<u64, Message>)>);
 
 impl Auditor {
     pub(crate) fn log_in(address: SocketAddr, account: &'static str) -> Result<Self> {
@@ -35,14 +35,14 @@ impl Auditor {
         Ok(Auditor { account, user, client })
     }
 
-    pub(crate) fn read(&mut self) -> Result<Holdings> {
+    pub(crate) fn read(&mut self) -> Result<AccountState> {
         let summaries: Vec<Summary> =
             self.client.ask(Request::Conversations(Page::default()), |reply| match reply {
                 Reply::Conversations(all) if !all.stale => Ok(all.conversations.iter().map(Summary::from).collect()),
                 other => bail!("to the list: {other:?}"),
             })?;
         let read = summaries.into_iter().map(|summary| self.history(&summary).map(|held| (summary, held)));
-        read.collect::<Result<_>>().map(Holdings)
+        read.collect::<Result<_>>().map(AccountState)
     }
 
     fn history(&mut self, summary: &Summary) -> Result<BTreeMap<u64, Message>> {
@@ -57,7 +57,7 @@ impl Auditor {
                 })?;
         }
         for number in 1..=summary.last_number {
-            uphold(match held.get(&number) {
+            require(match held.get(&number) {
                 Some(message) => messages().seen(self.account, (conversation, number), &message.text),
                 None => messages().missed((conversation, number)),
             });
@@ -69,16 +69,16 @@ impl Auditor {
     }
 }
 
-impl Holdings {
-    pub(crate) fn texts(&self) -> impl Iterator<Item = (Place, String)> {
+impl AccountState {
+    pub(crate) fn texts(&self) -> impl Iterator<Item = (Position, String)> {
         self.0
             .iter()
             .flat_map(|(summary, held)| held.values().map(|it| ((summary.conversation, it.number), it.text.0.clone())))
     }
 
-    /// Compares a device of the same account: its conversations, marks, unread counts and messages.
+    /// Compares a device of the same account: its conversations, receipts, unread counts and messages.
     pub(crate) fn compare(&self, shown: &Model) -> Result<()> {
-        for id in shown.conversations.keys().filter(|id| !is_aside(**id)) {
+        for id in shown.conversations.keys().filter(|id| !is_orphaned(**id)) {
             ensure!(
                 self.0.iter().any(|(summary, _)| summary.conversation == *id),
                 "it knows of foreign conversation {id}"
@@ -87,9 +87,9 @@ impl Holdings {
         for (summary, held) in self.0.iter().filter(|(summary, _)| summary.last_number > 0) {
             let id = summary.conversation;
             let talk = shown.conversations.get(&id).with_context(|| format!("it lacks conversation {id}"))?;
-            let marks = summary.members.iter().map(|(person, marks)| (person.user, *marks)).collect();
+            let receipts = summary.members.iter().map(|(person, receipts)| (person.user, *receipts)).collect();
             let (here, there) =
-                ((talk.last_number, shown.unread(id), &talk.members), (summary.last_number, summary.unread, &marks));
+                ((talk.last_number, shown.unread(id), &talk.members), (summary.last_number, summary.unread, &receipts));
             ensure!(here == there, "last number, unread count and marks of {id} are {here:?}, not {there:?}");
             for number in 1..=summary.last_number {
                 let here = talk.messages.get(&number).filter(|message| !message.deleted);

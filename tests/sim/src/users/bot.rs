@@ -1,7 +1,7 @@
 //! A v2 client that stores only its cursor, and the two accounts that write to it.
 //!
-//! The bot never names a conversation as behind, never marks a message as read, and sends `next` to any node, with or
-//! without a `sync` before it. Nobody deletes its messages, so it must receive their numbers without a gap.
+//! The bot never reports a backlog, never sends a read receipt, and sends `next` to any node, with or without a `sync`
+//! before it. Its messages are never deleted, so it must receive their numbers without a gap.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -16,11 +16,11 @@ use wire::v2::request::{self, Next, Nothing};
 use wire::v2::{Event, Reply, Request};
 use world::Process;
 
-use super::people::{goes_on, greet};
+use super::people::{greet, think_and_continue};
 use crate::plan::pick;
 use crate::servers;
-use crate::time::{PATIENCE, by};
-use crate::verdict::{count, fail, lock, uphold};
+use crate::time::{STAGE_TIMEOUT, retry_until};
+use crate::verdict::{count, fail, lock, require};
 
 pub(crate) const ACCOUNT: &str = "bot";
 pub(crate) const SENDERS: [&str; 2] = ["sender-a", "sender-b"];
@@ -37,7 +37,7 @@ struct Record {
     acknowledged: BTreeMap<(u64, u64), String>,
     written: u64,
     may_resync: bool,
-    /// Process that reads while faults strike.
+    /// Process that reads while faults are injected.
     visitor: Option<Process>,
 }
 
@@ -93,7 +93,7 @@ pub(crate) fn log_in(address: SocketAddr, name: &str) -> Result<Client> {
 /// Sends bursts to the bot, often longer than its view limit.
 pub(crate) fn visit_to_write(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     let mut client = log_in(address, pick(rng, &SENDERS))?;
-    while goes_on(rng) {
+    while think_and_continue(rng) {
         (0..rng.u8(1..9)).try_for_each(|_| send(&mut client, ACCOUNT))?;
         if rng.u8(..3) == 0 {
             break;
@@ -102,7 +102,7 @@ pub(crate) fn visit_to_write(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     Ok(())
 }
 
-/// Sends a message whose text no other has.
+/// Sends a message with a unique text.
 pub(crate) fn send(client: &mut Client, username: &str) -> Result<()> {
     let text = {
         let mut record = lock(&RECORD);
@@ -110,12 +110,12 @@ pub(crate) fn send(client: &mut Client, username: &str) -> Result<()> {
         format!("note {}", record.written)
     };
     let send = request::Send { username, text: &text, seq: client.take_seq(), ..request::Send::default() };
-    let place = client.ask(Request::Send(send), |reply| match reply {
+    let position = client.ask(Request::Send(send), |reply| match reply {
         Reply::Sent(sent) => Ok((sent.conversation, sent.number)),
         other => bail!("to a message: {other:?}"),
     })?;
     if username == ACCOUNT {
-        lock(&RECORD).acknowledged.insert(place, text);
+        lock(&RECORD).acknowledged.insert(position, text);
     }
     Ok(())
 }
@@ -129,24 +129,24 @@ pub(crate) fn visit_to_read(address: SocketAddr, rng: &mut Rng) -> Result<()> {
             2 => next(&mut client, rng)?,
             _ => {}
         }
-        if rng.u8(..3) == 0 || !goes_on(rng) {
+        if rng.u8(..3) == 0 || !think_and_continue(rng) {
             return Ok(());
         }
         client.ask(Request::Ping(Nothing {}), |_| Ok(()))?;
         while client.has_event() {
-            uphold(client.event(|event| Ok(lock(&RECORD).event(&event)))?);
+            require(client.event(|event| Ok(lock(&RECORD).event(&event)))?);
         }
     }
 }
 
-/// Syncs to the end. Returns whether the node has reported a conversation that is behind.
+/// Syncs to the end. Returns whether the node reported a conversation with a backlog.
 fn sync(client: &mut Client, limit: u64) -> Result<bool> {
     let (mut more, mut is_behind) = (true, false);
     while more {
         let request = request::Sync { cursor: lock(&RECORD).cursor, limit, ..request::Sync::default() };
         client.ask(Request::Sync(request), |reply| {
             let Reply::Changes(changes) = reply else { bail!("to a sync: {reply:?}") };
-            uphold(lock(&RECORD).changes(&changes));
+            require(lock(&RECORD).changes(&changes));
             is_behind |= changes.conversations.iter().any(|summary| summary.behind);
             more = changes.more;
             Ok(())
@@ -164,7 +164,7 @@ fn next(client: &mut Client, rng: &mut Rng) -> Result<()> {
         let Reply::Messages(page) = reply else { bail!("to next: {reply:?}") };
         count("stale replies to next", usize::from(page.stale));
         let mut record = lock(&RECORD);
-        uphold(page.messages.iter().try_for_each(|message| record.message(message)));
+        require(page.messages.iter().try_for_each(|message| record.message(message)));
         let last = record.last_received(conversation);
         drop(record);
         if !page.more && last < newest {
@@ -176,10 +176,10 @@ fn next(client: &mut Client, rng: &mut Rng) -> Result<()> {
 
 /// Fetches everything by `sync` alone, and checks that the bot then has every acknowledged message.
 pub(crate) fn catch_up(rng: &mut Rng) {
-    // A visit may still wait for a reply, and would move the cursor back.
+    // The reader process may still be waiting for a reply, and would move the cursor back.
     let visitor = lock(&RECORD).visitor.take();
     visitor.into_iter().for_each(Process::kill);
-    by(world::now() + PATIENCE, "a cursor is enough to receive every message", || {
+    retry_until(world::now() + STAGE_TIMEOUT, "a cursor is enough to receive every message", || {
         catch_up_at(pick(rng, &servers::all()).address())
     });
 }

@@ -1,4 +1,5 @@
-//! Clerks share one account. They change and read its nickname at different nodes, and race for new user names.
+//! Test clients for linearizability. They share one account, write and read its nickname on different nodes, and race
+//! to register user names.
 
 use std::net::SocketAddr;
 use std::sync::{LazyLock, Mutex};
@@ -10,9 +11,9 @@ use fastrand::Rng;
 use wire::v2::request::{Nickname, Nothing, Users};
 use wire::v2::{Code, Reply, Request};
 
-use super::people::{goes_on, greet};
+use super::people::{greet, think_and_continue};
 use crate::checks::accounts::{Names, Setting};
-use crate::verdict::{count, fail, lock, uphold};
+use crate::verdict::{count, fail, lock, require};
 
 const ACCOUNT: &str = "clerk";
 
@@ -25,14 +26,14 @@ pub(crate) fn sign_up(address: SocketAddr) -> Result<()> {
     write(&mut client)
 }
 
-/// Succeeds if this node takes a write now.
+/// Succeeds if this node accepts a write now.
 pub(crate) fn write_at(address: SocketAddr) -> Result<()> {
     write(&mut log_in(address)?)
 }
 
 pub(crate) fn visit_to_write(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     let mut client = log_in(address)?;
-    while goes_on(rng) {
+    while think_and_continue(rng) {
         match rng.u8(..6) {
             0 => race(address, &format!("guest{}", world::now().as_secs() / 2))?,
             1 | 2 => read(&mut client)?,
@@ -42,16 +43,16 @@ pub(crate) fn visit_to_write(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     Ok(())
 }
 
-/// Only reads, and so goes on where a write would be held.
+/// Only reads, so it makes progress while writes are held.
 pub(crate) fn visit_to_read(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     let mut client = log_in(address)?;
-    while goes_on(rng) {
+    while think_and_continue(rng) {
         if rng.u8(..4) == 0 { search(&mut client)? } else { read(&mut client)? }
     }
     Ok(())
 }
 
-/// Fails the run if a session that was logged out still gets an answer that a majority has confirmed.
+/// Fails the run if a logged-out session still gets a reply that is not marked stale.
 pub(crate) fn assert_logged_out(mut client: Client) {
     let is_served = |reply: Reply<'_>| Ok(matches!(reply, Reply::Profile(account) if !account.stale));
     // An error means that the node has closed the connection.
@@ -72,12 +73,12 @@ fn write(client: &mut Client) -> Result<()> {
     client.ask(Request::Nickname(Nickname { nickname: &value.to_string(), seq }), |reply| {
         match &reply {
             Reply::Done(_) => return Ok(()),
-            Reply::Error(error) if error.code == Code::Unavailable => uphold(lock(&NICKNAME).refused(value)),
+            Reply::Error(error) if error.code == Code::Unavailable => require(lock(&NICKNAME).refused(value)),
             _ => {}
         }
         bail!("to setting {value}: {reply:?}")
     })?;
-    uphold(lock(&NICKNAME).observed(value, began, world::now()));
+    require(lock(&NICKNAME).observed(value, began, world::now()));
     Ok(())
 }
 
@@ -89,11 +90,11 @@ fn read(client: &mut Client) -> Result<()> {
     })?;
     count(if is_stale { "reads marked stale" } else { "reads linearizable" }, 1);
     if is_stale && value.is_err() {
-        // This node has not come to the first write yet.
+        // This node has not applied the first write yet.
         return Ok(());
     }
-    let value = uphold(value.context("settings are linearizable: the first write is missing"));
-    uphold(lock(&NICKNAME).observed(value, if is_stale { Duration::ZERO } else { began }, world::now()));
+    let value = require(value.context("settings are linearizable: the first write is missing"));
+    require(lock(&NICKNAME).observed(value, if is_stale { Duration::ZERO } else { began }, world::now()));
     Ok(())
 }
 
@@ -101,7 +102,7 @@ fn race(address: SocketAddr, name: &str) -> Result<()> {
     let mut client = greet(address)?;
     lock(&NAMES).begin_sign_up(name);
     let is_made = client.sign_up(name)?;
-    uphold(lock(&NAMES).answered(name, is_made));
+    require(lock(&NAMES).answered(name, is_made));
     Ok(())
 }
 

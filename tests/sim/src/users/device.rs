@@ -1,4 +1,4 @@
-//! A person at a device: the whole client library, and the model that a window would show.
+//! A simulated user's device: the full client library, and the model that a window would show.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -6,7 +6,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
-use client_fltk::command::{Answer, Command, Failure, Note, Password, Ticket};
+use client_fltk::command::{Answer, Command, Event, Failure, Password, Ticket};
 use client_fltk::link::Link;
 use client_fltk::model::{Delta, LinkState, Model, Target, Write, WriteState};
 use client_fltk::net::driver::{Driver, Settings};
@@ -15,11 +15,11 @@ use wire::codec::Codec;
 use wire::v2::Code;
 use world::{Machine, Process};
 
-use super::people::{PEOPLE, are_at_work, messages, pause};
-use crate::checks::messages::Fate;
+use super::people::{PEOPLE, is_workload_running, messages, think_time};
+use crate::checks::messages::WriteStatus;
 use crate::plan::pick;
 use crate::time::ms;
-use crate::verdict::{count, has_counted, lock, uphold};
+use crate::verdict::{count, has_counted, lock, require};
 
 pub(crate) struct Device {
     pub(crate) name: &'static str,
@@ -29,19 +29,19 @@ pub(crate) struct Device {
     person: Mutex<Person>,
 }
 
-/// The person's memory, which outlives the program.
+/// What the user remembers, which survives client restarts.
 struct Person {
     rng: Rng,
     process: Option<Process>,
     shown: Model,
     /// Commands of the running program that have no answer yet.
     asked: BTreeMap<Ticket, Command>,
-    /// Whether an old token has come back, which the cluster takes for a stolen one.
+    /// Whether the profile was rolled back. The cluster treats its old token as stolen.
     has_old_profile: bool,
 }
 
 impl Device {
-    /// Starts a new device, which makes its account or logs in to it.
+    /// Starts a new device, which signs up or logs in.
     pub(crate) fn add(
         (name, account): (&'static str, &'static str),
         link: Link,
@@ -65,7 +65,7 @@ impl Device {
         device
     }
 
-    /// Replaces the source of the person's choices.
+    /// Replaces the user's random number generator.
     pub(crate) fn choose_by(&self, rng: Rng) {
         self.person().rng = rng;
     }
@@ -91,17 +91,17 @@ impl Device {
         process.is_some_and(|process| !process.has_ended()) && shown.synced && asked.is_empty() && !waits
     }
 
-    /// Loses power after so many turns, and comes back after this time.
-    pub(crate) fn vanish(self: &Arc<Self>, turns: u32, time: Duration) {
+    /// Cuts the power after `slices` time slices, and restarts after `time`.
+    pub(crate) fn power_cycle(self: &Arc<Self>, slices: u32, time: Duration) {
         let process = self.person().process;
-        process.into_iter().for_each(|process| process.wait_turns(turns, ms(1000)));
+        process.into_iter().for_each(|process| process.wait_slices(slices, ms(1000)));
         self.machine.cut_power();
         sleep(time);
         self.start(Vec::new());
     }
 
-    /// Copies the profile, and starts again from that copy after this time.
-    pub(crate) fn go_back(self: &Arc<Self>, time: Duration) {
+    /// Copies the profile, and restarts from that copy after `time`.
+    pub(crate) fn roll_back_profile(self: &Arc<Self>, time: Duration) {
         let (image, shown) = (self.machine.image(), self.shown());
         messages().profile_copied(self.name);
         sleep(time);
@@ -112,43 +112,43 @@ impl Device {
         self.start(Vec::new());
     }
 
-    /// Starts the program, unless it runs.
+    /// Starts the client, unless it is running.
     pub(crate) fn start(self: &Arc<Self>, commands: Vec<Command>) {
         let (mut person, device) = (self.person(), self.clone());
         if person.process.is_none_or(Process::has_ended) {
             person.asked.clear();
             person.shown.synced = false;
-            person.process = Some(self.machine.start(move || uphold(device.work(commands))));
+            person.process = Some(self.machine.start(move || require(device.work(commands))));
         }
     }
 
     fn work(&self, mut commands: Vec<Command>) -> Result<()> {
         let driver = Driver::start(self.settings.clone(), || ())?;
-        let mut due = world::now() + pause(&mut self.person().rng);
+        let mut due = world::now() + think_time(&mut self.person().rng);
         loop {
             for command in commands.drain(..) {
                 let ticket = driver.send(command.clone())?;
                 self.person().asked.insert(ticket, command);
             }
-            let note = driver.wait_note(due.saturating_sub(world::now()));
+            let event = driver.wait_event(due.saturating_sub(world::now()));
             let person = &mut *self.person();
-            match note {
-                Some(Note::Model(model)) => self.reopened(person, *model)?,
-                Some(Note::Changed(deltas)) => deltas.iter().try_for_each(|delta| self.changed(person, delta))?,
-                Some(Note::Answer { ticket, outcome }) => self.answered(person.asked.remove(&ticket), outcome)?,
-                Some(Note::Queued { .. }) => {}
-                Some(Note::Broken(why)) => bail!("a client goes on: {why}"),
-                None => (commands, due) = (self.choose(person), world::now() + pause(&mut person.rng)),
+            match event {
+                Some(Event::Model(model)) => self.reopened(person, *model)?,
+                Some(Event::Changed(deltas)) => deltas.iter().try_for_each(|delta| self.changed(person, delta))?,
+                Some(Event::Answer { ticket, outcome }) => self.answered(person.asked.remove(&ticket), outcome)?,
+                Some(Event::Queued { .. }) => {}
+                Some(Event::Broken(why)) => bail!("a client goes on: {why}"),
+                None => (commands, due) = (self.choose(person), world::now() + think_time(&mut person.rng)),
             }
         }
     }
 
-    /// The next things that the person does.
+    /// Chooses the user's next commands.
     fn choose(&self, Person { rng, shown, asked, .. }: &mut Person) -> Vec<Command> {
         if matches!(shown.link.state, LinkState::LogInNeeded { .. }) {
             return Vec::from_iter(Some(self.log_in()).filter(|login| asked.values().all(|other| other != login)));
         }
-        if !are_at_work() {
+        if !is_workload_running() {
             return Vec::new();
         }
         let to = pick(rng, &PEOPLE);
@@ -159,13 +159,13 @@ impl Device {
         let command = match (rng.u8(..16), shown.direct(to)) {
             (0, _) => return (0..rng.u8(2..8)).map(|_| send(rng)).collect(),
             (1, _) => Command::ViewLimit(rng.u64(1..4)),
-            (2..5, Some(talk)) if talk.is_behind() => Command::Next { conversation: talk.id },
+            (2..5, Some(talk)) if talk.has_backlog() => Command::Next { conversation: talk.id },
             (2..6, Some(talk)) => Command::MarkRead { conversation: talk.id, upto: talk.readable() },
             (6, Some(talk)) => Command::History { conversation: talk.id, before: 0, limit: 3 },
             (7, Some(talk)) => {
                 let own = talk.messages.values().rfind(|message| message.sender == shown.me() && !message.deleted);
                 let Some(own) = own else { return Vec::new() };
-                messages().set_deletion((talk.id, own.number), Fate::Unknown);
+                messages().set_deletion((talk.id, own.number), WriteStatus::Unknown);
                 Command::Delete { conversation: talk.id, numbers: vec![own.number] }
             }
             _ => send(rng),
@@ -173,7 +173,7 @@ impl Device {
         vec![command]
     }
 
-    /// Compares the model from the disk with the one that was shown before the program ended.
+    /// Compares the model loaded from disk with the one that was shown before the client exited.
     fn reopened(&self, person: &mut Person, model: Model) -> Result<()> {
         for (id, before) in &person.shown.conversations {
             for message in before.messages.values().filter(|message| !message.deleted) {
@@ -183,13 +183,13 @@ impl Device {
                 }
             }
         }
-        // The program may have ended between storing a message and showing it.
+        // The client may have exited between storing a message and showing it.
         for (id, talk) in &model.conversations {
             let mut held = talk.messages.values().filter(|message| !message.deleted);
             held.try_for_each(|message| messages().seen(self.account, (*id, message.number), &message.text))?;
         }
         person.shown = model;
-        person.shown.outbox.keys().try_for_each(|&key| note_fate(&person.shown, key))?;
+        person.shown.outbox.keys().try_for_each(|&key| record_status(&person.shown, key))?;
         self.stays_logged_in(person)
     }
 
@@ -202,14 +202,14 @@ impl Device {
             && let Some(outgoing) = person.shown.outbox.get(key)
             && let (Write::Send { text, .. }, WriteState::Sent) = (&outgoing.write, &outgoing.state)
             && has_counted("fault FullDisk")
-            && node::scale::scale().outcomes_kept < wire::limits::OUTCOMES_KEPT
+            && node::scale::tunables().outcomes_kept < wire::limits::OUTCOMES_KEPT
         {
-            messages().set_fate(text, Fate::Unknown)?;
+            messages().set_status(text, WriteStatus::Unknown)?;
         }
         person.shown.apply(delta);
         match delta {
-            Delta::SetAside if has_counted("fault Rollback") => count("histories set aside", 1),
-            Delta::Wipe | Delta::SetAside => ensure!(was_empty, "a client keeps what it has shown: {delta:?}"),
+            Delta::OrphanHistory if has_counted("fault Rollback") => count("histories set aside", 1),
+            Delta::Wipe | Delta::OrphanHistory => ensure!(was_empty, "a client keeps what it has shown: {delta:?}"),
             Delta::Message { conversation, message, .. } if message.deleted => {
                 messages().missed((*conversation, message.number))?
             }
@@ -217,9 +217,9 @@ impl Device {
                 messages().seen(self.account, (*conversation, message.number), &message.text)?
             }
             Delta::Deleted { conversation, number } => messages().missed((*conversation, *number))?,
-            Delta::Queued(outgoing) => note_fate(&person.shown, outgoing.key)?,
+            Delta::Queued(outgoing) => record_status(&person.shown, outgoing.key)?,
             Delta::WriteState { key, state: WriteState::Refused(_) | WriteState::Queued, .. } => {
-                note_fate(&person.shown, *key)?
+                record_status(&person.shown, *key)?
             }
             Delta::Link(link) => {
                 world::log(format_args!("{:?} {}{}", link.state, link.node, if link.stale { " stale" } else { "" }));
@@ -250,10 +250,10 @@ impl Device {
         match (command, outcome) {
             (None, _) => bail!("a command has one answer: {} has received another", self.name),
             (Some(Command::Send { text, .. }), Ok(Answer::Stored { conversation, number })) => {
-                // Only under small bounds has a device more open writes than outcomes are kept. A forgotten one may have
-                // been a refusal, or another write.
+                // Only with small tunables can a device have more writes in flight than outcomes are retained. A
+                // forgotten outcome may have been a refusal, or another write.
                 let is_certain = number != 0 || !["fault FullDisk", "fault OldProfile"].into_iter().any(has_counted);
-                messages().set_fate(&text, if is_certain { Fate::Stored } else { Fate::Unknown })?;
+                messages().set_status(&text, if is_certain { WriteStatus::Stored } else { WriteStatus::Unknown })?;
                 match number {
                     0 => count("outcomes forgotten", 1),
                     _ => messages().seen(self.account, (conversation, number), &text)?,
@@ -261,7 +261,7 @@ impl Device {
             }
             (Some(Command::Delete { .. }), Ok(Answer::Done)) if has_counted("fault OldProfile") => {}
             (Some(Command::Delete { conversation, numbers }), Ok(_)) => {
-                messages().set_deletion((conversation, numbers[0]), Fate::Stored)
+                messages().set_deletion((conversation, numbers[0]), WriteStatus::Stored)
             }
             _ => {}
         }
@@ -277,20 +277,22 @@ impl Device {
     }
 }
 
-/// Reports what the outbox shows of a message.
-fn note_fate(shown: &Model, key: u64) -> Result<()> {
+/// Records the status that the outbox shows for a message.
+fn record_status(shown: &Model, key: u64) -> Result<()> {
     let Some(outgoing) = shown.outbox.get(&key) else { return Ok(()) };
     let Write::Send { text, .. } = &outgoing.write else { return Ok(()) };
-    let fate = match &outgoing.state {
-        WriteState::Refused(refusal) if refusal.text.contains("disk") && has_counted("fault FullDisk") => Fate::Refused,
+    let status = match &outgoing.state {
+        WriteState::Refused(refusal) if refusal.text.contains("disk") && has_counted("fault FullDisk") => {
+            WriteStatus::Refused
+        }
         WriteState::Refused(refusal) if refusal.code == Code::Undecided && has_counted("fault OldProfile") => {
-            Fate::Unknown
+            WriteStatus::Unknown
         }
         WriteState::Refused(refusal) if refusal.code == Code::NumberTaken && has_counted("fault OldProfile") => {
-            Fate::Refused
+            WriteStatus::Refused
         }
         WriteState::Refused(refusal) => bail!("a message is refused only for a reason: {refusal:?}"),
-        _ => Fate::Queued,
+        _ => WriteStatus::Queued,
     };
-    messages().set_fate(text, fate)
+    messages().set_status(text, status)
 }

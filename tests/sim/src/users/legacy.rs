@@ -1,4 +1,4 @@
-//! A client of the legacy dialect. It has no write ids, so it never repeats a message.
+//! A client of the legacy dialect. Its writes are not idempotent, so it never retries a message.
 
 use std::net::SocketAddr;
 
@@ -7,11 +7,11 @@ use contract::legacy_client::Client;
 use fastrand::Rng;
 use wire::codec::Codec;
 
-use super::people::{PEOPLE, dial, goes_on, messages};
-use crate::checks::messages::Fate;
+use super::people::{PEOPLE, dial, messages, think_and_continue};
+use crate::checks::messages::WriteStatus;
 use crate::plan::pick;
 use crate::time::ms;
-use crate::verdict::uphold;
+use crate::verdict::require;
 
 const ME: &str = PEOPLE[2];
 
@@ -24,18 +24,18 @@ pub(crate) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     client.login(ME)?;
     let other = pick(rng, &PEOPLE[..2]);
     let chat = client.start_chat(ME, other)?;
-    while goes_on(rng) {
+    while think_and_continue(rng) {
         let text = messages().write(ME, [ME, other], 0);
         client.send(&chat, ME, &text)?;
-        uphold(messages().set_fate(&text, Fate::Stored));
+        require(messages().set_status(&text, WriteStatus::Stored));
         if rng.u8(..3) == 0 {
-            // A page has placeholders too, and cuts long texts.
+            // A page also contains placeholders, and truncates long texts.
             for message in client
                 .messages(&chat, ME)?
                 .iter()
                 .filter(|it| it.id != 0 && !it.content.contains('.') && !it.content.contains('…'))
             {
-                uphold(messages().shown_to(ME, &message.content));
+                require(messages().shown_to(ME, &message.content));
             }
         }
     }

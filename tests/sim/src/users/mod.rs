@@ -1,10 +1,10 @@
-//! People who use the cluster while it is being broken, and who report to the checks what they see.
+//! The workload: clients that use the cluster during faults and report what they see to the invariant checks.
 //!
-//! * [`device`]: the client library with its profile on a disk, over TLS.
+//! * [`device`]: the client library with its profile on disk, over TLS.
 //! * [`legacy`]: a client of the legacy dialect.
-//! * [`clerk`]: single v2 requests for a setting and for accounts, at any node.
+//! * [`clerk`]: raw v2 requests for a setting and for accounts, sent to any node.
 //! * [`bot`]: a v2 client that stores only its cursor.
-//! * [`audit`]: the reading of everything at the end.
+//! * [`audit`]: the final comparison of all clients with the cluster.
 
 pub(crate) mod audit;
 pub(crate) mod bot;

@@ -1,4 +1,4 @@
-//! Things that all users share: their names, their pace, and the record of their messages.
+//! State shared by all workload clients: account names, pacing, and the record of sent messages.
 
 use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -20,49 +20,49 @@ use crate::verdict::lock;
 /// Accounts that write to each other. The last one has a legacy client.
 pub(crate) const PEOPLE: [&str; 3] = ["ann", "bob", "lee"];
 
-/// Time for which a simple client waits for a connection.
-const CONNECT_PATIENCE: Duration = ms(500);
+/// Connect timeout of the simple clients.
+const CONNECT_TIMEOUT: Duration = ms(500);
 
 static MESSAGES: LazyLock<Mutex<Messages>> = LazyLock::new(Mutex::default);
-static ARE_AT_WORK: AtomicBool = AtomicBool::new(false);
+static IS_WORKLOAD_RUNNING: AtomicBool = AtomicBool::new(false);
 
 pub(crate) fn messages() -> MutexGuard<'static, Messages> {
     lock(&MESSAGES)
 }
 
-/// Lets people begin new things, or makes them stop.
-pub(crate) fn set_at_work(are_at_work: bool) {
-    ARE_AT_WORK.store(are_at_work, Relaxed);
+/// Starts or stops the workload.
+pub(crate) fn set_workload_running(is_workload_running: bool) {
+    IS_WORKLOAD_RUNNING.store(is_workload_running, Relaxed);
 }
 
-pub(crate) fn are_at_work() -> bool {
-    ARE_AT_WORK.load(Relaxed)
+pub(crate) fn is_workload_running() -> bool {
+    IS_WORKLOAD_RUNNING.load(Relaxed)
 }
 
-/// Time until a person does the next thing.
-pub(super) fn pause(rng: &mut Rng) -> Duration {
+/// Random delay before a user's next action.
+pub(super) fn think_time(rng: &mut Rng) -> Duration {
     ms(rng.u64(..900))
 }
 
-/// Pauses, and returns whether there is still work to do.
-pub(super) fn goes_on(rng: &mut Rng) -> bool {
-    sleep(pause(rng));
-    are_at_work()
+/// Sleeps for a think time, and returns whether the workload is still running.
+pub(super) fn think_and_continue(rng: &mut Rng) -> bool {
+    sleep(think_time(rng));
+    is_workload_running()
 }
 
-/// Visits one server after another, as long as people work. A visit ends with its first error.
+/// Runs `visit` against random servers while the workload is running. A visit ends at its first error.
 pub(crate) fn visit_servers(rng: &mut Rng, visit: fn(SocketAddr, &mut Rng) -> Result<()>) {
-    while are_at_work() {
+    while is_workload_running() {
         let server = pick(rng, &servers::all());
         if let Err(error) = visit(server.address(), rng) {
             world::log(format_args!("leaves {}: {error:#}", server.name));
         }
-        sleep(pause(rng));
+        sleep(think_time(rng));
     }
 }
 
 pub(crate) fn dial(address: SocketAddr) -> std::io::Result<TcpStream> {
-    TcpStream::connect_timeout(&address, CONNECT_PATIENCE)
+    TcpStream::connect_timeout(&address, CONNECT_TIMEOUT)
 }
 
 pub(super) fn greet(address: SocketAddr) -> Result<Client> {

@@ -1,4 +1,4 @@
-//! Sizes of the study's messages, and the time to write and read them, in our codecs and in others.
+//! Benchmarks encoded size and encode and decode time, for our codecs and others.
 //!
 //! The rules are those of the study that came with the original system. A decoded message equals the encoded one,
 //! default values may be left out, and timestamps stay text. Encoding reuses one buffer. Decoding makes a struct that
@@ -52,13 +52,13 @@ impl Effort {
 }
 
 /// Work to be measured. It is repeated `times` times for each sample.
-struct Lap<'a> {
+struct Sampler<'a> {
     work: Box<dyn FnMut(u32) -> Duration + 'a>,
     times: u32,
     samples_ns: Vec<f64>,
 }
 
-impl<'a> Lap<'a> {
+impl<'a> Sampler<'a> {
     fn new<R>(mut work: impl FnMut() -> R + 'a) -> Self {
         let work = move |times| {
             let began = now();
@@ -88,27 +88,27 @@ impl<'a> Lap<'a> {
     }
 }
 
-/// One codec with one message.
-struct Contestant<'a> {
+/// Benchmark of one codec on one message.
+struct CodecBench<'a> {
     codec: &'static str,
     bytes: usize,
-    encode: Lap<'a>,
-    decode: Lap<'a>,
+    encode: Sampler<'a>,
+    decode: Sampler<'a>,
 }
 
 /// Measures all codecs on one message in turn, many times. A disturbance by other programs then hits all codecs alike.
-fn race(rows: &mut Vec<CodecRow>, effort: Effort, message: &'static str, mut contestants: Vec<Contestant<'_>>) {
-    for Contestant { encode, decode, .. } in &mut contestants {
+fn measure_all(rows: &mut Vec<CodecRow>, effort: Effort, message: &'static str, mut benches: Vec<CodecBench<'_>>) {
+    for CodecBench { encode, decode, .. } in &mut benches {
         encode.prepare(effort.sample);
         decode.prepare(effort.sample);
     }
     for _ in 0..effort.samples {
-        for Contestant { encode, decode, .. } in &mut contestants {
+        for CodecBench { encode, decode, .. } in &mut benches {
             encode.run();
             decode.run();
         }
     }
-    rows.extend(contestants.into_iter().map(|Contestant { codec, bytes, mut encode, mut decode }| CodecRow {
+    rows.extend(benches.into_iter().map(|CodecBench { codec, bytes, mut encode, mut decode }| CodecRow {
         message,
         codec,
         bytes,
@@ -138,8 +138,8 @@ impl postcard::ser_flavors::Flavor for Append<'_> {
     }
 }
 
-/// Makes a `Contestant` that encodes `$value` with `$encode` and decodes `$bytes` with `$decode`.
-macro_rules! contestant {
+/// Makes a `CodecBench` that encodes `$value` with `$encode` and decodes `$bytes` with `$decode`.
+macro_rules! codec_bench {
     ($codec:expr, $value:expr, $type:ty, $encode:expr, $bytes:ident => $decode:expr) => {{
         let value = $value;
         let encode: fn(&$type, &mut Vec<u8>) = $encode;
@@ -152,15 +152,15 @@ macro_rules! contestant {
             assert!(read == *value, "{} reads another message", $codec);
         }
         assert!(bytes == buffer, "no text of these has to be unescaped in place");
-        Contestant {
+        CodecBench {
             codec: $codec,
             bytes: bytes.len(),
-            encode: Lap::new(move || {
+            encode: Sampler::new(move || {
                 buffer.clear();
                 encode(black_box(value), &mut buffer);
                 buffer.len()
             }),
-            decode: Lap::new(move || {
+            decode: Sampler::new(move || {
                 let $bytes = black_box(&mut bytes[..]);
                 let read: $type = $decode;
                 black_box(&read);
@@ -170,13 +170,13 @@ macro_rules! contestant {
 }
 
 /// Measures every codec on one message.
-macro_rules! contest {
+macro_rules! bench_message {
     ($rows:ident, $effort:ident, $message:expr, $owned:expr, $kind:ident) => {{
         let owned = &$owned;
         let (sparse, full) = (&sparse::$kind::of(owned), &full::$kind::of(owned));
         macro_rules! ours {
             ($codec:expr, $name:expr, $value:expr, $type:ty) => {
-                contestant!(
+                codec_bench!(
                     $name,
                     $value,
                     $type,
@@ -185,8 +185,8 @@ macro_rules! contest {
                 )
             };
         }
-        let contestants = vec![
-            contestant!(
+        let benches = vec![
+            codec_bench!(
                 "samira2",
                 sparse,
                 sparse::$kind<'_>,
@@ -196,28 +196,28 @@ macro_rules! contest {
             ours!(Codec::Samira2, "samira2_serde", sparse, sparse::$kind<'_>),
             ours!(Codec::Samira1, "samira1", full, full::$kind<'_>),
             ours!(Codec::Json2, "json2", sparse, sparse::$kind<'_>),
-            contestant!(
+            codec_bench!(
                 "serde_json",
                 sparse,
                 sparse::$kind<'_>,
                 |value, out| serde_json::to_writer(out, value).expect("it has a form"),
                 bytes => serde_json::from_slice(bytes).expect("it wrote it")
             ),
-            contestant!(
+            codec_bench!(
                 "prost",
                 owned,
                 proto::$kind,
                 |value, out| value.encode(out).expect("a vector grows"),
                 bytes => proto::$kind::decode(&*bytes).expect("it wrote it")
             ),
-            contestant!(
+            codec_bench!(
                 "rmp",
                 sparse,
                 sparse::$kind<'_>,
                 |value, out| rmp_serde::encode::write_named(out, value).expect("it has a form"),
                 bytes => rmp_serde::from_slice(bytes).expect("it wrote it")
             ),
-            contestant!(
+            codec_bench!(
                 "postcard",
                 full,
                 full::$kind<'_>,
@@ -225,7 +225,7 @@ macro_rules! contest {
                 bytes => postcard::from_bytes(bytes).expect("it wrote it")
             ),
         ];
-        race(&mut $rows, $effort, $message, contestants);
+        measure_all(&mut $rows, $effort, $message, benches);
     }};
 }
 
@@ -233,11 +233,11 @@ macro_rules! contest {
 #[must_use]
 pub fn run(effort: Effort) -> Vec<CodecRow> {
     let mut rows = Vec::new();
-    contest!(rows, effort, "small_messages_response", messages::small(), Messages);
-    contest!(rows, effort, MEDIUM, messages::medium(), Messages);
-    contest!(rows, effort, "large_messages_response", messages::large(), Messages);
-    contest!(rows, effort, "chats_response", messages::chats(), Chats);
-    contest!(rows, effort, "users_response", messages::users(), Users);
+    bench_message!(rows, effort, "small_messages_response", messages::small(), Messages);
+    bench_message!(rows, effort, MEDIUM, messages::medium(), Messages);
+    bench_message!(rows, effort, "large_messages_response", messages::large(), Messages);
+    bench_message!(rows, effort, "chats_response", messages::chats(), Chats);
+    bench_message!(rows, effort, "users_response", messages::users(), Users);
     rows
 }
 

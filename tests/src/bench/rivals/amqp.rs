@@ -8,7 +8,7 @@ use std::net::{SocketAddr, TcpStream};
 
 use anyhow::{Context, Result, bail, ensure};
 
-use crate::PATIENCE;
+use crate::WAIT_TIMEOUT;
 use crate::bench::TEXT_BYTES;
 use crate::bench::producer::Producer;
 
@@ -48,7 +48,7 @@ impl Publisher {
     pub(super) fn open(address: SocketAddr, queue: &str) -> Result<(Self, TcpStream)> {
         let mut stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
         ask(&mut stream, b"AMQP\0\0\x09\x01", CONNECTION_START)?;
         let login = [long(b""), short("PLAIN"), long(b"\0guest\0guest"), short("en_US")].concat();
         let offer = ask(&mut stream, &method(0, CONNECTION_START_OK, &login), CONNECTION_TUNE)?;
@@ -92,8 +92,8 @@ impl Producer for Publisher {
         else {
             bail!("instead of a confirmation: {}", payload.escape_ascii());
         };
-        let place = self.unconfirmed.binary_search(&u64::from_be_bytes(number)).ok();
-        let last = place.context("a confirmation of nothing")?;
+        let index = self.unconfirmed.binary_search(&u64::from_be_bytes(number)).ok();
+        let last = index.context("a confirmation of nothing")?;
         let first = if and_earlier == 0 { last } else { 0 };
         Ok(Some((bytes, self.unconfirmed.drain(first..=last).count())))
     }

@@ -1,6 +1,6 @@
-//! Systems that somebody could use instead of Samira: three servers each, which flush at a majority before they answer.
+//! Baselines for comparison: three-server clusters that fsync on a majority before they acknowledge.
 //!
-//! They run with the settings of their packages, on loopback, in a temporary directory. Their clients talk to the
+//! They run with their packages' default settings, on loopback, in a temporary directory. Their clients connect to the
 //! leader, as Samira's do.
 
 mod amqp;
@@ -18,15 +18,15 @@ use tempfile::TempDir;
 
 use super::closed_loop::Plan;
 use super::usage::Meter;
-use crate::{PATIENCE, Running};
+use crate::{Running, WAIT_TIMEOUT};
 
-/// Messages under way on one connection to a rival. Both rivals are faster with several connections than with more on one.
+/// Most messages in flight per connection. Both baselines are faster with several connections than with more on one.
 const WINDOW_MAX: usize = 64;
 
 /// Lines of the servers' output that are shown when they do not start.
 const LOG_TAIL_LINES: usize = 20;
 
-/// Processes of a rival, and their directory. The processes are killed before it is removed.
+/// Processes of a baseline, and their directory. The processes are killed before it is removed.
 struct Servers {
     processes: Vec<Running>,
     dir: TempDir,
@@ -53,16 +53,17 @@ impl Servers {
         Ok(())
     }
 
-    /// Repeats `attempt` until it succeeds. Gives up after [`PATIENCE`], or when a server has ended.
+    /// Repeats `attempt` until it succeeds. Gives up after [`WAIT_TIMEOUT`], or when a server has ended.
     fn wait_for<T>(&mut self, what: &str, mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
         let mut has_ended = || self.processes.iter_mut().any(|process| !matches!(process.0.try_wait(), Ok(None)));
-        let found = rig::wait::wait_for(PATIENCE, || if has_ended() { Some(None) } else { attempt().ok().map(Some) });
+        let found =
+            rig::wait::wait_for(WAIT_TIMEOUT, || if has_ended() { Some(None) } else { attempt().ok().map(Some) });
         if let Some(found) = found.flatten() {
             return Ok(found);
         }
         let log = fs::read_to_string(self.log())?;
         let lines: Vec<&str> = log.lines().collect();
-        bail!("waited in vain for {what}:\n{}", lines[lines.len().saturating_sub(LOG_TAIL_LINES)..].join("\n"))
+        bail!("timed out waiting for {what}:\n{}", lines[lines.len().saturating_sub(LOG_TAIL_LINES)..].join("\n"))
     }
 
     fn meter(&self) -> Meter {
@@ -70,22 +71,22 @@ impl Servers {
     }
 }
 
-/// The same number of messages under way, with at most [`WINDOW_MAX`] on a connection.
+/// The same number of messages in flight, with at most [`WINDOW_MAX`] on a connection.
 fn spread(plan: Plan) -> Plan {
     let parts = plan.window.div_ceil(WINDOW_MAX);
     Plan { connections: plan.connections * parts, window: plan.window / parts, ..plan }
 }
 
-/// Different addresses on loopback that were free a moment ago. Neither rival can be started with port 0.
+/// Distinct loopback addresses that were free a moment ago. Neither baseline can be started with port 0.
 fn free_addresses<const N: usize>() -> Result<[SocketAddr; N]> {
     let listeners = (0..N).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<Vec<_>, _>>()?;
     let addresses = listeners.iter().map(TcpListener::local_addr).collect::<Result<Vec<_>, _>>()?;
-    Ok(std::array::from_fn(|place| addresses[place]))
+    Ok(std::array::from_fn(|index| addresses[index]))
 }
 
 /// Path of a program: in the first of `directories` that has it, or on the search path.
 fn find_program(name: &str, directories: &[&str]) -> Result<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let places = directories.iter().map(PathBuf::from).chain(std::env::split_paths(&path));
-    places.map(|place| place.join(name)).find(|program| program.is_file()).with_context(|| format!("{name} is missing"))
+    places.map(|index| index.join(name)).find(|program| program.is_file()).with_context(|| format!("{name} is missing"))
 }

@@ -85,7 +85,7 @@ mod tests {
     use crate::Cli;
 
     #[test]
-    fn every_benchmark_is_a_part_and_takes_its_arguments() {
+    fn all_covers_every_benchmark_with_valid_arguments() {
         let args = Args { json: Some("results".into()), quick: true, skip: Vec::new() };
         for part in &PARTS {
             let line = ["bench".into()].into_iter().chain(part.arguments(&args));

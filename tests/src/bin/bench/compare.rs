@@ -7,13 +7,13 @@ use anyhow::{Result, ensure};
 use tests::bench::comparison::{self, Compared, System};
 use tests::bench::{Protocol, TEXT_BYTES};
 
-use crate::{Speaks, write, write_text};
+use crate::{ProtocolArg, write, write_text};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Protocol of Samira's clients
-    #[arg(long, value_enum, default_value_t = Speaks(Protocol::Samira2))]
-    protocol: Speaks,
+    #[arg(long, value_enum, default_value_t = ProtocolArg(Protocol::Samira2))]
+    protocol: ProtocolArg,
     /// How often each system is started and measured; the medians count
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u8).range(1..))]
     runs: u8,
@@ -29,14 +29,16 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    let Speaks(protocol) = args.protocol;
+    let ProtocolArg(protocol) = args.protocol;
     ensure!(protocol != Protocol::Grpc, "`bench cluster --protocol grpc` measures gRPC: choose another protocol here");
     println!("3 servers, {TEXT_BYTES}-byte messages on disk at a majority; Samira with {}", protocol.name());
     let mut systems = vec![System::Samira(protocol)];
-    for rival in [System::Etcd, System::RabbitMq] {
-        match rival.missing_package() {
-            Some(package) => println!("{} is not installed and left out; Debian's package is {package}", rival.name()),
-            None => systems.push(rival),
+    for baseline in [System::Etcd, System::RabbitMq] {
+        match baseline.missing_package() {
+            Some(package) => {
+                println!("{} is not installed and left out; Debian's package is {package}", baseline.name())
+            }
+            None => systems.push(baseline),
         }
     }
     let begins = |run, system: System| eprintln!("run {run} of {}: {}", args.runs, system.name());

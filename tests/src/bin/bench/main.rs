@@ -31,7 +31,7 @@ use tests::siege::people;
 #[derive(Parser)]
 #[command(
     name = "cargo xtask bench",
-    about = "Measure the codecs, a cluster on this machine, the lines between its nodes, or the desktop client. TMPDIR chooses the disk.",
+    about = "Measure the codecs, a cluster on this machine, the links between its nodes, or the desktop client. TMPDIR chooses the disk.",
     disable_help_subcommand = true
 )]
 struct Cli {
@@ -45,31 +45,31 @@ enum Bench {
     All(all::Args),
     /// Samira beside etcd and RabbitMQ, where they are installed
     Compare(compare::Args),
-    /// Sizes of the original's benchmark messages in every codec, and the time to write and read them
+    /// Encoded size, encode time and decode time of the benchmark messages in every codec
     Codec(CodecArgs),
-    /// Acknowledged messages per second and their latency, then interruptions when the leader dies or hangs
+    /// Write throughput and latency, then write gaps when the leader dies or hangs
     Cluster(ClusterArgs),
-    /// Only the interruptions
+    /// Only the write gaps
     Failover(FailoverArgs),
-    /// From one client over the cluster to another, in v2
+    /// Delivery latency from one v2 client to another
     Latency(LatencyArgs),
-    /// Memory of a node for each client that is connected and says nothing
+    /// Memory of a node per idle connection
     Connections(ConnectionsArgs),
-    /// Messages of people while every node is restarted, one after the other
+    /// Write latency during a rolling restart
     Rolling(RollingArgs),
     /// Writes while a backup of a large state is made, and the time to restore it
     Backup(BackupArgs),
-    /// The same requests, a start and a new server, with more and more messages
+    /// Request latency, startup time and join time as the state grows
     Growth(GrowthArgs),
-    /// Writes, and a follower that catches up, over long, narrow and lossy lines between the nodes
+    /// Writes and follower catch-up over slow, narrow and lossy links between the nodes
     Links(LinksArgs),
-    /// How soon the desktop client is there, what it takes, and whether a very long conversation can be looked through
+    /// Startup time, memory and scrolling performance of the desktop client
     Client(ClientArgs),
 }
 
 #[derive(Args)]
 struct ClientArgs {
-    /// How long it is watched doing nothing, in seconds
+    /// Length of the idle measurement in seconds
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..))]
     idle: u64,
     /// Write the results to this file as well
@@ -80,8 +80,8 @@ struct ClientArgs {
 #[derive(Args)]
 struct ConnectionsArgs {
     /// Protocol of the clients
-    #[arg(long, value_enum, default_value_t = Speaks(Protocol::Samira2))]
-    protocol: Speaks,
+    #[arg(long, value_enum, default_value_t = ProtocolArg(Protocol::Samira2))]
+    protocol: ProtocolArg,
     /// Number of clients
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..))]
     idle: u32,
@@ -139,8 +139,8 @@ struct LinksArgs {
 #[derive(Args)]
 struct LatencyArgs {
     /// Protocol of the clients
-    #[arg(long, value_enum, default_value_t = Speaks(Protocol::Samira2))]
-    protocol: Speaks,
+    #[arg(long, value_enum, default_value_t = ProtocolArg(Protocol::Samira2))]
+    protocol: ProtocolArg,
     /// Length of each measurement in seconds
     #[arg(long, default_value_t = 8)]
     seconds: u64,
@@ -154,7 +154,7 @@ struct CodecArgs {
     /// Write the results to this file as well
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Draw one message's to this file
+    /// Plot the results for one message to this file
     #[arg(long, value_name = "FILE")]
     svg: Option<PathBuf>,
 }
@@ -165,8 +165,8 @@ struct Common {
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=9))]
     nodes: u8,
     /// Protocol of the clients
-    #[arg(long, value_enum, default_value_t = Speaks(Protocol::Json1))]
-    protocol: Speaks,
+    #[arg(long, value_enum, default_value_t = ProtocolArg(Protocol::Json1))]
+    protocol: ProtocolArg,
     /// Write the results to this file as well
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
@@ -185,7 +185,7 @@ struct ClusterArgs {
     /// Length of each measurement in seconds
     #[arg(long, default_value_t = 8)]
     seconds: u64,
-    /// Time before each measurement in seconds
+    /// Warm-up time before each measurement in seconds
     #[arg(long, default_value_t = 2)]
     warm: u64,
     /// How often the leader is killed, and how often it is frozen
@@ -206,9 +206,9 @@ struct FailoverArgs {
 }
 
 #[derive(Clone, Copy)]
-struct Speaks(Protocol);
+struct ProtocolArg(Protocol);
 
-impl ValueEnum for Speaks {
+impl ValueEnum for ProtocolArg {
     fn value_variants<'a>() -> &'a [Self] {
         const {
             &[
@@ -278,7 +278,7 @@ fn main() -> ExitCode {
 }
 
 fn latency(args: &LatencyArgs) -> Result<()> {
-    let Speaks(protocol) = args.protocol;
+    let ProtocolArg(protocol) = args.protocol;
     if protocol.is_legacy() {
         bail!("the legacy dialect pushes nothing: choose samira2 or json2");
     }
@@ -292,7 +292,7 @@ fn latency(args: &LatencyArgs) -> Result<()> {
             row.path, row.p50_us, row.p99_us, row.max_us, row.messages
         );
     }
-    println!("16 pairs with 32 messages under way each: {:.0} messages/s delivered", found.pairs16_msgs_per_s);
+    println!("16 pairs with 32 messages in flight each: {:.0} messages/s delivered", found.pairs16_msgs_per_s);
     println!("an idle pair was sent {} bytes", found.idle_bytes);
     cluster.stop();
     let Some(path) = &args.json else { return Ok(()) };
@@ -310,7 +310,7 @@ struct LatencyReport {
 }
 
 fn connections(args: &ConnectionsArgs) -> Result<()> {
-    let Speaks(protocol) = args.protocol;
+    let ProtocolArg(protocol) = args.protocol;
     if protocol == Protocol::Grpc {
         bail!("a gRPC client opens no connection before its first call: choose another protocol");
     }
@@ -358,14 +358,14 @@ struct RollingReport {
 
 fn backup(args: &BackupArgs) -> Result<()> {
     let found = backup::run(args.messages, Duration::from_secs(args.seconds))?;
-    println!("{} messages, a backup has {} MB; 64 messages under way", found.messages, found.backup_mb);
+    println!("{} messages, a backup has {} MB; 64 messages in flight", found.messages, found.backup_mb);
     for (what, row) in [("without a backup", &found.before), ("while backups are made", &found.during)] {
         println!(
             "{what:<24} {:>7.0} messages/s, p50 {:>6.2} ms, p99 {:>6.2} ms",
             row.ops_per_s, row.p50_ms, row.p99_ms
         );
     }
-    println!("a backup takes {} s, its restoration {} s", found.backup_s, found.restore_s);
+    println!("a backup takes {} s, a restore {} s", found.backup_s, found.restore_s);
     let Some(path) = &args.json else { return Ok(()) };
     write(path, &BackupReport { bench: "backup", found })
 }
@@ -412,7 +412,7 @@ fn growth(args: &GrowthArgs) -> Result<()> {
 }
 
 fn links(args: &LinksArgs) -> Result<()> {
-    println!("3 nodes, lines as given between all of them; a message is acknowledged when it is on disk at a majority");
+    println!("3 nodes, links as given between all of them; a message is acknowledged when it is on disk at a majority");
     println!("round trip ms  Mbit/s  loss %  message B  writes/s    p50 ms  4 MiB caught up s  elections");
     let mut rows = Vec::new();
     for case in links::CASES {
@@ -442,17 +442,17 @@ struct LinksReport {
 }
 
 fn client(args: &ClientArgs) -> Result<()> {
-    println!("on a screen in memory, one window, against a cluster of three on the same machine");
+    println!("on a virtual display, one window, against a cluster of three on the same machine");
     let found = client::run(Duration::from_secs(args.idle))?;
     let row = |what: &str, value: String, goal: &str| println!("{what:<58} {value:>10}   goal {goal}");
-    row("from running it to a drawn list, 10 x 1 000 messages", format!("{:.0} ms", found.start_ms), "200 ms");
+    row("from launch to a drawn list, 10 x 1 000 messages", format!("{:.0} ms", found.start_ms), "200 ms");
     row("resident with a conversation open", format!("{:.1} MB", found.rss_mb), "45 MB");
-    row("  of that without a file behind it", format!("{:.1} MB", found.rss_anonymous_mb), "-");
-    row("of a core while nothing happens", format!("{:.2} %", found.idle_cpu_percent), "0.0 %");
-    row("the program without symbols", format!("{:.1} MB", found.binary_mb), "8 MB");
+    row("  of which anonymous", format!("{:.1} MB", found.rss_anonymous_mb), "-");
+    row("idle CPU, of one core", format!("{:.2} %", found.idle_cpu_percent), "0.0 %");
+    row("stripped binary", format!("{:.1} MB", found.binary_mb), "8 MB");
     row("from the key to an open conversation, 1 000 000 messages", format!("{:.0} ms", found.open_ms), "100 ms");
-    row("its longest frame while it was looked through", format!("{:.1} ms", found.longest_frame_ms), "33 ms");
-    row("  99 of 100 frames take no longer than", format!("{:.1} ms", found.frame_p99_ms), "-");
+    row("longest frame while scrolling", format!("{:.1} ms", found.longest_frame_ms), "33 ms");
+    row("  p99 frame time", format!("{:.1} ms", found.frame_p99_ms), "-");
     row("resident afterwards", format!("{:.1} MB", found.long_rss_mb), "-");
     println!("starts {:.0?} ms, openings {:.0?} ms", found.starts_ms, found.opens_ms);
     println!("frames {}", found.frames);
@@ -558,8 +558,8 @@ fn cluster(args: &ClusterArgs) -> Result<()> {
 
 fn failover(common: &Common, trials: usize, fsync: Duration) -> Result<Gaps> {
     // The length of an election does not depend on the clients' protocol.
-    let spoken = common.protocol.0;
-    let protocol = if spoken.is_legacy() && spoken != Protocol::Grpc { spoken } else { Protocol::Json1 };
+    let chosen = common.protocol.0;
+    let protocol = if chosen.is_legacy() && chosen != Protocol::Grpc { chosen } else { Protocol::Json1 };
     println!(
         "longest time without an acknowledgement, ms, {} messages in flight over {} nodes, {}:",
         failover::WORKERS,

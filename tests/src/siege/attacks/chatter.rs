@@ -1,4 +1,4 @@
-//! Attacks with cheap requests of users who are logged in, sent without a pause.
+//! Floods of cheap requests from logged-in users.
 
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
@@ -10,22 +10,22 @@ use wire::limits::WATCHED_MAX;
 use wire::v2::Request;
 use wire::v2::request::{Open, Send, Watch};
 
-use super::{Attack, Storm};
-use crate::siege::attack::Siege;
+use super::{Attack, AttackFn};
+use crate::siege::attack::AttackContext;
 use crate::siege::clients::{ATTACKER, greet};
 use crate::siege::flood::{flood, flood_writes, together};
 use crate::siege::people;
 
 pub(super) const WATCHING: Attack = Attack {
     name: "watching",
-    about: "one connection names 512 people to watch, again and again",
+    about: "one connection keeps replacing its list of 512 watched users",
     accounts: 1_000,
     prepare: prepare_watching,
 };
 
 pub(super) const SIGN_UPS: Attack = Attack {
     name: "sign-ups",
-    about: "16 connections make accounts without a pause",
+    about: "16 connections create accounts as fast as possible",
     accounts: 0,
     prepare: |_| Ok(Box::new(sign_up)),
 };
@@ -39,14 +39,14 @@ pub(super) const CONVERSATIONS: Attack = Attack {
 
 pub(super) const MESSAGES: Attack = Attack {
     name: "messages",
-    about: "4 connections of one account send messages without a pause",
+    about: "4 connections of one account send messages as fast as possible",
     accounts: 0,
     prepare: prepare_messages,
 };
 
 const CODEC: Codec = Codec::Samira2;
 
-/// Requests without a reply on one connection.
+/// Requests in flight on one connection.
 const OPEN: u64 = 500;
 
 const PEOPLE: usize = 20_000;
@@ -61,10 +61,10 @@ const SENDING: usize = 4;
 /// Bytes of one message. Longer messages would load the disk most, shorter ones the processor.
 const TEXT_BYTES: usize = 1_000;
 
-fn prepare_watching(siege: &Siege<'_>) -> Result<Storm> {
-    let client = siege.attacker(CODEC, "spotter")?;
-    Ok(Box::new(|siege| {
-        flood(siege, client, CODEC, OPEN, &mut |number, say| {
+fn prepare_watching(ctx: &AttackContext<'_>) -> Result<AttackFn> {
+    let client = ctx.attacker(CODEC, "spotter")?;
+    Ok(Box::new(|ctx| {
+        flood(ctx, client, CODEC, OPEN, &mut |number, say| {
             let users = (number..number + WATCHED_MAX as u64).map(|user| user % 1_000 + 1).collect();
             say(Request::Watch(Watch { users }));
         })
@@ -72,18 +72,18 @@ fn prepare_watching(siege: &Siege<'_>) -> Result<Storm> {
     }))
 }
 
-fn sign_up(siege: &Siege<'_>) -> String {
+fn sign_up(ctx: &AttackContext<'_>) -> String {
     let (next, made) = (AtomicUsize::new(0), AtomicUsize::new(0));
     thread::scope(|scope| {
         for _ in 0..SIGNING_UP {
             scope.spawn(|| {
-                while !siege.is_over() {
+                while !ctx.is_over() {
                     let number = next.fetch_add(1, Relaxed);
                     if number >= SIGN_UPS_MAX {
                         return;
                     }
                     let name = format!("account{number}");
-                    let signed_up = greet(ATTACKER, siege.target(), CODEC).and_then(|mut client| client.sign_up(&name));
+                    let signed_up = greet(ATTACKER, ctx.target(), CODEC).and_then(|mut client| client.sign_up(&name));
                     made.fetch_add(usize::from(signed_up.is_ok()), Relaxed);
                 }
             });
@@ -92,10 +92,10 @@ fn sign_up(siege: &Siege<'_>) -> String {
     format!("{} accounts made, {} tried", made.into_inner(), next.into_inner())
 }
 
-fn prepare_conversations(siege: &Siege<'_>) -> Result<Storm> {
-    let client = siege.attacker(CODEC, "networker")?;
-    Ok(Box::new(|siege| {
-        flood(siege, client, CODEC, OPEN, &mut |number, say| {
+fn prepare_conversations(ctx: &AttackContext<'_>) -> Result<AttackFn> {
+    let client = ctx.attacker(CODEC, "networker")?;
+    Ok(Box::new(|ctx| {
+        flood(ctx, client, CODEC, OPEN, &mut |number, say| {
             let name = people::name(usize::try_from(number).unwrap_or(0) % PEOPLE);
             say(Request::Open(Open { username: &name }));
         })
@@ -103,17 +103,17 @@ fn prepare_conversations(siege: &Siege<'_>) -> Result<Storm> {
     }))
 }
 
-fn prepare_messages(siege: &Siege<'_>) -> Result<Storm> {
+fn prepare_messages(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     let mut clients = Vec::new();
-    for place in 0..SENDING {
-        let mut client = siege.attacker_at(place, CODEC, "talker")?;
+    for index in 0..SENDING {
+        let mut client = ctx.attacker_at(index, CODEC, "talker")?;
         let conversation = client.open("talker")?;
         clients.push((client, conversation));
     }
-    Ok(Box::new(|siege| {
+    Ok(Box::new(|ctx| {
         let text = "x".repeat(TEXT_BYTES);
         let talk = |(client, conversation)| {
-            flood_writes(siege, client, CODEC, OPEN, &mut |seq, say| {
+            flood_writes(ctx, client, CODEC, OPEN, &mut |seq, say| {
                 say(Request::Send(Send { conversation, text: &text, seq, ..Send::default() }));
             })
         };

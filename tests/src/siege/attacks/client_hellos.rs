@@ -11,10 +11,10 @@ use anyhow::{Result, ensure};
 use client_fltk::link::Pin;
 use client_fltk::net::tls;
 
-use super::{Attack, Storm};
+use super::{Attack, AttackFn};
 use crate::device::link;
 use crate::now;
-use crate::siege::attack::Siege;
+use crate::siege::attack::AttackContext;
 use crate::siege::clients::{ATTACKER, NEIGHBOUR, dial};
 
 pub(super) const ATTACK: Attack = Attack {
@@ -27,28 +27,28 @@ pub(super) const ATTACK: Attack = Attack {
 /// Connections that wait for the node's answer at any time.
 const OPEN: usize = 500;
 
-/// Handshakes that a node grants to one address, at once and then per second (docs/security.md).
-const GRANTED: (f64, f64) = (1_000.0, 1_000.0);
+/// Per-address handshake rate limit: burst, and refill per second (docs/security.md).
+const RATE_LIMIT: (f64, f64) = (1_000.0, 1_000.0);
 
-/// Longest wait for a handshake. A client gives a node up after about this time.
+/// Handshake timeout. A client gives up on a node after about this time.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(8);
 
-/// Pause between the handshakes of one bystander.
-const PAUSE: Duration = Duration::from_millis(200);
+/// Interval between the handshakes of one control client.
+const INTERVAL: Duration = Duration::from_millis(200);
 
-fn prepare(siege: &Siege<'_>) -> Result<Storm> {
+fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     let mut hello = Vec::new();
-    let pin = link(&siege.cluster.nodes[0]).pin.expect("a link has a pin");
+    let pin = link(&ctx.cluster.nodes[0]).pin.expect("a link has a pin");
     tls::connect(pin, None)?.0.write_tls(&mut hello)?;
-    Ok(Box::new(move |siege| {
+    Ok(Box::new(move |ctx| {
         thread::scope(|scope| {
             for from in [ATTACKER, NEIGHBOUR] {
-                scope.spawn(move || connect_meanwhile(siege, from, pin));
+                scope.spawn(move || connect_meanwhile(ctx, from, pin));
             }
             let began = now();
-            let answered = flood(siege, &hello);
-            if f64::from(answered) > GRANTED.0 + GRANTED.1 * began.elapsed().as_secs_f64() {
-                siege.harm("one address got more handshakes than its rate allows");
+            let answered = flood(ctx, &hello);
+            if f64::from(answered) > RATE_LIMIT.0 + RATE_LIMIT.1 * began.elapsed().as_secs_f64() {
+                ctx.harm("one address got more handshakes than its rate allows");
             }
             format!("{answered} ClientHellos answered")
         })
@@ -56,11 +56,11 @@ fn prepare(siege: &Siege<'_>) -> Result<Storm> {
 }
 
 /// Replaces each connection as soon as the node has answered it. Returns the number of answers.
-fn flood(siege: &Siege<'_>, hello: &[u8]) -> u32 {
+fn flood(ctx: &AttackContext<'_>, hello: &[u8]) -> u32 {
     let (mut open, mut answered) = (VecDeque::<TcpStream>::new(), 0);
-    while !siege.is_over() {
+    while !ctx.is_over() {
         if open.len() < OPEN
-            && let Ok(mut stream) = dial(ATTACKER, siege.target())
+            && let Ok(mut stream) = dial(ATTACKER, ctx.target())
             && stream.set_read_timeout(Some(HANDSHAKE_MAX)).is_ok()
             && stream.write_all(hello).is_ok()
         {
@@ -77,18 +77,18 @@ fn flood(siege: &Siege<'_>, hello: &[u8]) -> u32 {
 }
 
 /// Makes whole handshakes from an address, each of which must succeed.
-fn connect_meanwhile(siege: &Siege<'_>, from: Ipv4Addr, pin: Pin) {
+fn connect_meanwhile(ctx: &AttackContext<'_>, from: Ipv4Addr, pin: Pin) {
     let connect = || -> Result<()> {
-        let (mut session, mut stream) = (tls::connect(pin, None)?.0, dial(from, siege.target())?);
+        let (mut session, mut stream) = (tls::connect(pin, None)?.0, dial(from, ctx.target())?);
         stream.set_read_timeout(Some(HANDSHAKE_MAX))?;
         session.complete_io(&mut stream)?;
         ensure!(!session.is_handshaking(), "no answer in time");
         Ok(())
     };
-    while !siege.is_over() {
+    while !ctx.is_over() {
         if let Err(error) = connect() {
-            siege.harm(&format!("a TLS handshake from {from} failed: {error:#}"));
+            ctx.harm(&format!("a TLS handshake from {from} failed: {error:#}"));
         }
-        siege.pause(PAUSE);
+        ctx.pause(INTERVAL);
     }
 }

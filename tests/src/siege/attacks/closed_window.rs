@@ -1,4 +1,4 @@
-//! An attack with replies that HTTP/2 may not send, because the client never opens the window of a stream.
+//! HTTP/2 flow control attack: the client requests large replies and never opens the stream window.
 
 use std::time::Duration;
 
@@ -10,9 +10,9 @@ use tonic::transport::Channel;
 use wire::codec::Codec;
 
 use super::unread_replies::{MESSAGES, write_long};
-use super::{Attack, Storm};
-use crate::siege::attack::Siege;
-use crate::siege::bounds::LOOK;
+use super::{Attack, AttackFn};
+use crate::siege::attack::AttackContext;
+use crate::siege::bounds::POLL_INTERVAL;
 use crate::siege::clients::{self, ATTACKER};
 
 pub(super) const ATTACK: Attack = Attack {
@@ -32,23 +32,23 @@ const CALLS_MAX: usize = 100_000;
 
 const NAME: &str = "plugger";
 
-fn prepare(siege: &Siege<'_>) -> Result<Storm> {
-    let mut client = siege.attacker(Codec::Samira2, NAME)?;
+fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
+    let mut client = ctx.attacker(Codec::Samira2, NAME)?;
     let conversation = client.open(NAME)?;
     write_long(&mut client, conversation)?;
     let runtime = crate::runtime();
-    let address = siege.target();
+    let address = ctx.target();
     let (channels, token) = runtime.block_on(async {
         let (_, token) = clients::log_in(ATTACKER, address, NAME).await?;
         anyhow::Ok((clients::narrow(ATTACKER, address, CONNECTIONS, 0).await?, token))
     })?;
-    Ok(Box::new(move |siege| runtime.block_on(storm(siege, &channels, &token, conversation))))
+    Ok(Box::new(move |ctx| runtime.block_on(run_attack(ctx, &channels, &token, conversation))))
 }
 
-async fn storm(siege: &Siege<'_>, channels: &[Channel], token: &str, conversation: u64) -> String {
+async fn run_attack(ctx: &AttackContext<'_>, channels: &[Channel], token: &str, conversation: u64) -> String {
     let mut calls = JoinSet::new();
     let (mut begun, mut ended) = (0, 0);
-    while !siege.is_over() {
+    while !ctx.is_over() {
         while calls.len() < CONNECTIONS * CALLS && begun < CALLS_MAX {
             let mut client = ChatClient::new(channels[begun % CONNECTIONS].clone());
             let history = GetHistoryRequest { conversation, limit: MESSAGES, ..Default::default() };
@@ -57,7 +57,7 @@ async fn storm(siege: &Siege<'_>, channels: &[Channel], token: &str, conversatio
             begun += 1;
         }
         // A node that ends calls or connections has defended itself. It gets new calls, but not in a tight loop.
-        tokio::time::sleep(LOOK.max(Duration::from_millis(1))).await;
+        tokio::time::sleep(POLL_INTERVAL.max(Duration::from_millis(1))).await;
         while calls.try_join_next().is_some() {
             ended += 1;
         }

@@ -1,4 +1,4 @@
-//! An attack with gRPC calls whose requests never arrive whole.
+//! Slow-request attack: gRPC calls whose request bodies never complete.
 
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -13,8 +13,8 @@ use tonic::codegen::{Body, Bytes, Service, http};
 use tonic::transport::Channel;
 use wire::codec::Codec;
 
-use super::{Attack, Storm};
-use crate::siege::attack::Siege;
+use super::{Attack, AttackFn};
+use crate::siege::attack::AttackContext;
 use crate::siege::clients::{self, ATTACKER, NEIGHBOUR};
 
 pub(super) const ATTACK: Attack = Attack {
@@ -38,19 +38,19 @@ const SENT: usize = 100_000;
 /// Account of somebody else who uses gRPC meanwhile.
 const CALLER: &str = "caller";
 
-/// Pause between the calls of that account.
-const CALL_PAUSE: Duration = Duration::from_millis(100);
+/// Interval between the calls of that account.
+const CALL_INTERVAL: Duration = Duration::from_millis(100);
 
-fn prepare(siege: &Siege<'_>) -> Result<Storm> {
-    clients::greet(NEIGHBOUR, siege.target(), Codec::Samira2)?.sign_up(CALLER)?;
+fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
+    clients::greet(NEIGHBOUR, ctx.target(), Codec::Samira2)?.sign_up(CALLER)?;
     // On the attacker's thread the caller would wait for the attacker, and not for the node.
     let (theirs, ours) = (crate::runtime(), crate::runtime());
-    let attackers = theirs.block_on(clients::narrow(ATTACKER, siege.target(), CONNECTIONS, 0))?;
-    let caller = ours.block_on(clients::log_in(NEIGHBOUR, siege.target(), CALLER))?;
-    Ok(Box::new(move |siege| {
+    let attackers = theirs.block_on(clients::narrow(ATTACKER, ctx.target(), CONNECTIONS, 0))?;
+    let caller = ours.block_on(clients::log_in(NEIGHBOUR, ctx.target(), CALLER))?;
+    Ok(Box::new(move |ctx| {
         std::thread::scope(|scope| {
-            let served = scope.spawn(|| ours.block_on(call(siege, caller)));
-            let ended = theirs.block_on(storm(siege, attackers));
+            let served = scope.spawn(|| ours.block_on(call(ctx, caller)));
+            let ended = theirs.block_on(run_attack(ctx, attackers));
             let served = served.join().expect("the caller does not panic");
             format!("{} calls, {ended} ended by the node; somebody else made {served}", CONNECTIONS * CALLS)
         })
@@ -58,7 +58,7 @@ fn prepare(siege: &Siege<'_>) -> Result<Storm> {
 }
 
 /// Returns the number of calls that the node has ended.
-async fn storm(siege: &Siege<'_>, attackers: Vec<Channel>) -> usize {
+async fn run_attack(ctx: &AttackContext<'_>, attackers: Vec<Channel>) -> usize {
     let mut calls = JoinSet::new();
     for attacker in attackers {
         for _ in 0..CALLS {
@@ -74,21 +74,21 @@ async fn storm(siege: &Siege<'_>, attackers: Vec<Channel>) -> usize {
             });
         }
     }
-    while !siege.is_over() {
-        tokio::time::sleep(CALL_PAUSE).await;
+    while !ctx.is_over() {
+        tokio::time::sleep(CALL_INTERVAL).await;
     }
     std::iter::from_fn(|| calls.try_join_next()).count()
 }
 
 /// Returns the number of calls that were served.
-async fn call(siege: &Siege<'_>, (channel, token): (Channel, String)) -> usize {
+async fn call(ctx: &AttackContext<'_>, (channel, token): (Channel, String)) -> usize {
     let mut served = 0;
-    while !siege.is_over() {
+    while !ctx.is_over() {
         match ChatClient::new(channel.clone()).get_account(crate::grpc::with(&token, GetAccountRequest {})).await {
             Ok(_) => served += 1,
-            Err(status) => siege.harm(&format!("a call of somebody else: {status}")),
+            Err(status) => ctx.harm(&format!("a call of somebody else: {status}")),
         }
-        tokio::time::sleep(CALL_PAUSE).await;
+        tokio::time::sleep(CALL_INTERVAL).await;
     }
     served
 }

@@ -1,4 +1,4 @@
-//! An attack with unfinished QUIC handshakes, while a node restarts and needs handshakes of its own.
+//! A flood of unfinished QUIC handshakes, while a node restarts and needs handshakes of its own.
 
 use std::collections::VecDeque;
 use std::io;
@@ -12,12 +12,12 @@ use quinn_proto::crypto::rustls::QuicClientConfig;
 use quinn_proto::{ClientConfig, Connection, ConnectionHandle, DatagramEvent, Endpoint, EndpointConfig};
 use wire::codec::Codec;
 
-use super::{Attack, Storm};
+use super::{Attack, AttackFn};
 use crate::impostor::provider;
 use crate::now;
-use crate::siege::attack::Siege;
-use crate::siege::bounds::LOOK;
-use crate::siege::bystander::TRAVELLER;
+use crate::siege::attack::AttackContext;
+use crate::siege::bounds::POLL_INTERVAL;
+use crate::siege::bystander::LOGIN_USER;
 use crate::siege::clients::{NEIGHBOUR, greet};
 
 pub(super) const ATTACK: Attack = Attack {
@@ -28,10 +28,10 @@ pub(super) const ATTACK: Attack = Attack {
 };
 
 /// Source address of the handshakes. No node has it.
-const STRANGER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 3);
+const SOURCE_IP: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 3);
 
-/// Pause between two handshakes with the same node.
-const PAUSE: Duration = Duration::from_micros(1_667);
+/// Interval between two handshakes with the same node.
+const INTERVAL: Duration = Duration::from_micros(1_667);
 
 /// Longest time from a node's start until it serves clients.
 const RETURN_MAX: Duration = Duration::from_secs(5);
@@ -39,16 +39,15 @@ const RETURN_MAX: Duration = Duration::from_secs(5);
 /// Size of the largest datagram, in bytes.
 const DATAGRAM_BYTES: usize = 2_048;
 
-fn prepare(siege: &Siege<'_>) -> Result<Storm> {
-    let mut strangers = Vec::new();
-    for &node in &siege.nodes {
-        strangers.push(Stranger::new(node)?);
+fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
+    let mut flooders = Vec::new();
+    for &node in &ctx.nodes {
+        flooders.push(HandshakeFlooder::new(node)?);
     }
-    Ok(Box::new(|siege| {
+    Ok(Box::new(|ctx| {
         thread::scope(|scope| {
-            let floods: Vec<_> =
-                strangers.into_iter().map(|stranger| scope.spawn(move || stranger.flood(siege))).collect();
-            restart(siege);
+            let floods: Vec<_> = flooders.into_iter().map(|flooder| scope.spawn(move || flooder.flood(ctx))).collect();
+            restart(ctx);
             let each = floods.into_iter().map(|flood| flood.join().expect("a flood does not panic"));
             let (begun, proven) = each.fold((0, 0), |sum, each| (sum.0 + each.0, sum.1 + each.1));
             format!("{begun} handshakes begun with all nodes together, the address proven in {proven}")
@@ -57,26 +56,26 @@ fn prepare(siege: &Siege<'_>) -> Result<Storm> {
 }
 
 /// Kills a follower, starts it again, and waits until a client can log in there. A login needs a link to the leader.
-fn restart(siege: &Siege<'_>) {
-    let node = &siege.cluster.nodes[siege.cluster.follower()];
+fn restart(ctx: &AttackContext<'_>) {
+    let node = &ctx.cluster.nodes[ctx.cluster.follower()];
     node.kill();
     let began = now();
     // The logins below show whether the node is ready.
     drop(node.spawn(None));
-    let is_served = || greet(NEIGHBOUR, node.address(), Codec::Samira2)?.log_in(TRAVELLER);
+    let is_served = || greet(NEIGHBOUR, node.address(), Codec::Samira2)?.log_in(LOGIN_USER);
     while is_served().is_err() {
-        if siege.is_over() {
-            return siege.harm(&format!("{} serves nobody after its restart", node.name));
+        if ctx.is_over() {
+            return ctx.harm(&format!("{} serves nobody after its restart", node.name));
         }
-        thread::park_timeout(LOOK);
+        thread::park_timeout(POLL_INTERVAL);
     }
     if began.elapsed() > RETURN_MAX {
-        siege.harm(&format!("{} serves again only after {:.1?}", node.name, began.elapsed()));
+        ctx.harm(&format!("{} serves again only after {:.1?}", node.name, began.elapsed()));
     }
 }
 
-/// A client that begins handshakes and proves its address if asked, but never finishes one.
-pub struct Stranger {
+/// A client that starts handshakes and answers address validation, but never finishes one.
+pub struct HandshakeFlooder {
     socket: UdpSocket,
     node: SocketAddr,
     config: ClientConfig,
@@ -90,7 +89,7 @@ pub struct Stranger {
 /// Number of handshakes that are remembered.
 const OPEN_MAX: usize = 64;
 
-impl Stranger {
+impl HandshakeFlooder {
     /// A client for this node.
     ///
     /// # Errors
@@ -99,7 +98,7 @@ impl Stranger {
     /// # Panics
     /// When this build does not support QUIC.
     pub fn new(node: SocketAddr) -> io::Result<Self> {
-        let socket = UdpSocket::bind((STRANGER, 0))?;
+        let socket = UdpSocket::bind((SOURCE_IP, 0))?;
         socket.connect(node)?;
         socket.set_nonblocking(true)?;
         let mut tls = rustls::ClientConfig::builder_with_provider(provider())
@@ -116,18 +115,18 @@ impl Stranger {
 
     /// Begins handshakes until the attack is over. Returns their number, and in how many of them the address was
     /// proven.
-    fn flood(mut self, siege: &Siege<'_>) -> (u32, u32) {
+    fn flood(mut self, ctx: &AttackContext<'_>) -> (u32, u32) {
         let (began, mut begun) = (now(), 0);
-        while !siege.is_over() {
+        while !ctx.is_over() {
             // A machine that is too slow for the pace never catches up with it.
-            while PAUSE * begun <= began.elapsed() && !siege.is_over() {
+            while INTERVAL * begun <= began.elapsed() && !ctx.is_over() {
                 self.begin();
                 begun += 1;
             }
-            while let Some(datagram) = self.hear() {
+            while let Some(datagram) = self.receive() {
                 self.prove(&datagram);
             }
-            thread::park_timeout(PAUSE);
+            thread::park_timeout(INTERVAL);
         }
         (begun, self.proven)
     }
@@ -148,14 +147,14 @@ impl Stranger {
     }
 
     /// Next datagram from the node, if one has arrived.
-    pub fn hear(&mut self) -> Option<Vec<u8>> {
+    pub fn receive(&mut self) -> Option<Vec<u8>> {
         let mut datagram = vec![0; DATAGRAM_BYTES];
         let count = self.socket.recv(&mut datagram).ok()?;
         datagram.truncate(count);
         Some(datagram)
     }
 
-    /// Answers a request for a proof of the address, by beginning the handshake again with the node's token.
+    /// Answers a Retry packet by restarting the handshake with the node's token.
     fn prove(&mut self, datagram: &[u8]) {
         // A long header of the type Retry, see RFC 9000, section 17.2.5.
         if datagram.first().is_none_or(|first| first & 0xf0 != 0xf0) {
@@ -163,8 +162,8 @@ impl Stranger {
         }
         let event = self.endpoint.handle(now(), self.node, None, None, datagram.into(), &mut Vec::new());
         if let Some(DatagramEvent::ConnectionEvent(handle, event)) = event
-            && let Some(place) = self.open.iter().position(|(open, _)| *open == handle)
-            && let Some((_, mut connection)) = self.open.remove(place)
+            && let Some(index) = self.open.iter().position(|(open, _)| *open == handle)
+            && let Some((_, mut connection)) = self.open.remove(index)
         {
             connection.handle_event(event);
             self.proven += u32::from(self.transmit(&mut connection) > 0);

@@ -1,4 +1,4 @@
-//! Attacks with connections that ask to join with a wrong code, or with nothing, while a real node joins.
+//! Floods of join connections, idle or with a wrong join code, while a real node joins.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -17,29 +17,29 @@ use wire::replication::encode;
 use wire::replication::entry::Member;
 use wire::replication::join::JoinRequest;
 
-use super::{Attack, Storm};
+use super::{Attack, AttackFn};
 use crate::cluster::Cluster;
 use crate::impostor::provider;
 use crate::now;
-use crate::siege::attack::Siege;
-use crate::siege::bounds::LOOK;
+use crate::siege::attack::AttackContext;
+use crate::siege::bounds::POLL_INTERVAL;
 
 pub(super) const IDLE: Attack = Attack {
     name: "idle-joins",
-    about: "48 connections that may ask to join say nothing, while a new node joins",
+    about: "48 join connections stay idle, while a new node joins",
     accounts: 0,
-    prepare: |siege| prepare(siege, None),
+    prepare: |ctx| prepare(ctx, None),
 };
 
 pub(super) const WRONG_CODES: Attack = Attack {
     name: "wrong-codes",
     about: "48 connections try join codes, while a new node joins",
     accounts: 0,
-    prepare: |siege| prepare(siege, Some(wrong_request()?)),
+    prepare: |ctx| prepare(ctx, Some(wrong_request()?)),
 };
 
 /// Source address of the connections. No node has it.
-const STRANGER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 3);
+const SOURCE_IP: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 3);
 
 /// Number of connections to each node.
 const CONNECTIONS: usize = 16;
@@ -47,34 +47,34 @@ const CONNECTIONS: usize = 16;
 /// Longest time from a new node's start until it serves clients.
 const JOIN_MAX: Duration = Duration::from_secs(5);
 
-fn prepare(siege: &Siege<'_>, request: Option<Vec<u8>>) -> Result<Storm> {
-    let door = Door::of(siege.cluster)?;
-    let nodes = siege.nodes.clone();
-    Ok(Box::new(move |siege| {
+fn prepare(ctx: &AttackContext<'_>, request: Option<Vec<u8>>) -> Result<AttackFn> {
+    let flooder = JoinFlooder::of(ctx.cluster)?;
+    let nodes = ctx.nodes.clone();
+    Ok(Box::new(move |ctx| {
         thread::scope(|scope| {
-            scope.spawn(|| join(siege));
-            let begun = crate::runtime().block_on(door.crowd(&nodes, request.as_deref(), |_| siege.is_over()));
+            scope.spawn(|| join(ctx));
+            let begun = crate::runtime().block_on(flooder.flood(&nodes, request.as_deref(), |_| ctx.is_over()));
             format!("{begun} connections made")
         })
     }))
 }
 
 /// Starts a new node, and waits until it knows the leader.
-fn join(siege: &Siege<'_>) {
-    let node = siege.cluster.new_node("newcomer");
+fn join(ctx: &AttackContext<'_>) {
+    let node = ctx.cluster.new_node("joiner");
     let began = now();
-    drop(node.spawn(Some(&siege.cluster.nodes[0].invite())));
+    drop(node.spawn(Some(&ctx.cluster.nodes[0].invite())));
     while node.status().is_none_or(|status| status.leader.is_none()) {
-        if siege.is_over() || !node.is_running() {
-            siege.harm("the new node was not let in");
+        if ctx.is_over() || !node.is_running() {
+            ctx.harm("the new node was not admitted");
             break;
         }
-        thread::park_timeout(LOOK);
+        thread::park_timeout(POLL_INTERVAL);
     }
-    if began.elapsed() > JOIN_MAX && !siege.is_over() {
-        siege.harm(&format!("the new node was let in after {:.1?}", began.elapsed()));
+    if began.elapsed() > JOIN_MAX && !ctx.is_over() {
+        ctx.harm(&format!("the new node was admitted after {:.1?}", began.elapsed()));
     }
-    siege.wait();
+    ctx.wait();
     if node.is_running() {
         node.kill();
     }
@@ -91,15 +91,15 @@ pub fn wrong_request() -> Result<Vec<u8>> {
     Ok([&u32::try_from(request.len())?.to_be_bytes(), request.as_slice()].concat())
 }
 
-/// Connections to a cluster for clients without a certificate.
-pub struct Door {
+/// Floods a cluster with join connections, which need no client certificate.
+pub struct JoinFlooder {
     config: ClientConfig,
     /// Name in the nodes' certificates.
     name: String,
 }
 
-impl Door {
-    /// Reads the name and the authority of a running cluster.
+impl JoinFlooder {
+    /// Reads the name and the CA of a running cluster.
     ///
     /// # Errors
     /// When the first node does not answer, or its certificate cannot be read.
@@ -107,11 +107,11 @@ impl Door {
         let node = &cluster.nodes[0];
         let status = node.admin("status")?;
         let name = format!("{}.samira", status["cluster_id"].as_str().context("the status names the cluster")?);
-        let mut authorities = RootCertStore::empty();
-        authorities.add(CertificateDer::from_pem_slice(&std::fs::read(node.dir.join("ca.crt"))?)?)?;
+        let mut roots = RootCertStore::empty();
+        roots.add(CertificateDer::from_pem_slice(&std::fs::read(node.dir.join("ca.crt"))?)?)?;
         let mut tls = rustls::ClientConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&rustls::version::TLS13])?
-            .with_root_certificates(authorities)
+            .with_root_certificates(roots)
             .with_no_client_auth();
         tls.alpn_protocols = vec![b"samira-join/1".to_vec()];
         Ok(Self { config: ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls)?)), name })
@@ -122,8 +122,8 @@ impl Door {
     ///
     /// # Panics
     /// When no port is free.
-    pub async fn crowd(&self, nodes: &[SocketAddr], request: Option<&[u8]>, is_over: impl Fn(usize) -> bool) -> usize {
-        let endpoint = Endpoint::client((STRANGER, 0).into()).expect("a port");
+    pub async fn flood(&self, nodes: &[SocketAddr], request: Option<&[u8]>, is_over: impl Fn(usize) -> bool) -> usize {
+        let endpoint = Endpoint::client((SOURCE_IP, 0).into()).expect("a port");
         let (mut open, mut begun) = (JoinSet::new(), 0);
         while !is_over(begun) {
             while open.len() < CONNECTIONS * nodes.len() {
@@ -133,7 +133,7 @@ impl Door {
                 begun += 1;
             }
             // Connections that the node ends are made again.
-            let _ = tokio::time::timeout(LOOK, open.join_next()).await;
+            let _ = tokio::time::timeout(POLL_INTERVAL, open.join_next()).await;
         }
         begun
     }

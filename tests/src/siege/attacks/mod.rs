@@ -15,7 +15,7 @@ mod unread_replies;
 
 use anyhow::Result;
 
-use super::attack::Siege;
+use super::attack::AttackContext;
 
 /// An attack on a cluster.
 pub struct Attack {
@@ -23,14 +23,14 @@ pub struct Attack {
     pub name: &'static str,
     /// Description of the attack in a sentence.
     pub about: &'static str,
-    /// Number of accounts that exist beforehand, in addition to those of the attackers and bystanders.
+    /// Number of accounts that exist beforehand, in addition to those of the attackers and control clients.
     pub accounts: usize,
     /// Logs in and prepares the attack, before the measurement begins.
-    pub prepare: fn(&Siege<'_>) -> Result<Storm>,
+    pub prepare: fn(&AttackContext<'_>) -> Result<AttackFn>,
 }
 
-/// Runs the attack until the siege is over, closes all connections, and returns a summary.
-pub type Storm = Box<dyn FnOnce(&Siege<'_>) -> String>;
+/// Runs the attack until its time is up, closes all connections, and returns a summary.
+pub type AttackFn = Box<dyn FnOnce(&AttackContext<'_>) -> String>;
 
 /// All attacks, in the order in which they run.
 pub const ALL: &[Attack] = &[

@@ -1,4 +1,4 @@
-//! An attack with searches for users, each of which reads all accounts.
+//! A flood of user searches, each of which scans all accounts.
 
 use anyhow::Result;
 use wire::codec::Codec;
@@ -6,8 +6,8 @@ use wire::limits::PIPELINE_MAX;
 use wire::v2::Request;
 use wire::v2::request::Users;
 
-use super::{Attack, Storm};
-use crate::siege::attack::Siege;
+use super::{Attack, AttackFn};
+use crate::siege::attack::AttackContext;
 use crate::siege::flood::flood;
 
 pub(super) const ATTACK: Attack = Attack {
@@ -21,11 +21,11 @@ const OPEN: u64 = 500;
 
 const _: () = assert!(OPEN <= PIPELINE_MAX as u64, "all of them are taken at once");
 
-fn prepare(siege: &Siege<'_>) -> Result<Storm> {
+fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     let codec = Codec::Samira2;
-    let client = siege.attacker(codec, "searcher")?;
-    Ok(Box::new(move |siege| {
-        flood(siege, client, codec, OPEN, &mut |number, say| {
+    let client = ctx.attacker(codec, "searcher")?;
+    Ok(Box::new(move |ctx| {
+        flood(ctx, client, codec, OPEN, &mut |number, say| {
             // The pattern has two letters that many names contain, and differs from the one before.
             let pattern = format!("{}{}", letter(number), letter(number / 26));
             say(Request::Users(Users { pattern: &pattern, skip: number % 7, limit: 200 }));

@@ -1,4 +1,4 @@
-//! An attack on all connections that a node has for clients, by one program that never logs in.
+//! Exhausts a node's connection slots with unauthenticated connections.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
@@ -9,23 +9,23 @@ use wire::limits::{PROTOCOL_VERSION, WATCH_PREFACE};
 use wire::v2::request::{Hello, Nothing};
 use wire::v2::{FromClient, Request};
 
-use super::{Attack, Storm};
-use crate::siege::attack::Siege;
-use crate::siege::bounds::LOOK;
+use super::{Attack, AttackFn};
+use crate::siege::attack::AttackContext;
+use crate::siege::bounds::POLL_INTERVAL;
 use crate::siege::clients::{ATTACKER, dial};
 
 pub(super) const MIXED: Attack = Attack {
     name: "seats",
     about: "11 000 connections that greet, wait or ping, and never log in",
     accounts: 0,
-    prepare: |_| Ok(crowd(mixed()?)),
+    prepare: |_| Ok(flood(mixed()?)),
 };
 
 pub(super) const HALF_HEADERS: Attack = Attack {
     name: "half-headers",
     about: "11 000 HTTP/2 connections with half of a header of 15 KB each",
     accounts: 0,
-    prepare: |_| Ok(crowd(vec![half_header()])),
+    prepare: |_| Ok(flood(vec![half_header()])),
 };
 
 /// Number of connections, more than a node serves.
@@ -48,11 +48,11 @@ struct Kind {
 
 fn mixed() -> Result<Vec<Kind>> {
     let mut greeting = Vec::new();
-    let hello = Request::Hello(Hello { samira: PROTOCOL_VERSION, client: "siege", ..Default::default() });
+    let hello = Request::Hello(Hello { samira: PROTOCOL_VERSION, client: "dos", ..Default::default() });
     Codec::Json2.encode_frame_to_vec(&FromClient { id: 1, request: Some(hello) }, &mut greeting)?;
     let mut ping = Vec::new();
     Codec::Json2.encode_frame_to_vec(&FromClient { id: 2, request: Some(Request::Ping(Nothing {})) }, &mut ping)?;
-    let legacy = br#"{"client_id": "siege", "message": "connection_request"}"#;
+    let legacy = br#"{"client_id": "dos", "message": "connection_request"}"#;
     Ok(vec![
         Kind { first: greeting, again: ping },
         Kind { first: legacy.to_vec(), again: b" ".to_vec() },
@@ -78,18 +78,18 @@ fn half_header() -> Kind {
     Kind { first, again: Vec::new() }
 }
 
-fn crowd(kinds: Vec<Kind>) -> Storm {
-    Box::new(move |siege| storm(siege, &kinds))
+fn flood(kinds: Vec<Kind>) -> AttackFn {
+    Box::new(move |ctx| run_attack(ctx, &kinds))
 }
 
-fn storm(siege: &Siege<'_>, kinds: &[Kind]) -> String {
+fn run_attack(ctx: &AttackContext<'_>, kinds: &[Kind]) -> String {
     let mut held: Vec<(TcpStream, usize)> = Vec::new();
     let (mut made, mut most) = (0, 0);
-    while !siege.is_over() {
+    while !ctx.is_over() {
         for _ in 0..STEP.min(CONNECTIONS - held.len()).min(CONNECTIONS_MAX - made) {
             let kind = made % kinds.len();
             made += 1;
-            if let Ok(stream) = dial(ATTACKER, siege.target())
+            if let Ok(stream) = dial(ATTACKER, ctx.target())
                 && stream.set_nonblocking(true).is_ok()
                 && (&stream).write_all(&kinds[kind].first).is_ok()
             {
@@ -99,7 +99,7 @@ fn storm(siege: &Siege<'_>, kinds: &[Kind]) -> String {
         // Connections that the node has ended are given up.
         held.retain_mut(|(stream, kind)| is_open(stream) && stream.write_all(&kinds[*kind].again).is_ok());
         most = most.max(held.len());
-        siege.pause(LOOK);
+        ctx.pause(POLL_INTERVAL);
     }
     format!("{made} connections made, {most} held at once, {} at the end", held.len())
 }

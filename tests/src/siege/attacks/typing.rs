@@ -1,4 +1,4 @@
-//! An attack with endless typing notices, pushed to a user with a slow line.
+//! A flood of typing notifications, pushed to a user on a slow link.
 
 use std::io::Read;
 use std::net::TcpStream;
@@ -11,15 +11,15 @@ use wire::codec::Codec;
 use wire::v2::request::{Sync, Typing};
 use wire::v2::{Reply, Request};
 
-use super::{Attack, Storm};
-use crate::siege::attack::Siege;
+use super::{Attack, AttackFn};
+use crate::siege::attack::AttackContext;
 use crate::siege::clients::{NEIGHBOUR, greet};
 use crate::siege::flood::flood;
 use crate::v2_client::read_some;
 
 pub(super) const ATTACK: Attack = Attack {
     name: "typing",
-    about: "one connection types without end to somebody with a slow line",
+    about: "one connection floods a user on a slow link with typing notifications",
     accounts: 0,
     prepare,
 };
@@ -28,30 +28,30 @@ const CODEC: Codec = Codec::Samira2;
 
 const OPEN: u64 = 500;
 
-/// Bytes that the victim reads, and the pause between two reads: 128 kbit/s.
-const LINE: (usize, Duration) = (1_600, Duration::from_millis(100));
+/// Bytes per read of the victim, and the interval between reads: 128 kbit/s.
+const READ_RATE: (usize, Duration) = (1_600, Duration::from_millis(100));
 
 /// Receive buffer of the victim in bytes. By default the kernel would take megabytes in advance.
 const WINDOW_BYTES: usize = 4 << 10;
 
 const VICTIM: &str = "slow";
 
-fn prepare(siege: &Siege<'_>) -> Result<Storm> {
-    let mut victim = greet(NEIGHBOUR, siege.target(), CODEC)?;
+fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
+    let mut victim = greet(NEIGHBOUR, ctx.target(), CODEC)?;
     victim.sign_up(VICTIM)?;
-    let mut client = siege.attacker(CODEC, "typist")?;
+    let mut client = ctx.attacker(CODEC, "typist")?;
     let conversation = client.open(VICTIM)?;
     // After a sync the node pushes all events to the victim.
     victim.ask(Request::Sync(Sync::default()), |reply| match reply {
         Reply::Changes(_) => Ok(()),
-        other => anyhow::bail!("to the sync: {other:?}"),
+        other => anyhow::bail!("unexpected reply to the sync: {other:?}"),
     })?;
     let (victim, ..) = victim.into_stream();
     set_socket_recv_buffer_size(&victim, WINDOW_BYTES)?;
-    Ok(Box::new(move |siege| {
+    Ok(Box::new(move |ctx| {
         thread::scope(|scope| {
-            scope.spawn(|| listen_slowly(siege, victim));
-            flood(siege, client, CODEC, OPEN, &mut |number, say| {
+            scope.spawn(|| listen_slowly(ctx, victim));
+            flood(ctx, client, CODEC, OPEN, &mut |number, say| {
                 say(Request::Typing(Typing { conversation, on: number.is_multiple_of(2) }));
             })
             .to_string()
@@ -59,16 +59,16 @@ fn prepare(siege: &Siege<'_>) -> Result<Storm> {
     }))
 }
 
-fn listen_slowly(siege: &Siege<'_>, mut stream: TcpStream) {
-    let (bytes, pause) = LINE;
+fn listen_slowly(ctx: &AttackContext<'_>, mut stream: TcpStream) {
+    let (bytes, pause) = READ_RATE;
     let mut chunk = vec![0; bytes];
     let listens = stream.set_read_timeout(Some(pause)).is_ok();
-    while listens && !siege.is_over() {
-        siege.pause(pause);
+    while listens && !ctx.is_over() {
+        ctx.pause(pause);
         match read_some(&mut stream.by_ref(), &mut chunk) {
-            Ok(0) => return siege.harm("the slow listener was cut off"),
+            Ok(0) => return ctx.harm("the slow listener was cut off"),
             Err(error) if error.kind() != std::io::ErrorKind::WouldBlock => {
-                return siege.harm(&format!("the slow listener was cut off: {error}"));
+                return ctx.harm(&format!("the slow listener was cut off: {error}"));
             }
             _ => {}
         }

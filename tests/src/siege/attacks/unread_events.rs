@@ -1,4 +1,4 @@
-//! An attack with gRPC streams of events that are never read, while long messages arrive.
+//! Slow-reader attack: gRPC event streams that are never read, while long messages arrive.
 
 use std::time::Duration;
 
@@ -11,8 +11,8 @@ use wire::codec::Codec;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
 use super::unread_replies::write_long;
-use super::{Attack, Storm};
-use crate::siege::attack::Siege;
+use super::{Attack, AttackFn};
+use crate::siege::attack::AttackContext;
 use crate::siege::clients::{self, ATTACKER};
 
 pub(super) const ATTACK: Attack = Attack {
@@ -28,37 +28,43 @@ const STREAMS: usize = 100;
 
 const NAME: &str = "sleeper";
 
-/// Pause between two long messages.
-const PAUSE: Duration = Duration::from_millis(100);
+/// Interval between two long messages.
+const INTERVAL: Duration = Duration::from_millis(100);
 
-fn prepare(siege: &Siege<'_>) -> Result<Storm> {
-    let mut client = siege.attacker(Codec::Samira2, NAME)?;
+fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
+    let mut client = ctx.attacker(Codec::Samira2, NAME)?;
     let conversation = client.open(NAME)?;
     // Each stream begins with these.
     write_long(&mut client, conversation)?;
     let runtime = crate::runtime();
     let (writer, token, channels) = runtime.block_on(async {
-        let (writer, token) = clients::log_in(ATTACKER, siege.target(), NAME).await?;
-        anyhow::Ok((writer, token, clients::narrow(ATTACKER, siege.target(), CONNECTIONS, 1).await?))
+        let (writer, token) = clients::log_in(ATTACKER, ctx.target(), NAME).await?;
+        anyhow::Ok((writer, token, clients::narrow(ATTACKER, ctx.target(), CONNECTIONS, 1).await?))
     })?;
-    Ok(Box::new(move |siege| runtime.block_on(storm(siege, writer, &token, &channels, conversation))))
+    Ok(Box::new(move |ctx| runtime.block_on(run_attack(ctx, writer, &token, &channels, conversation))))
 }
 
-async fn storm(siege: &Siege<'_>, writer: Channel, token: &str, channels: &[Channel], conversation: u64) -> String {
+async fn run_attack(
+    ctx: &AttackContext<'_>,
+    writer: Channel,
+    token: &str,
+    channels: &[Channel],
+    conversation: u64,
+) -> String {
     let mut streams = JoinSet::new();
-    for place in 0..CONNECTIONS * STREAMS {
-        let mut client = ChatClient::new(channels[place % CONNECTIONS].clone());
+    for index in 0..CONNECTIONS * STREAMS {
+        let mut client = ChatClient::new(channels[index % CONNECTIONS].clone());
         let request = crate::grpc::with(token, EventsRequest::default());
         streams.spawn(async move { client.events(request).await });
     }
     let mut writer = ChatClient::new(writer);
     let mut written = 0;
-    while !siege.is_over() {
+    while !ctx.is_over() {
         let text = "x".repeat(MESSAGE_TEXT_BYTES_MAX);
         let send = SendRequest { conversation, text, seq: written + 1, ..Default::default() };
         // A node that refuses defends itself, and the message is sent again.
         written += u64::from(writer.send(crate::grpc::with(token, send)).await.is_ok());
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(INTERVAL).await;
     }
     // An open stream stays in the set until it is dropped here.
     let (mut open, mut refused) = (Vec::new(), 0);

@@ -1,4 +1,4 @@
-//! An attack with replies that are never read. Some kilobytes of requests ask for gigabytes.
+//! Slow-reader attack on backpressure: a few kilobytes of requests ask for gigabytes of replies, which are never read.
 
 use std::io::Write;
 use std::net::TcpStream;
@@ -9,9 +9,9 @@ use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX};
 use wire::v2::request::{History, Send};
 use wire::v2::{FromClient, Reply, Request};
 
-use super::{Attack, Storm};
-use crate::siege::attack::Siege;
-use crate::siege::bounds::LOOK;
+use super::{Attack, AttackFn};
+use crate::siege::attack::AttackContext;
+use crate::siege::bounds::POLL_INTERVAL;
 
 pub(super) const ATTACK: Attack = Attack {
     name: "unread-replies",
@@ -32,18 +32,18 @@ const CONNECTIONS_PER_ACCOUNT: usize = 25;
 /// Long messages in a conversation, more than one reply holds.
 pub(super) const MESSAGES: u64 = 4;
 
-fn prepare(siege: &Siege<'_>) -> Result<Storm> {
+fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     let mut connections = Vec::new();
-    for place in 0..CONNECTIONS {
-        let codec = [Codec::Samira2, Codec::Json2][place % 2];
-        let name = format!("hoarder{}", place / CONNECTIONS_PER_ACCOUNT);
-        let mut client = siege.attacker_at(place, codec, &name)?;
+    for index in 0..CONNECTIONS {
+        let codec = [Codec::Samira2, Codec::Json2][index % 2];
+        let name = format!("hoarder{}", index / CONNECTIONS_PER_ACCOUNT);
+        let mut client = ctx.attacker_at(index, codec, &name)?;
         let conversation = client.open(&name)?;
-        if place % CONNECTIONS_PER_ACCOUNT == 0 {
+        if index % CONNECTIONS_PER_ACCOUNT == 0 {
             write_long(&mut client, conversation)?;
         }
         let (stream, next_id, _) = client.into_stream();
-        stream.set_write_timeout(Some(LOOK))?;
+        stream.set_write_timeout(Some(POLL_INTERVAL))?;
         let mut requests = Vec::new();
         for id in next_id..next_id + REQUESTS {
             let history = History { conversation, limit: MESSAGES, ..History::default() };
@@ -52,7 +52,7 @@ fn prepare(siege: &Siege<'_>) -> Result<Storm> {
         }
         connections.push((stream, requests));
     }
-    Ok(Box::new(|siege| storm(siege, connections)))
+    Ok(Box::new(|ctx| run_attack(ctx, connections)))
 }
 
 /// Writes messages of the greatest length, in which JSON escapes every character.
@@ -62,13 +62,13 @@ pub(super) fn write_long(client: &mut crate::v2_client::Client, conversation: u6
         let send = Send { conversation, text: &text, seq: client.take_seq(), ..Send::default() };
         client.ask(Request::Send(send), |reply| match reply {
             Reply::Sent(_) => Ok(()),
-            other => anyhow::bail!("to a long message: {other:?}"),
+            other => anyhow::bail!("unexpected reply to a long message: {other:?}"),
         })?;
     }
     Ok(())
 }
 
-fn storm(siege: &Siege<'_>, mut connections: Vec<(TcpStream, Vec<u8>)>) -> String {
+fn run_attack(ctx: &AttackContext<'_>, mut connections: Vec<(TcpStream, Vec<u8>)>) -> String {
     let mut taken = 0;
     for (stream, requests) in &mut connections {
         // A node that stops reading, or has ended the connection, has defended itself.
@@ -76,6 +76,6 @@ fn storm(siege: &Siege<'_>, mut connections: Vec<(TcpStream, Vec<u8>)>) -> Strin
             taken += count;
         }
     }
-    siege.wait();
+    ctx.wait();
     format!("{taken} bytes of requests were taken")
 }

@@ -1,12 +1,12 @@
-//! The macro that defines a function of the C library, and what most of them need.
+//! The macro that interposes a libc function, and helpers that most of them need.
 
 use std::ffi::c_void;
 use std::{ptr, slice};
 
 use crate::kernel::FIRST_DESCRIPTOR;
 
-/// Defines functions of the C library. The body answers a simulated thread, if the condition after `if` holds too. All
-/// other calls go to the real function. An error of the body goes into `errno`.
+/// Interposes libc functions. The body handles calls from simulated threads, if the condition after `if` also holds.
+/// All other calls go to the real function. An error from the body is stored in `errno`.
 macro_rules! calls {
     ($(fn $name:ident($($argument:ident: $type:ty),*) -> $result:ty $(, if $condition:expr)? => $body:expr;)+) => {$(
         #[unsafe(no_mangle)]
@@ -31,7 +31,7 @@ macro_rules! calls {
 }
 pub(super) use calls;
 
-/// A result of C, with the value that makes its caller look at `errno`.
+/// A C return type, with the value that tells the caller to check `errno`.
 pub(super) trait Returned {
     const FAILURE: Self;
 }

@@ -28,11 +28,11 @@ calls! {
     fn fcntl64(fd: i32, command: i32, argument: usize) -> i32, if is_ours(fd) => with(|kernel| {
         match (command, kernel.object(fd)?) {
             (libc::F_DUPFD_CLOEXEC, object) => return Ok(kernel.open(object)),
-            (libc::F_GETFL, Object::Socket(id)) if kernel.network.sockets[id].patience == Some(Duration::ZERO) => {
+            (libc::F_GETFL, Object::Socket(id)) if kernel.network.sockets[id].timeout == Some(Duration::ZERO) => {
                 return Ok(libc::O_NONBLOCK);
             }
             (libc::F_SETFL, Object::Socket(id)) => {
-                kernel.network.sockets[id].patience = (argument as i32 & libc::O_NONBLOCK != 0).then_some(Duration::ZERO);
+                kernel.network.sockets[id].timeout = (argument as i32 & libc::O_NONBLOCK != 0).then_some(Duration::ZERO);
             }
             // Every lock is granted. Two processes must not use one database at the same time.
             (libc::F_GETLK, _) => (*(argument as *mut libc::flock)).l_type = libc::F_UNLCK as i16,
@@ -45,7 +45,7 @@ calls! {
         _ => Err(libc::ENOTTY),
     };
 
-    fn eventfd(count: u32, flags: i32) -> i32 => with(|kernel| Ok(kernel.open(Object::Bell(kernel.opened))));
+    fn eventfd(count: u32, flags: i32) -> i32 => with(|kernel| Ok(kernel.open(Object::EventFd(kernel.opened))));
     fn epoll_create1(flags: i32) -> i32 => with(|kernel| {
         kernel.pollers.push(Vec::new());
         Ok(kernel.open(Object::Poller(kernel.pollers.len() - 1)))
@@ -98,22 +98,22 @@ fn timeout(milliseconds: i32) -> Option<Duration> {
 
 unsafe fn write_bytes(fd: i32, bytes: &[u8]) -> Outcome<usize> {
     if is_output(fd) {
-        // No preemption here: all processes share std's lock of the output, and a killed one would keep it.
+        // No preemption here: all processes share std's output lock, and a killed one would keep it.
         with(|kernel| kernel.print(&String::from_utf8_lossy(bytes)));
         return Ok(bytes.len());
     }
     allow_preemption();
     match with(|kernel| kernel.object(fd))? {
         Object::Socket(_) => Ok(send(fd, bytes.as_ptr().cast(), bytes.len(), 0)),
-        bell @ Object::Bell(_) => {
-            with(|kernel| kernel.signal_edge(bell));
+        event_fd @ Object::EventFd(_) => {
+            with(|kernel| kernel.signal_edge(event_fd));
             Ok(bytes.len())
         }
         _ => in_sequence(fd, |kernel, inode, offset| kernel.disk().write(inode, offset, bytes)),
     }
 }
 
-/// Calls `transfer` with the inode and the offset of a file, and moves the offset by its result.
+/// Calls `transfer` with the inode and the offset of a file, and advances the offset by its result.
 fn in_sequence(fd: i32, transfer: impl FnOnce(&mut Kernel, usize, usize) -> Outcome<usize>) -> Outcome<usize> {
     with(|kernel| {
         let &mut OpenFile { inode, offset, .. } = kernel.file(fd)?;

@@ -29,7 +29,7 @@ calls! {
     fn open(name: Name, flags: i32, mode: u32) -> i32 => Ok(openat64(AT_FDCWD, name, flags, mode));
     fn open64(name: Name, flags: i32, mode: u32) -> i32 => Ok(openat64(AT_FDCWD, name, flags, mode));
     fn openat64(directory: i32, name: Name, flags: i32, mode: u32) -> i32 => with(|kernel| {
-        let (path, now, has) = (path(kernel, directory, name)?, kernel.agenda.now, |flag| flags & flag != 0);
+        let (path, now, has) = (path(kernel, directory, name)?, kernel.events.now, |flag| flags & flag != 0);
         let disk = kernel.disk();
         let inode = match disk.find(&path) {
             Ok(_) if has(libc::O_EXCL) => Err(EEXIST),
@@ -48,7 +48,7 @@ calls! {
     fn pread64(fd: i32, buffer: *mut c_void, count: usize, offset: usize) -> usize, if is_ours(fd) =>
         of_file(fd, |kernel, inode| Ok(kernel.disk().read(inode, offset, output(buffer, count))));
     fn pwrite64(fd: i32, bytes: *const c_void, count: usize, offset: usize) -> usize, if is_ours(fd) => {
-        // SQLite lets its shared memory grow by single bytes, and holds a mutex meanwhile.
+        // SQLite grows its shared memory with single-byte writes, while holding a mutex.
         if count > 1 {
             allow_preemption();
         }
@@ -67,17 +67,17 @@ calls! {
         of_file(fd, |kernel, inode| kernel.disk().resize(inode, length).map(|()| 0));
     fn fdatasync(fd: i32) -> i32, if is_ours(fd) => Ok(fsync(fd));
     fn fsync(fd: i32) -> i32, if is_ours(fd) => {
-        let DiskHealth { flush_min, flush, .. } = with(|kernel| kernel.disk().health);
-        sleep(flush_min + with(|kernel| kernel.agenda.up_to(flush.saturating_sub(flush_min))));
+        let DiskHealth { fsync_min, fsync_max, .. } = with(|kernel| kernel.disk().health);
+        sleep(fsync_min + with(|kernel| kernel.events.up_to(fsync_max.saturating_sub(fsync_min))));
         let (observer, path) = of_file(fd, |kernel, inode| {
-            kernel.disk().flush(inode)?;
-            Ok((kernel.flushed.clone(), kernel.file(fd)?.path.clone()))
+            kernel.disk().fsync(inode)?;
+            Ok((kernel.fsynced.clone(), kernel.file(fd)?.path.clone()))
         })?;
         observer(&path);
         Ok(0)
     };
     fn flock(fd: i32, operation: i32) -> i32, if is_ours(fd) => Ok(0);
-    // Only SQLite maps a file: the index of a write-ahead log, which the first connection of a process makes anew.
+    // Only SQLite maps a file: the WAL index, which the first connection of a process rebuilds.
     fn mmap64(at: *mut c_void, count: usize, access: i32, flags: i32, fd: i32, offset: i64) -> *mut c_void, if is_ours(fd) =>
         Ok(mmap64(at, count, access, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS, -1, 0));
 
@@ -86,7 +86,7 @@ calls! {
     fn fstat64(fd: i32, found: *mut libc::stat64) -> i32, if is_ours(fd) =>
         of_file(fd, |kernel, inode| describe(kernel, inode, found));
     fn statx(directory: i32, name: Name, flags: i32, wanted: u32, found: *mut libc::statx) -> i32 => with(|kernel| {
-        // With a null pointer std finds out whether the call exists.
+        // std passes a null pointer to probe whether the call exists.
         let inode = match *name.as_ref().ok_or(libc::EFAULT)? {
             0 => kernel.file(directory)?.inode,
             _ => path(kernel, directory, name).and_then(|path| kernel.disk().find(&path))?,
@@ -95,12 +95,12 @@ calls! {
         let (found, file) = (&mut *found, &kernel.disk().inodes[inode]);
         (found.stx_mask, found.stx_nlink, found.stx_uid) = (libc::STATX_ALL, 1, libc::geteuid());
         (found.stx_ino, found.stx_mode, found.stx_size) = (inode as u64, file.mode as u16, file.bytes.len() as u64);
-        (found.stx_btime.tv_sec, found.stx_btime.tv_nsec) = (file.born.as_secs() as i64, file.born.subsec_nanos());
+        (found.stx_btime.tv_sec, found.stx_btime.tv_nsec) = (file.created.as_secs() as i64, file.created.subsec_nanos());
         Ok(0)
     });
     fn statvfs64(name: Name, found: *mut libc::statvfs64) -> i32 => of_name(name, |kernel, _| {
         found.write(zeroed());
-        ((*found).f_frsize, (*found).f_blocks) = (1, 2 * DiskHealth::SOUND.free_bytes);
+        ((*found).f_frsize, (*found).f_blocks) = (1, 2 * DiskHealth::HEALTHY.free_bytes);
         (*found).f_bavail = kernel.disk().health.free_bytes;
         Ok(0)
     });
@@ -114,7 +114,7 @@ calls! {
     fn fchown(fd: i32, user: u32, group: u32) -> i32, if is_ours(fd) => Ok(0);
 
     fn mkdir(name: Name, mode: u32) -> i32 => with(|kernel| {
-        let (path, now) = (path(kernel, AT_FDCWD, name)?, kernel.agenda.now);
+        let (path, now) = (path(kernel, AT_FDCWD, name)?, kernel.events.now);
         kernel.disk().create(&path, S_IFDIR | mode & PERMITTED, now).map(|_| 0)
     });
     fn rename(from: Name, to: Name) -> i32 => {
@@ -173,8 +173,8 @@ unsafe fn of_name<T>(name: Name, call: impl FnOnce(&mut Kernel, usize) -> Outcom
 unsafe fn describe(kernel: &mut Kernel, inode: usize, found: *mut libc::stat64) -> Outcome<i32> {
     found.write(zeroed());
     let found = &mut *found;
-    // SQLite keeps its locks in a static table, by device and inode. Those of a killed process must not bind the next.
-    found.st_dev = kernel.program() as u64;
+    // SQLite keeps its locks in a static table, by device and inode. A killed process's locks must not block the next.
+    found.st_dev = kernel.process() as u64;
     let file = &kernel.disk().inodes[inode];
     (found.st_ino, found.st_mode, found.st_size) = (inode as u64, file.mode, file.bytes.len() as i64);
     (found.st_nlink, found.st_uid, found.st_blksize) = (1, libc::geteuid(), BLOCK_BYTES as _);

@@ -1,12 +1,12 @@
-//! The functions of the C library that a simulated thread must not reach. The linker prefers these to the library's.
+//! Replacements for the libc functions that a simulated thread must not reach. The linker prefers these to libc's.
 //!
-//! They do what std, mio, quinn and SQLite need of them, and their manual pages are their documentation.
+//! They implement what std, mio, quinn and SQLite need. See their manual pages for documentation.
 //!
 //! # Safety
-//! Each trusts its pointers as far as the manual page obliges the caller. Functions with a variable number of arguments
-//! are defined with a fixed one. On Linux for x86-64 and AArch64, integers are passed in the same way to both.
+//! Each trusts its pointers as far as the manual page requires of the caller. Variadic functions are defined with a
+//! fixed number of arguments. On Linux for x86-64 and AArch64, integers are passed the same way to both.
 
-#![expect(unsafe_code, unsafe_op_in_unsafe_fn, reason = "these are functions of C, with one contract for all")]
+#![expect(unsafe_code, unsafe_op_in_unsafe_fn, reason = "these are C functions that share one safety contract")]
 
 mod define;
 mod descriptors;

@@ -1,4 +1,4 @@
-//! Sockets of IPv4 and of one machine. There is no IPv6, no name server and no list of interfaces.
+//! IPv4 and Unix domain sockets. There is no IPv6, no DNS and no interface list.
 
 use std::mem::zeroed;
 use std::net::SocketAddrV4;
@@ -28,7 +28,7 @@ calls! {
     });
     fn bind(fd: i32, address: Address, size: u32) -> i32, if is_ours(fd) => with(|kernel| {
         if let Some(name) = unix_name(address) {
-            let (path, now) = (path(kernel, libc::AT_FDCWD, name)?, kernel.agenda.now);
+            let (path, now) = (path(kernel, libc::AT_FDCWD, name)?, kernel.events.now);
             kernel.disk().create(&path, libc::S_IFSOCK | 0o755, now)?;
         }
         let (id, port) = (kernel.socket(fd)?, read_address(kernel, address)?.port());
@@ -39,7 +39,7 @@ calls! {
         Ok(0)
     });
     fn accept4(fd: i32, address: Address, size: *mut u32, flags: i32) -> i32, if is_ours(fd) => {
-        let id = of_socket(fd, |listener| listener.arrivals.pop_front().ok_or(EAGAIN))?;
+        let id = of_socket(fd, |listener| listener.accept_queue.pop_front().ok_or(EAGAIN))?;
         with(|kernel| {
             let Socket { protocol, remote, .. } = kernel.network.sockets[id];
             write_address(protocol, remote, address, size)?;
@@ -48,7 +48,7 @@ calls! {
     };
     fn connect(fd: i32, address: Address, size: u32) -> i32, if is_ours(fd) => {
         let (id, remote) = (with(|kernel| kernel.socket(fd))?, with(|kernel| read_address(kernel, address))?);
-        with(|kernel| kernel.network.connect(&mut kernel.agenda, id, remote));
+        with(|kernel| kernel.network.connect(&mut kernel.events, id, remote));
         let connected = of_socket(fd, |socket| match socket.phase {
             Phase::Connecting => Err(EAGAIN),
             Phase::Failed(error) => Err(error),
@@ -59,13 +59,13 @@ calls! {
     fn shutdown(fd: i32, sides: i32) -> i32, if is_ours(fd) => with(|kernel| {
         let id = kernel.socket(fd)?;
         if sides != libc::SHUT_RD {
-            kernel.network.finish(&mut kernel.agenda, id);
+            kernel.network.finish(&mut kernel.events, id);
         }
         Ok(0)
     });
 
     fn send(fd: i32, bytes: *const c_void, count: usize, flags: i32) -> usize, if is_ours(fd) =>
-        with(|kernel| kernel.socket(fd).and_then(|id| kernel.network.send(&mut kernel.agenda, id, input(bytes, count))));
+        with(|kernel| kernel.socket(fd).and_then(|id| kernel.network.send(&mut kernel.events, id, input(bytes, count))));
     fn recv(fd: i32, buffer: *mut c_void, count: usize, flags: i32) -> usize, if is_ours(fd) =>
         of_socket(fd, |socket| socket.receive(output(buffer, count), flags & libc::MSG_PEEK != 0));
     fn sendto(fd: i32, bytes: *const c_void, count: usize, flags: i32, to: Address, size: u32) -> usize, if is_ours(fd) =>
@@ -94,7 +94,7 @@ calls! {
         (SOL_SOCKET, libc::SO_RCVTIMEO) => of_socket(fd, |socket| {
             let time = *value.cast::<libc::timeval>();
             let time = Duration::new(time.tv_sec as u64, time.tv_usec as u32 * 1000);
-            socket.patience = (!time.is_zero()).then_some(time);
+            socket.timeout = (!time.is_zero()).then_some(time);
             Ok(0)
         }),
         _ => Ok(0),
@@ -112,14 +112,14 @@ calls! {
 }
 
 fn hand_out(kernel: &mut Kernel, id: usize, flags: i32) -> i32 {
-    kernel.network.sockets[id].patience = (flags & libc::SOCK_NONBLOCK != 0).then_some(Duration::ZERO);
+    kernel.network.sockets[id].timeout = (flags & libc::SOCK_NONBLOCK != 0).then_some(Duration::ZERO);
     kernel.open(Object::Socket(id))
 }
 
 /// Calls `call` until its result is not `EAGAIN`, for as long as the socket blocks.
 fn of_socket<T>(fd: i32, mut call: impl FnMut(&mut Socket) -> Outcome<T>) -> Outcome<T> {
-    let (id, patience) = with(|kernel| kernel.socket(fd).map(|id| (id, kernel.network.sockets[id].patience)))?;
-    retry(Awaited::Socket(id), patience, |kernel| call(&mut kernel.network.sockets[id]))
+    let (id, timeout) = with(|kernel| kernel.socket(fd).map(|id| (id, kernel.network.sockets[id].timeout)))?;
+    retry(Awaited::Socket(id), timeout, |kernel| call(&mut kernel.network.sockets[id]))
 }
 
 unsafe fn send_to(fd: i32, bytes: Vec<u8>, to: Address) -> Outcome<usize> {
@@ -127,10 +127,10 @@ unsafe fn send_to(fd: i32, bytes: Vec<u8>, to: Address) -> Outcome<usize> {
     with(|kernel| {
         let (id, count) = (kernel.socket(fd)?, bytes.len());
         if to.is_null() {
-            return kernel.network.send(&mut kernel.agenda, id, &bytes);
+            return kernel.network.send(&mut kernel.events, id, &bytes);
         }
         let to = read_address(kernel, to)?;
-        kernel.network.send_datagram(&mut kernel.agenda, id, to, bytes);
+        kernel.network.send_datagram(&mut kernel.events, id, to, bytes);
         Ok(count)
     })
 }
@@ -163,12 +163,12 @@ unsafe fn write_address(protocol: Protocol, address: SocketAddrV4, to: Address, 
         return Ok(0);
     }
     let mut written = sockaddr_in { sin_family: AF_UNIX as u16, ..zeroed() };
-    let room = *size;
+    let capacity = *size;
     *size = size_of::<libc::sa_family_t>() as u32;
     if protocol != Protocol::Unix {
         (written.sin_family, written.sin_port) = (AF_INET as u16, address.port().to_be());
         (written.sin_addr.s_addr, *size) = (address.ip().to_bits().to_be(), size_of::<sockaddr_in>() as u32);
     }
-    to.cast::<u8>().copy_from((&raw const written).cast(), room.min(*size) as usize);
+    to.cast::<u8>().copy_from((&raw const written).cast(), capacity.min(*size) as usize);
     Ok(0)
 }

@@ -8,24 +8,24 @@ use super::define::{calls, output};
 use crate::agenda::{Awaited, Outcome};
 use crate::running::{self, deadline, retry, wait, with};
 
-/// Reading of the monotonic clocks at the beginning. Programs subtract from it.
+/// Initial value of the monotonic clocks. It is large because programs subtract from it.
 const UPTIME: Duration = Duration::from_secs(1_000_000);
 
 type Start = extern "C" fn(*mut c_void) -> *mut c_void;
 
 calls! {
     fn pthread_create(thread: *mut usize, attributes: *const c_void, start: Start, argument: *mut c_void) -> i32 => {
-        *thread = with(|kernel| kernel.spawn(kernel.program(), Box::new(move || _ = start(argument))));
+        *thread = with(|kernel| kernel.spawn(kernel.process(), Box::new(move || _ = start(argument))));
         Ok(0)
     };
     fn pthread_join(thread: usize, result: *mut c_void) -> i32 =>
         retry(Awaited::EndOfThread(thread), None, |kernel| kernel.threads[thread].has_ended.then_some(0).ok_or(EAGAIN));
     fn pthread_detach(thread: usize) -> i32 => Ok(0);
     fn pthread_setname_np(thread: usize, name: *const c_char) -> i32 => Ok(0);
-    // The answer would be about the stack of the lender.
+    // The real function would describe the stack of the lender thread.
     fn pthread_getattr_np(thread: usize, attributes: *mut c_void) -> i32 => Ok(ENOSYS);
     fn nice(by: i32) -> i32 => Ok(0);
-    // One number for all: SQLite would otherwise take each switch of processes for a fork.
+    // All processes share one pid. Otherwise SQLite would mistake each process switch for a fork.
     fn getpid() -> i32 => Ok(1);
     fn sched_getaffinity(process: i32, size: usize, set: *mut c_void) -> i32 => {
         let set = output(set, size);
@@ -40,7 +40,7 @@ calls! {
         _ => Err(ENOSYS),
     };
     fn getrandom(buffer: *mut c_void, count: usize, flags: u32) -> usize => {
-        with(|kernel| kernel.agenda.rng.fill(output(buffer, count)));
+        with(|kernel| kernel.events.rng.fill(output(buffer, count)));
         Ok(count)
     };
 
@@ -65,9 +65,9 @@ calls! {
     };
 }
 
-/// Reading takes no time, so a run stays the same when more of it is logged.
+/// Reading the clock takes no virtual time, so extra logging does not change a run.
 fn read_clock(clock: i32) -> Duration {
-    with(|kernel| if clock == libc::CLOCK_REALTIME { kernel.time_of_day() } else { UPTIME + kernel.agenda.now })
+    with(|kernel| if clock == libc::CLOCK_REALTIME { kernel.time_of_day() } else { UPTIME + kernel.events.now })
 }
 
 fn duration(time: &timespec) -> Duration {
@@ -81,7 +81,7 @@ fn sleep(time: Duration) -> Outcome<i32> {
 
 unsafe fn futex(address: usize, operation: i32, value: u32, time: *const timespec) -> Outcome<usize> {
     let deadline = match operation & libc::FUTEX_CMD_MASK {
-        libc::FUTEX_WAKE => return Ok(with(|kernel| kernel.agenda.wake(Awaited::Futex(address), value as usize))),
+        libc::FUTEX_WAKE => return Ok(with(|kernel| kernel.events.wake(Awaited::Futex(address), value as usize))),
         libc::FUTEX_WAIT => deadline(time.as_ref().map(duration)),
         libc::FUTEX_WAIT_BITSET => time.as_ref().map(|time| duration(time).saturating_sub(UPTIME)),
         _ => return Err(ENOSYS),

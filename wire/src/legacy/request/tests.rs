@@ -87,7 +87,7 @@ fn every_action_is_read_and_written_in_its_key_order() {
 }
 
 #[test]
-fn what_is_no_action_is_unknown() {
+fn invalid_action_decodes_as_unknown() {
     for json in [
         "{}",
         r#"{"action": null}"#,
@@ -102,7 +102,7 @@ fn what_is_no_action_is_unknown() {
 }
 
 #[test]
-fn key_order_repetition_and_strangers_do_not_matter() {
+fn key_order_duplicates_and_unknown_keys_are_tolerated() {
     check(
         r#"{"password": "x", "extra": {"x": [1, 2.5, null, "s"]}, "username": "u", "password": "p", "action": "login"}"#,
         &Request::Login { username: "u".into(), password: "p".into() },
@@ -122,7 +122,7 @@ fn missing_null_wrong_and_empty_are_distinguished() {
 }
 
 #[test]
-fn numbers_serve_as_text_the_way_python_shows_them() {
+fn numbers_convert_to_text_as_in_python() {
     for (json, text) in [
         ("123", "123"),
         ("-1", "-1"),
@@ -186,7 +186,7 @@ fn lists_are_bounded() {
 }
 
 #[test]
-fn wrong_items_make_a_wrong_list() {
+fn list_with_a_mistyped_item_is_wrong() {
     for list in ["[\"0\"]", "[null]", "[1, [2], 3]", "[1.5]", "7", "\"7\"", "{}"] {
         let mut bytes = ["{\"action\": \"delete_messages\", \"message_indices\": ", list, "}"].concat().into_bytes();
         let request = Codec::Json.decode_request(&mut bytes).expect("well-formed");
@@ -200,7 +200,7 @@ fn wrong_items_make_a_wrong_list() {
 }
 
 #[test]
-fn a_hello_needs_a_client_id_that_counts() {
+fn hello_needs_a_truthy_client_id() {
     for (json, client_id) in [
         (r#"{"client_id": "c1", "message": "connection_request"}"#, Some("c1")),
         (r#"{"client_id": 77, "message": "x"}"#, Some("77")),
@@ -222,7 +222,7 @@ fn a_hello_needs_a_client_id_that_counts() {
 }
 
 #[test]
-fn nothing_private_is_in_the_debug_form() {
+fn debug_output_redacts_secrets() {
     let request = Request::Login { username: "u".into(), password: "secret".into() };
     assert_eq!(std::format!("{request:?}"), "Request(\"login\")");
     assert_eq!(std::format!("{:?}", Text::from("secret")), "Text(6 bytes)");

@@ -1,4 +1,4 @@
-//! The reader of values. Its first fault is kept and empties the input, so that no caller needs a path for errors.
+//! The reader of values. Its first error is kept and empties the input, so that no caller needs a path for errors.
 //!
 //! The short paths are always inlined on machines with an operating system. Elsewhere flash is scarcer than time.
 
@@ -13,7 +13,7 @@ pub(super) type Spelling = fn(&str) -> Option<u8>;
 /// Index that stands for every key outside the table.
 const NO_INDEX: u8 = u8::MAX;
 
-/// Fault of a message, without the texts that a [`DecodeError`] would bring into flash.
+/// Compact decoding error, without the texts that a [`DecodeError`] would bring into flash.
 #[derive(Debug, Clone, Copy)]
 enum Fault {
     Truncated,
@@ -29,14 +29,14 @@ enum Fault {
     SecondMessage,
 }
 
-/// Unread bytes of a message. After a fault every read returns a default, and every loop ends.
+/// Unread bytes of a message. After an error every read returns a default, and every loop ends.
 #[derive(Debug, Clone)]
 pub struct Input<'a> {
     pub(super) rest: &'a [u8],
     pub(super) spelling: Spelling,
     /// Number of containers around the next byte, the message included.
     depth: usize,
-    /// First fault, with the number of bytes from its place to the end of the message.
+    /// First error, with the number of bytes from its place to the end of the message.
     fault: Option<(usize, Fault)>,
 }
 
@@ -62,7 +62,7 @@ impl<'a> Input<'a> {
     }
 
     #[inline]
-    pub(crate) const fn is_sound(&self) -> bool {
+    pub(crate) const fn is_ok(&self) -> bool {
         self.fault.is_none()
     }
 
@@ -72,7 +72,7 @@ impl<'a> Input<'a> {
         self.rest.len()
     }
 
-    /// The first fault as an error of a message of `len` bytes.
+    /// The first error as a `DecodeError` for a message of `len` bytes.
     #[inline]
     pub(super) fn error(&self, len: usize) -> Option<DecodeError> {
         let (from_end, fault) = self.fault?;
@@ -281,7 +281,7 @@ impl<'a> Input<'a> {
     /// Counts off one item or pair. After the last one it leaves the container and returns false.
     #[cfg_attr(not(target_os = "none"), inline(always))]
     pub(super) fn another(&mut self, left: &mut usize) -> bool {
-        if *left == 0 || !self.is_sound() {
+        if *left == 0 || !self.is_ok() {
             self.depth -= 1;
             return false;
         }

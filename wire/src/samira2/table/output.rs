@@ -65,20 +65,20 @@ fn large_unsigned(out: &mut (impl Output + ?Sized), number: u64) {
 /// Writes into a slice. Bytes after its end are only counted, so an empty slice measures a value.
 #[derive(Debug)]
 pub struct SliceOutput<'a> {
-    room: &'a mut [u8],
+    dest: &'a mut [u8],
     position: usize,
 }
 
 impl<'a> SliceOutput<'a> {
     /// Begins to write at `position`.
-    pub const fn new(room: &'a mut [u8], position: usize) -> Self {
-        Self { room, position }
+    pub const fn new(dest: &'a mut [u8], position: usize) -> Self {
+        Self { dest, position }
     }
 
-    /// Position after the last byte; `None` if some bytes found no room.
+    /// Position after the last byte; `None` if some bytes did not fit.
     #[must_use]
     pub const fn end(&self) -> Option<usize> {
-        if self.position <= self.room.len() { Some(self.position) } else { None }
+        if self.position <= self.dest.len() { Some(self.position) } else { None }
     }
 
     /// Appends a frame. `pairs` writes the message twice, first to measure it: moving it would need `memmove`.
@@ -105,7 +105,7 @@ impl Output for SliceOutput<'_> {
     }
 
     fn set(&mut self, at: usize, byte: u8) {
-        if let Some(place) = self.room.get_mut(at) {
+        if let Some(place) = self.dest.get_mut(at) {
             *place = byte;
         }
     }

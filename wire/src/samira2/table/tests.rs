@@ -26,7 +26,7 @@ fn same_as_serde(bytes: &[u8]) {
 }
 
 #[test]
-fn a_list_of_any_length_stays_in_its_frame_and_is_checked_at_once() {
+fn in_frame_list_is_borrowed_and_validated_eagerly() {
     let messages: Vec<_> = (0..40).map(|number| Message { number, text: "é", ..Message::default() }).collect();
     let page = Page { messages: messages.as_slice().into(), more: true };
     let mut bytes = pairs(&page);
@@ -42,7 +42,7 @@ fn a_list_of_any_length_stays_in_its_frame_and_is_checked_at_once() {
 }
 
 #[test]
-fn faults_and_their_offsets_are_those_of_serde() {
+fn errors_and_offsets_match_serde() {
     let session =
         reply::Session { user: 5000, username: "al", token: Some(Token([1; 24])), stale: true, ..Default::default() };
     let bytes = pairs(&FromNode::Reply { re: u64::MAX, reply: Some(Reply::Session(session)) });
@@ -61,7 +61,7 @@ fn faults_and_their_offsets_are_those_of_serde() {
 }
 
 #[test]
-fn a_key_as_text_needs_the_names() {
+fn text_keys_need_the_name_table() {
     let bytes = [keys::INLINE + 4, b'm', b'o', b'r', b'e', tag::TRUE];
     assert!(read::<Page<'_>>(&bytes).unwrap().more);
     assert_eq!(read_indexed(&bytes), Some(Page::default()));

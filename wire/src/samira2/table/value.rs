@@ -41,7 +41,7 @@ pub trait Whole<'a> {
 /// left out of a dictionary if all its fields are. A field marked `always` is written even then.
 #[macro_export]
 macro_rules! fields {
-    ($name:ident $(<$life:lifetime>)? { $($field:ident $($always:ident)?,)* }) => {
+    ($name:ident $(<$lt:lifetime>)? { $($field:ident $($always:ident)?,)* }) => {
         // A struct without fields uses none of the variables.
         #[allow(unused_variables, unused_mut, unused_imports)]
         const _: () = {
@@ -51,9 +51,9 @@ macro_rules! fields {
             const KEYS: &[u8] = &[$(keys::of(stringify!($field)),)*];
             assert!(KEYS.len() < tag::COUNT_BASE as usize, "the count of pairs stands in the tag");
 
-            impl $(<$life>)? $name $(<$life>)? {
+            impl $(<$lt>)? $name $(<$lt>)? {
                 #[inline(always)]
-                fn read_fields(&mut self, mut pairs: Pairs, input: &mut $crate::fields!(@input $($life)?)) {
+                fn read_fields(&mut self, mut pairs: Pairs, input: &mut $crate::fields!(@input $($lt)?)) {
                     while let Some(place) = input.field(&mut pairs, KEYS) {
                         let mut places = 0..;
                         $(if places.next() == Some(place) {
@@ -64,7 +64,7 @@ macro_rules! fields {
                 }
             }
 
-            impl<'a> Value<'a> for $name $(<$life>)? {
+            impl<'a> Value<'a> for $name $(<$lt>)? {
                 #[cfg_attr(not(target_os = "none"), inline(always))]
                 fn read(&mut self, input: &mut Input<'a>) {
                     self.read_fields(input.dictionary(), input);
@@ -83,7 +83,7 @@ macro_rules! fields {
                 }
             }
 
-            impl<'a> Whole<'a> for $name $(<$life>)? {
+            impl<'a> Whole<'a> for $name $(<$lt>)? {
                 #[inline]
                 fn read_pairs(input: &mut Input<'a>) -> Self {
                     let mut whole = Self::default();
@@ -99,7 +99,7 @@ macro_rules! fields {
         };
     };
     (@input) => { Input<'_> };
-    (@input $life:lifetime) => { Input<$life> };
+    (@input $lt:lifetime) => { Input<$lt> };
     (@pair; $value:expr, $key:expr, $out:ident) => { $value.write_pair($key, $out) };
     (@pair always; $value:expr, $key:expr, $out:ident) => { Some($value).write_pair($key, $out) };
 }
@@ -115,26 +115,26 @@ pub fn read<'a, T: Whole<'a>>(bytes: &'a [u8]) -> Result<T, DecodeError> {
     input.error(bytes.len()).map_or(Ok(message), Err)
 }
 
-/// Reads a node's message without the names of keys and faults, which then stay out of flash. Keys that come as text
+/// Reads a node's message without the names of keys and errors, which then stay out of flash. Keys that come as text
 /// are skipped: a node has an index for every key that it sends. Returns `None` for a malformed message.
 #[must_use]
 pub fn read_indexed<'a, T: Whole<'a>>(bytes: &'a [u8]) -> Option<T> {
     let mut input = Input::indexed(bytes);
     let message = T::read_pairs(&mut input);
-    input.is_sound().then_some(message)
+    input.is_ok().then_some(message)
 }
 
-/// Writes the frame of `message` to the front of `room`, and returns the number of its bytes.
+/// Writes the frame of `message` to the front of `dest`, and returns the number of its bytes.
 ///
 /// # Errors
-/// [`EncodeError::BufferFull`] if `room` is too small.
-pub fn write_frame<'a>(message: &impl Whole<'a>, room: &mut [u8]) -> Result<usize, EncodeError> {
-    let mut out = SliceOutput::new(room, 0);
+/// [`EncodeError::BufferFull`] if `dest` is too small.
+pub fn write_frame<'a>(message: &impl Whole<'a>, dest: &mut [u8]) -> Result<usize, EncodeError> {
+    let mut out = SliceOutput::new(dest, 0);
     out.frame(&|out| _ = message.write_pairs(out));
     out.end().ok_or(EncodeError::BufferFull)
 }
 
-/// Appends the frame of `message`. A message of 128 bytes or more is moved once, to make room for its length.
+/// Appends the frame of `message`. A message of 128 bytes or more is moved once, to make space for its length.
 #[cfg(feature = "alloc")]
 pub fn append_frame<'a>(message: &impl Whole<'a>, out: &mut alloc::vec::Vec<u8>) {
     let start = out.len();

@@ -5,8 +5,8 @@ use crate::v2::reply;
 
 type Small = Client<3>;
 
-/// Silence that the node of these tests asks for.
-const SILENCE_MS: u64 = 30_000;
+/// Idle timeout that the node of these tests asks for.
+const IDLE_TIMEOUT_MS: u64 = 30_000;
 
 fn at(ms: u64) -> Millis {
     Millis::from_ms(ms)
@@ -21,7 +21,7 @@ fn refusal(code: Code) -> Reply<'static> {
 }
 
 fn welcome() -> Reply<'static> {
-    Reply::Welcome(Welcome { samira: PROTOCOL_VERSION, silence_ms: SILENCE_MS, pipeline: 8, ..Default::default() })
+    Reply::Welcome(Welcome { samira: PROTOCOL_VERSION, silence_ms: IDLE_TIMEOUT_MS, pipeline: 8, ..Default::default() })
 }
 
 fn session() -> Reply<'static> {
@@ -113,12 +113,12 @@ fn run_out(client: &mut Small) -> (Millis, Vec<u64>) {
     }
 }
 
-/// A person at the screen learns within ten seconds that the node does not answer. A login that queues may take longer.
+/// An interactive user learns within ten seconds that the node is unresponsive. A queued login may take longer.
 #[test]
-fn the_impatient_give_a_silent_node_up_sooner() {
-    const PATIENCE_MS: u64 = 8_000;
+fn shorter_idle_timeout_detects_a_dead_node_sooner() {
+    const SHORT_TIMEOUT_MS: u64 = 8_000;
     let impatient = |mut client: Small| {
-        client = client.patience(PATIENCE_MS);
+        client = client.idle_timeout(SHORT_TIMEOUT_MS);
         client.connected(at(0));
         let _ = client.poll_transmit(at(0));
         let hello = client.own.expect("the hello").id;
@@ -129,21 +129,21 @@ fn the_impatient_give_a_silent_node_up_sooner() {
     let login = entering.log_in(login(), at(0)).expect("the moment to log in");
     let mut ready = entering.clone();
     assert!(matches!(ready.handle_frame(reply(login.id, session()), at(0)), Received::LoggedIn(_)));
-    assert_eq!(run_out(&mut ready), (at(PATIENCE_MS), std::vec![PATIENCE_MS / 2]));
-    assert_eq!(ready.state(), State::Lost(Why::Silence));
-    assert_eq!(run_out(&mut entering.clone()), (at(PATIENCE_MS), std::vec![PATIENCE_MS / 2]));
-    // A login that waits in the node's queue is no silence either.
+    assert_eq!(run_out(&mut ready), (at(SHORT_TIMEOUT_MS), std::vec![SHORT_TIMEOUT_MS / 2]));
+    assert_eq!(ready.state(), State::Lost(DisconnectReason::IdleTimeout));
+    assert_eq!(run_out(&mut entering.clone()), (at(SHORT_TIMEOUT_MS), std::vec![SHORT_TIMEOUT_MS / 2]));
+    // A login that waits in the node's queue does not trigger the idle timeout either.
     for now in [4_000, 8_000, 12_000] {
         entering.handle_timeout(at(now));
         let ping = entering.poll_transmit(at(now)).expect("a ping");
         assert_eq!(entering.handle_frame(reply(ping.id, Reply::Done(Nothing {})), at(now)), Received::Nothing);
     }
     assert!(matches!(entering.handle_frame(reply(login.id, session()), at(12_000)), Received::LoggedIn(_)));
-    // A request that waits for a majority is no silence, as long as pings are answered.
+    // A request that waits for a quorum does not trigger the idle timeout, as long as pings are answered.
     let mut asking = impatient(Small::new("test/1"));
     let login = asking.log_in(Credentials::Resume(Resume::default()), at(0)).expect("the moment to log in");
     let _ = asking.handle_frame(reply(login.id, session()), at(0));
-    let asked = asking.request(33, at(0)).expect("room");
+    let asked = asking.request(33, at(0)).expect("there is capacity");
     for now in [4_000, 8_000] {
         asking.handle_timeout(at(now));
         let ping = asking.poll_transmit(at(now)).expect("a ping");
@@ -158,15 +158,15 @@ fn the_impatient_give_a_silent_node_up_sooner() {
 }
 
 #[test]
-fn a_node_that_never_answers_is_given_up() {
-    const HALF_MS: u64 = SILENCE_MS / 2;
+fn unresponsive_node_times_out() {
+    const HALF_MS: u64 = IDLE_TIMEOUT_MS / 2;
     for (mut client, pings, lost_ms, why) in [
-        (greeting(), &[][..], REPLY_TIMEOUT_MS, Why::NoReply),
-        // The ping would fail at 35 s, but the silence ends before that.
-        (greeted(), &[HALF_MS], SILENCE_MS, Why::Silence),
-        (entering(), &[HALF_MS], REPLY_TIMEOUT_MS, Why::NoReply),
-        (ready(), &[HALF_MS], SILENCE_MS, Why::Silence),
-        (asking(), &[HALF_MS], REPLY_TIMEOUT_MS, Why::NoReply),
+        (greeting(), &[][..], REPLY_TIMEOUT_MS, DisconnectReason::ReplyTimeout),
+        // The ping would time out at 35 s, but the idle timeout expires first.
+        (greeted(), &[HALF_MS], IDLE_TIMEOUT_MS, DisconnectReason::IdleTimeout),
+        (entering(), &[HALF_MS], REPLY_TIMEOUT_MS, DisconnectReason::ReplyTimeout),
+        (ready(), &[HALF_MS], IDLE_TIMEOUT_MS, DisconnectReason::IdleTimeout),
+        (asking(), &[HALF_MS], REPLY_TIMEOUT_MS, DisconnectReason::ReplyTimeout),
     ] {
         let (lost, pinged) = run_out(&mut client);
         assert_eq!((lost, client.state(), &*pinged), (at(lost_ms), State::Lost(why), pings));
@@ -175,7 +175,7 @@ fn a_node_that_never_answers_is_given_up() {
 }
 
 #[test]
-fn a_request_without_an_answer_is_a_dead_connection_whatever_else_is_received() {
+fn reply_timeout_applies_despite_other_traffic() {
     let mut client = asking();
     assert_eq!(client.request(44, at(5)), Ok(4));
     for ms in 0..REPLY_TIMEOUT_MS {
@@ -190,63 +190,63 @@ fn a_request_without_an_answer_is_a_dead_connection_whatever_else_is_received() 
     client.handle_timeout(at(REPLY_TIMEOUT_MS - 1));
     assert_eq!(client.state(), State::Ready);
     client.handle_timeout(at(REPLY_TIMEOUT_MS));
-    assert_eq!(client.state(), State::Lost(Why::NoReply));
+    assert_eq!(client.state(), State::Lost(DisconnectReason::ReplyTimeout));
     assert_eq!(drained(&mut client), [33]);
 }
 
 #[test]
-fn bytes_break_the_silence_and_pings_follow_what_was_sent() {
+fn receiving_resets_the_idle_timer_and_sending_postpones_pings() {
     let mut client = ready();
     client.handle_bytes(at(7));
-    assert_eq!(client.poll_timeout(), Some(at(SILENCE_MS / 2)), "hearing is not saying");
-    client.request(1, at(100)).expect("room");
+    assert_eq!(client.poll_timeout(), Some(at(IDLE_TIMEOUT_MS / 2)), "receiving does not postpone the ping");
+    client.request(1, at(100)).expect("there is capacity");
     client.handle_frame(reply(3, refusal(Code::Busy)), at(200));
-    assert_eq!(client.poll_timeout(), Some(at(100 + SILENCE_MS / 2)));
-    assert_eq!(client.poll_transmit(at(99 + SILENCE_MS / 2)), None);
-    let ping = client.poll_transmit(at(100 + SILENCE_MS / 2)).expect("due");
-    assert_eq!(client.poll_transmit(at(SILENCE_MS)), None, "one at a time");
-    assert_eq!(client.handle_frame(reply(ping.id, refusal(Code::Busy)), at(SILENCE_MS)), Received::Nothing);
-    assert_eq!(client.poll_timeout(), Some(at(100 + SILENCE_MS)), "alive, whatever it answered");
+    assert_eq!(client.poll_timeout(), Some(at(100 + IDLE_TIMEOUT_MS / 2)));
+    assert_eq!(client.poll_transmit(at(99 + IDLE_TIMEOUT_MS / 2)), None);
+    let ping = client.poll_transmit(at(100 + IDLE_TIMEOUT_MS / 2)).expect("due");
+    assert_eq!(client.poll_transmit(at(IDLE_TIMEOUT_MS)), None, "one at a time");
+    assert_eq!(client.handle_frame(reply(ping.id, refusal(Code::Busy)), at(IDLE_TIMEOUT_MS)), Received::Nothing);
+    assert_eq!(client.poll_timeout(), Some(at(100 + IDLE_TIMEOUT_MS)), "alive, whatever it answered");
 }
 
 #[test]
-fn what_a_welcome_says_is_kept_within_bounds() {
+fn welcome_parameters_are_clamped() {
     for (silence_ms, pinged) in [
-        (0, SILENCE_MS_MAX / 2),
-        (1, SILENCE_MS_MIN / 2),
-        (SILENCE_MS_MIN, SILENCE_MS_MIN / 2),
-        (SILENCE_MS_MAX + 1, SILENCE_MS_MAX / 2),
-        (u64::MAX, SILENCE_MS_MAX / 2),
+        (0, IDLE_TIMEOUT_MS_MAX / 2),
+        (1, IDLE_TIMEOUT_MS_MIN / 2),
+        (IDLE_TIMEOUT_MS_MIN, IDLE_TIMEOUT_MS_MIN / 2),
+        (IDLE_TIMEOUT_MS_MAX + 1, IDLE_TIMEOUT_MS_MAX / 2),
+        (u64::MAX, IDLE_TIMEOUT_MS_MAX / 2),
     ] {
         let mut client = greeting();
         let welcome = Welcome { samira: PROTOCOL_VERSION, silence_ms, ..Default::default() };
         client.handle_frame(reply(1, Reply::Welcome(welcome)), at(0));
         assert_eq!(client.poll_timeout(), Some(at(pinged)), "{silence_ms}");
     }
-    for (pipeline, room) in [(0, 3), (1, 1), (2, 1), (3, 2), (4, 3), (u64::MAX, 3)] {
+    for (pipeline, available_requests) in [(0, 3), (1, 1), (2, 1), (3, 2), (4, 3), (u64::MAX, 3)] {
         let mut client = greeting();
         let welcome = Welcome { samira: PROTOCOL_VERSION, pipeline, ..Default::default() };
         client.handle_frame(reply(1, Reply::Welcome(welcome)), at(0));
-        assert_eq!(client.room(), 0, "nobody is logged in");
+        assert_eq!(client.available_requests(), 0, "nobody is logged in");
         client.log_in(login(), at(0)).expect("the moment");
         client.handle_frame(reply(2, session()), at(0));
-        for tag in 0..room {
+        for tag in 0..available_requests {
             assert!(client.request(tag, at(0)).is_ok());
         }
-        assert_eq!((client.room(), client.request(9, at(0))), (0, Err(NotNow::Full)), "{pipeline}");
+        assert_eq!((client.available_requests(), client.request(9, at(0))), (0, Err(RequestError::Full)), "{pipeline}");
     }
     for samira in [0, PROTOCOL_VERSION_MIN - 1, PROTOCOL_VERSION + 1, u64::MAX] {
         let mut client = greeting();
         client.handle_frame(reply(1, Reply::Welcome(Welcome { samira, ..Default::default() })), at(0));
-        assert_eq!(client.state(), State::Lost(Why::Nonsense), "{samira}");
+        assert_eq!(client.state(), State::Lost(DisconnectReason::ProtocolError), "{samira}");
     }
 }
 
 #[test]
-fn replies_find_their_requests_in_any_order() {
+fn replies_match_their_requests_in_any_order() {
     let mut client = ready();
-    let ids = [10, 11, 12].map(|tag| client.request(tag, at(0)).expect("room"));
-    assert_eq!(client.request(13, at(0)), Err(NotNow::Full));
+    let ids = [10, 11, 12].map(|tag| client.request(tag, at(0)).expect("there is capacity"));
+    assert_eq!(client.request(13, at(0)), Err(RequestError::Full));
     for (id, tag) in [(ids[1], 11), (ids[2], 12), (ids[0], 10)] {
         assert_eq!(
             client.handle_frame(FromNode::Reply { re: id, reply: None }, at(1)),
@@ -258,7 +258,7 @@ fn replies_find_their_requests_in_any_order() {
             "a second time"
         );
     }
-    assert_eq!(client.room(), 3);
+    assert_eq!(client.available_requests(), 3);
 }
 
 #[test]
@@ -273,7 +273,7 @@ fn ids_are_never_used_twice_and_old_requests_never_answered_on_a_new_connection(
 }
 
 #[test]
-fn a_refused_login_can_be_tried_again_and_a_refused_hello_not() {
+fn refused_login_can_be_retried_but_refused_hello_is_fatal() {
     let mut client = entering();
     let error = Error { code: Code::BadCredentials, text: "no", retry_ms: 0 };
     assert_eq!(client.handle_frame(reply(2, Reply::Error(error.clone())), at(1)), Received::Refused(error));
@@ -282,7 +282,7 @@ fn a_refused_login_can_be_tried_again_and_a_refused_hello_not() {
 
     let mut client = greeting();
     assert!(matches!(client.handle_frame(reply(1, refusal(Code::Version)), at(1)), Received::Refused(_)));
-    assert_eq!(client.state(), State::Lost(Why::Refused(Code::Version)));
+    assert_eq!(client.state(), State::Lost(DisconnectReason::Refused(Code::Version)));
 }
 
 #[test]
@@ -298,24 +298,27 @@ fn a_client_that_the_node_logs_out_may_log_in_again() {
 #[test]
 fn a_login_does_not_wait_for_a_ping() {
     let mut client = greeted();
-    let ping = client.poll_transmit(at(SILENCE_MS / 2)).expect("a ping");
-    let login = client.log_in(login(), at(SILENCE_MS / 2 + 1)).expect("the moment");
-    assert_eq!(client.handle_frame(reply(ping.id, Reply::Done(Nothing {})), at(SILENCE_MS / 2 + 2)), Received::Nothing);
+    let ping = client.poll_transmit(at(IDLE_TIMEOUT_MS / 2)).expect("a ping");
+    let login = client.log_in(login(), at(IDLE_TIMEOUT_MS / 2 + 1)).expect("the moment");
+    assert_eq!(
+        client.handle_frame(reply(ping.id, Reply::Done(Nothing {})), at(IDLE_TIMEOUT_MS / 2 + 2)),
+        Received::Nothing
+    );
     assert_eq!(client.state(), State::LoggingIn);
-    client.handle_frame(reply(login.id, session()), at(SILENCE_MS / 2 + 3));
+    client.handle_frame(reply(login.id, session()), at(IDLE_TIMEOUT_MS / 2 + 3));
     assert_eq!(client.state(), State::Ready);
 }
 
 #[test]
-fn a_clock_that_goes_back_breaks_nothing() {
+fn tolerates_a_clock_going_backwards() {
     let mut client = ready();
     client.handle_bytes(at(1000));
-    client.request(1, at(1000)).expect("room");
-    client.request(2, at(3)).expect("room");
+    client.request(1, at(1000)).expect("there is capacity");
+    client.request(2, at(3)).expect("there is capacity");
     client.handle_frame(FromNode::Event(None), at(2));
     client.handle_timeout(at(1));
     client.handle_frame(FromNode::Reply { re: 3, reply: None }, at(1));
-    assert_eq!(client.poll_timeout(), Some(at(1000 + SILENCE_MS / 2)));
+    assert_eq!(client.poll_timeout(), Some(at(1000 + IDLE_TIMEOUT_MS / 2)));
 }
 
 #[test]
@@ -342,7 +345,7 @@ fn every_input_in_every_state() {
             assert!(connected || received == Received::Nothing, "{received:?} in {:?}", state.state());
             assert!(connected || client.state() == state.state());
             let is_bye = *frame == bye(Code::Stopping);
-            assert_eq!(client.state() == State::Lost(Why::Bye(Code::Stopping)), connected && is_bye);
+            assert_eq!(client.state() == State::Lost(DisconnectReason::Bye(Code::Stopping)), connected && is_bye);
         }
         let after = |input: fn(&mut Small)| {
             let mut client = state.clone();
@@ -351,12 +354,15 @@ fn every_input_in_every_state() {
         };
         let unless_gone = |new: State| if connected { new } else { state.state() };
         assert_eq!(after(|client| client.connected(at(1))), State::Greeting);
-        assert_eq!(after(Small::handle_closed), unless_gone(State::Lost(Why::Closed)));
-        assert_eq!(after(Small::handle_malformed), unless_gone(State::Lost(Why::Nonsense)));
+        assert_eq!(after(Small::handle_closed), unless_gone(State::Lost(DisconnectReason::Closed)));
+        assert_eq!(after(Small::handle_malformed), unless_gone(State::Lost(DisconnectReason::ProtocolError)));
         assert_eq!(after(|client| client.handle_bytes(at(1))), state.state());
         assert_eq!(after(|client| client.handle_timeout(at(0))), state.state());
         let late = after(|client| client.handle_timeout(at(u64::MAX)));
-        assert_eq!(matches!(late, State::Lost(Why::Silence | Why::NoReply)), connected);
+        assert_eq!(
+            matches!(late, State::Lost(DisconnectReason::IdleTimeout | DisconnectReason::ReplyTimeout)),
+            connected
+        );
 
         let mut client = state.clone();
         assert_eq!(client.log_in(login(), at(1)).is_ok(), state.state() == State::Greeted);
@@ -365,7 +371,7 @@ fn every_input_in_every_state() {
         let mut client = state.clone();
         assert_eq!(client.poll_transmit(at(1)), None, "the hello was taken, and no ping is due");
         assert_eq!(client.poll_timeout().is_some(), connected);
-        assert_eq!(drained(&mut client).len(), usize::from(state.state() == State::Lost(Why::Closed)));
+        assert_eq!(drained(&mut client).len(), usize::from(state.state() == State::Lost(DisconnectReason::Closed)));
     }
 }
 

@@ -33,44 +33,44 @@ fn sent(writes: &mut Small, now: Millis) -> Vec<u64> {
     core::iter::from_fn(|| writes.poll_send(now)).map(|due| due.seq).collect()
 }
 
-fn answer(writes: &mut Small, seq: u64, code: Option<Code>, now: Millis) -> Fate {
+fn answer(writes: &mut Small, seq: u64, code: Option<Code>, now: Millis) -> Disposition {
     let error = code.map(|code| refusal(code, 0));
     writes.handle_answer(seq, error.as_ref().map_or(Ok(()), Err), now)
 }
 
 #[test]
-fn a_window_of_writes_is_in_flight_and_moves_with_the_first_answer() {
+fn window_slides_when_the_oldest_write_is_answered() {
     let mut writes = writes(7);
     assert_eq!(sent(&mut writes, at(0)), [11, 12, 13, 14]);
-    assert_eq!(answer(&mut writes, 12, None, at(1)), Fate::Final);
+    assert_eq!(answer(&mut writes, 12, None, at(1)), Disposition::Final);
     assert_eq!(sent(&mut writes, at(1)), [], "the first is still open");
-    assert_eq!(answer(&mut writes, 11, None, at(2)), Fate::Final);
+    assert_eq!(answer(&mut writes, 11, None, at(2)), Disposition::Final);
     assert_eq!(sent(&mut writes, at(2)), [15, 16]);
     assert_eq!((writes.first_unanswered(), writes.unanswered(), writes.in_flight()), (13, 5, 4));
     for seq in 13..=16 {
-        assert_eq!(answer(&mut writes, seq, None, at(3)), Fate::Final);
-        assert_eq!(answer(&mut writes, seq, None, at(3)), Fate::Nothing, "a second time");
+        assert_eq!(answer(&mut writes, seq, None, at(3)), Disposition::Final);
+        assert_eq!(answer(&mut writes, seq, None, at(3)), Disposition::Nothing, "a second time");
     }
     assert_eq!(sent(&mut writes, at(3)), [17]);
 }
 
 #[test]
-fn refused_for_now_means_again_from_the_first_once_all_are_answered() {
+fn retryable_error_drains_then_retries_from_the_oldest_write() {
     let mut writes = writes(5);
     assert_eq!(sent(&mut writes, at(0)), [11, 12, 13, 14]);
-    assert_eq!(answer(&mut writes, 11, None, at(0)), Fate::Final);
-    assert_eq!(writes.handle_answer(12, Err(&refusal(Code::Busy, 700)), at(5)), Fate::Again);
+    assert_eq!(answer(&mut writes, 11, None, at(0)), Disposition::Final);
+    assert_eq!(writes.handle_answer(12, Err(&refusal(Code::Busy, 700)), at(5)), Disposition::Again);
     assert_eq!(sent(&mut writes, at(5)), [], "others are in flight");
-    assert_eq!(answer(&mut writes, 13, Some(Code::OutOfOrder), at(6)), Fate::Again);
+    assert_eq!(answer(&mut writes, 13, Some(Code::OutOfOrder), at(6)), Disposition::Again);
     assert_eq!(writes.poll_timeout(), None);
-    assert_eq!(answer(&mut writes, 14, Some(Code::OutOfOrder), at(8)), Fate::Again);
+    assert_eq!(answer(&mut writes, 14, Some(Code::OutOfOrder), at(8)), Disposition::Again);
     assert_eq!(writes.poll_timeout(), Some(at(708)));
     assert_eq!(sent(&mut writes, at(707)), []);
     assert_eq!(sent(&mut writes, at(708)), [12, 13, 14, 15]);
 }
 
 #[test]
-fn waits_grow_up_to_their_bound_and_shrink_with_success() {
+fn backoff_is_capped_and_resets_on_success() {
     let mut writes = writes(1);
     let mut now = 0;
     for expected in [50, 100, 200, 400, 800, 1600, 3200, 5000, 5000] {
@@ -82,7 +82,7 @@ fn waits_grow_up_to_their_bound_and_shrink_with_success() {
     }
     assert_eq!(sent(&mut writes, at(now)), [11]);
     writes.handle_answer(11, Err(&refusal(Code::Busy, u64::MAX)), at(now));
-    assert_eq!(writes.poll_timeout(), Some(at(now + RETRY_MS_MAX)), "no node may hold a device for ever");
+    assert_eq!(writes.poll_timeout(), Some(at(now + RETRY_MS_MAX)), "a node cannot delay a device indefinitely");
     now += RETRY_MS_MAX;
     sent(&mut writes, at(now));
     answer(&mut writes, 11, None, at(now));
@@ -93,47 +93,47 @@ fn waits_grow_up_to_their_bound_and_shrink_with_success() {
 }
 
 #[test]
-fn a_refusal_for_good_is_final_and_the_others_go_on() {
+fn permanent_refusal_does_not_block_later_writes() {
     let mut writes = writes(5);
     sent(&mut writes, at(0));
-    assert_eq!(answer(&mut writes, 11, Some(Code::PeerGone), at(1)), Fate::Final);
+    assert_eq!(answer(&mut writes, 11, Some(Code::PeerGone), at(1)), Disposition::Final);
     assert_eq!(sent(&mut writes, at(1)), [15]);
     assert_eq!(writes.first_unanswered(), 12);
 }
 
 #[test]
-fn a_number_that_was_not_used_is_used_up_by_a_blank() {
+fn blank_consumes_an_unused_sequence_number() {
     let mut writes = writes(2);
     assert_eq!(sent(&mut writes, at(0)), [11, 12]);
-    assert_eq!(answer(&mut writes, 11, Some(Code::UnknownRequest), at(0)), Fate::Final);
-    assert_eq!(answer(&mut writes, 12, Some(Code::OutOfOrder), at(0)), Fate::Again);
+    assert_eq!(answer(&mut writes, 11, Some(Code::UnknownRequest), at(0)), Disposition::Final);
+    assert_eq!(answer(&mut writes, 12, Some(Code::OutOfOrder), at(0)), Disposition::Again);
     let now = writes.poll_timeout().expect("a wait");
     assert_eq!(writes.poll_send(now), Some(Due { seq: 11, blank: true }));
     assert_eq!(writes.poll_send(now), Some(Due { seq: 12, blank: false }));
     writes.handle_lost();
     writes.handle_session(&session(10)).expect("its own numbers");
     assert_eq!(writes.poll_send(now), Some(Due { seq: 11, blank: true }), "it stays one");
-    assert_eq!(answer(&mut writes, 11, Some(Code::NoSuchConversation), now), Fate::Nothing);
+    assert_eq!(answer(&mut writes, 11, Some(Code::NoSuchConversation), now), Disposition::Nothing);
     assert_eq!(writes.first_unanswered(), 12);
     assert_eq!(blank(11).seq(), Some(11));
 }
 
 #[test]
-fn a_number_that_was_used_up_by_a_malformed_write_holds_no_other_up() {
+fn number_consumed_by_a_malformed_write_does_not_block_later_writes() {
     let mut writes = writes(2);
     let now = at(0);
     assert_eq!(sent(&mut writes, now), [11, 12]);
-    assert_eq!(answer(&mut writes, 11, Some(Code::Malformed), now), Fate::Final);
-    assert_eq!(answer(&mut writes, 12, Some(Code::OutOfOrder), now), Fate::Again);
+    assert_eq!(answer(&mut writes, 11, Some(Code::Malformed), now), Disposition::Final);
+    assert_eq!(answer(&mut writes, 12, Some(Code::OutOfOrder), now), Disposition::Again);
     let now = writes.poll_timeout().expect("it waits");
     assert_eq!(writes.poll_send(now), Some(Due { seq: 11, blank: true }));
     // The node has kept its answer to the write.
-    assert_eq!(answer(&mut writes, 11, Some(Code::Malformed), now), Fate::Nothing);
+    assert_eq!(answer(&mut writes, 11, Some(Code::Malformed), now), Disposition::Nothing);
     assert_eq!((writes.first_unanswered(), writes.poll_send(now)), (12, Some(Due { seq: 12, blank: false })));
 }
 
 #[test]
-fn what_was_in_flight_is_sent_again_on_the_next_connection() {
+fn in_flight_writes_are_retried_after_reconnecting() {
     let mut writes = writes(4);
     sent(&mut writes, at(0));
     answer(&mut writes, 12, None, at(0));
@@ -147,23 +147,27 @@ fn what_was_in_flight_is_sent_again_on_the_next_connection() {
     assert_eq!(
         sent(&mut writes, at(0)),
         [11, 13, 14],
-        "applied or not, only the answer tells; 15 is behind the window"
+        "only the reply shows what was applied; 15 is outside the window"
     );
 }
 
 #[test]
-fn whoever_is_logged_out_sends_nothing() {
+fn no_writes_are_sent_while_logged_out() {
     let mut writes = writes(3);
     sent(&mut writes, at(0));
-    assert_eq!(answer(&mut writes, 11, Some(Code::Revoked), at(0)), Fate::Again);
-    assert_eq!(answer(&mut writes, 12, Some(Code::NotLoggedIn), at(0)), Fate::Nothing, "it is not in flight any more");
+    assert_eq!(answer(&mut writes, 11, Some(Code::Revoked), at(0)), Disposition::Again);
+    assert_eq!(
+        answer(&mut writes, 12, Some(Code::NotLoggedIn), at(0)),
+        Disposition::Nothing,
+        "it is not in flight any more"
+    );
     assert_eq!((sent(&mut writes, at(u64::MAX)), writes.poll_timeout()), (Vec::new(), None));
     writes.handle_session(&session(10)).expect("its own numbers");
     assert_eq!(sent(&mut writes, at(0)), [11, 12, 13]);
 }
 
 #[test]
-fn numbers_of_another_history_are_noticed() {
+fn detects_sequence_numbers_from_another_history() {
     for (last_seq, fits) in [(9, false), (10, true), (13, true), (14, false), (u64::MAX, false)] {
         let mut writes = writes(3);
         let result = writes.handle_session(&session(last_seq));
@@ -180,7 +184,7 @@ fn numbers_of_another_history_are_noticed() {
 }
 
 #[test]
-fn unanswered_writes_come_back_from_disk() {
+fn unanswered_writes_are_restored_from_disk() {
     let mut writes = Small::restored([5, 7, 8, 9, 10]).expect("rising");
     assert_eq!((writes.first_unanswered(), writes.unanswered(), writes.assign()), (5, 6, Some(11)));
     writes.handle_session(&session(6)).expect("its own numbers");
@@ -349,9 +353,9 @@ fn run(seed: u64) -> Run {
             && let Some((seq, outcome)) = to_client.pop_front()
         {
             let error = outcome.err().map(|code| refusal(code, random.below(200)));
-            let fate = writes.handle_answer(seq, error.as_ref().map_or(Ok(()), Err), now);
-            trace.push(std::format!("{now} answer {seq} {outcome:?} {fate:?}"));
-            if fate == Fate::Final {
+            let disposition = writes.handle_answer(seq, error.as_ref().map_or(Ok(()), Err), now);
+            trace.push(std::format!("{now} answer {seq} {outcome:?} {disposition:?}"));
+            if disposition == Disposition::Final {
                 answers.push((seq, outcome.err().map(Code::number)));
             }
         }
@@ -397,7 +401,7 @@ fn check(seed: u64) {
             None => assert_eq!(code, Some(Code::UnknownRequest), "a blank in place of write {seq}"),
         }
     }
-    assert_eq!(run(seed), outcome, "the seed is all that matters");
+    assert_eq!(run(seed), outcome, "the same seed gives the same run");
 }
 
 #[test]

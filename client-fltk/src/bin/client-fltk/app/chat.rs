@@ -1,7 +1,7 @@
-//! Open conversation: its lines and their order, the messages in memory, and those that are chosen.
+//! The open conversation: its rows, the messages loaded in memory, and the selection.
 //!
-//! A conversation may have a million messages. Only the newest ones, and those near the user's view, are in memory. A
-//! [`Line::Gap`] stands for all others, and is filled when it comes into sight.
+//! A conversation may have a million messages. Only the newest ones and those near the viewport are in memory. A
+//! [`Line::Gap`] represents the others, and is loaded when it scrolls into view.
 
 use std::collections::BTreeSet;
 
@@ -27,14 +27,14 @@ pub(crate) struct Chat {
     pub(crate) new_from: Option<u64>,
     /// Number of messages that were unread at that time.
     pub(crate) new_count: u64,
-    /// True while the user chooses messages.
-    pub(crate) choosing: bool,
-    /// Numbers of the chosen messages.
-    pub(crate) chosen: BTreeSet<u64>,
+    /// True in selection mode.
+    pub(crate) selecting: bool,
+    /// Numbers of the selected messages.
+    pub(crate) selected: BTreeSet<u64>,
     /// Number below which messages are being fetched.
     pub(crate) asked: Option<u64>,
     /// True if missing messages are not on disk either, and no server answers.
-    pub(crate) out_of_reach: bool,
+    pub(crate) history_unavailable: bool,
     /// True while the next unread messages are being fetched.
     pub(crate) next_asked: bool,
 }
@@ -51,19 +51,19 @@ pub(crate) enum Line {
         /// Number after the last one that is missing.
         before: u64,
     },
-    /// Gap between two numbers, where the node keeps unread messages back.
-    KeptBack {
-        /// Number before the first one that is kept back.
+    /// Gap between two numbers that holds the backlog of unread messages.
+    Backlog {
+        /// Number before the first message of the backlog.
         after: u64,
-        /// Number after the last one that is kept back.
+        /// Number after the last message of the backlog.
         before: u64,
     },
-    /// Own message on its way, by its key.
+    /// Pending message, by its key.
     Outgoing(u64),
 }
 
 impl Chat {
-    /// Makes the state for a conversation that is opened now.
+    /// Creates the state for a conversation that is opened now.
     pub(crate) fn open(model: &Model, id: u64) -> Self {
         let mut chat = Self { id, ..Self::default() };
         let me = model.me();
@@ -77,10 +77,10 @@ impl Chat {
         chat
     }
 
-    /// Ends the choice of messages.
-    pub(crate) fn choose_no_more(&mut self) {
-        self.choosing = false;
-        self.chosen.clear();
+    /// Leaves selection mode.
+    pub(crate) fn end_selection(&mut self) {
+        self.selecting = false;
+        self.selected.clear();
     }
 
     /// Follows a change of the model, which always has the newest messages in memory.
@@ -95,7 +95,7 @@ impl Chat {
         }
         self.loaded.cut(found.cleared);
         let is_there = |number: &u64| found.messages.get(number).is_some_and(|message| !message.deleted);
-        self.chosen.retain(is_there);
+        self.selected.retain(is_there);
     }
 
     /// Handles the arrival of messages below `before`, which have these `numbers`. `more`: there are older ones.
@@ -111,7 +111,7 @@ impl Chat {
     }
 
     /// Drops messages far from the range `first` to `last`, once there are many.
-    pub(crate) fn let_go(&mut self, model: &mut Model, first: u64, last: u64) {
+    pub(crate) fn evict_distant(&mut self, model: &mut Model, first: u64, last: u64) {
         let me = model.me();
         let Some(found) = model.conversations.get_mut(&self.id) else { return };
         if found.messages.len() <= HELD_MAX {
@@ -136,7 +136,7 @@ impl Chat {
                 None => self.above_number(found?, found?.last_number + 1),
             },
             Line::Message(number) => self.above_number(found?, number),
-            Line::Gap { after, .. } | Line::KeptBack { after, .. } => {
+            Line::Gap { after, .. } | Line::Backlog { after, .. } => {
                 let found = found?;
                 if after <= found.cleared { None } else { self.above_number(found, after + 1) }
             }
@@ -153,7 +153,7 @@ impl Chat {
         match line {
             Line::Outgoing(key) => outgoing(Some(key)),
             Line::Message(number) => self.below_number(found?, number).or_else(|| outgoing(None)),
-            Line::Gap { before, .. } | Line::KeptBack { before, .. } => {
+            Line::Gap { before, .. } | Line::Backlog { before, .. } => {
                 let found = found?;
                 let next = (before <= found.last_number).then(|| self.below_number(found, before - 1)).flatten();
                 next.or_else(|| outgoing(None))
@@ -176,7 +176,7 @@ impl Chat {
         match self.above_number(found, number + 1) {
             None => self.below_number(found, number.max(found.cleared)),
             // The line has to cover the whole gap, also the part of it below this number.
-            Some(Line::Gap { after, .. } | Line::KeptBack { after, .. }) if !self.loaded.covers(number, number) => {
+            Some(Line::Gap { after, .. } | Line::Backlog { after, .. }) if !self.loaded.covers(number, number) => {
                 self.below_number(found, after)
             }
             line => line,
@@ -214,8 +214,8 @@ impl Chat {
     }
 
     fn hole(found: &Conversation, after: u64, before: u64) -> Line {
-        if found.is_behind() && before > found.handed + 1 && after >= found.handed {
-            Line::KeptBack { after, before }
+        if found.has_backlog() && before > found.handed + 1 && after >= found.handed {
+            Line::Backlog { after, before }
         } else {
             Line::Gap { after, before }
         }
@@ -224,25 +224,25 @@ impl Chat {
 
 /// Content of a line in the window.
 pub(crate) enum LineContent<'m> {
-    /// Message of the conversation. Own messages come with their progress.
+    /// Message of the conversation. Own messages come with their delivery status.
     Message(&'m Message, Option<Delivery>),
-    /// Own message on its way, with its progress.
+    /// Pending message, with its delivery status.
     Outgoing(&'m Outgoing, Delivery),
     /// Gap where messages may be missing.
     Gap,
-    /// Number of unread messages that the node keeps back.
-    KeptBack(u64),
+    /// Number of unread messages in the backlog.
+    Backlog(u64),
 }
 
 /// Text of a message, with everything that is shown beside it.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MessageBody<'m> {
     pub(crate) text: &'m str,
-    /// Time of the message, in milliseconds since 1970.
+    /// Time of the message, in Unix milliseconds.
     pub(crate) time_ms: u64,
-    /// User id of the sender; `None` for an own message.
+    /// User id of the sender; `None` for a sent message.
     pub(crate) by: Option<u64>,
-    /// Progress of an own message.
+    /// Delivery status of a sent message.
     pub(crate) delivery: Option<Delivery>,
 }
 
@@ -262,7 +262,7 @@ impl<'m> LineContent<'m> {
                 }
                 _ => None,
             },
-            LineContent::Gap | LineContent::KeptBack(_) => None,
+            LineContent::Gap | LineContent::Backlog(_) => None,
         }
     }
 
@@ -276,7 +276,7 @@ impl<'m> LineContent<'m> {
 mod tests {
     use super::*;
 
-    /// Makes a conversation of `last` messages, of which only the newest `held` are in memory.
+    /// Creates a conversation of `last` messages, of which only the newest `held` are in memory.
     fn long(last: u64, held: u64) -> (Model, Chat) {
         let mut model = Model::default();
         let mut found = Conversation::new(1);
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_far_away_is_asked_for_with_some_on_both_sides() {
+    fn distant_message_is_fetched_with_context() {
         let (mut model, mut chat) = long(10_000, 200);
         let gap = Some(Line::Gap { after: 0, before: 9_801 });
         for number in [1, 5_000, 9_800] {
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn where_everything_was_deleted_nothing_is_asked_for_again() {
+    fn fully_deleted_page_is_not_refetched() {
         let (mut model, mut chat) = long(10_000, 200);
         let found = model.conversations.get_mut(&1).unwrap();
         chat.arrived(found, 5_150, &[], true);

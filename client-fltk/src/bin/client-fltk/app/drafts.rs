@@ -1,14 +1,14 @@
-//! Texts that were typed and not sent, one for each conversation.
+//! Drafts, one per conversation.
 //!
-//! People type faster than disks write. So a text goes to disk a moment later, together with what was typed meanwhile.
-//! When the user leaves the field, it goes there at once.
+//! Saving is debounced, because people type faster than disks write. A draft is saved immediately when the composer
+//! loses focus.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use client_fltk::command::Command;
 use client_fltk::model::Text;
 
-use super::{Cmd, For};
+use super::{Cmd, Purpose};
 
 /// Milliseconds that typed text may be in memory alone. That much is lost if the machine fails.
 pub(crate) const SAVE_AFTER_MS: u64 = 300;
@@ -20,22 +20,22 @@ pub(crate) struct Drafts {
     texts: BTreeMap<u64, Text>,
     /// Conversations whose draft the driver does not have in its present form.
     unsaved: BTreeSet<u64>,
-    /// Time at which the driver has to receive them, in milliseconds since 1970; `None` if it has all.
+    /// Time at which the driver has to receive them, in Unix milliseconds; `None` if it has all.
     save_at_ms: Option<u64>,
 }
 
 impl Drafts {
-    /// Takes over the drafts that were on disk.
+    /// Adopts the drafts that were on disk.
     pub(crate) fn from_disk(texts: BTreeMap<u64, Text>) -> Self {
         Self { texts, ..Self::default() }
     }
 
-    /// Text in the writing field of a conversation.
+    /// Text in the composer of a conversation.
     pub(crate) fn of(&self, conversation: u64) -> &str {
         self.texts.get(&conversation).map_or("", |text| text)
     }
 
-    /// Stores the new text of a writing field. Returns false if it is the same.
+    /// Stores the new text of a composer. Returns false if it is the same.
     pub(crate) fn write(&mut self, conversation: u64, text: &str, now_ms: u64) -> bool {
         if self.of(conversation) == text {
             return false;
@@ -60,7 +60,7 @@ impl Drafts {
         self.save_at_ms = None;
         let unsaved = std::mem::take(&mut self.unsaved).into_iter();
         let draft = |conversation| Command::Draft { conversation, text: self.of(conversation).into() };
-        unsaved.map(|conversation| Cmd::Ask(draft(conversation), For::Draft(conversation))).collect()
+        unsaved.map(|conversation| Cmd::Ask(draft(conversation), Purpose::Draft(conversation))).collect()
     }
 
     /// Returns the commands of [`Drafts::save`], if the drafts have waited long enough.

@@ -33,13 +33,13 @@ impl LoginForm {
         let wrong = |field, text: &str| Some((field, text.to_owned()));
         let chars = username.chars().count();
         if username.is_empty() {
-            return wrong(LoginField::Username, "A user name is needed.");
+            return wrong(LoginField::Username, "Enter a username.");
         }
         if self.is_signup && chars > NAME_CHARS_MAX {
-            return wrong(LoginField::Username, &format!("{chars} letters; at most {NAME_CHARS_MAX} are possible."));
+            return wrong(LoginField::Username, &format!("{chars} characters; the maximum is {NAME_CHARS_MAX}."));
         }
         if password.is_empty() {
-            return wrong(LoginField::Password, "A password is needed.");
+            return wrong(LoginField::Password, "Enter a password.");
         }
         None
     }
@@ -53,10 +53,10 @@ impl LoginForm {
         };
         let other = words::failure(failure);
         let (field, text) = match code {
-            Some(Code::NameTaken) => (LoginField::Username, "Taken. Choose another, or log in if it is yours."),
+            Some(Code::NameTaken) => (LoginField::Username, "Username taken. Choose another, or log in."),
             Some(Code::NameRefused | Code::NoSuchUser) => (LoginField::Username, &*other),
             Some(Code::BadCredentials | Code::WrongPassword) => (LoginField::Password, "Wrong username or password."),
-            Some(Code::SignupClosed) => (LoginField::Form, "This server makes no new accounts. Ask whoever runs it."),
+            Some(Code::SignupClosed) => (LoginField::Form, "Sign-up is disabled. Contact the administrator."),
             _ => (LoginField::Form, &*other),
         };
         self.error = Some((field, text.to_owned()));
@@ -64,7 +64,7 @@ impl LoginForm {
 }
 
 impl App {
-    /// Reason why a user who was logged in has to log in again.
+    /// Why a user who was logged in has to log in again.
     pub(crate) fn why_login(&self) -> Option<String> {
         match (&self.model.account, &self.model.link.state) {
             (Some(_), LinkState::LogInNeeded { why }) => Some(words::sentence(why)),
@@ -72,10 +72,10 @@ impl App {
         }
     }
 
-    /// Reason why nobody can log in at the moment.
-    pub(crate) fn why_no_entry(&self) -> Option<String> {
+    /// Why nobody can log in at the moment.
+    pub(crate) fn why_login_unavailable(&self) -> Option<String> {
         let why = words::sentence(self.model.link.why()?);
         let given_up = matches!(self.model.link.state, LinkState::Stopped { .. });
-        Some(if given_up { why } else { format!("{why} Trying again until it works.") })
+        Some(if given_up { why } else { format!("{why} Retrying…") })
     }
 }

@@ -1,9 +1,9 @@
-//! State of the desktop client, without its window. An input ([`Msg`]) changes the state and returns actions ([`Cmd`]).
-//! Nothing here draws, waits or reads a clock, so all of it is tested without a display.
+//! State of the desktop client, independent of the GUI toolkit. An input ([`Msg`]) changes the state and returns
+//! actions ([`Cmd`]). Nothing here draws, blocks or reads a clock, so it is tested without a display.
 //!
-//! [`msg`] lists inputs and actions, and [`update()`] is the only function that takes inputs. [`sending`] handles a
-//! text when Enter is pressed. [`chat`] has the open conversation, and [`drafts`] the texts that were not sent.
-//! [`words`] has the texts for people.
+//! [`msg`] lists inputs and actions, and [`update()`] is the only function that handles inputs. [`sending`] handles
+//! Enter in the composer, [`chat`] has the open conversation, [`drafts`] the unsent texts, and [`words`] the UI
+//! strings.
 
 pub(crate) mod chat;
 mod drafts;
@@ -16,22 +16,22 @@ mod tests;
 pub(crate) mod update;
 pub(crate) mod words;
 
-use client_fltk::model::{LinkState, Model, Person, is_aside};
+use client_fltk::model::{LinkState, Model, Person, is_orphaned};
 use wire::names::Pattern;
 
 pub(crate) use chat::Chat;
 use chat::{Line, LineContent};
 pub(crate) use drafts::Drafts;
 pub(crate) use login::{LoginField, LoginForm};
-pub(crate) use msg::{Cmd, For, Msg, Setting};
+pub(crate) use msg::{Cmd, Msg, Purpose, Setting};
 pub(crate) use settings::{Settings, Theme};
 pub(crate) use update::update;
 
-/// Milliseconds between two reports that the user types.
-const TYPING_AGAIN_MS: u64 = 3_000;
+/// Interval between typing notifications.
+const TYPING_REPEAT_MS: u64 = 3_000;
 
-/// Milliseconds before a question can be confirmed. Its button may appear under the second half of a double click.
-const UNANSWERED_MS: u64 = 400;
+/// Delay before a prompt can be confirmed. Its button may appear under the second click of a double click.
+const CONFIRM_DELAY_MS: u64 = 400;
 
 /// People on one page of a search.
 const PEOPLE_PAGE: u64 = 50;
@@ -39,7 +39,7 @@ const PEOPLE_PAGE: u64 = 50;
 /// State that the window shows.
 #[derive(Debug, Default)]
 pub(crate) struct App {
-    /// Model of the driver, kept up to date by its notes.
+    /// Model of the driver, kept up to date by its events.
     pub(crate) model: Model,
     /// True while a driver runs.
     pub(crate) is_started: bool,
@@ -51,7 +51,7 @@ pub(crate) struct App {
     pub(crate) login: LoginForm,
     /// True if a user who is logged out wants to log in, and not to read what is here.
     pub(crate) wants_login: bool,
-    /// Place that is chosen in the sidebar.
+    /// Selected sidebar tab.
     pub(crate) tab: Tab,
     /// Search of the sidebar, with the people that it found.
     pub(crate) search: Search,
@@ -61,25 +61,25 @@ pub(crate) struct App {
     pub(crate) drafts: Drafts,
     /// State of the settings page.
     pub(crate) settings: Settings,
-    /// Question that the user has to answer.
-    pub(crate) question: Option<Question>,
-    /// Time of the last question, or of the last count of messages that would be lost with the account. In milliseconds
+    /// Open confirmation prompt.
+    pub(crate) question: Option<Confirmation>,
+    /// Time of the last prompt, or of the last count of messages that would be lost with the account. In milliseconds
     /// since 1970.
     asked_ms: u64,
     /// Error that belongs to no field.
     pub(crate) notice: Option<String>,
-    /// True if the window has the keyboard.
+    /// True if the window has focus.
     pub(crate) has_focus: bool,
-    /// Time of the last input, in milliseconds since 1970.
+    /// Time of the last input, in Unix milliseconds.
     pub(crate) now_ms: u64,
-    /// Error of the disk, after which nothing works any more.
+    /// Fatal storage error.
     pub(crate) broken: Option<String>,
     wants_attention: bool,
     watched: Vec<u64>,
     typing_until_ms: u64,
 }
 
-/// Places of the sidebar, one of which is shown.
+/// Sidebar tabs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum Tab {
     #[default]
@@ -112,14 +112,14 @@ pub(crate) struct Search {
     pub(crate) total: u64,
     /// True until the answer has come.
     pub(crate) waiting: bool,
-    /// Reason why the search has failed.
+    /// Why the search has failed.
     pub(crate) failure: Option<String>,
     serial: u64,
 }
 
-/// Question that the user has to answer before something is done.
+/// Prompt that the user must confirm before an action runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Question {
+pub(crate) enum Confirmation {
     /// Asks whether these messages are to be deleted for everybody.
     Delete(Vec<u64>),
     /// Asks whether the user's own view is to be emptied up to this number.
@@ -130,32 +130,32 @@ pub(crate) enum Question {
     Parts(usize),
 }
 
-impl Question {
-    /// Whether the question appears in place of the writing field.
+impl Confirmation {
+    /// Whether the prompt appears in place of the composer.
     pub(crate) fn is_of_chat(&self) -> bool {
         !matches!(self, Self::LogOut { .. })
     }
 
-    /// Text of the question, and of the button that confirms it.
+    /// Text of the prompt, and of the button that confirms it.
     pub(crate) fn words(&self) -> (String, &'static str) {
         match self {
             Self::Delete(numbers) => {
                 (format!("Delete {} for everybody?", words::count(numbers.len() as u64, "message")), "Delete")
             }
             Self::Parts(count) => (format!("Too long. Send it in {count} parts?"), "Send in parts"),
-            Self::Clear(_) => ("Empty this conversation? Others keep their messages.".to_owned(), "Empty"),
+            Self::Clear(_) => ("Clear this conversation? Others keep their messages.".to_owned(), "Clear"),
             Self::LogOut { waiting: 0, kept: 0 } => {
-                ("Log out and forget everything on this device?".to_owned(), "Log out")
+                ("Log out and delete all data on this device?".to_owned(), "Log out")
             }
             Self::LogOut { waiting, kept } => {
                 let waiting = format!("{} not sent yet", words::count(*waiting as u64, "message"));
-                let kept = format!("{} on this device alone", words::count(*kept as u64, "conversation"));
+                let kept = format!("{} only on this device", words::count(*kept as u64, "conversation"));
                 let lost = match self {
                     Self::LogOut { waiting: 0, .. } => kept,
                     Self::LogOut { kept: 0, .. } => waiting,
                     _ => format!("{waiting} and {kept}"),
                 };
-                (format!("{lost} would be lost. Log out all the same?"), "Log out")
+                (format!("{lost} would be lost. Log out anyway?"), "Log out")
             }
         }
     }
@@ -177,11 +177,11 @@ pub(crate) enum Listed<'a> {
 /// Part of the window that [`Msg::Back`] leaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Top {
-    Question,
+    Confirmation,
     Notice,
     /// The server page, if there is a driver to return to.
     Server,
-    Choosing,
+    Selecting,
     Search,
     Settings,
     Chat,
@@ -191,18 +191,18 @@ impl App {
     /// Part on top of everything else; `None` if there is only the list.
     pub(crate) fn on_top(&self) -> Option<Top> {
         match () {
-            () if self.question.is_some() => Some(Top::Question),
+            () if self.question.is_some() => Some(Top::Confirmation),
             () if self.notice.is_some() => Some(Top::Notice),
             () if self.server.is_some() && self.is_started => Some(Top::Server),
-            () if self.is_choosing() => Some(Top::Choosing),
+            () if self.is_selecting() => Some(Top::Selecting),
             () if !self.search.text.is_empty() => Some(Top::Search),
             () if self.tab == Tab::Settings => Some(Top::Settings),
             () => self.chat.as_ref().map(|_| Top::Chat),
         }
     }
 
-    /// Asks a question, and stores the time.
-    fn ask(&mut self, question: Question) {
+    /// Opens a prompt, and stores the time.
+    fn ask(&mut self, question: Confirmation) {
         self.question = Some(question);
         self.asked_ms = self.now_ms;
     }
@@ -227,9 +227,9 @@ impl App {
         self.model.account.is_some() && matches!(self.model.link.state, LinkState::LogInNeeded { .. })
     }
 
-    /// Whether the user chooses messages.
-    pub(crate) fn is_choosing(&self) -> bool {
-        self.chat.as_ref().is_some_and(|chat| chat.choosing)
+    /// Whether selection mode is on.
+    pub(crate) fn is_selecting(&self) -> bool {
+        self.chat.as_ref().is_some_and(|chat| chat.selecting)
     }
 
     /// Content of a line in the open conversation; `None` if the line does not exist any more.
@@ -245,7 +245,7 @@ impl App {
                 LineContent::Outgoing(outgoing, model.outgoing_delivery(outgoing))
             }
             Line::Gap { .. } => LineContent::Gap,
-            Line::KeptBack { .. } => LineContent::KeptBack(model.conversations.get(&id)?.unheld),
+            Line::Backlog { .. } => LineContent::Backlog(model.conversations.get(&id)?.unheld),
         })
     }
 
@@ -295,7 +295,7 @@ impl App {
             return Some("Searching…".to_owned());
         }
         Some(match (people, self.search.text.is_empty()) {
-            (_, false) => "Nobody of that name. Try fewer letters, or * for any.".to_owned(),
+            (_, false) => "No matches. Try fewer letters, or * as a wildcard.".to_owned(),
             (true, true) => "Nobody else has an account yet.".to_owned(),
             (false, true) if !self.model.synced && self.model.cursor == 0 => "Loading…".to_owned(),
             (false, true) => "No conversations yet. Find somebody under People.".to_owned(),
@@ -333,11 +333,11 @@ impl App {
     /// Text under the name of a conversation, with the presence of the other member.
     pub(crate) fn presence(&self, conversation: u64) -> String {
         match self.peer(conversation) {
-            _ if is_aside(conversation) => "the servers do not have this any more".to_owned(),
+            _ if is_orphaned(conversation) => "no longer on the servers".to_owned(),
             Some(person) if person.gone => "deleted their account".to_owned(),
             _ if self.model.link.state != LinkState::Online => "status unknown".to_owned(),
             Some(person) if self.model.is_online(person.user) => "online".to_owned(),
-            Some(_) => "not online".to_owned(),
+            Some(_) => "offline".to_owned(),
             None => match self.model.conversations.get(&conversation).map_or(0, |one| one.members.len()) {
                 0 | 1 => "only you".to_owned(),
                 members => format!("{members} people"),
@@ -367,11 +367,11 @@ impl App {
         let someone = self.chat.as_ref().is_some_and(|chat| self.model.typing(chat.id, self.now_ms).next().is_some());
         // The exact time does not matter, because the end of typing is an estimate anyway.
         if someone {
-            next = next.min(TYPING_LOOK_MS);
+            next = next.min(TYPING_POLL_MS);
         }
         next.min(self.drafts.due_in_ms(self.now_ms).unwrap_or(next))
     }
 }
 
 /// Milliseconds between two checks whether somebody still types.
-const TYPING_LOOK_MS: u64 = 1_000;
+const TYPING_POLL_MS: u64 = 1_000;

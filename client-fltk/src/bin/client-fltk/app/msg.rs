@@ -1,4 +1,4 @@
-//! Inputs of the state, and the actions that follow from them.
+//! Inputs to the application state, and the actions that it returns.
 
 use client_fltk::command::{Answer, Command, Failure};
 use client_fltk::model::{Delta, Model};
@@ -15,28 +15,28 @@ pub(crate) enum Msg {
     /// The driver has changed the model.
     Changed(Vec<Delta>),
     /// The driver has answered a command.
-    Answered(For, Result<Answer, Failure>),
+    Answered(Purpose, Result<Answer, Failure>),
     /// The disk has failed, and the driver has ended.
     Broken(String),
     /// Time has passed, or a view only wants to be updated.
     Tick,
-    /// The window has received the keyboard (true), or has lost it.
+    /// The window gained (true) or lost focus.
     Focus(bool),
 
     /// The user has entered this client link or address.
     Connect(String),
     /// The user wants to enter another server.
     ChangeServer,
-    /// The user has sent the form of the login page.
+    /// The user has submitted the login form.
     Enter { username: String, nickname: String, password: String },
     /// The user wants the other form, to sign up or to log in.
-    SwitchEntry,
+    SwitchLoginForm,
     /// A user who is logged out wants to log in.
     LogIn,
     /// A user who is logged out wants to read what is here.
-    ReadOn,
+    ReadOffline,
 
-    /// The user has chosen a place of the sidebar.
+    /// The user has selected a sidebar tab.
     Tab(Tab),
     /// The text in the search field has changed.
     Search(String),
@@ -58,52 +58,52 @@ pub(crate) enum Msg {
     /// The user wants to search.
     Find,
 
-    /// The user sends a message. Its text was taken out of the writing field, which belonged to this conversation.
+    /// The user sends a message. Its text was taken out of the composer, which belonged to this conversation.
     Send { conversation: u64, text: String },
-    /// The user sends a text that is too long for one message. It stays in the writing field of this conversation.
+    /// The user sends a text that is too long for one message. It stays in the composer of this conversation.
     SendLong(u64),
-    /// The user has added a text that does not fit into the writing field.
+    /// The user has added a text that does not fit into the composer.
     TooLong { bytes: usize },
-    /// The text in the writing field of this conversation has changed.
+    /// The text in the composer of this conversation has changed.
     Typed { conversation: u64, text: String },
-    /// The writing field has lost the keyboard, or the window is closed. So nothing more is typed for now.
+    /// The composer has lost focus, or the window is closed. So nothing more is typed for now.
     Left,
-    /// Messages up to this number were in sight.
+    /// Messages up to this number were visible.
     Seen(u64),
-    /// Messages in this range of numbers are in sight, or near it.
+    /// Messages in this range of numbers are in or near the viewport.
     Viewing { first: u64, last: u64 },
     /// Messages below this number are needed.
     Need { before: u64 },
-    /// The user wants the next unread messages that the node keeps back.
+    /// The user requests the next messages of the backlog.
     Next,
     /// The user wants to see the newest message, whatever is unread before it.
     Newest,
     /// The user wants to see the first new message.
     FirstNew,
-    /// The user starts to choose messages, with this one if it is given.
-    Choose(Option<u64>),
+    /// The user enters selection mode, optionally selecting this message.
+    StartSelection(Option<u64>),
     /// The user adds a message to the chosen ones, or removes it.
     Toggle(u64),
-    /// The user copies the text of all chosen messages.
-    CopyChosen,
-    /// The user deletes the chosen messages. Only own messages can be deleted.
-    DeleteChosen,
+    /// The user copies the text of all selected messages.
+    CopySelected,
+    /// The user deletes the selected messages. Only own messages can be deleted.
+    DeleteSelected,
     /// The user deletes this message.
     DeleteOne(u64),
     /// The user empties the own view of the conversation.
     Clear,
-    /// The user gives up a message that was not sent, by its key.
+    /// The user discards an unsent message, by its key.
     Discard(u64),
-    /// The user wants to write a message again that was not sent, by its key.
+    /// The user edits an unsent message, by its key.
     Rewrite(u64),
-    /// The user confirms the open question.
+    /// The user confirms the open prompt.
     Confirm,
 
-    /// The user has sent the field for the nickname.
+    /// The user has submitted a nickname.
     Nickname(String),
-    /// The user has sent the field for the view limit.
+    /// The user has submitted a view limit.
     ViewLimit(String),
-    /// The user has sent the form for a new password.
+    /// The user has submitted a password change.
     Password { old: String, new: String, again: String },
     /// The user logs out the device with this id.
     Revoke(u64),
@@ -111,13 +111,13 @@ pub(crate) enum Msg {
     LogOut,
     /// The user wants to delete the account.
     DeleteAccount { password: String },
-    /// The user has chosen other colours.
+    /// The user has selected a theme.
     Theme(Theme),
 
     /// The user copies this text.
     Copy(String),
-    /// The user opens this web address.
-    Follow(String),
+    /// The user opens this URL.
+    OpenUrl(String),
     /// The user wants to connect now.
     Reconnect,
     /// The user has read the warning about failed logins.
@@ -128,24 +128,24 @@ pub(crate) enum Msg {
 #[derive(Debug, PartialEq)]
 pub(crate) enum Cmd {
     /// Sends a command to the driver, and keeps its purpose for the answer.
-    Ask(Command, For),
+    Ask(Command, Purpose),
     /// Starts a driver for this client link.
     Connect(String),
     /// Puts text on the clipboard.
     Copy(String),
-    /// Opens a web address.
-    Follow(String),
-    /// Asks the desktop for the user's attention, or takes that back.
+    /// Opens a URL.
+    OpenUrl(String),
+    /// Sets or clears the window's urgency hint.
     Attention(bool),
-    /// Stores the colours for the next start.
-    Keep(Theme),
-    /// Puts text and keyboard into the writing field, which belongs to this conversation from then on.
+    /// Saves the theme.
+    SaveTheme(Theme),
+    /// Fills and focuses the composer, and binds it to this conversation.
     Write { conversation: u64, text: String },
-    /// Puts the keyboard into the first field of the page.
+    /// Focuses the first field of the page.
     FocusFirst,
-    /// Puts the keyboard into the search field.
+    /// Focuses the search field.
     FocusSearch,
-    /// Sets the fields of the settings page back.
+    /// Resets the fields of the settings page.
     ClearSettings,
     /// Scrolls to the first new message, or to the newest.
     ShowChat,
@@ -157,12 +157,12 @@ pub(crate) enum Cmd {
 
 /// Purpose of a command, which decides what happens with the answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum For {
+pub(crate) enum Purpose {
     /// Only a failure matters, which is shown to the user.
-    Telling,
+    ReportFailure,
     /// The answer does not matter at all.
     Nothing,
-    /// Sends a message. Its text goes back into the writing field if the driver has no room for it.
+    /// Sends a message. Its text returns to the composer if the driver's queue is full.
     Sending {
         /// Id of the conversation.
         conversation: u64,
@@ -194,9 +194,9 @@ pub(crate) enum For {
     /// Fetches the list of devices, or logs one of them out.
     Devices,
     /// Counts the messages that would be lost with the account.
-    Loss,
+    CountUnread,
     /// Deletes the account for good.
-    Leaving,
+    DeleteAccount,
 }
 
 /// Setting whose result is shown under its field.

@@ -1,18 +1,18 @@
-//! Sending of a text when Enter is pressed.
+//! Sending the composer's text.
 //!
-//! No text is lost on the way. It stays a draft until the driver has the message, and comes back if the driver has no
-//! room.
+//! Text is never lost: it stays a draft until the driver has the message, and returns to the composer if the driver's
+//! queue is full.
 
 use client_fltk::command::Command;
 use client_fltk::model::Target;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
-use super::{App, Cmd, For, Question, words};
+use super::{App, Cmd, Confirmation, Purpose, words};
 
-/// Bytes in the writing field, which is enough for 16 messages. A longer text belongs into a file.
+/// Bytes in the composer, which is enough for 16 messages. A longer text belongs into a file.
 pub(crate) const FIELD_BYTES_MAX: usize = 16 * MESSAGE_TEXT_BYTES_MAX;
 
-/// Sends a text that was taken out of the writing field.
+/// Sends a text that was taken out of the composer.
 pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
     let wanted = text.trim();
     if wanted.is_empty() {
@@ -36,10 +36,10 @@ pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
 
 fn ask(conversation: u64, text: &str) -> Cmd {
     let command = Command::Send { to: Target::Conversation(conversation), text: text.into() };
-    Cmd::Ask(command, For::Sending { conversation, text: text.to_owned() })
+    Cmd::Ask(command, Purpose::Sending { conversation, text: text.to_owned() })
 }
 
-/// Puts a message back into its writing field, after the text that was begun meanwhile. The driver had no room for it.
+/// Returns a message that the driver did not accept to the composer, after any text typed since.
 pub(super) fn put_back(app: &mut App, conversation: u64, text: &str, why: &str) -> Vec<Cmd> {
     let text = [app.drafts.of(conversation), text].map(str::trim_end).join("\n").trim_start().to_owned();
     app.drafts.write(conversation, &text, app.now_ms);
@@ -54,7 +54,7 @@ pub(super) fn put_back(app: &mut App, conversation: u64, text: &str, why: &str) 
 /// Asks whether a text that is too long for one message is to be sent in parts. It stays in the field until then.
 pub(super) fn ask_for_parts(app: &mut App, conversation: u64) {
     if app.chat.as_ref().is_some_and(|chat| chat.id == conversation) {
-        app.ask(Question::Parts(parts(app.drafts.of(conversation)).len()));
+        app.ask(Confirmation::Parts(parts(app.drafts.of(conversation)).len()));
     }
 }
 
@@ -65,7 +65,7 @@ pub(super) fn send_parts(app: &mut App, conversation: u64) -> Vec<Cmd> {
     let sent = send(app, conversation, &text);
     // `send` does everything that follows a message, which is needed only once. Its command to send the whole text is
     // left out.
-    cmds.extend(sent.into_iter().filter(|cmd| !matches!(cmd, Cmd::Ask(_, For::Sending { .. }))));
+    cmds.extend(sent.into_iter().filter(|cmd| !matches!(cmd, Cmd::Ask(_, Purpose::Sending { .. }))));
     cmds.push(Cmd::Write { conversation, text: String::new() });
     cmds
 }
@@ -112,7 +112,7 @@ pub(super) fn stop_typing(app: &mut App) -> Vec<Cmd> {
     match &app.chat {
         Some(chat) if app.typing_until_ms > 0 => {
             app.typing_until_ms = 0;
-            vec![Cmd::Ask(Command::Typing { conversation: chat.id, on: false }, For::Nothing)]
+            vec![Cmd::Ask(Command::Typing { conversation: chat.id, on: false }, Purpose::Nothing)]
         }
         _ => Vec::new(),
     }
@@ -135,7 +135,7 @@ mod tests {
         app
     }
 
-    fn sent(cmds: &[Cmd]) -> Vec<(For, String)> {
+    fn sent(cmds: &[Cmd]) -> Vec<(Purpose, String)> {
         let sent = cmds.iter().filter_map(|cmd| match cmd {
             Cmd::Ask(Command::Send { text, .. }, of) => Some((of.clone(), text.0.clone())),
             _ => None,
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_for_which_there_is_no_room_is_in_its_field_again() {
+    fn message_returns_to_the_composer_if_the_queue_is_full() {
         let mut app = app();
         let cmds = update(&mut app, Msg::Send { conversation: CHAT, text: "important".into() }, NOW);
         let (of, _) = sent(&cmds).remove(0);
@@ -169,7 +169,7 @@ mod tests {
         update(&mut app, Msg::Typed { conversation: CHAT, text: text.clone() }, NOW);
         assert!(long_draft(app.drafts.of(CHAT)).unwrap().contains("4 parts"));
         let cmds = update(&mut app, Msg::SendLong(CHAT), NOW);
-        assert_eq!((sent(&cmds), &app.question), (Vec::new(), &Some(Question::Parts(4))));
+        assert_eq!((sent(&cmds), &app.question), (Vec::new(), &Some(Confirmation::Parts(4))));
         // The text is still there if the user decides against it.
         update(&mut app, Msg::Back, NOW);
         assert_eq!((app.drafts.of(CHAT), &app.question), (&*text, &None));

@@ -4,7 +4,7 @@ use client_fltk::command::ListedDevice;
 
 use super::Setting;
 
-/// Set of colours for the window.
+/// Colour theme.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum Theme {
     #[default]
@@ -15,7 +15,7 @@ pub(crate) enum Theme {
 }
 
 impl Theme {
-    /// Name of the set in the file on disk.
+    /// Name of the theme in the file on disk.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Dark => "dark",
@@ -24,7 +24,7 @@ impl Theme {
         }
     }
 
-    /// Finds a set by its name on disk. An unknown name means the dark one.
+    /// Parses a theme name. Unknown names give the dark theme.
     pub(crate) fn named(name: &str) -> Self {
         let known = [Self::Light, Self::Contrast];
         known.into_iter().find(|theme| theme.name() == name.trim()).unwrap_or_default()
@@ -43,7 +43,7 @@ pub(crate) struct Settings {
     /// Number of unread messages that are lost with the account, once it was counted. Only then can the account be
     /// deleted.
     pub(crate) loss: Option<u64>,
-    /// Colours that the user has chosen.
+    /// Selected theme.
     pub(crate) theme: Theme,
 }
 

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use client_fltk::command::{Answer, Command, Failure};
 use client_fltk::model::{
-    Account, Delta, Link, LinkState, Marks, Message, Model, Outage, Outgoing, Person, Refusal, Summary, Target, Way,
-    Write, WriteState,
+    Account, Delta, Link, LinkState, Message, MessageSource, Model, Outage, Outgoing, Person, Receipts, Refusal,
+    Summary, Target, Write, WriteState,
 };
 use proptest::prelude::*;
 use wire::v2::Code;
@@ -31,7 +31,7 @@ fn message(number: u64, sender: u64) -> Message {
 fn summary(last_number: u64, unread: u64, behind: bool) -> Summary {
     Summary {
         conversation: CHAT,
-        members: vec![(person(ME, "me"), Marks::default()), (person(SAM, "sam"), Marks::default())],
+        members: vec![(person(ME, "me"), Receipts::default()), (person(SAM, "sam"), Receipts::default())],
         last_number,
         unread,
         cleared: 0,
@@ -40,7 +40,7 @@ fn summary(last_number: u64, unread: u64, behind: bool) -> Summary {
     }
 }
 
-/// Makes the state of a user who is logged in and connected, and has no conversations.
+/// Creates the state of a user who is logged in and connected, and has no conversations.
 fn app() -> App {
     let mut model = Model::default();
     let account = Account { user: ME, username: "me".into(), nickname: "Me".into(), view_limit: 5 };
@@ -57,10 +57,10 @@ fn receive(app: &mut App, deltas: Vec<Delta>) {
 }
 
 fn stream(number: u64, sender: u64) -> Delta {
-    Delta::Message { conversation: CHAT, message: message(number, sender), way: Way::Stream }
+    Delta::Message { conversation: CHAT, message: message(number, sender), way: MessageSource::Stream }
 }
 
-/// Makes the state of [`app`], with a conversation that has `count` messages of Sam.
+/// Creates the state of [`app`], with a conversation that has `count` messages of Sam.
 fn with_messages(count: u64) -> App {
     let mut app = app();
     receive(&mut app, vec![Delta::Conversation(summary(0, 0, false))]);
@@ -68,10 +68,10 @@ fn with_messages(count: u64) -> App {
     app
 }
 
-/// Makes the state of [`with_messages`], with all of them read. Only the newest are certain to be in memory then.
+/// Creates the state of [`with_messages`], with all of them read. Only the newest are certain to be in memory then.
 fn with_read_messages(count: u64) -> App {
     let mut app = with_messages(count);
-    let marks = Marks { delivered: count, read: count };
+    let marks = Receipts { delivered: count, read: count };
     receive(&mut app, vec![Delta::Mark { conversation: CHAT, user: ME, marks }]);
     app
 }
@@ -102,7 +102,7 @@ fn refused(code: Code, text: &str) -> Result<Answer, Failure> {
 }
 
 #[test]
-fn pages_follow_what_is_known() {
+fn page_follows_the_login_state() {
     let mut app = App::default();
     assert_eq!(app.page(), Page::Server);
     update(&mut app, Msg::NotStarted("no address in it".into()), NOW);
@@ -117,7 +117,7 @@ fn pages_follow_what_is_known() {
     assert_eq!((app.page(), app.is_logged_out()), (Page::Main, true));
     update(&mut app, Msg::LogIn, NOW);
     assert_eq!((app.page(), app.why_login().as_deref()), (Page::Login, Some("Logged out elsewhere.")));
-    update(&mut app, Msg::ReadOn, NOW);
+    update(&mut app, Msg::ReadOffline, NOW);
     assert_eq!(app.page(), Page::Main);
     // A new start shows the login form, from which the user can still go on to read.
     let mut model = app.model.clone();
@@ -126,24 +126,24 @@ fn pages_follow_what_is_known() {
     assert_eq!((app.page(), app.login.is_signup), (Page::Login, false));
     assert_eq!(commands(&update(&mut app, Msg::LogOut, NOW)), [] as [&Command; 0]);
     // The second half of a double click does not confirm.
-    assert_eq!(commands(&update(&mut app, Msg::Confirm, NOW + UNANSWERED_MS - 1)), [] as [&Command; 0]);
-    assert_eq!(commands(&update(&mut app, Msg::Confirm, NOW + UNANSWERED_MS)), [&Command::LogOut]);
+    assert_eq!(commands(&update(&mut app, Msg::Confirm, NOW + CONFIRM_DELAY_MS - 1)), [] as [&Command; 0]);
+    assert_eq!(commands(&update(&mut app, Msg::Confirm, NOW + CONFIRM_DELAY_MS)), [&Command::LogOut]);
     update(&mut app, Msg::Broken("disk full".into()), NOW);
     assert_eq!(app.page(), Page::Broken);
 }
 
 #[test]
-fn who_cannot_log_in_is_told_why_for_as_long_as_that_is_so() {
+fn login_page_shows_the_error_throughout_an_outage() {
     let mut app = App::default();
     update(&mut app, Msg::Started(Box::default()), NOW);
     let mut link = |state, why: Option<&str>| {
         let outage = why.map(|why| Outage { since_ms: NOW, why: why.into() });
         receive(&mut app, vec![Delta::Link(Link { state, outage, ..Link::default() })]);
-        app.why_no_entry()
+        app.why_login_unavailable()
     };
     let connecting = || LinkState::Connecting { address: "10.0.0.5:5555".into() };
     assert_eq!(link(connecting(), Some("")), None);
-    let why = Some("10.0.0.5:5555: no answer. Trying again until it works.".to_owned());
+    let why = Some("10.0.0.5:5555: no answer. Retrying…".to_owned());
     assert_eq!(link(LinkState::Offline { retry_ms: 1 }, Some("10.0.0.5:5555: no answer")), why);
     assert_eq!(link(connecting(), Some("10.0.0.5:5555: no answer")), why);
     assert_eq!(link(LinkState::LogInNeeded { why: "nobody".into() }, None), None);
@@ -154,14 +154,14 @@ fn who_cannot_log_in_is_told_why_for_as_long_as_that_is_so() {
 }
 
 #[test]
-fn failed_logins_are_told_until_they_were_seen() {
+fn failed_login_banner_stays_until_dismissed() {
     let mut app = with_messages(1);
     let online = || Delta::Link(Link { state: LinkState::Online, ..Link::default() });
     receive(&mut app, vec![online()]);
     assert_eq!(words::banner(&app.model, NOW), None);
     receive(&mut app, vec![Delta::FailedLogins(2), online(), Delta::FailedLogins(3)]);
     let banner = words::banner(&app.model, NOW).unwrap();
-    assert!(banner.starts_with("5 failed logins since you were last here."), "{banner}");
+    assert!(banner.starts_with("5 failed logins since your last visit."), "{banner}");
     update(&mut app, Msg::FailedLoginsSeen, NOW);
     assert_eq!(words::banner(&app.model, NOW), None);
 }
@@ -178,7 +178,7 @@ fn everybody_is_listed_again_after_a_search_and_after_an_outage() {
     };
     let found = |app: &mut App, outcome| {
         let serial = app.search.serial;
-        update(app, Msg::Answered(For::People { serial }, outcome), NOW)
+        update(app, Msg::Answered(Purpose::People { serial }, outcome), NOW)
     };
     assert_eq!(asked(&update(&mut app, Msg::Tab(Tab::People), NOW)), [""]);
     assert_eq!(asked(&update(&mut app, Msg::Search("sa".into()), NOW)), ["*sa*"]);
@@ -193,7 +193,7 @@ fn everybody_is_listed_again_after_a_search_and_after_an_outage() {
 }
 
 #[test]
-fn the_search_is_found_from_everywhere() {
+fn search_shortcut_works_on_every_tab() {
     let mut app = with_messages(1);
     update(&mut app, Msg::Open(CHAT), NOW);
     update(&mut app, Msg::Tab(Tab::Settings), NOW);
@@ -203,7 +203,7 @@ fn the_search_is_found_from_everywhere() {
 }
 
 #[test]
-fn what_is_wrong_stands_at_its_field() {
+fn login_errors_appear_at_their_field() {
     let mut app = App::default();
     update(&mut app, Msg::Started(Box::default()), NOW);
     let enter = |app: &mut App, username: &str, password: &str| {
@@ -220,20 +220,20 @@ fn what_is_wrong_stands_at_its_field() {
     let cmds = enter(&mut app, " me ", "secret");
     assert!(matches!(commands(&cmds)[..], [Command::SignUp { username, .. }] if username == "me"));
     assert!(enter(&mut app, "me", "secret").is_empty(), "one at a time");
-    update(&mut app, Msg::Answered(For::Login, refused(Code::NameTaken, "taken")), NOW);
+    update(&mut app, Msg::Answered(Purpose::Login, refused(Code::NameTaken, "taken")), NOW);
     assert_eq!(field(&app), Some(LoginField::Username));
-    update(&mut app, Msg::SwitchEntry, NOW);
+    update(&mut app, Msg::SwitchLoginForm, NOW);
     assert_eq!((field(&app), app.login.is_signup), (None, false));
     enter(&mut app, "me", "secret");
-    update(&mut app, Msg::Answered(For::Login, refused(Code::BadCredentials, "no")), NOW);
+    update(&mut app, Msg::Answered(Purpose::Login, refused(Code::BadCredentials, "no")), NOW);
     assert_eq!(field(&app), Some(LoginField::Password));
     enter(&mut app, "me", "secret");
-    update(&mut app, Msg::Answered(For::Login, Err(Failure::Offline("nobody answers".into()))), NOW);
+    update(&mut app, Msg::Answered(Purpose::Login, Err(Failure::Offline("nobody answers".into()))), NOW);
     assert_eq!(app.login.error, Some((LoginField::Form, "Nobody answers.".into())));
 }
 
 #[test]
-fn opening_shows_where_one_stopped_and_reading_is_told_only_when_somebody_looks() {
+fn opens_at_first_unread_and_marks_read_only_with_focus() {
     let mut app = with_messages(3);
     assert_eq!(app.window_title(), "(3) Samira");
     update(&mut app, Msg::Open(CHAT), NOW);
@@ -246,7 +246,7 @@ fn opening_shows_where_one_stopped_and_reading_is_told_only_when_somebody_looks(
     assert_eq!(
         commands(&cmds),
         [&Command::MarkRead { conversation: CHAT, upto: 3 }],
-        "no farther than was handed over"
+        "no further than was received in order"
     );
     receive(&mut app, vec![Delta::ReadHere { conversation: CHAT, upto: 3 }]);
     assert!(update(&mut app, Msg::Seen(3), NOW).is_empty());
@@ -254,7 +254,7 @@ fn opening_shows_where_one_stopped_and_reading_is_told_only_when_somebody_looks(
 }
 
 #[test]
-fn attention_is_wanted_for_what_comes_while_nobody_looks() {
+fn new_message_sets_urgency_hint_without_focus() {
     let mut app = with_messages(1);
     let attention =
         |cmds: &[Cmd]| cmds.iter().find_map(|cmd| if let Cmd::Attention(on) = cmd { Some(*on) } else { None });
@@ -269,14 +269,14 @@ fn attention_is_wanted_for_what_comes_while_nobody_looks() {
 }
 
 #[test]
-fn sending_empties_the_draft_and_typing_is_told_now_and_then() {
+fn sending_clears_the_draft_and_typing_is_rate_limited() {
     let mut app = with_messages(1);
     update(&mut app, Msg::Open(CHAT), NOW);
     let typing = |cmds: &[Cmd]| commands(cmds).iter().any(|one| matches!(one, Command::Typing { on: true, .. }));
     assert!(typing(&update(&mut app, typed("h"), NOW)));
     assert!(update(&mut app, typed("h"), NOW).is_empty(), "nothing has changed");
     assert!(!typing(&update(&mut app, typed("he"), NOW + 1_000)));
-    let now = NOW + TYPING_AGAIN_MS;
+    let now = NOW + TYPING_REPEAT_MS;
     assert!(typing(&update(&mut app, typed("hel"), now)));
     assert!(update(&mut app, sent(" \n "), now).is_empty());
     let cmds = update(&mut app, sent(" hello "), now);
@@ -330,7 +330,7 @@ fn a_draft_comes_back_with_its_conversation() {
 }
 
 #[test]
-fn a_draft_goes_to_disk_a_moment_after_it_was_typed() {
+fn draft_saving_is_debounced() {
     let mut app = with_messages(1);
     update(&mut app, Msg::Open(CHAT), NOW);
     let mut written = Vec::new();
@@ -351,7 +351,7 @@ fn a_draft_goes_to_disk_a_moment_after_it_was_typed() {
 }
 
 #[test]
-fn a_draft_goes_to_disk_at_once_when_one_looks_away() {
+fn draft_is_saved_immediately_on_leaving_the_composer() {
     let ways: [fn() -> Msg; 5] = [
         || Msg::Left,
         || Msg::Back,
@@ -374,17 +374,17 @@ fn a_draft_goes_to_disk_at_once_when_one_looks_away() {
 }
 
 #[test]
-fn a_draft_that_the_driver_has_not_taken_is_handed_over_again() {
+fn failed_draft_save_is_retried() {
     let mut app = with_messages(1);
     update(&mut app, Msg::Open(CHAT), NOW);
     update(&mut app, typed("half"), NOW);
     update(&mut app, Msg::Left, NOW);
-    update(&mut app, Msg::Answered(For::Draft(CHAT), Err(Failure::NotNow("busy".into()))), NOW);
+    update(&mut app, Msg::Answered(Purpose::Draft(CHAT), Err(Failure::NotNow("busy".into()))), NOW);
     assert_eq!(drafts(&update(&mut app, Msg::Tick, NOW + SAVE_AFTER_MS)), ["half"]);
 }
 
 #[test]
-fn only_own_messages_are_deleted_and_only_after_a_question() {
+fn deletes_only_own_messages_after_confirmation() {
     let mut app = with_messages(2);
     receive(&mut app, vec![stream(3, ME)]);
     update(&mut app, Msg::Open(CHAT), NOW);
@@ -392,17 +392,17 @@ fn only_own_messages_are_deleted_and_only_after_a_question() {
         update(&mut app, Msg::Toggle(number), NOW);
     }
     update(&mut app, Msg::Toggle(2), NOW);
-    update(&mut app, Msg::DeleteChosen, NOW);
-    assert_eq!(app.question, Some(Question::Delete(vec![3])));
-    let cmds = update(&mut app, Msg::Confirm, NOW + UNANSWERED_MS);
+    update(&mut app, Msg::DeleteSelected, NOW);
+    assert_eq!(app.question, Some(Confirmation::Delete(vec![3])));
+    let cmds = update(&mut app, Msg::Confirm, NOW + CONFIRM_DELAY_MS);
     assert_eq!(commands(&cmds), [&Command::Delete { conversation: CHAT, numbers: vec![3] }]);
-    assert!(!app.chat.as_ref().unwrap().choosing && app.question.is_none());
+    assert!(!app.chat.as_ref().unwrap().selecting && app.question.is_none());
     update(&mut app, Msg::DeleteOne(1), NOW);
     assert!(app.question.is_none() && app.notice.is_some(), "somebody else's");
     // Messages that were deleted are not chosen any more.
     update(&mut app, Msg::Toggle(3), NOW);
     receive(&mut app, vec![Delta::Deleted { conversation: CHAT, number: 3 }]);
-    assert!(app.chat.as_ref().unwrap().chosen.is_empty());
+    assert!(app.chat.as_ref().unwrap().selected.is_empty());
 }
 
 #[test]
@@ -413,9 +413,9 @@ fn back_leaves_one_thing_at_a_time() {
     update(&mut app, Msg::Clear, NOW);
     assert!(app.question.is_some());
     update(&mut app, Msg::Back, NOW);
-    assert!(app.question.is_none() && app.chat.as_ref().unwrap().choosing);
+    assert!(app.question.is_none() && app.chat.as_ref().unwrap().selecting);
     update(&mut app, Msg::Back, NOW);
-    assert!(!app.chat.as_ref().unwrap().choosing);
+    assert!(!app.chat.as_ref().unwrap().selecting);
     update(&mut app, Msg::Back, NOW);
     assert!(app.chat.is_none());
 }
@@ -424,7 +424,7 @@ fn back_leaves_one_thing_at_a_time() {
 fn an_answer_to_an_older_search_is_not_shown() {
     let mut app = app();
     let serial = |cmds: &[Cmd]| match cmds {
-        [Cmd::Ask(Command::Users { .. }, For::People { serial }), ..] => *serial,
+        [Cmd::Ask(Command::Users { .. }, Purpose::People { serial }), ..] => *serial,
         other => panic!("{other:?}"),
     };
     update(&mut app, Msg::Tab(Tab::People), NOW);
@@ -436,9 +436,9 @@ fn an_answer_to_an_older_search_is_not_shown() {
         let people = names.iter().zip(10..).map(|(name, user)| person(user, name)).collect();
         Ok(Answer::People { people, total, stale: false })
     };
-    update(&mut app, Msg::Answered(For::People { serial: first }, people(&["stu"], 1)), NOW);
+    update(&mut app, Msg::Answered(Purpose::People { serial: first }, people(&["stu"], 1)), NOW);
     assert!(app.listed().is_empty() && app.search.waiting);
-    update(&mut app, Msg::Answered(For::People { serial: second }, people(&["sal", "sam"], 3)), NOW);
+    update(&mut app, Msg::Answered(Purpose::People { serial: second }, people(&["sal", "sam"], 3)), NOW);
     assert!(matches!(app.listed()[..], [Listed::Person(_), Listed::Person(_), Listed::More(1)]));
     let cmds = update(&mut app, Msg::MorePeople, NOW);
     assert!(matches!(commands(&cmds)[..], [Command::Users { skip: 2, .. }]));
@@ -447,7 +447,7 @@ fn an_answer_to_an_older_search_is_not_shown() {
 }
 
 #[test]
-fn settings_say_what_came_of_them() {
+fn settings_show_the_result_of_a_change() {
     let mut app = app();
     update(&mut app, Msg::Tab(Tab::Settings), NOW);
     for wrong in ["", "0", "x", "100001"] {
@@ -456,7 +456,7 @@ fn settings_say_what_came_of_them() {
     }
     let cmds = update(&mut app, Msg::ViewLimit(" 12 ".into()), NOW);
     assert_eq!(commands(&cmds), [&Command::ViewLimit(12)]);
-    update(&mut app, Msg::Answered(For::Setting(Setting::ViewLimit), Ok(Answer::Done)), NOW);
+    update(&mut app, Msg::Answered(Purpose::Setting(Setting::ViewLimit), Ok(Answer::Done)), NOW);
     assert_eq!(app.settings.under(Setting::ViewLimit), Some((true, "Saved.")));
     let password =
         |old: &str, new: &str, again: &str| Msg::Password { old: old.into(), new: new.into(), again: again.into() };
@@ -464,28 +464,28 @@ fn settings_say_what_came_of_them() {
         assert!(commands(&update(&mut app, wrong, NOW)).is_empty());
     }
     update(&mut app, password("a", "b", "b"), NOW);
-    update(&mut app, Msg::Answered(For::Setting(Setting::Password), refused(Code::WrongPassword, "no")), NOW);
-    assert_eq!(app.settings.under(Setting::Password), Some((false, "The password is wrong.")));
+    update(&mut app, Msg::Answered(Purpose::Setting(Setting::Password), refused(Code::WrongPassword, "no")), NOW);
+    assert_eq!(app.settings.under(Setting::Password), Some((false, "Incorrect password.")));
 }
 
 #[test]
-fn an_account_is_deleted_only_after_it_was_told_what_goes_with_it() {
+fn account_deletion_shows_the_loss_before_confirming() {
     let mut app = app();
     update(&mut app, Msg::Tab(Tab::Settings), NOW);
     let delete = || Msg::DeleteAccount { password: "secret".into() };
     let cmds = update(&mut app, delete(), NOW);
     assert!(matches!(commands(&cmds)[..], [Command::DeleteAccount { confirm: false, .. }]));
-    update(&mut app, Msg::Answered(For::Loss, Ok(Answer::Count(4))), NOW);
+    update(&mut app, Msg::Answered(Purpose::CountUnread, Ok(Answer::Count(4))), NOW);
     assert_eq!(app.settings.loss, Some(4));
-    assert!(update(&mut app, delete(), NOW + UNANSWERED_MS - 1).is_empty(), "nobody can have read it");
-    let cmds = update(&mut app, delete(), NOW + UNANSWERED_MS);
+    assert!(update(&mut app, delete(), NOW + CONFIRM_DELAY_MS - 1).is_empty(), "nobody can have read it");
+    let cmds = update(&mut app, delete(), NOW + CONFIRM_DELAY_MS);
     assert!(matches!(commands(&cmds)[..], [Command::DeleteAccount { confirm: true, .. }]));
     receive(&mut app, vec![Delta::Wipe]);
     assert_eq!((app.page(), app.settings.loss), (Page::Login, None));
 }
 
 #[test]
-fn a_refused_message_can_be_written_again() {
+fn refused_message_can_be_edited() {
     let mut app = with_messages(1);
     update(&mut app, Msg::Open(CHAT), NOW);
     let write = Write::Send { to: Target::Conversation(CHAT), text: "no".into() };
@@ -502,27 +502,27 @@ fn a_refused_message_can_be_written_again() {
 }
 
 #[test]
-fn unread_messages_that_are_kept_back_are_not_fetched_behind_the_persons_back() {
+fn backlog_is_fetched_only_on_request() {
     let mut app = app();
     receive(&mut app, vec![Delta::Conversation(summary(9, 9, true))]);
-    let next = Delta::Message { conversation: CHAT, message: message(1, SAM), way: Way::Next { after: 0 } };
+    let next = Delta::Message { conversation: CHAT, message: message(1, SAM), way: MessageSource::Next { after: 0 } };
     receive(&mut app, vec![next, Delta::Next { conversation: CHAT, last: 1, more: true }]);
     update(&mut app, Msg::Open(CHAT), NOW);
     let chat = app.chat.as_ref().unwrap();
-    assert_eq!(chat.below(&app.model, Line::Message(1)), Some(Line::KeptBack { after: 1, before: 10 }));
+    assert_eq!(chat.below(&app.model, Line::Message(1)), Some(Line::Backlog { after: 1, before: 10 }));
     let cmds = update(&mut app, Msg::Next, NOW);
     assert_eq!(commands(&cmds), [&Command::Next { conversation: CHAT }]);
     assert!(update(&mut app, Msg::Next, NOW).is_empty(), "one at a time");
 }
 
 #[test]
-fn what_is_out_of_reach_is_asked_for_again_when_the_connection_is_back() {
+fn failed_history_fetch_is_retried_after_reconnect() {
     let mut app = with_messages(1);
     update(&mut app, Msg::Open(CHAT), NOW);
     let need = |app: &mut App| !commands(&update(app, Msg::Need { before: 1 }, NOW)).is_empty();
     assert!(need(&mut app));
     assert!(!need(&mut app), "it is under way");
-    let of = For::History { conversation: CHAT, before: 1 };
+    let of = Purpose::History { conversation: CHAT, before: 1 };
     update(&mut app, Msg::Answered(of, Err(Failure::Offline("nobody".into()))), NOW);
     assert!(!need(&mut app), "nobody is there to ask");
     receive(&mut app, vec![Delta::Link(Link { state: LinkState::Online, ..Link::default() })]);
@@ -530,7 +530,7 @@ fn what_is_out_of_reach_is_asked_for_again_when_the_connection_is_back() {
 }
 
 #[test]
-fn memory_is_kept_for_what_is_looked_at_and_for_the_newest() {
+fn eviction_keeps_viewport_and_newest_messages() {
     let count = 9_000;
     let mut app = with_read_messages(count);
     update(&mut app, Msg::Open(CHAT), NOW);
@@ -548,7 +548,7 @@ fn memory_is_kept_for_what_is_looked_at_and_for_the_newest() {
 }
 
 #[test]
-fn a_page_fills_the_hole_it_was_asked_for() {
+fn history_page_fills_its_gap() {
     let mut app = with_read_messages(1_000);
     let found = app.model.conversations.get_mut(&CHAT).unwrap();
     found.messages.retain(|number, _| *number > 800);
@@ -558,10 +558,11 @@ fn a_page_fills_the_hole_it_was_asked_for() {
     assert_eq!(chat.above(&app.model, Line::Message(801)), Some(Line::Gap { after: 0, before: 801 }));
     let messages: Vec<_> = (601..=800).rev().map(|number| message(number, SAM)).collect();
     let deltas = messages.iter().cloned();
-    let deltas = deltas.map(|message| Delta::Message { conversation: CHAT, message, way: Way::History }).collect();
+    let deltas =
+        deltas.map(|message| Delta::Message { conversation: CHAT, message, way: MessageSource::History }).collect();
     receive(&mut app, deltas);
     let answer = Answer::Messages { conversation: CHAT, messages, more: true, stale: false };
-    update(&mut app, Msg::Answered(For::History { conversation: CHAT, before: 801 }, Ok(answer)), NOW);
+    update(&mut app, Msg::Answered(Purpose::History { conversation: CHAT, before: 801 }, Ok(answer)), NOW);
     let chat = app.chat.as_ref().unwrap();
     assert_eq!(chat.above(&app.model, Line::Message(801)), Some(Line::Message(800)));
     assert_eq!(chat.above(&app.model, Line::Message(601)), Some(Line::Gap { after: 0, before: 601 }));
@@ -614,7 +615,7 @@ proptest! {
 }
 
 #[test]
-fn nothing_is_said_of_how_a_server_is_protected_before_that_is_known() {
+fn encryption_status_is_hidden_until_known() {
     let mut link = Link { state: LinkState::LogInNeeded { why: String::new() }, ..Link::default() };
     assert_eq!(words::server(&link, "10.0.0.5:5555"), "10.0.0.5:5555");
     link.address = "10.0.0.6:5555".into();
@@ -628,7 +629,7 @@ fn a_friend_in_many_conversations_is_watched_beside_others() {
     let mut app = app();
     // The friend is in all the newest conversations, each with somebody else.
     let shared = (0..200).map(|place| {
-        let members = [ME, SAM, 100 + place].map(|user| (person(user, &format!("user{user}")), Marks::default()));
+        let members = [ME, SAM, 100 + place].map(|user| (person(user, &format!("user{user}")), Receipts::default()));
         Delta::Conversation(Summary { conversation: 10 + place, members: members.into(), ..summary(0, 0, false) })
     });
     receive(&mut app, shared.collect());

@@ -1,25 +1,25 @@
-//! Effects of each input on the state, and the actions that follow.
+//! The pure `update` function: applies each input to the state and returns the resulting actions.
 
 use std::collections::BTreeSet;
 
 use client_fltk::command::{Answer, Command, Failure, Password};
-use client_fltk::model::{Delta, LinkState, Write, is_aside};
+use client_fltk::model::{Delta, LinkState, Write, is_orphaned};
 use wire::limits::{ITEMS_PER_REQUEST_MAX, VIEW_LIMIT_MAX};
 use wire::v2::Code;
 
 use super::chat::PAGE;
 use super::{
-    App, Chat, Cmd, Drafts, For, Msg, PEOPLE_PAGE, Page, Question, Setting, TYPING_AGAIN_MS, Tab, Top, UNANSWERED_MS,
-    sending, words,
+    App, CONFIRM_DELAY_MS, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Setting, TYPING_REPEAT_MS,
+    Tab, Top, sending, words,
 };
 
-/// Applies one input to the state. `now_ms` is the time in milliseconds since 1970.
+/// Applies one input to the state. `now_ms` is the time in Unix milliseconds.
 pub(crate) fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     app.now_ms = now_ms;
     let (page, before) = (app.page(), app.chat.as_ref().map(|chat| chat.id));
     // No other input changes the people or the number of unread messages.
-    let is_news = matches!(msg, Msg::Started(_) | Msg::Changed(_));
-    let unread = if is_news { app.model.unread_total() } else { 0 };
+    let is_model_change = matches!(msg, Msg::Started(_) | Msg::Changed(_));
+    let unread = if is_model_change { app.model.unread_total() } else { 0 };
     let mut cmds = Vec::new();
     match msg {
         Msg::Started(model) => {
@@ -55,7 +55,7 @@ pub(crate) fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         }
         Msg::ChangeServer => app.server = Some(String::new()),
         Msg::Enter { username, nickname, password } => cmds.extend(enter(app, &username, nickname, &password)),
-        Msg::SwitchEntry => {
+        Msg::SwitchLoginForm => {
             app.login.is_signup = !app.login.is_signup;
             app.login.error = None;
             cmds.push(Cmd::FocusFirst);
@@ -64,14 +64,14 @@ pub(crate) fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             app.wants_login = true;
             app.login.is_signup = false;
         }
-        Msg::ReadOn => app.wants_login = false,
+        Msg::ReadOffline => app.wants_login = false,
         Msg::Tab(tab) => {
             app.tab = tab;
             app.search.text.clear();
             if tab == Tab::Settings {
                 app.settings.result = None;
                 app.settings.loss = None;
-                cmds.push(Cmd::Ask(Command::Devices, For::Devices));
+                cmds.push(Cmd::Ask(Command::Devices, Purpose::Devices));
                 cmds.push(Cmd::ClearSettings);
             } else {
                 cmds.extend(search(app));
@@ -97,7 +97,7 @@ pub(crate) fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         }
         Msg::OpenPerson(username) => match app.model.direct(&username).map(|found| found.id) {
             Some(id) => cmds.extend(open(app, id)),
-            None => cmds.push(Cmd::Ask(Command::OpenConversation { username }, For::Opening)),
+            None => cmds.push(Cmd::Ask(Command::OpenConversation { username }, Purpose::Opening)),
         },
         Msg::Back => cmds.extend(back(app)),
         Msg::Escape if app.on_top() == Some(Top::Chat) => {}
@@ -112,14 +112,14 @@ pub(crate) fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             }
             cmds.push(Cmd::FocusSearch);
         }
-        Msg::Reconnect => cmds.push(Cmd::Ask(Command::ConnectNow, For::Nothing)),
+        Msg::Reconnect => cmds.push(Cmd::Ask(Command::ConnectNow, Purpose::Nothing)),
         Msg::FailedLoginsSeen => app.model.failed_logins = 0,
         Msg::Copy(text) => cmds.push(Cmd::Copy(text)),
-        Msg::Follow(address) => cmds.push(Cmd::Follow(address)),
+        Msg::OpenUrl(address) => cmds.push(Cmd::OpenUrl(address)),
         Msg::Nickname(nickname) => {
             let nickname = nickname.trim().to_owned();
             if nickname.is_empty() {
-                app.settings.show_result(Setting::Nickname, false, "A nickname is needed.");
+                app.settings.show_result(Setting::Nickname, false, "Enter a nickname.");
             } else {
                 cmds.push(setting(app, Setting::Nickname, Command::Nickname(nickname)));
             }
@@ -131,34 +131,34 @@ pub(crate) fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             _ => app.settings.show_result(
                 Setting::ViewLimit,
                 false,
-                format!("A number from 1 to {VIEW_LIMIT_MAX} is needed."),
+                format!("Enter a number from 1 to {VIEW_LIMIT_MAX}."),
             ),
         },
-        Msg::Password { old, new, again } => match password_trouble(&old, &new, &again) {
-            Some(trouble) => app.settings.show_result(Setting::Password, false, trouble),
+        Msg::Password { old, new, again } => match password_error(&old, &new, &again) {
+            Some(error) => app.settings.show_result(Setting::Password, false, error),
             None => {
                 let command = Command::ChangePassword { old: Password::of(&old), new: Password::of(&new) };
                 cmds.push(setting(app, Setting::Password, command));
             }
         },
-        Msg::Revoke(device) => cmds.push(Cmd::Ask(Command::Revoke { device }, For::Devices)),
+        Msg::Revoke(device) => cmds.push(Cmd::Ask(Command::Revoke { device }, Purpose::Devices)),
         Msg::LogOut => {
             let waiting = app.model.outbox.values().filter(|one| one.write.is_send()).count();
-            app.ask(Question::LogOut { waiting, kept: app.model.kept().count() });
+            app.ask(Confirmation::LogOut { waiting, kept: app.model.orphaned().count() });
         }
         Msg::DeleteAccount { password } if password.is_empty() => {
-            app.settings.show_result(Setting::Account, false, "The password is needed.");
+            app.settings.show_result(Setting::Account, false, "Enter your password.");
         }
         Msg::DeleteAccount { .. } if app.settings.loss.is_some() && is_too_soon(app) => {}
         Msg::DeleteAccount { password } => {
             let confirm = app.settings.loss.is_some();
             app.settings.waiting = Some(Setting::Account);
             let command = Command::DeleteAccount { password: Password::of(&password), confirm };
-            cmds.push(Cmd::Ask(command, if confirm { For::Leaving } else { For::Loss }));
+            cmds.push(Cmd::Ask(command, if confirm { Purpose::DeleteAccount } else { Purpose::CountUnread }));
         }
         Msg::Theme(theme) => {
             app.settings.theme = theme;
-            cmds.push(Cmd::Keep(theme));
+            cmds.push(Cmd::SaveTheme(theme));
         }
         Msg::Confirm => cmds.extend(confirm(app)),
         Msg::Send { conversation, text } => cmds.extend(sending::send(app, conversation, &text)),
@@ -179,10 +179,10 @@ pub(crate) fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         cmds.extend(app.drafts.save());
     }
     cmds.extend(app.drafts.save_due(now_ms));
-    if is_news || app.page() != page {
+    if is_model_change || app.page() != page {
         watch(app, &mut cmds);
     }
-    let arrived = is_news && page == Page::Main && app.model.unread_total() > unread;
+    let arrived = is_model_change && page == Page::Main && app.model.unread_total() > unread;
     if app.has_focus == app.wants_attention && (app.has_focus || arrived) {
         app.wants_attention = !app.has_focus;
         cmds.push(Cmd::Attention(app.wants_attention));
@@ -200,25 +200,25 @@ fn changed(app: &mut App, deltas: &[Delta]) {
         app.search = super::Search::default();
         app.settings = super::Settings { theme: app.settings.theme, ..super::Settings::default() };
     }
-    let is_set_aside = deltas.iter().any(|delta| matches!(delta, Delta::SetAside));
-    if is_set_aside {
-        app.notice = Some(words::SET_ASIDE.to_owned());
+    let was_orphaned = deltas.iter().any(|delta| matches!(delta, Delta::OrphanHistory));
+    if was_orphaned {
+        app.notice = Some(words::HISTORY_ORPHANED.to_owned());
     }
     let is_online = app.model.link.state == LinkState::Online;
     // A user who is logged out later keeps on reading. The banner shows the logout.
     app.wants_login &= !is_online;
     let Some(chat) = &mut app.chat else { return };
-    if is_set_aside {
+    if was_orphaned {
         *chat = Chat { id: chat.id, ..Chat::default() };
     }
     if is_online && deltas.iter().any(|delta| matches!(delta, Delta::Link(_))) {
-        chat.out_of_reach = false;
+        chat.history_unavailable = false;
     }
     chat.refresh(&app.model);
     // A user who has written here, on any device, has seen the new messages.
     let me = app.model.me();
     for delta in deltas {
-        if let Delta::Message { conversation, message, way: client_fltk::model::Way::Stream } = delta
+        if let Delta::Message { conversation, message, way: client_fltk::model::MessageSource::Stream } = delta
             && *conversation == chat.id
             && message.sender == me
         {
@@ -242,7 +242,7 @@ fn enter(app: &mut App, username: &str, nickname: String, password: &str) -> Opt
         true => Command::SignUp { username, nickname: nickname.trim().to_owned(), password },
         false => Command::LogIn { username, password },
     };
-    Some(Cmd::Ask(command, For::Login))
+    Some(Cmd::Ask(command, Purpose::Login))
 }
 
 fn open(app: &mut App, id: u64) -> Vec<Cmd> {
@@ -270,10 +270,10 @@ fn open(app: &mut App, id: u64) -> Vec<Cmd> {
 /// Leaves the part of the window that is on top.
 fn back(app: &mut App) -> Option<Cmd> {
     match app.on_top() {
-        Some(Top::Question) => app.question = None,
+        Some(Top::Confirmation) => app.question = None,
         Some(Top::Notice) => app.notice = None,
         Some(Top::Server) => app.server = None,
-        Some(Top::Choosing) => app.chat.iter_mut().for_each(Chat::choose_no_more),
+        Some(Top::Selecting) => app.chat.iter_mut().for_each(Chat::end_selection),
         Some(Top::Search) => return end_search(app),
         Some(Top::Settings) => app.tab = Tab::Chats,
         Some(Top::Chat) => app.chat = None,
@@ -295,7 +295,7 @@ fn ask_again(app: &mut App) -> Vec<Cmd> {
         cmds.extend(search(app));
     }
     if app.tab == Tab::Settings && app.settings.devices.is_empty() {
-        cmds.push(Cmd::Ask(Command::Devices, For::Devices));
+        cmds.push(Cmd::Ask(Command::Devices, Purpose::Devices));
     }
     cmds
 }
@@ -317,20 +317,20 @@ fn ask_people(app: &App, skip: u64, serial: u64) -> Cmd {
         text if text.contains(['*', '?']) => text.to_owned(),
         text => format!("*{text}*"),
     };
-    Cmd::Ask(Command::Users { pattern, skip, limit: PEOPLE_PAGE }, For::People { serial })
+    Cmd::Ask(Command::Users { pattern, skip, limit: PEOPLE_PAGE }, Purpose::People { serial })
 }
 
 fn setting(app: &mut App, which: Setting, command: Command) -> Cmd {
     app.settings.waiting = Some(which);
     app.settings.result = None;
-    Cmd::Ask(command, For::Setting(which))
+    Cmd::Ask(command, Purpose::Setting(which))
 }
 
-fn password_trouble(old: &str, new: &str, again: &str) -> Option<&'static str> {
+fn password_error(old: &str, new: &str, again: &str) -> Option<&'static str> {
     match () {
-        () if old.is_empty() => Some("The password you have now is needed."),
-        () if new.is_empty() => Some("A new password is needed."),
-        () if new != again => Some("The two new passwords are not the same."),
+        () if old.is_empty() => Some("Enter your current password."),
+        () if new.is_empty() => Some("Enter a new password."),
+        () if new != again => Some("The new passwords do not match."),
         () => None,
     }
 }
@@ -344,73 +344,73 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             let Some(found) = app.model.conversations.get(&conversation) else { return Vec::new() };
             let upto = upto.min(found.readable());
             if app.has_focus && upto > found.read(app.model.me()) {
-                return vec![Cmd::Ask(Command::MarkRead { conversation, upto }, For::Nothing)];
+                return vec![Cmd::Ask(Command::MarkRead { conversation, upto }, Purpose::Nothing)];
             }
         }
-        Msg::Viewing { first, last } => chat.let_go(&mut app.model, first, last),
-        Msg::Need { before } if chat.asked.is_none() && !chat.out_of_reach => {
+        Msg::Viewing { first, last } => chat.evict_distant(&mut app.model, first, last),
+        Msg::Need { before } if chat.asked.is_none() && !chat.history_unavailable => {
             chat.asked = Some(before);
             let command = Command::History { conversation, before, limit: PAGE };
-            return vec![Cmd::Ask(command, For::History { conversation, before })];
+            return vec![Cmd::Ask(command, Purpose::History { conversation, before })];
         }
         Msg::Next if !chat.next_asked => {
             chat.next_asked = true;
-            return vec![Cmd::Ask(Command::Next { conversation }, For::Next(conversation))];
+            return vec![Cmd::Ask(Command::Next { conversation }, Purpose::Next(conversation))];
         }
         Msg::Newest => {
             let last = app.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
             if !chat.loaded.covers(last, last) && chat.asked.is_none() {
                 chat.asked = Some(0);
                 let command = Command::History { conversation, before: 0, limit: PAGE };
-                return vec![Cmd::Ask(command, For::History { conversation, before: 0 }), Cmd::ShowNewest];
+                return vec![Cmd::Ask(command, Purpose::History { conversation, before: 0 }), Cmd::ShowNewest];
             }
             return vec![Cmd::ShowNewest];
         }
         Msg::FirstNew => return vec![Cmd::ShowNew],
-        Msg::Choose(first) => {
-            chat.choosing = true;
-            chat.chosen.extend(first);
+        Msg::StartSelection(first) => {
+            chat.selecting = true;
+            chat.selected.extend(first);
         }
         Msg::Toggle(number) => {
-            chat.choosing = true;
-            if !chat.chosen.remove(&number) {
-                chat.chosen.insert(number);
+            chat.selecting = true;
+            if !chat.selected.remove(&number) {
+                chat.selected.insert(number);
             }
         }
-        Msg::CopyChosen => {
+        Msg::CopySelected => {
             let messages = app.model.conversations.get(&conversation).map(|found| &found.messages);
-            let texts: Vec<_> = chat.chosen.iter().filter_map(|number| Some(&*messages?.get(number)?.text)).collect();
+            let texts: Vec<_> = chat.selected.iter().filter_map(|number| Some(&*messages?.get(number)?.text)).collect();
             let text = texts.join("\n");
-            chat.choose_no_more();
+            chat.end_selection();
             return vec![Cmd::Copy(text)];
         }
-        Msg::DeleteChosen | Msg::DeleteOne(_) => {
+        Msg::DeleteSelected | Msg::DeleteOne(_) => {
             let me = app.model.me();
             let messages = app.model.conversations.get(&conversation).map(|found| &found.messages);
             let is_own = |number: &u64| messages.and_then(|all| all.get(number)).is_some_and(|one| one.sender == me);
             let wanted = match msg {
                 Msg::DeleteOne(number) => vec![number],
-                _ => chat.chosen.iter().copied().collect(),
+                _ => chat.selected.iter().copied().collect(),
             };
             let own: Vec<_> = wanted.into_iter().filter(is_own).collect();
             match own.len() {
-                0 => app.notice = Some("Only messages of your own can be deleted.".to_owned()),
-                1..=ITEMS_PER_REQUEST_MAX => app.ask(Question::Delete(own)),
+                0 => app.notice = Some("You can only delete your own messages.".to_owned()),
+                1..=ITEMS_PER_REQUEST_MAX => app.ask(Confirmation::Delete(own)),
                 _ => app.notice = Some(format!("At most {ITEMS_PER_REQUEST_MAX} messages can be deleted at once.")),
             }
         }
         Msg::Clear => {
             let last = app.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
-            app.ask(Question::Clear(last));
+            app.ask(Confirmation::Clear(last));
         }
-        Msg::Discard(key) => return vec![Cmd::Ask(Command::Discard { key }, For::Telling)],
+        Msg::Discard(key) => return vec![Cmd::Ask(Command::Discard { key }, Purpose::ReportFailure)],
         Msg::Rewrite(key) => {
             if let Some(Write::Send { text, .. }) = app.model.outbox.get(&key).map(|outgoing| &outgoing.write) {
                 // The text goes after the one that was begun meanwhile.
                 let text = [app.drafts.of(conversation), text].map(str::trim_end).join("\n").trim_start().to_owned();
                 app.drafts.write(conversation, &text, app.now_ms);
                 let mut cmds = app.drafts.save();
-                cmds.push(Cmd::Ask(Command::Discard { key }, For::Telling));
+                cmds.push(Cmd::Ask(Command::Discard { key }, Purpose::ReportFailure));
                 cmds.push(Cmd::Write { conversation, text });
                 return cmds;
             }
@@ -420,29 +420,29 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
     Vec::new()
 }
 
-/// Whether the user cannot have read the question yet.
+/// Whether the user cannot have read the prompt yet.
 fn is_too_soon(app: &App) -> bool {
-    app.now_ms < app.asked_ms.saturating_add(UNANSWERED_MS)
+    app.now_ms < app.asked_ms.saturating_add(CONFIRM_DELAY_MS)
 }
 
 fn confirm(app: &mut App) -> Vec<Cmd> {
     // Parts of a text destroy nothing, so they may be sent as fast as somebody types.
-    let destroys = !matches!(app.question, Some(Question::Parts(_)));
+    let destroys = !matches!(app.question, Some(Confirmation::Parts(_)));
     if destroys && is_too_soon(app) {
         return Vec::new();
     }
     let Some(question) = app.question.take() else { return Vec::new() };
     let conversation = app.chat.as_ref().map_or(0, |chat| chat.id);
     let command = match question {
-        Question::Delete(numbers) => {
-            app.chat.iter_mut().for_each(Chat::choose_no_more);
+        Confirmation::Delete(numbers) => {
+            app.chat.iter_mut().for_each(Chat::end_selection);
             Command::Delete { conversation, numbers }
         }
-        Question::Clear(upto) => Command::Clear { conversation, upto },
-        Question::LogOut { .. } => return vec![Cmd::Ask(Command::LogOut, For::Telling)],
-        Question::Parts(_) => return sending::send_parts(app, conversation),
+        Confirmation::Clear(upto) => Command::Clear { conversation, upto },
+        Confirmation::LogOut { .. } => return vec![Cmd::Ask(Command::LogOut, Purpose::ReportFailure)],
+        Confirmation::Parts(_) => return sending::send_parts(app, conversation),
     };
-    vec![Cmd::Ask(command, For::Telling)]
+    vec![Cmd::Ask(command, Purpose::ReportFailure)]
 }
 
 fn typed(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
@@ -456,8 +456,8 @@ fn typed(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
     if app.now_ms < app.typing_until_ms {
         return Vec::new();
     }
-    app.typing_until_ms = app.now_ms + TYPING_AGAIN_MS;
-    vec![Cmd::Ask(Command::Typing { conversation, on: true }, For::Nothing)]
+    app.typing_until_ms = app.now_ms + TYPING_REPEAT_MS;
+    vec![Cmd::Ask(Command::Typing { conversation, on: true }, Purpose::Nothing)]
 }
 
 /// Sets the users whose presence is needed, which are the members of the newest conversations.
@@ -470,31 +470,31 @@ fn watch(app: &mut App, cmds: &mut Vec<Cmd>) {
     let members = newest.iter().filter_map(|id| app.model.conversations.get(id)).flat_map(|one| one.members.keys());
     // Somebody in several conversations counts once.
     let mut seen = BTreeSet::new();
-    let others = members.copied().filter(|&user| user != me && !is_aside(user) && seen.insert(user));
+    let others = members.copied().filter(|&user| user != me && !is_orphaned(user) && seen.insert(user));
     let mut wanted: Vec<_> = others.take(ITEMS_PER_REQUEST_MAX).collect();
     wanted.sort_unstable();
     if wanted != app.watched {
         app.watched.clone_from(&wanted);
-        cmds.push(Cmd::Ask(Command::Watch(wanted), For::Nothing));
+        cmds.push(Cmd::Ask(Command::Watch(wanted), Purpose::Nothing));
     }
 }
 
-fn answered(app: &mut App, of: For, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
+fn answered(app: &mut App, of: Purpose, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
     match (of, outcome) {
-        (For::Draft(conversation), Err(_)) => app.drafts.not_saved(conversation, app.now_ms),
+        (Purpose::Draft(conversation), Err(_)) => app.drafts.not_saved(conversation, app.now_ms),
         // In both cases the driver has not taken the message.
-        (For::Sending { conversation, text }, Err(Failure::Busy(why) | Failure::LogInNeeded(why))) => {
+        (Purpose::Sending { conversation, text }, Err(Failure::Busy(why) | Failure::LogInNeeded(why))) => {
             return sending::put_back(app, conversation, &text, &why);
         }
-        (For::Sending { .. }, Ok(_))
-        | (For::Draft(_), Ok(_))
-        | (For::Nothing, _)
-        | (For::Telling, Ok(_))
-        | (For::Login, Ok(_)) => {}
-        (For::Login, Err(failure)) => app.login.refused(&failure),
-        (For::Opening, Ok(Answer::Opened(id))) => return open(app, id),
-        (For::History { conversation, before }, outcome) => history(app, conversation, before, outcome),
-        (For::Next(conversation), outcome) => {
+        (Purpose::Sending { .. }, Ok(_))
+        | (Purpose::Draft(_), Ok(_))
+        | (Purpose::Nothing, _)
+        | (Purpose::ReportFailure, Ok(_))
+        | (Purpose::Login, Ok(_)) => {}
+        (Purpose::Login, Err(failure)) => app.login.refused(&failure),
+        (Purpose::Opening, Ok(Answer::Opened(id))) => return open(app, id),
+        (Purpose::History { conversation, before }, outcome) => history(app, conversation, before, outcome),
+        (Purpose::Next(conversation), outcome) => {
             if let Some(chat) = app.chat.as_mut().filter(|chat| chat.id == conversation) {
                 chat.next_asked = false;
                 chat.refresh(&app.model);
@@ -503,7 +503,7 @@ fn answered(app: &mut App, of: For, outcome: Result<Answer, Failure>) -> Vec<Cmd
                 app.notice = Some(words::failure(&failure));
             }
         }
-        (For::People { serial }, outcome) if serial == app.search.serial => {
+        (Purpose::People { serial }, outcome) if serial == app.search.serial => {
             app.search.waiting = false;
             match outcome {
                 Ok(Answer::People { people, total, .. }) => {
@@ -514,8 +514,8 @@ fn answered(app: &mut App, of: For, outcome: Result<Answer, Failure>) -> Vec<Cmd
                 Err(failure) => app.search.failure = Some(words::failure(&failure)),
             }
         }
-        (For::People { .. }, _) => {}
-        (For::Setting(setting), Ok(_)) => {
+        (Purpose::People { .. }, _) => {}
+        (Purpose::Setting(setting), Ok(_)) => {
             app.settings.show_result(
                 setting,
                 true,
@@ -525,26 +525,28 @@ fn answered(app: &mut App, of: For, outcome: Result<Answer, Failure>) -> Vec<Cmd
                 },
             );
             if setting == Setting::Password {
-                return vec![Cmd::ClearSettings, Cmd::Ask(Command::Devices, For::Devices)];
+                return vec![Cmd::ClearSettings, Cmd::Ask(Command::Devices, Purpose::Devices)];
             }
         }
-        (For::Setting(setting), Err(failure)) => app.settings.show_result(setting, false, refusal(&failure)),
-        (For::Devices, Ok(Answer::Devices(devices))) => app.settings.devices = devices,
-        (For::Devices, Ok(_)) => return vec![Cmd::Ask(Command::Devices, For::Devices)],
+        (Purpose::Setting(setting), Err(failure)) => app.settings.show_result(setting, false, refusal(&failure)),
+        (Purpose::Devices, Ok(Answer::Devices(devices))) => app.settings.devices = devices,
+        (Purpose::Devices, Ok(_)) => return vec![Cmd::Ask(Command::Devices, Purpose::Devices)],
         // An empty list shows that the devices are not known.
-        (For::Devices, Err(_)) => {}
-        (For::Loss, Ok(Answer::Count(loss))) => {
+        (Purpose::Devices, Err(_)) => {}
+        (Purpose::CountUnread, Ok(Answer::Count(loss))) => {
             app.settings.waiting = None;
             app.settings.result = None;
             app.settings.loss = Some(loss);
             app.asked_ms = app.now_ms;
         }
-        (For::Loss | For::Leaving, Err(failure)) => {
+        (Purpose::CountUnread | Purpose::DeleteAccount, Err(failure)) => {
             app.settings.show_result(Setting::Account, false, refusal(&failure))
         }
-        (For::Loss | For::Leaving, Ok(_)) => app.settings.waiting = None,
-        (For::Telling | For::Opening | For::Sending { .. }, Err(failure)) => app.notice = notice(&failure),
-        (For::Opening, Ok(_)) => {}
+        (Purpose::CountUnread | Purpose::DeleteAccount, Ok(_)) => app.settings.waiting = None,
+        (Purpose::ReportFailure | Purpose::Opening | Purpose::Sending { .. }, Err(failure)) => {
+            app.notice = notice(&failure)
+        }
+        (Purpose::Opening, Ok(_)) => {}
     }
     Vec::new()
 }
@@ -552,7 +554,7 @@ fn answered(app: &mut App, of: For, outcome: Result<Answer, Failure>) -> Vec<Cmd
 /// Text of a failure under its field.
 fn refusal(failure: &Failure) -> String {
     match failure {
-        Failure::Refused(refusal) if refusal.code == Code::WrongPassword => "The password is wrong.".to_owned(),
+        Failure::Refused(refusal) if refusal.code == Code::WrongPassword => "Incorrect password.".to_owned(),
         failure => words::failure(failure),
     }
 }
@@ -561,7 +563,7 @@ fn refusal(failure: &Failure) -> String {
 fn notice(failure: &Failure) -> Option<String> {
     match failure {
         Failure::Refused(refusal) if refusal.code == Code::PeerGone => {
-            Some("They have deleted their account and get no more messages.".to_owned())
+            Some("This account was deleted and cannot receive messages.".to_owned())
         }
         failure => Some(words::failure(failure)),
     }
@@ -576,13 +578,13 @@ fn history(app: &mut App, conversation: u64, before: u64, outcome: Result<Answer
             let numbers: Vec<_> = messages.iter().map(|message| message.number).collect();
             if stale && !found.spans.covers(numbers.iter().copied().min().unwrap_or(before), before.saturating_sub(1)) {
                 // The messages are from disk, and others may be missing between them.
-                chat.out_of_reach = true;
+                chat.history_unavailable = true;
                 numbers.iter().for_each(|&number| chat.loaded.add(number, number));
             } else {
                 chat.arrived(found, before, &numbers, more);
             }
         }
         Ok(_) => {}
-        Err(_) => chat.out_of_reach = true,
+        Err(_) => chat.history_unavailable = true,
     }
 }

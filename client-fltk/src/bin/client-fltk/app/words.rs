@@ -1,4 +1,4 @@
-//! Texts for people: times, days, banners and errors.
+//! UI strings and formatting: times, dates, banners and errors.
 
 use chrono::{DateTime, Datelike, Days, Local, NaiveDate, TimeZone};
 use client_fltk::command::Failure;
@@ -66,11 +66,11 @@ pub(crate) fn until_midnight(now_ms: u64) -> u64 {
     next.unwrap_or(0).saturating_sub(now_ms).max(60_000)
 }
 
-/// Explanation of the mark on an own message, shown while the mouse rests on it.
+/// Tooltip for the delivery status of a sent message.
 pub(crate) fn delivery(delivery: Delivery) -> &'static str {
     match delivery {
-        Delivery::Queued => "waits on this device",
-        Delivery::Stored => "kept by the servers",
+        Delivery::Queued => "queued on this device",
+        Delivery::Stored => "stored by the servers",
         Delivery::Delivered => "delivered to a device",
         Delivery::Read => "read",
     }
@@ -80,20 +80,20 @@ pub(crate) fn delivery(delivery: Delivery) -> &'static str {
 pub(crate) fn banner(model: &Model, now_ms: u64) -> Option<String> {
     let failed = (model.failed_logins > 0).then(|| count(model.failed_logins, "failed login"));
     let failed = failed.map(|failed| {
-        format!("{failed} since you were last here. If that was not you, take a new password in the settings.")
+        format!("{failed} since your last visit. If that was not you, change your password in Settings.")
     });
-    trouble(&model.link, now_ms).or(failed)
+    connection_warning(&model.link, now_ms).or(failed)
 }
 
-/// Problem of the connection, once it lasts long enough to matter.
-pub(crate) fn trouble(link: &Link, now_ms: u64) -> Option<String> {
+/// Connection warning, once the problem has lasted long enough to matter.
+pub(crate) fn connection_warning(link: &Link, now_ms: u64) -> Option<String> {
     match &link.state {
         LinkState::Online if link.stale => {
-            Some("Most servers cannot be reached. You can read; messages wait here and are sent once.".to_owned())
+            Some("Most servers are unreachable. You can read; new messages are queued and sent later.".to_owned())
         }
         LinkState::Stopped { why } => Some(format!("Not connected: {why}")),
         LinkState::LogInNeeded { why } => {
-            Some(format!("{} You can read and write; messages wait here until you do.", sentence(why)))
+            Some(format!("{} You can read and write; messages are queued until you log in.", sentence(why)))
         }
         LinkState::Online | LinkState::Idle => None,
         LinkState::Connecting { .. } | LinkState::Offline { .. } => {
@@ -101,14 +101,14 @@ pub(crate) fn trouble(link: &Link, now_ms: u64) -> Option<String> {
             let outage = link.outage.as_ref().filter(|outage| now_ms.saturating_sub(outage.since_ms) >= GRACE_MS)?;
             let since = short(outage.since_ms, now_ms);
             Some(format!(
-                "No connection since {since}, trying all servers. You can read and write; messages wait here and are sent once."
+                "No connection since {since}, trying all servers. You can read and write; messages are queued and sent later."
             ))
         }
     }
 }
 
-/// Notice after the servers have begun another history.
-pub(crate) const SET_ASIDE: &str = "The servers were restored or have split, and may lack messages. What this device held stays readable, marked “kept here”.";
+/// Notice shown when the local history is orphaned.
+pub(crate) const HISTORY_ORPHANED: &str = "The servers were restored or have split, and may lack messages. Your local history stays readable, marked “kept here”.";
 
 /// Milliseconds that a connection may be gone before the banner appears. An election takes a fraction of that.
 pub(crate) const GRACE_MS: u64 = 1_500;
@@ -164,13 +164,13 @@ pub(crate) fn count(count: u64, thing: &str) -> String {
     if count == 1 { format!("1 {thing}") } else { format!("{count} {thing}s") }
 }
 
-/// Letter in a person's circle.
+/// Initial for an avatar.
 pub(crate) fn initial(name: &str) -> String {
     let letter = name.chars().find(|c| c.is_alphanumeric()).or_else(|| name.chars().next());
     letter.map_or_else(String::new, |letter| letter.to_uppercase().collect())
 }
 
-/// Puts a text on one line, and cuts it where no list has room for more.
+/// Collapses a text to one line, truncated to more than any list can show.
 pub(crate) fn one_line(text: &str) -> String {
     const CHARS: usize = 160;
     text.split_whitespace()
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn times_are_as_short_as_can_be() {
+    fn formats_relative_times() {
         let now = at("2026-11-27 14:05:00");
         let cases = [
             ("2026-11-27 14:02:11", "14:02", "Today"),
@@ -227,22 +227,24 @@ mod tests {
             let outage = since_ms.map(|since_ms| Outage { since_ms, why: "refused".to_owned() });
             Link { state, outage, ..Link::default() }
         };
-        assert_eq!(trouble(&link(LinkState::Online, None), 12_000), None);
-        assert_eq!(trouble(&link(connecting.clone(), None), 12_000), None);
+        assert_eq!(connection_warning(&link(LinkState::Online, None), 12_000), None);
+        assert_eq!(connection_warning(&link(connecting.clone(), None), 12_000), None);
         // The text is the same while the servers are tried one after another, so nothing flickers.
         for state in [offline, connecting] {
-            assert_eq!(trouble(&link(state.clone(), Some(10_000)), 11_000), None);
-            let text = trouble(&link(state, Some(10_000)), 12_000).unwrap();
+            assert_eq!(connection_warning(&link(state.clone(), Some(10_000)), 11_000), None);
+            let text = connection_warning(&link(state, Some(10_000)), 12_000).unwrap();
             assert!(text.contains("You can read and write"), "{text}");
         }
         let logged_out = link(LinkState::LogInNeeded { why: "logged out elsewhere: log in again".to_owned() }, None);
-        assert!(trouble(&logged_out, 0).unwrap().starts_with("Logged out elsewhere: log in again. You can read"));
+        assert!(
+            connection_warning(&logged_out, 0).unwrap().starts_with("Logged out elsewhere: log in again. You can read")
+        );
         let stale = Link { stale: true, ..link(LinkState::Online, None) };
-        assert!(trouble(&stale, 0).unwrap().contains("You can read"));
+        assert!(connection_warning(&stale, 0).unwrap().contains("You can read"));
     }
 
     #[test]
-    fn small_words() {
+    fn formats_sentences_counts_and_initials() {
         assert_eq!(sentence("the name is taken"), "The name is taken.");
         assert_eq!((sentence(""), sentence("Why?")), (String::new(), "Why?".to_owned()));
         assert_eq!((count(1, "message"), count(0, "message")), ("1 message".to_owned(), "0 messages".to_owned()));

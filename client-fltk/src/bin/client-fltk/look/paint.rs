@@ -127,11 +127,11 @@ pub(crate) fn text(text: &str, x: i32, baseline: i32, face: Face, rgb: Rgb) {
 }
 
 /// Draws a run of a message, in the same font as [`PLAIN`] text.
-pub(crate) fn run(shown: &str, from_right: bool, x: i32, baseline: i32, rgb: Rgb) {
-    if from_right {
+pub(crate) fn run(shown: &str, is_rtl: bool, x: i32, baseline: i32, rgb: Rgb) {
+    if is_rtl {
         PLAIN.set();
         color(rgb);
-        toolkit::draw_from_right(shown, x, baseline);
+        toolkit::draw_rtl(shown, x, baseline);
     } else {
         text(shown, x, baseline, PLAIN, rgb);
     }
@@ -184,8 +184,7 @@ pub(crate) fn paragraph(shown: &str, rect: Rect, face: Face, rgb: Rgb) {
     }
 }
 
-/// Draws a person's circle with the first letter of the name. The user name decides the colour, which stays when the
-/// nickname changes.
+/// Draws an avatar with the name's initial. The colour depends on the user name, so it survives nickname changes.
 pub(crate) fn avatar(username: &str, shown: &str, gone: bool, (x, y): (i32, i32), palette: &Palette) {
     let rgb = if gone { palette.avatar_gone } else { palette.avatar(username) };
     circle(x, y, sizes::AVATAR, rgb);
@@ -202,10 +201,10 @@ pub(crate) fn badge(count: u64, right: i32, y: i32, palette: &Palette) -> i32 {
     rect.x
 }
 
-/// Width of the mark that [`delivery`] draws.
+/// Width of the icon that [`delivery`] draws.
 pub(crate) const DELIVERY_WIDTH: i32 = 16;
 
-/// Draws the mark for the progress of a message: a clock, one check, or two checks.
+/// Draws the delivery status icon: a clock, one check, or two checks.
 pub(crate) fn delivery(delivery: Delivery, x: i32, middle: i32, rgb: Rgb) {
     color(rgb);
     match delivery {
@@ -248,7 +247,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn black_is_black_whatever_the_colour_of_text_is() {
+    fn black_does_not_map_to_the_foreground_colour() {
         assert_ne!(Color::from(Rgb(0, 0, 0)), Color::Foreground);
         assert_eq!(Color::from(Rgb(0, 0, 0)).to_rgb(), (0, 0, 0));
         assert_eq!(Color::from(Rgb(1, 2, 3)).to_rgb(), (1, 2, 3));

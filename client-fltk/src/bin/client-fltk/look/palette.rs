@@ -27,7 +27,7 @@ pub(crate) struct Palette {
     pub(crate) text_dim: Rgb,
     /// Colour of less important text on own messages.
     pub(crate) text_dim_out: Rgb,
-    /// Colour of lines, links and marks that should be noticed.
+    /// Colour of lines, links and icons that should be noticed.
     pub(crate) accent: Rgb,
     /// Colour of links on own messages.
     pub(crate) link_out: Rgb,
@@ -51,9 +51,9 @@ pub(crate) struct Palette {
     pub(crate) warning: Rgb,
     /// Colour of text on the banner.
     pub(crate) warning_text: Rgb,
-    /// Backgrounds of people's circles.
+    /// Backgrounds of avatars.
     pub(crate) avatars: [Rgb; 8],
-    /// Background of the circle of a deleted account.
+    /// Background of the avatar of a deleted account.
     pub(crate) avatar_gone: Rgb,
 }
 
@@ -69,7 +69,7 @@ const AVATARS: [Rgb; 8] = [
     Rgb(0x7a, 0x5c, 0x2e),
 ];
 
-/// Colours for rooms with little light. The program starts with them.
+/// Dark theme, the default.
 pub(crate) static DARK: Palette = Palette {
     surface: Rgb(0x16, 0x18, 0x1d),
     panel: Rgb(0x1b, 0x1e, 0x24),
@@ -97,7 +97,7 @@ pub(crate) static DARK: Palette = Palette {
     avatar_gone: Rgb(0x5b, 0x63, 0x70),
 };
 
-/// Colours for daylight.
+/// Light theme.
 pub(crate) static LIGHT: Palette = Palette {
     surface: Rgb(0xff, 0xff, 0xff),
     panel: Rgb(0xf4, 0xf5, 0xf7),
@@ -125,7 +125,7 @@ pub(crate) static LIGHT: Palette = Palette {
     avatar_gone: Rgb(0x5b, 0x63, 0x70),
 };
 
-/// Colours for people who need high contrast. All text has at least a contrast of 7 to 1, and edges are visible.
+/// High-contrast theme. All text has a contrast ratio of at least 7:1, and edges are visible.
 pub(crate) static CONTRAST: Palette = Palette {
     surface: Rgb(0x00, 0x00, 0x00),
     panel: Rgb(0x00, 0x00, 0x00),
@@ -163,7 +163,7 @@ pub(crate) static CONTRAST: Palette = Palette {
 };
 
 impl Palette {
-    /// Colour of a person's circle, always the same for the same name.
+    /// Colour of an avatar, always the same for the same name.
     pub(crate) fn avatar(&self, name: &str) -> Rgb {
         // Names are short, so the FNV-1a hash is mixed once more.
         let hash = name
@@ -199,7 +199,7 @@ mod tests {
     const SHAPE_MIN: f64 = 3.0;
 
     #[test]
-    fn everything_can_be_read() {
+    fn palettes_meet_wcag_contrast() {
         let palettes =
             [("dark", &DARK, TEXT_MIN), ("light", &LIGHT, TEXT_MIN), ("contrast", &CONTRAST, TEXT_MIN_CONTRAST)];
         for (name, p, text_min) in palettes {
@@ -240,14 +240,14 @@ mod tests {
     }
 
     #[test]
-    fn edges_are_seen_where_the_contrast_is_high() {
+    fn high_contrast_edges_are_visible() {
         for ground in [CONTRAST.surface, CONTRAST.panel, CONTRAST.raised] {
             assert!(contrast(CONTRAST.line, ground) >= TEXT_MIN);
         }
     }
 
     #[test]
-    fn a_name_has_its_colour_and_names_differ() {
+    fn avatar_colours_are_stable_and_varied() {
         assert_eq!(DARK.avatar("sam"), DARK.avatar("sam"));
         let colours = ["ann", "bob", "cyd", "dan", "eve", "fay", "gus", "hal"].map(|name| DARK.avatar(name));
         let distinct = colours.iter().enumerate().filter(|(at, colour)| !colours[..*at].contains(colour)).count();

@@ -16,7 +16,7 @@ pub(crate) const SMALL: i32 = 12;
 pub(crate) const TITLE: i32 = 25;
 /// Distance between the tops of two lines of text.
 pub(crate) const LINE: i32 = 20;
-/// Diameter of a person's circle.
+/// Diameter of an avatar.
 pub(crate) const AVATAR: i32 = 36;
 /// Height of a field or a button.
 pub(crate) const FIELD: i32 = 40;

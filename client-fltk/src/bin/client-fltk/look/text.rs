@@ -1,10 +1,10 @@
-//! Lines of a message: where they break, and in which order their parts are drawn.
+//! Text layout: line breaking and bidirectional ordering.
 //!
 //! Lines break where Unicode allows it (UAX 14), so text without spaces wraps too. A word that is too long for a line
-//! is broken between its letters. Lines are ranges of the message, so nothing is copied.
+//! is broken between graphemes. Lines are ranges of the message, so nothing is copied.
 //!
-//! A line with scripts of both directions has several runs, in the order in which they are seen (UAX 9). Characters
-//! that would turn this order have no effect, so nobody can disguise a text with them.
+//! A line with mixed directions has several runs, in visual order (UAX 9). Bidirectional overrides are ignored, so they
+//! cannot be used for spoofing.
 
 use std::ops::Range;
 
@@ -18,10 +18,10 @@ use unicode_segmentation::UnicodeSegmentation;
 pub(crate) struct Run {
     /// Range of the message, in bytes.
     pub(crate) bytes: Range<usize>,
-    /// Range of the whole web address, if the run is part of one.
+    /// Range of the whole URL, if the run is part of one.
     pub(crate) link: Option<Range<usize>>,
     /// True if the letters go from right to left.
-    pub(crate) from_right: bool,
+    pub(crate) is_rtl: bool,
 }
 
 /// One line of a message.
@@ -34,7 +34,7 @@ pub(crate) struct TextLine {
     /// Width of the line, in pixels.
     pub(crate) width: f64,
     /// True if the paragraph is read from right to left.
-    pub(crate) from_right: bool,
+    pub(crate) is_rtl: bool,
 }
 
 impl TextLine {
@@ -56,7 +56,7 @@ impl TextLine {
     pub(crate) fn caret(&self, text: &str, x: f64, measure: impl Fn(&str) -> f64) -> usize {
         let mut nearest = self.bytes.start;
         for (run, left, width) in self.placed(text, &measure) {
-            let (piece, along) = (&text[run.bytes.clone()], if run.from_right { left + width - x } else { x - left });
+            let (piece, along) = (&text[run.bytes.clone()], if run.is_rtl { left + width - x } else { x - left });
             let ends: Vec<_> = piece.grapheme_indices(true).map(|(at, _)| at).chain([piece.len()]).collect();
             let before = ends.partition_point(|&end| measure(&piece[..end]) <= along);
             let (before, after) = (ends[before.saturating_sub(1)], ends[before.min(ends.len() - 1)]);
@@ -78,7 +78,7 @@ impl TextLine {
             }
             let upto = |end: usize| if end == run.bytes.end { width } else { measure(&text[run.bytes.start..end]) };
             let (from, to) = (upto(start), upto(end));
-            Some((left + if run.from_right { width - to } else { from }, to - from))
+            Some((left + if run.is_rtl { width - to } else { from }, to - from))
         };
         self.placed(text, &measure).filter_map(stripe).collect()
     }
@@ -101,22 +101,22 @@ pub(crate) fn lay_out(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> Bl
         let end = start + paragraph.len();
         let shown = paragraph.trim_end();
         let order = Order::of(shown);
-        for range in broken(shown, max, &measure) {
+        for range in wrap_paragraph(shown, max, &measure) {
             let bytes = start + range.start..start + range.end;
             let mut runs = Vec::new();
-            for (run, from_right) in order.runs(range) {
-                linked(start + run.start..start + run.end, from_right, &links, &mut runs);
+            for (run, is_rtl) in order.runs(range) {
+                linked(start + run.start..start + run.end, is_rtl, &links, &mut runs);
             }
             let width = runs.iter().map(|run| measure(&text[run.bytes.clone()])).sum();
             block.width = block.width.max(width);
-            block.lines.push(TextLine { bytes, runs, width, from_right: order.is_from_right() });
+            block.lines.push(TextLine { bytes, runs, width, is_rtl: order.has_rtl_direction() });
         }
         start = end + 1;
     }
     block
 }
 
-/// Order in which the parts of a paragraph are seen.
+/// Visual order of a paragraph's runs.
 enum Order<'t> {
     /// The whole paragraph is read from left to right, as most are.
     Plain,
@@ -125,14 +125,14 @@ enum Order<'t> {
 
 impl<'t> Order<'t> {
     fn of(paragraph: &'t str) -> Self {
-        if paragraph.chars().any(is_from_right) {
-            Self::Mixed(ParagraphBidiInfo::new_with_data_source(&Unturned, paragraph, None))
+        if paragraph.chars().any(has_rtl_direction) {
+            Self::Mixed(ParagraphBidiInfo::new_with_data_source(&NoBidiOverrides, paragraph, None))
         } else {
             Self::Plain
         }
     }
 
-    fn is_from_right(&self) -> bool {
+    fn has_rtl_direction(&self) -> bool {
         matches!(self, Self::Mixed(info) if info.paragraph_level.is_rtl())
     }
 
@@ -143,18 +143,17 @@ impl<'t> Order<'t> {
             Self::Plain => vec![(line, false)],
             Self::Mixed(info) => {
                 let (levels, runs) = info.visual_runs(line);
-                let from_right = |run: &Range<usize>| levels.get(run.start).is_some_and(Level::is_rtl);
-                runs.into_iter().map(|run| (run.clone(), from_right(&run))).collect()
+                let is_rtl = |run: &Range<usize>| levels.get(run.start).is_some_and(Level::is_rtl);
+                runs.into_iter().map(|run| (run.clone(), is_rtl(&run))).collect()
             }
         }
     }
 }
 
-/// Unicode's classes, with two exceptions. Characters that turn their neighbours have no effect, and only line feeds
-/// end a paragraph.
-struct Unturned;
+/// Unicode's bidi classes, except that bidirectional overrides are ignored and only line feeds end a paragraph.
+struct NoBidiOverrides;
 
-impl BidiDataSource for Unturned {
+impl BidiDataSource for NoBidiOverrides {
     fn bidi_class(&self, c: char) -> BidiClass {
         match HardcodedBidiData.bidi_class(c) {
             _ if is_direction(c) && !matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}') => BidiClass::BN,
@@ -165,12 +164,12 @@ impl BidiDataSource for Unturned {
 }
 
 /// Whether a letter is written from right to left.
-fn is_from_right(c: char) -> bool {
+fn has_rtl_direction(c: char) -> bool {
     !c.is_ascii() && matches!(HardcodedBidiData.bidi_class(c), BidiClass::R | BidiClass::AL)
 }
 
 /// Breaks a paragraph into lines.
-fn broken(paragraph: &str, max: f64, measure: impl Fn(&str) -> f64) -> Vec<Range<usize>> {
+fn wrap_paragraph(paragraph: &str, max: f64, measure: impl Fn(&str) -> f64) -> Vec<Range<usize>> {
     // Most paragraphs fit into one line. Longer ones than this are not measured as a whole.
     const AT_ONCE: usize = 400;
     if paragraph.len() <= AT_ONCE && measure(paragraph) <= max {
@@ -215,25 +214,25 @@ fn end_of_space(text: &str, from: usize) -> usize {
 }
 
 /// Adds a run, divided where a part of it is a link.
-fn linked(bytes: Range<usize>, from_right: bool, links: &[Range<usize>], runs: &mut Vec<Run>) {
+fn linked(bytes: Range<usize>, is_rtl: bool, links: &[Range<usize>], runs: &mut Vec<Run>) {
     let (first, mut at) = (runs.len(), bytes.start);
     for link in links.iter().filter(|link| link.start < bytes.end && bytes.start < link.end) {
         let (start, end) = (link.start.max(bytes.start), link.end.min(bytes.end));
         if at < start {
-            runs.push(Run { bytes: at..start, link: None, from_right });
+            runs.push(Run { bytes: at..start, link: None, is_rtl });
         }
-        runs.push(Run { bytes: start..end, link: Some(link.clone()), from_right });
+        runs.push(Run { bytes: start..end, link: Some(link.clone()), is_rtl });
         at = end;
     }
     if at < bytes.end {
-        runs.push(Run { bytes: at..bytes.end, link: None, from_right });
+        runs.push(Run { bytes: at..bytes.end, link: None, is_rtl });
     }
-    if from_right {
+    if is_rtl {
         runs[first..].reverse();
     }
 }
 
-/// Finds web addresses in a text, without the punctuation after them.
+/// Finds URLs in a text, without the punctuation after them.
 pub(crate) fn links(text: &str) -> Vec<Range<usize>> {
     let mut links = Vec::new();
     let mut from = 0;
@@ -281,11 +280,11 @@ pub(crate) fn fitted(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> Str
 /// people.
 pub(crate) fn fitted_name(name: &str, max: f64, measure: impl Fn(&str) -> f64) -> String {
     let (shown, user) = name.rfind(" (@").map_or((name, ""), |at| name.split_at(at));
-    let room = max - measure(user);
-    if user.is_empty() || room < measure("…") {
+    let available = max - measure(user);
+    if user.is_empty() || available < measure("…") {
         return fitted(name, max, measure);
     }
-    format!("{}{user}", fitted(shown, room, measure))
+    format!("{}{user}", fitted(shown, available, measure))
 }
 
 #[cfg(test)]
@@ -335,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_are_found_without_what_ends_the_sentence() {
+    fn links_exclude_trailing_punctuation() {
         let found = |text: &str| links(text).into_iter().map(|link| text[link].to_owned()).collect::<Vec<_>>();
         assert_eq!(found("see https://a.b/c?d=e, (http://x.y). https:// http"), ["https://a.b/c?d=e", "http://x.y"]);
         assert_eq!(found("https://en.org/a_(b) \"http://q.r\""), ["https://en.org/a_(b)", "http://q.r"]);
@@ -372,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_are_in_the_order_in_which_they_are_read() {
+    fn runs_are_in_visual_order() {
         let cases: &[(&str, &[&str])] = &[
             ("plain https://a.b/c text", &["plain ", "https://a.b/c", " text"]),
             ("ראה https://a.b/c עכשיו", &[" עכשיו", "https://a.b/c", "ראה "]),
@@ -384,13 +383,13 @@ mod tests {
             assert_eq!(seen(text).0, *expected, "{text}");
             assert!(seen(text).1.iter().all(|link| *link == "https://a.b/c"), "{text}");
         }
-        assert!(lay_out("مرحبا", 1000.0, ten).lines[0].from_right);
-        assert!(lay_out("123 שלום", 1000.0, ten).lines[0].from_right);
-        assert!(!lay_out("one שלום", 1000.0, ten).lines[0].from_right);
+        assert!(lay_out("مرحبا", 1000.0, ten).lines[0].is_rtl);
+        assert!(lay_out("123 שלום", 1000.0, ten).lines[0].is_rtl);
+        assert!(!lay_out("one שלום", 1000.0, ten).lines[0].is_rtl);
     }
 
     #[test]
-    fn characters_that_turn_the_order_end_a_link_and_turn_nothing() {
+    fn bidi_controls_end_links_and_are_ignored() {
         for c in ['\u{202e}', '\u{202a}', '\u{2066}', '\u{2069}', '\u{200f}', '\u{61c}'] {
             let text = format!("https://a.b/{c}gpj.exe");
             assert_eq!(seen(&text).1, ["https://a.b/"], "{c:?}");
@@ -402,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn places_are_found_where_they_are_seen() {
+    fn hit_testing_follows_visual_order() {
         // On the screen, the link comes first, then a space, then three letters that are read from the right.
         let text = "https://a.b שלו";
         let block = lay_out(text, 1000.0, ten);
@@ -429,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn a_word_is_what_is_between_others() {
+    fn finds_the_word_at_a_position() {
         let word = |at| &"so, well-known שלום."[word_at("so, well-known שלום.", at)];
         assert_eq!([word(0), word(1), word(2), word(5), word(16), word(100)], ["so", "so", ",", "well", "שלום", "."]);
         assert_eq!(word_at("", 0), 0..0);

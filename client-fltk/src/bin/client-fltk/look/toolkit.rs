@@ -1,10 +1,10 @@
-//! Calls that pass text to FLTK.
+//! Wrappers that sanitize text before passing it to FLTK.
 //!
 //! FLTK takes C strings, and some of its calls also take a length. For those (`copy`, `copy2`, `rtl_draw`) the crate
 //! `fltk` cuts the text at its first NUL, but passes the length of the whole. So FLTK reads whatever follows in memory:
 //! a message with a NUL once put 20 000 such bytes on the clipboard. Here every text loses its control characters
 //! first. clippy.toml forbids these calls everywhere else.
-#![expect(clippy::disallowed_methods, reason = "this is the one place, and it hands over texts without a NUL")]
+#![expect(clippy::disallowed_methods, reason = "the only call site, and its texts have no NUL")]
 
 use std::borrow::Cow;
 
@@ -18,7 +18,7 @@ use fltk::prelude::*;
 use fltk::text::TextBuffer;
 
 /// Mark that makes FLTK read a text from right to left.
-const FROM_RIGHT: char = '\u{200f}';
+const RTL_MARK: char = '\u{200f}';
 
 /// Spaces that are drawn for a tab.
 const TAB: &str = "    ";
@@ -28,13 +28,13 @@ pub(crate) fn copy(text: &str) {
     app::copy(&harmless::plain(text));
 }
 
-/// Sets the text that the middle mouse button inserts.
+/// Sets the primary selection, which the middle mouse button pastes.
 pub(crate) fn select(text: &str) {
     app::copy2(&harmless::plain(text));
 }
 
-/// Text as it is drawn, without control characters and without characters that turn their neighbours. The caller draws
-/// it in runs that are in order already.
+/// Text as it is drawn, without control characters or bidirectional controls. The caller has already put the runs in
+/// visual order.
 pub(crate) fn drawn(text: &str) -> Cow<'_, str> {
     let is_plain = |c: char| c >= ' ' && !c.is_control() && !harmless::is_direction(c) && !harmless::is_separator(c);
     if text.chars().all(is_plain) {
@@ -59,8 +59,8 @@ pub(crate) fn draw(text: &str, x: i32, baseline: i32) {
 }
 
 /// Draws text that is read from right to left, whatever its first letter is.
-pub(crate) fn draw_from_right(text: &str, x: i32, baseline: i32) {
-    draw::draw_text_n(&format!("{FROM_RIGHT}{}", drawn(text)), x, baseline);
+pub(crate) fn draw_rtl(text: &str, x: i32, baseline: i32) {
+    draw::draw_text_n(&format!("{RTL_MARK}{}", drawn(text)), x, baseline);
 }
 
 /// Width in pixels that [`draw`] needs for a text.
@@ -73,7 +73,7 @@ pub(crate) fn label<W: WidgetExt>(widget: &mut W, text: &str) {
     widget.set_label(&harmless::for_line(text));
 }
 
-/// Sets the text that appears while the mouse rests on a widget.
+/// Sets a widget's tooltip.
 pub(crate) fn tooltip<W: WidgetExt>(widget: &mut W, text: &str) {
     widget.set_tooltip(&harmless::plain(text));
 }
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_drawn_has_no_nul_and_turns_nothing() {
+    fn drawn_text_has_no_nul_or_bidi_controls() {
         assert_eq!(drawn("plain, שלום, 🎉"), "plain, שלום, 🎉");
         assert_eq!(drawn("a\0b\u{1b}c\u{9b}"), "a\u{fffd}b\u{fffd}c\u{fffd}");
         assert_eq!(drawn("a\tb\u{2028}c\nd"), "a    b c d");

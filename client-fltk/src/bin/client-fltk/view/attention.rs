@@ -1,5 +1,4 @@
-//! Request to the desktop to draw attention to the window. FLTK has no function for this, so the hint is set as the
-//! window managers' conventions demand (ICCCM 4.1.2.4).
+//! Sets the window's urgency hint (ICCCM 4.1.2.4) through X11, because FLTK has no function for it.
 
 use x11rb::connection::Connection;
 use x11rb::errors::ReplyError;

@@ -11,7 +11,7 @@ use fltk::prelude::*;
 
 use super::keys;
 use super::spoken::node_of;
-use super::ui::{NodeIds, Speaks};
+use super::ui::{Accessible, NodeIds};
 use super::{Ui, enable};
 use crate::app::{App, Msg};
 use crate::look::paint::{self, BOLD, PLAIN, Rect};
@@ -30,7 +30,7 @@ pub(super) enum Style {
     Quiet,
     /// Text that leads to another page.
     Link,
-    /// One of several places. The one that is shown is highlighted.
+    /// A tab. The active one is highlighted.
     Tab,
     /// One of several options. The one that is chosen is highlighted.
     Choice,
@@ -41,7 +41,7 @@ pub(super) enum Style {
 pub(super) struct Button(button::Button);
 
 impl Button {
-    /// Makes a button. `pressed` returns the message to post.
+    /// Creates a button. `pressed` returns the message to post.
     pub(super) fn new(ui: &Ui, style: Style, label: &str, pressed: impl Fn() -> Msg + 'static) -> Self {
         let mut button = button::Button::new(0, 0, 0, 0, None);
         toolkit::label(&mut button, label);
@@ -64,7 +64,7 @@ impl Button {
             }
             _ => false,
         });
-        ui.speak(&button, SpokenButton { button: button.clone(), style });
+        ui.add_accessible(&button, AccessibleButton { button: button.clone(), style });
         Self(button)
     }
 
@@ -101,13 +101,13 @@ impl DerefMut for Button {
     }
 }
 
-/// Button as screen readers read it.
-struct SpokenButton {
+/// Accessibility node of a button.
+struct AccessibleButton {
     button: button::Button,
     style: Style,
 }
 
-impl Speaks for SpokenButton {
+impl Accessible for AccessibleButton {
     fn nodes(&self, _: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
         let button = &self.button;
         let role = match self.style {

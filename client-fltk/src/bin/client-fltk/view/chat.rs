@@ -1,5 +1,4 @@
-//! Open conversation, with its head, the banner, the messages and the writing field. A question that has to be
-//! confirmed takes the place of the writing field.
+//! The conversation view: header, banner, timeline and composer. A confirmation prompt replaces the composer.
 
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
@@ -12,13 +11,13 @@ use fltk::menu::MenuButton;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
-use client_fltk::model::is_aside;
+use client_fltk::model::is_orphaned;
 
 use super::button::{Button, Style};
-use super::keys::{self, InWriting};
-use super::spoken::Words;
+use super::keys::{self, InComposer};
+use super::spoken::AccessibleText;
 use super::timeline::Timeline;
-use super::writing::Writing;
+use super::writing::Composer;
 use super::{Ui, canvas, head_left, show};
 use crate::app::sending::long_draft;
 use crate::app::{App, Msg, words};
@@ -26,26 +25,26 @@ use crate::frames::Frames;
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
 use crate::look::sizes;
 
-/// Height of the bar at the bottom, with a writing field of one line.
+/// Height of the bar at the bottom, with a composer of one line.
 const FOOT: i32 = 72;
 
-/// Lines up to which the writing field grows.
+/// Lines up to which the composer grows.
 const LINES_MAX: i32 = 7;
 
-/// Height of a question that does not fit beside its buttons.
+/// Height of a prompt that does not fit beside its buttons.
 const QUESTION: i32 = 28;
 
 /// Width for a name beside the buttons of the head, in normal and in very narrow windows.
 const NAME: i32 = 96;
 const NAME_MIN: i32 = 48;
 
-/// Distance from the left edge of a person's circle to that of the name.
+/// Distance from the left edge of an avatar to that of the name.
 const BESIDE_AVATAR: i32 = sizes::AVATAR + 12;
 
-/// Width below which the writing field takes the place of its button too. Enter still sends.
+/// Width below which the composer takes the place of its button too. Enter still sends.
 const FIELD_MIN: i32 = 120;
 
-/// Height of the line above the writing field, which shows who types.
+/// Height of the line above the composer, which shows who types.
 const TYPING: i32 = 24;
 
 pub(super) struct Chat {
@@ -57,7 +56,7 @@ pub(super) struct Chat {
     select: Button,
     copy: Button,
     delete: Button,
-    cancel_choosing: Button,
+    cancel_selection: Button,
     more: Button,
     menu: MenuButton,
     banner: Widget,
@@ -67,8 +66,8 @@ pub(super) struct Chat {
     to_newest: Button,
     typing: Widget,
     foot: Widget,
-    pub(super) writing: Writing,
-    /// Conversation that the text in the writing field is for.
+    pub(super) composer: Composer,
+    /// Conversation that the text in the composer is for.
     of: Rc<Cell<u64>>,
     send: Button,
     confirm: Button,
@@ -88,13 +87,13 @@ impl Chat {
             let id = app.chat.as_ref()?.id;
             Some(format!("{}, {}", app.model.title(id), app.presence(id)))
         };
-        Words::join(ui, &head, Role::Heading, false, heading);
-        Words::join(ui, &head, Role::Status, true, App::newest_message);
+        AccessibleText::join(ui, &head, Role::Heading, false, heading);
+        AccessibleText::join(ui, &head, Role::Status, true, App::newest_message);
         let back = Button::new(ui, Style::Link, "‹ Back", || Msg::Back);
-        let select = Button::new(ui, Style::Quiet, "Select", || Msg::Choose(None));
-        let copy = Button::new(ui, Style::Quiet, "Copy", || Msg::CopyChosen);
-        let delete = Button::new(ui, Style::Quiet, "Delete…", || Msg::DeleteChosen);
-        let cancel_choosing = Button::new(ui, Style::Link, "Cancel", || Msg::Back);
+        let select = Button::new(ui, Style::Quiet, "Select", || Msg::StartSelection(None));
+        let copy = Button::new(ui, Style::Quiet, "Copy", || Msg::CopySelected);
+        let delete = Button::new(ui, Style::Quiet, "Delete…", || Msg::DeleteSelected);
+        let cancel_selection = Button::new(ui, Style::Link, "Cancel", || Msg::Back);
         let menu = super::menu();
         let mut more = Button::new(ui, Style::Quiet, "···", || Msg::Tick);
         {
@@ -102,34 +101,36 @@ impl Chat {
             more.set_callback(move |_| show_menu(&ui, &menu));
         }
         let banner = canvas(ui, draw_banner);
-        Words::join(ui, &banner, Role::Status, true, |app| words::banner(&app.model, app.now_ms));
+        AccessibleText::join(ui, &banner, Role::Status, true, |app| words::banner(&app.model, app.now_ms));
         let reconnect = {
             let state = ui.clone();
-            Button::new(ui, Style::Link, "Try now", move || offer(&state.app()).map_or(Msg::Tick, |(_, msg)| msg))
+            Button::new(ui, Style::Link, "Retry", move || offer(&state.app()).map_or(Msg::Tick, |(_, msg)| msg))
         };
         let timeline = Timeline::new(ui, frames);
         let to_new = Button::new(ui, Style::Plain, "↑ First new", || Msg::FirstNew);
         let to_newest = Button::new(ui, Style::Plain, "↓ Newest", || Msg::Newest);
         let typing = canvas(ui, draw_typing);
-        Words::join(ui, &typing, Role::Status, true, |app| notice(app).map(Cow::into_owned));
+        AccessibleText::join(ui, &typing, Role::Status, true, |app| notice(app).map(Cow::into_owned));
         let foot = canvas(ui, draw_foot);
-        Words::join(ui, &foot, Role::Alert, true, |app| app.question.as_ref().map(|question| question.words().0));
-        let mut writing = Writing::new(ui);
+        AccessibleText::join(ui, &foot, Role::Alert, true, |app| {
+            app.question.as_ref().map(|question| question.words().0)
+        });
+        let mut composer = Composer::new(ui);
         let of = Rc::new(Cell::new(0));
         {
             let (ui, of) = (ui.clone(), Rc::clone(&of));
-            writing.on_change(move |text| ui.post(Msg::Typed { conversation: of.get(), text }));
+            composer.on_change(move |text| ui.post(Msg::Typed { conversation: of.get(), text }));
         }
         let sent = {
-            let (writing, of) = (RefCell::new(writing.clone()), Rc::clone(&of));
-            move || match writing.borrow_mut().take() {
+            let (composer, of) = (RefCell::new(composer.clone()), Rc::clone(&of));
+            move || match composer.borrow_mut().take() {
                 Some(text) => Msg::Send { conversation: of.get(), text },
                 None => Msg::SendLong(of.get()),
             }
         };
         {
             let (posted, sent, timeline) = (ui.clone(), sent.clone(), timeline.clone());
-            writing.on_event(ui, move |is_empty, event| {
+            composer.on_event(ui, move |is_empty, event| {
                 let ui = &posted;
                 if event == Event::Unfocus {
                     ui.post(Msg::Left);
@@ -137,10 +138,10 @@ impl Chat {
                 if event != Event::KeyDown {
                     return false;
                 }
-                match keys::in_writing(is_empty) {
-                    Some(InWriting::Send) => ui.post(sent()),
-                    Some(InWriting::Messages) => timeline.clone().focus(),
-                    Some(InWriting::Page(pages)) => timeline.clone().turn_page(pages),
+                match keys::in_composer(is_empty) {
+                    Some(InComposer::Send) => ui.post(sent()),
+                    Some(InComposer::Messages) => timeline.clone().focus(),
+                    Some(InComposer::Page(pages)) => timeline.clone().turn_page(pages),
                     None => return false,
                 }
                 ui.post(Msg::Tick);
@@ -148,17 +149,17 @@ impl Chat {
             });
         }
         let send = {
-            let writing = RefCell::new(writing.clone());
+            let composer = RefCell::new(composer.clone());
             Button::new(ui, Style::Primary, "Send", move || {
-                writing.borrow_mut().focus();
+                composer.borrow_mut().focus();
                 sent()
             })
         };
         let confirm = Button::new(ui, Style::Danger, "", || Msg::Confirm);
         let cancel = {
-            let writing = RefCell::new(writing.clone());
+            let composer = RefCell::new(composer.clone());
             Button::new(ui, Style::Plain, "Cancel", move || {
-                writing.borrow_mut().go_on();
+                composer.borrow_mut().refocus();
                 Msg::Back
             })
         };
@@ -172,7 +173,7 @@ impl Chat {
             select,
             copy,
             delete,
-            cancel_choosing,
+            cancel_selection,
             more,
             menu,
             banner,
@@ -182,7 +183,7 @@ impl Chat {
             to_newest,
             typing,
             foot,
-            writing,
+            composer,
             of,
             send,
             confirm,
@@ -196,7 +197,7 @@ impl Chat {
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) -> Vec<Msg> {
-        self.writing.sync(ui);
+        self.composer.sync(ui);
         super::paint_menu(&mut self.menu, ui.palette());
         {
             let app = ui.app();
@@ -225,11 +226,11 @@ impl Chat {
     fn arrange(&mut self, app: &App) {
         let Rect { x, y, w, h } = Rect::of(&self.group);
         let is_open = app.chat.is_some();
-        let is_choosing = app.is_choosing();
+        let is_selecting = app.is_selecting();
         self.head.resize(x, y, w, sizes::HEADER);
         // Buttons that do not fit beside the name are hidden. Their actions are also in the menu, or on a key.
         let name = head_left(&self.head);
-        let least = name + if is_choosing { 0 } else { NAME };
+        let least = name + if is_selecting { 0 } else { NAME };
         self.back.resize(x + 8, y + 12, 64, 36);
         let mut right = x + w - 16;
         let mut bar = |button: &mut Button, shown: bool, width: i32, least: i32| {
@@ -240,11 +241,11 @@ impl Chat {
             }
             show(&mut **button, fits);
         };
-        bar(&mut self.more, is_open && !is_choosing, 40, name + NAME_MIN);
-        bar(&mut self.select, is_open && !is_choosing, 64, least + BESIDE_AVATAR);
-        bar(&mut self.cancel_choosing, is_choosing, 70, least);
-        bar(&mut self.delete, is_choosing, 76, least);
-        bar(&mut self.copy, is_choosing, 60, least);
+        bar(&mut self.more, is_open && !is_selecting, 40, name + NAME_MIN);
+        bar(&mut self.select, is_open && !is_selecting, 64, least + BESIDE_AVATAR);
+        bar(&mut self.cancel_selection, is_selecting, 70, least);
+        bar(&mut self.delete, is_selecting, 76, least);
+        bar(&mut self.copy, is_selecting, 60, least);
         self.head_right.set(right);
         let mut top = y + sizes::HEADER;
         let banner = words::banner(&app.model, app.now_ms);
@@ -272,12 +273,12 @@ impl Chat {
         let beside = w - 50 - send;
         let has_send = beside >= FIELD_MIN;
         let field = if has_send { beside } else { w - 40 };
-        let lines = self.writing_lines(field);
+        let lines = self.composer_lines(field);
         let above = match question {
             Some(question) if PLAIN.width(&question.words().0) > f64::from(w - 60 - confirm - cancel) => QUESTION,
             _ => 0,
         };
-        let foot = if is_open { FOOT + (lines - 1) * Writing::line() + above } else { 0 };
+        let foot = if is_open { FOOT + (lines - 1) * Composer::line() + above } else { 0 };
         self.foot.resize(x, y + h - foot, w, foot);
         // An error takes as many lines as it needs.
         let notice = notice(app).map_or(0, |notice| paint::height_of_lines(&notice, w - 40, SMALL) + 4);
@@ -287,21 +288,21 @@ impl Chat {
         let pill = 110;
         self.to_newest.resize(x + w - pill - 24, y + h - foot - typing.max(TYPING) - 40, pill, 32);
         self.to_new.resize(x + (w - pill) / 2, top + 10, pill, 32);
-        self.writing.place(x + 20, y + h - foot + 13, field, foot - 26);
+        self.composer.place(x + 20, y + h - foot + 13, field, foot - 26);
         self.send.resize(x + w - 20 - send, y + h - 13 - 46, send, 46);
         let peer = app.chat.as_ref().and_then(|chat| app.peer(chat.id));
         let gone = peer.is_some_and(|person| person.gone);
         let title = app.chat.as_ref().map_or_else(String::new, |chat| app.model.title(chat.id));
-        let kept = app.chat.as_ref().is_some_and(|chat| is_aside(chat.id));
+        let kept = app.chat.as_ref().is_some_and(|chat| is_orphaned(chat.id));
         let gone = gone || kept;
-        self.writing.hint(&match (gone, title.as_str()) {
-            (true, _) if kept => "Kept on this device, to be read".to_owned(),
-            (true, _) => "This account was deleted; nobody would get a message".to_owned(),
+        self.composer.hint(&match (gone, title.as_str()) {
+            (true, _) if kept => "Read-only copy on this device".to_owned(),
+            (true, _) => "This account was deleted".to_owned(),
             (false, "Notes") => "Write a note".to_owned(),
-            (false, title) => format!("Write to {title}"),
+            (false, title) => format!("Message {title}"),
         });
-        self.writing.shown(is_open && !is_asking);
-        self.writing.enable(!gone);
+        self.composer.shown(is_open && !is_asking);
+        self.composer.enable(!gone);
         self.send.enable(!gone);
         show(&mut *self.send, is_open && !is_asking && has_send);
         self.confirm.resize(x + w - 20 - confirm, y + h - 13 - 46, confirm, 46);
@@ -312,15 +313,15 @@ impl Chat {
         if is_asking && !was_asking {
             let _ = self.confirm.take_focus();
         } else if was_asking && !is_asking && is_open {
-            self.writing.focus();
+            self.composer.focus();
         }
         show(&mut self.foot, is_open);
     }
 
-    fn writing_lines(&self, field: i32) -> i32 {
+    fn composer_lines(&self, field: i32) -> i32 {
         /// Bytes that fill more than seven lines in any window.
         const BYTES: usize = 16 << 10;
-        let text = self.writing.value();
+        let text = self.composer.value();
         if text.is_empty() {
             return 1;
         }
@@ -330,11 +331,11 @@ impl Chat {
         i32::try_from(block.lines.len()).unwrap_or(LINES_MAX).clamp(1, LINES_MAX)
     }
 
-    /// Puts a text and the keyboard into the writing field.
+    /// Fills and focuses the composer.
     pub(super) fn write(&mut self, conversation: u64, text: &str) {
         self.of.set(conversation);
-        self.writing.set_value(text);
-        self.writing.focus();
+        self.composer.set_value(text);
+        self.composer.focus();
     }
 }
 
@@ -342,14 +343,16 @@ impl Chat {
 fn offer(app: &App) -> Option<(&'static str, Msg)> {
     match () {
         () if app.is_logged_out() => Some(("Log in", Msg::LogIn)),
-        () if app.model.link.outage.is_some() => Some(("Try now", Msg::Reconnect)),
+        () if app.model.link.outage.is_some() => Some(("Retry", Msg::Reconnect)),
         // The banner needs no action, so the button only hides it.
-        () if words::trouble(&app.model.link, app.now_ms).is_none() => Some(("I see", Msg::FailedLoginsSeen)),
+        () if words::connection_warning(&app.model.link, app.now_ms).is_none() => {
+            Some(("Dismiss", Msg::FailedLoginsSeen))
+        }
         () => None,
     }
 }
 
-/// Error of the last action, or else a hint about the text in the writing field.
+/// Error of the last action, or else a hint about the text in the composer.
 fn notice(app: &App) -> Option<Cow<'_, str>> {
     let draft = || long_draft(app.drafts.of(app.chat.as_ref()?.id)).map(Cow::Owned);
     app.notice.as_deref().map(Cow::Borrowed).or_else(draft)
@@ -364,8 +367,8 @@ fn show_menu(ui: &Ui, menu: &MenuButton) {
         super::add_to_menu(&mut menu, label, move || ui.post(msg()));
     };
     add("Jump to newest", || Msg::Newest);
-    add("Select messages", || Msg::Choose(None));
-    add("Empty this conversation…", || Msg::Clear);
+    add("Select messages", || Msg::StartSelection(None));
+    add("Clear conversation…", || Msg::Clear);
     menu.popup();
 }
 
@@ -376,10 +379,10 @@ fn draw_head(head: &Widget, right: i32, ui: &Ui) {
     paint::horizontal(rect.x, rect.y + rect.h - 1, rect.w, palette.line);
     let Some(chat) = &app.chat else { return };
     let left = head_left(head);
-    if chat.choosing {
-        let words = match chat.chosen.len() {
-            0 => "Choose messages".to_owned(),
-            chosen => format!("{} chosen", words::count(chosen as u64, "message")),
+    if chat.selecting {
+        let words = match chat.selected.len() {
+            0 => "Select messages".to_owned(),
+            selected => format!("{} selected", words::count(selected as u64, "message")),
         };
         if right - 8 - left >= NAME_MIN {
             paint::line(&words, Rect::new(left, rect.y, right - 8 - left, rect.h), BOLD, palette.text);
@@ -406,7 +409,7 @@ fn draw_head(head: &Widget, right: i32, ui: &Ui) {
     paint::line(&under, Rect { y: text.y + 20, ..text }, SMALL, palette.text_dim);
 }
 
-/// Width of the text in the banner, which leaves room for the button.
+/// Width of the banner's text, leaving space for the button.
 fn banner_width(w: i32) -> i32 {
     (w - 130).max(1)
 }
@@ -442,7 +445,7 @@ fn draw_foot(foot: &Widget, ui: &Ui) {
     if let Some(question) = app.question.as_ref().filter(|question| question.is_of_chat()) {
         let words = question.words().0;
         let buttons = 46 + 2 * 13;
-        // The question has a line of its own if there is room for one.
+        // The prompt gets its own line if it fits.
         let (width, height) = match rect.h > buttons && rect.h - buttons >= QUESTION {
             true => (rect.w - 40, QUESTION + 13),
             false => (rect.w - 240, rect.h),

@@ -12,7 +12,7 @@ use fltk::prelude::*;
 use super::button::{Button, Style};
 use super::keys;
 use super::spoken::node_of;
-use super::ui::{NodeIds, Speaks};
+use super::ui::{Accessible, NodeIds};
 use super::{Ui, show};
 use crate::app::{App, Msg};
 use crate::look::paint::{self, PLAIN, Rect};
@@ -44,7 +44,7 @@ pub(super) struct Field {
 }
 
 impl Field {
-    /// Makes a field. `hint` is shown while it is empty.
+    /// Creates a field. `hint` is shown while it is empty.
     pub(super) fn new(ui: &Ui, kind: FieldKind, hint: &str) -> Self {
         let mut group = Group::new(0, 0, 0, 0, None);
         group.set_frame(FrameType::NoBox);
@@ -75,7 +75,7 @@ impl Field {
         }
         let name = Rc::default();
         let mut field = Self { group, input, hint, is_wrong, name };
-        ui.speak(&field.input, SpokenField { field: field.clone(), kind });
+        ui.add_accessible(&field.input, AccessibleField { field: field.clone(), kind });
         field.on_event(|_, _| false);
         field
     }
@@ -110,7 +110,7 @@ impl Field {
         });
     }
 
-    /// Makes a button that posts the message about the field's text. Enter in the field does the same.
+    /// Creates a button that posts the message about the field's text. Enter in the field does the same.
     pub(super) fn with_button(&mut self, ui: &Ui, style: Style, label: &str, msg: fn(String) -> Msg) -> Button {
         let field = self.clone();
         let pressed = move || msg(field.value());
@@ -171,13 +171,13 @@ impl Field {
     }
 }
 
-/// Field as screen readers read it.
-struct SpokenField {
+/// Accessibility node of a field.
+struct AccessibleField {
     field: Field,
     kind: FieldKind,
 }
 
-impl Speaks for SpokenField {
+impl Accessible for AccessibleField {
     fn nodes(&self, _: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
         let Field { input, hint, is_wrong, name, .. } = &self.field;
         let role = match self.kind {

@@ -9,7 +9,7 @@ use crate::look::palette::DARK;
 /// Pixels on each side. Desktops scale the icon themselves.
 const SIDE: i32 = 64;
 
-/// Makes the icon; `None` if FLTK does not accept it.
+/// Creates the icon; `None` if FLTK does not accept it.
 pub(super) fn icon() -> Option<RgbImage> {
     let pixels = (0..SIDE).flat_map(|y| (0..SIDE).map(move |x| pixel(x, y)));
     let bytes: Vec<u8> = pixels.flatten().collect();
@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_a_bubble_on_nothing() {
+    fn icon_is_a_bubble_on_a_transparent_background() {
         assert_eq!(pixel(0, 0), [0; 4]);
         assert_eq!(pixel(10, 30)[3], 255);
         assert_eq!(pixel(32, 28), [255; 4]);

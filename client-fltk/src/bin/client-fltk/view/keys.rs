@@ -1,5 +1,5 @@
-//! All keys, and what each does. [`in_window`] has the keys that work everywhere. The others depend on the part of the
-//! window that has the keyboard. Keys that are not listed here are left to FLTK.
+//! Key bindings. [`in_window`] has the global ones; the others depend on which widget has focus. Keys that are not
+//! listed here are left to FLTK.
 
 use fltk::app;
 use fltk::enums::Key;
@@ -17,7 +17,7 @@ const THREE: Key = Key::from_char('3');
 /// Action of a key in the whole window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum InWindow {
-    /// Leave a question, a selection or a search, and return to the field for writing.
+    /// Cancel a prompt, selection or search, and return to the composer.
     Leave,
     Quit,
     /// Search conversations and people.
@@ -46,9 +46,9 @@ pub(super) enum InList {
     Open,
 }
 
-/// Action of a key in the field for writing.
+/// Action of a key in the composer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum InWriting {
+pub(super) enum InComposer {
     Send,
     /// Go into the messages.
     Messages,
@@ -111,12 +111,12 @@ pub(super) fn in_list() -> Option<InList> {
 }
 
 /// `is_empty` tells whether the field has no text, in which the arrow could move.
-pub(super) fn in_writing(is_empty: bool) -> Option<InWriting> {
+pub(super) fn in_composer(is_empty: bool) -> Option<InComposer> {
     match app::event_key() {
-        _ if is_enter() && !app::is_event_shift() => Some(InWriting::Send),
-        Key::Up if is_empty && !app::is_event_alt() => Some(InWriting::Messages),
-        Key::PageUp => Some(InWriting::Page(-1)),
-        Key::PageDown => Some(InWriting::Page(1)),
+        _ if is_enter() && !app::is_event_shift() => Some(InComposer::Send),
+        Key::Up if is_empty && !app::is_event_alt() => Some(InComposer::Messages),
+        Key::PageUp => Some(InComposer::Page(-1)),
+        Key::PageDown => Some(InComposer::Page(1)),
         _ => None,
     }
 }
@@ -141,7 +141,7 @@ pub(super) fn in_messages() -> Option<InMessages> {
     })
 }
 
-/// Whether the key is Enter, which also presses the button that has the keyboard.
+/// Whether the key is Enter, which also presses the button that has focus.
 pub(super) fn is_enter() -> bool {
     matches!(app::event_key(), Key::Enter | Key::KPEnter)
 }

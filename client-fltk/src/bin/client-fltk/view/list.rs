@@ -1,4 +1,4 @@
-//! List in the sidebar, with conversations and people that a search has found. Only lines in sight are drawn.
+//! List in the sidebar, with conversations and people that a search has found. Only lines in view are drawn.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -14,7 +14,7 @@ use fltk::widget::Widget;
 use super::Ui;
 use super::keys::{self, InList};
 use super::spoken::{node_at, node_of};
-use super::ui::{NodeIds, Speaks};
+use super::ui::{Accessible, NodeIds};
 use crate::app::chat::LineContent;
 use crate::app::{App, Listed, Msg, Tab, words};
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
@@ -36,7 +36,7 @@ pub(super) struct List {
 #[derive(Default)]
 struct ListState {
     offset: i32,
-    /// Line that has the keyboard.
+    /// Line that has focus.
     cursor: Option<usize>,
     hover: Option<usize>,
     open: u64,
@@ -72,7 +72,7 @@ impl List {
             let (ui, state) = (ui.clone(), Rc::clone(&state));
             widget.handle(move |widget, event| handle(&state, widget, event, &ui));
         }
-        ui.speak(&widget, SpokenList { widget: widget.clone(), state: Rc::clone(&state) });
+        ui.add_accessible(&widget, AccessibleList { widget: widget.clone(), state: Rc::clone(&state) });
         Self { widget, state }
     }
 
@@ -101,7 +101,7 @@ impl List {
         self.widget.redraw();
     }
 
-    /// Moves the keyboard to the first line of the list.
+    /// Focuses the first row of the list.
     pub(super) fn focus(&mut self) {
         let _ = self.widget.take_focus();
     }
@@ -113,7 +113,7 @@ impl List {
 }
 
 impl ListState {
-    /// Scrolls a line into sight.
+    /// Scrolls a line into view.
     fn show(&mut self, listed: &[Listed<'_>], at: usize, h: i32) {
         let top: i32 = listed[..at].iter().copied().map(height).sum();
         let bottom = top + height(listed[at]);
@@ -133,8 +133,8 @@ impl ListState {
     }
 }
 
-/// List as screen readers read it: the lines in sight, and the one that has the keyboard.
-struct SpokenList {
+/// Accessibility nodes of the list: the visible rows and the focused one.
+struct AccessibleList {
     widget: Widget,
     state: Rc<RefCell<ListState>>,
 }
@@ -150,7 +150,7 @@ fn number(listed: Listed<'_>) -> Option<u64> {
 }
 
 /// Text of a line for screen readers.
-fn in_words(app: &App, listed: Listed<'_>) -> String {
+fn accessible_label(app: &App, listed: Listed<'_>) -> String {
     match listed {
         Listed::Heading(words) => words.to_owned(),
         Listed::More(more) => words::show_more(more),
@@ -161,7 +161,7 @@ fn in_words(app: &App, listed: Listed<'_>) -> String {
             let parts = [
                 app.model.title(id),
                 if unread > 0 { format!("{unread} unread") } else { String::new() },
-                if app.drafts.of(id).is_empty() { String::new() } else { "begun".to_owned() },
+                if app.drafts.of(id).is_empty() { String::new() } else { "draft".to_owned() },
                 last.map_or_else(String::new, |last| words::one_line(&last.text)),
             ];
             parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
@@ -169,7 +169,7 @@ fn in_words(app: &App, listed: Listed<'_>) -> String {
     }
 }
 
-impl Speaks for SpokenList {
+impl Accessible for AccessibleList {
     fn nodes(&self, app: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
         let (listed, state, window) = (app.listed(), self.state.borrow(), Rect::of(&self.widget));
         let name = if app.tab == Tab::People { "People" } else { "Conversations" };
@@ -180,7 +180,7 @@ impl Speaks for SpokenList {
             let h = height(line);
             let in_sight = y + h > window.y && y < window.y + window.h;
             if let Some(number) = number(line).filter(|_| in_sight || state.cursor == Some(at)) {
-                let mut node = node_at(Role::ListBoxOption, &in_words(app, line), (window.x, y, window.w, h));
+                let mut node = node_at(Role::ListBoxOption, &accessible_label(app, line), (window.x, y, window.w, h));
                 node.set_selected(matches!(line, Listed::Conversation(id) if id == state.open));
                 node.set_position_in_set(at);
                 node.set_size_of_set(listed.len());
@@ -261,7 +261,7 @@ fn handle(state: &Rc<RefCell<ListState>>, widget: &mut Widget, event: Event, ui:
             match key {
                 InList::Down => state.cursor = step(state.cursor, true).or(state.cursor),
                 InList::Up => match step(state.cursor, false) {
-                    // FLTK then moves the keyboard to the search field.
+                    // FLTK then moves focus to the search field.
                     None => return false,
                     found => state.cursor = found,
                 },

@@ -8,7 +8,7 @@ use fltk::widget::Widget;
 
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
-use super::spoken::Words;
+use super::spoken::AccessibleText;
 use super::{Ui, canvas, show};
 use crate::app::{App, LoginField, Msg, words};
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
@@ -71,8 +71,8 @@ impl Form {
             let password = if app.login.is_signup { nickname + LABEL + FIELD + under } else { nickname };
             (nickname, password, password + LABEL + FIELD + wrong_password.max(under))
         };
-        let room = page.h - 2 * sizes::PAD - FOOT;
-        let under = (UNDER_MIN..=UNDER).rev().find(|&under| tops(under).2 <= room).unwrap_or(UNDER_MIN);
+        let available = page.h - 2 * sizes::PAD - FOOT;
+        let under = (UNDER_MIN..=UNDER).rev().find(|&under| tops(under).2 <= available).unwrap_or(UNDER_MIN);
         let (nickname, password, send) = tops(under);
         // The form looks centred if it is half a line above the middle.
         let title = page.y + ((page.h - send - FOOT) / 2 - UNDER / 2).max(sizes::PAD);
@@ -99,8 +99,8 @@ fn head(app: &App) -> (String, bool) {
     if let Some(question) = &app.question {
         return (question.words().0, true);
     }
-    let what = || if app.login.is_signup { "Make an account" } else { "Log in" }.to_owned();
-    match app.why_no_entry() {
+    let what = || if app.login.is_signup { "Create account" } else { "Log in" }.to_owned();
+    match app.why_login_unavailable() {
         Some(why) => (why, true),
         None => (app.why_login().unwrap_or_else(what), false),
     }
@@ -111,10 +111,12 @@ impl LoginPage {
         let mut group = Group::new(0, 0, 0, 0, None);
         group.set_frame(FrameType::NoBox);
         let page = canvas(ui, draw);
-        Words::join(ui, &page, Role::Heading, false, |app| Some(format!("Samira. {}", head(app).0)));
-        Words::join(ui, &page, Role::Status, true, |app| app.login.error.as_ref().map(|(_, error)| error.clone()));
+        AccessibleText::join(ui, &page, Role::Heading, false, |app| Some(format!("Samira. {}", head(app).0)));
+        AccessibleText::join(ui, &page, Role::Status, true, |app| {
+            app.login.error.as_ref().map(|(_, error)| error.clone())
+        });
         let mut username = Field::new(ui, FieldKind::Line, "").named("Username");
-        let mut nickname = Field::new(ui, FieldKind::Line, "As others see you; empty: the user name").named("Nickname");
+        let mut nickname = Field::new(ui, FieldKind::Line, "Display name (optional)").named("Nickname");
         let mut password = Field::new(ui, FieldKind::Secret, "").named("Password");
         let form = {
             let (username, nickname, password) = (username.clone(), nickname.clone(), password.clone());
@@ -124,11 +126,11 @@ impl LoginPage {
             field.on_enter(ui, form.clone());
         }
         let send = Button::new(ui, Style::Primary, "Log in", form);
-        let switch = Button::new(ui, Style::Link, "Sign up", || Msg::SwitchEntry);
-        let read = Button::new(ui, Style::Link, "Read what is here", || Msg::ReadOn);
+        let switch = Button::new(ui, Style::Link, "Sign up", || Msg::SwitchLoginForm);
+        let read = Button::new(ui, Style::Link, "Read offline", || Msg::ReadOffline);
         let forget = {
             let state = ui.clone();
-            Button::new(ui, Style::Link, "Forget it…", move || match state.app().question {
+            Button::new(ui, Style::Link, "Delete data…", move || match state.app().question {
                 Some(_) => Msg::Confirm,
                 None => Msg::LogOut,
             })
@@ -164,7 +166,7 @@ impl LoginPage {
         self.password.sync(ui, wrong(LoginField::Password));
         self.nickname.shown(login.is_signup);
         self.send.say(match (login.is_signup, login.waiting) {
-            (_, true) if app.why_no_entry().is_some() => "Waiting for a server…",
+            (_, true) if app.why_login_unavailable().is_some() => "Waiting for a server…",
             (true, false) => "Sign up",
             (true, true) => "Signing up…",
             (false, false) => "Log in",
@@ -176,11 +178,11 @@ impl LoginPage {
         show(&mut *self.switch, !is_held);
         show(&mut *self.read, is_held);
         show(&mut *self.forget, is_held);
-        self.forget.say(if app.question.is_some() { "Forget it now" } else { "Forget it…" });
+        self.forget.say(if app.question.is_some() { "Delete now" } else { "Delete data…" });
         self.page.redraw();
     }
 
-    /// Puts the keyboard into the first empty field.
+    /// Focuses the first empty field.
     pub(super) fn focus(&mut self, ui: &Ui) {
         let known = ui.app().model.account.as_ref().map(|account| account.username.clone());
         if self.username.value().is_empty()

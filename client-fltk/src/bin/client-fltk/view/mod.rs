@@ -1,4 +1,4 @@
-//! Widgets of the window. Each view is made once, and its `sync` updates it from the state. Callbacks change nothing
+//! Widgets of the window. Each view is created once, and its `sync` updates it from the state. Callbacks change nothing
 //! themselves, but report what the user has done ([`Ui::post`]).
 //!
 //! [`shell`] has the window, and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`] and [`settings`]
@@ -50,7 +50,7 @@ fn enable<W: WidgetExt>(widget: &mut W, enabled: bool) {
     }
 }
 
-/// Makes a widget that is only drawn.
+/// Creates a widget that is only drawn.
 fn canvas(ui: &Ui, draw: impl Fn(&Widget, &Ui) + 'static) -> Widget {
     let mut widget = Widget::new(0, 0, 0, 0, None);
     let ui = ui.clone();
@@ -58,13 +58,13 @@ fn canvas(ui: &Ui, draw: impl Fn(&Widget, &Ui) + 'static) -> Widget {
     widget
 }
 
-/// Left edge of the title in the bar above a page. In a narrow window it leaves room for the button to go back.
+/// Left edge of the title in a page's header. A narrow window leaves space for the back button.
 fn head_left(head: &Widget) -> i32 {
     let is_narrow = head.window().is_some_and(|window| is_narrow(window.w()));
     head.x() + if is_narrow { 76 } else { 20 }
 }
 
-/// Whether a conversation covers the list, because a window of this width has no room for both.
+/// Whether the window is too narrow to show the list and a conversation side by side.
 fn is_narrow(width: i32) -> bool {
     width < sizes::WIDE
 }
@@ -78,7 +78,7 @@ fn wheel() -> Option<i32> {
     }
 }
 
-/// Makes a menu that appears at the mouse.
+/// Creates a menu that appears at the mouse.
 fn menu() -> MenuButton {
     let mut menu = MenuButton::new(0, 0, 0, 0, None);
     // A menu with a frame would appear below its own place.
@@ -89,7 +89,7 @@ fn menu() -> MenuButton {
     menu
 }
 
-/// Adds an item to a menu, with room around its text.
+/// Adds an item to a menu, with padding around its text.
 fn add_to_menu(menu: &mut MenuButton, label: &str, chosen: impl FnMut() + 'static) {
     toolkit::add_to_menu(menu, &format!("  {label}    "), chosen);
 }

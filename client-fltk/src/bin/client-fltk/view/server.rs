@@ -8,7 +8,7 @@ use fltk::widget::Widget;
 
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
-use super::spoken::Words;
+use super::spoken::AccessibleText;
 use super::{Ui, canvas, show};
 use crate::app::{App, Msg, Page};
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
@@ -18,8 +18,9 @@ use crate::look::sizes;
 const UNDER: i32 = 172;
 
 /// Texts of the page: the question for the address, and the report of a failed disk.
-const ASK: &str = "Where is the server? Paste the client link that it printed when it was started.";
-const BROKEN: &str = "This device's data cannot be used any more, so nothing can be promised. Close the program; what was sent is safe with the servers.";
+const ASK: &str = "To connect, paste the client link that the server printed at startup.";
+const BROKEN: &str =
+    "This device's storage has failed. Close the program. Messages that were already sent are safe on the servers.";
 
 pub(super) struct Server {
     pub(super) group: Group,
@@ -34,11 +35,11 @@ impl Server {
         let mut group = Group::new(0, 0, 0, 0, None);
         group.set_frame(FrameType::NoBox);
         let page = canvas(ui, draw);
-        Words::join(ui, &page, Role::Heading, false, |app| {
+        AccessibleText::join(ui, &page, Role::Heading, false, |app| {
             Some(if app.broken.is_some() { BROKEN } else { ASK }.to_owned())
         });
         let wrong = |app: &App| app.broken.clone().or_else(|| app.server.clone());
-        Words::join(ui, &page, Role::Status, true, wrong);
+        AccessibleText::join(ui, &page, Role::Status, true, wrong);
         let mut link = Field::new(ui, FieldKind::Line, "samira://HOST:PORT#PIN").named("Client link");
         let send = link.with_button(ui, Style::Primary, "Connect", Msg::Connect);
         let back = Button::new(ui, Style::Link, "Back", || Msg::Back);

@@ -8,9 +8,9 @@ use fltk::widget::Widget;
 
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
-use super::spoken::Words;
+use super::spoken::AccessibleText;
 use super::{Ui, canvas, head_left, show};
-use crate::app::{App, Msg, Question, Setting, Theme, words};
+use crate::app::{App, Confirmation, Msg, Setting, Theme, words};
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
 
@@ -47,7 +47,7 @@ pub(super) struct Settings {
     themes: [(Theme, Button); 3],
     log_out: Button,
     stay: Button,
-    sure: Field,
+    delete_password: Field,
     delete: Button,
 }
 
@@ -62,7 +62,7 @@ struct Tops {
     log_out: i32,
     log_out_button: i32,
     account: i32,
-    sure: i32,
+    delete_password: i32,
     delete: i32,
     end: i32,
 }
@@ -81,8 +81,8 @@ impl Tops {
         let log_out = theme + 32 + FIELD + SPACE + 8;
         let log_out_button = log_out + SECTION_HEAD - sizes::LINE + lines(&leaving(app));
         let account = log_out_button + FIELD + SPACE;
-        let sure = account + SECTION_HEAD + lines(&loss(app));
-        let delete = sure + FIELD + under(Setting::Account);
+        let delete_password = account + SECTION_HEAD + lines(&loss(app));
+        let delete = delete_password + FIELD + under(Setting::Account);
         let end = delete + FIELD + 46;
         Self {
             nickname,
@@ -94,7 +94,7 @@ impl Tops {
             log_out,
             log_out_button,
             account,
-            sure,
+            delete_password,
             delete,
             end,
         }
@@ -113,17 +113,17 @@ impl Settings {
         scroll.set_scrollbar_size(10);
         scroll.scrollbar().set_linesize(WHEEL);
         let page = canvas(ui, draw);
-        Words::join(ui, &page, Role::Heading, false, |app| Some(format!("Settings. {}", known_as(app))));
-        Words::join(ui, &page, Role::Status, true, |app| {
+        AccessibleText::join(ui, &page, Role::Heading, false, |app| Some(format!("Settings. {}", known_as(app))));
+        AccessibleText::join(ui, &page, Role::Status, true, |app| {
             app.settings.result.as_ref().map(|(.., result)| result.clone())
         });
         let mut nickname = Field::new(ui, FieldKind::Line, "").named("Nickname");
         let save_nickname = nickname.with_button(ui, Style::Plain, "Save", Msg::Nickname);
         let mut limit = Field::new(ui, FieldKind::Line, "").named("Unread messages at a time");
         let save_limit = limit.with_button(ui, Style::Plain, "Save", Msg::ViewLimit);
-        let mut old = Field::new(ui, FieldKind::Secret, "The password you have now");
-        let mut new = Field::new(ui, FieldKind::Secret, "The new password");
-        let mut again = Field::new(ui, FieldKind::Secret, "The new password again");
+        let mut old = Field::new(ui, FieldKind::Secret, "Current password");
+        let mut new = Field::new(ui, FieldKind::Secret, "New password");
+        let mut again = Field::new(ui, FieldKind::Secret, "Confirm new password");
         let saved = {
             let (old, new, again) = (old.clone(), new.clone(), again.clone());
             move || Msg::Password { old: old.value(), new: new.value(), again: again.value() }
@@ -144,13 +144,13 @@ impl Settings {
         let themes = [theme(Theme::Dark, "Dark"), theme(Theme::Light, "Light"), theme(Theme::Contrast, "Contrast")];
         let state = ui.clone();
         let log_out = Button::new(ui, Style::Plain, "Log out", move || match state.app().question {
-            Some(Question::LogOut { .. }) => Msg::Confirm,
+            Some(Confirmation::LogOut { .. }) => Msg::Confirm,
             _ => Msg::LogOut,
         });
-        let stay = Button::new(ui, Style::Link, "Stay", || Msg::Back);
-        let mut sure = Field::new(ui, FieldKind::Secret, "Your password");
+        let stay = Button::new(ui, Style::Link, "Cancel", || Msg::Back);
+        let mut delete_password = Field::new(ui, FieldKind::Secret, "Your password");
         let deleted = |password| Msg::DeleteAccount { password };
-        let delete = sure.with_button(ui, Style::Danger, "Delete account…", deleted);
+        let delete = delete_password.with_button(ui, Style::Danger, "Delete account…", deleted);
         scroll.end();
         group.end();
         group.resizable(&Widget::default());
@@ -172,7 +172,7 @@ impl Settings {
             themes,
             log_out,
             stay,
-            sure,
+            delete_password,
             delete,
         }
     }
@@ -201,7 +201,7 @@ impl Settings {
         for field in [&mut self.old, &mut self.new, &mut self.again] {
             field.sync(ui, wrong(Setting::Password));
         }
-        self.sure.sync(ui, wrong(Setting::Account));
+        self.delete_password.sync(ui, wrong(Setting::Account));
         for (at, button) in self.revoke.iter_mut().enumerate() {
             let shown = app.settings.devices.get(at).is_some_and(|device| !device.own);
             show(&mut **button, shown);
@@ -209,10 +209,10 @@ impl Settings {
         for (theme, button) in &mut self.themes {
             button.set_value(app.settings.theme == *theme);
         }
-        let is_leaving = matches!(app.question, Some(Question::LogOut { .. }));
+        let is_leaving = matches!(app.question, Some(Confirmation::LogOut { .. }));
         self.log_out.say(if is_leaving { "Yes, log out" } else { "Log out" });
         show(&mut *self.stay, is_leaving);
-        self.delete.say(if app.settings.loss.is_some() { "Delete for good" } else { "Delete account…" });
+        self.delete.say(if app.settings.loss.is_some() { "Delete forever" } else { "Delete account…" });
         self.delete.enable(app.settings.waiting != Some(Setting::Account));
         self.save_nickname.enable(app.settings.waiting != Some(Setting::Nickname));
         self.save_limit.enable(app.settings.waiting != Some(Setting::ViewLimit));
@@ -255,7 +255,7 @@ impl Settings {
         }
         self.log_out.resize(left, origin + tops.log_out_button, log_out, FIELD);
         self.stay.resize(left + log_out + 10, origin + tops.log_out_button, 70, FIELD);
-        self.sure.place(left, origin + tops.sure, width, FIELD);
+        self.delete_password.place(left, origin + tops.delete_password, width, FIELD);
         self.delete.resize(left, origin + tops.delete, 170.min(width), FIELD);
     }
 
@@ -265,7 +265,7 @@ impl Settings {
         let Some(account) = &app.model.account else { return };
         self.nickname.set_value(&account.nickname);
         self.limit.set_value(&account.view_limit.to_string());
-        for field in [&mut self.old, &mut self.new, &mut self.again, &mut self.sure] {
+        for field in [&mut self.old, &mut self.new, &mut self.again, &mut self.delete_password] {
             field.set_value("");
         }
     }
@@ -299,45 +299,45 @@ fn draw(page: &Widget, ui: &Ui) {
     };
     section(tops.nickname, "Nickname", &known_as(&app));
     under(tops.nickname_field + FIELD, Setting::Nickname);
-    section(tops.limit, "Unread messages at a time", "How many come at once after you were away.");
+    section(tops.limit, "Unread messages at a time", "How many to load at once when you return.");
     under(tops.limit + SECTION_HEAD + FIELD, Setting::ViewLimit);
     section(tops.password, "Password", "Other devices have to log in again.");
     under(tops.password + SECTION_HEAD + 4 * (FIELD + 8) - 2, Setting::Password);
     section(tops.devices, "Devices", "Where this account is logged in.");
     devices(&app, Rect::new(left, rect.y + tops.devices + SECTION_HEAD, width, 0), palette);
-    paint::line("Colours", Rect::new(left, rect.y + tops.theme, width, 22), BOLD, palette.text);
+    paint::line("Theme", Rect::new(left, rect.y + tops.theme, width, 22), BOLD, palette.text);
     section(tops.log_out, "Log out", &leaving(&app));
-    section(tops.account, "Delete account", "Type your password first.");
+    section(tops.account, "Delete account", "Enter your password to confirm.");
     let rgb = if app.settings.loss.is_some() { palette.danger_text } else { palette.text_dim };
     paint::lines(&loss(&app), (left, rect.y + tops.account + 44), width, SMALL, rgb);
-    under(tops.sure + FIELD, Setting::Account);
+    under(tops.delete_password + FIELD, Setting::Account);
 }
 
 /// Explanation of the nickname, with the user name, which never changes.
 fn known_as(app: &App) -> String {
     let username = app.model.account.as_ref().map_or("", |account| account.username.as_str());
-    format!("What others see. Your user name is @{username}.")
+    format!("Your display name. Your username is @{username}.")
 }
 
-/// Explanation of a logout, or the question that confirms it.
+/// Explanation of a logout, or the prompt that confirms it.
 fn leaving(app: &App) -> String {
     match &app.question {
-        Some(question @ Question::LogOut { .. }) => question.words().0,
-        _ => "This device forgets everything; the servers keep it.".to_owned(),
+        Some(question @ Confirmation::LogOut { .. }) => question.words().0,
+        _ => "Deletes local data. The servers keep your messages.".to_owned(),
     }
 }
 
 /// Explanation of what is lost with the account.
 fn loss(app: &App) -> String {
-    let kept = app.model.kept().count() as u64;
+    let kept = app.model.orphaned().count() as u64;
     match (app.settings.loss, kept) {
-        (None, _) => "Messages that you have sent stay with those who got them.".to_owned(),
+        (None, _) => "Recipients keep the messages that you sent.".to_owned(),
         (Some(0), 0) => "No unread messages would be lost. This cannot be undone.".to_owned(),
         (Some(loss), 0) => {
             format!("{} would be lost with it. This cannot be undone.", words::count(loss, "unread message"))
         }
         (Some(loss), kept) => format!(
-            "{} and {} on this device alone would be lost with it.",
+            "{} and {} only on this device would be lost with it.",
             words::count(loss, "unread message"),
             words::count(kept, "conversation")
         ),
@@ -346,12 +346,12 @@ fn loss(app: &App) -> String {
 
 fn devices(app: &App, at: Rect, palette: &Palette) {
     if app.settings.devices.is_empty() {
-        paint::line("Not known without a connection.", Rect { h: 40, ..at }, PLAIN, palette.text_dim);
+        paint::line("Not available offline.", Rect { h: 40, ..at }, PLAIN, palette.text_dim);
     }
     for (row, device) in app.settings.devices.iter().take(DEVICES_MAX).enumerate() {
         let y = at.y + 48 * row as i32;
-        let name = if device.name.is_empty() { "A device" } else { &device.name };
-        let name = if device.own { format!("{name} (this one)") } else { name.to_owned() };
+        let name = if device.name.is_empty() { "Unnamed device" } else { &device.name };
+        let name = if device.own { format!("{name} (this device)") } else { name.to_owned() };
         paint::line(&name, Rect::new(at.x, y, at.w - 90, 20), PLAIN, palette.text);
         let seen = format!("last seen {}", words::short(device.seen_ms, app.now_ms));
         paint::line(&seen, Rect::new(at.x, y + 20, at.w - 90, 18), SMALL, palette.text_dim);

@@ -13,10 +13,10 @@ use super::login::LoginPage;
 use super::server::Server;
 use super::settings::Settings;
 use super::sidebar::Sidebar;
-use super::spoken::Speech;
-use super::writing::Writing;
+use super::spoken::Accessibility;
+use super::writing::Composer;
 use super::{Ui, canvas, is_narrow, show};
-use crate::app::{Cmd, Msg, Page, Question, Tab, Theme, Top};
+use crate::app::{Cmd, Confirmation, Msg, Page, Tab, Theme, Top};
 use crate::frames::Frames;
 use crate::look::{Rgb, paint, sizes, toolkit};
 
@@ -24,7 +24,7 @@ use crate::look::{Rgb, paint, sizes, toolkit};
 /// desktop screens.
 const MIN: (i32, i32) = (360, 400);
 
-/// Size at the start, in pixels, if the screen has room for it.
+/// Initial size in pixels, if it fits on the screen.
 const BEGIN: (i32, i32) = (1100, 720);
 
 /// Pixels that a window manager adds to the width and height of a window.
@@ -44,11 +44,11 @@ pub(crate) struct Shell {
     page: Option<Page>,
     theme: Option<Theme>,
     attention: Attention,
-    speech: Speech,
+    accessibility: Accessibility,
 }
 
 impl Shell {
-    /// Makes the window, which appears at the first [`Shell::sync`].
+    /// Creates the window, which appears at the first [`Shell::sync`].
     pub(crate) fn new(ui: &Ui, title: &str, frames: Frames) -> Self {
         let (_, _, w, h) = app::screen_work_area(0);
         let size = ((w - FRAME.0).clamp(MIN.0, BEGIN.0), (h - FRAME.1).clamp(MIN.1, BEGIN.1));
@@ -67,7 +67,7 @@ impl Shell {
         let blank = canvas(ui, |blank, ui| {
             let (rect, palette) = (paint::Rect::of(blank), ui.palette());
             paint::fill(rect, palette.surface);
-            let words = "Choose a conversation, or find somebody under People.";
+            let words = "Select a conversation, or find somebody under People.";
             paint::paragraph(words, rect.inset(40), paint::PLAIN, palette.text_dim);
         });
         window.end();
@@ -85,16 +85,15 @@ impl Shell {
         });
         {
             let ui = ui.clone();
-            let mut writing = chat.writing.clone();
+            let mut composer = chat.composer.clone();
             window.super_handle_first(false);
             window.handle(move |window, event| match event {
-                // The keyboard may also move between two widgets. So the next turn checks whether the window still has
-                // it.
+                // Focus may also move between two widgets. So the next turn checks whether the window still has it.
                 Event::Focus | Event::Unfocus => {
                     ui.post(Msg::Tick);
                     false
                 }
-                Event::KeyDown | Event::Shortcut => key(&ui, is_narrow(window.w()), &mut writing),
+                Event::KeyDown | Event::Shortcut => key(&ui, is_narrow(window.w()), &mut composer),
                 _ => false,
             });
         }
@@ -111,7 +110,7 @@ impl Shell {
             page: None,
             theme: None,
             attention: Attention::default(),
-            speech: Speech::new(),
+            accessibility: Accessibility::new(),
         }
     }
 
@@ -164,13 +163,13 @@ impl Shell {
             Cmd::ShowChat => self.chat.timeline.show_chat(&self.ui.app()),
             Cmd::ShowNewest => self.chat.timeline.show_newest(),
             Cmd::ShowNew => self.chat.timeline.show_new(&self.ui.app()),
-            Cmd::Ask(..) | Cmd::Connect(_) | Cmd::Copy(_) | Cmd::Follow(_) | Cmd::Keep(_) => {}
+            Cmd::Ask(..) | Cmd::Connect(_) | Cmd::Copy(_) | Cmd::OpenUrl(_) | Cmd::SaveTheme(_) => {}
         }
     }
 
     /// Carries out the requests of screen readers, and describes the window to them.
-    pub(crate) fn speak(&mut self) {
-        self.speech.turn(&self.ui, &self.window);
+    pub(crate) fn update_accessibility(&mut self) {
+        self.accessibility.turn(&self.ui, &self.window);
     }
 
     /// Returns the window itself.
@@ -184,7 +183,7 @@ impl Shell {
         match page {
             Page::Server | Page::Broken => self.server.focus(),
             Page::Login => self.login.focus(&self.ui),
-            Page::Main if is_open => self.chat.writing.focus(),
+            Page::Main if is_open => self.chat.composer.focus(),
             Page::Main => self.sidebar.search.focus(),
         }
     }
@@ -244,19 +243,19 @@ impl Shell {
 }
 
 /// Handles a key that works in the whole window. Returns whether there was one.
-fn key(ui: &Ui, is_narrow: bool, writing: &mut Writing) -> bool {
+fn key(ui: &Ui, is_narrow: bool, composer: &mut Composer) -> bool {
     let is_main = ui.app().page() == Page::Main;
     let Some(key) = keys::in_window() else { return false };
     match key {
         InWindow::Leave => {
             let is_chat = match ui.app().on_top() {
-                // The keyboard moves from the list or the messages to the writing field.
+                // Focus moves from the list or the messages to the composer.
                 Some(Top::Chat) => is_main,
-                Some(Top::Question) => ui.app().question.as_ref().is_some_and(Question::is_of_chat),
+                Some(Top::Confirmation) => ui.app().question.as_ref().is_some_and(Confirmation::is_of_chat),
                 _ => false,
             };
             if is_chat {
-                writing.go_on();
+                composer.refocus();
             }
             // The state decides what to leave, because the screen may not show it yet.
             ui.post(Msg::Escape);

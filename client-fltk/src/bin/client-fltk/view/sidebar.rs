@@ -1,4 +1,4 @@
-//! Sidebar with the user's name, the search field, the list, and buttons for its three places.
+//! Sidebar with the user's name, the search field, the list, and three tabs.
 
 use accesskit::Role;
 use fltk::enums::{Event, FrameType};
@@ -12,7 +12,7 @@ use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::keys::{self, InSearch};
 use super::list::List;
-use super::spoken::Words;
+use super::spoken::AccessibleText;
 use super::{Ui, canvas, show};
 use crate::app::{Msg, Tab, words};
 use crate::look::paint::{self, BOLD, Rect, SMALL};
@@ -36,7 +36,7 @@ impl Sidebar {
         let mut group = Group::new(0, 0, 0, 0, None);
         group.set_frame(FrameType::FlatBox);
         let head = canvas(ui, draw_head);
-        Words::join(ui, &head, Role::Heading, false, |app| {
+        AccessibleText::join(ui, &head, Role::Heading, false, |app| {
             let nickname = &app.model.account.as_ref()?.nickname;
             Some(format!("{nickname}, {}", words::status(&app.model)))
         });
@@ -94,7 +94,7 @@ impl Sidebar {
         {
             let app = ui.app();
             self.search.set_value(&app.search.text);
-            self.search.hint(if app.tab == Tab::People { "Find people, * for any" } else { "Search  ·  Ctrl+K" });
+            self.search.hint(if app.tab == Tab::People { "Search people (* for any)" } else { "Search  ·  Ctrl+K" });
             for (tab, button) in &mut self.tabs {
                 let chosen = app.tab == *tab;
                 if button.value() != chosen {

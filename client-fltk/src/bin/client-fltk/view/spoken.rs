@@ -1,11 +1,11 @@
-//! Description of the window for screen readers: its parts with their names, the place of the keyboard, and new texts.
+//! Accessibility tree for screen readers: named widgets, focus, and live regions.
 //!
-//! AccessKit passes the description to AT-SPI, from a thread of its own. Every part of the window that can be read or
-//! used is added when it is made, and parts are read in that order. Lists and messages draw their own lines, so they
-//! describe those in sight. Without a screen reader nothing is described.
+//! AccessKit passes the tree to AT-SPI from its own thread. Each readable or interactive part of the window registers
+//! itself on creation, which sets the reading order. The list and the timeline draw their own rows, so they add nodes
+//! for the visible ones. No tree is built unless a screen reader is connected.
 //!
-//! The crate `fltk-accesskit` would need less code, but takes the number of a node for the address of a widget. So
-//! lines, which are no widgets, could not have nodes (docs/adr/0025).
+//! The `fltk-accesskit` crate would need less code, but it treats a node id as a widget's address. Rows are not
+//! widgets, so they could not have nodes (docs/adr/0025).
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -22,25 +22,25 @@ use fltk::prelude::*;
 use fltk::widget::Widget;
 use fltk::window::Window;
 
-use super::ui::{NodeIds, Speaks, Ui};
+use super::ui::{Accessible, NodeIds, Ui};
 use crate::app::App;
 
-/// Requests of screen readers that wait. Nobody presses more buttons at once, so further requests are dropped.
+/// Capacity of the queue of screen reader actions. Nobody presses more buttons at once, so further ones are dropped.
 const REQUESTS_MAX: usize = 64;
 
 /// Seconds until the window is described again to a new screen reader. AccessKit reports one a moment before it is
 /// ready.
-const AGAIN_S: f64 = 0.05;
+const RETRY_S: f64 = 0.05;
 
 /// Node of the window itself.
 const WINDOW: NodeId = NodeId(1);
 
-/// Makes a node for a widget, at the widget's place in the window.
+/// Creates a node for a widget, at the widget's place in the window.
 pub(super) fn node_of<W: WidgetExt>(widget: &W, role: Role, label: &str) -> Node {
     node_at(role, label, (widget.x(), widget.y(), widget.w(), widget.h()))
 }
 
-/// Makes a node at a place in the window, which is given as left, top, width and height.
+/// Creates a node at a place in the window, which is given as left, top, width and height.
 pub(super) fn node_at(role: Role, label: &str, (x, y, w, h): (i32, i32, i32, i32)) -> Node {
     let mut node = Node::new(role);
     node.set_label(client_fltk::harmless::plain(label).as_ref());
@@ -49,29 +49,29 @@ pub(super) fn node_at(role: Role, label: &str, (x, y, w, h): (i32, i32, i32, i32
     node
 }
 
-/// Text on a part of the window that is only drawn.
-pub(super) struct Words<F> {
+/// Accessible text for a part of the window that is only painted.
+pub(super) struct AccessibleText<F> {
     widget: Widget,
     role: Role,
-    /// True if the text is read out when it changes.
-    is_news: bool,
+    /// True if the text is announced when it changes.
+    is_live_region: bool,
     words: F,
 }
 
-impl<F: Fn(&App) -> Option<String> + 'static> Words<F> {
+impl<F: Fn(&App) -> Option<String> + 'static> AccessibleText<F> {
     /// Adds a text for screen readers, at the place of `widget`.
-    pub(super) fn join(ui: &Ui, widget: &Widget, role: Role, is_news: bool, words: F) {
-        ui.speak(widget, Self { widget: widget.clone(), role, is_news, words });
+    pub(super) fn join(ui: &Ui, widget: &Widget, role: Role, is_live_region: bool, words: F) {
+        ui.add_accessible(widget, Self { widget: widget.clone(), role, is_live_region, words });
     }
 }
 
-impl<F: Fn(&App) -> Option<String>> Speaks for Words<F> {
+impl<F: Fn(&App) -> Option<String>> Accessible for AccessibleText<F> {
     fn nodes(&self, app: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
         let words = (self.words)(app).filter(|words| !words.is_empty());
-        // A text that is read out has a node before it has words, so that the change is noticed.
-        if words.is_some() || self.is_news {
+        // A live region needs a node even while it is empty, so that the change is announced.
+        if words.is_some() || self.is_live_region {
             let mut node = node_of(&self.widget, self.role, &words.unwrap_or_default());
-            if self.is_news {
+            if self.is_live_region {
                 node.set_live(Live::Polite);
             }
             nodes.push((ids.whole(), node));
@@ -80,19 +80,19 @@ impl<F: Fn(&App) -> Option<String>> Speaks for Words<F> {
 }
 
 /// Connection to the screen readers.
-pub(super) struct Speech {
+pub(super) struct Accessibility {
     adapter: Adapter,
     requests: Receiver<ActionRequest>,
     /// True if a screen reader has started and has received no description yet.
     is_wanted: Arc<AtomicBool>,
 }
 
-impl Speech {
+impl Accessibility {
     pub(super) fn new() -> Self {
         let (sender, requests) = sync_channel(REQUESTS_MAX);
         let is_wanted = Arc::new(AtomicBool::new(false));
         let listeners = Listeners { is_wanted: Arc::clone(&is_wanted) };
-        let adapter = Adapter::new(listeners.clone(), Asker(sender), listeners);
+        let adapter = Adapter::new(listeners.clone(), ActionSender(sender), listeners);
         Self { adapter, requests, is_wanted }
     }
 
@@ -111,12 +111,12 @@ impl Speech {
         if is_described {
             self.is_wanted.store(false, Relaxed);
         } else if is_wanted {
-            app::add_timeout3(AGAIN_S, |_| app::awake());
+            app::add_timeout3(RETRY_S, |_| app::awake());
         }
     }
 }
 
-/// Describes everything in the window.
+/// Builds the accessibility tree of the window.
 fn describe(ui: &Ui, window: &Window) -> TreeUpdate {
     let (app, parts) = (ui.app(), ui.parts());
     let mut root = node_at(Role::Window, &window.label(), (0, 0, window.w(), window.h()));
@@ -173,9 +173,9 @@ impl DeactivationHandler for Listeners {
     }
 }
 
-struct Asker(SyncSender<ActionRequest>);
+struct ActionSender(SyncSender<ActionRequest>);
 
-impl ActionHandler for Asker {
+impl ActionHandler for ActionSender {
     fn do_action(&mut self, request: ActionRequest) {
         // A request that does not fit is dropped. Its user notices that nothing happens, and repeats it.
         let _ = self.0.try_send(request);
@@ -188,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_and_lines_have_nodes_of_their_own() {
+    fn accessibility_node_ids_are_unique() {
         let (first, second) = (NodeIds::nth(0), NodeIds::nth(1));
         let nodes = [first.whole(), first.line(0), first.line(7), second.whole(), second.line(0), second.line(7)];
         let mut distinct = nodes.map(|node| node.0).to_vec();

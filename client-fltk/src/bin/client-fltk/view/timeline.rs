@@ -1,8 +1,8 @@
-//! Widget with the messages of a conversation.
+//! The message timeline, a virtualized list.
 //!
-//! Only lines in sight are measured, and those half a window above and below. Everything else is numbers. The position
-//! of the user's view is an *anchor*. That is the newest message, or a line with the distance of its top from the top
-//! of the window. So lines that come above or below do not move what the user looks at.
+//! Only the visible rows are laid out, plus half a window above and below. The scroll position is an *anchor*: either
+//! the newest message, or a row and its offset from the top of the window. Rows inserted above or below therefore do
+//! not move the viewport.
 
 mod input;
 mod layout;
@@ -40,7 +40,7 @@ const FOOT: i32 = 8;
 /// Position of the user's view.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Anchor {
-    /// The newest message is in sight, whatever comes.
+    /// The newest message is visible, whatever comes.
     Newest,
     /// The top of this line is so many pixels below the top of the window.
     At(Line, i32),
@@ -61,23 +61,23 @@ struct TimelineState {
     anchor: Anchor,
     rows: Vec<Row>,
     cache: Cache,
-    /// Line that has the keyboard.
+    /// Line that has focus.
     cursor: Option<Line>,
     /// Distance from the top of the scroll bar's thumb to the mouse that drags it.
     dragged: Option<i32>,
     hover: Option<(i32, i32)>,
-    /// Part of a message that is marked to be copied.
-    marked: Option<Marked>,
+    /// Selected text in a message.
+    text_selection: Option<TextSelection>,
     /// Position in a message where the mouse button went down.
     pressed: Option<Pressed>,
-    /// True if the whole conversation is in sight.
+    /// True if the whole conversation is visible.
     fits: bool,
     frames: Frames,
 }
 
-/// Marked part of a message, between two positions in its text. `from` is the one where the user began.
+/// Text selection between two positions in a message. `from` is where it started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Marked {
+struct TextSelection {
     line: Line,
     from: usize,
     to: usize,
@@ -90,12 +90,12 @@ struct Pressed {
     at: usize,
 }
 
-impl Marked {
+impl TextSelection {
     fn range(&self) -> Range<usize> {
         self.from.min(self.to)..self.from.max(self.to)
     }
 
-    /// Text that is marked, if its message still exists.
+    /// The selected text, if its message still exists.
     fn text(&self, app: &App) -> Option<String> {
         let text = app.shown(self.line)?.body()?.text.get(self.range())?;
         (!text.is_empty()).then(|| text.to_owned())
@@ -112,7 +112,7 @@ impl Timeline {
             cursor: None,
             dragged: None,
             hover: None,
-            marked: None,
+            text_selection: None,
             pressed: None,
             fits: true,
             frames,
@@ -128,7 +128,7 @@ impl Timeline {
             widget.handle(move |widget, event| input::handle(&state, widget, event, &ui, &menu));
         }
         widget.set_visible_focus();
-        ui.speak(&widget, spoken::SpokenTimeline { widget: widget.clone(), state: Rc::clone(&state) });
+        ui.add_accessible(&widget, spoken::AccessibleTimeline { widget: widget.clone(), state: Rc::clone(&state) });
         Self { widget, menu, state }
     }
 
@@ -141,7 +141,7 @@ impl Timeline {
         let mut state = self.state.borrow_mut();
         state.cursor = None;
         state.anchor = match app.chat.as_ref().and_then(|chat| chat.new_from) {
-            // Above it there is room for the line with the number of new messages, and for a few older ones.
+            // Leave space above it for the new-messages divider and a few older messages.
             Some(number) => Anchor::At(Line::Message(number), 140),
             None => Anchor::Newest,
         };
@@ -163,7 +163,7 @@ impl Timeline {
         self.widget.redraw();
     }
 
-    /// Lays out the lines in sight. Returns requests for what is missing, and a report of what was seen.
+    /// Lays out the lines in view. Returns requests for what is missing, and a report of what was seen.
     pub(super) fn sync(&mut self, ui: &Ui) -> Vec<Msg> {
         let app = ui.app();
         super::paint_menu(&mut self.menu, ui.palette());
@@ -173,7 +173,7 @@ impl Timeline {
             state.chat = id;
             state.cache.clear();
             state.rows.clear();
-            state.marked = None;
+            state.text_selection = None;
             state.pressed = None;
         }
         let frames = state.frames.clone();
@@ -182,12 +182,12 @@ impl Timeline {
         state.wants(&app, self.widget.h())
     }
 
-    /// Whether the newest message is in sight and stays so.
+    /// Whether the newest message is visible and stays so.
     pub(super) fn is_at_newest(&self) -> bool {
         matches!(self.state.borrow().anchor, Anchor::Newest)
     }
 
-    /// Whether the first new message is above everything in sight.
+    /// Whether the first new message is above everything visible.
     pub(super) fn new_is_above(&self, app: &App) -> bool {
         let state = self.state.borrow();
         let Some(new) = app.chat.as_ref().and_then(|chat| chat.new_from) else { return false };
@@ -225,13 +225,13 @@ impl TimelineState {
         }
         // The line may not exist any more, because a gap was filled, or a message was stored or deleted.
         if let Anchor::At(line, top) = self.anchor
-            && app.shown(line).is_none_or(|found| matches!(found, LineContent::Gap | LineContent::KeptBack(_)))
+            && app.shown(line).is_none_or(|found| matches!(found, LineContent::Gap | LineContent::Backlog(_)))
         {
             self.anchor = match line {
                 Line::Message(number) => {
                     chat.at(&app.model, number).map_or(Anchor::Newest, |line| Anchor::At(line, top))
                 }
-                Line::Gap { before, after } | Line::KeptBack { before, after } => {
+                Line::Gap { before, after } | Line::Backlog { before, after } => {
                     // The view stays at the lower end of the gap.
                     let near = chat.at(&app.model, before.saturating_sub(1).max(after));
                     near.map_or(Anchor::Newest, |line| Anchor::At(line, top))
@@ -279,8 +279,8 @@ impl TimelineState {
         self.rows = rows;
     }
 
-    /// Lays out the lines around `start`, half a window farther than what is in sight. So missing messages are fetched
-    /// before they come into sight, and a jump does not wait for many that nobody looks at.
+    /// Lays out the lines around `start`, half a window farther than what is visible. So missing messages are fetched
+    /// before they come into view, and a jump does not wait for many that nobody looks at.
     fn spread(&mut self, app: &App, start: Line, top: i32, h: i32) -> Vec<Row> {
         let Some(chat) = &app.chat else { return Vec::new() };
         let mut above = Vec::new();
@@ -314,12 +314,13 @@ impl TimelineState {
         rows
     }
 
-    /// Returns requests for messages that are missing in sight or near it, and a report of what was seen.
+    /// Returns requests for messages that are missing in or near the viewport, and a report of what was seen.
     fn wants(&self, app: &App, h: i32) -> Vec<Msg> {
         let Some(chat) = &app.chat else { return Vec::new() };
         let mut wants = Vec::new();
         if let Anchor::Number(number) = self.anchor {
-            let before = chat.needed_for(&app.model, number).filter(|_| chat.asked.is_none() && !chat.out_of_reach);
+            let before =
+                chat.needed_for(&app.model, number).filter(|_| chat.asked.is_none() && !chat.history_unavailable);
             return before.map(|before| Msg::Need { before }).into_iter().collect();
         }
         let gap = self.rows.iter().find_map(|row| match row.line {
@@ -328,7 +329,7 @@ impl TimelineState {
         });
         if let Some((row, after, before)) = gap
             && chat.asked.is_none()
-            && !chat.out_of_reach
+            && !chat.history_unavailable
         {
             // The fetched messages are next to those that the user looks at.
             let from_below = row.top < h / 2;
@@ -339,7 +340,7 @@ impl TimelineState {
         if let (Some(first), Some(last)) = (numbers().min(), numbers().max()) {
             wants.push(Msg::Viewing { first, last });
         }
-        // A message is seen when its end is in sight, or when it fills the window from the top on.
+        // A message is seen when its end is visible, or when it fills the window from the top on.
         let seen = self.rows.iter().filter(|row| row.top + row.h <= h || row.top <= 0 && row.top + row.h > 0);
         if let Some(upto) = seen.filter_map(Row::number).max()
             && app.has_focus
@@ -360,7 +361,7 @@ impl TimelineState {
         self.anchor = Anchor::At(row.line, row.top - by);
     }
 
-    /// Top and height of the scroll bar's thumb; `None` if everything is in sight.
+    /// Top and height of the scroll bar's thumb; `None` if everything is visible.
     fn thumb(&self, app: &App, h: i32) -> Option<(i32, i32)> {
         let chat = app.chat.as_ref()?;
         let found = app.model.conversations.get(&chat.id)?;
@@ -374,7 +375,7 @@ impl TimelineState {
             _ if let Anchor::Number(number) = self.anchor => (number, number),
             (Some(first), Some(last)) => (*first, *last),
             _ => match self.rows.iter().find(|row| row.top + row.h > 0)?.line {
-                Line::Gap { after, before } | Line::KeptBack { after, before } => (after, before),
+                Line::Gap { after, before } | Line::Backlog { after, before } => (after, before),
                 _ => (found.last_number, found.last_number),
             },
         };
@@ -407,7 +408,7 @@ impl TimelineState {
         Some((row, bubble.contains(x, y)))
     }
 
-    /// Moves the keyboard to the line above or below, and scrolls it into sight.
+    /// Moves focus to the line above or below, and scrolls it into view.
     fn step(&mut self, app: &App, down: bool, h: i32) {
         let Some(chat) = &app.chat else { return };
         let in_sight = |row: &&Row| row.top + row.h > 0 && row.top < h && !row.is_hole();

@@ -1,4 +1,4 @@
-//! Access of the views to the state, and the parts of the window that screen readers can read.
+//! The views' handle to the application state, and the registry of accessible widgets.
 
 use std::cell::{Ref, RefCell};
 use std::collections::VecDeque;
@@ -17,22 +17,22 @@ use crate::look::palette::{CONTRAST, DARK, LIGHT};
 pub(crate) struct Ui {
     app: Rc<RefCell<App>>,
     posted: Rc<RefCell<VecDeque<Msg>>>,
-    spoken: Parts,
+    accessible_parts: Parts,
 }
 
 impl Ui {
     pub(crate) fn new(app: Rc<RefCell<App>>, posted: Rc<RefCell<VecDeque<Msg>>>) -> Self {
-        Self { app, posted, spoken: Parts::default() }
+        Self { app, posted, accessible_parts: Parts::default() }
     }
 
     /// Adds a part of the window for screen readers. They read it while `widget` is visible.
-    pub(super) fn speak<W: WidgetExt>(&self, widget: &W, part: impl Speaks + 'static) {
-        self.spoken.borrow_mut().push((widget.as_base_widget(), Box::new(part)));
+    pub(super) fn add_accessible<W: WidgetExt>(&self, widget: &W, part: impl Accessible + 'static) {
+        self.accessible_parts.borrow_mut().push((widget.as_base_widget(), Box::new(part)));
     }
 
     /// Returns the parts of the window for screen readers.
-    pub(super) fn parts(&self) -> Ref<'_, Vec<(Widget, Box<dyn Speaks>)>> {
-        self.spoken.borrow()
+    pub(super) fn parts(&self) -> Ref<'_, Vec<(Widget, Box<dyn Accessible>)>> {
+        self.accessible_parts.borrow()
     }
 
     /// Returns the state, which changes only between events.
@@ -83,11 +83,11 @@ impl NodeIds {
 }
 
 /// Part of the window that screen readers can read.
-pub(super) trait Speaks {
+pub(super) trait Accessible {
     /// Adds the nodes of the part, its own first.
     fn nodes(&self, app: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>);
 
-    /// Line that has the keyboard, while the part has it; `None` if that is the part itself.
+    /// Line that has focus, while the part has it; `None` if that is the part itself.
     fn cursor(&self, _app: &App) -> Option<u64> {
         None
     }
@@ -98,4 +98,4 @@ pub(super) trait Speaks {
 }
 
 /// Parts of the window with their widgets, in the order in which they are read.
-pub(super) type Parts = Rc<RefCell<Vec<(Widget, Box<dyn Speaks>)>>>;
+pub(super) type Parts = Rc<RefCell<Vec<(Widget, Box<dyn Accessible>)>>>;

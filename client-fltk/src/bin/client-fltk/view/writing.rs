@@ -1,8 +1,8 @@
-//! Field for writing messages.
+//! The composer: the field for writing messages.
 //!
-//! It uses FLTK's text editor instead of its input. The input breaks lines at spaces only, and holds no more than 1020
-//! bytes of one line. In scripts without spaces it cuts a letter in two at that bound. FLTK then repairs the letter,
-//! and writes beyond the end of its memory. The editor breaks lines between any two letters.
+//! It uses FLTK's text editor rather than its input widget. The input widget wraps only at spaces and holds at most
+//! 1020 bytes per line. In scripts without spaces it splits a character at that limit, and FLTK's repair of that
+//! character overflows its buffer. The editor wraps between any two characters.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -18,7 +18,7 @@ use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
 use super::field::frame;
 use super::spoken::node_of;
-use super::ui::{NodeIds, Speaks};
+use super::ui::{Accessible, NodeIds};
 use super::{Ui, enable, show};
 use crate::app::sending::FIELD_BYTES_MAX;
 use crate::app::{App, Msg};
@@ -34,7 +34,7 @@ const MARGINS: i32 = 8;
 
 /// Editor in a box with rounded corners.
 #[derive(Clone)]
-pub(super) struct Writing {
+pub(super) struct Composer {
     group: Group,
     editor: TextEditor,
     buffer: TextBuffer,
@@ -43,7 +43,7 @@ pub(super) struct Writing {
     is_quiet: Rc<Cell<bool>>,
 }
 
-impl Writing {
+impl Composer {
     pub(super) fn new(ui: &Ui) -> Self {
         let mut group = Group::new(0, 0, 0, 0, None);
         group.set_frame(FrameType::NoBox);
@@ -71,10 +71,10 @@ impl Writing {
                 }
             });
         }
-        let mut writing = Self { group, editor, buffer, hint, is_quiet: Rc::default() };
-        ui.speak(&writing.editor, SpokenWriting(writing.clone()));
-        writing.on_event(ui, |_, _| false);
-        writing
+        let mut composer = Self { group, editor, buffer, hint, is_quiet: Rc::default() };
+        ui.add_accessible(&composer.editor, AccessibleComposer(composer.clone()));
+        composer.on_event(ui, |_, _| false);
+        composer
     }
 
     /// Calls `handle` with each event, before the field itself, and with whether the field is empty. If it returns
@@ -114,11 +114,11 @@ impl Writing {
         self.group.widget_resize(x, y, w, h);
         self.editor.resize(x + INSET_X, y + INSET_Y, w - 2 * INSET_X, h - 2 * INSET_Y);
         if is_other_width {
-            // If lines were broken at the editor's own bounds, it would leave room for a scroll bar.
+            // Wrapping at the editor's own bounds would reserve space for a scroll bar.
             self.editor.wrap_mode(WrapMode::AtPixel, self.editor.w() - MARGINS);
         }
         if is_other_height {
-            // Lines that were scrolled out of a lower field have room again.
+            // Lines that were scrolled out of a shorter field fit again.
             self.editor.scroll(1, 0);
             self.editor.show_insert_position();
         }
@@ -192,21 +192,21 @@ impl Writing {
         show(&mut self.group, shown);
     }
 
-    /// Takes the keyboard back from a question.
+    /// Takes focus back from a confirmation prompt.
     ///
     /// This has to happen at the event itself, because whatever is typed next belongs into this field.
-    pub(super) fn go_on(&mut self) {
+    pub(super) fn refocus(&mut self) {
         self.shown(true);
         self.focus();
     }
 }
 
-/// Writing field as screen readers read it.
-struct SpokenWriting(Writing);
+/// Accessibility node of the composer.
+struct AccessibleComposer(Composer);
 
-impl Speaks for SpokenWriting {
+impl Accessible for AccessibleComposer {
     fn nodes(&self, _: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
-        let Writing { editor, buffer, hint, .. } = &self.0;
+        let Composer { editor, buffer, hint, .. } = &self.0;
         let mut node = node_of(editor, Role::MultilineTextInput, &hint.borrow());
         node.set_value(buffer.text());
         if !editor.active_r() {
@@ -218,11 +218,13 @@ impl Speaks for SpokenWriting {
     }
 
     fn act(&self, _: &Ui, _: Option<u64>, action: Action, text: Option<&str>) {
-        let mut writing = self.0.clone();
+        let mut composer = self.0.clone();
         match (action, text) {
-            (Action::Focus, _) => writing.focus(),
+            (Action::Focus, _) => composer.focus(),
             // This counts as typed by the user, so the change is reported.
-            (Action::SetValue, Some(text)) if text.len() <= FIELD_BYTES_MAX => toolkit::fill(&mut writing.buffer, text),
+            (Action::SetValue, Some(text)) if text.len() <= FIELD_BYTES_MAX => {
+                toolkit::fill(&mut composer.buffer, text)
+            }
             _ => {}
         }
     }

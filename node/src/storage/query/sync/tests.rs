@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex};
 
 use proptest::prelude::*;
 use tempfile::TempDir;
-use wire::replication::command::{Chat, Command, Marks, Outcome};
+use wire::replication::command::{Chat, Command, Outcome, ReceiptUpdate};
 
 use super::*;
-use crate::chat::effect::{Applied, Audience, Effect, Listener, What};
+use crate::chat::effect::{Applied, Audience, Effect, EffectKind, Listener};
 use crate::chat::tests::Machine;
 use crate::storage::query::timeline::Span;
 use crate::storage::state::StateDb;
@@ -57,21 +57,21 @@ impl DeviceData {
     }
 
     fn marks(&mut self, conversation: u64, user: u64, delivered: u64, read: u64) {
-        let view = self.conversations.get_mut(&conversation).expect("a conversation is told before its marks");
+        let view = self.conversations.get_mut(&conversation).expect("a conversation is sent before its receipts");
         let marks = view.members.entry(user).or_default();
         *marks = (marks.0.max(delivered), marks.1.max(read));
     }
 
     fn message(&mut self, conversation: u64, number: u64, stored: (u64, u64, String)) {
-        let view = self.conversations.get_mut(&conversation).expect("a conversation is told before its messages");
+        let view = self.conversations.get_mut(&conversation).expect("a conversation is sent before its messages");
         view.last_number = view.last_number.max(number);
         if number > view.cleared {
-            assert_eq!(view.messages.insert(number, stored), None, "a message is told once");
+            assert_eq!(view.messages.insert(number, stored), None, "a message is sent once");
         }
     }
 
     fn deleted(&mut self, conversation: u64, number: u64) {
-        let view = self.conversations.get_mut(&conversation).expect("a conversation is told before its deletions");
+        let view = self.conversations.get_mut(&conversation).expect("a conversation is sent before its deletions");
         view.last_number = view.last_number.max(number);
         view.messages.remove(&number);
     }
@@ -105,33 +105,35 @@ impl DeviceData {
         if !effect.audience.contains(&ME) {
             return;
         }
-        assert!(effect.id >= self.cursor, "ids never fall");
+        assert!(effect.id >= self.cursor, "ids never decrease");
         self.cursor = effect.id;
-        match &effect.what {
-            What::Message { conversation, number, sender, text, .. } => {
+        match &effect.kind {
+            EffectKind::Message { conversation, number, sender, text, .. } => {
                 self.message(*conversation, *number, (effect.id, *sender, text.to_string()));
             }
-            What::Deleted { conversation, number } => self.deleted(*conversation, *number),
-            What::Marks { conversation, user, delivered, read } => {
+            EffectKind::Deleted { conversation, number } => self.deleted(*conversation, *number),
+            EffectKind::Receipts { conversation, user, delivered, read } => {
                 self.marks(*conversation, *user, *delivered, *read);
             }
-            What::Cleared { conversation, user, upto } => {
-                assert_eq!(*user, ME, "nobody else's view is told");
+            EffectKind::Cleared { conversation, user, upto } => {
+                assert_eq!(*user, ME, "only the user's own view is sent");
                 let view = self.conversations.get_mut(conversation).unwrap();
                 view.cleared = view.cleared.max(*upto);
                 view.messages.retain(|number, _| *number > *upto);
             }
-            What::Conversation { conversation } => {
+            EffectKind::Conversation { conversation } => {
                 self.summary(&reader.summary(ME, *conversation).unwrap().unwrap());
             }
-            What::Person { user } if *user == ME => self.account = reader.profile(ME).unwrap().or(self.account.take()),
-            What::Person { user } => self.person(&reader.person(*user).unwrap().unwrap()),
-            What::Account { .. } => self.account = reader.profile(ME).unwrap(),
-            What::DeviceRevoked { .. } | What::MembersChanged => {}
+            EffectKind::Person { user } if *user == ME => {
+                self.account = reader.profile(ME).unwrap().or(self.account.take())
+            }
+            EffectKind::Person { user } => self.person(&reader.person(*user).unwrap().unwrap()),
+            EffectKind::Account { .. } => self.account = reader.profile(ME).unwrap(),
+            EffectKind::DeviceRevoked { .. } | EffectKind::MembersChanged => {}
         }
     }
 
-    /// Takes in all chunks of a sync. `between` runs after each chunk but the last.
+    /// Applies all chunks of a sync. `between` runs after each chunk but the last.
     fn sync(&mut self, reader: &StateReader, view_limit: u32, limits: &[usize], mut between: impl FnMut()) {
         let mut from = SyncFrom::cursor(self.cursor, view_limit);
         for limit in limits.iter().cycle() {
@@ -177,15 +179,15 @@ fn steps(count: std::ops::Range<usize>) -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, count)
 }
 
-struct World {
+struct Fixture {
     machine: Machine,
     reader: StateReader,
     effects: Arc<Mutex<Vec<Effect>>>,
     _directory: TempDir,
 }
 
-impl World {
-    fn new() -> World {
+impl Fixture {
+    fn new() -> Fixture {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
         let mut db = StateDb::open(&path).unwrap();
@@ -193,18 +195,18 @@ impl World {
         let audience = Audience::default();
         (1..=USERS).for_each(|user| audience.enter(user));
         let sink = Arc::clone(&effects);
-        let tell = Box::new(move |applied| match applied {
+        let notify = Box::new(move |applied| match applied {
             Applied::Effects(effects) => sink.lock().unwrap().extend(effects),
             other => panic!("{other:?}"),
         });
-        db.set_listener(Listener { audience, tell });
+        db.set_listener(Listener { audience, notify });
         let mut machine = Machine::on(db);
         for name in NAMES {
             machine.signup(name);
         }
         // This is the first change. Without any, a device that has everything looks like one that has nothing.
         machine.apply(Command::SetViewLimit { user: 2, limit: 7 });
-        World { machine, reader: StateReader::open(&path).unwrap(), effects, _directory: directory }
+        Fixture { machine, reader: StateReader::open(&path).unwrap(), effects, _directory: directory }
     }
 
     fn step(&mut self, step: &Step) {
@@ -215,7 +217,7 @@ impl World {
                 Command::DeleteMessages { user, chat: Chat::Id(at), numbers: vec![number] }
             }
             Step::Mark(user, conversation, delivered, read) => {
-                Command::Mark { user, marks: vec![Marks { conversation, delivered, read }] }
+                Command::Mark { user, marks: vec![ReceiptUpdate { conversation, delivered, read }] }
             }
             Step::MarkRead(user, conversation, upto) => Command::MarkRead { user, conversation, upto },
             Step::Clear(user, conversation, upto) => Command::ClearView { user, conversation, upto },
@@ -236,10 +238,10 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
-    fn one_sync_chunks_and_effects_tell_the_same(
+    fn single_sync_chunked_sync_and_live_effects_agree(
         before in steps(0..40), after in steps(0..40), limits in prop::collection::vec(1..9usize, 1..4),
     ) {
-        let mut world = World::new();
+        let mut world = Fixture::new();
         before.iter().for_each(|step| world.step(step));
         let mut at_once = DeviceData::default();
         at_once.sync(&world.reader, u32::MAX, &[usize::MAX], || panic!("it fits one chunk"));
@@ -251,7 +253,7 @@ proptest! {
         world.effects();
         for step in &after {
             world.step(step);
-            // As in a session, each effect is taken in before the next transaction.
+            // As in a session, each effect is applied before the next transaction.
             world.effects().iter().for_each(|effect| live.effect(&world.reader, effect));
         }
         at_once.sync(&world.reader, u32::MAX, &[usize::MAX], || panic!("it fits one chunk"));
@@ -262,10 +264,10 @@ proptest! {
     }
 
     #[test]
-    fn a_sync_during_which_things_happen_loses_and_doubles_nothing(
+    fn sync_with_concurrent_writes_loses_and_duplicates_nothing(
         before in steps(0..40), between in steps(1..20), limits in prop::collection::vec(1..4usize, 1..4),
     ) {
-        let mut world = World::new();
+        let mut world = Fixture::new();
         before.iter().for_each(|step| world.step(step));
         let mut live = DeviceData::default();
         live.sync(&world.reader, u32::MAX, &[usize::MAX], || panic!("it fits one chunk"));
@@ -299,7 +301,7 @@ proptest! {
     fn the_view_limit_holds_over_all_chunks(
         before in steps(20..80), view_limit in 0..12u32, limits in prop::collection::vec(1..9usize, 1..4),
     ) {
-        let mut world = World::new();
+        let mut world = Fixture::new();
         before.iter().for_each(|step| world.step(step));
         let reader = &world.reader;
         let mut at_once = DeviceData::default();
@@ -311,7 +313,7 @@ proptest! {
         let others = |view: &View| view.messages.values().filter(|(_, sender, _)| *sender != ME).count() as u64;
         let handed: u64 = at_once.conversations.values().map(others).sum();
         let total = reader.unread_total(ME).unwrap();
-        prop_assert_eq!(handed, total.min(u64::from(view_limit)), "a first sync tells unread messages only");
+        prop_assert_eq!(handed, total.min(u64::from(view_limit)), "an initial sync delivers only unread messages");
         for (conversation, view) in &mut at_once.conversations {
             let unread = reader.summary(ME, *conversation).unwrap().unwrap().unread;
             prop_assert_eq!(at_once.behind.contains(conversation), others(view) < unread);
@@ -333,8 +335,8 @@ proptest! {
 }
 
 #[test]
-fn a_cursor_of_another_history_begins_again() {
-    let mut world = World::new();
+fn cursor_from_another_history_triggers_a_resync() {
+    let mut world = Fixture::new();
     world.step(&Step::Send(2, ME));
     let chunk = world.reader.sync(ME, &SyncFrom::cursor(1000, 9), 100, false).unwrap();
     assert!(chunk.resync && !chunk.more);
@@ -348,11 +350,11 @@ fn a_cursor_of_another_history_begins_again() {
 }
 
 #[test]
-fn a_setting_of_somebody_else_is_no_news() {
-    let mut world = World::new();
+fn settings_of_other_users_are_not_synced() {
+    let mut world = Fixture::new();
     world.step(&Step::Send(2, ME));
     let mut from = SyncFrom::cursor(0, 9);
-    let mut people = |world: &World| {
+    let mut people = |world: &Fixture| {
         let chunk = world.reader.sync(ME, &from, 100, false).unwrap();
         from = chunk.next;
         chunk.people.len()
@@ -365,12 +367,12 @@ fn a_setting_of_somebody_else_is_no_news() {
 }
 
 #[test]
-fn a_cursor_in_a_gap_is_of_a_lost_history() {
-    let mut world = World::new();
+fn cursor_in_a_skipped_range_triggers_a_resync() {
+    let mut world = Fixture::new();
     world.step(&Step::Send(2, ME));
     let resync =
-        |world: &World, cursor| world.reader.sync(ME, &SyncFrom::cursor(cursor, 9), 100, false).unwrap().resync;
-    assert_eq!(world.machine.apply(Command::SkipNumbers { life: [0; 16] }), Outcome::Done);
+        |world: &Fixture, cursor| world.reader.sync(ME, &SyncFrom::cursor(cursor, 9), 100, false).unwrap().resync;
+    assert_eq!(world.machine.apply(Command::SkipNumbers { gap_id: [0; 16] }), Outcome::Done);
     let chunk = world.reader.sync(ME, &SyncFrom::cursor(3, 9), 100, false).unwrap();
     assert!(!chunk.resync && !chunk.more);
     // A device that has everything now has a valid cursor, before the next change and after it.
@@ -381,8 +383,8 @@ fn a_cursor_in_a_gap_is_of_a_lost_history() {
 }
 
 #[test]
-fn a_chunk_holds_no_more_than_a_reply() {
-    let mut world = World::new();
+fn chunk_fits_in_one_reply() {
+    let mut world = Fixture::new();
     let text = "x".repeat(40 << 10);
     for _ in 0..10 {
         let sent = world.machine.apply(Command::SendTo { user: 2, username: NAMES[0], text: &text });
@@ -404,8 +406,8 @@ fn a_chunk_holds_no_more_than_a_reply() {
 }
 
 #[test]
-fn history_hands_over_no_more_unread_messages_than_it_may_and_nothing_cleared() {
-    let mut world = World::new();
+fn history_respects_the_unread_limit_and_the_cleared_view() {
+    let mut world = Fixture::new();
     for step in [Step::Send(2, ME), Step::Send(ME, 2), Step::Send(2, ME), Step::Send(2, ME), Step::Send(ME, 2)] {
         world.step(&step);
     }
@@ -419,7 +421,7 @@ fn history_hands_over_no_more_unread_messages_than_it_may_and_nothing_cleared() 
     world.step(&Step::Clear(ME, 1, 3));
     let handed = world.reader.history(ME, 1, Span::After(0), 10, 0).unwrap().unwrap();
     assert_eq!((handed.messages.len(), handed.more, handed.unread, handed.last_number), (0, true, 1, 5));
-    assert_eq!(handed.change, 9, "a limit, the conversation, five messages, a mark and a view");
+    assert_eq!(handed.change, 9, "a limit, the conversation, five messages, a receipt and a view");
     assert_eq!(world.reader.history(3, 1, Span::After(0), 10, 0).unwrap(), None, "not hers");
     assert_eq!(world.reader.next(3, 1, 0, 500, 9).unwrap(), None);
     let summary = world.reader.summary(ME, 1).unwrap().unwrap();
@@ -428,8 +430,8 @@ fn history_hands_over_no_more_unread_messages_than_it_may_and_nothing_cleared() 
 }
 
 #[test]
-fn conversations_come_with_the_newest_message_first_and_the_silent_ones_last() {
-    let mut world = World::new();
+fn conversations_are_sorted_by_newest_message_with_empty_ones_last() {
+    let mut world = Fixture::new();
     for step in [Step::Open(ME, 3), Step::Send(ME, 2), Step::Send(ME, ME), Step::Send(2, ME), Step::Open(ME, 4)] {
         world.step(&step);
     }

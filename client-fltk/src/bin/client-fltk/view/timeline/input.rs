@@ -1,4 +1,4 @@
-//! Mouse and keyboard for the messages.
+//! Mouse and keyboard input for the timeline.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -13,13 +13,13 @@ use fltk::widget::Widget;
 
 use super::super::keys::{self, InMessages};
 use super::super::{Ui, add_to_menu, wheel};
-use super::{ARROW, Anchor, BAR_REACH, Marked, Pressed, TimelineState, WHEEL};
+use super::{ARROW, Anchor, BAR_REACH, Pressed, TextSelection, TimelineState, WHEEL};
 use crate::app::chat::{Line, LineContent};
 use crate::app::{App, Msg, words};
 use crate::look::text::word_at;
 use crate::look::toolkit;
 
-/// Pixels that each movement of the mouse beyond the edge scrolls while text is being marked.
+/// Pixels scrolled per mouse movement beyond the edge while selecting text.
 const DRAG: i32 = 20;
 
 /// Handles an event of FLTK. Returns whether it was for this widget.
@@ -89,10 +89,10 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
     let over = state.at(x, y).filter(|(_, on)| *on).map(|(row, _)| row.line);
     let is_link = state
         .at(x, y)
-        .is_some_and(|(row, _)| row.kept_back(x, y).is_some() || state.cache.link(&app, row, x, y).is_some());
+        .is_some_and(|(row, _)| row.backlog(x, y).is_some() || state.cache.link(&app, row, x, y).is_some());
     draw::set_cursor(match over {
         _ if is_link => Cursor::Hand,
-        Some(_) if !app.is_choosing() => Cursor::Insert,
+        Some(_) if !app.is_selecting() => Cursor::Insert,
         _ => Cursor::Default,
     });
     let exact = over.and_then(|line| {
@@ -112,31 +112,31 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
 }
 
 fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32, y: i32) {
-    let (line, caret, kept_back) = {
+    let (line, caret, backlog) = {
         let state = state.borrow();
         let app = ui.app();
         let Some((row, on)) = state.at(x, y) else { return };
-        (on.then_some(row.line), state.cache.caret(&app, row, x, y), row.kept_back(x, y))
+        (on.then_some(row.line), state.cache.caret(&app, row, x, y), row.backlog(x, y))
     };
-    match kept_back {
+    match backlog {
         Some(true) => return ui.post(Msg::Next),
         Some(false) => return ui.post(Msg::Newest),
         None => {}
     }
-    let marked = state.borrow().marked;
+    let text_selection = state.borrow().text_selection;
     if app::event_mouse_button() != app::MouseButton::Right {
-        state.borrow_mut().marked = None;
+        state.borrow_mut().text_selection = None;
         ui.post(Msg::Tick);
     }
     let Some(line) = line else { return };
-    let is_choosing = ui.app().is_choosing();
+    let is_selecting = ui.app().is_selecting();
     if app::event_mouse_button() == app::MouseButton::Right {
         state.borrow_mut().cursor = Some(line);
-        let marked = marked.filter(|marked| marked.line == line);
-        return context(ui, menu, line, marked.and_then(|marked| marked.text(&ui.app())));
+        let text_selection = text_selection.filter(|text_selection| text_selection.line == line);
+        return context(ui, menu, line, text_selection.and_then(|text_selection| text_selection.text(&ui.app())));
     }
     match line {
-        Line::Message(number) if is_choosing => ui.post(Msg::Toggle(number)),
+        Line::Message(number) if is_selecting => ui.post(Msg::Toggle(number)),
         Line::Outgoing(_) if ui.app().shown(line).is_some_and(|found| found.is_refused()) => {
             context(ui, menu, line, None)
         }
@@ -149,8 +149,8 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
                 return;
             }
             let app = ui.app();
-            state.marked = word(&app, line, at);
-            if let Some(text) = state.marked.and_then(|marked| marked.text(&app)) {
+            state.text_selection = word(&app, line, at);
+            if let Some(text) = state.text_selection.and_then(|text_selection| text_selection.text(&app)) {
                 toolkit::select(&text);
             }
         }
@@ -158,42 +158,41 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
 }
 
 /// Finds the word at a position of a message.
-fn word(app: &App, line: Line, at: usize) -> Option<Marked> {
+fn word(app: &App, line: Line, at: usize) -> Option<TextSelection> {
     let text = app.shown(line)?.body()?.text;
     let word = word_at(text, at);
-    Some(Marked { line, from: word.start, to: word.end })
+    Some(TextSelection { line, from: word.start, to: word.end })
 }
 
-/// Marks the text between the position where the mouse was pressed and the present one, in the same message.
+/// Selects the text between the mouse-down position and the current one, within one message.
 fn mark(state: &mut TimelineState, app: &App, Pressed { line, at }: Pressed, (x, y): (i32, i32), h: i32) {
     if !(0..h).contains(&y) {
         state.scroll(if y < 0 { -DRAG } else { DRAG });
     }
     let row = state.rows.iter().find(|row| row.line == line);
     if let Some(to) = row.and_then(|row| state.cache.caret(app, row, x, y)) {
-        // A hand that trembles does not mark anything.
-        let is_begun = state.marked.is_some() || to != at;
-        state.marked = is_begun.then_some(Marked { line, from: at, to });
+        // Ignore small mouse jitter.
+        let is_begun = state.text_selection.is_some() || to != at;
+        state.text_selection = is_begun.then_some(TextSelection { line, from: at, to });
     }
 }
 
-/// Handles the release of the mouse button. Marked text can then be inserted elsewhere; without any, a link under the
-/// mouse is opened.
+/// Handles a mouse release. Selected text becomes the primary selection; without any, a link under the mouse is opened.
 fn released(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
     let Some(pressed) = state.borrow_mut().pressed.take() else { return };
-    let marked = state.borrow().marked;
-    if let Some(text) = marked.and_then(|marked| marked.text(&ui.app())) {
+    let text_selection = state.borrow().text_selection;
+    if let Some(text) = text_selection.and_then(|text_selection| text_selection.text(&ui.app())) {
         return toolkit::select(&text);
     }
     let state = state.borrow();
     let link = state.at(x, y).filter(|(row, on)| *on && row.line == pressed.line);
     if let Some(address) = link.and_then(|(row, _)| state.cache.link(&ui.app(), row, x, y)) {
-        ui.post(Msg::Follow(address));
+        ui.post(Msg::OpenUrl(address));
     }
 }
 
 /// Shows the menu of a message.
-fn context(ui: &Ui, menu: &MenuButton, line: Line, marked: Option<String>) {
+fn context(ui: &Ui, menu: &MenuButton, line: Line, text_selection: Option<String>) {
     let mut menu = menu.clone();
     menu.clear();
     let mut add = |label: &str, msg: Msg| {
@@ -204,15 +203,15 @@ fn context(ui: &Ui, menu: &MenuButton, line: Line, marked: Option<String>) {
             }
         });
     };
-    if let Some(marked) = marked {
-        add("Copy what is marked", Msg::Copy(marked));
+    if let Some(text_selection) = text_selection {
+        add("Copy selection", Msg::Copy(text_selection));
     }
     {
         let app = ui.app();
         match app.shown(line) {
             Some(LineContent::Message(message, delivery)) => {
                 add("Copy", Msg::Copy(message.text.0.clone()));
-                add("Select", Msg::Choose(Some(message.number)));
+                add("Select", Msg::StartSelection(Some(message.number)));
                 if delivery.is_some() {
                     add("Delete for everybody…", Msg::DeleteOne(message.number));
                 }
@@ -222,8 +221,8 @@ fn context(ui: &Ui, menu: &MenuButton, line: Line, marked: Option<String>) {
                     add("Copy", Msg::Copy(body.text.to_owned()));
                 }
                 if let WriteState::Refused(_) | WriteState::Queued = outgoing.state {
-                    add("Write again", Msg::Rewrite(outgoing.key));
-                    add("Do not send", Msg::Discard(outgoing.key));
+                    add("Edit", Msg::Rewrite(outgoing.key));
+                    add("Discard", Msg::Discard(outgoing.key));
                 }
             }
             _ => return,
@@ -239,7 +238,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
         Some(Line::Message(number)) => Some(number),
         _ => None,
     };
-    let is_choosing = ui.app().is_choosing();
+    let is_selecting = ui.app().is_selecting();
     let Some(key) = keys::in_messages() else { return false };
     match key {
         InMessages::Scroll(steps) => state.borrow_mut().scroll(steps * ARROW),
@@ -251,7 +250,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
                 app.chat.as_ref().is_some_and(|chat| chat.below(&app.model, line).is_none())
             });
             if is_last {
-                // FLTK then moves the keyboard to the writing field.
+                // FLTK then moves focus to the composer.
                 return false;
             }
             state.borrow_mut().step(&ui.app(), true, h);
@@ -259,8 +258,8 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
         InMessages::First => state.borrow_mut().anchor = Anchor::Number(1),
         InMessages::Newest => ui.post(Msg::Newest),
         InMessages::Delete => match number {
-            Some(number) if !is_choosing => ui.post(Msg::DeleteOne(number)),
-            _ => ui.post(Msg::DeleteChosen),
+            Some(number) if !is_selecting => ui.post(Msg::DeleteOne(number)),
+            _ => ui.post(Msg::DeleteSelected),
         },
         InMessages::Menu => match cursor {
             Some(line) => context(ui, menu, line, None),
@@ -278,9 +277,10 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
                     _ => None,
                 }
             });
-            let marked = state.borrow().marked.and_then(|marked| marked.text(&ui.app()));
-            match marked.or(text) {
-                _ if is_choosing => ui.post(Msg::CopyChosen),
+            let text_selection =
+                state.borrow().text_selection.and_then(|text_selection| text_selection.text(&ui.app()));
+            match text_selection.or(text) {
+                _ if is_selecting => ui.post(Msg::CopySelected),
                 Some(text) => ui.post(Msg::Copy(text)),
                 None => return false,
             }

@@ -10,7 +10,7 @@ use crate::look::paint::{DELIVERY_WIDTH, PLAIN, Rect, SMALL};
 use crate::look::sizes;
 use crate::look::text::{Block, TextLine, lay_out};
 
-/// Messages whose broken lines are kept.
+/// Maximum number of cached message layouts.
 const CACHED_MAX: usize = 2_000;
 
 /// Distance between the edge of a bubble and its text.
@@ -26,7 +26,7 @@ pub(super) const NEW: i32 = 36;
 pub(super) const NAME: i32 = 20;
 pub(super) const HOLE: i32 = 56;
 
-/// Width below which the messages have little room.
+/// Width below which the narrow layout is used.
 const NARROW: i32 = 560;
 
 /// Milliseconds within which messages of one person are drawn close together.
@@ -63,13 +63,12 @@ impl Row {
 
     /// Whether messages are missing here.
     pub(super) fn is_hole(&self) -> bool {
-        matches!(self.line, Line::Gap { .. } | Line::KeptBack { .. })
+        matches!(self.line, Line::Gap { .. } | Line::Backlog { .. })
     }
 
-    /// Finds the button at a position, if unread messages are kept back here. True is the one for the next messages,
-    /// false the one for the newest.
-    pub(super) fn kept_back(&self, x: i32, y: i32) -> Option<bool> {
-        if !matches!(self.line, Line::KeptBack { .. }) {
+    /// Hit-tests the buttons of a backlog row: true for the next messages, false for the newest.
+    pub(super) fn backlog(&self, x: i32, y: i32) -> Option<bool> {
+        if !matches!(self.line, Line::Backlog { .. }) {
             return None;
         }
         let [next, newest] = self.buttons();
@@ -79,7 +78,7 @@ impl Row {
     /// Left edge of a line of text, from the left edge of the window.
     pub(super) fn text_left(&self, line: &TextLine) -> f64 {
         let left = f64::from(self.bubble.x + BUBBLE_X);
-        if line.from_right { left + f64::from(self.bubble.w - 2 * BUBBLE_X) - line.width } else { left }
+        if line.is_rtl { left + f64::from(self.bubble.w - 2 * BUBBLE_X) - line.width } else { left }
     }
 
     /// Index of the line of text at a height, negative above the first. `None` if there is no text.
@@ -87,7 +86,7 @@ impl Row {
         (!block.lines.is_empty()).then(|| (y - self.top - self.bubble.y - BUBBLE_Y).div_euclid(sizes::LINE))
     }
 
-    /// Places of the two buttons for unread messages that are kept back.
+    /// Positions of the two buttons of a backlog row.
     pub(super) fn buttons(&self) -> [Rect; 2] {
         const WIDTH: i32 = 130;
         let (middle, y) = (self.w / 2, self.top + 22);
@@ -95,7 +94,7 @@ impl Row {
     }
 }
 
-/// Texts that were already broken into lines.
+/// Cache of text layouts.
 #[derive(Default)]
 pub(super) struct Cache {
     width: i32,
@@ -158,8 +157,8 @@ impl Cache {
         let block = &self.blocks[&line].1;
         let meta = meta_width(&found, body);
         let last = block.lines.last().map_or(0.0, |line| line.width).ceil() as i32;
-        let from_right = block.lines.last().is_some_and(|line| line.from_right);
-        let beside = last + META_GAP + meta <= inner && !from_right;
+        let is_rtl = block.lines.last().is_some_and(|line| line.is_rtl);
+        let beside = last + META_GAP + meta <= inner && !is_rtl;
         let widest = block.width.ceil() as i32;
         let width = if beside { widest.max(last + META_GAP + meta) } else { widest.max(meta) };
         let lines = block.lines.len() as i32 + i32::from(!beside);
@@ -177,7 +176,7 @@ impl Cache {
         row
     }
 
-    /// Web address at a position, if there is one.
+    /// URL at a position, if there is one.
     pub(super) fn link(&self, app: &App, row: &Row, x: i32, y: i32) -> Option<String> {
         let (text, block) = self.laid_out(app, row)?;
         let at = row.text_line(y, block).filter(|&at| at >= 0)?;
@@ -206,7 +205,7 @@ impl Cache {
     }
 }
 
-/// Word after the mark of an own message.
+/// Label after the delivery icon of a sent message.
 pub(super) fn state_word(found: &LineContent<'_>) -> &'static str {
     match found {
         LineContent::Outgoing(outgoing, delivery) => match (&outgoing.state, delivery) {
@@ -228,7 +227,7 @@ fn word(delivery: Delivery) -> &'static str {
     }
 }
 
-/// Width of the time, the mark and the word of a message.
+/// Width of a message's time, delivery icon and label.
 fn meta_width(found: &LineContent<'_>, body: MessageBody<'_>) -> i32 {
     let mut width = SMALL.width(&words::clock(body.time_ms)).ceil() as i32;
     if body.delivery.is_some() {

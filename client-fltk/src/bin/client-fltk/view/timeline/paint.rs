@@ -1,4 +1,4 @@
-//! Drawing of the lines in sight.
+//! Drawing of the lines in view.
 
 use fltk::draw;
 use fltk::prelude::*;
@@ -40,11 +40,11 @@ impl TimelineState {
         let text = match app.model.conversations.get(&chat.id) {
             None => "Loading…".to_owned(),
             Some(found) if found.cleared > 0 && found.last_number <= found.cleared => {
-                "Nothing here any more. What is written next appears here.".to_owned()
+                "Conversation cleared. New messages appear here.".to_owned()
             }
             Some(_) => match app.peer(chat.id) {
                 Some(person) => format!("No messages yet. Say hello to {}.", app.model.name(person.user)),
-                None => "No messages yet. Notes that you write here are for you alone.".to_owned(),
+                None => "No messages yet. Only you can see these notes.".to_owned(),
             },
         };
         paint::paragraph(&text, window.inset(40), PLAIN, palette.text_dim);
@@ -56,7 +56,7 @@ impl TimelineState {
         let mut y = window.y + row.top;
         let body = match &found {
             LineContent::Gap => {
-                let text = if chat.out_of_reach {
+                let text = if chat.history_unavailable {
                     "Older messages are not on this device. They load when the connection is back."
                 } else {
                     "Loading…"
@@ -68,7 +68,7 @@ impl TimelineState {
                     palette.text_dim,
                 );
             }
-            LineContent::KeptBack(count) => return kept_back(row, *count, app, window, palette),
+            LineContent::Backlog(count) => return backlog(row, *count, app, window, palette),
             found => found.body(),
         };
         let Some(body) = body else { return };
@@ -90,8 +90,8 @@ impl TimelineState {
             true => (palette.bubble_out, palette.text_dim_out, palette.link_out),
             false => (palette.bubble_in, palette.text_dim, palette.accent),
         };
-        let is_chosen = matches!(row.line, Line::Message(number) if chat.chosen.contains(&number));
-        if chat.choosing && is_chosen {
+        let is_chosen = matches!(row.line, Line::Message(number) if chat.selected.contains(&number));
+        if chat.selecting && is_chosen {
             paint::fill(
                 Rect::new(window.x, window.y + row.top + row.bubble.y - 2, window.w, row.bubble.h + 4),
                 palette.selected,
@@ -109,8 +109,11 @@ impl TimelineState {
                 if top + sizes::LINE > window.y && top < window.y + window.h {
                     let left = f64::from(window.x) + row.text_left(line);
                     text_line(body.text, line, (left, top + baseline), (palette.text, link));
-                    if let Some(marked) = self.marked.filter(|marked| marked.line == row.line) {
-                        for (from, width) in line.stripes(body.text, &marked.range(), |text| PLAIN.width(text)) {
+                    if let Some(text_selection) =
+                        self.text_selection.filter(|text_selection| text_selection.line == row.line)
+                    {
+                        for (from, width) in line.stripes(body.text, &text_selection.range(), |text| PLAIN.width(text))
+                        {
                             let (from, to) = ((left + from).round() as i32, (left + from + width).round() as i32);
                             draw::push_clip(from, top, to - from, sizes::LINE);
                             paint::fill(Rect::new(from, top, to - from, sizes::LINE), palette.accent_fill);
@@ -130,14 +133,14 @@ impl TimelineState {
 fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), (plain, link): (Rgb, Rgb)) {
     for (run, from, width) in line.placed(text, |text| PLAIN.width(text)) {
         let (x, rgb) = ((left + from).round() as i32, if run.link.is_some() { link } else { plain });
-        paint::run(&text[run.bytes.clone()], run.from_right, x, baseline, rgb);
+        paint::run(&text[run.bytes.clone()], run.is_rtl, x, baseline, rgb);
         if run.link.is_some() {
             paint::horizontal(x, baseline + 2, width.round() as i32, rgb);
         }
     }
 }
 
-/// Draws the time of a message, and its progress.
+/// Draws the time of a message, and its delivery status.
 fn meta(row: &Row, found: &LineContent<'_>, body: MessageBody<'_>, bubble: Rect, dim: Rgb, palette: &Palette) {
     let (mut x, y) = (bubble.x + row.meta.0, bubble.y + row.meta.1 + 1);
     let clock = words::clock(body.time_ms);
@@ -168,7 +171,7 @@ fn new_line(words: &str, window: Rect, y: i32, palette: &Palette) {
     paint::centered(words, Rect::new(middle - width, y, 2 * width, 16), SMALL, palette.accent);
 }
 
-fn kept_back(row: &Row, count: u64, app: &App, window: Rect, palette: &Palette) {
+fn backlog(row: &Row, count: u64, app: &App, window: Rect, palette: &Palette) {
     let text = match count {
         0 => "More unread messages".to_owned(),
         count => format!("{} more unread", count),
@@ -179,8 +182,8 @@ fn kept_back(row: &Row, count: u64, app: &App, window: Rect, palette: &Palette) 
     let asked = app.chat.as_ref().is_some_and(|chat| chat.next_asked);
     let next = match (asked, limit) {
         (true, _) => "Loading…".to_owned(),
-        (_, 1) => "Show the next".to_owned(),
-        (_, limit) => format!("Show the next {}", if count > 0 { limit.min(count) } else { limit }),
+        (_, 1) => "Show next".to_owned(),
+        (_, limit) => format!("Show next {}", if count > 0 { limit.min(count) } else { limit }),
     };
     let [first, second] = row.buttons();
     for (rect, label) in [(first, next.as_str()), (second, "Skip to newest")] {

@@ -1,4 +1,4 @@
-//! Description of the messages for screen readers.
+//! Accessibility nodes of the timeline.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -9,13 +9,13 @@ use fltk::widget::Widget;
 
 use super::super::Ui;
 use super::super::spoken::{node_at, node_of};
-use super::super::ui::{NodeIds, Speaks};
+use super::super::ui::{Accessible, NodeIds};
 use super::TimelineState;
 use crate::app::chat::{Line, LineContent};
 use crate::app::{App, Msg, words};
 
-/// Lines in sight, and the one that has the keyboard.
-pub(super) struct SpokenTimeline {
+/// The visible rows and the focused one.
+pub(super) struct AccessibleTimeline {
     pub(super) widget: Widget,
     pub(super) state: Rc<RefCell<TimelineState>>,
 }
@@ -26,17 +26,17 @@ fn number(line: Line) -> u64 {
         Line::Message(number) => number << 2,
         Line::Outgoing(key) => key << 2 | 1,
         Line::Gap { after, .. } => after << 2 | 2,
-        Line::KeptBack { after, .. } => after << 2 | 3,
+        Line::Backlog { after, .. } => after << 2 | 3,
     }
 }
 
 /// Text of a line for screen readers.
-fn in_words(app: &App, line: Line) -> Option<String> {
+fn accessible_label(app: &App, line: Line) -> Option<String> {
     let found = app.shown(line)?;
     let Some(body) = found.body() else {
         return Some(match found {
-            LineContent::KeptBack(count) => format!("{count} more unread. Enter shows the next"),
-            _ => "Older messages are not here yet".to_owned(),
+            LineContent::Backlog(count) => format!("{count} more unread. Enter shows the next"),
+            _ => "Older messages are not loaded yet".to_owned(),
         });
     };
     let who = body.by.map_or_else(|| "You".to_owned(), |user| app.model.name(user));
@@ -48,7 +48,7 @@ fn in_words(app: &App, line: Line) -> Option<String> {
     Some(format!("{who}, {}{how_far}: {}", words::clock(body.time_ms), body.text))
 }
 
-impl Speaks for SpokenTimeline {
+impl Accessible for AccessibleTimeline {
     fn nodes(&self, app: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
         let (state, x, y) = (self.state.borrow(), self.widget.x(), self.widget.y());
         let own = nodes.len();
@@ -56,10 +56,10 @@ impl Speaks for SpokenTimeline {
         let mut children = Vec::new();
         let in_sight = |top: i32, h: i32| top + h > 0 && top < self.widget.h();
         for row in state.rows.iter().filter(|row| in_sight(row.top, row.h) || state.cursor == Some(row.line)) {
-            let Some(words) = in_words(app, row.line) else { continue };
+            let Some(words) = accessible_label(app, row.line) else { continue };
             let mut node = node_at(Role::ListItem, &words, (x, y + row.top, row.w, row.h));
             if let Line::Message(number) = row.line {
-                let is_chosen = app.chat.as_ref().is_some_and(|chat| chat.chosen.contains(&number));
+                let is_chosen = app.chat.as_ref().is_some_and(|chat| chat.selected.contains(&number));
                 node.set_selected(is_chosen);
             }
             node.add_action(Action::Focus);
@@ -83,8 +83,8 @@ impl Speaks for SpokenTimeline {
                 self.state.borrow_mut().cursor = found;
                 ui.post(Msg::Tick);
             }
-            (Action::Click, Some(Line::KeptBack { .. })) => ui.post(Msg::Next),
-            (Action::Click, Some(Line::Message(number))) if ui.app().is_choosing() => ui.post(Msg::Toggle(number)),
+            (Action::Click, Some(Line::Backlog { .. })) => ui.post(Msg::Next),
+            (Action::Click, Some(Line::Message(number))) if ui.app().is_selecting() => ui.post(Msg::Toggle(number)),
             _ => {}
         }
     }
