@@ -12,7 +12,7 @@
 //! * `engine`: the sans-IO state machine that the driver runs.
 //! * [`model`]: the user-visible state as plain data, and the rules that update it.
 //! * [`store`], [`profile`]: a profile's SQLite database and its directory. [`options`]: shared command-line options.
-//! * [`harmless`]: sanitizes untrusted text for display.
+//! * [`sanitize`]: sanitizes untrusted text for display.
 //! * [`limits`], [`mod@env`]: limits and timeouts; time and randomness.
 //!
 //! # Guarantees
@@ -57,11 +57,11 @@
 pub mod command;
 mod engine;
 pub mod env;
-pub mod harmless;
 pub mod limits;
 pub mod link;
 pub mod model;
 pub mod net;
 pub mod options;
 pub mod profile;
+pub mod sanitize;
 pub mod store;

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use node::storage::state::StateDb;
+use node::storage::machine::state::StateDb;
 use wire::replication::command::{Batch, CLUSTER_VERSION, Chat, Command, Run, Writer};
 use wire::replication::encode;
 use wire::replication::entry::{Entry, LogId, Payload};

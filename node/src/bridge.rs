@@ -16,15 +16,15 @@ use wire::session::server::Identity;
 use wire::v2::Code;
 use wire::{DecodeError, codec::Codec};
 
+use crate::fairness::fair_queue;
 use crate::fairness::network::Network;
+use crate::fairness::quota::QuotaCounts;
 use crate::fairness::reservation::{Reservations, Reserved};
-use crate::fairness::shares::QuotaCounts;
-use crate::fairness::turns;
 use crate::limits::{
     ANSWERS_BYTES_MAX, ANSWERS_PER_CONNECTION_MAX, ANSWERS_WAITING_MAX, GRPC_EVENTS_WAITING_BYTES_MAX,
     OUTBOX_PUSH_BYTES_MAX, PUSHED_BYTES_MAX,
 };
-use crate::seating::HeldSlots;
+use crate::slot_pool::HeldSlots;
 
 pub use crate::origin::{ConnId, ConnKey, Origin};
 
@@ -50,7 +50,7 @@ pub type AnswerMemory = Box<Reserved<Network, ConnKey>>;
 pub fn answers() -> Answers {
     Answers::new(crate::fairness::reservation::Bounds {
         bytes_max: ANSWERS_BYTES_MAX,
-        queue: turns::Bounds {
+        queue: fair_queue::Bounds {
             waiting_max: ANSWERS_WAITING_MAX,
             waiting_per_key_max: ANSWERS_WAITING_MAX,
             in_flight_per_key_max: ANSWERS_PER_CONNECTION_MAX,

@@ -7,25 +7,25 @@
 //!
 //! * [`run`]: a node's lifecycle, from opening the data directory to graceful shutdown.
 //! * [`transport`], [`bridge`], [`service`]: a client's bytes become requests, requests become commands and queries.
-//! * [`fairness`], [`seating`]: rate limits, fair queues, per-subnet quotas and the connection limit.
+//! * [`fairness`], [`slot_pool`]: rate limits, fair queues, per-subnet quotas and the connection limit.
 //! * [`grpc`], [`serial`]: the same path for gRPC clients and for boards on serial links.
 //! * [`chat`], [`storage`]: the replicated state machine, and the SQLite databases behind it.
 //! * [`raft`], [`quic`], [`cluster`]: consensus, peer links, and bootstrapping or joining a cluster.
-//! * [`rescue`]: backups and disaster recovery.
+//! * [`backup`]: backups and disaster recovery.
 //! * [`trust`]: keys, certificates and pins, for peer links and for clients.
 //! * [`operator`], [`config`], [`telemetry`], `times`: admin commands, configuration, logs and metrics.
-//! * [`terminal`], [`signals`], [`supervisor`], [`arguments`]: standard streams, signals, systemd and re-execution.
+//! * [`os::terminal`], [`os::signals`], [`os::systemd`], [`os::arguments`]: standard streams, signals, systemd and re-execution.
 //! * [`listen`], [`host`], [`origin`], [`causes`]: listening sockets, address validation, request origins, error
 //!   chains.
 //! * [`limits`], [`env`](mod@env): limits and timeouts with their rationale; the clock and the random source.
-//! * [`scale`], [`witness`]: tunables that tests shrink; trace hooks for the simulator.
+//! * [`tunables`], [`trace_hooks`]: tunables that tests shrink; trace hooks for the simulator.
 //!
 //! Its threads, and the queues between them, are in docs/ARCHITECTURE.md.
 
 // `print!` and `eprint!` panic when their output is closed or its disk is full. The functions in `terminal` do not.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
-pub mod arguments;
+pub mod backup;
 pub mod bridge;
 pub mod causes;
 pub mod chat;
@@ -34,25 +34,22 @@ pub mod config;
 pub mod env;
 pub mod fairness;
 pub mod grpc;
+mod histogram;
 pub mod host;
 pub mod limits;
 pub mod listen;
 pub mod operator;
 pub mod origin;
+pub mod os;
 pub mod quic;
 pub mod raft;
-pub mod rescue;
 pub mod run;
-pub mod scale;
-pub mod seating;
 pub mod serial;
 pub mod service;
-pub mod signals;
+pub mod slot_pool;
 pub mod storage;
-pub mod supervisor;
 pub mod telemetry;
-pub mod terminal;
-mod times;
+pub mod trace_hooks;
 pub mod transport;
 pub mod trust;
-pub mod witness;
+pub mod tunables;

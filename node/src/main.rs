@@ -18,6 +18,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::Parser;
+use node::backup::archive::{Input, Options};
+use node::backup::restore::CaChoice;
+use node::backup::{BackupError, Takeover, archive, destination, recover, restore, schedule, sealed};
 use node::cluster::export::export;
 use node::config::args::{AccountCommand, AdminCommand, CaCommand, Cli, MembersCommand, RunningNode};
 use node::config::resolved::{Config, data_dir};
@@ -25,10 +28,8 @@ use node::env::Clock;
 use node::limits::CA_ROTATION_TIMEOUT;
 use node::operator::admin::{self, AccountFound, AskError, Barrier, LoggedOut, Request, Rotated, Status};
 use node::operator::{commands, confirm, doctor, manual, remote, report};
-use node::rescue::backup::{Input, Options};
-use node::rescue::restore::CaChoice;
-use node::rescue::{BackupError, Takeover, backup, destination, recover, restore, schedule, sealed};
-use node::{arguments, run, telemetry, terminal};
+use node::os::{arguments, terminal};
+use node::{run, telemetry};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -307,10 +308,10 @@ fn back_up(data: &Path, file: &Path, passphrase_file: Option<PathBuf>, force: bo
     let options = Options { passphrase: passphrase.as_deref().map(String::as_str), force, stale: doubt.is_some() };
     let made = match is_dash(file) {
         true => match io::stdout().as_fd().try_clone_to_owned() {
-            Ok(output) => backup::stream(data, output.into(), options),
+            Ok(output) => archive::stream(data, output.into(), options),
             Err(error) => return fail(&error, 1),
         },
-        false => backup::make(data, file, options),
+        false => archive::make(data, file, options),
     };
     let manifest = match made {
         Ok(manifest) => manifest,

@@ -11,12 +11,13 @@ use std::sync::{Arc, Mutex};
 use tokio::sync::mpsc;
 use wire::replication::join::JoinRefusal;
 
+use crate::backup::schedule::Schedule;
 use crate::bridge::{self, CallReplies};
 use crate::causes::causes;
 use crate::chat::apply;
-use crate::cluster::begin::{BootstrapError, Progress, RemovedError, bootstrap_or_join};
-use crate::cluster::healing::{self, rejoin};
+use crate::cluster::bootstrap::{BootstrapError, Progress, RemovedError, bootstrap_or_join};
 use crate::cluster::identity::{ADMIN_SOCKET, DataDir, Identity, IdentityError};
+use crate::cluster::rejoin::{self, rejoin};
 use crate::config::listed::cluster_wide;
 use crate::config::resolved::Config;
 use crate::env::{Clock, Entropy};
@@ -28,18 +29,18 @@ use crate::listen::{self, Bound, ListenError};
 use crate::operator::notice::{Notice, say};
 use crate::operator::running::RunningNode;
 use crate::operator::{admin, monitoring};
-use crate::raft::forks::Fork;
+use crate::os::signals::Signals;
+use crate::os::{arguments, systemd};
+use crate::raft::monitor::forks::Fork;
 use crate::raft::{self, Consensus, Failure};
-use crate::rescue::schedule::Schedule;
-use crate::signals::Signals;
 use crate::storage::Queries;
-use crate::storage::disk_trouble::{Cause, DAMAGED, Fault, FaultLatch};
-use crate::storage::log;
-use crate::storage::state::OpenError;
-use crate::storage::usage::Quota;
+use crate::storage::fault::{Cause, DAMAGED, Fault, FaultLatch};
+use crate::storage::machine::state::OpenError;
+use crate::storage::raft_log::log_store;
+use crate::storage::tables::usage::Quota;
 use crate::trust::chains::{Chains, TlsError};
 use crate::trust::setup;
-use crate::{arguments, grpc, serial, service, supervisor, transport};
+use crate::{grpc, serial, service, transport};
 
 /// Errors that keep a node from starting, or that end it while it runs.
 #[derive(Debug, thiserror::Error)]
@@ -168,7 +169,7 @@ impl RunError {
             self,
             RunError::Fenced(_)
                 | RunError::Begin(BootstrapError::Identity(IdentityError::Stale { .. }))
-                | RunError::Consensus(raft::StartError::Log(log::OpenError::Older { .. }))
+                | RunError::Consensus(raft::StartError::Log(log_store::OpenError::Older { .. }))
         )
     }
 
@@ -243,7 +244,7 @@ pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunEr
             && config.heal
         {
             // Parts of this process still use the databases and the ports, so a new process has to rejoin.
-            let noted = healing::note_damage(&config.data_dir, &without_advice(reason.clone()));
+            let noted = rejoin::note_damage(&config.data_dir, &without_advice(reason.clone()));
             let error = noted.err().unwrap_or_else(arguments::start_again);
             tracing::error!(%error, "automatic restart failed");
         }
@@ -267,7 +268,7 @@ pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunEr
             continue;
         }
         // The next start opens the databases as they are.
-        healing::forget_damage(&config.data_dir);
+        rejoin::forget_damage(&config.data_dir);
         return Err(match healed {
             Err(source) => RunError::RejoinFailed { damage: why, source: Box::new(source) },
             Ok(_) => ended,
@@ -285,9 +286,9 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
         apply::set_cluster_version(level);
     }
     let data = Arc::new(DataDir::open(&config.data_dir, entropy)?);
-    healing::finish(&data)?;
+    rejoin::finish(&data)?;
     if config.heal
-        && let Some(found) = healing::noted_damage(&data)
+        && let Some(found) = rejoin::noted_damage(&data)
     {
         return Err(raft::StartError::Damaged(found).into());
     }
@@ -493,7 +494,7 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
         }
         Ok(End::Signal(signal)) => {
             tracing::info!(signal, "stopping");
-            supervisor::notify("STOPPING=1");
+            systemd::notify("STOPPING=1");
             transfer_leadership(&running, signals).await?;
             Ok(Next::Exit)
         }

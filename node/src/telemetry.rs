@@ -10,7 +10,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Layer, reload};
 
 use crate::config::args::{LOG_FILTER, LogFormat};
-use crate::terminal;
+use crate::os::terminal;
 
 /// Default filter. openraft is off because it logs every unreachable peer several times a second at `error`, and h2
 /// warns about every client mistake. The node itself logs what matters: links, leaders, members and fatal errors.

@@ -75,14 +75,14 @@ pub mod frame;
 pub mod json;
 pub mod legacy;
 pub mod limits;
-#[cfg(feature = "serial")]
-pub mod line;
 #[cfg(feature = "names")]
 pub mod names;
 #[cfg(feature = "alloc")]
 pub mod replication;
 pub mod samira1;
 pub mod samira2;
+#[cfg(feature = "serial")]
+pub mod serial;
 pub mod session;
 pub mod text;
 pub mod time;

@@ -1,11 +1,11 @@
 //! `cargo xtask tidy`: repository rules that the compiler does not check.
 //!
 //! Most of them concern the directions of dependencies. One folder owns each heavy crate, lower layers do not use
-//! higher ones, and no two files import each other ([`circles`]). A new direction is a decision (docs/adr/), which
+//! higher ones, and no two files import each other ([`cycles`]). A new direction is a decision (docs/adr/), which
 //! changes the lists here as well. [`commits`] checks commit messages.
 
-mod circles;
 mod commits;
+mod cycles;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -29,17 +29,17 @@ const OWNED: &[Owned] = &[
             "node/src/grpc",
             "proto/src",
             "tests/src/bench/grpc_loop.rs",
-            "tests/src/bench/rivals/etcd.rs",
+            "tests/src/bench/baselines/etcd.rs",
             "tests/src/grpc.rs",
-            "tests/src/siege",
+            "tests/src/dos",
             "tests/tests/clients/desktop.rs",
             "tests/tests/clients/grpc.rs",
             "tests/tests/clients/grpc_writes.rs",
-            "tests/tests/security/guesses.rs",
+            "tests/tests/security/login_throttling.rs",
             "tests/tests/security/sessions.rs",
             "tests/tests/clients/texts.rs",
             "tests/tests/security/tls.rs",
-            "tests/tests/cluster/who_leads.rs",
+            "tests/tests/cluster/leader_status.rs",
         ],
     },
     Owned {
@@ -49,7 +49,7 @@ const OWNED: &[Owned] = &[
             // The TLS settings for QUIC have types from quinn.
             "node/src/trust",
             "tests/src/impostor.rs",
-            "tests/src/siege/attacks/joins.rs",
+            "tests/src/dos/attacks/joins.rs",
             "tests/tests/security/join_codes.rs",
         ],
     },
@@ -63,12 +63,12 @@ const OWNED: &[Owned] = &[
             "node/src/raft",
             "node/src/cluster",
             "node/src/grpc",
-            "node/src/rescue",
+            "node/src/backup",
             "client-fltk/src/net",
             "tests/src/impostor.rs",
-            "tests/src/siege/attacks/handshakes.rs",
-            "tests/src/siege/attacks/joins.rs",
-            "tests/tests/security/authority.rs",
+            "tests/src/dos/attacks/handshakes.rs",
+            "tests/src/dos/attacks/joins.rs",
+            "tests/tests/security/ca_rotation.rs",
             "tests/tests/security/join_codes.rs",
             "tests/tests/security/tls.rs",
         ],
@@ -83,22 +83,22 @@ const OWNED: &[Owned] = &[
         ],
     },
     Owned { name: "accesskit", owners: &["client-fltk/src/bin/client-fltk/view"] },
-    Owned { name: "accesskit_unix", owners: &["client-fltk/src/bin/client-fltk/view/spoken.rs"] },
-    Owned { name: "zbus", owners: &["tests/src/speech.rs"] },
+    Owned { name: "accesskit_unix", owners: &["client-fltk/src/bin/client-fltk/view/accessibility.rs"] },
+    Owned { name: "zbus", owners: &["tests/src/gui/accessibility.rs"] },
     Owned {
         name: "rusqlite",
         owners: &[
             "node/src/storage",
             "client-fltk/src/store",
             "tests/src/oracle.rs",
-            "tests/src/siege/people.rs",
+            "tests/src/dos/people.rs",
             "tests/tests/operations/bad_start.rs",
             "tests/tests/clients/grpc.rs",
-            "tests/tests/storage/healing.rs",
+            "tests/tests/storage/rejoin.rs",
             "tests/tests/security/join_codes.rs",
             "tests/tests/clients/legacy_long_use.rs",
             "tests/tests/clients/names.rs",
-            "tests/tests/storage/restored_copies.rs",
+            "tests/tests/storage/rollback_guard.rs",
         ],
     },
 ];
@@ -178,7 +178,7 @@ pub(crate) fn files() -> Result<()> {
         check(&path, &text, &mut findings);
         sources.push((path, text));
     }
-    findings.extend(circles::find(&sources));
+    findings.extend(cycles::find(&sources));
     reasons(&mut findings)?;
     report(&findings, &format!("{} files", files.len()))
 }

@@ -10,10 +10,10 @@
 //! writes) and [`Addresses`]. All of them change the model and answer commands through [`Local`].
 
 mod addresses;
-mod asked;
 mod local;
 mod login;
 mod outbox;
+mod pending;
 mod sync;
 mod wire;
 
@@ -27,7 +27,6 @@ use ::wire::v2::reply::{Changes, Error, Session, Welcome};
 use ::wire::v2::{Code, Event as NodeEvent, Reply, Request, request};
 
 use self::addresses::Addresses;
-use self::asked::{PendingRequests, Purpose};
 use self::local::Local;
 use self::login::Login;
 use self::outbox::Outbox;
@@ -40,6 +39,7 @@ use crate::link::{Address, Pin};
 use crate::model::delta::{of_changes, of_event, of_history};
 use crate::model::{self, Account, Delta, Link, LinkState, Model, Refusal, is_orphaned};
 use crate::store::{Identity, Store, StoreError};
+use pending::{PendingRequests, Purpose};
 
 /// State of one client: its profile, its connection and its open requests.
 #[derive(Debug)]
@@ -577,7 +577,7 @@ impl Engine {
 
     /// Handles a command. It is done immediately, queued in the outbox, or sent to a node.
     pub(crate) fn command(&mut self, ticket: Ticket, command: Command) {
-        if asked::has_long_field(&command) {
+        if pending::has_long_field(&command) {
             let text = format!("input too long: at most {FIELD_BYTES_MAX} bytes");
             return self.local.answer(ticket, Err(Failure::NotNow(text)));
         }
@@ -650,7 +650,7 @@ impl Engine {
             (Purpose::Echo { .. } | Purpose::Watch | Purpose::Typing, _) => {}
             (Purpose::Next { ticket, conversation, after }, Some(Reply::Messages(messages))) => {
                 self.set_stale_if_changed(messages.stale);
-                let answer = asked::next_of(&mut self.local, conversation, after, messages);
+                let answer = pending::next_of(&mut self.local, conversation, after, messages);
                 self.local.answer(ticket, Ok(answer));
             }
             (Purpose::Next { ticket, conversation, .. }, reply) => {
@@ -677,7 +677,7 @@ impl Engine {
             (_, Some(Reply::Users(users))) => self.set_stale_if_changed(users.stale),
             _ => {}
         }
-        let outcome = asked::answer_of(&mut self.local, &command, reply);
+        let outcome = pending::answer_of(&mut self.local, &command, reply);
         self.local.answer(ticket, outcome);
     }
 

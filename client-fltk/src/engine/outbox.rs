@@ -19,9 +19,9 @@ use wire::v2::code::Remedy;
 use wire::v2::reply::Session;
 use wire::v2::{Code, Reply, Request, request};
 
-use super::asked::Purpose;
 use super::local::Local;
 use super::login::nobody;
+use super::pending::Purpose;
 use crate::command::{Answer, Command, Failure, Ticket};
 use crate::limits::{OUTBOX_MAX, WRITES_MAX};
 use crate::model::{Delta, Model, Outgoing, Refusal, Target, Text, Write, WriteState, is_orphaned};

@@ -5,7 +5,7 @@ use wire::time::Millis;
 use wire::v2::item::{Mark, Node};
 use wire::v2::{Request, request};
 
-use super::asked::Purpose;
+use super::pending::Purpose;
 use crate::limits::{MAJORITY_PROBE_MS, RECEIPT_BATCH_MS};
 use crate::model::{Model, WriteState, is_orphaned};
 

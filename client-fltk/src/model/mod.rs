@@ -8,7 +8,7 @@
 //!
 //! * [`item`]: people, messages and receipts.
 //! * [`conversation`]: state of one conversation, with its [`spans`].
-//! * [`aside`]: orphaned conversations, which the servers have lost.
+//! * [`orphaned`]: orphaned conversations, which the servers have lost.
 //! * [`outgoing`]: writes of this device on their way to the cluster.
 //! * [`link`]: state of the connection.
 //! * [`delta`]: changes, and how they come from the node's frames.
@@ -21,13 +21,13 @@
 //! * `read_here` may be above the user's read receipt until the node has confirmed it.
 //! * Receipts and numbers only increase, so applying a change is idempotent.
 
-pub mod aside;
 pub mod conversation;
 pub mod delta;
 pub mod hash;
 pub mod item;
 pub mod link;
-mod namesakes;
+mod name_collisions;
+pub mod orphaned;
 pub mod outgoing;
 pub mod spans;
 #[cfg(test)]
@@ -35,17 +35,17 @@ pub(crate) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use aside::is_orphaned;
 pub use conversation::{Conversation, Delivery};
 pub use delta::{Delta, MessageSource, Summary};
 pub use item::{Account, Message, Node, Person, Receipts, Text};
 pub use link::{Link, LinkState, Outage};
+pub use orphaned::is_orphaned;
 pub use outgoing::{Outgoing, Refusal, Target, Write, WriteState};
 pub use spans::Spans;
 
 use serde::{Deserialize, Serialize};
 
-use namesakes::{NOTES, NameCollisions};
+use name_collisions::{NOTES, NameCollisions};
 use wire::names::{Pattern, collide, found_by};
 
 /// Everything this device knows.
@@ -191,7 +191,7 @@ impl Model {
 
     /// Orphaned conversations, which the servers have lost. The most recently orphaned come last.
     pub fn orphaned(&self) -> impl DoubleEndedIterator<Item = &Conversation> {
-        self.conversations.range(aside::ORPHANED_ID_MIN..).map(|(_, conversation)| conversation)
+        self.conversations.range(orphaned::ORPHANED_ID_MIN..).map(|(_, conversation)| conversation)
     }
 
     /// The newest orphaned conversation with another person of exactly that user name.

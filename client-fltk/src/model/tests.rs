@@ -337,7 +337,7 @@ fn events_advance_the_cursor_and_resync_orphans_history() {
     let summary = item::Conversation { conversation: 8, last_number: 2, ..Default::default() };
     let changes = reply::Changes { conversations: vec![summary], cursor: 3, resync: true, ..Default::default() };
     model.apply_all(&of_changes(&changes));
-    assert_eq!(model.conversations.keys().copied().collect::<Vec<_>>(), [8, HERE | aside::ORPHANED_ID_MIN]);
+    assert_eq!(model.conversations.keys().copied().collect::<Vec<_>>(), [8, HERE | orphaned::ORPHANED_ID_MIN]);
     assert_eq!(
         (model.unread_total(), model.receipts_due().count()),
         (0, 0),

@@ -23,8 +23,8 @@ use wire::codec::Codec;
 use wire::session::candidates::Next;
 use wire::time::Millis;
 
-use super::names::{self, Found, Lookup, ResolveFn, Resolver};
-use super::scouts::FailoverProbe;
+use super::dns::{self, Found, Lookup, ResolveFn, Resolver};
+use super::failover_probe::FailoverProbe;
 use super::sharing::Sharing;
 use super::socket::{Socket, SocketError};
 use super::tls;
@@ -138,7 +138,7 @@ impl Driver {
     /// # Errors
     /// [`StartError`] if the profile cannot be used, or if there is no address that could be trusted.
     pub fn start(settings: Settings, wake: impl Fn() + Send + 'static) -> Result<Self, StartError> {
-        Self::start_with(settings, names::system(), wake)
+        Self::start_with(settings, dns::system(), wake)
     }
 
     /// Starts a driver that looks up host names with `look_up`.
@@ -466,7 +466,7 @@ impl Worker {
                         self.phase = Phase::LookingUp { lookup, deadline };
                         return Ok(false);
                     }
-                    None => Err(names::DNS_TIMEOUT_ERROR.to_owned()),
+                    None => Err(dns::DNS_TIMEOUT_ERROR.to_owned()),
                     Some(found) => found.map_err(|error| error.to_string()),
                 };
                 let cached = self.names.cached(self.engine.candidates().current().unwrap_or_default());

@@ -2,9 +2,9 @@
 //! ([`tls`]), access for other programs while the profile is in use ([`sharing`]), and the failover probe that looks
 //! for a node with a majority.
 
+mod dns;
 pub mod driver;
-mod names;
-mod scouts;
+mod failover_probe;
 pub mod sharing;
 mod socket;
 #[cfg(test)]

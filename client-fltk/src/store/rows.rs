@@ -9,7 +9,7 @@ use wire::v2::item::Token;
 
 use super::touched::Touched;
 use super::{Identity, StoreError};
-use crate::model::aside::{ORPHANED_ID_MIN, next_range};
+use crate::model::orphaned::{ORPHANED_ID_MIN, next_range};
 use crate::model::{
     Account, Conversation, Message, Model, Outgoing, Person, Receipts, Refusal, Spans, Target, Text, Write, WriteState,
     is_orphaned,

@@ -7,7 +7,7 @@
 use wire::replication::command::Writer;
 
 use super::state::Position;
-use crate::scale::tunables;
+use crate::tunables::tunables;
 
 /// Result of checking a command's sequence number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,11 +3,11 @@
 
 mod addresses;
 mod devices;
-mod marks;
 mod messages;
 mod names;
 mod nodes;
-mod repetitions;
+mod receipts;
+mod retries;
 mod sessions;
 
 use wire::limits::{NAME_CHARS_MAX, VIEW_LIMIT_DEFAULT, VIEW_LIMIT_MAX};
@@ -49,7 +49,7 @@ pub fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>) -> Res
         Command::OpenConversation { user, other } => open_conversation(state, at, user, other),
         Command::Send { user, chat, text } => messages::send(state, at, user, chat, text),
         Command::DeleteMessages { user, chat, ref numbers } => messages::delete(state, at, user, chat, numbers),
-        Command::MarkRead { user, conversation, upto } => marks::mark_read(state, at, user, conversation, upto),
+        Command::MarkRead { user, conversation, upto } => receipts::mark_read(state, at, user, conversation, upto),
         Command::AddJoinCode { ref hash, expires_ms } => add_join_code(state, at, hash, expires_ms),
         Command::ConsumeJoinCode { ref hash, node } => consume_join_code(state, at, hash, node),
         Command::RemoveNode { node, name, by } => nodes::remove(state, at, node, name, by),
@@ -77,8 +77,8 @@ pub fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>) -> Res
             set_password(state, at, user, password_hash, keep_device)
         }
         Command::SetNickname { user, nickname } => set_nickname(state, at, user, nickname),
-        Command::Mark { user, ref marks } => marks::mark(state, at, user, marks),
-        Command::ClearView { user, conversation, upto } => marks::clear_view(state, at, user, conversation, upto),
+        Command::Mark { user, ref marks } => receipts::mark(state, at, user, marks),
+        Command::ClearView { user, conversation, upto } => receipts::clear_view(state, at, user, conversation, upto),
         Command::BindAddress { user, ref address, for_ms } => addresses::bind(state, at, user, address, for_ms),
         Command::Register { username, nickname, password_hash, keys, nickname_search } => {
             names::register(state, at, (username, nickname, password_hash), keys, nickname_search)

@@ -7,14 +7,14 @@
 //! | `node.crt` | this node's certificate |
 //! | `ca.crt` | the certificate of the cluster's CA |
 //! | `ca.key` | the private key of the CA, mode 0600, on voters only |
-//! | `next-ca.crt`, `next-ca.key`, `next-node.crt` | the same for the new CA during a rotation, see [`super::succession`] |
+//! | `next-ca.crt`, `next-ca.key`, `next-node.crt` | the same for the new CA during a rotation, see [`super::ca_rotation`] |
 //! | `offered-ca.key` | key of a CA that this node has generated and that is not in the log yet |
 //! | `endorsements` | other members' cross-signatures of this node's key |
 //! | `joining.json` | id of a joining node that has not been admitted yet |
 //! | `peers.json` | addresses of the other members, for a node that has lost its databases |
 //! | `reached.json` | last working IP addresses of members that are listed by host name, see [`super::addresses`] |
 //! | `former-members.json` | addresses at which a fork of the cluster may run, see [`super::fencing`] |
-//! | `new/`, `lost-ID/` | a staged identity, and the files of a lost one, see [`super::healing`] |
+//! | `new/`, `lost-ID/` | a staged identity, and the files of a lost one, see [`super::rejoin`] |
 //! | `log.db`, `state.db` | the databases, see [`crate::storage`] |
 //! | `log.mark` | the end of the log, used to detect a rollback of `log.db` |
 //! | `lock` | held by the running process |
@@ -37,13 +37,13 @@ use serde::{Deserialize, Serialize};
 use wire::replication::join::CrossSignature;
 use wire::replication::rpc::CrossSignatures;
 
-use super::rights::{self, PermissionsError};
+use super::permissions::{self, PermissionsError};
 use crate::env::Entropy;
-use crate::storage::disk_trouble::DAMAGED;
+use crate::storage::fault::DAMAGED;
 use crate::trust::ca::{self, Ca, CaError};
 use crate::trust::certificate;
 use crate::trust::chains::Credentials;
-use crate::trust::endorsement;
+use crate::trust::cross_signature;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 
 /// File in the data directory that a running node has locked.
@@ -61,7 +61,7 @@ const CROSS_SIGNED: &str = "endorsed";
 /// Files that hold the votes and entries that this node has acknowledged.
 const DATABASES: [&str; 2] = ["log.db", "state.db"];
 
-/// Files with private keys of a CA; see [`super::succession`].
+/// Files with private keys of a CA; see [`super::ca_rotation`].
 const CA_KEYS: [&str; 3] = ["ca.key", "next-ca.key", "offered-ca.key"];
 
 /// Bytes of the smallest SQLite database, which is one page.
@@ -151,7 +151,7 @@ fn is_database(path: &Path) -> bool {
 }
 
 /// Advice for a file that the system does not let this process use, after a semicolon. Of disks that are full or fail,
-/// [`crate::storage::disk_trouble::remedy`] knows more.
+/// [`crate::storage::fault::remedy`] knows more.
 fn advice_for(path: &Path, error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::PermissionDenied => {
@@ -272,7 +272,7 @@ impl DataDir {
         if socket.as_os_str().len() > SOCKET_PATH_BYTES_MAX {
             return Err(IdentityError::TooLong { path: socket, max: SOCKET_PATH_BYTES_MAX });
         }
-        rights::restrict_to_owner(&path)?;
+        permissions::restrict_to_owner(&path)?;
         let lock_path = path.join(LOCK);
         let lock =
             OpenOptions::new().create(true).truncate(false).write(true).open(&lock_path).map_err(at(&lock_path))?;
@@ -445,7 +445,7 @@ impl DataDir {
     /// This node's key or certificate cannot be read, or the request is damaged.
     pub fn cross_sign(&self, cluster_id: &str, node: u64, request: &[u8]) -> Result<CrossSignature, IdentityError> {
         let (certificate, key) = (self.certificate("node.crt")?, self.key_pair("node.key")?);
-        let cross_signature = endorsement::cross_sign(certificate, key, (node, request), cluster_id)?;
+        let cross_signature = cross_signature::cross_sign(certificate, key, (node, request), cluster_id)?;
         let _one_at_a_time = self.cross_signing.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(mut cross_signed) = self.cross_signed()
             && cross_signed.insert(node)

@@ -1,26 +1,26 @@
 //! Cluster membership from one machine's point of view: bootstrap, join and restart.
 //!
 //! * [`identity`]: the data directory, with this node's identity, keys and certificates.
-//! * [`rights`]: permissions of that directory.
+//! * [`permissions`]: permissions of that directory.
 //! * `retention`: the `message-days` that an operator has confirmed.
-//! * [`succession`]: the files of a CA rotation.
+//! * [`ca_rotation`]: the files of a CA rotation.
 //! * [`export`]: export of the CA certificate, for programs without pins.
 //! * [`addresses`]: this node's advertised address.
-//! * [`healing`]: automatic rejoin after data loss.
+//! * [`rejoin`]: automatic rejoin after data loss.
 //! * [`fencing`]: the stale mark of a data directory, and the addresses to probe for a fork.
-//! * [`begin`]: bootstrap, join or restart.
+//! * [`bootstrap`]: bootstrap, join or restart.
 
 use wire::replication::entry::Member;
 
 pub mod addresses;
-pub mod begin;
+pub mod bootstrap;
+pub mod ca_rotation;
 pub mod export;
 pub mod fencing;
-pub mod healing;
 pub mod identity;
+pub mod permissions;
+pub mod rejoin;
 mod retention;
-pub mod rights;
-pub mod succession;
 
 /// Whether a joining node replaces a member.
 ///

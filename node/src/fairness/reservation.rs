@@ -17,7 +17,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::oneshot;
 
-use super::turns::{self, FairQueue};
+use super::fair_queue::{self, FairQueue};
 
 /// Bounds of all reservations together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub struct Bounds {
     /// Bytes that may be reserved.
     pub bytes_max: usize,
     /// Limits on waiting requests, and on the replies of one connection that are being built or sent.
-    pub queue: turns::Bounds,
+    pub queue: fair_queue::Bounds,
 }
 
 /// Bytes that a subnet may hold per free byte, for a connection that holds no reply yet. This caps the first replies of
@@ -207,7 +207,7 @@ mod tests {
     const MAX: usize = 3000;
 
     fn memory(per_key: usize) -> Reservations<u8, u8> {
-        let queue = turns::Bounds { waiting_max: 100, waiting_per_key_max: 100, in_flight_per_key_max: per_key };
+        let queue = fair_queue::Bounds { waiting_max: 100, waiting_per_key_max: 100, in_flight_per_key_max: per_key };
         Reservations::new(Bounds { bytes_max: MAX, queue })
     }
 

@@ -10,7 +10,7 @@ use super::socket::Peer;
 use super::status::refusal;
 use crate::bridge::{Origin, Security};
 use crate::config::args::LegacyGrpc;
-use crate::service::bearer::{self, AuthError, Bearer};
+use crate::service::auth::bearer::{self, AuthError, Bearer};
 use crate::service::legacy::calls::CallOrigin;
 
 /// Connection and token of a caller.

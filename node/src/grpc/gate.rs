@@ -21,8 +21,8 @@ use super::socket::Peer;
 use super::status::{CODE, code_of, refusal};
 use crate::bridge::{Answers, ConnKey, Origin};
 use crate::fairness::network::Network;
+use crate::fairness::quota::{FairQuota, QuotaPermit};
 use crate::fairness::reservation::{self, Busy};
-use crate::fairness::shares::{FairQuota, QuotaPermit};
 use crate::limits::{
     GRPC_CALLS_MAX, GRPC_LONG_EVENTS_BYTES_MAX, GRPC_REQUEST_BYTES_MAX, GRPC_REQUEST_TIMEOUT, GRPC_REQUESTS_BYTES_MAX,
 };

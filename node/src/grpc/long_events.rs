@@ -16,7 +16,7 @@ use wire::v2::reply::Error;
 
 use super::status::status;
 use crate::fairness::network::Network;
-use crate::fairness::shares::QuotaPermit;
+use crate::fairness::quota::QuotaPermit;
 use crate::limits::GRPC_PIECE_BYTES;
 
 type Bytes = <Body as http_body::Body>::Data;
@@ -82,7 +82,7 @@ mod tests {
     use std::task::Waker;
 
     use super::*;
-    use crate::fairness::shares::FairQuota;
+    use crate::fairness::quota::FairQuota;
     use crate::origin::Origin;
 
     /// Body with one frame of this length.

@@ -49,7 +49,7 @@ use crate::limits::{
     DRAIN_TIMEOUT, GRPC_CALLS_PER_CONNECTION_MAX, GRPC_HANDED_OVER_MAX, GRPC_HEADER_BYTES_MAX, GRPC_KEEP_ALIVE,
     GRPC_KEEP_ALIVE_TIMEOUT, GRPC_REQUEST_BYTES_MAX, GRPC_WINDOW_BYTES,
 };
-use crate::raft::leader::Leadership;
+use crate::raft::election::leader::Leadership;
 use crate::service::{LegacyCalls, NodeNames, Verifier};
 
 pub use self::v2::call::CallPort;

@@ -20,8 +20,8 @@ use super::answers::Flow;
 use crate::bridge::{ConnKey, HandedOver, Origin, Security};
 use crate::env::Clock;
 use crate::limits::{GRPC_CONNECTIONS_MAX, GRPC_FIRST_CALL_TIMEOUT, HANDSHAKE_TIMEOUT, REFUSED_WAITING_MAX};
-use crate::seating::HeldSlots;
 use crate::service::legacy::calls::Connection;
+use crate::slot_pool::HeldSlots;
 
 /// Properties of a connection, which each of its calls can read.
 #[derive(Debug, Clone)]

@@ -23,16 +23,16 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::Semaphore;
 use wire::replication::entry::Member;
 
+use crate::backup::schedule::BackupStatus;
 use crate::cluster::identity::{ADMIN_SOCKET, LOCK};
 use crate::config::listed::Setting;
 use crate::limits::{
     ADMIN_ANSWER_BYTES_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_DRAIN_TIMEOUT, ADMIN_IDLE_TIMEOUT, ADMIN_REQUEST_BYTES_MAX,
     ADMIN_TIMEOUT, GONE_AFTER,
 };
-use crate::raft::clocks::is_skewed;
-use crate::raft::forks::Fork;
-use crate::raft::leader::Quorum;
-use crate::rescue::schedule::BackupStatus;
+use crate::raft::election::leader::Quorum;
+use crate::raft::monitor::clocks::is_skewed;
+use crate::raft::monitor::forks::Fork;
 use crate::service::LoginFailureCounts;
 
 /// Requests of an administrator.

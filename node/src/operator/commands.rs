@@ -5,11 +5,11 @@ use std::path::Path;
 
 use super::admin::{self, Reloaded, Request};
 use super::{confirm, report};
-use crate::cluster::begin::bootstrap;
+use crate::backup::chown_to_directory_owner;
+use crate::cluster::bootstrap::bootstrap;
 use crate::cluster::identity::DataDir;
 use crate::config::resolved::Config;
 use crate::env::Entropy;
-use crate::rescue::chown_to_directory_owner;
 use crate::storage::inspect::Inspector;
 
 /// Runs `node init`, and returns its output.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::running::RunningNode;
 use crate::limits::{COMPACTION_CHECK_INTERVAL, COMPACTION_STABLE_FOR, COMPACTION_VOTERS_MIN};
-use crate::storage::room;
+use crate::storage::free_space;
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
 
@@ -33,7 +33,7 @@ impl RunningNode {
             }
             let state = self.data.file("state.db");
             // On an error, try again at the next check.
-            if let Ok(true) = tokio::task::spawn_blocking(move || room::is_worth_vacuuming(&state)).await {
+            if let Ok(true) = tokio::task::spawn_blocking(move || free_space::is_worth_vacuuming(&state)).await {
                 return;
             }
         }

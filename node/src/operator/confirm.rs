@@ -9,9 +9,9 @@ use wire::replication::entry::Member;
 use super::admin::Status;
 use super::remote::{self, PublicStatus};
 use super::report::moment;
-use crate::raft::settings::is_retention_difference;
-use crate::rescue::Takeover;
-use crate::terminal;
+use crate::backup::Takeover;
+use crate::os::terminal;
+use crate::raft::monitor::settings::is_retention_difference;
 
 /// Longest answer that is read, in bytes.
 const ANSWER_BYTES_MAX: u64 = 64;

@@ -15,14 +15,14 @@ use wire::replication::command::CLUSTER_VERSION;
 
 use super::admin::{self, MemberStatus, Members, Request, Status, WriteChecked};
 use super::remote::{self, RemoteError};
+use crate::backup::archive;
+use crate::backup::schedule::BackupStatus;
 use crate::causes::causes;
 use crate::config::time::Time;
 use crate::env::{Clock, day};
 use crate::limits::{DOCTOR_FSYNC_SLOW, FSYNC_SAMPLES, REMOTE_TIMEOUT};
-use crate::raft::write_check::WRITE_CHECK_TIMEOUT;
-use crate::rescue::backup;
-use crate::rescue::schedule::BackupStatus;
-use crate::storage::room;
+use crate::raft::monitor::write_check::WRITE_CHECK_TIMEOUT;
+use crate::storage::free_space;
 
 /// Result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -170,7 +170,7 @@ impl Findings {
     }
 
     fn of_disk(&mut self, directory: &Path) {
-        if let Some(disk) = room::disk(directory) {
+        if let Some(disk) = free_space::disk(directory) {
             let text = format!("{} of {} MiB are free", disk.free >> 20, disk.bytes >> 20);
             self.add(
                 "space",
@@ -252,9 +252,9 @@ fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> 
     }
     // A network share that is gone blocks its reader for ever.
     let ((done, read), path) = (mpsc::sync_channel(1), newest.file.clone());
-    thread::spawn(move || done.send(backup::manifest(&path).map_err(|error| causes(&error))).is_ok());
+    thread::spawn(move || done.send(archive::manifest(&path).map_err(|error| causes(&error))).is_ok());
     match read.recv_timeout(REMOTE_TIMEOUT) {
-        Ok(Ok(_)) => backup::verify(&newest.file).map(|_| text).map_err(|error| causes(&error)),
+        Ok(Ok(_)) => archive::verify(&newest.file).map(|_| text).map_err(|error| causes(&error)),
         Ok(Err(error)) => Err(format!("{error}. Check that the backup disk is mounted")),
         Err(_) => Err(format!("reading {file} hangs. Check the backup disk or its file server")),
     }

@@ -12,7 +12,7 @@ use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Registry;
 
 use super::admin::{MemberStatus, Status};
-use crate::storage::room::Disk;
+use crate::storage::free_space::Disk;
 
 /// Measurements of a node that are not in its [`Status`].
 #[derive(Debug, Clone)]

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
-use crate::cluster::begin::Progress;
+use crate::cluster::bootstrap::Progress;
 use crate::config::args::LogFormat;
 use crate::operator::greeting::Greeting;
-use crate::terminal;
+use crate::os::terminal;
 
 /// A message for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -14,7 +14,7 @@ use crate::env::Clock;
 use crate::host::{is_host_port, valid_name};
 use crate::limits::{REMOTE_BYTES_MAX, REMOTE_TIMEOUT};
 use crate::trust::chains::TlsError;
-use crate::trust::stranger::UnverifiedTls;
+use crate::trust::unverified::UnverifiedTls;
 
 /// Public status of a server and its cluster. Only the pin is authenticated: the server at the address has a
 /// certificate from that CA.

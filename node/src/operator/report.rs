@@ -4,6 +4,12 @@ use std::fmt::Write;
 use std::path::Path;
 use std::time::Duration;
 
+use crate::backup::BackupError;
+use crate::backup::archive::Manifest;
+use crate::backup::destination::is_on_data_disk;
+use crate::backup::recover::{Recovered, RecoveryPlan};
+use crate::backup::restore::Restored;
+use crate::backup::schedule::{BackupStatus, ON_DATA_DISK};
 use crate::causes::causes;
 use crate::cluster::export::Exported;
 use crate::config::listed::{Setting, settings, unknown_variables};
@@ -14,28 +20,20 @@ use crate::operator::admin::{
     QuorumStatus, Reloaded, Rotated, Status, Unconfirmed,
 };
 use crate::operator::remote::{PublicMember, PublicStatus};
-use crate::raft::leader::TWO_VOTERS;
-use crate::rescue::BackupError;
-use crate::rescue::backup::Manifest;
-use crate::rescue::destination::is_on_data_disk;
-use crate::rescue::recover::{Recovered, RecoveryPlan};
-use crate::rescue::restore::Restored;
-use crate::rescue::schedule::{BackupStatus, ON_DATA_DISK};
+use crate::raft::election::leader::TWO_VOTERS;
 use crate::service::LoginFailureCounts;
 use crate::service::legacy::timestamp::Timestamp;
-use crate::storage::disk_trouble;
+use crate::storage::fault;
 
 /// Text for a failed command or node: the error, its causes, and the remedy if a disk is the cause.
 pub fn failure(error: &(dyn std::error::Error + 'static)) -> String {
     let text = causes(error);
-    match disk_trouble::remedy(error) {
-        Some(disk_trouble::FULL) if error.is::<BackupError>() => {
+    match fault::remedy(error) {
+        Some(fault::FULL) if error.is::<BackupError>() => {
             format!("{text}; the disk is full: free some space, then run this command again")
         }
         // The file may be a backup on a removable disk or a share, for which the advice about servers is wrong.
-        Some(remedy)
-            if remedy != disk_trouble::DAMAGED && matches!(error.downcast_ref(), Some(BackupError::File { .. })) =>
-        {
+        Some(remedy) if remedy != fault::DAMAGED && matches!(error.downcast_ref(), Some(BackupError::File { .. })) => {
             format!("{text}; check that its disk or network share is connected, and look into the system's log")
         }
         Some(remedy) if !text.contains(remedy) => format!("{text}; {remedy}"),

@@ -17,6 +17,7 @@ use super::greeting::{Greeting, client_link};
 use super::metrics::{self, Measured};
 use super::monitoring::{Condition, Monitored};
 use super::notice::{Notice, say};
+use crate::backup::schedule::Schedule;
 use crate::cluster::addresses::interfaces;
 use crate::cluster::identity::{DataDir, Identity};
 use crate::config::args::LogFormat;
@@ -26,18 +27,18 @@ use crate::config::time::Time;
 use crate::env::{Clock, Entropy};
 use crate::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX, STARTUP_LINKS_TIMEOUT};
 use crate::listen;
+use crate::os::{systemd, terminal};
 use crate::raft::Consensus;
-use crate::raft::forks::Fork;
-use crate::raft::removal::RemovedMember;
-use crate::raft::rotation::Rotation;
-use crate::rescue::schedule::Schedule;
+use crate::raft::membership::ca_rotation::Rotation;
+use crate::raft::membership::removal::RemovedMember;
+use crate::raft::monitor::forks::Fork;
 use crate::service::{AdminHandle, Policy};
-use crate::storage::{Queries, room};
+use crate::storage::{Queries, free_space};
+use crate::telemetry;
 use crate::transport::Stats;
 use crate::trust::chains::Chains;
 use crate::trust::fingerprint::Pin;
 use crate::trust::join_code::JoinCode;
-use crate::{supervisor, telemetry, terminal};
 
 /// A running node, as its operator sees it.
 pub struct RunningNode {
@@ -276,7 +277,7 @@ impl Monitored for RunningNode {
             writes: self.consensus.proposer.times().clone(),
             fsyncs: self.consensus.fsync_times(),
             buffered_bytes: self.stats.buffered_bytes(),
-            disk: room::disk(self.data.path()),
+            disk: free_space::disk(self.data.path()),
             has_free_space: self.consensus.space.has_free_space() && !self.consensus.leadership.is_paused(),
         };
         Ok(metrics::text(&self.status().await?, &measured))
@@ -300,10 +301,10 @@ impl RunningNode {
 
     /// Pings the systemd watchdog, if it is enabled, for as long as Raft responds.
     pub async fn ping_watchdog(self: Arc<Self>) {
-        let Some(interval) = supervisor::watchdog() else { return };
+        let Some(interval) = systemd::watchdog() else { return };
         loop {
             if self.consensus.is_alive().await {
-                supervisor::notify("WATCHDOG=1");
+                systemd::notify("WATCHDOG=1");
             }
             tokio::time::sleep(interval).await;
         }
@@ -321,7 +322,7 @@ impl RunningNode {
             cluster_id: self.identity.cluster_id.clone(),
             directory: self.data.path().to_owned(),
         });
-        supervisor::notify("READY=1");
+        systemd::notify("READY=1");
         if !led {
             self.say(&Notice::Waiting { missing: leadership.waiting_for() });
             self.report_until_led().await;

@@ -8,7 +8,7 @@ use quinn::{ConnectError, Connection, ConnectionError, TransportConfig, VarInt};
 use rustls::pki_types::CertificateDer;
 
 use super::congestion::Bounded;
-use super::lives::HelloRejection;
+use super::incarnations::HelloRejection;
 use crate::limits::{DATAGRAMS_BYTES_MAX, LINK_IDLE_TIMEOUT, LINK_KEEP_ALIVE, PEER_STREAMS_MAX};
 use crate::trust::fingerprint::Fingerprint;
 

@@ -9,13 +9,13 @@ use quinn::{Connection, ConnectionError, VarInt};
 use tokio::sync::watch;
 use wire::replication::rpc::Hello;
 
+use super::address_book::Arrivals;
 use super::connection::{
     CLOSED, NOT_A_MEMBER_YET, certificate_of, close, explain_connect_error, is_alpn_mismatch, is_closed, transport,
 };
 use super::dial;
 use super::handshakes::Handshakes;
-use super::lives::{HelloRejection, Incarnations, KeyCheck, PeerRegistry, Registration};
-use super::places::Arrivals;
+use super::incarnations::{HelloRejection, Incarnations, KeyCheck, PeerRegistry, Registration};
 use crate::env::Clock;
 use crate::host::{unmapped, valid_name};
 use crate::trust::{self, certificate};

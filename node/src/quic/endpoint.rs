@@ -17,15 +17,15 @@ use wire::replication::join::{CaCertificates, JoinReply, JoinRequest, KnownPeers
 use wire::replication::rpc::{CrossSignatures, Datagram, Hello, KnownAddress, PeerReply};
 use wire::replication::{decode, encode};
 
+use super::address_book::Arrivals;
 use super::connection::{STARTING, certificate_of, close, transport};
 use super::dial;
 use super::dialler::Dialler;
 use super::fork_probe::{self, ForkProbe, Received};
 use super::frame::{encode_frame, read_frame, read_message, write_frame};
 use super::handshakes::{HandshakeSlot, unless_displaced};
-use super::lives::{HelloRejection, PeerRegistry};
+use super::incarnations::{HelloRejection, PeerRegistry};
 use super::peer::{self, Peer};
-use super::places::Arrivals;
 use crate::env::Clock;
 use crate::fairness::network::Network;
 use crate::fairness::rate::{Rate, TokenBuckets};

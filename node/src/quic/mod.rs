@@ -6,18 +6,19 @@
 //! * [`peer`]: the link to one peer, redialled in the background. Each lane has its own stream, so a snapshot never
 //!   delays a heartbeat.
 //! * [`dial`]: name resolution and staggered connection attempts.
-//! * [`places`]: the address book, with alternatives to a member's listed address.
+//! * [`address_book`]: the address book, with alternatives to a member's listed address.
 //! * [`connection`], [`dialler`]: shared connection settings, and the client side.
 //! * [`endpoint`]: the UDP socket, incoming connections and their streams.
 //! * [`handshakes`]: the limit on unauthenticated connections.
-//! * [`mod@line`], [`congestion`]: link statistics and congestion control.
-//! * [`lives`]: the incarnation at the other end of each link, and clone detection.
+//! * [`mod@link_stats`], [`congestion`]: link statistics and congestion control.
+//! * [`incarnations`]: the incarnation at the other end of each link, and clone detection.
 //! * [`join_client`], [`probe`]: the join request, and the reachability check before the join code is consumed.
 //! * [`fork_probe`]: finds servers of this cluster that serve a different history.
 //! * [`frame`]: length-prefixed frames.
 //!
 //! Requests are opaque here, except for hello, join, heartbeat and the fork probe.
 
+mod address_book;
 mod congestion;
 mod connection;
 pub mod dial;
@@ -26,9 +27,8 @@ pub mod endpoint;
 pub mod fork_probe;
 pub mod frame;
 mod handshakes;
+pub mod incarnations;
 pub mod join_client;
-pub mod line;
-pub mod lives;
+pub mod link_stats;
 pub mod peer;
-mod places;
 pub mod probe;

@@ -19,13 +19,13 @@ use wire::replication::decode;
 use wire::replication::encode;
 use wire::replication::rpc::{Datagram, Hello, PeerReply, PeerRequest};
 
+use super::address_book::AddressBook;
 use super::connection::{CLOSED, NOT_A_MEMBER_YET, close_when_silent, is_starting, key_of};
 use super::dial;
 use super::dialler::Dialler;
 use super::frame::{encode_frame, read_frame, read_message, write_frame};
-use super::line::LinkStats;
-use super::lives::{KeyCheck, Registration, answers_now, close_as_dead};
-use super::places::AddressBook;
+use super::incarnations::{KeyCheck, Registration, answers_now, close_as_dead};
+use super::link_stats::LinkStats;
 use crate::env::Clock;
 use crate::host::unmapped;
 use crate::limits::{DIAL_AGAIN, DIAL_BACKOFF_MAX, DIAL_BACKOFF_MIN, DIAL_TIMEOUT, DIALS_MAX};

@@ -9,17 +9,17 @@ use wire::limits::SNAPSHOT_CHUNK_BYTES;
 use wire::replication::entry::{Entry, LogId};
 use wire::replication::rpc::{AppendOutcome, Datagram, PeerReply, SnapshotHeader, Vote as WireVote};
 
-use super::content::SnapshotContent;
-use super::flushes::FsyncTracker;
-use super::introductions::RollbackGuard;
-use super::log_adapter::RaftLog;
-use super::snapshot::meta_in;
-use super::types::{Raft, entry_in, log_id_in, log_id_out, vote_in, vote_out};
+use super::adapter::fsync::FsyncTracker;
+use super::adapter::log_storage::RaftLog;
+use super::adapter::snapshot::meta_in;
+use super::adapter::snapshot_content::SnapshotContent;
+use super::adapter::types::{Raft, entry_in, log_id_in, log_id_out, vote_in, vote_out};
+use super::monitor::rollback_guard::RollbackGuard;
 use crate::limits::HEARTBEAT;
 use crate::quic::endpoint::Content;
-use crate::storage::entry::LogEntry;
+use crate::storage::raft_log::entry::LogEntry;
 use crate::storage::snapshot::{ReceiveError, SnapshotFile, SnapshotMetadata, StateFiles};
-use crate::witness::{self, Step};
+use crate::trace_hooks::{self, Step};
 
 pub(super) async fn vote(raft: &Raft, vote: WireVote, last_log_id: Option<LogId>) -> PeerReply {
     match raft.vote(VoteRequest::new(vote_in(vote), last_log_id.map(log_id_in))).await {
@@ -62,7 +62,7 @@ pub(super) async fn heartbeat(
     }
 }
 
-/// Appends entries. The answer waits until they are on disk; see [`super::flushes`].
+/// Appends entries. The answer waits until they are on disk; see [`super::adapter::fsync`].
 pub(super) async fn append(
     raft: &Raft,
     fsyncs: &FsyncTracker,
@@ -134,7 +134,7 @@ pub(super) async fn snapshot(
     header: SnapshotHeader,
     mut content: Content<'_>,
 ) -> PeerReply {
-    witness::emit(Step::SnapshotSent);
+    trace_hooks::emit(Step::SnapshotSent);
     let (_turn, displaced) = gate.enter(vote.term).await;
     let received = receive(&gate.files, &header, &mut content, displaced).await;
     // If the disk is full, this text appears in the status, so that an operator frees space.
@@ -150,7 +150,7 @@ pub(super) async fn snapshot(
             return PeerReply::Failed { reason };
         }
     };
-    witness::emit(Step::SnapshotReceived);
+    trace_hooks::emit(Step::SnapshotReceived);
     let kept = file.kept();
     let snapshot = Snapshot { meta: meta_in(header), snapshot: Box::new(SnapshotContent::File(file)) };
     match raft.install_full_snapshot(vote_in(vote), snapshot).await {

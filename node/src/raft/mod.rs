@@ -4,65 +4,35 @@
 //!
 //! Below openraft:
 //!
-//! * [`log_adapter`], [`flushes`]: log storage and fsync tracking.
-//! * [`state_machine`], [`snapshot`]: applying committed entries, and snapshots.
-//! * [`network`], [`runtime`]: RPCs of a leader or candidate, with timeouts adapted to the link.
-//! * [`types`]: conversions. openraft's types do not leave this module.
+//! * [`adapter::log_storage`], [`adapter::fsync`]: log storage and fsync tracking.
+//! * [`adapter::state_machine`], [`adapter::snapshot`]: applying committed entries, and snapshots.
+//! * [`adapter::network`], [`adapter::runtime`]: RPCs of a leader or candidate, with timeouts adapted to the link.
+//! * [`adapter::types`]: conversions. openraft's types do not leave this module.
 //!
 //! Above openraft:
 //!
-//! * [`propose`], [`collect`], [`authorization`]: idempotent writes, group commit, and checks on forwarded writes.
-//! * [`gaps`]: skipped numbers, by which a cursor identifies its history.
-//! * [`read`]: linearizable reads on any node.
-//! * [`leader`], [`office`]: leader tracking, and waits that end with the leadership term.
-//! * [`candidacy`], [`succession`]: pre-vote and elections, leader transfer and the failure detector.
-//! * [`membership`], [`admission`], [`removal`]: membership changes.
-//! * [`introductions`], [`comparison`]: the rollback guard and the divergence check.
-//! * [`forks`]: detection of a second cluster with this one's identity, after a recovery or a restore.
-//! * [`keys`], [`rotation`]: node keys and CA rotation.
+//! * [`io::propose`], [`io::batcher`], [`io::authorization`]: idempotent writes, group commit, and checks on forwarded writes.
+//! * [`io::gaps`]: skipped numbers, by which a cursor identifies its history.
+//! * [`io::read`]: linearizable reads on any node.
+//! * [`election::leader`], [`election::leader_term`]: leader tracking, and waits that end with the leadership term.
+//! * [`election::pre_vote`], [`election::failover`]: pre-vote and elections, leader transfer and the failure detector.
+//! * [`membership::changes`], [`membership::admission`], [`membership::removal`]: membership changes.
+//! * [`monitor::rollback_guard`], [`monitor::divergence`]: the rollback guard and the divergence check.
+//! * [`monitor::forks`]: detection of a second cluster with this one's identity, after a recovery or a restore.
+//! * [`membership::keys`], [`membership::ca_rotation`]: node keys and CA rotation.
 //! * [`server`], [`incoming`]: handlers for requests from other nodes.
-//! * [`addresses`], [`clocks`], [`settings`], [`space`], [`whisper`]: reports and gossip that bypass the log.
-//! * [`write_check`]: the test write of `node doctor`.
+//! * [`membership::addresses`], [`monitor::clocks`], [`monitor::settings`], [`monitor::disk_space`], [`io::gossip`]: reports and gossip that bypass the log.
+//! * [`monitor::write_check`]: the test write of `node doctor`.
 
-mod addresses;
-mod admission;
-mod authorization;
-mod candidacy;
-pub mod clocks;
-mod collect;
-mod comparison;
-mod contact;
-pub mod content;
-pub mod flushes;
-pub mod forks;
-mod gaps;
+pub mod adapter;
+pub mod election;
 mod incoming;
-pub mod introductions;
-mod key_notes;
-pub mod keys;
-pub mod leader;
-pub mod log_adapter;
-mod membership;
-pub mod network;
-mod notices;
-mod office;
-pub mod propose;
-pub mod read;
-pub mod removal;
-pub mod rotation;
-pub mod runtime;
+pub mod io;
+pub mod membership;
+pub mod monitor;
 mod server;
-pub mod settings;
-pub mod snapshot;
-pub mod space;
-pub mod state_machine;
-mod succession;
 #[cfg(test)]
 mod tests;
-pub mod types;
-mod verdict;
-pub mod whisper;
-pub mod write_check;
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, UdpSocket};
@@ -75,47 +45,47 @@ use tokio::sync::{mpsc, watch};
 use wire::replication::entry::Member;
 use wire::replication::rpc::ClusterSettings;
 
-use self::candidacy::Candidate;
-use self::clocks::Clocks;
-use self::collect::Batcher;
-use self::comparison::ReceivedHashes;
-use self::contact::LeaderContact;
-use self::forks::ForkDetector;
-use self::introductions::RollbackGuard;
-use self::keys::Keys;
-use self::leader::Leadership;
-use self::log_adapter::RaftLog;
-use self::membership::MemberAdmission;
-use self::network::Network;
-use self::propose::{Completion, Proposer, ProposerTask};
-use self::read::{Freshness, Reads};
-use self::removal::{RemovedMember, Remover};
-use self::rotation::{Rotation, Rotator};
 use self::server::{AnswerParts, PeerServer};
-use self::settings::Settings;
-use self::snapshot::SnapshotBuilder;
-use self::space::Space;
-use self::state_machine::ChatStateMachine;
-use self::types::{Peer, Raft};
-use self::whisper::Gossip;
 use crate::chat::effect::Listener;
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::env::{Clock, ClusterTime, Entropy};
 use crate::limits::{CALL_TIMEOUT, ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, HEARTBEAT};
 use crate::quic::endpoint::{self, EndpointError, Peers};
-use crate::scale::tunables;
 use crate::storage;
-use crate::storage::apply::ApplyThread;
-use crate::storage::disk_trouble::{Damage, FaultLatch};
-use crate::storage::hashes::Hashes;
-use crate::storage::log::{self, LogStore};
-use crate::storage::roster::Roster;
+use crate::storage::fault::{Damage, FaultLatch};
+use crate::storage::machine::apply::ApplyThread;
+use crate::storage::machine::hashes::Hashes;
+use crate::storage::machine::state::{self, StateDb};
+use crate::storage::raft_log::log_store::{self, LogStore};
 use crate::storage::snapshot::{StateFiles, finish_received};
-use crate::storage::state::{self, StateDb};
-use crate::storage::usage::Quota;
+use crate::storage::tables::roster::Roster;
+use crate::storage::tables::usage::Quota;
+use crate::trace_hooks::{self, Step};
 use crate::trust::chains::Chains;
 use crate::trust::fingerprint::Pin;
-use crate::witness::{self, Step};
+use crate::tunables::tunables;
+use adapter::log_storage::RaftLog;
+use adapter::network::Network;
+use adapter::snapshot::SnapshotBuilder;
+use adapter::state_machine::ChatStateMachine;
+use adapter::types::{Peer, Raft};
+use election::contact::LeaderContact;
+use election::leader::Leadership;
+use election::pre_vote::Candidate;
+use io::batcher::Batcher;
+use io::gossip::Gossip;
+use io::propose::{Completion, Proposer, ProposerTask};
+use io::read::{Freshness, Reads};
+use membership::ca_rotation::{Rotation, Rotator};
+use membership::changes::MemberAdmission;
+use membership::keys::Keys;
+use membership::removal::{RemovedMember, Remover};
+use monitor::clocks::Clocks;
+use monitor::disk_space::Space;
+use monitor::divergence::ReceivedHashes;
+use monitor::forks::ForkDetector;
+use monitor::rollback_guard::RollbackGuard;
+use monitor::settings::Settings;
 
 /// Reasons why consensus could not be started.
 #[derive(Debug, thiserror::Error)]
@@ -125,7 +95,7 @@ pub enum StartError {
     Identity(#[from] IdentityError),
     /// `log.db` cannot be opened.
     #[error(transparent)]
-    Log(#[from] log::OpenError),
+    Log(#[from] log_store::OpenError),
     /// `state.db` cannot be opened.
     #[error(transparent)]
     State(#[from] state::OpenError),
@@ -151,7 +121,7 @@ impl StartError {
     pub fn is_damage(&self) -> bool {
         matches!(
             self,
-            StartError::Log(log::OpenError::Damaged(_))
+            StartError::Log(log_store::OpenError::Damaged(_))
                 | StartError::State(state::OpenError::Damaged { .. })
                 | StartError::Damaged(_)
         )
@@ -259,7 +229,7 @@ fn config() -> Config {
         snapshot_policy: SnapshotPolicy::LogsSinceLast(tunables().snapshot_entries),
         max_in_snapshot_log_to_keep: tunables().log_kept_entries,
         purge_batch_size: tunables().purged_entries_min,
-        // Elections begin in [`candidacy`].
+        // Elections begin in [`election::pre_vote`].
         enable_elect: false,
         ..Config::default()
     }
@@ -274,7 +244,7 @@ impl Consensus {
     pub async fn start(
         parts: Parts,
         completions: mpsc::Sender<Vec<Completion>>,
-        gossip_sink: mpsc::Sender<whisper::Received>,
+        gossip_sink: mpsc::Sender<io::gossip::Received>,
     ) -> Result<Self, StartError> {
         let Parts {
             data,
@@ -292,7 +262,7 @@ impl Consensus {
             quota,
             settings,
         } = parts;
-        witness::emit(Step::Began(identity.node));
+        trace_hooks::emit(Step::Began(identity.node));
         let credentials = data.credentials(&identity)?;
         // Read here, so that a damaged key is reported before anything is served.
         let _ = data.ca()?;
@@ -380,12 +350,12 @@ impl Consensus {
             ProposerTask::start(entropy, leadership.clone(), batcher.clone(), store, completions, &fault_latch).await?;
         let reads = Reads::start(raft.clone(), leadership.clone(), applied.subscribe(), &fault_latch);
         if let Some(listed) = listed {
-            tokio::spawn(addresses::visit_own(leadership.clone(), listed.address, me.address.clone()));
+            tokio::spawn(membership::addresses::visit_own(leadership.clone(), listed.address, me.address.clone()));
         }
         let own = watch::Sender::new(me);
         // An address that an operator has chosen is not followed.
         if identity.advertise.is_none() && listen.ip().is_unspecified() {
-            let follow = addresses::follow(own.clone(), listen, leadership.clone(), data.clone());
+            let follow = membership::addresses::follow(own.clone(), listen, leadership.clone(), data.clone());
             fault_latch.guard("following this machine's address", follow);
         }
         let space = Space::new(clock, data.path().to_owned(), disk_reserve, fault_latch.clone());
@@ -409,23 +379,28 @@ impl Consensus {
             roster: roster.clone(),
             chains,
         };
-        fault_latch.guard("syncing the CA files", rotation::follow(rotator.clone()));
+        fault_latch.guard("syncing the CA files", membership::ca_rotation::follow(rotator.clone()));
         fault_latch.guard("rotating the CA", rotator.clone().lead());
         let candidate = Candidate { raft: raft.clone(), leadership: leadership.clone(), contact, entropy };
         fault_latch.guard("standing for election", candidate.clone().run_election_timer());
-        let reconcile = membership::reconcile(raft.clone(), leadership.clone(), roster.clone(), candidate.clone());
+        let reconcile =
+            membership::changes::reconcile(raft.clone(), leadership.clone(), roster.clone(), candidate.clone());
         fault_latch.guard("reconciling the membership", reconcile);
         fault_latch.guard(
             "recording the members' keys",
-            key_notes::note(leadership.clone(), proposer.clone(), roster.clone()),
+            membership::key_distribution::note(leadership.clone(), proposer.clone(), roster.clone()),
         );
-        tokio::spawn(key_notes::gather(leadership.clone(), data.clone(), credentials.cluster_id.clone()));
-        let announce = addresses::announce(raft.clone(), leadership.clone(), own.subscribe());
+        tokio::spawn(membership::key_distribution::gather(
+            leadership.clone(),
+            data.clone(),
+            credentials.cluster_id.clone(),
+        ));
+        let announce = membership::addresses::announce(raft.clone(), leadership.clone(), own.subscribe());
         fault_latch.guard("announcing this server's address", announce);
-        fault_latch.guard("reporting addresses", addresses::report(leadership.clone(), own.subscribe()));
-        tokio::spawn(addresses::remember(leadership.clone(), data.clone()));
-        tokio::spawn(addresses::remember_reached(leadership.clone(), data.clone()));
-        tokio::spawn(addresses::visit(leadership.clone(), given));
+        fault_latch.guard("reporting addresses", membership::addresses::report(leadership.clone(), own.subscribe()));
+        tokio::spawn(membership::addresses::remember(leadership.clone(), data.clone()));
+        tokio::spawn(membership::addresses::remember_reached(leadership.clone(), data.clone()));
+        tokio::spawn(membership::addresses::visit(leadership.clone(), given));
         let forks = ForkDetector::new(leadership.clone(), roster.clone(), data.clone());
         fault_latch.guard("probing for forks", forks.clone().keep_probing());
         fault_latch.guard("recording forks", forks.clone().record_refusals());
@@ -457,7 +432,7 @@ impl Consensus {
         let (compared, failed) = (leadership.clone(), fault_latch.clone());
         let (ours, theirs) = (hashes.clone(), received_hashes.clone());
         tokio::spawn(async move {
-            comparison::run_divergence_check(compared, ours, theirs, &state_path, failed).await;
+            monitor::divergence::run_divergence_check(compared, ours, theirs, &state_path, failed).await;
         });
         let gossip = Gossip::start(leadership.clone());
         Ok(Consensus {
@@ -540,7 +515,7 @@ impl Consensus {
         // openraft does not answer while a slow disk holds it up.
         let asked = self.raft.with_raft_state(|state| state.committed);
         let committed = tokio::time::timeout(CALL_TIMEOUT, asked).await.ok().and_then(Result::ok).flatten();
-        let index = |id: types::LogId| id.index;
+        let index = |id: adapter::types::LogId| id.index;
         Indexes { last_log: self.log.last_index(), committed: committed.map(index) }
     }
 
@@ -570,7 +545,7 @@ impl Consensus {
 
     /// Transfers leadership, if this node leads. Called before the process stops, while clients are still served.
     pub async fn resign(&self) {
-        succession::resign(&self.raft, &self.leadership).await;
+        election::failover::resign(&self.raft, &self.leadership).await;
     }
 
     /// Stops voting and leading, then closes the links.

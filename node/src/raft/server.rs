@@ -13,29 +13,31 @@ use wire::replication::join::{CaCertificates, JoinRefusal, JoinReply, JoinReques
 use wire::replication::rpc::{AppendOutcome, CrossSignatures, Datagram, PeerReply, PeerRequest, Vote};
 use wire::replication::{decode, encode};
 
-use super::authorization::authorize;
-use super::candidacy::Candidate;
-use super::clocks::Clocks;
-use super::collect::{BatchError, Batcher};
-use super::comparison::ReceivedHashes;
-use super::forks::ForkDetector;
+use super::adapter::log_storage::RaftLog;
+use super::adapter::types::Raft;
+use super::election::failover;
+use super::election::leader::Leadership;
+use super::election::pre_vote::Candidate;
 use super::incoming::{self, SnapshotGate};
-use super::leader::Leadership;
-use super::log_adapter::RaftLog;
-use super::membership::{self, MemberAdmission};
-use super::removal::Remover;
-use super::settings::Settings;
-use super::space::Space;
-use super::types::Raft;
-use super::{key_notes, propose, read, succession, whisper};
+use super::io::authorization::authorize;
+use super::io::batcher::{BatchError, Batcher};
+use super::io::{gossip, propose, read};
+use super::membership::changes::{self, MemberAdmission};
+use super::membership::key_distribution;
+use super::membership::removal::Remover;
+use super::monitor::clocks::Clocks;
+use super::monitor::disk_space::Space;
+use super::monitor::divergence::ReceivedHashes;
+use super::monitor::forks::ForkDetector;
+use super::monitor::settings::Settings;
 use crate::host::is_host_port;
 use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL, REJECTED_PEERS_LOG_INTERVAL};
 use crate::quic::endpoint::{Admission, Content, Handler};
 use crate::quic::fork_probe::{ForkProbe, Received};
-use crate::quic::lives::{KeyCheck, PeerRegistry as _};
+use crate::quic::incarnations::{KeyCheck, PeerRegistry as _};
+use crate::trace_hooks::{self, Step};
 use crate::trust::ca;
 use crate::trust::fingerprint::{Fingerprint, Pin};
-use crate::witness::{self, Step};
 use rustls::pki_types::CertificateDer;
 
 /// Parts of this node that answers need.
@@ -51,7 +53,7 @@ pub(super) struct AnswerParts {
     pub(super) forks: ForkDetector,
     pub(super) candidate: Candidate,
     pub(super) snapshots: SnapshotGate,
-    pub(super) gossip_sink: mpsc::Sender<whisper::Received>,
+    pub(super) gossip_sink: mpsc::Sender<gossip::Received>,
     pub(super) received_hashes: ReceivedHashes,
     pub(super) space: Space,
 }
@@ -71,7 +73,7 @@ impl PeerServer {
 }
 
 impl Handler for PeerServer {
-    /// Admits a node by its key; a certificate is not enough ([`super::keys`]).
+    /// Admits a node by its key; a certificate is not enough ([`super::membership::keys`]).
     async fn admits(
         &self,
         node: u64,
@@ -212,7 +214,7 @@ impl Handler for PeerServer {
     fn known_peers(&self, joiner: u64, request: &[u8]) -> KnownPeers {
         let Some(parts) = self.parts.get() else { return KnownPeers::default() };
         let leadership = &parts.leadership;
-        let key = |member: Member| Some((member.id, key_notes::key_of_member(leadership, member.id)?.0));
+        let key = |member: Member| Some((member.id, key_distribution::key_of_member(leadership, member.id)?.0));
         let cross_signature = parts.admission.cross_sign(joiner, request);
         KnownPeers {
             keys: leadership.members().into_iter().filter_map(|(member, _)| key(member)).collect(),
@@ -247,7 +249,7 @@ impl AnswerParts {
                 let _voting = self.candidate.contact.voting();
                 let reply = incoming::vote(&self.raft, vote, last_log_id).await;
                 if matches!(reply, PeerReply::Vote { granted: true, .. }) {
-                    witness::emit(Step::Voted(vote));
+                    trace_hooks::emit(Step::Voted(vote));
                     self.candidate.contact.voted();
                 }
                 reply
@@ -309,7 +311,7 @@ impl AnswerParts {
                 if !self.is_member(from) {
                     return self.not_leader();
                 }
-                match membership::update_member(&self.raft, member).await {
+                match changes::update_member(&self.raft, member).await {
                     Ok(()) => PeerReply::Done,
                     Err(reason) => PeerReply::Failed { reason },
                 }
@@ -360,12 +362,12 @@ impl AnswerParts {
                 None => PeerReply::Failed { reason: "not a voter, or the key is not here".into() },
             },
             PeerRequest::Resign if self.leadership.leader() == Some(from) => {
-                succession::take_over(self.candidate.clone(), from);
+                failover::take_over(self.candidate.clone(), from);
                 PeerReply::Done
             }
             PeerRequest::Resign => self.not_leader(),
             PeerRequest::CrossSign { request } => {
-                let known = key_notes::key_of_member(&self.leadership, from);
+                let known = key_distribution::key_of_member(&self.leadership, from);
                 if known.is_none() || known != ca::key_of_request(request) {
                     return PeerReply::Failed { reason: "this is not the key that you are known by here".into() };
                 }

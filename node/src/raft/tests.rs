@@ -13,18 +13,18 @@ use openraft::{OptionalSend, Snapshot, StorageError};
 use tokio::sync::watch;
 use wire::replication::entry::{LogId, Member};
 
-use super::flushes::FsyncTracker;
-use super::log_adapter::RaftLog;
-use super::office::{Unanswered, while_leader};
-use super::snapshot::SnapshotBuilder;
-use super::state_machine::ChatStateMachine;
-use super::types::{Peer, Proposal, Raft, TypeConfig, Vote, log_id_in};
+use super::adapter::fsync::FsyncTracker;
+use super::adapter::log_storage::RaftLog;
+use super::adapter::snapshot::SnapshotBuilder;
+use super::adapter::state_machine::ChatStateMachine;
+use super::adapter::types::{Peer, Proposal, Raft, TypeConfig, Vote, log_id_in};
+use super::election::leader_term::{Unanswered, while_leader};
 use crate::env::{Clock, ClusterTime};
-use crate::storage::apply::ApplyThread;
-use crate::storage::disk_trouble::FaultLatch;
-use crate::storage::log::LogStore;
+use crate::storage::fault::FaultLatch;
+use crate::storage::machine::apply::ApplyThread;
+use crate::storage::machine::state::StateDb;
+use crate::storage::raft_log::log_store::LogStore;
 use crate::storage::snapshot::StateFiles;
-use crate::storage::state::StateDb;
 
 /// Id that the suite never votes for. A node reads its own vote back as one that it has not won, and the suite would
 /// fail on that.

@@ -8,7 +8,7 @@
 //! links.
 
 mod connection;
-mod line;
+mod link;
 mod port;
 
 use std::io;
@@ -22,7 +22,7 @@ pub use self::connection::Parts;
 use self::port::Port;
 use crate::config::serial::Serial;
 use crate::fairness::network::Network;
-use crate::fairness::shares::FairQuota;
+use crate::fairness::quota::FairQuota;
 use crate::limits::{SERIAL_CALL_INTERVAL, SERIAL_LINKS_MAX, SERIAL_REOPEN_INTERVAL, SERIAL_UNUSED_MAX};
 
 /// Failure to listen for serial links over TCP.
@@ -96,7 +96,7 @@ async fn keep_open(path: PathBuf, baud: u32, parts: Arc<Parts>) {
             let port = Port::terminal(&path, baud)?;
             logged = None;
             tracing::info!("boards are served at {}:{baud}", path.display());
-            line::serve(port, IpAddr::from(Ipv4Addr::LOCALHOST).into(), None, &parts).await
+            link::serve(port, IpAddr::from(Ipv4Addr::LOCALHOST).into(), None, &parts).await
         }
         .await;
         if logged.replace(error.kind()) != Some(error.kind()) {
@@ -120,7 +120,7 @@ async fn accept(listener: TcpListener, slots: FairQuota<Network>, parts: Arc<Par
             continue;
         };
         tokio::spawn(async move {
-            let Err(error) = line::serve(port, network, Some(SERIAL_UNUSED_MAX), &parts).await;
+            let Err(error) = link::serve(port, network, Some(SERIAL_UNUSED_MAX), &parts).await;
             tracing::debug!(%peer, %error, "serial link closed");
             // A new link gets its first key lookup at once, so reconnecting must not bypass the rate limit.
             tokio::time::sleep(SERIAL_CALL_INTERVAL).await;

@@ -7,32 +7,32 @@ use wire::replication::command::{Command, Outcome, VERSION_SESSION_DEVICES, Writ
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
 
-use super::allowances::{Offenders, RateLimits};
-use super::guesses::{AccountHash, AttemptSource, LoginAttempt, LoginThrottle};
-use super::look_alikes::LookAlikeLogins;
-use super::passwords::{PasswordError, Passwords};
+use super::auth::login_throttle::{AccountHash, AttemptSource, LoginAttempt, LoginThrottle};
+use super::auth::look_alikes::LookAlikeLogins;
+use super::auth::passwords::{PasswordError, Passwords};
+use super::rate_limits::{Offenders, RateLimits};
 use crate::bridge::{Answers, Origin};
 use crate::chat::state::Lookup;
 use crate::env::{Clock, Entropy};
-use crate::raft::propose::{ProposeError, Ticket};
-use crate::raft::read::Freshness;
+use crate::raft::io::propose::{ProposeError, Ticket};
+use crate::raft::io::read::Freshness;
 use crate::storage::Queries;
 use crate::storage::query::people::{Person, Search};
 use crate::storage::query::{Account, QueryError, StateReader};
-use crate::storage::usage::Quota;
+use crate::storage::tables::usage::Quota;
 
 /// The cluster interface that the service uses. Tests replace consensus with a fake.
 pub(crate) trait Cluster: Clone + Send + Sync + 'static {
-    /// Queues one write, see [`crate::raft::propose::Proposer::submit`].
+    /// Queues one write, see [`crate::raft::io::propose::Proposer::submit`].
     fn submit(&self, command: &Command<'_>, ticket: Ticket) -> Result<(), ProposeError>;
 
-    /// Waits until reads see everything acknowledged before; see [`crate::raft::read::Reads::barrier`].
+    /// Waits until reads see everything acknowledged before; see [`crate::raft::io::read::Reads::barrier`].
     fn barrier(&self) -> impl Future<Output = Freshness> + Send;
 
     /// Newest cluster version that every voter supports. Apply refuses a write that needs a higher one.
     fn cluster_version(&self) -> u16;
 
-    /// Whether the databases may grow; see [`crate::raft::space`].
+    /// Whether the databases may grow; see [`crate::raft::monitor::disk_space`].
     fn has_free_space(&self) -> bool;
 
     /// Whether this process made a write.

@@ -12,34 +12,29 @@
 //! * [`applied`]: the queue by which applied changes reach the sessions.
 //! * [`v2`]: the v2 dialect, in SAMIRA/2 and JSON/2, with pipelined requests and pushed events.
 //! * [`legacy`]: the dialect of the original system, for legacy clients.
-//! * [`allowances`]: per-account and per-subnet rate limits.
-//! * [`entitled`]: authorization of writes.
-//! * [`bearer`]: bearer tokens in gRPC calls.
-//! * [`uses`]: device expiry.
-//! * [`managed`]: administrative commands.
-//! * [`passwords`]: Argon2id on a dedicated thread.
-//! * [`guesses`]: login throttling.
-//! * [`standstill`]: process stall detection.
+//! * [`rate_limits`]: per-account and per-subnet rate limits.
+//! * [`auth::authorization`]: authorization of writes.
+//! * [`auth::bearer`]: bearer tokens in gRPC calls.
+//! * [`maintenance::device_expiry`]: device expiry.
+//! * [`admin`]: administrative commands.
+//! * [`auth::passwords`]: Argon2id on a dedicated thread.
+//! * [`auth::login_throttle`]: login throttling.
+//! * [`stall`]: process stall detection.
 //!
 //! In both dialects the permissions of a client follow from the account that is logged in on its connection.
 
-mod ages;
-mod allowances;
+mod admin;
 mod applied;
+pub(crate) mod auth;
 mod backend;
-pub(crate) mod bearer;
-mod entitled;
-mod guesses;
 pub(crate) mod legacy;
-mod look_alikes;
-mod managed;
-mod named;
-mod passwords;
+mod maintenance;
+mod name_keys;
+mod rate_limits;
 mod sessions;
-mod standstill;
+mod stall;
 #[cfg(test)]
 mod tests;
-mod uses;
 mod v2;
 mod work;
 
@@ -56,16 +51,10 @@ use wire::codec::Codec;
 use wire::replication::command::{Command, Writer};
 use wire::replication::rpc::GossipEvent;
 
-pub use self::allowances::Policy;
-use self::allowances::RateLimits;
 pub use self::applied::{AppliedQueue, applied_queue};
 pub use self::backend::NodeNames;
 use self::backend::{Backend, Cluster, NodeAddress};
-pub use self::guesses::Counts as LoginFailureCounts;
-use self::guesses::LoginThrottle;
 use self::legacy::Legacy;
-pub use self::managed::AdminHandle;
-use self::passwords::Passwords;
 use self::sessions::{Session, Sessions};
 use self::v2::V2;
 use self::work::{Client, SessionTicket};
@@ -74,12 +63,18 @@ use crate::chat::effect::Audience;
 use crate::env::{Clock, Entropy};
 use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_TURN, PROCESS_STALL_CHECK_INTERVAL};
 use crate::raft::Consensus;
-use crate::raft::leader::Leadership;
-use crate::raft::propose::{Completion, ProposeError, Ticket};
-use crate::raft::read::Freshness;
-use crate::raft::whisper::Received;
+use crate::raft::election::leader::Leadership;
+use crate::raft::io::gossip::Received;
+use crate::raft::io::propose::{Completion, ProposeError, Ticket};
+use crate::raft::io::read::Freshness;
 use crate::storage::Queries;
-use crate::storage::usage::Quota;
+use crate::storage::tables::usage::Quota;
+pub use admin::AdminHandle;
+pub use auth::login_throttle::Counts as LoginFailureCounts;
+use auth::login_throttle::LoginThrottle;
+use auth::passwords::Passwords;
+pub use rate_limits::Policy;
+use rate_limits::RateLimits;
 
 /// Dependencies and settings of the service, for [`start`].
 #[derive(Debug)]
@@ -132,7 +127,7 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
     let leadership = parts.consensus.leadership.clone();
     let settings = parts.consensus.settings.clone();
     let backend = Backend {
-        look_alikes: look_alikes::LookAlikeLogins::default(),
+        look_alikes: auth::look_alikes::LookAlikeLogins::default(),
         clock: parts.clock,
         entropy: parts.entropy,
         cluster: RealCluster { consensus: parts.consensus, pin: parts.pin },
@@ -144,8 +139,8 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
         answers: parts.answers,
         origin: Origin::NODE,
     };
-    tokio::spawn(uses::expire_idle_devices(backend.clone(), settings.clone()));
-    tokio::spawn(ages::enforce_retention(backend.clone(), settings));
+    tokio::spawn(maintenance::device_expiry::expire_idle_devices(backend.clone(), settings.clone()));
+    tokio::spawn(maintenance::retention::enforce_retention(backend.clone(), settings));
     let legacy_calls = LegacyCalls(legacy::calls::Calls::new(backend.clone()));
     let verifier = Verifier(backend.clone());
     let managed = AdminHandle(backend.clone());
@@ -174,7 +169,7 @@ pub struct Started {
 #[derive(Debug)]
 pub struct LegacyCalls(pub(crate) legacy::calls::Calls<RealCluster>);
 
-/// Backend for [`bearer::verify`] on the gRPC thread.
+/// Backend for [`auth::bearer::verify`] on the gRPC thread.
 #[derive(Debug)]
 pub struct Verifier(pub(crate) Backend<RealCluster>);
 

@@ -13,11 +13,11 @@ use wire::session::server::Identity;
 
 use super::backend::{Backend, Cluster};
 use crate::bridge::{AnswerMemory, ConnId, ConnKey, Origin, Outgoing};
+use crate::fairness::fair_queue::{Bounds, FairQueue};
 use crate::fairness::network::Network;
 use crate::fairness::reservation::Busy;
-use crate::fairness::turns::{Bounds, FairQueue};
 use crate::limits::{ANSWERS_PER_CONNECTION_MAX, ANSWERS_WAITING_MAX};
-use crate::raft::propose::{ProposeError, Ticket};
+use crate::raft::io::propose::{ProposeError, Ticket};
 
 /// Client of a session, as one connection or gRPC call.
 #[derive(Debug, Clone)]
@@ -27,7 +27,7 @@ pub(super) struct Client {
     pub(super) origin: Origin,
     pub(super) codec: Codec,
     /// Proof for the password queue that the client is still connected, see
-    /// [`Passwords::while_connected`](super::passwords::Passwords::while_connected).
+    /// [`Passwords::while_connected`](super::auth::passwords::Passwords::while_connected).
     pub(super) connected: Option<Arc<()>>,
 }
 

@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use rusqlite::{Connection, OptionalExtension as _};
 use serde::{Deserialize, Serialize};
 
+use super::machine::state_snapshot;
+use super::machine::state_tx::Progress;
 use super::schema::{self, OpenError};
-use super::state_tx::Progress;
-use super::{roster, state_copy};
+use super::tables::roster;
 use crate::chat::state::KnownCa;
 
 /// Identifies a message across histories. After a restore or a rollback, its id may belong to a message of another time.
@@ -42,12 +43,12 @@ impl Inspector {
 
     /// Last applied entry, members and state hash.
     pub fn progress(&self) -> Result<Progress, OpenError> {
-        state_copy::read_progress(&self.path, &self.connection)
+        state_snapshot::read_progress(&self.path, &self.connection)
     }
 
     /// Checks every page, and returns the progress.
     pub fn check(&self) -> Result<Progress, OpenError> {
-        state_copy::check_open(&self.path, &self.connection)
+        state_snapshot::check_open(&self.path, &self.connection)
     }
 
     /// Number of messages that are not deleted.

@@ -2,7 +2,7 @@
 //!
 //! | file       | thread  | durability                                                                            |
 //! |------------|---------|---------------------------------------------------------------------------------------|
-//! | `log.db`   | `log`   | `synchronous=FULL`: a job that [`log::LogStore`] has answered is on disk              |
+//! | `log.db`   | `log`   | `synchronous=FULL`: a job that [`raft_log::log_store::LogStore`] has answered is on disk              |
 //! | `state.db` | `apply` | `synchronous=NORMAL`: changes and applied index together, on disk after a checkpoint   |
 //!
 //! After a power loss the state may lag behind the log, but it is never inconsistent. Its applied index is committed in
@@ -12,41 +12,22 @@
 //! file, because appends would then wait for the apply thread's lock.
 //!
 //! Disk errors and corruption are fatal. Every thread reports them to the same
-//! [`FaultLatch`](disk_trouble::FaultLatch), which adds advice for the operator, and the process exits.
+//! [`FaultLatch`](fault::FaultLatch), which adds advice for the operator, and the process exits.
 //!
 //! Readers have their own connections, and see the last committed transaction. The apply thread commits early when a
 //! reader is waiting.
 
-pub mod apply;
-mod checkpoints;
-mod device_rows;
-pub mod disk_trouble;
-pub mod entry;
-pub mod hashes;
+pub mod fault;
+pub mod free_space;
 pub mod inspect;
-pub mod latency;
-pub mod log;
-mod mark;
-mod name_keys;
-mod new_messages;
-mod pages;
-pub mod peer_promises;
-mod publishing;
+pub mod machine;
 pub mod query;
 mod query_pool;
-pub mod room;
-pub mod roster;
-mod rows;
+pub mod raft_log;
 mod schema;
 pub mod snapshot;
-pub mod state;
-mod state_copy;
-mod state_tx;
-mod sweep;
-mod transaction;
-pub mod usage;
-mod wal;
-mod writers;
+mod sqlite;
+pub mod tables;
 
 pub use query_pool::Queries;
 
@@ -54,7 +35,7 @@ use std::path::Path;
 
 use wire::replication::entry::LogId;
 
-use disk_trouble::Damage;
+use fault::Damage;
 
 /// Lowers the priority of the calling thread. With fewer cores than threads, work on one entry would otherwise delay
 /// the fsync and the replies of the next.

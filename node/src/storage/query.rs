@@ -19,9 +19,9 @@ use std::rc::Rc;
 use rusqlite::{Connection, params};
 use wire::replication::entry::LogId;
 
-use super::rows::{self, Prepared, sql, u64_at};
+use super::machine::state_tx::Progress;
 use super::schema::{self, OpenError};
-use super::state_tx::Progress;
+use super::tables::rows::{self, Prepared, sql, u64_at};
 use crate::chat::state::{Conversation, Lookup, User};
 
 pub use super::query_pool::Queries;
@@ -313,7 +313,7 @@ impl Lookup for StateReader {
     }
 
     fn users_colliding(&self, name: &str, keys: (&str, &str), since_ms: u64) -> Result<Vec<u64>, QueryError> {
-        Ok(super::name_keys::colliding(&self.connection, name, keys, since_ms)?)
+        Ok(super::tables::name_keys::colliding(&self.connection, name, keys, since_ms)?)
     }
 
     fn conversation(&self, id: u64) -> Result<Option<Rc<Conversation>>, QueryError> {

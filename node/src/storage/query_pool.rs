@@ -10,13 +10,13 @@ use std::thread;
 
 use tokio::sync::oneshot;
 
-use super::apply::ApplyThread;
-use super::disk_trouble::FaultLatch;
+use super::fault::FaultLatch;
 use super::lower_thread_priority;
+use super::machine::apply::ApplyThread;
 use super::query::{QueryError, StateReader};
 use super::schema::OpenError;
+use crate::fairness::fair_queue::{Bounds, FairQueue};
 use crate::fairness::network::Network;
-use crate::fairness::turns::{Bounds, FairQueue};
 use crate::limits::QUERY_NICE;
 
 /// Maximum number of queued queries. At some tens of microseconds each, they take a fraction of a second. Beyond that,
@@ -193,7 +193,7 @@ fn serve(reader: &StateReader, queue: &Queue) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::state::StateDb;
+    use crate::storage::machine::state::StateDb;
 
     #[test]
     fn queries_run_concurrently_and_stop_with_the_last_handle() {

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 
-use super::disk_trouble::{DAMAGED, is_invalid_value, is_schema_mismatch};
-use super::name_keys;
-use super::pages::Pages;
+use super::fault::{DAMAGED, is_invalid_value, is_schema_mismatch};
+use super::sqlite::pages::Pages;
+use super::tables::name_keys;
 use crate::limits::STATE_CHECK_BYTES_MAX;
 
 /// Identity of the file (`PRAGMA application_id`): "Smra".
@@ -246,7 +246,7 @@ pub(super) fn check_structure(path: &Path, connection: &Connection) -> Result<()
 /// (`docs/adr/0020-crash-safe-snapshot-install.md`).
 pub(super) fn vacuum_if_mostly_free(path: &Path, connection: &Connection) {
     let Some(pages) = Pages::within(connection).filter(|pages| pages.are_mostly_free()) else { return };
-    let written = vacuum(path, connection).and_then(|()| super::wal::reset(connection));
+    let written = vacuum(path, connection).and_then(|()| super::sqlite::wal::reset(connection));
     match written {
         Ok(()) => tracing::info!(bytes = pages.free_bytes(), "vacuumed state.db"),
         // The vacuum may run out of space or time, and nothing depends on it.
@@ -431,7 +431,7 @@ mod tests {
         )
         .unwrap();
         drop(old);
-        let new = crate::storage::state::StateDb::open(&path).unwrap();
+        let new = crate::storage::machine::state::StateDb::open(&path).unwrap();
         let reader = crate::storage::query::StateReader::open(&path).unwrap();
         let found = |name: &str| reader.account_found(name).unwrap().map(|account| account.id);
         // An exact name is always found. The key finds an account only if it is the only one.

@@ -20,16 +20,16 @@ use sha2::{Digest, Sha256};
 use wire::limits::SNAPSHOT_CHUNK_BYTES;
 use wire::replication::entry::{LogId, Membership};
 
-use super::disk_trouble::{self, FaultLatch};
-use super::entry::Position;
-use super::log::LogStore;
-use super::room::{self, DiskFull};
+use super::fault::{self, FaultLatch};
+use super::free_space::{self, DiskFull};
+use super::machine::state::{Checkpointer, OpenError, StateDb, copy_to};
+use super::machine::state_snapshot::{self, RemoveOnDrop};
+use super::machine::state_tx::Progress;
+use super::raft_log::entry::Position;
+use super::raft_log::log_store::LogStore;
 use super::schema;
-use super::state::{Checkpointer, OpenError, StateDb, copy_to};
-use super::state_copy::{self, RemoveOnDrop};
-use super::state_tx::Progress;
 
-pub use super::state::CopyError;
+pub use super::machine::state::CopyError;
 
 /// File name prefix of outgoing snapshots, by which start-up finds those left by a crash.
 const PREFIX: &str = "snapshot-";
@@ -165,8 +165,8 @@ impl StateFiles {
     /// created.
     pub fn receive(&self, announced: SnapshotMetadata) -> Result<Receiving, ReceiveError> {
         let arriving = ReceivePermit::begin(&self.arrivals)?;
-        let needed = room::to_receive(announced.bytes, &self.state);
-        room::check(&self.directory, needed)?;
+        let needed = free_space::to_receive(announced.bytes, &self.state);
+        free_space::check(&self.directory, needed)?;
         let path = RemoveOnDrop(self.directory.join(PART));
         let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&path.0);
         let file = file.map_err(|error| write_failed(&self.fault_latch, &self.directory, needed, error))?;
@@ -189,7 +189,7 @@ impl StateFiles {
 /// Converts an error of writing a snapshot. A full disk does not stop the node, which has not acknowledged the snapshot
 /// yet. Any other error raises a storage fault.
 fn write_failed(fault_latch: &FaultLatch, directory: &Path, needed: u64, error: io::Error) -> ReceiveError {
-    if disk_trouble::is_full(&error) {
+    if fault::is_full(&error) {
         return DiskFull::new(directory, needed).into();
     }
     fault_latch.raise(CANNOT_KEEP, &error);
@@ -329,7 +329,7 @@ impl Receiving {
             return Err(ReceiveError::Differs("its size or checksum differs"));
         }
         self.file.sync_all().map_err(|error| self.failed(error))?;
-        let progress = state_copy::check(&self.path.0).map_err(ReceiveError::Unusable)?;
+        let progress = state_snapshot::check(&self.path.0).map_err(ReceiveError::Unusable)?;
         if progress.applied != self.announced.applied {
             return Err(ReceiveError::Differs("its last applied entry differs"));
         }
@@ -373,14 +373,14 @@ pub fn finish_received(state: &mut StateDb, path: &Path, log: &LogStore) -> Resu
     }
     let removed = RemoveOnDrop(kept.clone());
     let bytes = fs::metadata(&kept).map_or(0, |file| file.len());
-    match state_copy::check(&kept) {
+    match state_snapshot::check(&kept) {
         Ok(copy) if copy.applied.map(|id| id.index) > state.applied().map(|id| id.index) => {
             let installed = state.install_checked(&kept);
             if let Err(error) = installed {
                 // The next start needs the file again.
                 std::mem::forget(removed);
-                return Err(match disk_trouble::is_full(&error) {
-                    true => CopyError::DiskFull(DiskFull::new(directory, room::to_install(bytes, path))),
+                return Err(match fault::is_full(&error) {
+                    true => CopyError::DiskFull(DiskFull::new(directory, free_space::to_install(bytes, path))),
                     false => error,
                 });
             }

@@ -22,7 +22,7 @@ use mio::net::TcpStream;
 use wire::codec::Codec;
 use wire::samira2::PREFACE;
 
-use super::end::CloseReason;
+use super::close_reason::CloseReason;
 use super::handshake_queue::{HandshakeQueue, Ticket};
 use super::listener::{Admission, ConnectionKind, Incoming};
 use super::outbox::Outbox;
@@ -35,7 +35,7 @@ use crate::limits::{
     BYE_TIMEOUT, FRAME_TIMEOUT, LINGER, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, READ_BYTES_PER_TURN,
     TLS_RECORD_BYTES_MAX,
 };
-use crate::seating::HeldSlots;
+use crate::slot_pool::HeldSlots;
 
 /// Resources of the poll loop that a connection uses during its turn.
 pub(super) struct Io<'a> {

@@ -14,13 +14,13 @@ use super::Members;
 use super::refusal::Refusal;
 use crate::bridge::{ConnId, Security};
 use crate::config::args::Plaintext;
+use crate::fairness::connection_slots::{Bounds, Full, SlotId};
 use crate::fairness::network::Network;
-use crate::fairness::seats::{Bounds, Full, SlotId};
 use crate::limits::{
     ACCEPT_QUEUE, CLIENT_DEAD_AFTER, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES,
     FILES_RESERVED, GRPC_CONNECTIONS_MAX, NETWORK_SHARE, REFUSED_WAITING_MAX, WATCHERS_MAX,
 };
-use crate::seating::{HeldSlots, Holder, SlotPool};
+use crate::slot_pool::{HeldSlots, Holder, SlotPool};
 
 /// The connection slots, and the decision which connection is admitted or evicted. The slots are shared with the gRPC
 /// thread; apart from them this type has no side effects.

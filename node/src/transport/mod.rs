@@ -18,8 +18,8 @@
 //!
 //! Every bound is in [`crate::limits`].
 
+mod close_reason;
 mod connection;
-mod end;
 mod handshake_queue;
 mod listener;
 mod outbox;

@@ -25,7 +25,7 @@ use wire::DecodeError;
 use wire::codec::Codec;
 use wire::frame::Splitter;
 
-use super::end::CloseReason;
+use super::close_reason::CloseReason;
 use crate::bridge::{ConnId, Event, Outgoing, Security, Turn};
 use crate::limits::{
     FRAMES_PER_TURN, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, OUTBOX_BYTES_PAUSE, PIPELINE_FRAMES_MAX, PIPELINE_FRAMES_RESUME,

@@ -27,8 +27,8 @@ use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token};
 use tokio::sync::mpsc;
 
+use super::close_reason::CloseReason;
 use super::connection::{Connection, Io, Pumped};
-use super::end::CloseReason;
 use super::handshake_queue::HandshakeQueue;
 use super::listener::{Admission, AfterError, Incoming, after_accept_error};
 use super::table::Table;

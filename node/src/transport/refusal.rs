@@ -6,7 +6,7 @@ use wire::legacy::text;
 use wire::v2::event::{Bye, Event};
 use wire::v2::{Code, FromNode};
 
-use super::end::CloseReason;
+use super::close_reason::CloseReason;
 
 /// Reason for which a connection is not served.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

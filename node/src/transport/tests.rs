@@ -1,9 +1,9 @@
 //! Tests with real sockets on loopback, and an echo in place of the service.
 
-mod crowd;
 mod frames;
 mod memory;
 mod push;
+mod scheduling;
 mod tls;
 
 use std::io::{self, ErrorKind, Read, Write};

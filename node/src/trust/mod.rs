@@ -8,21 +8,21 @@
 //! * [`fingerprint`]: hashes of public keys, which identify nodes and CAs.
 //! * [`certificate`]: names in certificates, and issuer checks.
 //! * [`ca`]: the cluster's certificate authority.
-//! * [`endorsement`]: cross-signatures between members.
+//! * [`cross_signature`]: cross-signatures between members.
 //! * [`join_code`]: one-time join codes.
 //! * [`chains`]: the certificates that a node presents.
 //! * [`verifier`]: verifies the peer of a handshake.
 //! * [`setup`]: rustls configuration for QUIC, TCP and gRPC.
-//! * [`stranger`]: a TLS client that does not verify the server.
+//! * [`unverified`]: a TLS client that does not verify the server.
 
 pub mod ca;
 pub mod certificate;
 pub mod chains;
-pub mod endorsement;
+pub mod cross_signature;
 pub mod fingerprint;
 pub mod join_code;
 pub mod setup;
-pub mod stranger;
+pub mod unverified;
 mod verifier;
 
 pub use verifier::WRONG_SERVER;

@@ -28,13 +28,13 @@ macro_rules! golden {
     };
 }
 
-mod calls;
-mod line;
-mod page;
+mod grpc;
 mod replication;
 mod replies;
 mod requests;
+mod serial;
 mod shape;
+mod spec;
 mod v2;
 
 fn encode(codec: Codec, message: &impl Serialize) -> Vec<u8> {

@@ -5,8 +5,8 @@ use std::process::Command;
 use anyhow::Result;
 
 use crate::plan::Plan;
+use crate::run_outcome::RunOutcome;
 use crate::runs;
-use crate::verdict::RunOutcome;
 
 /// Number of seeds tried for each smaller plan, because removing a fault shifts the timing of everything else.
 const SHRINK_SEEDS: u64 = 4;

@@ -6,14 +6,14 @@ use std::thread::{self, sleep};
 use std::time::Duration;
 
 use fastrand::Rng;
+use sim_os::{DiskHealth, Link, Machine, Process, WallClock};
 use wire::replication::command::CLUSTER_VERSION;
-use world::{DiskHealth, Link, Machine, Process, WallClock};
 
 use crate::plan::{Fault, Kind, Moment, Victim, pick};
+use crate::run_outcome::{count, lock};
 use crate::servers::{self, Server};
 use crate::time::{POLL_INTERVAL, ms};
 use crate::users::device::Device;
-use crate::verdict::{count, lock};
 use crate::watch;
 
 /// How long a fault waits for its trigger before it is skipped.
@@ -29,13 +29,13 @@ const CLOCK_ERRORS: [Duration; 3] = [ms(3000), Duration::from_hours(2), Duration
 pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
     sleep(ms(fault.at_ms));
     let Some(server) = catch(fault.victim, rng) else {
-        world::log(format_args!("MISSED {fault:?}"));
+        sim_os::log(format_args!("MISSED {fault:?}"));
         return count("faults whose moment never came", 1);
     };
     let (time, device, machine) = (ms(fault.lasts_ms), pick(rng, devices), server.machine);
     let is_of_device = matches!(fault.kind, Kind::DeviceMoves | Kind::DeviceVanishes | Kind::OldProfile);
     let name = format!("{:?} of {}", fault.kind, if is_of_device { device.name } else { &server.name });
-    world::log(format_args!("FAULT {name} for {time:?}"));
+    sim_os::log(format_args!("FAULT {name} for {time:?}"));
     count(&format!("fault {:?}", fault.kind), 1);
     let others: Vec<Machine> =
         servers::all().iter().map(|other| other.machine).filter(|other| *other != machine).collect();
@@ -98,7 +98,7 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
         }
         Kind::ClockAhead => clock(WallClock::Ahead(pick(rng, &CLOCK_ERRORS))),
         Kind::ClockBehind => clock(WallClock::Behind(pick(rng, &CLOCK_ERRORS))),
-        Kind::ClockStopped => clock(WallClock::StoppedAt(world::now())),
+        Kind::ClockStopped => clock(WallClock::StoppedAt(sim_os::now())),
         Kind::DeviceMoves => device.machine.sever_connections(),
         Kind::DeviceVanishes => device.power_cycle(rng.u32(1..SLICES_MAX), time),
         Kind::OldProfile => device.roll_back_profile(time),
@@ -112,7 +112,7 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
             server.restore(image);
         }
     }
-    world::log(format_args!("OVER {name}"));
+    sim_os::log(format_args!("OVER {name}"));
 }
 
 /// Chooses the victim, and returns while it is in the middle of some work.
@@ -147,7 +147,7 @@ enum Part {
 /// Holds `parts` for `time`. Returns the indexes of those that no other fault still holds.
 fn lasting(time: Duration, parts: Vec<Part>) -> impl Iterator<Item = usize> {
     static HELD_UNTIL: Mutex<BTreeMap<Part, Duration>> = Mutex::new(BTreeMap::new());
-    let end = world::now() + time;
+    let end = sim_os::now() + time;
     for &part in &parts {
         lock(&HELD_UNTIL).entry(part).and_modify(|until| *until = end.max(*until)).or_insert(end);
     }

@@ -4,8 +4,8 @@
 //! and the invariants, and ADR 34 gives the rationale. Reading order:
 //!
 //! * [`plan`]: derives a cluster, its tunables and its faults from a seed.
-//! * [`story`]: the stages of one run, which use [`servers`], [`users`], [`faults`] and [`persistent`].
-//! * [`watch`], [`checks`], [`verdict`]: the nodes' trace hooks, the invariants, and the result.
+//! * [`scenario`]: the stages of one run, which use [`servers`], [`users`], [`faults`] and [`persistent`].
+//! * [`watch`], [`checks`], [`run_outcome`]: the nodes' trace hooks, the invariants, and the result.
 //! * [`runs`], [`failure`]: parallel runs, failure reports and shrinking.
 
 #![forbid(unsafe_code)]
@@ -17,12 +17,12 @@ mod persistent;
 mod plan;
 mod recovery;
 mod rollback;
+mod run_outcome;
 mod runs;
+mod scenario;
 mod servers;
-mod story;
 mod time;
 mod users;
-mod verdict;
 mod watch;
 
 use std::collections::BTreeMap;
@@ -36,7 +36,7 @@ use clap::{Parser, value_parser};
 use serde::Serialize;
 
 use crate::plan::Plan;
-use crate::verdict::RunOutcome;
+use crate::run_outcome::RunOutcome;
 
 /// Default number of seeds when no seed is given.
 const FRESH_SEEDS: u64 = 100;
@@ -165,7 +165,7 @@ fn trace(plan: &Plan, filter: &str) -> Result<bool> {
     let outcome = runs::one(plan, Some(filter))?;
     let result = outcome.failure.as_deref().unwrap_or("all invariants held");
     // The output may go to a pager that has already exited.
-    let _ = node::terminal::answer(&format!(
+    let _ = node::os::terminal::answer(&format!(
         "{plan}\n{}\ntrace hash {:016x}: {result}",
         outcome.trace.join("\n"),
         outcome.trace_hash

@@ -11,15 +11,15 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use contract::legacy_client::Client;
+use sim_os::{DiskHealth, Link, Machine, Process};
 use wire::codec::Codec;
-use world::{DiskHealth, Link, Machine, Process};
 
 use crate::plan::{Crash, Persistent, Target};
+use crate::run_outcome::{count, fail, lock, require};
 use crate::servers::{self, Server};
 use crate::time::{POLL_INTERVAL, ms, retry_until};
 use crate::users::device::Device;
-use crate::users::people::{dial, is_workload_running};
-use crate::verdict::{count, fail, lock, require};
+use crate::users::workload::{dial, is_workload_running};
 use crate::watch;
 
 /// Account whose writes measure progress.
@@ -62,7 +62,7 @@ impl Persistent {
         start_probes(&all, has_space);
         expect_writes(&all, DETECTION_TIMEOUT);
 
-        world::log(format_args!("FAULT {self:?}"));
+        sim_os::log(format_args!("FAULT {self:?}"));
         count("runs with persistent faults", 1);
         let elections = watch::elections();
         let fsync = ms(self.fsync_ms);
@@ -99,7 +99,7 @@ impl Persistent {
         }
         let writable = without(&without(&all, &down), &low);
         let took = expect_writes(&writable, within);
-        world::log(format_args!("every server has acknowledged a write after {took:?}"));
+        sim_os::log(format_args!("every server has acknowledged a write after {took:?}"));
         expect_writes(&writable, within);
 
         all.iter().for_each(|server| server.set_disk(DiskHealth::HEALTHY));
@@ -111,7 +111,7 @@ impl Persistent {
 impl Crash {
     /// Returns the server that stays down.
     fn cause(self) -> Option<Arc<Server>> {
-        world::log(format_args!("FAULT {self:?}"));
+        sim_os::log(format_args!("FAULT {self:?}"));
         let leader = require(current_leader());
         match self {
             Crash::KillLeader => leader.process().into_iter().for_each(Process::kill),
@@ -171,7 +171,7 @@ fn probe(address: SocketAddr, sends_messages: bool) -> Result<()> {
             Some(chat) => client.send(chat, PROBE, "probe")?,
             None => client.set_limit(PROBE, "5")?,
         }
-        lock(&ACKNOWLEDGED).insert(address, world::now());
+        lock(&ACKNOWLEDGED).insert(address, sim_os::now());
         sleep(2 * POLL_INTERVAL);
     }
     Ok(())
@@ -179,7 +179,7 @@ fn probe(address: SocketAddr, sends_messages: bool) -> Result<()> {
 
 /// Waits until each server has acknowledged another write, and returns the time that took.
 fn expect_writes(servers: &[Arc<Server>], within: Duration) -> Duration {
-    let since = world::now();
+    let since = sim_os::now();
     retry_until(since + within, "a majority accepts writes while a fault lasts", || {
         servers.iter().try_for_each(|server| {
             let newest = lock(&ACKNOWLEDGED).get(&server.address()).copied();
@@ -187,12 +187,12 @@ fn expect_writes(servers: &[Arc<Server>], within: Duration) -> Duration {
             Ok(())
         })
     });
-    world::now() - since
+    sim_os::now() - since
 }
 
 /// Waits until the status of every server has a warning with `text` about the disk of `faulty`.
 fn expect_warning(servers: &[Arc<Server>], faulty: &Server, text: &str) {
-    retry_until(world::now() + DETECTION_TIMEOUT, "the status names a slow or full disk", || {
+    retry_until(sim_os::now() + DETECTION_TIMEOUT, "the status names a slow or full disk", || {
         servers.iter().try_for_each(|server| {
             let warnings = server.warnings()?;
             let names_it = |warning: &String| server.machine == faulty.machine || warning.contains(&faulty.name);
@@ -205,14 +205,14 @@ fn expect_warning(servers: &[Arc<Server>], faulty: &Server, text: &str) {
 
 /// Checks that the log of a server that is low on disk space stops growing, and that its clients fail over.
 fn expect_paused(low: &Server, others: &[Arc<Server>], devices: &[Arc<Device>]) {
-    retry_until(world::now() + DETECTION_TIMEOUT, "a server with a low disk takes no entries", || {
+    retry_until(sim_os::now() + DETECTION_TIMEOUT, "a server with a low disk takes no entries", || {
         let before = low.status()?.last_log;
         expect_writes(others, DETECTION_TIMEOUT);
         let after = low.status()?.last_log;
         ensure!(before == after, "the log of {} has grown from {before:?} to {after:?}", low.name);
         Ok(())
     });
-    retry_until(world::now() + DETECTION_TIMEOUT, "clients leave a server with a low disk", || {
+    retry_until(sim_os::now() + DETECTION_TIMEOUT, "clients leave a server with a low disk", || {
         devices.iter().try_for_each(|device| {
             ensure!(device.shown().link.node != low.name, "{} is still there", device.name);
             device.is_online()

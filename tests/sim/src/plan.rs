@@ -6,7 +6,7 @@
 use std::fmt;
 
 use fastrand::Rng;
-use node::scale::Tunables;
+use node::tunables::Tunables;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::{CLUSTER_VERSION, VERSION_RETRY_CHECK, VERSION_SESSION_DEVICES, VERSION_SKIP_NUMBERS};
 

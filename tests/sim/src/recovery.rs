@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
-use world::Link;
+use sim_os::Link;
 
 use crate::plan::Recovery;
+use crate::run_outcome::{count, fail, require};
 use crate::servers::{self, Server};
 use crate::time::{ms, retry_until};
-use crate::users::clerk;
 use crate::users::device::Device;
-use crate::verdict::{count, fail, require};
+use crate::users::test_client;
 use crate::watch;
 
 /// Time for each step: an election, or the detection of a fork.
@@ -47,8 +47,8 @@ fn beside_majority(servers: &[Arc<Server>], rng: &mut Rng) {
         }
     };
     let serves = || {
-        retry_until(world::now() + TIMEOUT, "a live majority outlasts a recovery", || {
-            majority.iter().try_for_each(|server| clerk::write_at(server.address()).context(server.name.clone()))
+        retry_until(sim_os::now() + TIMEOUT, "a live majority outlasts a recovery", || {
+            majority.iter().try_for_each(|server| test_client::write_at(server.address()).context(server.name.clone()))
         });
     };
     victim.hold_down();
@@ -61,7 +61,7 @@ fn beside_majority(servers: &[Arc<Server>], rng: &mut Rng) {
     victim.release();
     sleep(ms(rng.u64(..1000)));
     set_links(Link::HEALTHY);
-    retry_until(world::now() + TIMEOUT, "both sides report a fork", || all_report_a_fork(servers));
+    retry_until(sim_os::now() + TIMEOUT, "both sides report a fork", || all_report_a_fork(servers));
     // The rest may lose its majority meanwhile. A server that stops fails the run in `Server::supervise`.
     majority[0].hold_down();
     sleep(ms(rng.u64(..8000)));
@@ -80,7 +80,7 @@ fn on_two_survivors(servers: &[Arc<Server>], rng: &mut Rng) {
         server.release();
         sleep(ms(rng.u64(..3000)));
     }
-    retry_until(world::now() + TIMEOUT, "both sides report a fork", || all_report_a_fork(survivors));
+    retry_until(sim_os::now() + TIMEOUT, "both sides report a fork", || all_report_a_fork(survivors));
 }
 
 fn all_report_a_fork(servers: &[Arc<Server>]) -> Result<()> {

@@ -12,11 +12,11 @@ use client_fltk::model::Model;
 use fastrand::Rng;
 
 use crate::plan::pick;
+use crate::run_outcome::count;
 use crate::time::{STAGE_TIMEOUT, ms, retry_until};
 use crate::users::bot;
 use crate::users::device::Device;
-use crate::users::people::{PEOPLE, messages};
-use crate::verdict::count;
+use crate::users::workload::{PEOPLE, messages};
 use crate::{servers, watch};
 
 /// Takes the snapshot, writes a history, rolls back, and writes a second one. Some clients are offline for all of the
@@ -28,14 +28,14 @@ pub(crate) fn cause(devices: &[Arc<Device>], rng: &mut Rng) -> Vec<BTreeSet<Stri
         // The snapshot has entries in every stage from appended to applied.
         scope.spawn(move || write(writer.u8(..3), &mut writer));
         sleep(ms(rng.u64(..60)));
-        world::log("SNAPSHOT of all servers");
+        sim_os::log("SNAPSHOT of all servers");
         let disks: Vec<_> = servers::all().into_iter().map(|server| (server.machine.snapshot(), server)).collect();
         (disks, watch::consensus())
     });
     if rng.bool() {
         // The lost history then has the term that the first election after the rollback reaches again.
         let leader = servers::all().into_iter().find(|server| Some(server.machine) == watch::leader());
-        leader.and_then(|server| server.process()).into_iter().for_each(world::Process::kill);
+        leader.and_then(|server| server.process()).into_iter().for_each(sim_os::Process::kill);
     }
     let lost = rng.u8(1..4);
     write(lost, rng);
@@ -44,7 +44,7 @@ pub(crate) fn cause(devices: &[Arc<Device>], rng: &mut Rng) -> Vec<BTreeSet<Stri
 
     let asleep: Vec<_> = devices.iter().filter(|_| rng.bool()).collect();
     asleep.iter().for_each(|device| device.machine.cut_power());
-    world::log("FAULT Rollback of all servers");
+    sim_os::log("FAULT Rollback of all servers");
     count("fault Rollback", 1);
     for (disk, server) in disks {
         server.keep_down(ms(rng.u64(..1000)));
@@ -70,7 +70,7 @@ pub(crate) fn is_readable(device: &Device, shown: &BTreeSet<String>) -> Result<(
 
 /// Sends `count` messages to each account whose clients are checked.
 fn write(count: u8, rng: &mut Rng) {
-    retry_until(world::now() + STAGE_TIMEOUT, "the cluster takes writes around a rollback", || {
+    retry_until(sim_os::now() + STAGE_TIMEOUT, "the cluster takes writes around a rollback", || {
         let mut client = bot::log_in(pick(rng, &servers::all()).address(), pick(rng, &bot::SENDERS))?;
         let mut receivers = (0..count).flat_map(|_| [PEOPLE[0], PEOPLE[1], bot::ACCOUNT]);
         receivers.try_for_each(|receiver| bot::send(&mut client, receiver))

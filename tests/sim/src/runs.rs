@@ -12,8 +12,8 @@ use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 use serde::{Deserialize, Serialize};
 
 use crate::plan::{Plan, SEEDS_PER_CLUSTER};
-use crate::story;
-use crate::verdict::{RunOutcome, lock};
+use crate::run_outcome::{RunOutcome, lock};
+use crate::scenario;
 
 /// Default log filter for traces.
 pub(crate) const FILTER: &str = "node=info";
@@ -62,7 +62,7 @@ fn of_one_cluster(plans: &[Plan], trace: Option<&str>) -> Result<Vec<RunOutcome>
 pub(crate) fn run_worker(order: &str) -> Result<()> {
     let Job { plans, trace } = serde_json::from_str(order)?;
     setrlimit(Resource::Cpu, Rlimit { current: Some(PROCESSOR_S_MAX), maximum: Some(PROCESSOR_S_MAX) })?;
-    let mut outcome = story::run(plans[0].cluster, plans, trace.as_deref().unwrap_or(FILTER).parse()?);
+    let mut outcome = scenario::run(plans[0].cluster, plans, trace.as_deref().unwrap_or(FILTER).parse()?);
     if trace.is_none() {
         outcome.trace.drain(..outcome.trace.len().saturating_sub(TAIL_LINES));
     }

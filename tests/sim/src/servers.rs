@@ -11,21 +11,21 @@ use std::thread::{self, sleep};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use node::cluster::begin::BootstrapError;
+use node::backup::recover::recover;
+use node::cluster::bootstrap::BootstrapError;
 use node::cluster::identity::IdentityError;
 use node::config::args::RunArgs;
 use node::config::resolved::Config;
 use node::operator::confirm;
-use node::rescue::recover::recover;
+use node::os::signals::Signals;
 use node::run::{RunError, run_until};
-use node::signals::Signals;
 use rig::admin::{self, Status};
+use sim_os::{DiskHealth, DiskImage, Machine, Process};
 use wire::replication::command::CLUSTER_VERSION;
 use wire::replication::join::JoinRefusal;
-use world::{DiskHealth, DiskImage, Machine, Process};
 
+use crate::run_outcome::{count, fail, lock};
 use crate::time::{POLL_INTERVAL, ms};
-use crate::verdict::{count, fail, lock};
 use crate::watch;
 
 const PORT: u16 = 5555;
@@ -115,7 +115,7 @@ impl Server {
     /// Prevents a restart within `time` if the node exits.
     pub(crate) fn keep_down(&self, time: Duration) {
         let mut state = self.state();
-        state.down_until = state.down_until.max(world::now() + time);
+        state.down_until = state.down_until.max(sim_os::now() + time);
     }
 
     /// Kills the node, and does not start it before [`Server::release`].
@@ -227,7 +227,7 @@ impl Server {
             while self.state().is_held_down {
                 sleep(POLL_INTERVAL);
             }
-            let down_for = self.state().down_until.saturating_sub(world::now());
+            let down_for = self.state().down_until.saturating_sub(sim_os::now());
             if !down_for.is_zero() || self.state().needs_code {
                 sleep(down_for);
                 continue;
@@ -291,9 +291,9 @@ impl Server {
         };
         let (signal, signals) = Signals::manual();
         let process = self.machine.start(move || {
-            world::log("node starts");
+            sim_os::log("node starts");
             if let Err(error) = serve(arguments, signals) {
-                world::log(format_args!("node ends: {error}"));
+                sim_os::log(format_args!("node ends: {error}"));
                 server.state().error = Some(error);
             }
         });

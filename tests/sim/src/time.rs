@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use crate::verdict::fail;
+use crate::run_outcome::fail;
 
 /// Interval between two checks of a condition.
 pub(crate) const POLL_INTERVAL: Duration = ms(100);
@@ -20,10 +20,10 @@ pub(crate) const fn ms(milliseconds: u64) -> Duration {
 /// Retries `attempt` until it succeeds. Fails the run with `invariant` if that takes beyond `deadline`.
 pub(crate) fn retry_until<T>(deadline: Duration, invariant: &str, mut attempt: impl FnMut() -> Result<T>) -> T {
     loop {
-        match (attempt(), world::now() > deadline) {
+        match (attempt(), sim_os::now() > deadline) {
             (Ok(done), false) => return done,
             (Err(_), false) => sleep(POLL_INTERVAL),
-            (Ok(_), true) => fail(format_args!("{invariant}: it came {:.1?} late", world::now() - deadline)),
+            (Ok(_), true) => fail(format_args!("{invariant}: it came {:.1?} late", sim_os::now() - deadline)),
             (Err(error), true) => fail(format_args!("{invariant}: {error:#}")),
         }
     }

@@ -6,14 +6,14 @@ use std::sync::mpsc::{Sender, channel};
 use std::sync::{LazyLock, Mutex};
 use std::time::Duration;
 
-use node::witness::Step;
+use node::trace_hooks::Step;
+use sim_os::Machine;
 use wire::replication::decode;
 use wire::replication::entry::{Entry, Payload};
-use world::Machine;
 
 use crate::checks::consensus::Consensus;
 use crate::plan::Moment;
-use crate::verdict::{count, fail, lock, require};
+use crate::run_outcome::{count, fail, lock, require};
 
 #[derive(Default)]
 struct Watch {

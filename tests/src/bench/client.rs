@@ -18,9 +18,9 @@ use serde_json::Value;
 
 use super::usage::{process_ticks, resident_bytes, round};
 use crate::cluster::{Cluster, built};
-use crate::desktop::{Area, Picture, Screen, Starting, Window, command};
 use crate::device::{Device, link};
-use crate::long::{self, SCREEN, TIMELINE, open_first, shifted, wait_screen_idle, words};
+use crate::gui::desktop::{Area, Picture, Screen, Starting, Window, command};
+use crate::gui::long_conversation::{self, SCREEN, TIMELINE, open_first, shifted, wait_screen_idle, words};
 use crate::{WAIT_TIMEOUT, now};
 
 /// Conversations in the profile of the measured starts, and messages in each.
@@ -101,7 +101,7 @@ pub fn run(idle: Duration) -> Result<Measured> {
     window.quit();
 
     let long = directory.path().join("long");
-    long::make(&cluster, &long, "peer0")?;
+    long_conversation::make(&cluster, &long, "peer0")?;
     let newest = settled(&screen, &long, TIMELINE, open_first)?;
     let mut opens_ms = Vec::new();
     for _ in 0..OPENINGS {
@@ -115,7 +115,7 @@ pub fn run(idle: Duration) -> Result<Measured> {
     }
     let report = directory.path().join("frames.json");
     let window = Window::open(&screen, &long, &["--frames", report.to_str().context("a path in UTF-8")?]);
-    long::scroll_through(&window, &screen, PAGES)?;
+    long_conversation::scroll_through(&window, &screen, PAGES)?;
     let long_rss_mb = megabytes(resident_bytes(window.pid()));
     window.quit();
     let frames: Value = serde_json::from_slice(&fs::read(&report).context("no report of frames")?)?;

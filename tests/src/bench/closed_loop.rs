@@ -12,8 +12,8 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde::Serialize;
 
 use super::Protocol;
+use super::chat_producer::{self, ChatProducer};
 use super::producer::Producer;
-use super::speaker::{self, ChatProducer};
 use super::usage::{Meter, Usage, round};
 use crate::cluster::Node;
 use crate::now;
@@ -64,7 +64,7 @@ pub struct LoadRow {
 /// # Errors
 /// When a message is refused or a connection fails, because such a figure could not be compared with others.
 pub fn run(protocol: Protocol, target: SocketAddr, nodes: &[Node], plan: Plan) -> Result<LoadRow> {
-    speaker::accounts(target, protocol, plan.connections)?;
+    chat_producer::accounts(target, protocol, plan.connections)?;
     let speakers =
         (0..plan.connections).map(|index| ChatProducer::open(target, protocol, index)).collect::<Result<_>>()?;
     drive(speakers, || meter(nodes), plan)

@@ -5,9 +5,9 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use serde::Serialize;
 
+use super::baselines::{etcd, rabbitmq};
 use super::closed_loop::{self, LoadRow, Plan};
 use super::plot::{self, Bar, Panel};
-use super::rivals::{etcd, rabbitmq};
 use super::{Protocol, TEXT_BYTES};
 use crate::cluster::Cluster;
 

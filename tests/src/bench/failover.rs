@@ -20,7 +20,7 @@ use anyhow::{Result, anyhow};
 
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender};
 use crate::cluster::Cluster;
-use crate::disk::BadDisk;
+use crate::faults::disk::BadDisk;
 use crate::legacy_client::{Call, Client};
 use crate::{now, wait_until};
 

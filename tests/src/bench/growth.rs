@@ -13,7 +13,7 @@ use wire::v2::{Reply, Request};
 
 use super::closed_loop::{self, Plan};
 use super::usage::{resident_bytes, round};
-use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender, speaker};
+use super::{CONVERSATIONS, Protocol, TEXT_BYTES, chat_producer, receiver, sender};
 use crate::cluster::{Cluster, Node};
 use crate::v2_client::Client;
 use crate::{now, wait_until};
@@ -103,7 +103,7 @@ pub fn run(cluster: &Cluster, messages: u64, progress: impl Fn(u64)) -> Result<G
 
 /// Returns the number of messages, which is a little above the wanted one.
 fn fill(leader: &Node, wanted: u64, progress: impl Fn(u64)) -> Result<u64> {
-    speaker::accounts(leader.address(), Protocol::Samira1, 1)?;
+    chat_producer::accounts(leader.address(), Protocol::Samira1, 1)?;
     log_in(leader, &receiver(0))?.open(&sender(0))?;
     loop {
         // All conversations grow in step.

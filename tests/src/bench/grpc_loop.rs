@@ -12,7 +12,7 @@ use tonic::transport::{Channel, Endpoint};
 
 use super::closed_loop::{LoadRow, Plan, Recorder, meter};
 use super::usage::{Meter, Usage};
-use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender, speaker};
+use super::{CONVERSATIONS, Protocol, TEXT_BYTES, chat_producer, receiver, sender};
 use crate::cluster::Node;
 use crate::legacy_client::password;
 use crate::{WAIT_TIMEOUT, now};
@@ -22,7 +22,7 @@ use crate::{WAIT_TIMEOUT, now};
 /// # Errors
 /// When a call is refused or a connection fails, because such a figure could not be compared with others.
 pub fn run(target: SocketAddr, nodes: &[Node], plan: Plan) -> Result<LoadRow> {
-    speaker::accounts(target, Protocol::Grpc, plan.connections)?;
+    chat_producer::accounts(target, Protocol::Grpc, plan.connections)?;
     block_on(async {
         let mut producers = Vec::new();
         for index in 0..plan.connections {

@@ -1,4 +1,4 @@
-//! Measures throughput and latency over slow, narrow and lossy links between nodes ([`crate::switch`]).
+//! Measures throughput and latency over slow, narrow and lossy links between nodes ([`crate::faults::shaping`]).
 
 use std::time::{Duration, Instant};
 
@@ -10,9 +10,9 @@ use wire::v2::{Reply, Request};
 
 use super::TEXT_BYTES;
 use crate::cluster::Cluster;
+use crate::faults::proxy;
+use crate::faults::shaping::Shape;
 use crate::now;
-use crate::proxy;
-use crate::switch::Shape;
 use crate::v2_client::Client;
 
 /// Length of the longest message that is allowed.

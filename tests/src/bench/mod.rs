@@ -17,6 +17,8 @@
 //! client is one thread. A message's latency includes its wait behind the client's own earlier messages.
 
 pub mod backup;
+mod baselines;
+mod chat_producer;
 pub mod client;
 pub mod closed_loop;
 pub mod codec;
@@ -29,9 +31,7 @@ pub mod latency;
 pub mod links;
 mod plot;
 mod producer;
-mod rivals;
 pub mod rolling;
-mod speaker;
 pub mod usage;
 
 use wire::codec::Codec;

@@ -1,7 +1,7 @@
 //! Firmware tests in QEMU. All functions panic when a step fails or times out.
 //!
 //! * [`emulated`]: an emulated board, and the nodes that serve it.
-//! * [`story`]: a scenario that takes the sensor through a failover, resets and a burst of messages.
+//! * [`scenario`]: a scenario that takes the sensor through a failover, resets and a burst of messages.
 
 pub mod emulated;
-pub mod story;
+pub mod scenario;

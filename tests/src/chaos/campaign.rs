@@ -16,9 +16,9 @@ use super::watch::Watch;
 use super::workload::Workload;
 use super::{Hogs, Violations, pass};
 use crate::cluster::{Cluster, Node, built};
-use crate::netns::{Lan, can_make_machines};
+use crate::faults::netns::{Lan, can_make_machines};
+use crate::faults::proxy::{self, Network};
 use crate::oracle::WriteOutcome;
-use crate::proxy::{self, Network};
 use crate::{now, wait_until};
 
 /// Campaigns at least this long include faults of half a minute and more.

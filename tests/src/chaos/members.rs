@@ -10,7 +10,8 @@ use super::pass;
 use super::rng::Rng;
 use super::schedule::FaultStep;
 use crate::cluster::{Join, Node, Ready};
-use crate::{now, proxy, wait_for, wait_until};
+use crate::faults::proxy;
+use crate::{now, wait_for, wait_until};
 
 /// Number of times that a blank node is killed while it joins.
 const JOINING_KILLS: usize = 3;

@@ -13,13 +13,13 @@
 mod absence;
 pub mod accounts;
 pub mod campaign;
-mod copies;
 mod devices;
 pub mod endurance;
 mod members;
 pub mod pace;
 pub mod report;
 pub mod rng;
+mod rollback;
 pub mod schedule;
 pub mod watch;
 pub mod workload;

@@ -5,8 +5,8 @@
 //! the script for each call would take hours, and would miss calls, because threads order them differently in each run.
 
 mod journal;
-mod platter;
 mod script;
+mod simulated_disk;
 mod trial;
 
 use std::collections::{BTreeMap, HashSet};
@@ -15,9 +15,9 @@ use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 
 use self::journal::DiskCall;
-use self::platter::{Loss, SimulatedDisk};
 pub use self::script::{Recording, record};
 use crate::chaos::rng::Rng;
+use simulated_disk::{Loss, SimulatedDisk};
 
 /// Columns of the report.
 const KINDS: [&str; 5] = ["write", "fsync", "truncate", "rename", "remove"];

@@ -11,9 +11,9 @@ use wire::codec::Codec;
 use wire::legacy::Request;
 
 use super::journal::{self, DiskCall};
-use super::platter::{Image, Loss, SimulatedDisk, read_image};
+use super::simulated_disk::{Image, Loss, SimulatedDisk, read_image};
 use crate::cluster::{Cluster, Node, copy_files};
-use crate::disk::BadDisk;
+use crate::faults::disk::BadDisk;
 use crate::legacy_client::Client;
 use crate::oracle::{log_ends, messages, stored_texts};
 use crate::wait_for;

@@ -7,8 +7,8 @@ use anyhow::{Context, Result, bail, ensure};
 use rig::wait::wait_for;
 use tempfile::TempDir;
 
-use super::platter::Image;
 use super::script::Acked;
+use super::simulated_disk::Image;
 use crate::WAIT_TIMEOUT;
 use crate::cluster::{Cluster, Node, bare_command, run_to_end};
 use crate::oracle::messages;

@@ -8,9 +8,10 @@ use client_fltk::command::Command;
 use client_fltk::model::{Model, Target, WriteState};
 use sha2::{Digest, Sha256};
 use tests::cluster::Cluster;
-use tests::desktop::{Window, held, on_a_screen};
 use tests::device::{Device, link};
-use tests::{grpc, long, oracle, wait_until};
+use tests::gui::desktop::{Window, held, on_a_screen};
+use tests::gui::long_conversation;
+use tests::{grpc, oracle, wait_until};
 
 /// Screen size that fits two windows side by side.
 const TWO: (u32, u32) = (2240, 800);
@@ -325,24 +326,24 @@ fn assert_copied(window: &Window<'_>, text: &str) {
 
 #[test]
 fn scrolls_through_a_million_messages() {
-    on_a_screen("scrolls_through_a_million_messages", long::SCREEN, |screen| {
+    on_a_screen("scrolls_through_a_million_messages", long_conversation::SCREEN, |screen| {
         let profiles = tempfile::tempdir().unwrap();
         let cluster = Cluster::start(1);
         Device::start(&profiles.path().join("bob"), link(&cluster.nodes[0])).sign_up("bob");
         let profile = profiles.path().join("historian");
-        long::make(&cluster, &profile, "bob").unwrap();
+        long_conversation::make(&cluster, &profile, "bob").unwrap();
         let window = Window::open(screen, &profile, &[]);
-        long::scroll_through(&window, screen, 40).unwrap();
+        long_conversation::scroll_through(&window, screen, 40).unwrap();
         // The view is now at the newest message, which is the lowest one visible.
         window.press("Up");
-        assert_copied(&window, &long::words(long::MESSAGES));
+        assert_copied(&window, &long_conversation::words(long_conversation::MESSAGES));
         // These keys leave the empty field, go to the beginning, and move up from the lowest visible message to the
         // first one.
         window.press("Up");
         window.press("Home");
-        long::wait_screen_idle(screen).unwrap();
+        long_conversation::wait_screen_idle(screen).unwrap();
         window.press_often("Up", 40);
-        assert_copied(&window, &long::words(1));
+        assert_copied(&window, &long_conversation::words(1));
         window.quit();
     });
 }

@@ -11,7 +11,7 @@ use tests::wait_until;
 
 #[test]
 fn sensor_readings_arrive_once_through_failover_resets_and_load() {
-    tests::board::story::play();
+    tests::board::scenario::play();
 }
 
 /// Waits until alice has `count` messages with this text, her own included.

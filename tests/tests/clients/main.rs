@@ -1,5 +1,6 @@
 //! Every client and protocol against real nodes.
 
+mod accessibility;
 mod chat_binary;
 mod client_devices;
 mod client_failover;
@@ -9,13 +10,12 @@ mod firmware;
 mod grpc;
 mod grpc_python;
 mod grpc_writes;
+mod legacy;
 mod legacy_long_use;
 mod names;
 mod python_client;
 mod serial;
 mod small_frames;
-mod spoken;
-mod talk;
 mod texts;
 mod v2;
 mod window;

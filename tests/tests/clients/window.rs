@@ -8,8 +8,8 @@ use client_fltk::model::{Delta, Message, MessageSource, Target};
 use client_fltk::store::Store;
 use tempfile::TempDir;
 use tests::cluster::Cluster;
-use tests::desktop::{Screen, Window, held, on_a_screen};
 use tests::device::Device;
+use tests::gui::desktop::{Screen, Window, held, on_a_screen};
 use tests::wait_until;
 
 /// Screen size that fits one window.

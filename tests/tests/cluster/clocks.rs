@@ -1,8 +1,8 @@
 //! Wrong wall clocks: a board without a battery starts in 1970, and a clock jumps while the node runs.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
-use tests::clock::{WrongClock, true_time};
 use tests::cluster::{Cluster, Node};
+use tests::faults::clock::{WrongClock, true_time};
 use tests::legacy_client::Client;
 use tests::wait_until;
 use wire::codec::Codec;

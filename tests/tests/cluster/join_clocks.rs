@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use serde_json::json;
-use tests::clock::WrongClock;
 use tests::cluster::{Cluster, Join, Node, bare_command, run_to_end};
+use tests::faults::clock::WrongClock;
 use tests::wait_until;
 
 const HOUR: i64 = 60 * 60;

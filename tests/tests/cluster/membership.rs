@@ -1,9 +1,9 @@
 //! Servers that join a cluster, or are refused.
 
 use tests::cluster::{Cluster, Join};
+use tests::faults::proxy::free_address;
 use tests::legacy_client::Client;
 use tests::load::Load;
-use tests::proxy::free_address;
 use tests::wait_until;
 use wire::codec::Codec;
 

@@ -4,8 +4,8 @@
 use std::time::{Duration, Instant};
 
 use tests::cluster::Cluster;
-use tests::proxy::{self, Network};
-use tests::switch::Shape;
+use tests::faults::proxy::{self, Network};
+use tests::faults::shaping::Shape;
 use tests::v2_client::Client;
 use tests::{now, wait_until};
 use wire::codec::Codec;

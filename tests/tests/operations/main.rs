@@ -2,11 +2,11 @@
 
 mod accounts;
 mod bad_start;
+mod banner;
 mod commands;
-mod greeting;
 mod manual;
 mod monitoring;
 mod packages;
 mod reload;
-mod stopping;
+mod shutdown;
 mod xtask_cluster;

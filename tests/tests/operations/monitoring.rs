@@ -9,7 +9,7 @@ use std::path::Path;
 
 use serde_json::Value;
 use tests::cluster::{Cluster, Node, bare_command, run_to_end};
-use tests::disk::cluster_on_bad_disks;
+use tests::faults::disk::cluster_on_bad_disks;
 use tests::legacy_client::Client;
 use tests::{wait_for, wait_until};
 use wire::codec::Codec;

@@ -4,8 +4,8 @@
 use std::fs;
 
 use serde_json::{Value, json};
-use tests::clock::WrongClock;
 use tests::cluster::{Cluster, Node, program, run_to_end};
+use tests::faults::clock::WrongClock;
 use tests::legacy_client::Client;
 use tests::wait_until;
 use wire::codec::Codec;

@@ -1,13 +1,13 @@
 //! Authentication, TLS, malformed input and denial of service against real nodes.
 
-mod authority;
 mod bad_input;
-mod crowd;
-mod guesses;
+mod ca_rotation;
+mod connection_limit;
+mod dos;
+mod idle_connections;
 mod join_codes;
-mod seats;
+mod login_throttling;
 mod secrets;
 mod sessions;
-mod siege;
-mod terminals;
+mod terminal_escapes;
 mod tls;

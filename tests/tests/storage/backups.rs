@@ -10,9 +10,9 @@ use std::process::{Command, Output, Stdio};
 use std::thread;
 
 use serde_json::Value;
-use tests::clock::WrongClock;
 use tests::cluster::{Cluster, Node, bare_command, copy_files, run_to_end};
-use tests::disk::on_small_disks;
+use tests::faults::clock::WrongClock;
+use tests::faults::disk::on_small_disks;
 use tests::legacy_client::Client;
 use tests::{wait_for, wait_until};
 use wire::codec::Codec;

@@ -4,8 +4,8 @@
 
 use std::fs;
 
-use tests::clock::{WrongClock, true_time};
 use tests::cluster::{Cluster, Node};
+use tests::faults::clock::{WrongClock, true_time};
 use tests::v2_client::Client;
 use tests::wait_until;
 use wire::codec::Codec;

@@ -7,13 +7,14 @@ use std::time::Instant;
 
 use client_fltk::command::Command;
 use serde_json::json;
-use tests::clock::WrongClock;
 use tests::cluster::{Cluster, Node, bare_command, run_to_end};
 use tests::device::{Device, link};
-use tests::disk::cluster_on_bad_disks;
+use tests::faults::clock::WrongClock;
+use tests::faults::disk::cluster_on_bad_disks;
+use tests::faults::proxy;
 use tests::legacy_client::Client;
 use tests::load::Load;
-use tests::{now, proxy, wait_until};
+use tests::{now, wait_until};
 use wire::codec::Codec;
 
 const MANUAL: &str = include_str!("../../../docs/operations/troubleshooting.md");

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 
 use tests::cluster::{Cluster, Node};
-use tests::disk::cluster_on_bad_disks;
+use tests::faults::disk::cluster_on_bad_disks;
 use tests::load::Load;
 use tests::oracle::checkpoint;
 use tests::wait_until;

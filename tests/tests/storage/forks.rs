@@ -8,9 +8,10 @@ use std::path::Path;
 use std::process::Output;
 
 use tests::cluster::{Cluster, Node, bare_command, copy_files, run_to_end};
+use tests::faults::proxy;
 use tests::legacy_client::Client;
 use tests::oracle::stored_texts;
-use tests::{proxy, terminal, wait_until};
+use tests::{terminal, wait_until};
 use wire::codec::Codec;
 
 fn run(words: &[&str], directory: &Path) -> Output {

@@ -7,7 +7,7 @@ use std::thread::ScopedJoinHandle;
 
 use anyhow::bail;
 use tests::cluster::{Cluster, Node};
-use tests::disk::{SmallDisk, on_small_disks};
+use tests::faults::disk::{SmallDisk, on_small_disks};
 use tests::legacy_client::{Call, CallError, Client};
 use tests::v2_client;
 use tests::wait_until;

@@ -3,12 +3,12 @@
 mod backups;
 mod compaction;
 mod crashes;
+mod disaster_recovery;
 mod disasters;
 mod disk_faults;
-mod flushes;
 mod forks;
+mod fsync;
 mod full_disks;
-mod healing;
-mod rescue;
-mod restored_copies;
+mod rejoin;
+mod rollback_guard;
 mod snapshot_kill;

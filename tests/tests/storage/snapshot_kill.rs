@@ -6,7 +6,7 @@
 use std::fs;
 
 use tests::cluster::{Cluster, Node};
-use tests::disk::BadDisk;
+use tests::faults::disk::BadDisk;
 use tests::history::{ENTRIES_PURGED, fill, lengthen_log, writer_client};
 use tests::legacy_client::Client;
 use tests::load::Load;

@@ -6,10 +6,10 @@ use super::endpoint::Endpoint;
 use super::event::{Event, Loss, Refusal};
 use super::key::Key;
 use super::machine::{Buffers, Device};
-use crate::line::{Caller, LinkKey, Packet};
+use crate::serial::{Caller, LinkKey, Packet};
 use crate::time::Millis;
 
-/// A [`Device`] whose bytes travel in the packets of [`crate::line`], over a UART or plain TCP.
+/// A [`Device`] whose bytes travel in the packets of [`crate::serial`], over a UART or plain TCP.
 pub struct Sealed<'b> {
     /// Incremented for each handshake. With the stored start count it forms a counter that never repeats. It starts at
     /// a random value, because a rolled-back record repeats the start count.

@@ -8,7 +8,7 @@ use std::task::{Context, Poll, Waker};
 use flash::Flash;
 use node::{KEY, Node};
 use wire::device::{Buffers, Device, Endpoint, Event, Journal, Key, Loss, Refusal, Sealed, To, asynch, blocking};
-use wire::line::Listener;
+use wire::serial::Listener;
 use wire::time::Millis;
 use wire::v2::Code;
 

@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 use std::convert::Infallible;
 
 use wire::device::Key;
-use wire::line::{LinkEvent, LinkKey, Listener, Packet};
 use wire::samira2::{PREFACE, split_frame, table};
+use wire::serial::{LinkEvent, LinkKey, Listener, Packet};
 use wire::time::Millis;
 use wire::v2::item::{Message, Token};
 use wire::v2::{Code, Event, FromClient, FromNode, Reply, Request, reply, request};
@@ -26,7 +26,7 @@ pub(crate) struct Node {
     pub(crate) messages: Vec<(String, u64)>,
     pub(crate) last_seq: u64,
     pub(crate) resumes: u64,
-    pub(crate) calls: Vec<wire::line::Call>,
+    pub(crate) calls: Vec<wire::serial::Call>,
     /// All bytes that the device has written.
     pub(crate) tapped: Vec<u8>,
     pub(crate) to_device: VecDeque<u8>,

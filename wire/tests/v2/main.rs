@@ -2,12 +2,12 @@
 
 #[path = "../common/mod.rs"]
 mod common;
-mod invent;
+mod generate;
 
 use std::collections::BTreeSet;
 
 use common::{Split, Value, encode, split};
-use invent::Generator;
+use generate::Generator;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use wire::codec::Codec;

@@ -10,7 +10,7 @@ use client_fltk::profile::DATABASE;
 use client_fltk::store::Store;
 use sha2::{Digest, Sha256};
 use wire::device::Key;
-use wire::line::LinkKey;
+use wire::serial::LinkKey;
 
 use crate::CliError;
 use crate::client::Client;

@@ -4,16 +4,16 @@ use std::io::{self, IsTerminal, Write as _};
 use std::time::Duration;
 
 use client_fltk::command::{Answer, Command, ListedDevice};
-use client_fltk::harmless::{for_line, for_terminal};
 use client_fltk::link::Link;
 use client_fltk::model::{LinkState, Model, Person, Target, Write, WriteState, is_orphaned};
 use client_fltk::net::driver::Settings;
+use client_fltk::sanitize::{for_line, for_terminal};
 use wire::limits::VIEW_LIMIT_MAX;
 use wire::v2::Code;
 
 use crate::client::Client;
 use crate::output::{Output, warn};
-use crate::secret::Source;
+use crate::password::Source;
 use crate::show::{Screen, local};
 use crate::{AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, input, json, tail};
 

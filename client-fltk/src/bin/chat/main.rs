@@ -12,7 +12,7 @@ mod commands;
 mod input;
 mod json;
 mod output;
-mod secret;
+mod password;
 mod show;
 mod tail;
 
@@ -284,7 +284,7 @@ fn run(cli: Cli, out: &mut output::Output) -> Result<(), CliError> {
     };
     let settings = cli.options.into_settings().map_err(|error| CliError::Usage(error.to_string()))?;
     let settings = Settings { codec, ..settings };
-    let secrets = secret::Source { stdin: cli.password_stdin };
+    let secrets = password::Source { stdin: cli.password_stdin };
     commands::run(cli.command, settings, &secrets, cli.timeout, out)
 }
 

@@ -8,7 +8,7 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::os::fd::AsFd;
 
-use client_fltk::harmless;
+use client_fltk::sanitize;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::Value;
 
@@ -31,7 +31,7 @@ impl Output {
 
     /// Appends an object on one line.
     pub(crate) fn object(&mut self, value: &Value) {
-        self.line(&harmless::json(value));
+        self.line(&sanitize::json(value));
     }
 
     /// Appends `value` with `--json`, and `text` without.
@@ -63,7 +63,7 @@ impl Output {
     pub(crate) fn error(&self, error: &CliError) {
         match error.text() {
             "" => {}
-            text if self.json => to_stderr(&harmless::json(&json::error(error.code(), text))),
+            text if self.json => to_stderr(&sanitize::json(&json::error(error.code(), text))),
             text => warn(text),
         }
     }
@@ -79,7 +79,7 @@ pub(crate) fn is_closed() -> bool {
 
 /// Prints a diagnostic on standard error.
 pub(crate) fn warn(text: impl Display) {
-    to_stderr(&format!("chat: {}", harmless::for_terminal(&text.to_string())));
+    to_stderr(&format!("chat: {}", sanitize::for_terminal(&text.to_string())));
 }
 
 fn to_stderr(line: &str) {

@@ -4,8 +4,8 @@ use std::io::{self, IsTerminal};
 use std::ops::Range;
 
 use chrono::{DateTime, Local, NaiveDate};
-use client_fltk::harmless::{for_line, for_terminal};
 use client_fltk::model::{Delivery, Message, Model};
+use client_fltk::sanitize::{for_line, for_terminal};
 use textwrap::WordSeparator;
 use textwrap::core::{Word, display_width};
 use textwrap::wrap_algorithms::wrap_first_fit;

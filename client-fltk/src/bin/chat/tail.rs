@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use client_fltk::command::{Answer, Command, Ticket};
-use client_fltk::harmless::for_line;
 use client_fltk::model::{Conversation, Delta, Link, LinkState, is_orphaned};
+use client_fltk::sanitize::for_line;
 
 use crate::client::Client;
 use crate::output::{self, Output, warn};

@@ -1,7 +1,7 @@
 //! Driver tests against in-process mock nodes.
 
-mod honesty;
-mod node;
+mod mock_contract;
+mod mock_node;
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -12,14 +12,14 @@ use wire::codec::Codec;
 use wire::limits::NAME_RESERVATION_MS;
 use wire::v2::Code;
 
-use self::node::Node;
+use super::dns::ResolveFn;
 use super::driver::{Driver, Settings, StartError};
-use super::names::ResolveFn;
 use crate::command::{Answer, Command, Event, Failure, Password, Ticket};
 use crate::env::Clock;
 use crate::model::tests::timeline::TimelineRow;
 use crate::model::{Delivery, Delta, LinkState, Model, Outgoing, Summary, Target, Write, WriteState};
 use crate::store::Store;
+use mock_node::Node;
 
 /// Time after which a test fails. Nothing here takes as long, even on a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -574,7 +574,7 @@ fn orphaned_history_stays_readable_and_is_labelled() {
     al.until("there", |al| al.texts(1).len() == 3 && al.is_online());
     node.roll_back(1);
     node.cut();
-    let kept = 1 | crate::model::aside::ORPHANED_ID_MIN;
+    let kept = 1 | crate::model::orphaned::ORPHANED_ID_MIN;
     al.until("begun again", |al| al.is_online() && al.texts(1) == ["one"]);
     assert_eq!(al.texts(kept), ["one", "two", "three"]);
     assert_eq!((al.model.title(1), al.model.title(kept)), ("bo".to_owned(), "bo (kept here)".to_owned()));

@@ -19,7 +19,7 @@
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX};
 use wire::replication::command::{Command, Outcome, Refusal, VERSION_DEVICE_PRUNING, VERSION_RETRY_CHECK, Writer};
 
-use super::repetitions::is_different_write;
+use super::retries::is_different_write;
 use super::{Context, Rejection, RuleResult, live};
 use crate::chat::apply::kept_outcome;
 use crate::chat::dedup::{self, SeqCheck};

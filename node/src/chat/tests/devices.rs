@@ -10,8 +10,8 @@ use wire::replication::entry::Payload;
 use super::{Machine, encode_batch, encode_commands};
 use crate::chat::state::TokenRole;
 use crate::limits::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
+use crate::storage::machine::state::StateDb;
 use crate::storage::query::StateReader;
-use crate::storage::state::StateDb;
 
 const PHONE: u64 = u64::MAX - 5;
 const ALICE: u64 = 1;

@@ -8,7 +8,7 @@ use wire::replication::entry::{Membership, Payload};
 use super::{Machine, START_MS, encode_run};
 use crate::chat::effect::{Applied, Audience, Effect, EffectKind, Listener};
 use crate::chat::state::Revocation;
-use crate::storage::state::{StateDb, copy_to};
+use crate::storage::machine::state::{StateDb, copy_to};
 
 const ALICE: u64 = 1;
 const BOB: u64 = 2;

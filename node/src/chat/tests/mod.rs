@@ -4,8 +4,8 @@ mod addresses;
 mod devices;
 mod effects;
 mod exactly_once;
-mod marks;
 mod names;
+mod receipts;
 mod replicas;
 mod rules;
 mod sessions;
@@ -14,7 +14,7 @@ use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, 
 use wire::replication::encode;
 use wire::replication::entry::{Entry, LogId, Payload};
 
-use crate::storage::state::{AppliedEntry, ApplyError, StateDb};
+use crate::storage::machine::state::{AppliedEntry, ApplyError, StateDb};
 
 /// Writer for tests in which the writer does not matter.
 pub(crate) const WRITER: Writer = Writer { device: 1, epoch: 1 };

@@ -8,7 +8,7 @@ use wire::replication::entry::{Entry, Member, Membership, Payload};
 use wire::replication::{decode, encode};
 
 use super::{Machine, encode_batch, encode_commands, log_id};
-use crate::storage::state::{AppliedEntry, ApplyError, StateDb};
+use crate::storage::machine::state::{AppliedEntry, ApplyError, StateDb};
 
 /// CA certificates. The rules do not read their content.
 const CA_CERTIFICATES: [&[u8]; 3] = [b"a", b"b", b"c"];

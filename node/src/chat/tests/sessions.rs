@@ -6,8 +6,8 @@ use wire::replication::entry::Payload;
 
 use super::{Machine, START_MS, encode_run};
 use crate::chat::rules::password_digest;
+use crate::storage::machine::state::StateDb;
 use crate::storage::query::StateReader;
-use crate::storage::state::StateDb;
 
 const ALICE: u64 = 1;
 const BOB: u64 = 2;

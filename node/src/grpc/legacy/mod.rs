@@ -15,10 +15,10 @@ use crate::config::args::LegacyGrpc;
 use crate::grpc::caller::Caller;
 use crate::service::LegacyCalls;
 use crate::service::legacy::answer::{Account, Answer, Read};
-use crate::service::legacy::line::PageRow;
+use crate::service::legacy::budget::ReplyBudget;
 use crate::service::legacy::names::shown_name;
 use crate::service::legacy::reply::{count, small};
-use crate::service::legacy::room::ReplyBudget;
+use crate::service::legacy::row::PageRow;
 
 /// Metadata key that marks replies which no majority has confirmed.
 const STALE: &str = "samira-stale";

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use proto::replication as pb;
 use tonic::{Request, Response, Status};
 
-use crate::raft::leader::Leadership;
+use crate::raft::election::leader::Leadership;
 use crate::service::NodeNames;
 
 /// Roles in the requests of observers. A caller with another role wants to change the cluster, and is refused.

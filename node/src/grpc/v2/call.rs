@@ -17,11 +17,12 @@ use wire::v2::reply::Error;
 use super::frames::{FromService, ToService};
 use crate::bridge::{AnswerMemory, CallFrames, CallReplies, ConnId, Event, Outgoing, OutgoingKind, Security, Turn};
 use crate::fairness::network::Network;
-use crate::fairness::shares::{FairQuota, QuotaPermit};
+use crate::fairness::quota::{FairQuota, QuotaPermit};
 use crate::grpc::caller::Caller;
 use crate::grpc::status::{refusal, status};
 use crate::limits::{GRPC_EVENTS_WAITING_MAX, GRPC_STREAMS_MAX, GRPC_WRITES_IN_FLIGHT_MAX};
-use crate::service::{Verifier, bearer};
+use crate::service::Verifier;
+use crate::service::auth::bearer;
 
 /// Channels between the gRPC thread and the service.
 #[derive(Debug, Clone)]

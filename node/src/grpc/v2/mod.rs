@@ -14,9 +14,9 @@ use tonic::{Request, Response, Status, Streaming};
 use self::call::{Calls, gone};
 use self::frames::FromService;
 use crate::fairness::network::Network;
-use crate::fairness::shares::QuotaPermit;
+use crate::fairness::quota::QuotaPermit;
 use crate::grpc::caller::Caller;
-use crate::service::bearer::Bearer;
+use crate::service::auth::bearer::Bearer;
 
 /// Events that a stream sends before the caller has to take the first. Each may hold a long message.
 const EVENTS_AHEAD: usize = 1;

@@ -4,10 +4,10 @@
 use wire::legacy::text;
 use wire::replication::command::{Outcome, Refusal};
 
-use super::line::PageRow;
-use crate::raft::propose::ProposeError;
+use super::row::PageRow;
+use crate::raft::io::propose::ProposeError;
+use crate::service::auth::passwords::PasswordError;
 pub(crate) use crate::service::backend::Read;
-use crate::service::passwords::PasswordError;
 use crate::storage::query::{ChatSummary, QueryError};
 
 /// Text that a user reads.

@@ -26,17 +26,17 @@ use wire::session::server::Identity;
 
 use super::answer::Answer;
 use super::job;
-use super::who::{Credential, LegacyLogin};
+use super::login::{Credential, LegacyLogin};
 use crate::bridge::Origin;
 use crate::chat::state::Lookup;
 use crate::limits::{
     ADDRESS_BOUND_AGAIN, ADDRESS_BOUND_FOR, FAILOVER_BOUND_AGAIN, FAILOVER_BOUND_FOR, FAILOVER_POLL_INTERVAL,
     FAILOVER_TIMEOUT,
 };
-use crate::raft::propose::ProposeError;
-use crate::raft::read::Freshness;
+use crate::raft::io::propose::ProposeError;
+use crate::raft::io::read::Freshness;
+use crate::service::auth::bearer::{self, AuthError, Bearer};
 use crate::service::backend::{Backend, Cluster};
-use crate::service::bearer::{self, AuthError, Bearer};
 use crate::storage::query::QueryError;
 
 /// Error text where only tokens count.

@@ -17,19 +17,19 @@ use wire::legacy::{Request, text};
 use wire::replication::command::Command;
 
 use super::answer::Answer;
+use super::budget::Form;
 pub(crate) use super::callers::{CallOrigin, Connection};
 use super::callers::{Callers, octets};
 use super::dispatch::{self, LegacyPlan};
 use super::job::{self, LegacyDone, LegacyJob, LegacyUpdate};
+use super::login::LegacyLogin;
 use super::pages::Pages;
-use super::room::Form;
-use super::who::LegacyLogin;
 use crate::bridge::Origin;
 use crate::chat::state::Lookup;
 use crate::limits::{DELETE_AFTER_LOGIN, GRPC_POSITIONS_CLIENTS_MAX, GRPC_POSITIONS_MAX};
-use crate::raft::read::Freshness;
+use crate::raft::io::read::Freshness;
+use crate::service::auth::bearer::{AuthError, Bearer};
 use crate::service::backend::{Backend, Cluster};
-use crate::service::bearer::{AuthError, Bearer};
 
 /// Handler of legacy gRPC calls.
 pub(crate) struct Calls<C> {

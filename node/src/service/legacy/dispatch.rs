@@ -36,10 +36,10 @@ use wire::text::TextError;
 
 use super::answer::{Answer, ErrorText, Read};
 use super::job::LegacyJob;
+use super::login::LegacyLogin;
 use super::pages::Pages;
-use super::places::Ambiguous;
-use super::who::LegacyLogin;
-use crate::service::passwords::is_digest;
+use super::positions::Ambiguous;
+use crate::service::auth::passwords::is_digest;
 use crate::storage::query::people::Search;
 
 /// Longest text id of a conversation in bytes: two names of four bytes a character, `_`, and a suffix of `~` and a

@@ -8,7 +8,7 @@
 //! 2. before the window: older messages, from the newest backwards, as many as still fit.
 //!
 //! Later replies to the same page keep the positions of these messages and append new ones within the same limit; see
-//! [`super::places`].
+//! [`super::positions`].
 //!
 //! The user's own messages count as read. Only messages in the reply are marked as read. A text that is too long for
 //! any reply is truncated and ends with `…`. So is a text that exceeds the remaining budget of an open page.
@@ -18,11 +18,11 @@ use std::collections::BTreeMap;
 use wire::legacy::reply::{ListedMessage, Placeholder};
 use wire::replication::command::Chat;
 
-use super::line::{CUT_BYTES_MIN, MessageRow, PageRow};
+use super::budget::{Form, ReplyBudget};
 use super::names::shown_name;
-use super::places::{Page, Slot};
+use super::positions::{Page, Slot};
 use super::reply::{self, small};
-use super::room::{Form, ReplyBudget};
+use super::row::{CUT_BYTES_MIN, MessageRow, PageRow};
 use super::timestamp::Timestamp;
 use crate::chat::resolve::{Resolved, resolve};
 use crate::chat::state::Lookup;

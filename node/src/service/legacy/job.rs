@@ -6,18 +6,18 @@ use wire::limits::DEVICE_SEEN_MS;
 use wire::replication::command::{Command, Outcome, Refusal, VERSION_SESSION_DEVICES};
 
 use super::answer::{Account, Answer, ErrorText};
+use super::budget::Form;
 use super::history::{View, history};
-use super::places::{Ambiguous, Page};
-use super::room::Form;
-use super::who::{Credential, LegacyLogin};
+use super::login::{Credential, LegacyLogin};
+use super::positions::{Ambiguous, Page};
 use crate::bridge::Origin;
 use crate::chat::resolve::canonical_id;
 use crate::chat::state::Lookup;
 use crate::limits::STALE_AFTER;
-use crate::raft::propose::ProposeError;
-use crate::raft::read::Freshness;
+use crate::raft::io::propose::ProposeError;
+use crate::raft::io::read::Freshness;
+use crate::service::auth::authorization::{new_device_id, password_digest};
 use crate::service::backend::{Backend, Cluster, Read, ReadError};
-use crate::service::entitled::{new_device_id, password_digest};
 use crate::storage::query::people::Search;
 
 /// Request that runs as a task.

@@ -5,9 +5,9 @@
 //! * [`session`]: the order of requests and replies on one connection, and its login.
 //! * [`dispatch`]: what the service does for each action, and who may request it.
 //! * [`job`]: reads, logins, and writes that depend on a read.
-//! * [`places`]: which message an open page of a legacy client shows at each position, derived from what it was sent.
+//! * [`positions`]: which message an open page of a legacy client shows at each position, derived from what it was sent.
 //! * [`pages`]: the pages of one client.
-//! * [`history`], [`room`]: content of replies, within the bytes that a legacy client can read.
+//! * [`history`], [`budget`]: content of replies, within the bytes that a legacy client can read.
 //! * [`mod@answer`], [`reply`]: answers, and their encoding.
 //! * [`calls`]: the same requests as gRPC calls of package `chat`.
 //! * [`callers`]: logins of such calls.
@@ -19,20 +19,20 @@
 //! login. A failed login changes nothing.
 
 pub(crate) mod answer;
+pub(crate) mod budget;
 mod callers;
 pub(crate) mod calls;
 mod dispatch;
 mod history;
 mod job;
-pub(crate) mod line;
+mod login;
 pub(crate) mod names;
 mod pages;
-mod places;
+mod positions;
 pub(crate) mod reply;
-pub(crate) mod room;
+pub(crate) mod row;
 pub(super) mod session;
 pub(crate) mod timestamp;
-mod who;
 
 use wire::DecodeError;
 use wire::legacy::reply::{HelloReply, Shown, Status};
@@ -44,7 +44,6 @@ use wire::session::server::Identity;
 use self::answer::Answer;
 use self::dispatch::LegacyPlan;
 use self::job::{LegacyDone, LegacyJob, LegacyUpdate};
-use self::room::Form;
 use self::session::{LegacySession, Stage, Waiting};
 use super::backend::{Backend, Cluster};
 use super::sessions::Sessions;
@@ -52,7 +51,8 @@ use super::work::{SessionTicket, Work};
 use crate::bridge::{AnswerMemory, ConnId, Outgoing};
 use crate::fairness::reservation::Busy;
 use crate::limits::SERVICE_QUEUE_BYTES_MAX;
-use crate::raft::propose::ProposeError;
+use crate::raft::io::propose::ProposeError;
+use budget::Form;
 
 /// Characters of a client's own name that the greeting repeats.
 const CLIENT_ID_CHARS_MAX: usize = 64;

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use wire::replication::command::{Chat, Command};
 
-use super::places::Page;
+use super::positions::Page;
 use crate::limits::{PAGE_SILENCE_MAX, PAGES_KEPT_MAX};
 
 /// Pages by their last reply, newest last; at most [`PAGES_KEPT_MAX`].

@@ -9,8 +9,8 @@ use wire::legacy::reply::{
 use wire::legacy::text;
 
 use super::answer::{Account, Answer, Read};
+use super::budget::{Form, ReplyBudget};
 use super::names::shown_name;
-use super::room::{Form, ReplyBudget};
 use crate::storage::query::ChatSummary;
 
 /// Encodes an answer, with as many items of a list as fit.

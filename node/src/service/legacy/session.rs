@@ -20,8 +20,8 @@ use wire::DecodeError;
 use wire::session::server::Identity;
 
 use super::job::LegacyJob;
+use super::login::LegacyLogin;
 use super::pages::Pages;
-use super::who::LegacyLogin;
 use crate::bridge::AnswerMemory;
 use crate::limits::SESSION_QUEUE_BYTES_MAX;
 use crate::service::work::Client;
@@ -194,8 +194,8 @@ mod tests {
     use super::*;
     use crate::bridge::{ConnId, Origin};
     use crate::env::Clock;
-    use crate::service::legacy::places::Page;
-    use crate::service::legacy::who::Credential;
+    use crate::service::legacy::login::Credential;
+    use crate::service::legacy::positions::Page;
 
     fn new_session() -> LegacySession {
         let conn = ConnId { slot: 0, generation: 0 };

@@ -1,15 +1,15 @@
 //! Tests of the service on a cluster of one, without consensus and without sockets.
 
 mod account;
-mod ages;
 mod conversation;
 mod cursors;
-mod floods;
+mod determinism;
 mod limits;
 mod logins;
 mod order;
 mod pushes;
-mod same_again;
+mod rate_limiting;
+mod retention;
 mod sessions;
 mod v2;
 mod without_quorum;
@@ -29,9 +29,9 @@ use super::*;
 use crate::bridge::{ConnId, ConnKey, Security};
 use crate::chat::tests::{Machine, START_MS};
 use crate::fairness::rate::Rates;
-use crate::storage::disk_trouble::FaultLatch;
+use crate::storage::fault::FaultLatch;
+use crate::storage::machine::state::StateDb;
 use crate::storage::query::{Page, StateReader};
-use crate::storage::state::StateDb;
 
 /// Digest that the tests send in place of a password.
 const PASSWORD: &str = "03ac674216f3e15c761ee1a5e255f067953623c8b388b4459e13f978d7c846f4";
@@ -326,7 +326,7 @@ fn decode(codec: Codec, bytes: &mut [u8]) -> Value {
 
 fn backend(cluster: &FakeCluster, path: &Path, clock: Clock, entropy: Entropy) -> Backend<FakeCluster> {
     Backend {
-        look_alikes: super::look_alikes::LookAlikeLogins::default(),
+        look_alikes: super::auth::look_alikes::LookAlikeLogins::default(),
         clock,
         entropy,
         cluster: cluster.clone(),

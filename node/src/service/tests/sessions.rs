@@ -3,7 +3,7 @@
 use wire::replication::command::Refusal;
 
 use super::*;
-use crate::service::entitled::password_digest;
+use crate::service::auth::authorization::password_digest;
 
 const ENDED: &str = "You were logged out, from another device or by a new password. Please log in again.";
 

@@ -2,7 +2,7 @@
 
 use wire::legacy::Request;
 
-use super::bearer::AuthError;
+use super::auth::bearer::AuthError;
 use super::legacy::answer::Answer;
 use super::legacy::calls::{CallOrigin, Calls};
 use super::v2::{CODECS, code};

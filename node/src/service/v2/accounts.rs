@@ -8,16 +8,16 @@ use wire::v2::reply::{Lost, Session};
 use wire::v2::{Code, Reply};
 
 use super::answer;
-use super::asker::{Done, Requester, Update};
-use super::refusal::Rejection;
+use super::rejection::Rejection;
+use super::requester::{Done, Requester, Update};
 use super::{checks, render};
 use crate::chat::state::{Lookup, Revocation};
 use crate::env::Entropy;
-use crate::raft::read::Freshness;
+use crate::raft::io::read::Freshness;
+use crate::service::auth::authorization::{new_device_id, password_digest};
+use crate::service::auth::bearer::{FAMILY_BYTES, TokenStatus, resume_command, token_hash};
+use crate::service::auth::login_throttle::AccountHash;
 use crate::service::backend::{Backend, Cluster, Read};
-use crate::service::bearer::{FAMILY_BYTES, TokenStatus, resume_command, token_hash};
-use crate::service::entitled::{new_device_id, password_digest};
-use crate::service::guesses::AccountHash;
 
 /// Way to log in. Debug output shows none of its fields, because they hold secrets.
 pub(super) enum Authenticate {

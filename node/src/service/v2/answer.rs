@@ -6,7 +6,7 @@ use wire::v2::request::Nothing;
 use wire::v2::{Event, FromNode, Reply};
 
 use super::form::Form;
-use super::refusal::Rejection;
+use super::rejection::Rejection;
 
 /// Converts the outcome of a write into its reply.
 ///

@@ -6,8 +6,8 @@ use wire::v2::Code;
 use wire::v2::request::Send;
 use wire::{names, text};
 
-use super::refusal::Rejection;
-use crate::service::passwords;
+use super::rejection::Rejection;
+use crate::service::auth::passwords;
 
 /// Checks a message, and returns its text as it is stored. `spare` is a buffer for a text that changes before that.
 pub(super) fn send<'r>(send: &'r Send<'_>, spare: &'r mut String) -> Result<&'r str, Rejection> {

@@ -8,10 +8,10 @@ use wire::v2::item::Mark;
 use wire::v2::{Code, Request, request};
 
 use super::accounts::{AccountJob, Authenticate};
-use super::asker::Opening;
 use super::checks;
 use super::job::V2Job;
-use super::refusal::Rejection;
+use super::rejection::Rejection;
+use super::requester::Opening;
 use crate::fairness::rate::RateLimited;
 
 /// Action that answers a request.

@@ -12,13 +12,13 @@ use wire::v2::{reply, request};
 
 use super::accounts::{self, AccountJob, Authenticate};
 use super::answer;
-use super::asker::{ANONYMOUS, Done, Opening, Requester, Update};
 use super::feed::{Found, From};
-use super::refusal::Rejection;
+use super::rejection::Rejection;
 use super::render;
+use super::requester::{ANONYMOUS, Done, Opening, Requester, Update};
 use crate::chat::state::Lookup;
 use crate::limits::RECHECK_TIMEOUT;
-use crate::raft::read::Freshness;
+use crate::raft::io::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Read};
 use crate::storage::query::devices::DeviceInfo;
 use crate::storage::query::people::Search;

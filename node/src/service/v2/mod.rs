@@ -5,35 +5,35 @@
 //!
 //! * [`dispatch`]: what the service does for each request, after its [`checks`].
 //! * [`session`]: state of one connection.
-//! * [`asker`]: sender of a request, and the result of its job.
+//! * [`requester`]: sender of a request, and the result of its job.
 //! * [`shared`]: state of all sessions, and the methods for one session at a time.
 //! * [`feed`]: position of a session in the stream of changes.
-//! * [`marks`]: batches receipts before they are written.
-//! * [`used_numbers`]: retried messages while the disk or quota is full.
+//! * [`receipts`]: batches receipts before they are written.
+//! * [`retries`]: retried messages while the disk or quota is full.
 //! * [`presence`]: who is online, over all nodes; never stored.
 //! * [`job`], [`accounts`]: requests that run as tasks of their own.
 //! * [`render`], [`answer`]: rows and outcomes become messages.
 //! * [`form`]: messages become frames that their client can take.
-//! * [`refusal`]: error codes and texts for failed requests.
+//! * [`rejection`]: error codes and texts for failed requests.
 //!
 //! Writes go to the cluster in the order in which a connection sends them, each under its device's own sequence number;
 //! see [ADR 4](../../../../docs/adr/0004-idempotent-writes.md).
 
 mod accounts;
 mod answer;
-mod asker;
 mod checks;
 mod dispatch;
 mod feed;
 mod form;
 mod job;
-mod marks;
 mod presence;
-mod refusal;
+mod receipts;
+mod rejection;
 mod render;
+mod requester;
+mod retries;
 pub(super) mod session;
 mod shared;
-mod used_numbers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -46,22 +46,22 @@ use wire::session::server::{Identity, Server, Step};
 use wire::v2::event::{self, Nodes};
 use wire::v2::{Code, Event, FromClient, Reply};
 
-use self::asker::{Done, Requester, Update};
 use self::feed::{Next, PushAction};
 use self::presence::Presence;
-use self::refusal::Rejection;
 use self::session::V2Session;
 use self::shared::{Encoded, Write, node_list};
-use self::used_numbers::UsedNumbers;
 use super::backend::{Backend, Cluster, NodeNames};
 use super::sessions::Sessions;
-use super::standstill::StallDetector;
+use super::stall::StallDetector;
 use super::work::{Client, SessionTicket, Work};
 use crate::bridge::{AnswerMemory, Outgoing};
 use crate::chat::effect::{Applied, Audience, Effect};
 use crate::chat::state::Revocation;
 use crate::limits::FEED_RETRY_INTERVAL;
-use crate::raft::propose::ProposeError;
+use crate::raft::io::propose::ProposeError;
+use rejection::Rejection;
+use requester::{Done, Requester, Update};
+use retries::UsedNumbers;
 
 pub(super) use self::shared::V2;
 

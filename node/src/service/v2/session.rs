@@ -6,11 +6,11 @@ use wire::session::server::{Identity, Server};
 use wire::v2::{Event, Reply};
 
 use super::answer;
-use super::asker::{ANONYMOUS, Requester};
 use super::feed::Feed;
 use super::form::Form;
-use super::marks::ReceiptBatch;
-use super::refusal::Rejection;
+use super::receipts::ReceiptBatch;
+use super::rejection::Rejection;
+use super::requester::{ANONYMOUS, Requester};
 use crate::bridge::Outgoing;
 use crate::service::work::Client;
 

@@ -15,26 +15,26 @@ use wire::v2::{Code, Event, List, Reply};
 
 use super::accounts::Authenticate;
 use super::answer;
-use super::asker::{ANONYMOUS, Done};
 use super::dispatch::{self, IdempotentWrite, Plan};
 use super::feed::PushAction;
 use super::form::Form;
 use super::job::{self, V2Job};
-use super::marks::ReceiptBatch;
 use super::presence::Presence;
-use super::refusal::Rejection;
+use super::receipts::ReceiptBatch;
+use super::rejection::Rejection;
+use super::requester::{ANONYMOUS, Done};
+use super::retries::UsedNumbers;
 use super::session::V2Session;
-use super::used_numbers::UsedNumbers;
 use crate::bridge::{ConnId, Outgoing};
 use crate::chat::effect::{Audience, Effect, EffectKind};
 use crate::fairness::rate::RateLimited;
 use crate::limits::{RECHECK_HINT_MS, RETRY_AT_RATE_MIN, WATCHED_PER_REQUEST};
-use crate::raft::propose::ProposeError;
-use crate::scale::tunables;
+use crate::raft::io::propose::ProposeError;
 use crate::service::backend::{Cluster, NodeAddress, NodeNames};
-use crate::service::named;
-use crate::service::standstill::StallDetector;
+use crate::service::name_keys;
+use crate::service::stall::StallDetector;
 use crate::service::work::Work;
+use crate::tunables::tunables;
 
 /// Origin of an in-flight write, to find its session when the outcome arrives.
 #[derive(Debug)]
@@ -282,7 +282,7 @@ impl<C: Cluster> V2<C> {
             }
             admitted => admitted?,
         }
-        let inner = named::encoded(&command, self.work.backend.cluster.cluster_version())?;
+        let inner = name_keys::encoded(&command, self.work.backend.cluster.cluster_version())?;
         let opener = matches!(command, Command::SendTo { .. } | Command::SendToAccount { .. }).then_some(user);
         let command = Command::ByDevice { device, seq, command: &inner };
         Ok(self.work.submit(

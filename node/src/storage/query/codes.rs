@@ -2,7 +2,7 @@
 
 use super::{QueryError, StateReader};
 use crate::chat::state::JoinCode;
-use crate::storage::rows;
+use crate::storage::tables::rows;
 
 impl StateReader {
     /// The join code with this hash.

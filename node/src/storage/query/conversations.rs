@@ -6,7 +6,7 @@ use wire::limits::PREVIEW_BYTES_MAX;
 use super::people::{Person, person_at};
 use super::timeline::{COLUMNS, StoredMessage, message_at};
 use super::{QueryError, StateReader};
-use crate::storage::rows::{self, Prepared as _, sql, u64_at};
+use crate::storage::tables::rows::{self, Prepared as _, sql, u64_at};
 
 /// A conversation, as one of its members sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,8 +6,8 @@ use wire::replication::command::Writer;
 
 use super::{QueryError, StateReader};
 use crate::chat::state::TokenRole;
-use crate::storage::rows::{Prepared as _, sql, u64_at};
-use crate::storage::{device_rows, writers};
+use crate::storage::tables::rows::{Prepared as _, sql, u64_at};
+use crate::storage::tables::{device_rows, writers};
 
 /// A device on which somebody is, or was, logged in.
 #[derive(Debug, Clone, PartialEq, Eq)]

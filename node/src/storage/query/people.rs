@@ -6,8 +6,8 @@ use wire::names::{Pattern, found_by, looks_like};
 
 use super::{QueryError, StateReader};
 use crate::chat::state::Lookup;
-use crate::storage::name_keys;
-use crate::storage::rows::{self, Prepared as _, sql, u64_at};
+use crate::storage::tables::name_keys;
+use crate::storage::tables::rows::{self, Prepared as _, sql, u64_at};
 
 /// Somebody who has, or had, an account.
 #[derive(Debug, Clone, PartialEq, Eq)]

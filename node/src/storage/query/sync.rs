@@ -24,7 +24,7 @@ use super::conversations::Summary;
 use super::people::{Person, Profile};
 use super::timeline::{COLUMNS, StoredMessage, message_at};
 use super::{QueryError, StateReader};
-use crate::storage::rows::{Prepared as _, sql, u64_at};
+use crate::storage::tables::rows::{Prepared as _, sql, u64_at};
 
 /// Position of a sync, which a session keeps from one chunk to the next.
 #[derive(Debug, Clone, PartialEq, Eq)]

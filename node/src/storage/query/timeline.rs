@@ -7,7 +7,7 @@ use rusqlite::{Row, params};
 use wire::limits::{MESSAGES_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX};
 
 use super::{QueryError, StateReader};
-use crate::storage::rows::{self, Prepared as _, sql, u64_at};
+use crate::storage::tables::rows::{self, Prepared as _, sql, u64_at};
 
 /// A message that is not deleted.
 #[derive(Clone, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! Target for the serial link. The input drives an attacker who drops, replays, reflects, modifies and forges packets.
 
-use wire::line::{Caller, LinkEvent, LinkKey, Listener, Packet};
+use wire::serial::{Caller, LinkEvent, LinkKey, Listener, Packet};
 use wire::time::Millis;
 
 const KEY: LinkKey = LinkKey([7; 32]);

@@ -10,9 +10,9 @@ use sha2::{Digest, Sha256};
 use wire::v2::request::{History, Login, Page};
 use wire::v2::{Reply, Request};
 
-use super::people::{greet, messages};
+use super::workload::{greet, messages};
 use crate::checks::messages::Position;
-use crate::verdict::require;
+use crate::run_outcome::require;
 
 /// A session that reads for an account.
 pub(crate) struct Auditor {

@@ -10,17 +10,17 @@ use std::sync::{LazyLock, Mutex};
 use anyhow::{Result, bail, ensure};
 use contract::client::Client;
 use fastrand::Rng;
+use sim_os::Process;
 use wire::v2::item::Message;
 use wire::v2::reply::Changes;
 use wire::v2::request::{self, Next, Nothing};
 use wire::v2::{Event, Reply, Request};
-use world::Process;
 
-use super::people::{greet, think_and_continue};
+use super::workload::{greet, think_and_continue};
 use crate::plan::pick;
+use crate::run_outcome::{count, fail, lock, require};
 use crate::servers;
 use crate::time::{STAGE_TIMEOUT, retry_until};
-use crate::verdict::{count, fail, lock, require};
 
 pub(crate) const ACCOUNT: &str = "bot";
 pub(crate) const SENDERS: [&str; 2] = ["sender-a", "sender-b"];
@@ -179,7 +179,7 @@ pub(crate) fn catch_up(rng: &mut Rng) {
     // The reader process may still be waiting for a reply, and would move the cursor back.
     let visitor = lock(&RECORD).visitor.take();
     visitor.into_iter().for_each(Process::kill);
-    retry_until(world::now() + STAGE_TIMEOUT, "a cursor is enough to receive every message", || {
+    retry_until(sim_os::now() + STAGE_TIMEOUT, "a cursor is enough to receive every message", || {
         catch_up_at(pick(rng, &servers::all()).address())
     });
 }

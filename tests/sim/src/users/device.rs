@@ -11,15 +11,15 @@ use client_fltk::link::Link;
 use client_fltk::model::{Delta, LinkState, Model, Target, Write, WriteState};
 use client_fltk::net::driver::{Driver, Settings};
 use fastrand::Rng;
+use sim_os::{Machine, Process};
 use wire::codec::Codec;
 use wire::v2::Code;
-use world::{Machine, Process};
 
-use super::people::{PEOPLE, is_workload_running, messages, think_time};
+use super::workload::{PEOPLE, is_workload_running, messages, think_time};
 use crate::checks::messages::WriteStatus;
 use crate::plan::pick;
+use crate::run_outcome::{count, has_counted, lock, require};
 use crate::time::ms;
-use crate::verdict::{count, has_counted, lock, require};
 
 pub(crate) struct Device {
     pub(crate) name: &'static str,
@@ -124,13 +124,13 @@ impl Device {
 
     fn work(&self, mut commands: Vec<Command>) -> Result<()> {
         let driver = Driver::start(self.settings.clone(), || ())?;
-        let mut due = world::now() + think_time(&mut self.person().rng);
+        let mut due = sim_os::now() + think_time(&mut self.person().rng);
         loop {
             for command in commands.drain(..) {
                 let ticket = driver.send(command.clone())?;
                 self.person().asked.insert(ticket, command);
             }
-            let event = driver.wait_event(due.saturating_sub(world::now()));
+            let event = driver.wait_event(due.saturating_sub(sim_os::now()));
             let person = &mut *self.person();
             match event {
                 Some(Event::Model(model)) => self.reopened(person, *model)?,
@@ -138,7 +138,7 @@ impl Device {
                 Some(Event::Answer { ticket, outcome }) => self.answered(person.asked.remove(&ticket), outcome)?,
                 Some(Event::Queued { .. }) => {}
                 Some(Event::Broken(why)) => bail!("a client goes on: {why}"),
-                None => (commands, due) = (self.choose(person), world::now() + think_time(&mut person.rng)),
+                None => (commands, due) = (self.choose(person), sim_os::now() + think_time(&mut person.rng)),
             }
         }
     }
@@ -202,7 +202,7 @@ impl Device {
             && let Some(outgoing) = person.shown.outbox.get(key)
             && let (Write::Send { text, .. }, WriteState::Sent) = (&outgoing.write, &outgoing.state)
             && has_counted("fault FullDisk")
-            && node::scale::tunables().outcomes_kept < wire::limits::OUTCOMES_KEPT
+            && node::tunables::tunables().outcomes_kept < wire::limits::OUTCOMES_KEPT
         {
             messages().set_status(text, WriteStatus::Unknown)?;
         }
@@ -222,7 +222,7 @@ impl Device {
                 record_status(&person.shown, *key)?
             }
             Delta::Link(link) => {
-                world::log(format_args!("{:?} {}{}", link.state, link.node, if link.stale { " stale" } else { "" }));
+                sim_os::log(format_args!("{:?} {}{}", link.state, link.node, if link.stale { " stale" } else { "" }));
                 self.stays_logged_in(person)?;
             }
             _ => {}

@@ -2,13 +2,13 @@
 //!
 //! * [`device`]: the client library with its profile on disk, over TLS.
 //! * [`legacy`]: a client of the legacy dialect.
-//! * [`clerk`]: raw v2 requests for a setting and for accounts, sent to any node.
+//! * [`test_client`]: raw v2 requests for a setting and for accounts, sent to any node.
 //! * [`bot`]: a v2 client that stores only its cursor.
 //! * [`audit`]: the final comparison of all clients with the cluster.
 
 pub(crate) mod audit;
 pub(crate) mod bot;
-pub(crate) mod clerk;
 pub(crate) mod device;
 pub(crate) mod legacy;
-pub(crate) mod people;
+pub(crate) mod test_client;
+pub(crate) mod workload;

@@ -25,8 +25,8 @@ use tests::bench::links;
 use tests::bench::rolling;
 use tests::bench::{Protocol, TEXT_BYTES};
 use tests::cluster::Cluster;
-use tests::disk::cluster_on_bad_disks;
-use tests::siege::people;
+use tests::dos::people;
+use tests::faults::disk::cluster_on_bad_disks;
 
 #[derive(Parser)]
 #[command(

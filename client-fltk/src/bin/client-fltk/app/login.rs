@@ -5,7 +5,7 @@ use client_fltk::model::LinkState;
 use wire::limits::NAME_CHARS_MAX;
 use wire::v2::Code;
 
-use super::{App, words};
+use super::{App, strings};
 
 /// Field of the login form to which an error belongs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,7 +51,7 @@ impl LoginForm {
             Failure::Refused(refusal) => Some(refusal.code),
             _ => None,
         };
-        let other = words::failure(failure);
+        let other = strings::failure(failure);
         let (field, text) = match code {
             Some(Code::NameTaken) => (LoginField::Username, "Username taken. Choose another, or log in."),
             Some(Code::NameRefused | Code::NoSuchUser) => (LoginField::Username, &*other),
@@ -67,14 +67,14 @@ impl App {
     /// Why a user who was logged in has to log in again.
     pub(crate) fn why_login(&self) -> Option<String> {
         match (&self.model.account, &self.model.link.state) {
-            (Some(_), LinkState::LogInNeeded { why }) => Some(words::sentence(why)),
+            (Some(_), LinkState::LogInNeeded { why }) => Some(strings::sentence(why)),
             _ => None,
         }
     }
 
     /// Why nobody can log in at the moment.
     pub(crate) fn why_login_unavailable(&self) -> Option<String> {
-        let why = words::sentence(self.model.link.why()?);
+        let why = strings::sentence(self.model.link.why()?);
         let given_up = matches!(self.model.link.state, LinkState::Stopped { .. });
         Some(if given_up { why } else { format!("{why} Retrying…") })
     }

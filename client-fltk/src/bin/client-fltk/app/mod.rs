@@ -2,7 +2,7 @@
 //! actions ([`Cmd`]). Nothing here draws, blocks or reads a clock, so it is tested without a display.
 //!
 //! [`msg`] lists inputs and actions, and [`update()`] is the only function that handles inputs. [`sending`] handles
-//! Enter in the composer, [`chat`] has the open conversation, [`drafts`] the unsent texts, and [`words`] the UI
+//! Enter in the composer, [`chat`] has the open conversation, [`drafts`] the unsent texts, and [`strings`] the UI
 //! strings.
 
 pub(crate) mod chat;
@@ -11,10 +11,10 @@ mod login;
 pub(crate) mod msg;
 pub(crate) mod sending;
 mod settings;
+pub(crate) mod strings;
 #[cfg(test)]
 mod tests;
 pub(crate) mod update;
-pub(crate) mod words;
 
 use client_fltk::model::{LinkState, Model, Person, is_orphaned};
 use wire::names::Pattern;
@@ -140,7 +140,7 @@ impl Confirmation {
     pub(crate) fn words(&self) -> (String, &'static str) {
         match self {
             Self::Delete(numbers) => {
-                (format!("Delete {} for everybody?", words::count(numbers.len() as u64, "message")), "Delete")
+                (format!("Delete {} for everybody?", strings::count(numbers.len() as u64, "message")), "Delete")
             }
             Self::Parts(count) => (format!("Too long. Send it in {count} parts?"), "Send in parts"),
             Self::Clear(_) => ("Clear this conversation? Others keep their messages.".to_owned(), "Clear"),
@@ -148,8 +148,8 @@ impl Confirmation {
                 ("Log out and delete all data on this device?".to_owned(), "Log out")
             }
             Self::LogOut { waiting, kept } => {
-                let waiting = format!("{} not sent yet", words::count(*waiting as u64, "message"));
-                let kept = format!("{} only on this device", words::count(*kept as u64, "conversation"));
+                let waiting = format!("{} not sent yet", strings::count(*waiting as u64, "message"));
+                let kept = format!("{} only on this device", strings::count(*kept as u64, "conversation"));
                 let lost = match self {
                     Self::LogOut { waiting: 0, .. } => kept,
                     Self::LogOut { kept: 0, .. } => waiting,
@@ -357,9 +357,9 @@ impl App {
 
     /// Milliseconds until the window changes or a draft is due without any input.
     pub(crate) fn changes_in_ms(&self) -> u64 {
-        let mut next = words::until_midnight(self.now_ms);
+        let mut next = strings::until_midnight(self.now_ms);
         if let Some(outage) = &self.model.link.outage {
-            let shown_at = outage.since_ms.saturating_add(words::GRACE_MS);
+            let shown_at = outage.since_ms.saturating_add(strings::GRACE_MS);
             if shown_at > self.now_ms {
                 next = next.min(shown_at - self.now_ms);
             }

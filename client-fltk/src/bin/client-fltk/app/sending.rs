@@ -7,7 +7,7 @@ use client_fltk::command::Command;
 use client_fltk::model::Target;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
-use super::{App, Cmd, Confirmation, Purpose, words};
+use super::{App, Cmd, Confirmation, Purpose, strings};
 
 /// Bytes in the composer, which is enough for 16 messages. A longer text belongs into a file.
 pub(crate) const FIELD_BYTES_MAX: usize = 16 * MESSAGE_TEXT_BYTES_MAX;
@@ -43,7 +43,7 @@ fn ask(conversation: u64, text: &str) -> Cmd {
 pub(super) fn put_back(app: &mut App, conversation: u64, text: &str, why: &str) -> Vec<Cmd> {
     let text = [app.drafts.of(conversation), text].map(str::trim_end).join("\n").trim_start().to_owned();
     app.drafts.write(conversation, &text, app.now_ms);
-    app.notice = Some(words::sentence(why));
+    app.notice = Some(strings::sentence(why));
     let mut cmds = app.drafts.save();
     if app.chat.as_ref().is_some_and(|chat| chat.id == conversation) {
         cmds.push(Cmd::Write { conversation, text });

@@ -158,12 +158,12 @@ fn failed_login_banner_stays_until_dismissed() {
     let mut app = with_messages(1);
     let online = || Delta::Link(Link { state: LinkState::Online, ..Link::default() });
     receive(&mut app, vec![online()]);
-    assert_eq!(words::banner(&app.model, NOW), None);
+    assert_eq!(strings::banner(&app.model, NOW), None);
     receive(&mut app, vec![Delta::FailedLogins(2), online(), Delta::FailedLogins(3)]);
-    let banner = words::banner(&app.model, NOW).unwrap();
+    let banner = strings::banner(&app.model, NOW).unwrap();
     assert!(banner.starts_with("5 failed logins since your last visit."), "{banner}");
     update(&mut app, Msg::FailedLoginsSeen, NOW);
-    assert_eq!(words::banner(&app.model, NOW), None);
+    assert_eq!(strings::banner(&app.model, NOW), None);
 }
 
 #[test]
@@ -617,11 +617,11 @@ proptest! {
 #[test]
 fn encryption_status_is_hidden_until_known() {
     let mut link = Link { state: LinkState::LogInNeeded { why: String::new() }, ..Link::default() };
-    assert_eq!(words::server(&link, "10.0.0.5:5555"), "10.0.0.5:5555");
+    assert_eq!(strings::server(&link, "10.0.0.5:5555"), "10.0.0.5:5555");
     link.address = "10.0.0.6:5555".into();
-    assert_eq!(words::server(&link, "10.0.0.5:5555"), "10.0.0.6:5555 · not encrypted");
+    assert_eq!(strings::server(&link, "10.0.0.5:5555"), "10.0.0.6:5555 · not encrypted");
     link.encrypted = true;
-    assert_eq!(words::server(&link, ""), "10.0.0.6:5555 · verified");
+    assert_eq!(strings::server(&link, ""), "10.0.0.6:5555 · verified");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use wire::v2::Code;
 use super::chat::PAGE;
 use super::{
     App, CONFIRM_DELAY_MS, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Setting, TYPING_REPEAT_MS,
-    Tab, Top, sending, words,
+    Tab, Top, sending, strings,
 };
 
 /// Applies one input to the state. `now_ms` is the time in Unix milliseconds.
@@ -32,7 +32,7 @@ pub(crate) fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         }
         Msg::NotStarted(why) => {
             app.is_started = false;
-            app.server = Some(words::sentence(&why));
+            app.server = Some(strings::sentence(&why));
             cmds.push(Cmd::FocusFirst);
         }
         Msg::Changed(deltas) => {
@@ -43,7 +43,7 @@ pub(crate) fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             }
         }
         Msg::Answered(of, outcome) => cmds.extend(answered(app, of, outcome)),
-        Msg::Broken(why) => app.broken = Some(words::sentence(&why)),
+        Msg::Broken(why) => app.broken = Some(strings::sentence(&why)),
         Msg::Tick => {}
         Msg::Focus(has) => app.has_focus = has,
         Msg::Connect(link) => {
@@ -202,7 +202,7 @@ fn changed(app: &mut App, deltas: &[Delta]) {
     }
     let was_orphaned = deltas.iter().any(|delta| matches!(delta, Delta::OrphanHistory));
     if was_orphaned {
-        app.notice = Some(words::HISTORY_ORPHANED.to_owned());
+        app.notice = Some(strings::HISTORY_ORPHANED.to_owned());
     }
     let is_online = app.model.link.state == LinkState::Online;
     // A user who is logged out later keeps on reading. The banner shows the logout.
@@ -500,7 +500,7 @@ fn answered(app: &mut App, of: Purpose, outcome: Result<Answer, Failure>) -> Vec
                 chat.refresh(&app.model);
             }
             if let Err(failure) = outcome {
-                app.notice = Some(words::failure(&failure));
+                app.notice = Some(strings::failure(&failure));
             }
         }
         (Purpose::People { serial }, outcome) if serial == app.search.serial => {
@@ -511,7 +511,7 @@ fn answered(app: &mut App, of: Purpose, outcome: Result<Answer, Failure>) -> Vec
                     app.search.total = total;
                 }
                 Ok(_) => {}
-                Err(failure) => app.search.failure = Some(words::failure(&failure)),
+                Err(failure) => app.search.failure = Some(strings::failure(&failure)),
             }
         }
         (Purpose::People { .. }, _) => {}
@@ -555,7 +555,7 @@ fn answered(app: &mut App, of: Purpose, outcome: Result<Answer, Failure>) -> Vec
 fn refusal(failure: &Failure) -> String {
     match failure {
         Failure::Refused(refusal) if refusal.code == Code::WrongPassword => "Incorrect password.".to_owned(),
-        failure => words::failure(failure),
+        failure => strings::failure(failure),
     }
 }
 
@@ -565,7 +565,7 @@ fn notice(failure: &Failure) -> Option<String> {
         Failure::Refused(refusal) if refusal.code == Code::PeerGone => {
             Some("This account was deleted and cannot receive messages.".to_owned())
         }
-        failure => Some(words::failure(failure)),
+        failure => Some(strings::failure(failure)),
     }
 }
 

@@ -188,7 +188,12 @@ pub(crate) fn paragraph(shown: &str, rect: Rect, face: Face, rgb: Rgb) {
 pub(crate) fn avatar(username: &str, shown: &str, gone: bool, (x, y): (i32, i32), palette: &Palette) {
     let rgb = if gone { palette.avatar_gone } else { palette.avatar(username) };
     circle(x, y, sizes::AVATAR, rgb);
-    centered(&crate::app::words::initial(shown), Rect::new(x, y, sizes::AVATAR, sizes::AVATAR), BOLD, palette.on_fill);
+    centered(
+        &crate::app::strings::initial(shown),
+        Rect::new(x, y, sizes::AVATAR, sizes::AVATAR),
+        BOLD,
+        palette.on_fill,
+    );
 }
 
 /// Draws a number on a badge that ends at `right`. Returns the left edge of the badge.

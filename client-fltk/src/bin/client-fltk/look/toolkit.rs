@@ -8,7 +8,7 @@
 
 use std::borrow::Cow;
 
-use client_fltk::harmless;
+use client_fltk::sanitize;
 use fltk::app;
 use fltk::draw;
 use fltk::enums::Shortcut;
@@ -25,28 +25,28 @@ const TAB: &str = "    ";
 
 /// Puts text on the clipboard.
 pub(crate) fn copy(text: &str) {
-    app::copy(&harmless::plain(text));
+    app::copy(&sanitize::plain(text));
 }
 
 /// Sets the primary selection, which the middle mouse button pastes.
 pub(crate) fn select(text: &str) {
-    app::copy2(&harmless::plain(text));
+    app::copy2(&sanitize::plain(text));
 }
 
 /// Text as it is drawn, without control characters or bidirectional controls. The caller has already put the runs in
 /// visual order.
 pub(crate) fn drawn(text: &str) -> Cow<'_, str> {
-    let is_plain = |c: char| c >= ' ' && !c.is_control() && !harmless::is_direction(c) && !harmless::is_separator(c);
+    let is_plain = |c: char| c >= ' ' && !c.is_control() && !sanitize::is_direction(c) && !sanitize::is_separator(c);
     if text.chars().all(is_plain) {
         return Cow::Borrowed(text);
     }
     let mut drawn = String::with_capacity(text.len());
-    for c in harmless::plain(text).chars() {
+    for c in sanitize::plain(text).chars() {
         match c {
             '\t' => drawn.push_str(TAB),
             '\n' => drawn.push(' '),
-            c if harmless::is_separator(c) => drawn.push(' '),
-            c if harmless::is_direction(c) => {}
+            c if sanitize::is_separator(c) => drawn.push(' '),
+            c if sanitize::is_direction(c) => {}
             c => drawn.push(c),
         }
     }
@@ -70,17 +70,17 @@ pub(crate) fn width(text: &str) -> f64 {
 
 /// Sets the text of a widget, or the title of a window.
 pub(crate) fn label<W: WidgetExt>(widget: &mut W, text: &str) {
-    widget.set_label(&harmless::for_line(text));
+    widget.set_label(&sanitize::for_line(text));
 }
 
 /// Sets a widget's tooltip.
 pub(crate) fn tooltip<W: WidgetExt>(widget: &mut W, text: &str) {
-    widget.set_tooltip(&harmless::plain(text));
+    widget.set_tooltip(&sanitize::plain(text));
 }
 
 /// Fills a field, and puts the cursor at its end.
 pub(crate) fn fill_in(input: &mut Input, text: &str) {
-    let text = harmless::plain(text);
+    let text = sanitize::plain(text);
     input.set_value(&text);
     // FLTK holds far less text than the largest number, and limits the position itself.
     let _ = input.set_position(i32::try_from(text.len()).unwrap_or(i32::MAX));
@@ -88,12 +88,12 @@ pub(crate) fn fill_in(input: &mut Input, text: &str) {
 
 /// Replaces the text of an editor.
 pub(crate) fn fill(buffer: &mut TextBuffer, text: &str) {
-    buffer.set_text(&harmless::plain(text));
+    buffer.set_text(&sanitize::plain(text));
 }
 
 /// Adds an item to a menu.
 pub(crate) fn add_to_menu(menu: &mut MenuButton, label: &str, mut chosen: impl FnMut() + 'static) {
-    menu.add(&harmless::for_line(label), Shortcut::None, MenuFlag::Normal, move |_| chosen());
+    menu.add(&sanitize::for_line(label), Shortcut::None, MenuFlag::Normal, move |_| chosen());
 }
 
 #[cfg(test)]

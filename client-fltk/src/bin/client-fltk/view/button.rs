@@ -9,8 +9,8 @@ use fltk::draw;
 use fltk::enums::{Cursor, Event, FrameType};
 use fltk::prelude::*;
 
+use super::accessibility::node_of;
 use super::keys;
-use super::spoken::node_of;
 use super::ui::{Accessible, NodeIds};
 use super::{Ui, enable};
 use crate::app::{App, Msg};

@@ -13,14 +13,14 @@ use fltk::widget::Widget;
 
 use client_fltk::model::is_orphaned;
 
+use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
+use super::composer::Composer;
 use super::keys::{self, InComposer};
-use super::spoken::AccessibleText;
 use super::timeline::Timeline;
-use super::writing::Composer;
 use super::{Ui, canvas, head_left, show};
 use crate::app::sending::long_draft;
-use crate::app::{App, Msg, words};
+use crate::app::{App, Msg, strings};
 use crate::frames::Frames;
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
 use crate::look::sizes;
@@ -101,7 +101,7 @@ impl Chat {
             more.set_callback(move |_| show_menu(&ui, &menu));
         }
         let banner = canvas(ui, draw_banner);
-        AccessibleText::join(ui, &banner, Role::Status, true, |app| words::banner(&app.model, app.now_ms));
+        AccessibleText::join(ui, &banner, Role::Status, true, |app| strings::banner(&app.model, app.now_ms));
         let reconnect = {
             let state = ui.clone();
             Button::new(ui, Style::Link, "Retry", move || offer(&state.app()).map_or(Msg::Tick, |(_, msg)| msg))
@@ -248,7 +248,7 @@ impl Chat {
         bar(&mut self.copy, is_selecting, 60, least);
         self.head_right.set(right);
         let mut top = y + sizes::HEADER;
-        let banner = words::banner(&app.model, app.now_ms);
+        let banner = strings::banner(&app.model, app.now_ms);
         let offer = offer(app);
         if let Some((label, _)) = &offer {
             self.reconnect.say(label);
@@ -345,7 +345,7 @@ fn offer(app: &App) -> Option<(&'static str, Msg)> {
         () if app.is_logged_out() => Some(("Log in", Msg::LogIn)),
         () if app.model.link.outage.is_some() => Some(("Retry", Msg::Reconnect)),
         // The banner needs no action, so the button only hides it.
-        () if words::connection_warning(&app.model.link, app.now_ms).is_none() => {
+        () if strings::connection_warning(&app.model.link, app.now_ms).is_none() => {
             Some(("Dismiss", Msg::FailedLoginsSeen))
         }
         () => None,
@@ -382,7 +382,7 @@ fn draw_head(head: &Widget, right: i32, ui: &Ui) {
     if chat.selecting {
         let words = match chat.selected.len() {
             0 => "Select messages".to_owned(),
-            selected => format!("{} selected", words::count(selected as u64, "message")),
+            selected => format!("{} selected", strings::count(selected as u64, "message")),
         };
         if right - 8 - left >= NAME_MIN {
             paint::line(&words, Rect::new(left, rect.y, right - 8 - left, rect.h), BOLD, palette.text);
@@ -418,7 +418,7 @@ fn draw_banner(banner: &Widget, ui: &Ui) {
     let (app, palette) = (ui.app(), ui.palette());
     let rect = Rect::of(banner);
     paint::fill(rect, palette.warning);
-    if let Some(words) = words::banner(&app.model, app.now_ms) {
+    if let Some(words) = strings::banner(&app.model, app.now_ms) {
         let at = (rect.x + 20, rect.y + sizes::BANNER_EDGE);
         paint::lines(&words, at, banner_width(rect.w), SMALL, palette.warning_text);
     }

@@ -9,9 +9,9 @@ use fltk::group::Group;
 use fltk::input::{Input, InputType};
 use fltk::prelude::*;
 
+use super::accessibility::node_of;
 use super::button::{Button, Style};
 use super::keys;
-use super::spoken::node_of;
 use super::ui::{Accessible, NodeIds};
 use super::{Ui, show};
 use crate::app::{App, Msg};

@@ -12,11 +12,11 @@ use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use super::Ui;
+use super::accessibility::{node_at, node_of};
 use super::keys::{self, InList};
-use super::spoken::{node_at, node_of};
 use super::ui::{Accessible, NodeIds};
 use crate::app::chat::LineContent;
-use crate::app::{App, Listed, Msg, Tab, words};
+use crate::app::{App, Listed, Msg, Tab, strings};
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
 
@@ -153,7 +153,7 @@ fn number(listed: Listed<'_>) -> Option<u64> {
 fn accessible_label(app: &App, listed: Listed<'_>) -> String {
     match listed {
         Listed::Heading(words) => words.to_owned(),
-        Listed::More(more) => words::show_more(more),
+        Listed::More(more) => strings::show_more(more),
         Listed::Person(person) => format!("{}, @{}", person.shown(), person.username),
         Listed::Conversation(id) => {
             let unread = app.model.unread(id);
@@ -162,7 +162,7 @@ fn accessible_label(app: &App, listed: Listed<'_>) -> String {
                 app.model.title(id),
                 if unread > 0 { format!("{unread} unread") } else { String::new() },
                 if app.drafts.of(id).is_empty() { String::new() } else { "draft".to_owned() },
-                last.map_or_else(String::new, |last| words::one_line(&last.text)),
+                last.map_or_else(String::new, |last| strings::one_line(&last.text)),
             ];
             parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
         }
@@ -318,7 +318,7 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
                 paint::line(words, rect, SMALL, palette.text_dim);
             }
             Listed::More(more) => {
-                paint::centered(&words::show_more(more), rect, PLAIN, palette.accent);
+                paint::centered(&strings::show_more(more), rect, PLAIN, palette.accent);
             }
             Listed::Conversation(id) => conversation(&app, id, rect, palette),
             Listed::Person(person) => {
@@ -358,7 +358,7 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
     let body = last.as_ref().and_then(LineContent::body);
     let mut name_right = right;
     if let Some(body) = body.filter(|body| body.time_ms > 0) {
-        let time = words::short(body.time_ms, app.now_ms);
+        let time = strings::short(body.time_ms, app.now_ms);
         let width = SMALL.width(&time).ceil() as i32;
         paint::line(&time, Rect::new(right - width, rect.y + 9, width + 2, 20), SMALL, palette.text_dim);
         name_right = right - width - 8;
@@ -375,7 +375,7 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
     let typing = app.typing(id);
     let text = match (body, &typing, draft) {
         (_, Some(_), _) => "typing…".to_owned(),
-        (_, _, Some(draft)) => format!("Draft: {}", words::one_line(draft)),
+        (_, _, Some(draft)) => format!("Draft: {}", strings::one_line(draft)),
         (None, ..) => String::new(),
         (Some(body), ..) => {
             if let Some(delivery) = body.delivery {
@@ -386,7 +386,7 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
                 }
                 left += paint::DELIVERY_WIDTH + 2;
             }
-            words::one_line(body.text)
+            strings::one_line(body.text)
         }
     };
     let rgb = if typing.is_some() || draft.is_some() { palette.accent } else { palette.text_dim };

@@ -6,11 +6,11 @@ use fltk::group::Group;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
+use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
-use super::spoken::AccessibleText;
 use super::{Ui, canvas, show};
-use crate::app::{App, LoginField, Msg, words};
+use crate::app::{App, LoginField, Msg, strings};
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
 use crate::look::sizes;
 
@@ -228,5 +228,5 @@ fn draw(page: &Widget, ui: &Ui) {
     }
     paint::horizontal(x, send + 104, w, palette.line);
     let server = Rect::new(x, send + 116, w - 120, 28);
-    paint::line(&words::server(&app.model.link, &app.wanted), server, SMALL, palette.text_dim);
+    paint::line(&strings::server(&app.model.link, &app.wanted), server, SMALL, palette.text_dim);
 }

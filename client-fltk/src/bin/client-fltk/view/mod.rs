@@ -3,11 +3,13 @@
 //!
 //! [`shell`] has the window, and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`] and [`settings`]
 //! are its parts, made of [`button`] and [`field`]. [`timeline`] and [`list`] draw their own lines. [`keys`] says
-//! what each key does, and [`spoken`] describes everything to screen readers.
+//! what each key does, and [`accessibility`] describes everything to screen readers.
 
+mod accessibility;
 mod attention;
 mod button;
 mod chat;
+mod composer;
 mod field;
 mod icon;
 mod keys;
@@ -17,10 +19,8 @@ mod server;
 mod settings;
 pub(crate) mod shell;
 mod sidebar;
-mod spoken;
 mod timeline;
 mod ui;
-mod writing;
 
 use fltk::app;
 use fltk::enums::FrameType;

@@ -6,9 +6,9 @@ use fltk::group::Group;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
+use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
-use super::spoken::AccessibleText;
 use super::{Ui, canvas, show};
 use crate::app::{App, Msg, Page};
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};

@@ -6,11 +6,11 @@ use fltk::group::{Group, Scroll, ScrollType};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
+use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
-use super::spoken::AccessibleText;
 use super::{Ui, canvas, head_left, show};
-use crate::app::{App, Confirmation, Msg, Setting, Theme, words};
+use crate::app::{App, Confirmation, Msg, Setting, Theme, strings};
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
 
@@ -334,12 +334,12 @@ fn loss(app: &App) -> String {
         (None, _) => "Recipients keep the messages that you sent.".to_owned(),
         (Some(0), 0) => "No unread messages would be lost. This cannot be undone.".to_owned(),
         (Some(loss), 0) => {
-            format!("{} would be lost with it. This cannot be undone.", words::count(loss, "unread message"))
+            format!("{} would be lost with it. This cannot be undone.", strings::count(loss, "unread message"))
         }
         (Some(loss), kept) => format!(
             "{} and {} only on this device would be lost with it.",
-            words::count(loss, "unread message"),
-            words::count(kept, "conversation")
+            strings::count(loss, "unread message"),
+            strings::count(kept, "conversation")
         ),
     }
 }
@@ -353,7 +353,7 @@ fn devices(app: &App, at: Rect, palette: &Palette) {
         let name = if device.name.is_empty() { "Unnamed device" } else { &device.name };
         let name = if device.own { format!("{name} (this device)") } else { name.to_owned() };
         paint::line(&name, Rect::new(at.x, y, at.w - 90, 20), PLAIN, palette.text);
-        let seen = format!("last seen {}", words::short(device.seen_ms, app.now_ms));
+        let seen = format!("last seen {}", strings::short(device.seen_ms, app.now_ms));
         paint::line(&seen, Rect::new(at.x, y + 20, at.w - 90, 18), SMALL, palette.text_dim);
     }
 }

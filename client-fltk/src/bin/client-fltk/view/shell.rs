@@ -6,15 +6,15 @@ use fltk::prelude::*;
 use fltk::widget::Widget;
 use fltk::window::Window;
 
+use super::accessibility::Accessibility;
 use super::attention::Attention;
 use super::chat::Chat;
+use super::composer::Composer;
 use super::keys::{self, InWindow};
 use super::login::LoginPage;
 use super::server::Server;
 use super::settings::Settings;
 use super::sidebar::Sidebar;
-use super::spoken::Accessibility;
-use super::writing::Composer;
 use super::{Ui, canvas, is_narrow, show};
 use crate::app::{Cmd, Confirmation, Msg, Page, Tab, Theme, Top};
 use crate::frames::Frames;

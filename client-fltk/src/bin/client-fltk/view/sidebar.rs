@@ -8,13 +8,13 @@ use fltk::widget::Widget;
 
 use client_fltk::model::LinkState;
 
+use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::keys::{self, InSearch};
 use super::list::List;
-use super::spoken::AccessibleText;
 use super::{Ui, canvas, show};
-use crate::app::{Msg, Tab, words};
+use crate::app::{Msg, Tab, strings};
 use crate::look::paint::{self, BOLD, Rect, SMALL};
 use crate::look::sizes;
 
@@ -38,7 +38,7 @@ impl Sidebar {
         let head = canvas(ui, draw_head);
         AccessibleText::join(ui, &head, Role::Heading, false, |app| {
             let nickname = &app.model.account.as_ref()?.nickname;
-            Some(format!("{nickname}, {}", words::status(&app.model)))
+            Some(format!("{nickname}, {}", strings::status(&app.model)))
         });
         let log_in = Button::new(ui, Style::Primary, "Log in", || Msg::LogIn);
         let mut search = Field::new(ui, FieldKind::Line, "Search  ·  Ctrl+K");
@@ -129,5 +129,5 @@ fn draw_head(head: &Widget, ui: &Ui) {
             paint::circle(x + 1, y + 1, 7, palette.panel);
         }
     }
-    paint::line(&words::status(&app.model), Rect::new(x + 14, text.y + 20, text.w - 14, 20), SMALL, palette.text_dim);
+    paint::line(&strings::status(&app.model), Rect::new(x + 14, text.y + 20, text.w - 14, 20), SMALL, palette.text_dim);
 }

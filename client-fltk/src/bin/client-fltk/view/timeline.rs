@@ -4,10 +4,10 @@
 //! the newest message, or a row and its offset from the top of the window. Rows inserted above or below therefore do
 //! not move the viewport.
 
+mod accessibility;
 mod input;
 mod layout;
 mod paint;
-mod spoken;
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -128,7 +128,10 @@ impl Timeline {
             widget.handle(move |widget, event| input::handle(&state, widget, event, &ui, &menu));
         }
         widget.set_visible_focus();
-        ui.add_accessible(&widget, spoken::AccessibleTimeline { widget: widget.clone(), state: Rc::clone(&state) });
+        ui.add_accessible(
+            &widget,
+            accessibility::AccessibleTimeline { widget: widget.clone(), state: Rc::clone(&state) },
+        );
         Self { widget, menu, state }
     }
 

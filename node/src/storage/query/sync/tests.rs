@@ -10,8 +10,8 @@ use wire::replication::command::{Chat, Command, Outcome, ReceiptUpdate};
 use super::*;
 use crate::chat::effect::{Applied, Audience, Effect, EffectKind, Listener};
 use crate::chat::tests::Machine;
+use crate::storage::machine::state::StateDb;
 use crate::storage::query::timeline::Span;
-use crate::storage::state::StateDb;
 
 const USERS: u64 = 4;
 const NAMES: [&str; USERS as usize] = ["ann", "bob", "cat", "dan"];

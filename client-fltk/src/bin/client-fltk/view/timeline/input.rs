@@ -15,7 +15,7 @@ use super::super::keys::{self, InMessages};
 use super::super::{Ui, add_to_menu, wheel};
 use super::{ARROW, Anchor, BAR_REACH, Pressed, TextSelection, TimelineState, WHEEL};
 use crate::app::chat::{Line, LineContent};
-use crate::app::{App, Msg, words};
+use crate::app::{App, Msg, strings};
 use crate::look::text::word_at;
 use crate::look::toolkit;
 
@@ -98,8 +98,8 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
     let exact = over.and_then(|line| {
         let body = app.shown(line)?.body()?;
         Some(match body.delivery {
-            Some(delivery) => format!("{}, {}", words::exact(body.time_ms), words::delivery(delivery)),
-            None => words::exact(body.time_ms),
+            Some(delivery) => format!("{}, {}", strings::exact(body.time_ms), strings::delivery(delivery)),
+            None => strings::exact(body.time_ms),
         })
     });
     toolkit::tooltip(widget, exact.as_deref().unwrap_or(""));

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use client_fltk::model::{Delivery, WriteState};
 
 use crate::app::chat::{Line, LineContent, MessageBody};
-use crate::app::{App, words};
+use crate::app::{App, strings};
 use crate::look::paint::{DELIVERY_WIDTH, PLAIN, Rect, SMALL};
 use crate::look::sizes;
 use crate::look::text::{Block, TextLine, lay_out};
@@ -135,7 +135,7 @@ impl Cache {
         let Some(found) = app.shown(line) else { return row };
         let Some(body) = found.body() else { return row };
         let before = above.and_then(|above| app.shown(above)?.body());
-        row.day = before.is_none_or(|before| words::is_other_day(before.time_ms, body.time_ms));
+        row.day = before.is_none_or(|before| strings::is_other_day(before.time_ms, body.time_ms));
         row.new = app.chat.as_ref().is_some_and(|chat| chat.new_from == row.number() && chat.new_from.is_some());
         let own = body.by.is_none();
         let is_soon = |before: u64| body.time_ms.saturating_sub(before) < TOGETHER_MS;
@@ -229,7 +229,7 @@ fn word(delivery: Delivery) -> &'static str {
 
 /// Width of a message's time, delivery icon and label.
 fn meta_width(found: &LineContent<'_>, body: MessageBody<'_>) -> i32 {
-    let mut width = SMALL.width(&words::clock(body.time_ms)).ceil() as i32;
+    let mut width = SMALL.width(&strings::clock(body.time_ms)).ceil() as i32;
     if body.delivery.is_some() {
         width += 4 + DELIVERY_WIDTH;
         let word = state_word(found);

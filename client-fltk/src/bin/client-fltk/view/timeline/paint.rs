@@ -7,7 +7,7 @@ use fltk::widget::Widget;
 use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, NAME, NEW, Row, state_word};
 use super::{BAR, BAR_REACH, TimelineState, Ui};
 use crate::app::chat::{Line, LineContent, MessageBody};
-use crate::app::{App, words};
+use crate::app::{App, strings};
 use crate::look::paint::{self, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::text::TextLine;
 use crate::look::{Palette, Rgb, sizes};
@@ -74,7 +74,7 @@ impl TimelineState {
         let Some(body) = body else { return };
         if row.day {
             let day = Rect::new(window.x, y + 6, window.w, DAY - 12);
-            paint::centered(&words::day(body.time_ms, app.now_ms), day, SMALL, palette.text_dim);
+            paint::centered(&strings::day(body.time_ms, app.now_ms), day, SMALL, palette.text_dim);
             y += DAY;
         }
         if row.new {
@@ -143,7 +143,7 @@ fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), (plain, 
 /// Draws the time of a message, and its delivery status.
 fn meta(row: &Row, found: &LineContent<'_>, body: MessageBody<'_>, bubble: Rect, dim: Rgb, palette: &Palette) {
     let (mut x, y) = (bubble.x + row.meta.0, bubble.y + row.meta.1 + 1);
-    let clock = words::clock(body.time_ms);
+    let clock = strings::clock(body.time_ms);
     let baseline = y + SMALL.baseline(sizes::LINE);
     paint::text(&clock, x, baseline, SMALL, dim);
     x += SMALL.width(&clock).ceil() as i32 + 4;

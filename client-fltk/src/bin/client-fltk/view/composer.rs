@@ -1,0 +1,243 @@
+//! The composer: the field for writing messages.
+//!
+//! It uses FLTK's text editor rather than its input widget. The input widget wraps only at spaces and holds at most
+//! 1020 bytes per line. In scripts without spaces it splits a character at that limit, and FLTK's repair of that
+//! character overflows its buffer. The editor wraps between any two characters.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+
+use accesskit::{Action, Node, NodeId, Role};
+use fltk::app;
+use fltk::draw;
+use fltk::enums::{Align, Event, FrameType};
+use fltk::group::Group;
+use fltk::prelude::*;
+use fltk::text::{Cursor, TextBuffer, TextEditor, WrapMode};
+use wire::limits::MESSAGE_TEXT_BYTES_MAX;
+
+use super::accessibility::node_of;
+use super::field::frame;
+use super::ui::{Accessible, NodeIds};
+use super::{Ui, enable, show};
+use crate::app::sending::FIELD_BYTES_MAX;
+use crate::app::{App, Msg};
+use crate::look::paint::{self, PLAIN, Rect};
+use crate::look::{sizes, toolkit};
+
+/// Distance between the edge of the field and its text, which begins at the top.
+const INSET_X: i32 = 10;
+const INSET_Y: i32 = 10;
+
+/// Pixels that the editor leaves free beside its lines, on both sides together.
+const MARGINS: i32 = 8;
+
+/// Editor in a box with rounded corners.
+#[derive(Clone)]
+pub(super) struct Composer {
+    group: Group,
+    editor: TextEditor,
+    buffer: TextBuffer,
+    hint: Rc<RefCell<String>>,
+    /// True while the program itself changes the text, which is not reported.
+    is_quiet: Rc<Cell<bool>>,
+}
+
+impl Composer {
+    pub(super) fn new(ui: &Ui) -> Self {
+        let mut group = Group::new(0, 0, 0, 0, None);
+        group.set_frame(FrameType::NoBox);
+        let buffer = TextBuffer::default();
+        let mut editor = TextEditor::new(0, 0, 0, 0, None);
+        editor.set_buffer(buffer.clone());
+        editor.set_scrollbar_align(Align::Center);
+        editor.set_tab_nav(true);
+        editor.set_cursor_style(Cursor::Simple);
+        editor.set_frame(FrameType::FlatBox);
+        editor.set_text_size(sizes::TEXT);
+        group.end();
+        group.resizable(&editor);
+        {
+            let editor = editor.clone();
+            frame(&mut group, ui, move || editor.has_focus(), || false);
+        }
+        let hint = Rc::new(RefCell::new(String::new()));
+        {
+            let (ui, hint, buffer) = (ui.clone(), Rc::clone(&hint), buffer.clone());
+            editor.draw(move |editor| {
+                if buffer.length() == 0 {
+                    let rect = Rect::new(editor.x() + 3, editor.y() + 1, editor.w() - 6, sizes::LINE - 2);
+                    paint::line(&hint.borrow(), rect, PLAIN, ui.palette().text_dim);
+                }
+            });
+        }
+        let mut composer = Self { group, editor, buffer, hint, is_quiet: Rc::default() };
+        ui.add_accessible(&composer.editor, AccessibleComposer(composer.clone()));
+        composer.on_event(ui, |_, _| false);
+        composer
+    }
+
+    /// Calls `handle` with each event, before the field itself, and with whether the field is empty. If it returns
+    /// true, nothing else is done.
+    pub(super) fn on_event(&mut self, ui: &Ui, handle: impl Fn(bool, Event) -> bool + 'static) {
+        let (ui, mut group, buffer) = (ui.clone(), self.group.clone(), self.buffer.clone());
+        self.editor.super_handle_first(false);
+        self.editor.handle(move |_, event| {
+            if matches!(event, Event::Focus | Event::Unfocus) {
+                group.redraw();
+            }
+            if handle(buffer.length() == 0, event) {
+                return true;
+            }
+            let bytes = too_much(&buffer, event);
+            bytes.into_iter().for_each(|bytes| ui.post(Msg::TooLong { bytes }));
+            bytes.is_some()
+        });
+    }
+
+    /// Calls `changed` with the new text after every change by the user.
+    pub(super) fn on_change(&mut self, changed: impl Fn(String) + 'static) {
+        let (mut editor, is_quiet, whole) = (self.editor.clone(), Rc::clone(&self.is_quiet), self.buffer.clone());
+        self.buffer.add_modify_callback(move |_, inserted, deleted, _, _| {
+            if inserted > 0 || deleted > 0 {
+                // The hint has to appear or disappear.
+                editor.redraw();
+                if !is_quiet.get() {
+                    changed(whole.text());
+                }
+            }
+        });
+    }
+
+    pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32) {
+        let (is_other_width, is_other_height) = (self.group.w() != w, self.group.h() != h);
+        self.group.widget_resize(x, y, w, h);
+        self.editor.resize(x + INSET_X, y + INSET_Y, w - 2 * INSET_X, h - 2 * INSET_Y);
+        if is_other_width {
+            // Wrapping at the editor's own bounds would reserve space for a scroll bar.
+            self.editor.wrap_mode(WrapMode::AtPixel, self.editor.w() - MARGINS);
+        }
+        if is_other_height {
+            // Lines that were scrolled out of a shorter field fit again.
+            self.editor.scroll(1, 0);
+            self.editor.show_insert_position();
+        }
+    }
+
+    /// Height that each further line adds to the field.
+    pub(super) fn line() -> i32 {
+        PLAIN.set();
+        draw::height()
+    }
+
+    /// Updates the colours from the state.
+    pub(super) fn sync(&mut self, ui: &Ui) {
+        let palette = ui.palette();
+        if self.editor.text_color() != palette.text.into() || self.editor.color() != palette.raised.into() {
+            self.editor.set_color(palette.raised.into());
+            self.editor.set_text_color(palette.text.into());
+            self.editor.set_cursor_color(palette.text.into());
+            self.editor.set_selection_color(palette.accent_fill.into());
+            self.group.redraw();
+        }
+    }
+
+    pub(super) fn hint(&mut self, hint: &str) {
+        if *self.hint.borrow() != hint {
+            hint.clone_into(&mut self.hint.borrow_mut());
+            self.editor.redraw();
+        }
+    }
+
+    pub(super) fn value(&self) -> String {
+        self.buffer.text()
+    }
+
+    pub(super) fn set_value(&mut self, value: &str) {
+        if self.value() != value {
+            self.is_quiet.set(true);
+            toolkit::fill(&mut self.buffer, value);
+            self.is_quiet.set(false);
+            self.editor.set_insert_position(self.buffer.length());
+            self.editor.show_insert_position();
+            self.group.redraw();
+        }
+    }
+
+    /// Takes the text out of the field to send it. Spaces alone stay in the field, and an empty text is returned.
+    /// `None`: the text is too long for one message, and stays too.
+    ///
+    /// This has to happen at the event itself, because whatever is typed next belongs to the next message.
+    pub(super) fn take(&mut self) -> Option<String> {
+        let text = self.value();
+        if text.trim().is_empty() {
+            return Some(String::new());
+        }
+        if text.trim().len() > MESSAGE_TEXT_BYTES_MAX {
+            return None;
+        }
+        self.set_value("");
+        Some(text)
+    }
+
+    pub(super) fn focus(&mut self) {
+        let _ = self.editor.take_focus();
+    }
+
+    pub(super) fn enable(&mut self, enabled: bool) {
+        enable(&mut self.group, enabled);
+    }
+
+    pub(super) fn shown(&mut self, shown: bool) {
+        show(&mut self.group, shown);
+    }
+
+    /// Takes focus back from a confirmation prompt.
+    ///
+    /// This has to happen at the event itself, because whatever is typed next belongs into this field.
+    pub(super) fn refocus(&mut self) {
+        self.shown(true);
+        self.focus();
+    }
+}
+
+/// Accessibility node of the composer.
+struct AccessibleComposer(Composer);
+
+impl Accessible for AccessibleComposer {
+    fn nodes(&self, _: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
+        let Composer { editor, buffer, hint, .. } = &self.0;
+        let mut node = node_of(editor, Role::MultilineTextInput, &hint.borrow());
+        node.set_value(buffer.text());
+        if !editor.active_r() {
+            node.set_disabled();
+        }
+        node.add_action(Action::Focus);
+        node.add_action(Action::SetValue);
+        nodes.push((ids.whole(), node));
+    }
+
+    fn act(&self, _: &Ui, _: Option<u64>, action: Action, text: Option<&str>) {
+        let mut composer = self.0.clone();
+        match (action, text) {
+            (Action::Focus, _) => composer.focus(),
+            // This counts as typed by the user, so the change is reported.
+            (Action::SetValue, Some(text)) if text.len() <= FIELD_BYTES_MAX => {
+                toolkit::fill(&mut composer.buffer, text)
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Number of bytes that the field would have after an event, if they are too many. The event is dropped then, and the
+/// present text stays.
+fn too_much(buffer: &TextBuffer, event: Event) -> Option<usize> {
+    if !matches!(event, Event::Paste | Event::KeyDown) {
+        return None;
+    }
+    let text = app::event_text();
+    let is_text = event == Event::Paste || text.chars().next().is_some_and(|c| !c.is_control());
+    let length = usize::try_from(buffer.length()).unwrap_or(0);
+    Some(length + text.len()).filter(|&bytes| is_text && bytes > FIELD_BYTES_MAX)
+}

@@ -1,0 +1,91 @@
+//! Accessibility nodes of the timeline.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use accesskit::{Action, Node, NodeId, Role};
+use fltk::prelude::*;
+use fltk::widget::Widget;
+
+use super::super::Ui;
+use super::super::ui::{Accessible, NodeIds};
+use super::TimelineState;
+use crate::app::chat::{Line, LineContent};
+use crate::app::{App, Msg, strings};
+use crate::view::accessibility::{node_at, node_of};
+
+/// The visible rows and the focused one.
+pub(super) struct AccessibleTimeline {
+    pub(super) widget: Widget,
+    pub(super) state: Rc<RefCell<TimelineState>>,
+}
+
+/// Number for the node of a line, which stays the same while other lines come and go.
+fn number(line: Line) -> u64 {
+    match line {
+        Line::Message(number) => number << 2,
+        Line::Outgoing(key) => key << 2 | 1,
+        Line::Gap { after, .. } => after << 2 | 2,
+        Line::Backlog { after, .. } => after << 2 | 3,
+    }
+}
+
+/// Text of a line for screen readers.
+fn accessible_label(app: &App, line: Line) -> Option<String> {
+    let found = app.shown(line)?;
+    let Some(body) = found.body() else {
+        return Some(match found {
+            LineContent::Backlog(count) => format!("{count} more unread. Enter shows the next"),
+            _ => "Older messages are not loaded yet".to_owned(),
+        });
+    };
+    let who = body.by.map_or_else(|| "You".to_owned(), |user| app.model.name(user));
+    let how_far = match body.delivery {
+        _ if found.is_refused() => ", not sent",
+        Some(delivery) => &format!(", {}", strings::delivery(delivery)),
+        None => "",
+    };
+    Some(format!("{who}, {}{how_far}: {}", strings::clock(body.time_ms), body.text))
+}
+
+impl Accessible for AccessibleTimeline {
+    fn nodes(&self, app: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
+        let (state, x, y) = (self.state.borrow(), self.widget.x(), self.widget.y());
+        let own = nodes.len();
+        nodes.push((ids.whole(), node_of(&self.widget, Role::List, "Messages")));
+        let mut children = Vec::new();
+        let in_sight = |top: i32, h: i32| top + h > 0 && top < self.widget.h();
+        for row in state.rows.iter().filter(|row| in_sight(row.top, row.h) || state.cursor == Some(row.line)) {
+            let Some(words) = accessible_label(app, row.line) else { continue };
+            let mut node = node_at(Role::ListItem, &words, (x, y + row.top, row.w, row.h));
+            if let Line::Message(number) = row.line {
+                let is_chosen = app.chat.as_ref().is_some_and(|chat| chat.selected.contains(&number));
+                node.set_selected(is_chosen);
+            }
+            node.add_action(Action::Focus);
+            node.add_action(Action::Click);
+            children.push(ids.line(number(row.line)));
+            nodes.push((ids.line(number(row.line)), node));
+        }
+        nodes[own].1.set_children(children);
+        nodes[own].1.add_action(Action::Focus);
+    }
+
+    fn cursor(&self, _: &App) -> Option<u64> {
+        self.state.borrow().cursor.map(number)
+    }
+
+    fn act(&self, ui: &Ui, line: Option<u64>, action: Action, _: Option<&str>) {
+        let found = self.state.borrow().rows.iter().map(|row| row.line).find(|&row| Some(number(row)) == line);
+        match (action, found) {
+            (Action::Focus, found) => {
+                let _ = self.widget.clone().take_focus();
+                self.state.borrow_mut().cursor = found;
+                ui.post(Msg::Tick);
+            }
+            (Action::Click, Some(Line::Backlog { .. })) => ui.post(Msg::Next),
+            (Action::Click, Some(Line::Message(number))) if ui.app().is_selecting() => ui.post(Msg::Toggle(number)),
+            _ => {}
+        }
+    }
+}

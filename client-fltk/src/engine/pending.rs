@@ -1,0 +1,275 @@
+//! In-flight requests by tag, and the commands that wait for capacity on the connection.
+
+use std::collections::{HashMap, VecDeque};
+use std::mem;
+
+use wire::time::Millis;
+use wire::v2::{Reply, Request, reply, request};
+
+use super::local::Local;
+use super::wire::Wire;
+use crate::command::{Answer, Command, Failure, ListedDevice, Password, Ticket};
+use crate::limits::{FIELD_BYTES_MAX, PENDING_MAX};
+use crate::model::delta::{of_history, of_next};
+use crate::model::{Delta, LinkState, Message, Model, Person, Receipts, Refusal, Summary, Target};
+
+/// Requests and commands that the node has not answered.
+#[derive(Debug, Default)]
+pub(super) struct PendingRequests {
+    open: HashMap<u64, Purpose>,
+    next_tag: u64,
+    /// Commands waiting for a connection or for capacity on it.
+    pub(super) waiting: VecDeque<(Ticket, Command)>,
+}
+
+/// Purpose of an open request.
+#[derive(Debug, PartialEq)]
+pub(super) enum Purpose {
+    Sync,
+    /// Fetches a stored message of ours whose echo never arrived ([`super::sync::missed`]).
+    Echo {
+        conversation: u64,
+        number: u64,
+    },
+    Receipts(Vec<(u64, Receipts)>),
+    Watch,
+    Typing,
+    Write {
+        seq: u64,
+        blank: bool,
+    },
+    Next {
+        ticket: Ticket,
+        conversation: u64,
+        after: u64,
+    },
+    Command(Ticket, Command),
+}
+
+impl PendingRequests {
+    /// Sends a request. Returns false if the connection has no capacity.
+    pub(super) fn ask(&mut self, wire: &mut Wire, request: &Request<'_>, purpose: Purpose, now: Millis) -> bool {
+        let sent = wire.request(self.next_tag, request, now);
+        if sent {
+            self.open.insert(self.next_tag, purpose);
+            self.next_tag += 1;
+        }
+        sent
+    }
+
+    /// Removes the request that a reply belongs to.
+    pub(super) fn replied(&mut self, tag: u64) -> Option<Purpose> {
+        self.open.remove(&tag)
+    }
+
+    pub(super) fn is_open(&self, purpose: &Purpose) -> bool {
+        self.open.values().any(|open| open == purpose)
+    }
+
+    /// Whether a password change waits for its reply.
+    pub(super) fn is_changing_password(&self) -> bool {
+        self.open.values().any(|purpose| matches!(purpose, Purpose::Command(_, Command::ChangePassword { .. })))
+    }
+
+    /// Removes a password change that waits for its reply, and returns its ticket and the new password.
+    pub(super) fn take_password_change(&mut self) -> Option<(Ticket, Password)> {
+        let (tag, change) = self.open.iter().find_map(|(tag, purpose)| match purpose {
+            Purpose::Command(ticket, Command::ChangePassword { new, .. }) => Some((*tag, (*ticket, new.clone()))),
+            _ => None,
+        })?;
+        self.open.remove(&tag);
+        Some(change)
+    }
+
+    pub(super) fn awaits_echo(&self) -> bool {
+        self.open.values().any(|purpose| matches!(purpose, Purpose::Echo { .. }))
+    }
+
+    /// Forgets all open requests after the end of their connection. Returns the commands among them, in the order of
+    /// `tags`.
+    pub(super) fn lost(&mut self, tags: &[u64]) -> Vec<(Ticket, Command)> {
+        let mut open = mem::take(&mut self.open);
+        let commands = tags.iter().filter_map(|tag| match open.remove(tag)? {
+            Purpose::Command(ticket, command) => Some((ticket, command)),
+            Purpose::Next { ticket, conversation, .. } => Some((ticket, Command::Next { conversation })),
+            _ => None,
+        });
+        commands.collect()
+    }
+
+    // ---- commands that wait ------------------------------------------------------------------------------------
+
+    /// Queues a command until there is capacity, or fails it if no node is reachable.
+    pub(super) fn add(&mut self, local: &mut Local, ticket: Ticket, command: Command) {
+        let failure = match &local.model.link.state {
+            LinkState::LogInNeeded { why } => Failure::LogInNeeded(why.clone()),
+            LinkState::Offline { .. } | LinkState::Stopped { .. } => {
+                Failure::Offline(local.model.link.why().unwrap_or_default().to_owned())
+            }
+            _ if self.waiting.len() >= PENDING_MAX => {
+                let text = "too many pending requests";
+                return local.answer(ticket, Err(Failure::Busy(text.to_owned())));
+            }
+            _ => return self.waiting.push_back((ticket, command)),
+        };
+        unreachable(local, ticket, &command, &failure);
+    }
+
+    pub(super) fn fail_waiting(&mut self, local: &mut Local, failure: &Failure) {
+        for (ticket, command) in mem::take(&mut self.waiting) {
+            unreachable(local, ticket, &command, failure);
+        }
+    }
+
+    /// Sends queued commands while there is capacity.
+    pub(super) fn pump(&mut self, wire: &mut Wire, model: &Model, now: Millis) {
+        while wire.has_capacity()
+            && let Some((ticket, command)) = self.waiting.pop_front()
+        {
+            let (request, purpose) = match &command {
+                &Command::Next { conversation } => {
+                    let after = model.conversations.get(&conversation).map_or(0, |found| found.next_after(model.me()));
+                    let request = Request::Next(request::Next { conversation, after });
+                    (request, Purpose::Next { ticket, conversation, after })
+                }
+                _ => match request_of(&command) {
+                    Some(request) => (request, Purpose::Command(ticket, command.clone())),
+                    None => continue,
+                },
+            };
+            let sent = self.ask(wire, &request, purpose, now);
+            debug_assert!(sent, "there was capacity");
+        }
+    }
+}
+
+/// Answers a command while no node is reachable.
+fn unreachable(local: &mut Local, ticket: Ticket, command: &Command, failure: &Failure) {
+    match *command {
+        // Serve whatever history is on disk.
+        Command::History { conversation, before, limit } if local.model.conversations.contains_key(&conversation) => {
+            local.answer_page(ticket, conversation, before, limit, true);
+        }
+        _ => local.answer(ticket, Err(failure.clone())),
+    }
+}
+
+/// Builds the request for a command. `None`: the command is no request of its own, or needs more than its fields.
+fn request_of(command: &Command) -> Option<Request<'_>> {
+    Some(match command {
+        Command::LogOut => Request::Logout(request::Nothing {}),
+        Command::History { conversation, before, limit } => Request::History(request::History {
+            conversation: *conversation,
+            after: 0,
+            before: *before,
+            limit: *limit,
+            offset: 0,
+        }),
+        Command::Users { pattern, skip, limit } => {
+            Request::Users(request::Users { pattern, skip: *skip, limit: *limit })
+        }
+        Command::OpenConversation { username } => Request::Open(request::Open { username }),
+        Command::Devices => Request::Devices(Default::default()),
+        Command::Revoke { device } => Request::Revoke(request::Revoke { device: *device }),
+        Command::ChangePassword { old, new } => {
+            Request::Password(request::Password { password: old.wire(), new_password: new.wire() })
+        }
+        Command::DeleteAccount { password, confirm } => {
+            Request::DeleteAccount(request::DeleteAccount { password: password.wire(), confirm: *confirm })
+        }
+        _ => return None,
+    })
+}
+
+/// Converts a reply into the command's answer and applies the changes in it. `None` is an unknown reply type.
+pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Reply<'_>>) -> Result<Answer, Failure> {
+    Ok(match (command, reply) {
+        // The device forgets the account, whatever the node says.
+        (Command::LogOut, _) => Answer::Done,
+        (_, Some(Reply::Error(error))) => {
+            return Err(Failure::Refused(Refusal { code: error.code, text: error.text.to_owned() }));
+        }
+        (Command::DeleteAccount { .. }, Some(Reply::Lost(lost))) => Answer::Count(lost.count),
+        (&Command::History { conversation, before, .. }, Some(Reply::Messages(messages))) => {
+            let newest = local.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
+            local.change_all(of_history(conversation, before, newest, messages));
+            page(conversation, messages)
+        }
+        (_, Some(Reply::Opened(opened))) => {
+            local.change(Delta::Opened(Summary::from(opened)));
+            Answer::Opened(opened.conversation)
+        }
+        (_, Some(Reply::Users(users))) => Answer::People {
+            people: users.people.iter().map(Person::from).collect(),
+            total: users.total,
+            stale: users.stale,
+        },
+        (_, Some(Reply::Devices(devices))) => Answer::Devices(devices.devices.iter().map(ListedDevice::from).collect()),
+        _ => Answer::Done,
+    })
+}
+
+/// Applies a page of the backlog and returns it as an answer.
+pub(super) fn next_of(local: &mut Local, conversation: u64, after: u64, messages: &reply::Messages<'_>) -> Answer {
+    local.change_all(of_next(conversation, after, messages));
+    page(conversation, messages)
+}
+
+fn page(conversation: u64, messages: &reply::Messages<'_>) -> Answer {
+    let list = messages.messages.iter().map(Message::from).filter(|message| !message.deleted).collect();
+    Answer::Messages { conversation, messages: list, more: messages.more, stale: messages.stale }
+}
+
+/// Whether a name or pattern is longer than any node accepts.
+pub(super) fn has_long_field(command: &Command) -> bool {
+    let fields: [&str; 2] = match command {
+        Command::SignUp { username, nickname, .. } => [username, nickname],
+        Command::LogIn { username, .. } | Command::OpenConversation { username } => [username, ""],
+        Command::Send { to: Target::Username(username), .. } => [username, ""],
+        Command::Users { pattern, .. } => [pattern, ""],
+        Command::Nickname(nickname) => [nickname, ""],
+        _ => return false,
+    };
+    fields.iter().any(|field| field.len() > FIELD_BYTES_MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::wire::tests::ready;
+
+    const NOW: Millis = Millis::from_ms(0);
+
+    #[test]
+    fn disconnect_returns_in_flight_commands_in_order() {
+        let (mut asked, mut wire, mut local) = (PendingRequests::default(), ready(), Local::in_memory());
+        let commands = [Command::Devices, Command::Next { conversation: 3 }, Command::Revoke { device: 1 }];
+        for (ticket, command) in (1..).map(Ticket).zip(&commands) {
+            asked.add(&mut local, ticket, command.clone());
+        }
+        assert!(asked.ask(&mut wire, &Request::Typing(request::Typing::default()), Purpose::Typing, NOW));
+        asked.pump(&mut wire, &local.model, NOW);
+        let lost = asked.lost(&wire.lost());
+        assert_eq!(lost, (1..).map(Ticket).zip(commands).collect::<Vec<_>>());
+        assert!(!asked.is_open(&Purpose::Typing));
+    }
+
+    #[test]
+    fn command_queue_is_bounded() {
+        let (mut asked, mut local) = (PendingRequests::default(), Local::in_memory());
+        for ticket in 0..=PENDING_MAX as u64 {
+            asked.add(&mut local, Ticket(ticket), Command::Devices);
+        }
+        let answers = local.take_answers();
+        assert!(matches!(&answers[..], [(ticket, Err(Failure::Busy(_)))] if *ticket == PENDING_MAX as u64));
+    }
+
+    #[test]
+    fn command_fails_immediately_while_offline() {
+        let (mut asked, mut local) = (PendingRequests::default(), Local::in_memory());
+        local.record_error("no route".into(), false);
+        let failure = local.offline(1);
+        asked.add(&mut local, Ticket(1), Command::Devices);
+        assert_eq!(local.take_answers(), [(1, Err(failure))]);
+    }
+}

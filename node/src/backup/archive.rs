@@ -1,0 +1,482 @@
+//! The backup file: a consistent snapshot of `state.db`, followed by a manifest.
+//!
+//! ```text
+//! state.db, as SQLite writes it | manifest, JSON | its SHA-256 | length of both, 8 bytes, big endian | "SAMIRA BACKUP 2\n"
+//! ```
+//!
+//! Format 1 had no SHA-256 of the manifest, and can still be read.
+//!
+//! SQLite ignores what follows its last page, so its tools can read a backup too. The process that asks for a backup makes
+//! the copy, over a connection of its own. The node need not run.
+//!
+//! A backup is written to a temporary file, read back and checked, and only then renamed. It replaces an existing backup
+//! only if it has everything that the existing one has ([`Manifest::loss`]).
+
+use std::collections::BTreeSet;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};
+use std::os::unix::fs::{FileTypeExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use data_encoding::HEXLOWER;
+use rcgen::{KeyPair, PublicKeyData};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use wire::replication::command::CaStage;
+use zeroize::Zeroizing;
+
+use super::destination::{self, Temporary};
+use super::sealed::Sealed;
+use super::{BackupError, names};
+use crate::causes::causes;
+use crate::cluster::ca_rotation::pin_of;
+use crate::cluster::export::{self, Exported};
+use crate::env::{Clock, Entropy, day};
+use crate::host::valid_name;
+use crate::storage::fault::{self, DAMAGED};
+use crate::storage::inspect::{Inspector, MessageStamp};
+use crate::storage::machine::state::{CopyError, OpenError, copy_throttled};
+use crate::trust::ca::CaError;
+use crate::trust::fingerprint::Pin;
+
+/// Last bytes of every backup, with its format version.
+const MAGIC: &[u8; 16] = b"SAMIRA BACKUP 2\n";
+
+/// Last bytes of a backup in format 1. They differ from [`MAGIC`] in two bits.
+const FIRST_MAGIC: &[u8; 16] = b"SAMIRA BACKUP 1\n";
+
+/// Longest manifest. Its longest part are the names of the members.
+const MANIFEST_BYTES_MAX: u64 = 1 << 20;
+
+/// Bytes that are copied at a time.
+const PIECE_BYTES: usize = 256 << 10;
+
+/// Metadata of a backup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Manifest {
+    /// Time at which the backup was made, in milliseconds since 1970, UTC.
+    pub time_ms: u64,
+    /// Id of the server that made the backup.
+    pub node: u64,
+    /// Name of that server, which a restored one gets too.
+    #[serde(default)]
+    pub name: Option<String>,
+    /// Id of the cluster.
+    pub cluster_id: String,
+    /// Name of the cluster.
+    pub cluster: String,
+    /// Pin of the cluster's CA.
+    pub pin: String,
+    /// Pins of earlier CAs, which old join codes carry.
+    #[serde(default)]
+    pub former_pins: Vec<String>,
+    /// [`Identity::superseded`](crate::cluster::identity::Identity::superseded) of the server that made the backup.
+    /// Earlier releases did not record it.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub superseded: BTreeSet<u64>,
+    /// Index of the last entry in the state.
+    pub index: u64,
+    /// Term of that entry.
+    pub term: u64,
+    /// Hash of the state at that entry, hexadecimal.
+    pub state_hash: String,
+    /// Names of the members.
+    pub members: Vec<String>,
+    /// Number of messages. Earlier releases did not record it.
+    #[serde(default)]
+    pub messages: Option<u64>,
+    /// The message that was stored last, by which another history with the same log indexes is recognised.
+    #[serde(default)]
+    pub last_message: Option<MessageStamp>,
+    /// Whether no majority confirmed that the state was up to date.
+    #[serde(default)]
+    pub stale: bool,
+    /// Bytes of the state.
+    pub bytes: u64,
+    /// SHA-256 of these bytes, hexadecimal.
+    pub sha256: String,
+    /// Certificate and key of the CA, and the key of the server that made the backup, as encrypted PEM. During a CA
+    /// rotation the certificate and key of the new CA follow.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keys: Option<Sealed>,
+}
+
+impl Manifest {
+    /// Whether all names are valid server names. They are printed, and become part of certificates.
+    fn has_valid_names(&self) -> bool {
+        let is_id = self.cluster_id.len() == 16 && self.cluster_id.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let mut names = self.members.iter().chain(&self.name).chain([&self.cluster]);
+        is_id && names.all(|name| valid_name(name))
+    }
+
+    /// Reason why deleting this backup would lose something, given a backup of `source` that ends at the log `index`.
+    /// `None` if nothing would be lost. No clock is involved.
+    pub(super) fn loss(&self, source: &Source, index: u64) -> Result<Option<&'static str>, BackupError> {
+        Ok(if self.cluster_id != source.cluster_id {
+            Some("belongs to another cluster. If this server has lost its data, restore that backup")
+        } else if self.index > index {
+            Some("is newer than this server's data")
+        } else if !self.last_message.map_or(Ok(true), |last| source.state.has_message(last))? {
+            Some("has messages that this server lacks, as after a restore or a rollback")
+        } else if self.messages.unwrap_or(0) > 2 * source.state.messages()? {
+            Some("has more than twice as many messages as this server. Check that they were deleted on purpose")
+        } else if self.keys.is_some() && !source.with_keys {
+            Some("holds the CA key, and the new backup would not (--with-ca)")
+        } else {
+            None
+        })
+    }
+}
+
+/// The node that is backed up, for a comparison with existing backups.
+pub(super) struct Source {
+    cluster_id: String,
+    state: Inspector,
+    with_keys: bool,
+}
+
+impl Source {
+    /// Opens the state in a data directory. `with_keys` says whether its backups hold the keys.
+    pub(super) fn open(data: &Path, with_keys: bool) -> Result<Source, BackupError> {
+        let cluster_id = export::identity(data)?.cluster_id;
+        Ok(Source { cluster_id, state: Inspector::of_state(&data.join("state.db"))?, with_keys })
+    }
+
+    /// Index of the last entry in the state now.
+    pub(super) fn index(&self) -> Result<u64, BackupError> {
+        Ok(self.state.progress()?.applied().map_or(0, |applied| applied.index))
+    }
+}
+
+/// Options of one backup.
+#[derive(Clone, Copy, Default)]
+pub struct Options<'p> {
+    /// With a passphrase the backup holds the keys of the CA and of this server.
+    pub passphrase: Option<&'p str>,
+    /// Whether to replace a backup that has something that the new one lacks.
+    pub force: bool,
+    /// Value of [`Manifest::stale`].
+    pub stale: bool,
+}
+
+/// Makes a backup of the node in the directory `data`, and replaces `file` when it is complete and checked.
+///
+/// # Errors
+/// [`BackupError`] if there is no node, if its state cannot be read, if the file cannot be written, or if replacing it
+/// would lose something. An old backup in its place is then still there.
+pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, BackupError> {
+    let (source, directory) = (Source::open(data, options.passphrase.is_some())?, parent(file));
+    destination::check(directory, data)?;
+    // Checked before the copy, to refuse early, and after it, because another backup may have finished meanwhile.
+    check_replaceable(file, &source, source.index()?, options)?;
+    let (part, manifest) = write(data, directory, options)?;
+    check_replaceable(file, &source, manifest.index, options)?;
+    fs::rename(&part.path, file).map_err(BackupError::write(file))?;
+    destination::sync_directory(directory).map_err(BackupError::file(directory))?;
+    if let Err(error) = destination::remember_mount(directory, data) {
+        tracing::warn!(%error, "cannot record the mount point of the backup disk");
+    }
+    Ok(manifest)
+}
+
+/// Makes a backup like [`make`], and writes it to `output`. SQLite cannot write to a pipe, so the data directory holds
+/// a temporary copy.
+///
+/// # Errors
+/// [`BackupError`] if there is no node, if its state cannot be read, or if the copy or `output` cannot be written.
+pub fn stream(data: &Path, mut output: File, options: Options<'_>) -> Result<Manifest, BackupError> {
+    let (part, manifest) = write(data, data, options)?;
+    let mut backup = File::open(&part.path).map_err(BackupError::file(&part.path))?;
+    // Unlinked first, so that nothing is left if the pipeline is killed.
+    drop(part);
+    let mut send = || -> io::Result<()> {
+        io::copy(&mut backup, &mut output)?;
+        if output.metadata()?.is_file() { output.sync_all() } else { Ok(()) }
+    };
+    let incomplete = |error| format!("{error}. The backup there is incomplete");
+    send().map_err(|error| BackupError::unusable(Path::new("standard output"), &incomplete(error)))?;
+    Ok(manifest)
+}
+
+/// Writes a backup to a temporary file in `directory`, and checks it.
+fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Temporary, Manifest), BackupError> {
+    let (identity, exported, state) = (export::identity(data)?, export::export(data)?, data.join("state.db"));
+    let keys = options.passphrase.map(|_| Keys::read(data, &exported)).transpose()?;
+    let mut part = Temporary::for_backup(directory, data, identity.node)?;
+    destination::check_space(&state, directory)?;
+    copy_throttled(&state, &part.path).map_err(|error| match error {
+        error if matches!(error, CopyError::Unusable(_)) || fault::remedy(&error) == Some(DAMAGED) => error.into(),
+        error => BackupError::write(directory)(error),
+    })?;
+    let unreadable =
+        |error: OpenError| BackupError::Write { path: directory.to_owned(), cause: without_advice(&error) };
+    let copy = Inspector::of_copy(&part.path).map_err(unreadable)?;
+    let progress = copy.progress().map_err(unreadable)?;
+    let applied = progress.applied().ok_or(BackupError::Empty { path: state })?;
+    if let Some(keys) = &keys {
+        keys.check_complete(&copy)?;
+    }
+    let (bytes, sha256) = digest(&part.path, u64::MAX, |_| Ok(()))?;
+    let sealed = keys.zip(options.passphrase).map(|(keys, passphrase)| {
+        Sealed::new(&keys.pem, &sha256, passphrase, Entropy::system()).map_err(BackupError::write(directory))
+    });
+    let manifest = Manifest {
+        time_ms: Clock::system().unix_ms(),
+        node: identity.node,
+        name: Some(identity.name),
+        cluster_id: identity.cluster_id,
+        cluster: exported.cluster,
+        pin: exported.pin,
+        former_pins: identity.former_pins,
+        superseded: identity.superseded,
+        index: applied.index,
+        term: applied.term,
+        state_hash: HEXLOWER.encode(&progress.state_hash()),
+        members: names(&progress.membership().nodes),
+        messages: Some(copy.messages().map_err(unreadable)?),
+        last_message: copy.last_message().map_err(unreadable)?,
+        stale: options.stale,
+        bytes,
+        sha256,
+        keys: sealed.transpose()?,
+    };
+    drop(copy);
+    let mut finish = || -> io::Result<()> {
+        let mut text = serde_json::to_vec(&manifest)?;
+        text.extend_from_slice(&Sha256::digest(&text));
+        text.extend_from_slice(&(text.len() as u64).to_be_bytes());
+        text.extend_from_slice(MAGIC);
+        part.file.seek(SeekFrom::Start(bytes))?;
+        part.file.write_all(&text)?;
+        part.file.sync_all()
+    };
+    finish().map_err(BackupError::write(directory))?;
+    // The check should read the medium, and not the page cache. This is only advice to the kernel.
+    let _ = rustix::fs::fadvise(&part.file, 0, None, rustix::fs::Advice::DontNeed);
+    verify(&part.path).map_err(BackupError::write(directory))?;
+    Ok((part, manifest))
+}
+
+/// Checks that a backup of `source` up to the log `index` may take the name `file`. Even with `force` it replaces nothing
+/// but a backup or an empty file.
+fn check_replaceable(file: &Path, source: &Source, index: u64, options: Options<'_>) -> Result<(), BackupError> {
+    let existing = match fs::symlink_metadata(file) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        Err(error) => return Err(BackupError::file(file)(error)),
+        Ok(found) if found.is_file() && found.len() == 0 => return Ok(()),
+        Ok(found) => found.is_file().then(|| manifest(file)),
+    };
+    let existing = match existing {
+        Some(Ok(existing)) => existing,
+        None | Some(Err(BackupError::Unusable { .. })) => {
+            let why =
+                "something is there that is no backup, and it was not replaced: choose another name, or `-` for a pipe";
+            return Err(BackupError::unusable(file, why));
+        }
+        Some(Err(error)) => return Err(error),
+    };
+    if options.force {
+        return Ok(());
+    }
+    // Not part of `Manifest::loss`, because pruning would then run Argon2id for every scheduled backup that is kept.
+    let other_passphrase = || {
+        let opened = existing.keys.as_ref()?.open(&existing.sha256, options.passphrase?);
+        opened.is_none().then_some("holds the CA key under another passphrase. Check --passphrase-file")
+    };
+    let Some(why) = existing.loss(source, index)?.or_else(other_passphrase) else { return Ok(()) };
+    let Manifest { cluster, cluster_id, time_ms, index, messages, .. } = existing;
+    let messages = messages.map(|count| format!(", with {count} messages")).unwrap_or_default();
+    let existing = format!("cluster {cluster} (id {cluster_id}) from {}, up to entry {index}{messages}", day(time_ms));
+    Err(BackupError::WouldLose { path: file.to_owned(), why, existing })
+}
+
+/// Reason why the keys cannot be in a backup at this moment.
+const KEYS_CHANGING: &str =
+    "this server's CA keys are changing, or it has not received the new one yet: try again in a moment";
+
+/// The private keys for a backup.
+struct Keys {
+    /// Content of [`Manifest::keys`] before encryption.
+    pem: Zeroizing<String>,
+    /// Pins of the CAs whose keys it has.
+    pins: Vec<Pin>,
+}
+
+impl Keys {
+    fn read(data: &Path, exported: &Exported) -> Result<Keys, BackupError> {
+        let read = |name: &str| match fs::read_to_string(data.join(name)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            read => read.map(|text| Some(Zeroizing::new(text))).map_err(BackupError::file(data.join(name))),
+        };
+        // Large enough never to move, which would leave a copy that is not erased.
+        let mut keys = Keys { pem: Zeroizing::new(String::with_capacity(16 << 10)), pins: Vec::new() };
+        keys.add_ca(exported, &read("ca.key")?.ok_or(BackupError::NoVote)?)?;
+        let path = data.join("node.key");
+        keys.pem.push_str(&Zeroizing::new(fs::read_to_string(&path).map_err(BackupError::file(&path))?));
+        // A CA that is only offered is left out. A restored leader offers another one.
+        if let Some(second) = &exported.second {
+            keys.add_ca(second, &read("next-ca.key")?.ok_or(BackupError::CaKey(KEYS_CHANGING))?)?;
+        }
+        Ok(keys)
+    }
+
+    fn add_ca(&mut self, ca: &Exported, key: &str) -> Result<(), BackupError> {
+        let pair = KeyPair::from_pem(key).map_err(CaError::from)?;
+        let pin = Pin::of_key(&pair.subject_public_key_info());
+        if pin.to_string() != ca.pin {
+            return Err(BackupError::CaKey(KEYS_CHANGING));
+        }
+        self.pem.push_str(&ca.certificate);
+        self.pem.push_str(key);
+        self.pins.push(pin);
+        Ok(())
+    }
+
+    /// Checks that the key of every active CA in `copy` is included. The key files lag behind the log.
+    fn check_complete(&self, copy: &Inspector) -> Result<(), BackupError> {
+        let known = copy.known_cas()?;
+        let mut in_force = known.iter().filter(|ca| ca.stage != CaStage::Offered);
+        let is_complete = in_force.all(|ca| pin_of(ca).is_some_and(|pin| self.pins.contains(&pin)));
+        if is_complete { Ok(()) } else { Err(BackupError::CaKey(KEYS_CHANGING)) }
+    }
+}
+
+/// A backup to be read. One that comes from a pipe is kept in a temporary file, because its manifest is at the end.
+#[derive(Debug)]
+pub struct Input {
+    path: PathBuf,
+    spooled: Option<Temporary>,
+}
+
+impl Input {
+    /// Opens the backup at `path`, or on standard input for `-`.
+    ///
+    /// # Errors
+    /// The pipe cannot be read, or the directory for temporary files (`TMPDIR`) cannot be written.
+    pub fn open(path: &Path) -> Result<Input, BackupError> {
+        let mut pipe: Box<dyn Read> = if path == Path::new("-") {
+            Box::new(io::stdin())
+        } else if fs::metadata(path).is_ok_and(|found| found.file_type().is_fifo()) {
+            Box::new(File::open(path).map_err(BackupError::file(path))?)
+        } else {
+            return Ok(Input { path: path.to_owned(), spooled: None });
+        };
+        let directory = std::env::temp_dir();
+        let spooled = Temporary::new(&directory, "samira-piped-backup-")
+            .and_then(|mut spooled| io::copy(&mut pipe, &mut spooled.file).map(|_| spooled));
+        let spooled = spooled.map_err(|error| {
+            let why = format!("copying the piped backup there failed: {error}. TMPDIR chooses another directory");
+            BackupError::unusable(&directory, &why)
+        })?;
+        Ok(Input { path: path.to_owned(), spooled: Some(spooled) })
+    }
+
+    /// Path of a file with the backup, which exists as long as this value.
+    pub fn path(&self) -> &Path {
+        self.spooled.as_ref().map_or(&self.path, |spooled| &spooled.path)
+    }
+}
+
+/// Reads the manifest of a backup.
+///
+/// # Errors
+/// [`BackupError::Unusable`] if the file is not a backup.
+pub fn manifest(file: &Path) -> Result<Manifest, BackupError> {
+    let mut backup = File::open(file).map_err(BackupError::file(file))?;
+    let mut read = || {
+        let end = backup.seek(SeekFrom::End(0))?;
+        let mut tail = [0; 24];
+        let Some(tail_at) = end.checked_sub(tail.len() as u64) else { return Ok(None) };
+        backup.seek(SeekFrom::Start(tail_at))?;
+        backup.read_exact(&mut tail)?;
+        let [length @ .., _, _, _, _, _, _, _, _, _, _, _, _, _, _, _, _] = tail;
+        let length = u64::from_be_bytes(length);
+        if !(tail.ends_with(MAGIC) || tail.ends_with(FIRST_MAGIC)) || length > MANIFEST_BYTES_MAX || length > tail_at {
+            return Ok(None);
+        }
+        backup.seek(SeekFrom::Start(tail_at - length))?;
+        let mut text = Vec::new();
+        (&mut backup).take(length).read_to_end(&mut text)?;
+        let json = if tail.ends_with(MAGIC) { without_checksum(&text) } else { Some(&text[..]) };
+        let manifest = json.and_then(|json| serde_json::from_slice::<Manifest>(json).ok());
+        Ok(manifest.filter(|manifest| manifest.bytes == tail_at - length && manifest.has_valid_names()))
+    };
+    let manifest = read().map_err(BackupError::file(file))?;
+    manifest.ok_or_else(|| {
+        BackupError::unusable(file, "it is no backup of `node backup`, or its end is missing or damaged")
+    })
+}
+
+/// The bytes before their SHA-256, if it is right.
+fn without_checksum(bytes: &[u8]) -> Option<&[u8]> {
+    let (content, checksum) = bytes.split_last_chunk::<32>()?;
+    (Sha256::digest(content)[..] == checksum[..]).then_some(content)
+}
+
+/// Writes the state in a backup to the empty or new file `state`, and checks all of it.
+///
+/// # Errors
+/// [`BackupError`] if the backup is damaged, or if the file cannot be written.
+pub(super) fn extract(file: &Path, manifest: &Manifest, state: &Path) -> Result<(), BackupError> {
+    let mut options = OpenOptions::new();
+    let opened = options.write(true).create(true).truncate(true).mode(0o600).open(state);
+    let mut to = opened.map_err(BackupError::file(state))?;
+    let (_, sha256) = digest(file, manifest.bytes, |piece| to.write_all(piece).map_err(BackupError::file(state)))?;
+    to.sync_all().map_err(BackupError::file(state))?;
+    check_state(file, manifest, &sha256, state)
+}
+
+/// Checks all of a backup in place. Nothing is written, so the medium may be read-only or full.
+///
+/// # Errors
+/// [`BackupError`] if the backup cannot be read or is damaged.
+pub fn verify(file: &Path) -> Result<Manifest, BackupError> {
+    let manifest = manifest(file)?;
+    let (_, sha256) = digest(file, manifest.bytes, |_| Ok(()))?;
+    check_state(file, &manifest, &sha256, file)?;
+    Ok(manifest)
+}
+
+/// Checks the database at `state`, which has this `sha256`, against the manifest of the backup `file`.
+fn check_state(file: &Path, manifest: &Manifest, sha256: &str, state: &Path) -> Result<(), BackupError> {
+    let unusable = |why: &str| BackupError::unusable(file, why);
+    if sha256 != manifest.sha256 {
+        return Err(unusable("its content has changed since it was made: use another backup"));
+    }
+    let copy = Inspector::of_copy(state).and_then(|copy| copy.check());
+    let copy = copy.map_err(|error| unusable(&without_advice(&error)))?;
+    let place = copy.applied().map(|applied| (applied.term, applied.index));
+    if place != Some((manifest.term, manifest.index)) || HEXLOWER.encode(&copy.state_hash()) != manifest.state_hash {
+        return Err(unusable("its state does not match its manifest: use another backup"));
+    }
+    Ok(())
+}
+
+/// Text of an error in a backup's database, without the advice for a server whose own database is damaged.
+fn without_advice(error: &OpenError) -> String {
+    causes(error).replace(&format!("; {DAMAGED}"), "")
+}
+
+/// Passes at most `bytes` of a file to `take`. Returns their number and their SHA-256, hexadecimal.
+fn digest(
+    path: &Path,
+    bytes: u64,
+    mut take: impl FnMut(&[u8]) -> Result<(), BackupError>,
+) -> Result<(u64, String), BackupError> {
+    let unreadable = |error: io::Error| BackupError::unusable(path, &format!("reading it failed: {error}"));
+    let mut file = BufReader::new(File::open(path).map_err(unreadable)?.take(bytes));
+    let (mut hash, mut piece, mut count) = (Sha256::new(), vec![0; PIECE_BYTES], 0);
+    loop {
+        let read = file.read(&mut piece).map_err(unreadable)?;
+        if read == 0 {
+            return Ok((count, HEXLOWER.encode(&hash.finalize())));
+        }
+        hash.update(&piece[..read]);
+        take(&piece[..read])?;
+        count += read as u64;
+    }
+}
+
+fn parent(file: &Path) -> &Path {
+    file.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
+}

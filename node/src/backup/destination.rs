@@ -1,0 +1,237 @@
+//! The directory that receives a backup. It may be on a removable disk or a network share, which can be unmounted, have
+//! no Unix permissions, and support no locks.
+
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
+use std::path::{Path, PathBuf};
+
+use data_encoding::HEXLOWER;
+use rustix::fs::OFlags;
+
+use super::BackupError;
+use crate::env::Entropy;
+use crate::storage::free_space;
+
+/// File in the data directory that lists the mount points of the disks that have received backups, one on each line.
+const MOUNTS: &str = "backup-mounts";
+
+/// Checks that `directory` exists, is outside of the data directory, and is not below an unmounted disk.
+///
+/// An unmounted disk leaves a directory that takes files like any other. It is recognised by its entry in `/etc/fstab`,
+/// or because an earlier backup was written there ([`remember_mount`]).
+pub(super) fn check(directory: &Path, data: &Path) -> Result<(), BackupError> {
+    let directory = directory.canonicalize().map_err(|error| match error.kind() {
+        io::ErrorKind::NotFound => BackupError::unusable(
+            directory,
+            "there is no such directory. Mount its disk, or create it for the user that runs the server",
+        ),
+        _ => BackupError::file(directory)(error),
+    })?;
+    if data.canonicalize().is_ok_and(|data| directory.starts_with(data)) {
+        let why = "a backup would be in the server's own data directory, and be lost with it";
+        return Err(BackupError::unusable(&directory, why));
+    }
+    let Some(actual) = mount_point(&directory) else { return Ok(()) };
+    let unmounted = |point: &Path, list: &Path| {
+        let (point, list) = (point.display(), list.display());
+        let why =
+            format!("the disk at {point} is not mounted. Mount it. If it is gone for good, remove it from {list}");
+        Err(BackupError::unusable(&directory, &why))
+    };
+    let (fstab, list) = (Path::new("/etc/fstab"), data.join(MOUNTS));
+    let configured = deepest(mount_points(&fs::read_to_string(fstab).unwrap_or_default()), &directory);
+    if let Some(point) = configured.filter(|point| !actual.starts_with(point)) {
+        return unmounted(&point, fstab);
+    }
+    let remembered = deepest(fs::read_to_string(&list).unwrap_or_default().lines().map(PathBuf::from), &directory);
+    // systemd bind-mounts a service's directories, which are then mount points with or without their disk.
+    match remembered.filter(|point| !actual.starts_with(point) || is_on_data_disk(&directory, data)) {
+        Some(point) => unmounted(&point, &list),
+        None => Ok(()),
+    }
+}
+
+/// Records the mount point of `directory` for [`check`], if it is on a disk of its own.
+pub(super) fn remember_mount(directory: &Path, data: &Path) -> io::Result<()> {
+    let Some(point) = mount_point(&directory.canonicalize()?) else { return Ok(()) };
+    // Under systemd the directory itself is a bind mount, which a command in a shell does not see.
+    let device = |path: &Path| fs::metadata(path).ok().map(|metadata| metadata.dev());
+    let point = point.ancestors().take_while(|above| device(above) == device(&point)).last().unwrap_or(&point);
+    let list = data.join(MOUNTS);
+    let is_known = fs::read_to_string(&list).is_ok_and(|text| text.lines().any(|line| Path::new(line) == point));
+    if is_known || point.parent().is_none() || is_on_data_disk(directory, data) {
+        return Ok(());
+    }
+    // Root may run this in a directory of the server's user, who must be able to read the file, and not to redirect it.
+    let no_link = OFlags::NOFOLLOW.bits().cast_signed();
+    let mut file = OpenOptions::new().append(true).create(true).mode(0o600).custom_flags(no_link).open(list)?;
+    file.write_all(format!("{}\n", point.display()).as_bytes())?;
+    let owner = fs::metadata(data)?;
+    fchown(&file, Some(owner.uid()), Some(owner.gid()))?;
+    file.sync_all()
+}
+
+/// Whether `path` is on the file system of the data directory, so that both are lost together.
+pub fn is_on_data_disk(path: &Path, data: &Path) -> bool {
+    matches!((fs::metadata(path), fs::metadata(data)), (Ok(place), Ok(data)) if place.dev() == data.dev())
+}
+
+/// Mount point of the file system that holds a canonical path; `None` if the system does not tell.
+fn mount_point(path: &Path) -> Option<PathBuf> {
+    deepest(mount_points(&String::from_utf8_lossy(&fs::read("/proc/self/mounts").ok()?)), path)
+}
+
+/// Mount points of a table in the format of `fstab(5)`.
+fn mount_points(table: &str) -> impl Iterator<Item = PathBuf> {
+    let entries = table.lines().filter(|line| !line.trim_start().starts_with('#'));
+    entries.filter_map(|line| line.split_whitespace().nth(1)).map(|point| point.replace("\\040", " ").into())
+}
+
+/// The longest of these mount points that contains `path`.
+fn deepest(points: impl Iterator<Item = PathBuf>, path: &Path) -> Option<PathBuf> {
+    points.filter(|point| point.is_absolute() && path.starts_with(point)).max_by_key(|point| point.components().count())
+}
+
+/// Checks that `directory` has space for a copy of the database at `state`. On the same disk, the server's reserve stays
+/// free.
+pub(super) fn check_space(state: &Path, directory: &Path) -> Result<(), BackupError> {
+    let bytes = fs::metadata(state).map_err(BackupError::file(state))?.len();
+    // Some network file systems report no size. Writing will show whether there is enough space.
+    let Some(disk) = free_space::disk(directory).filter(|disk| disk.bytes > 0) else { return Ok(()) };
+    let kept = if is_on_data_disk(directory, state) { disk.default_reserve() } else { 0 };
+    match (bytes + kept).saturating_sub(disk.free) {
+        0 => Ok(()),
+        missing => Err(BackupError::DiskFull { path: directory.to_owned(), missing }),
+    }
+}
+
+/// Creates `directory` if it is missing, and checks that no other user can replace a file while it is being written.
+pub(super) fn make_private_directory(directory: &Path) -> Result<(), BackupError> {
+    match fs::DirBuilder::new().mode(0o700).create(directory) {
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(BackupError::write(directory)(error)),
+        _ => {}
+    }
+    let found = fs::symlink_metadata(directory).map_err(BackupError::file(directory))?;
+    if found.is_dir() {
+        let probe = Temporary::probe(directory)?.file.metadata().map_err(BackupError::file(directory))?;
+        if is_private((found.uid(), found.mode()), (probe.uid(), probe.mode())) {
+            return Ok(());
+        }
+    }
+    let why = "it belongs to somebody else, or others can write there. Give it to the user that runs the server, with mode 700";
+    Err(BackupError::unusable(directory, why))
+}
+
+/// Whether a directory is as private as its file system allows. Both arguments are an owner and a mode, and `probe` is
+/// that of a file that this process has created with mode 600.
+///
+/// exFAT, FAT and SMB show the owner and modes of their mount options, and NFS may map this user to another one.
+fn is_private((owner, mode): (u32, u32), probe: (u32, u32)) -> bool {
+    let has_modes = probe.1 & 0o777 == 0o600;
+    owner == probe.0 && (!has_modes || mode & 0o022 == 0)
+}
+
+/// Makes a rename in `directory` durable. Some network and FUSE file systems have no fsync for directories.
+pub(super) fn sync_directory(directory: &Path) -> io::Result<()> {
+    match File::open(directory)?.sync_all() {
+        Err(error) if matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported) => Ok(()),
+        synced => synced,
+    }
+}
+
+/// A temporary file with a unique name, which is removed when this value is dropped.
+#[derive(Debug)]
+pub(super) struct Temporary {
+    pub(super) path: PathBuf,
+    pub(super) file: File,
+    /// Shared lock on the data directory, see [`Temporary::for_backup`].
+    _in_progress: Option<File>,
+}
+
+impl Temporary {
+    /// Creates an empty file in `directory` that only this user may read. Its name begins with `prefix`.
+    pub(super) fn new(directory: &Path, prefix: &str) -> io::Result<Temporary> {
+        let path = directory.join(format!("{prefix}{}.part", HEXLOWER.encode(&Entropy::system().bytes::<8>()?)));
+        // `create_new` refuses a link that somebody else has put there.
+        let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
+        Ok(Temporary { path, file, _in_progress: None })
+    }
+
+    /// Creates a file to find out whether `directory` takes files.
+    pub(super) fn probe(directory: &Path) -> Result<Temporary, BackupError> {
+        Temporary::new(directory, ".samira-probe-").map_err(BackupError::write(directory))
+    }
+
+    /// Creates the file for a backup of `node`, and removes those that killed backups of this node have left.
+    ///
+    /// Each backup holds a shared lock on the data directory, because locks at the destination may not work. Files that
+    /// were listed before an exclusive lock succeeds belong to no running backup. No backup waits for another one, which
+    /// may hang on a network share.
+    pub(super) fn for_backup(directory: &Path, data: &Path, node: u64) -> Result<Temporary, BackupError> {
+        let prefix = format!(".samira-backup-{node:016x}-");
+        let mut leftovers: Vec<_> = fs::read_dir(directory).into_iter().flatten().flatten().collect();
+        leftovers.retain(|entry| entry.file_name().to_string_lossy().starts_with(&prefix));
+        let lock = File::open(data).map_err(BackupError::file(data))?;
+        let is_alone = lock.try_lock().is_ok();
+        lock.lock_shared().map_err(BackupError::file(data))?;
+        if is_alone {
+            // The next backup tries again.
+            leftovers.iter().for_each(|entry| drop(fs::remove_file(entry.path())));
+        }
+        let mut temporary = Temporary::new(directory, &prefix).map_err(BackupError::write(directory))?;
+        temporary._in_progress = Some(lock);
+        Ok(temporary)
+    }
+}
+
+impl Drop for Temporary {
+    fn drop(&mut self) {
+        // It is not there any more if it has become the backup.
+        let _ = fs::remove_file(&self.path);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    use super::*;
+
+    #[test]
+    fn rejects_a_directory_that_others_may_change() {
+        let parent = tempfile::tempdir().unwrap();
+        let (own, link) = (parent.path().join("own"), parent.path().join("link"));
+        std::os::unix::fs::symlink(parent.path(), &link).unwrap();
+        assert!(make_private_directory(&link).unwrap_err().to_string().contains("belongs to somebody else"));
+        make_private_directory(&own).unwrap();
+        fs::set_permissions(&own, fs::Permissions::from_mode(0o777)).unwrap();
+        assert!(make_private_directory(&own).unwrap_err().to_string().contains("others can write there"));
+    }
+
+    #[test]
+    fn accepts_file_systems_without_unix_permissions() {
+        assert!(is_private((0, 0o40777), (0, 0o100_777)), "exFAT");
+        assert!(is_private((1000, 0o40775), (1000, 0o100_664)), "SMB with dir_mode and file_mode");
+        assert!(is_private((65534, 0o40700), (65534, 0o100_600)), "NFS with all_squash");
+        assert!(!is_private((1001, 0o40755), (1000, 0o100_600)), "a directory of another user");
+    }
+
+    #[test]
+    fn finds_the_mount_point_of_a_path() {
+        let fstab = "# /dev/sdc /mnt/usb/old\nUUID=1 / ext4 rw 0 1\n/dev/sdb\t/mnt/usb exfat nofail\n/swap none swap\n\
+                     nas:/x /mnt/my\\040nas nfs";
+        let point = |path: &str| deepest(mount_points(fstab), Path::new(path)).unwrap();
+        assert_eq!(point("/mnt/usb/old/samira"), Path::new("/mnt/usb"));
+        assert_eq!(point("/mnt/usb2"), Path::new("/"));
+        assert_eq!(point("/mnt/my nas"), Path::new("/mnt/my nas"));
+    }
+
+    #[test]
+    fn keeps_the_temporary_file_of_a_running_backup() {
+        let (place, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let begin = || Temporary::for_backup(place.path(), data.path(), 7).unwrap();
+        let (first, second) = (begin(), begin());
+        assert!(first.path != second.path && first.path.exists() && second.path.exists());
+    }
+}

@@ -1,0 +1,188 @@
+//! Backup, restore, and disaster recovery after the permanent loss of a majority.
+//!
+//! * [`archive`]: the backup file, which can be made while the node runs.
+//! * [`schedule`]: scheduled backups and their retention.
+//! * [`destination`]: the backup directory, on a removable disk or a network share.
+//! * [`sealed`]: passphrase encryption of the keys in a backup.
+//! * [`restore`]: creates a new server from a backup.
+//! * [`recover`]: turns a surviving server into a single-node cluster.
+//! * [`takeover`]: the log entries that make a restored or recovered server the only member.
+//!
+//! `docs/adr/0031-disaster-recovery-and-restore.md` has the reasons.
+
+use std::os::unix::fs::{MetadataExt, chown};
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use wire::replication::entry::{Member, Membership};
+
+use crate::causes::causes;
+use crate::cluster::identity::IdentityError;
+use crate::storage::machine::state;
+use crate::storage::raft_log::log_store;
+use crate::trust::ca::CaError;
+
+pub mod archive;
+pub mod destination;
+pub mod recover;
+pub mod restore;
+pub mod schedule;
+pub mod sealed;
+mod takeover;
+
+/// What an operator needs to decide whether one server may replace its whole cluster.
+#[derive(Debug, Clone)]
+pub struct Takeover {
+    /// Name of the cluster.
+    pub cluster: String,
+    /// Id of the cluster.
+    pub cluster_id: String,
+    /// Members of the old cluster, as last known.
+    pub membership: Membership,
+    /// Id of the member that is recovered; `None` for a restore.
+    pub survivor: Option<u64>,
+    /// Index of the last entry that is kept.
+    pub index: u64,
+    /// Time after which messages may be missing, in milliseconds since 1970; `None` if there are no messages.
+    pub complete_until_ms: Option<u64>,
+}
+
+/// Errors of a backup, a restore or a recovery.
+#[derive(Debug, thiserror::Error)]
+pub enum BackupError {
+    /// The data directory cannot be used.
+    #[error(transparent)]
+    Identity(#[from] IdentityError),
+    /// The state cannot be copied.
+    #[error("the state cannot be copied")]
+    Copy(#[from] state::CopyError),
+    /// `state.db` cannot be opened.
+    #[error(transparent)]
+    State(#[from] state::OpenError),
+    /// `log.db` cannot be opened.
+    #[error(transparent)]
+    Log(#[from] log_store::OpenError),
+    /// An entry of the log cannot be applied.
+    #[error("the log cannot be applied")]
+    Apply(#[from] state::ApplyError),
+    /// A certificate could not be made.
+    #[error(transparent)]
+    Ca(#[from] CaError),
+    /// A file cannot be read or written.
+    #[error("cannot use {path}: {source}")]
+    File {
+        /// Path of the file.
+        path: PathBuf,
+        /// Error of the system.
+        source: io::Error,
+    },
+    /// The file is not a backup, or it is corrupt.
+    #[error("{path} cannot be used: {why}")]
+    Unusable {
+        /// Path of the file.
+        path: PathBuf,
+        /// Fault of the file.
+        why: String,
+    },
+    /// A backup cannot be written. The cause is text, because the usual advice for a disk is about the data directory.
+    #[error(
+        "cannot write the backup to {path}: {cause}. Earlier backups are unchanged. Check that the destination is connected, \
+         writable for this user and not full. FAT32 holds no file above 4 GB"
+    )]
+    Write {
+        /// Directory or file that was written.
+        path: PathBuf,
+        /// Error of the system or of SQLite.
+        cause: String,
+    },
+    /// The file is a backup with something that the new one would lack.
+    #[error(
+        "{path} was not replaced: it {why}. It is a backup of {existing}. Choose another file name, or give --force to lose it"
+    )]
+    WouldLose {
+        /// Path of the existing backup.
+        path: PathBuf,
+        /// Reason why the new backup cannot take its place.
+        why: &'static str,
+        /// Its cluster, date and content, in words.
+        existing: String,
+    },
+    /// No majority has confirmed that this server's state is up to date.
+    #[error(
+        "this server may lack acknowledged messages, because it has no majority or is behind it: see `node status`"
+    )]
+    Stale,
+    /// This node has no state yet.
+    #[error("{path} is empty: this server has nothing to back up yet")]
+    Empty {
+        /// Path of the database.
+        path: PathBuf,
+    },
+    /// The disk is too full for a backup.
+    #[error("{path} has too little free space for a backup: free {} MB more there, or choose another disk", missing.div_ceil(1_000_000))]
+    DiskFull {
+        /// Directory for the backup.
+        path: PathBuf,
+        /// Bytes that are missing.
+        missing: u64,
+    },
+    /// The target directory is in use.
+    #[error("{path} is not empty: nothing was changed. Choose an empty directory with --data-dir")]
+    NotEmpty {
+        /// Directory that was to be filled.
+        path: PathBuf,
+    },
+    /// The CA key is not in the data directory, or a CA rotation is in progress.
+    #[error("{0}")]
+    CaKey(&'static str),
+    /// This server is not a voter yet, so it has no CA key.
+    #[error("this server does not hold the CA key, because it does not vote: ask another one")]
+    NoVote,
+    /// The passphrase is missing or wrong.
+    #[error("{0}")]
+    Passphrase(&'static str),
+    /// The takeover was refused or not confirmed, for this reason.
+    #[error("{0}")]
+    Declined(String),
+    /// The rules refused an entry that makes this server the only member.
+    #[error("the state machine refused the recovery entries ({0}). This is a bug; please report it")]
+    Refused(String),
+}
+
+impl BackupError {
+    fn file(path: impl Into<PathBuf>) -> impl FnOnce(io::Error) -> BackupError {
+        let path = path.into();
+        |source| BackupError::File { path, source }
+    }
+
+    fn write<E: std::error::Error>(path: impl Into<PathBuf>) -> impl FnOnce(E) -> BackupError {
+        let path = path.into();
+        |error| BackupError::Write { path, cause: causes(&error) }
+    }
+
+    fn unusable(path: &Path, why: &str) -> BackupError {
+        BackupError::Unusable { path: path.to_owned(), why: why.to_owned() }
+    }
+}
+
+/// Names of the members, for display.
+fn names(members: &[Member]) -> Vec<String> {
+    members.iter().map(|member| member.name.clone()).collect()
+}
+
+/// Changes the owner of the files in a data directory to the directory's owner. An administrator often runs these
+/// commands as root, and the server as another user.
+pub(crate) fn chown_to_directory_owner(directory: &Path) -> Result<(), BackupError> {
+    let give = || {
+        let owner = fs::metadata(directory)?;
+        for file in fs::read_dir(directory)? {
+            let file = file?;
+            let found = file.metadata()?;
+            if found.is_file() && (found.uid(), found.gid()) != (owner.uid(), owner.gid()) {
+                chown(file.path(), Some(owner.uid()), Some(owner.gid()))?;
+            }
+        }
+        Ok(())
+    };
+    give().map_err(BackupError::file(directory))
+}

@@ -1,0 +1,206 @@
+//! Restore: creates a new server from a backup. It is the only member of its cluster, which others can then join.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use data_encoding::HEXLOWER;
+use rcgen::KeyPair;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use serde::{Deserialize, Serialize};
+use wire::replication::entry::Member;
+
+use super::archive::{self, Manifest};
+use super::takeover::{self, Successor};
+use super::{BackupError, Takeover, chown_to_directory_owner};
+use crate::cluster::addresses::own_address;
+use crate::cluster::identity::{DataDir, Identity, IdentityError, LOCK, Names};
+use crate::config::resolved::{PORT_DEFAULT, default_name};
+use crate::env::{Clock, Entropy};
+use crate::storage::fault::FaultLatch;
+use crate::storage::inspect::Inspector;
+use crate::storage::machine::state::StateDb;
+use crate::storage::raft_log::log_store::LogStore;
+use crate::trust::ca::Ca;
+
+/// Name of the state until the restore is confirmed. An operator who presses Ctrl-C at the prompt leaves it behind.
+const STAGED: &str = "restoring.db";
+
+/// Result of a restore.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Restored {
+    /// Manifest of the backup.
+    #[serde(flatten)]
+    pub backup: Manifest,
+    /// Whether the cluster has its old CA again, so that client links stay valid.
+    #[serde(rename = "same_authority")]
+    pub same_ca: bool,
+    /// Whether the result is a separate cluster, for a drill.
+    #[serde(default)]
+    pub drill: bool,
+    /// Pin of the active CA.
+    pub new_pin: String,
+    /// Data directory of the new server.
+    pub data_dir: PathBuf,
+}
+
+/// Which CA a restored cluster gets.
+#[derive(Debug, Clone, Copy)]
+pub enum CaChoice<'p> {
+    /// The one in the backup, if there is one, with this passphrase.
+    Old(Option<&'p str>),
+    /// A new one, even if the backup has one.
+    New,
+    /// A new one and a new cluster id, so that the result cannot affect the real cluster or its clients. A passphrase is
+    /// only checked.
+    Drill(Option<&'p str>),
+}
+
+/// Makes a server in an empty directory, with the state of a backup. Without a `name` it gets that of the server that made
+/// the backup. Except for a drill, `approve` has to agree.
+///
+/// # Errors
+/// [`BackupError`] if the backup cannot be used, the passphrase is wrong, the directory is not empty, or with the error of
+/// `approve`. The directory is empty again then.
+pub fn restore(
+    file: &Path,
+    directory: &Path,
+    name: Option<String>,
+    ca_choice: CaChoice<'_>,
+    approve: impl FnOnce(&Takeover) -> Result<(), String>,
+) -> Result<Restored, BackupError> {
+    let manifest = archive::manifest(file)?;
+    let name = name.or_else(|| manifest.name.clone()).unwrap_or_else(|| default_name(PORT_DEFAULT));
+    let old = match (&manifest.keys, ca_choice) {
+        (_, CaChoice::New) | (None, CaChoice::Old(None)) => None,
+        (_, CaChoice::Drill(passphrase)) => {
+            passphrase.map(|passphrase| unseal(file, &manifest, passphrase)).transpose()?;
+            None
+        }
+        (None, CaChoice::Old(Some(_))) => {
+            return Err(BackupError::Passphrase(
+                "this backup does not hold the cluster's CA key: leave out --passphrase-file. The cluster then gets a new \
+                 CA, and all clients need a new link",
+            ));
+        }
+        (Some(_), CaChoice::Old(None)) => {
+            return Err(BackupError::Passphrase(
+                "this backup holds the cluster's CA key: give its passphrase with --passphrase-file, or make a new \
+                 CA with --new-ca; all clients then need a new link",
+            ));
+        }
+        (Some(_), CaChoice::Old(Some(passphrase))) => Some(unseal(file, &manifest, passphrase)?),
+    };
+    // The root of a fresh file system has `lost+found`, and an interrupted restore leaves the other two.
+    let is_used = |entry: io::Result<fs::DirEntry>| {
+        entry.is_ok_and(|entry| ["lost+found", LOCK, STAGED].iter().all(|ignored| entry.file_name() != *ignored))
+    };
+    if fs::read_dir(directory).is_ok_and(|mut files| files.any(is_used)) {
+        return Err(BackupError::NotEmpty { path: directory.to_owned() });
+    }
+    let data = DataDir::open(directory, Entropy::system())?;
+    let mut undo = Undo(Some(data.path()));
+    let (staged, state_path, log_path) = (data.file(STAGED), data.file("state.db"), data.file("log.db"));
+    archive::extract(file, &manifest, &staged)?;
+    let takeover = Takeover {
+        cluster: manifest.cluster.clone(),
+        cluster_id: manifest.cluster_id.clone(),
+        membership: Inspector::of_copy(&staged)?.progress()?.membership().clone(),
+        survivor: None,
+        index: manifest.index,
+        complete_until_ms: Some(manifest.time_ms),
+    };
+    let drill = matches!(ca_choice, CaChoice::Drill(_));
+    let cluster_id = if drill {
+        HEXLOWER.encode(&Entropy::system().bytes::<8>().map_err(IdentityError::from)?)
+    } else {
+        approve(&takeover).map_err(BackupError::Declined)?;
+        manifest.cluster_id.clone()
+    };
+    // Without `node.json` beside it nothing starts with this state.
+    fs::rename(&staged, &state_path).map_err(BackupError::file(&state_path))?;
+    let same_ca = old.is_some();
+    let (ca, known) = match old {
+        Some((ca, key, next)) => {
+            next.map(|next| data.save_next_ca(&next)).transpose()?;
+            (ca, Some((manifest.node, key)))
+        }
+        None => (Ca::generate(&cluster_id)?, None),
+    };
+    let address = own_address(([0; 8], PORT_DEFAULT).into());
+    let names = Names { node: &name, cluster: &manifest.cluster, address, advertise: None };
+    let identity = data.certify(names, &cluster_id, &ca, known)?;
+    let log = LogStore::open_as(&log_path, FaultLatch::default(), false, Clock::system(), Entropy::system())?;
+    let mut state = StateDb::open(&state_path)?;
+    let successor = Successor {
+        member: Member { id: identity.node, address: identity.address.clone(), name: identity.name.clone() },
+        key: data.key()?,
+        ca: (!same_ca).then_some(ca.certificate()),
+    };
+    takeover::begin(&mut state, &log, &successor)?;
+    data.revoke_cross_signatures()?;
+    let (mut former_pins, mut superseded) = (Vec::new(), BTreeSet::new());
+    if !drill {
+        former_pins.clone_from(&manifest.former_pins);
+        former_pins.extend((!same_ca).then(|| manifest.pin.clone()));
+        superseded = takeover::remember_former(&data, &takeover.membership.nodes, identity.node)?;
+        superseded.extend(&manifest.superseded);
+    }
+    // The clock of a new machine may be wrong, and a restore is always later than its backup.
+    let restored_ms = Some(Clock::system().unix_ms().max(manifest.time_ms.saturating_add(1)));
+    data.keep(&Identity { founder: false, begun: true, restored_ms, former_pins, superseded, ..identity })?;
+    undo.0 = None;
+    chown_to_directory_owner(data.path())?;
+    Ok(Restored {
+        same_ca,
+        drill,
+        new_pin: data.pin()?.to_string(),
+        data_dir: data.path().to_owned(),
+        backup: manifest,
+    })
+}
+
+/// Checks a backup, and its passphrase if one is given.
+///
+/// # Errors
+/// [`BackupError`] if the backup is damaged, or the passphrase is wrong.
+pub fn check(file: &Path, passphrase: Option<&str>) -> Result<Manifest, BackupError> {
+    let manifest = archive::verify(file)?;
+    passphrase.map(|passphrase| unseal(file, &manifest, passphrase)).transpose()?;
+    Ok(manifest)
+}
+
+/// Deletes the files of a failed restore.
+struct Undo<'p>(Option<&'p Path>);
+
+impl Drop for Undo<'_> {
+    fn drop(&mut self) {
+        let files = self.0.into_iter().flat_map(fs::read_dir).flatten().flatten();
+        // A directory is not deleted, and there is none of ours.
+        files.for_each(|file| drop(fs::remove_file(file.path())));
+    }
+}
+
+/// The CA, the key of the server that made the backup, and the new CA if a rotation was not finished.
+type Unsealed = (Ca, KeyPair, Option<Ca>);
+
+/// Decrypts the keys in a backup.
+fn unseal(file: &Path, manifest: &Manifest, passphrase: &str) -> Result<Unsealed, BackupError> {
+    let sealed = manifest.keys.as_ref();
+    let sealed = sealed.ok_or(BackupError::Passphrase("this backup does not hold the cluster's CA key"))?;
+    let text = sealed.open(&manifest.sha256, passphrase);
+    let text = text.ok_or(BackupError::Passphrase("the passphrase does not open this backup"))?;
+    let damaged = |why: String| BackupError::Unusable { path: file.to_owned(), why };
+    let certificate = CertificateDer::from_pem_slice(text.as_bytes())
+        .map_err(|error| damaged(format!("its CA certificate: {error}")))?;
+    let mut keys = text.match_indices("-----BEGIN PRIVATE").map(|(at, _)| KeyPair::from_pem(&text[at..]));
+    let mut key = || match keys.next() {
+        Some(Ok(key)) => Ok(key),
+        _ => Err(damaged("a key in it is missing or damaged".into())),
+    };
+    let (ca, own) = (Ca::from_parts(certificate, key()?), key()?);
+    let next = CertificateDer::pem_slice_iter(text.as_bytes()).flatten().nth(1);
+    let next = next.map(|certificate| key().map(|key| Ca::from_parts(certificate, key))).transpose()?;
+    Ok((ca, own, next))
+}

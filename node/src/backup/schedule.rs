@@ -1,0 +1,295 @@
+//! Scheduled backups and their retention.
+//!
+//! Each server has its own subdirectory, named after its name and id, so that all servers of a cluster can share one
+//! disk. The time of the newest backup there decides when the next is due, also after a restart.
+//!
+//! Clocks can be wrong, so backups are ordered by their log index. Only a backup that the newest one supersedes is
+//! counted and deleted: never a damaged one, nor one of another history.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use std::{fs, io, thread};
+
+use serde::{Deserialize, Serialize};
+
+use super::archive::{self, Manifest, Options, Source};
+use super::destination::{self, Temporary};
+use super::{BackupError, sealed};
+use crate::causes::causes;
+use crate::config::resolved::BackupPlan;
+use crate::env::{Clock, civil};
+use crate::limits::{BACKUP_FIRST_CHECK_INTERVAL, BACKUP_NICE, BACKUP_RETRY};
+use crate::storage::lower_thread_priority;
+
+/// End of a backup's name. The rest is its time.
+const ENDING: &str = "Z.backup";
+
+/// Handle to the backup scheduler of a running server.
+#[derive(Debug, Clone)]
+pub struct Schedule(Arc<Inner>);
+
+#[derive(Debug)]
+struct Inner {
+    clock: Clock,
+    plan: BackupPlan,
+    data: PathBuf,
+    /// Directory for the backups of this server.
+    directory: PathBuf,
+    state: Mutex<BackupStatus>,
+}
+
+/// Status of the scheduled backups.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BackupStatus {
+    /// The newest backup.
+    pub newest: Option<CompletedBackup>,
+    /// Reason why the last attempt has failed.
+    pub failure: Option<String>,
+    /// Seconds from one backup to the next, as planned.
+    pub every_s: u64,
+    /// Whether the newest backup is on the file system of the data directory.
+    #[serde(default)]
+    pub on_data_disk: bool,
+}
+
+/// Warning for backups that would be lost together with the data.
+pub const ON_DATA_DISK: &str = "backups are on the same file system as the data directory, and would be lost with it. Mount the \
+    backup disk, or choose a directory on another disk";
+
+impl BackupStatus {
+    /// A warning for an operator if the last attempt has failed, or if the backups do not protect the data.
+    pub fn warning(&self) -> Option<String> {
+        let Some(failure) = &self.failure else { return self.on_data_disk.then(|| ON_DATA_DISK.to_owned()) };
+        let since = if self.newest.is_some() { "The newest one is older than planned" } else { "There is none yet" };
+        Some(format!("a backup failed: {failure}. {since}; the server keeps trying"))
+    }
+}
+
+/// A backup on disk.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CompletedBackup {
+    /// Path of the file.
+    pub file: PathBuf,
+    /// Time at which the backup was made, in milliseconds since 1970, UTC.
+    pub time_ms: u64,
+    /// Bytes of the state.
+    pub bytes: u64,
+}
+
+impl Schedule {
+    /// Starts a thread that makes backups of a node whose data is in the directory `data`. `name` is its directory for them.
+    ///
+    /// `is_current` blocks until `state.db` has everything that the cluster has acknowledged, and returns false if no
+    /// majority confirms that.
+    ///
+    /// # Errors
+    /// The system refused the thread.
+    pub fn start(
+        clock: Clock,
+        plan: BackupPlan,
+        data: &Path,
+        name: &str,
+        is_current: impl Fn() -> bool + Send + 'static,
+    ) -> io::Result<Schedule> {
+        // `node doctor` looks for the newest file, from another working directory.
+        let directory = std::path::absolute(plan.directory.join(name))?;
+        let state = Mutex::new(BackupStatus { every_s: plan.every.as_secs(), ..BackupStatus::default() });
+        let schedule = Schedule(Arc::new(Inner { clock, plan, data: data.to_owned(), directory, state }));
+        let own = schedule.clone();
+        thread::Builder::new().name("backup".into()).spawn(move || own.run(&is_current))?;
+        Ok(schedule)
+    }
+
+    /// State of the backups now.
+    pub fn status(&self) -> BackupStatus {
+        self.lock().clone()
+    }
+
+    fn run(&self, is_current: &dyn Fn() -> bool) {
+        lower_thread_priority(BACKUP_NICE);
+        let newest = self.0.superseded(None).ok().and_then(|mut backups| backups.pop());
+        let mut wait = self.0.until_due(newest.as_ref());
+        if let Some(newest) = newest {
+            self.record(newest);
+        }
+        loop {
+            sleep(self.0.clock, wait);
+            wait = match self.0.back_up(is_current) {
+                Ok(backup) => {
+                    tracing::info!(file = %backup.file.display(), bytes = backup.bytes, "backup made");
+                    self.record(backup);
+                    self.0.plan.every
+                }
+                // A server that has just joined has no state or no vote yet.
+                Err(BackupError::Empty { .. } | BackupError::NoVote) => BACKUP_FIRST_CHECK_INTERVAL,
+                Err(error) => {
+                    let failure = causes(&error);
+                    let before = self.lock().failure.replace(failure.clone());
+                    if before.as_ref() != Some(&failure) {
+                        tracing::error!(error = failure, "no backup was made");
+                    }
+                    // Waiting for a majority is cheap, and usual for some seconds after a start.
+                    let is_stale = matches!(error, BackupError::Stale);
+                    if is_stale { BACKUP_FIRST_CHECK_INTERVAL } else { BACKUP_RETRY.min(self.0.plan.every) }
+                }
+            };
+        }
+    }
+
+    fn record(&self, newest: CompletedBackup) {
+        // Not under the lock, which `node status` needs: a network share may hang.
+        let on_data_disk = destination::is_on_data_disk(&newest.file, &self.0.data);
+        let every_s = self.0.plan.every.as_secs();
+        *self.lock() = BackupStatus { newest: Some(newest), failure: None, every_s, on_data_disk };
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BackupStatus> {
+        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Checks that backups of the node in the directory `data` can be made as planned.
+///
+/// # Errors
+/// The planned directory is missing, unmounted or not writable, or the passphrase cannot be read.
+pub fn check(plan: &BackupPlan, data: &Path) -> Result<(), BackupError> {
+    destination::check(&plan.directory, data)?;
+    Temporary::probe(&plan.directory)?;
+    plan.passphrase_file.as_deref().map(sealed::passphrase).transpose().map(drop)
+}
+
+impl Inner {
+    /// Time until the next backup is due, by the date of the newest. A date in the future does not count, because a clock
+    /// was wrong then.
+    fn until_due(&self, newest: Option<&CompletedBackup>) -> Duration {
+        let age = newest.and_then(|newest| self.clock.unix_ms().checked_sub(newest.time_ms));
+        self.plan.every.saturating_sub(age.map_or(Duration::MAX, Duration::from_millis))
+    }
+
+    fn back_up(&self, is_current: &dyn Fn() -> bool) -> Result<CompletedBackup, BackupError> {
+        if !is_current() {
+            return Err(BackupError::Stale);
+        }
+        destination::check(&self.plan.directory, &self.data)?;
+        destination::make_private_directory(&self.directory)?;
+        let passphrase = self.plan.passphrase_file.as_deref().map(sealed::passphrase).transpose()?;
+        let options = Options { passphrase: passphrase.as_deref().map(String::as_str), ..Options::default() };
+        let file = self.directory.join(format!("{}{ENDING}", stamp(self.clock.unix_ms())));
+        let manifest = archive::make(&self.data, &file, options)?;
+        let made = CompletedBackup::new(file, &manifest);
+        if let Err(error) = self.prune(&made, manifest.index) {
+            tracing::warn!(error = causes(&error), "an old backup cannot be deleted");
+        }
+        Ok(made)
+    }
+
+    /// Deletes one older backup if there are too many beside `new`, which ends at the log `index`.
+    fn prune(&self, new: &CompletedBackup, index: u64) -> Result<(), BackupError> {
+        let mut backups = self.superseded(Some(index))?;
+        backups.retain(|backup| backup.file != new.file);
+        backups.push(new.clone());
+        let times: Vec<u64> = backups.iter().map(|backup| backup.time_ms).collect();
+        let Some(surplus) = surplus(&times, &self.plan) else { return Ok(()) };
+        let file = &backups[surplus].file;
+        fs::remove_file(file).map_err(BackupError::file(file))
+    }
+
+    /// Backups that have nothing that a backup up to the log `index` lacks, or one that is made now. The oldest is first.
+    fn superseded(&self, index: Option<u64>) -> Result<Vec<CompletedBackup>, BackupError> {
+        let source = Source::open(&self.data, self.plan.passphrase_file.is_some())?;
+        let index = index.map_or_else(|| source.index(), Ok)?;
+        let mut found = Vec::new();
+        for file in self.files() {
+            if let Ok(manifest) = archive::manifest(&file)
+                && manifest.loss(&source, index)?.is_none()
+            {
+                found.push((manifest.index, CompletedBackup::new(file, &manifest)));
+            }
+        }
+        found.sort_by_key(|(index, backup)| (*index, backup.time_ms));
+        Ok(found.into_iter().map(|(_, backup)| backup).collect())
+    }
+
+    /// Files with the name of a scheduled backup.
+    fn files(&self) -> Vec<PathBuf> {
+        let entries = fs::read_dir(&self.directory).into_iter().flatten().flatten();
+        let is_ours = |path: &PathBuf| {
+            let name = path.file_name().and_then(|name| name.to_str()).and_then(|name| name.strip_suffix(ENDING));
+            name.is_some_and(|time| time.len() == 15 && time.bytes().all(|byte| byte.is_ascii_digit() || byte == b'T'))
+        };
+        entries.map(|entry| entry.path()).filter(is_ours).collect()
+    }
+}
+
+/// Position of the backup to delete, given the times of all backups in log order. It is never the last one.
+///
+/// A new backup replaces at most one other, so that a lower `backup-keep` deletes nothing by itself. Normally that is
+/// the oldest. But a machine without a clock battery makes a backup at every boot, and a series of reboots must not push
+/// out the past week. So a backup that was followed by another one ahead of schedule goes first.
+fn surplus(times_ms: &[u64], plan: &BackupPlan) -> Option<usize> {
+    let is_early = |pair: &[u64]| Duration::from_millis(pair[0].abs_diff(pair[1])) < plan.every / 2;
+    (times_ms.len() > plan.keep).then(|| times_ms.windows(2).position(is_early).unwrap_or(0))
+}
+
+impl CompletedBackup {
+    fn new(file: PathBuf, manifest: &Manifest) -> CompletedBackup {
+        CompletedBackup { file, time_ms: manifest.time_ms, bytes: manifest.bytes }
+    }
+}
+
+fn sleep(clock: Clock, length: Duration) {
+    let began = clock.monotonic();
+    while let Some(rest) = length.checked_sub(clock.monotonic() - began).filter(|rest| !rest.is_zero()) {
+        thread::park_timeout(rest);
+    }
+}
+
+/// A time in milliseconds since 1970 as `20261220T093000`, UTC.
+fn stamp(ms: u64) -> String {
+    let ((year, month, day), of_day) = (civil(ms / 86_400_000), ms / 1000 % 86_400);
+    format!("{year:04}{month:02}{day:02}T{:02}{:02}{:02}", of_day / 3600, of_day / 60 % 60, of_day % 60)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn inner(directory: &Path) -> Inner {
+        let plan = BackupPlan {
+            directory: directory.parent().unwrap().to_owned(),
+            every: Duration::from_secs(3600),
+            keep: 2,
+            passphrase_file: None,
+        };
+        let clock = Clock::manual(1_797_759_000_000);
+        Inner { clock, plan, data: PathBuf::new(), directory: directory.to_owned(), state: Mutex::default() }
+    }
+
+    #[test]
+    fn pruning_deletes_one_backup_and_survives_reboots_with_a_wrong_clock() {
+        const HOUR: u64 = 3_600_000;
+        let plan = BackupPlan { keep: 3, ..inner(Path::new("/backups/a")).plan };
+        assert_eq!(surplus(&[HOUR, 2 * HOUR, 3 * HOUR], &plan), None);
+        assert_eq!(surplus(&[HOUR, 2 * HOUR, 3 * HOUR, 4 * HOUR], &plan), Some(0));
+        let mut times = vec![100 * HOUR, 101 * HOUR, 102 * HOUR];
+        for after_boot in [30_000, 29_000, 31_000, 28_000, 27_000] {
+            times.push(after_boot);
+            times.remove(surplus(&times, &plan).unwrap());
+        }
+        assert_eq!(times, [101 * HOUR, 102 * HOUR, 27_000]);
+    }
+
+    #[test]
+    fn only_files_with_timestamp_names_count_as_backups() {
+        let directory = tempfile::tempdir().unwrap();
+        let inner = inner(directory.path());
+        assert_eq!(stamp(inner.clock.unix_ms()), "20261220T093000");
+        for name in ["20261220T093000Z.backup", "20251220T093000Z.backup", "before-the-move.backup", "notes.txt"] {
+            fs::write(directory.path().join(name), "").unwrap();
+        }
+        let mut names: Vec<_> = inner.files().iter().map(|file| file.file_name().unwrap().to_owned()).collect();
+        names.sort();
+        assert_eq!(names, ["20251220T093000Z.backup", "20261220T093000Z.backup"]);
+    }
+}

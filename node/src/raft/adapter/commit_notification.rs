@@ -1,0 +1,72 @@
+//! Commit notifications, which can often be piggybacked on the next entry.
+//!
+//! After each commit openraft sends every follower an empty append, and the next entry waits for its reply. So a link
+//! delays the notification by a millisecond, and drops it if an entry follows, because that carries the commit index
+//! too.
+//!
+//! The delay is wasted if nothing follows, or if the next writer waits for this very notification. Each such miss
+//! doubles the number of notifications sent without delay (exponential backoff, ADR 39).
+
+use wire::replication::entry::LogId;
+
+use crate::limits::COMMIT_NOTIFICATION_BACKOFF_MAX;
+
+/// Backoff state of one link.
+#[derive(Debug, Default)]
+pub(in crate::raft) struct CommitNotifications {
+    /// Commit in the last append of this link.
+    last: Option<LogId>,
+    /// Notifications to send at once before the next one is delayed.
+    unheld: u32,
+    /// Current backoff, in notifications; 0 if the last delay helped.
+    penalty: u32,
+}
+
+impl CommitNotifications {
+    /// Records the commit of an append, and returns whether it is another one than before.
+    pub(in crate::raft) fn is_new_commit(&mut self, commit: Option<LogId>) -> bool {
+        std::mem::replace(&mut self.last, commit) != commit
+    }
+
+    /// Counts a notification, and returns whether to delay it.
+    pub(in crate::raft) fn is_worth_holding(&mut self) -> bool {
+        let is_due = self.unheld == 0;
+        self.unheld = self.unheld.saturating_sub(1);
+        is_due
+    }
+
+    /// Records whether an entry followed a delayed notification.
+    pub(in crate::raft) fn held(&mut self, was_followed: bool) {
+        self.penalty = if was_followed { 0 } else { (2 * self.penalty).clamp(1, COMMIT_NOTIFICATION_BACKOFF_MAX) };
+        self.unheld = self.penalty;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Number of delayed notifications out of `count`.
+    fn held(notifications: &mut CommitNotifications, count: u32, is_followed: impl Fn(u32) -> bool) -> usize {
+        let is_held =
+            |number: &u32| notifications.is_worth_holding().then(|| notifications.held(is_followed(*number))).is_some();
+        (0..count).filter(is_held).count()
+    }
+
+    #[test]
+    fn isolated_writes_delay_under_one_percent_of_notifications() {
+        assert!(held(&mut CommitNotifications::default(), 2000, |_| false) < 20);
+    }
+
+    #[test]
+    fn gap_in_a_stream_costs_one_notification() {
+        assert_eq!(held(&mut CommitNotifications::default(), 1000, |number| number % 100 != 0), 990);
+    }
+
+    #[test]
+    fn backoff_ends_when_a_stream_starts() {
+        let mut notifications = CommitNotifications::default();
+        held(&mut notifications, 100_000, |_| false);
+        assert!(held(&mut notifications, COMMIT_NOTIFICATION_BACKOFF_MAX + 10, |_| true) >= 10);
+    }
+}

@@ -1,0 +1,733 @@
+//! openraft's log storage over [`storage::log`](crate::storage::raft_log::log_store).
+//!
+//! The newest entries are also kept in memory. Followers that keep up are served from there, and an entry can be read
+//! as soon as the log thread has received it. Older entries are read from the file, so an entry leaves the memory only
+//! after its fsync.
+//!
+//! openraft counts entries as appended when the log thread has received them. Whatever has to wait for the disk waits
+//! for [`FsyncTracker`].
+//!
+//! openraft reads all entries between applied and committed at once, and queues them for the apply thread. After a long
+//! absence these are many. So entries carry their content only up to [`crate::limits::APPLY_BYTES_MAX`]. The content of
+//! the others is read again when their turn comes ([`super::state_machine`]).
+
+use std::collections::VecDeque;
+use std::fmt::Debug;
+use std::io;
+use std::ops::{Bound, RangeBounds};
+use std::sync::{Arc, Mutex};
+
+use openraft::storage::{LogFlushed, RaftLogStorage};
+use openraft::{Entry, ErrorSubject, ErrorVerb, LogState, OptionalSend, RaftLogReader, StorageError};
+use prometheus_client::metrics::histogram::Histogram;
+use tokio::sync::oneshot;
+use wire::replication::entry::LogId as WireLogId;
+use wire::replication::rpc::Vote as WireVote;
+use wire::replication::{decode, encode};
+
+use super::fsync::FsyncTracker;
+use super::types::{
+    LogId, TypeConfig, Vote, content_bytes, entry_in, entry_out, failed, leave_in_log, log_id_in, log_id_out, vote_in,
+    vote_out,
+};
+use crate::limits::APPEND_BYTES_MAX;
+use crate::raft::monitor::self_fence::SelfFence;
+use crate::storage::raft_log::entry::LogEntry;
+use crate::storage::raft_log::log_store::{LogStore, Value};
+use crate::tunables::tunables;
+
+/// The log as openraft sees it. Clones share everything, and also serve as readers.
+#[derive(Debug, Clone)]
+pub struct RaftLog {
+    store: LogStore,
+    tail: Arc<Mutex<Tail>>,
+    fsyncs: FsyncTracker,
+    to_apply: Arc<Mutex<Vec<HandedOut>>>,
+    /// Id of this node.
+    node: u64,
+    self_fence: SelfFence,
+}
+
+/// Entries that openraft has read in order to apply them.
+#[derive(Debug)]
+struct HandedOut {
+    /// Index after the last of them.
+    end: u64,
+    /// Bytes of their content.
+    bytes: usize,
+}
+
+/// The newest entries, consecutive, and the state of the whole log.
+#[derive(Debug, Default)]
+struct Tail {
+    entries: VecDeque<LogEntry>,
+    bytes: usize,
+    /// Index after the last entry that is on disk.
+    synced: u64,
+    last: Option<LogId>,
+    purged: Option<LogId>,
+    /// Furthest point at which a leader has truncated this log; see [`Value::Cut`].
+    cut: Option<WireLogId>,
+    committed: Option<LogId>,
+    vote: Option<Vote>,
+    /// Index of the oldest entry, if there is one.
+    start: u64,
+    /// Number of times that entries were dropped, at either end.
+    drops: u64,
+    /// Whether a truncation is in progress: some entries are gone from the disk, and `last` still counts them.
+    dropping: bool,
+}
+
+impl Tail {
+    fn push(&mut self, entry: LogEntry) {
+        let index = entry.log_id.index;
+        self.cut(index);
+        if self.entries.back().is_some_and(|last| last.log_id.index + 1 != index) {
+            // The first entry after an installed snapshot need not continue the old ones.
+            self.clear();
+        }
+        if self.last.is_none() {
+            self.start = index;
+        }
+        self.last = Some(log_id_in(entry.log_id));
+        self.bytes += entry.weight();
+        self.entries.push_back(entry);
+    }
+
+    /// Drops the entries from `index` on.
+    fn cut(&mut self, index: u64) {
+        while let Some(last) = self.entries.pop_back_if(|last| last.log_id.index >= index) {
+            self.bytes -= last.weight();
+        }
+        self.synced = self.synced.min(index);
+    }
+
+    fn clear(&mut self) {
+        self.entries.clear();
+        self.bytes = 0;
+    }
+
+    /// Drops the oldest entries that exceed [`crate::limits::LOG_CACHE_BYTES`] and are on disk.
+    fn trim(&mut self) {
+        while self.bytes > tunables().log_cache_bytes
+            && let Some(first) = self.entries.pop_front_if(|first| first.log_id.index < self.synced)
+        {
+            self.bytes -= first.weight();
+        }
+    }
+
+    /// Range of entries that a reader must find.
+    fn extent(&self) -> Extent {
+        Extent {
+            start: self.start,
+            end: self.last.map_or(0, |last| last.index + 1),
+            drops: self.drops,
+            settled: !self.dropping,
+        }
+    }
+
+    fn first_index(&self) -> Option<u64> {
+        self.entries.front().map(|first| first.log_id.index)
+    }
+}
+
+/// Range of the log at one moment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Extent {
+    start: u64,
+    end: u64,
+    drops: u64,
+    settled: bool,
+}
+
+impl RaftLog {
+    /// Opens the log as it stands on disk, for this node.
+    ///
+    /// # Errors
+    /// The log cannot be read, or is damaged.
+    pub fn open(store: LogStore, node: u64) -> io::Result<Self> {
+        let purged = match store.get(Value::Purged)? {
+            None => None,
+            Some(bytes) => match decode(&bytes) {
+                Ok(purged) => Some(log_id_in(purged)),
+                Err(error) => return Err(store.damaged(format!("its value `purged` is malformed: {error}"))),
+            },
+        };
+        let last = store.last()?.map(|entry| log_id_in(entry.log_id)).or(purged);
+        let cut = store.get(Value::Cut)?.map(|bytes| decode(&bytes)).transpose().map_err(io::Error::other)?;
+        let synced = last.map_or(0, |last| last.index + 1);
+        let start = purged.map_or(0, |purged: LogId| purged.index + 1);
+        if store.first_index()?.is_some_and(|first| first > start) {
+            return Err(store.entry_missing(start));
+        }
+        let tail = Arc::new(Mutex::new(Tail { last, purged, synced, start, cut, ..Tail::default() }));
+        Ok(RaftLog {
+            store,
+            tail,
+            fsyncs: FsyncTracker::new(synced),
+            to_apply: Arc::default(),
+            node,
+            self_fence: SelfFence::default(),
+        })
+    }
+
+    /// Persists the other members' acknowledged indexes. If that fails, the next process lacks those of the last
+    /// second.
+    pub async fn write_peer_acks(&self) {
+        if let Some(bytes) = self.store.peer_acks().take_changed() {
+            let _ = self.stored(|done| self.store.put(Value::PeerAcks, bytes, done)).await;
+        }
+    }
+
+    /// Histogram of fsync latencies.
+    pub fn fsync_times(&self) -> Histogram {
+        self.store.fsync_times().clone()
+    }
+
+    /// Self-fencing state. It trips when a leader tries to replace committed entries.
+    pub fn self_fence(&self) -> &SelfFence {
+        &self.self_fence
+    }
+
+    /// Records that the entries up to `committed` are committed, because the state contains them.
+    pub fn set_committed(&self, committed: Option<WireLogId>) {
+        let mut tail = self.tail();
+        tail.committed = tail.committed.max(committed.map(log_id_in));
+    }
+
+    /// Index up to which this node knows the log to be committed.
+    pub(in crate::raft) fn committed_index(&self) -> Option<u64> {
+        self.tail().committed.map(|committed| committed.index)
+    }
+
+    /// Whether a leader's log lacks entries that are committed here. `claim` is an entry of the leader's log. If so,
+    /// the [`SelfFence`] trips.
+    ///
+    /// Within a log the leader ids never fall. So the logs differ if `claim` is of a later leader, and stands at or
+    /// before the last committed entry here. They also differ if it is of an earlier leader, and stands at or after
+    /// that entry.
+    pub(in crate::raft) fn is_contradicted(&self, leader: u64, claim: Option<WireLogId>) -> bool {
+        let committed = self.tail().committed.as_ref().map(log_id_out);
+        let (Some(claim), Some(committed)) = (claim, committed) else { return false };
+        let (theirs, ours) = ((claim.term, claim.node), (committed.term, committed.node));
+        let contradicted = (claim.index <= committed.index && theirs > ours)
+            || (claim.index >= committed.index && theirs < ours)
+            || (claim.index == committed.index && theirs != ours);
+        if contradicted {
+            self.self_fence.trip(diverged_history(claim.index.min(committed.index), leader));
+        }
+        contradicted
+    }
+
+    /// Whether this node's vote is for a later leader or candidate than this one.
+    pub(in crate::raft) fn knows_later_than(&self, leader: WireVote) -> bool {
+        self.tail().vote.is_some_and(|own| own.leader_id > vote_in(leader).leader_id)
+    }
+
+    /// End of this log. It never goes back, even if a leader truncates the log; see [`Value::Cut`].
+    pub fn end(&self) -> Option<WireLogId> {
+        let tail = self.tail();
+        tail.last.as_ref().map(log_id_out).max(tail.cut)
+    }
+
+    /// Fsync progress of the log.
+    pub fn fsyncs(&self) -> &FsyncTracker {
+        &self.fsyncs
+    }
+
+    fn tail(&self) -> std::sync::MutexGuard<'_, Tail> {
+        self.tail.lock().expect("nobody panics while holding this lock")
+    }
+
+    /// Index of the newest entry.
+    pub fn last_index(&self) -> Option<u64> {
+        self.tail().last.map(|last| last.index)
+    }
+
+    /// Index up to which the log was purged.
+    pub fn purged_index(&self) -> Option<u64> {
+        self.tail().purged.map(|purged| purged.index)
+    }
+
+    /// Reads the entries of a range. The result has all that exist, or as many of the first ones as fit `bytes_max`.
+    ///
+    /// They are always consecutive. A skipped entry would never be applied, because the next one hides the gap.
+    async fn entries(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<Vec<Entry<TypeConfig>>> {
+        let before = self.tail().extent();
+        // The disk may still hold entries before this one, because a purge reaches it last.
+        let wanted = start.max(before.start);
+        let (mut entries, cut) = self.gathered(wanted, end, bytes_max).await?;
+        let wanted_end = end.min(before.end);
+        let whole = entries.iter().zip(wanted..).take_while(|(entry, index)| entry.log_id.index == *index).count();
+        let missing = wanted + whole as u64;
+        if whole < entries.len() || (!cut && missing < wanted_end) {
+            let now = self.tail().extent();
+            if now.drops == before.drops && now.settled && before.settled {
+                return Err(self.store.entry_missing(missing));
+            }
+            // The entries were dropped during this read. Only a node that does not lead any more asks for such entries.
+            entries.truncate(whole);
+        }
+        Ok(entries.into_iter().map(entry_in).collect())
+    }
+
+    /// Collects the entries of a range from disk and memory. The second value is true if they were cut off at
+    /// `bytes_max`.
+    async fn gathered(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<(Vec<LogEntry>, bool)> {
+        let (from_memory, end_of_disk) = {
+            let tail = self.tail();
+            let first = tail.first_index().unwrap_or(tail.last.map_or(0, |last| last.index + 1));
+            let skip = usize::try_from(start.saturating_sub(first)).unwrap_or(usize::MAX);
+            let from_memory: Vec<LogEntry> = if end <= first {
+                Vec::new()
+            } else {
+                tail.entries.iter().skip(skip).take_while(|entry| entry.log_id.index < end).cloned().collect()
+            };
+            (from_memory, first.min(end))
+        };
+        let mut entries = Vec::new();
+        if start < end_of_disk {
+            let store = self.store.clone();
+            let stopped;
+            (entries, stopped) = tokio::task::spawn_blocking(move || store.read(start..end_of_disk, bytes_max))
+                .await
+                .map_err(io::Error::other)??;
+            if stopped {
+                return Ok((entries, true));
+            }
+        }
+        let mut bytes: usize = entries.iter().map(LogEntry::weight).sum();
+        for entry in from_memory {
+            bytes += entry.weight();
+            if bytes > bytes_max && !entries.is_empty() {
+                return Ok((entries, true));
+            }
+            entries.push(entry);
+        }
+        Ok((entries, false))
+    }
+
+    fn to_apply(&self) -> std::sync::MutexGuard<'_, Vec<HandedOut>> {
+        self.to_apply.lock().expect("nobody panics while holding this lock")
+    }
+
+    /// Reads entries to apply. Those beyond the memory budget come without their content.
+    async fn entries_to_apply(&self, start: u64, end: u64) -> io::Result<Vec<Entry<TypeConfig>>> {
+        let handed_out: usize = self.to_apply().iter().map(|range| range.bytes).sum();
+        let mut budget = tunables().apply_bytes_max.saturating_sub(handed_out);
+        let (mut entries, mut bytes, mut next) = (Vec::new(), 0, start);
+        while next < end {
+            let read = self.entries(next, end, APPEND_BYTES_MAX).await?;
+            let Some(last) = read.last() else { break };
+            next = last.log_id.index + 1;
+            for mut entry in read {
+                let content = content_bytes(&entry);
+                if content <= budget {
+                    (budget, bytes) = (budget - content, bytes + content);
+                } else {
+                    // Later entries are applied after this one, so their content can wait too.
+                    budget = 0;
+                    leave_in_log(&mut entry);
+                }
+                entries.push(entry);
+            }
+        }
+        if bytes > 0 {
+            self.to_apply().push(HandedOut { end: next, bytes });
+        }
+        Ok(entries)
+    }
+
+    /// Reads entries from `start` on with their content, because they are applied now. Returns at least one, and at
+    /// most [`APPEND_BYTES_MAX`] of further ones.
+    ///
+    /// # Errors
+    /// The entries cannot be read, or are missing.
+    pub async fn content_of(&self, start: u64, end: u64) -> io::Result<Vec<Entry<TypeConfig>>> {
+        let entries = self.entries(start, end, APPEND_BYTES_MAX).await?;
+        match entries.first() {
+            Some(first) if first.log_id.index == start => Ok(entries),
+            _ => Err(io::Error::other(format!("entry {start}, which is to be applied, is not in the log"))),
+        }
+    }
+
+    /// Records that the entries up to this index are applied, which frees their share of the memory budget.
+    pub fn applied(&self, index: u64) {
+        self.to_apply().retain(|range| range.end > index + 1);
+    }
+
+    async fn stored(&self, start: impl FnOnce(crate::storage::raft_log::log_store::Done)) -> io::Result<()> {
+        let (done, answer) = oneshot::channel();
+        start(Box::new(move |result| {
+            let _ = done.send(result);
+        }));
+        answer.await.map_err(|_| io::Error::other("the log thread is gone"))?
+    }
+}
+
+/// Explains to an operator that a committed entry is to be replaced. That happens only if a member has forgotten
+/// entries that it had acknowledged.
+fn diverged_history(index: u64, leader: u64) -> String {
+    format!(
+        "the leader {leader:016x} has another history than this server: entry {index}, which was committed here, is not in \
+         its log. A server was started from an older copy of its data directory, and acknowledged \
+         messages are missing on the servers that follow that leader. This server keeps what it has and stops. Keep its data \
+         directory: it may be the only one that holds these messages. To go back to them, stop all servers and start each \
+         one from the newest data directory there is of it"
+    )
+}
+
+impl RaftLogReader<TypeConfig> for RaftLog {
+    async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
+        &mut self,
+        range: RB,
+    ) -> Result<Vec<Entry<TypeConfig>>, StorageError<u64>> {
+        let start = match range.start_bound() {
+            Bound::Included(&start) => start,
+            Bound::Excluded(&start) => start + 1,
+            Bound::Unbounded => 0,
+        };
+        let end = match range.end_bound() {
+            Bound::Included(&end) => end + 1,
+            Bound::Excluded(&end) => end,
+            Bound::Unbounded => u64::MAX,
+        };
+        self.entries_to_apply(start, end).await.map_err(failed(ErrorVerb::Read, ErrorSubject::Logs))
+    }
+
+    async fn limited_get_log_entries(
+        &mut self,
+        start: u64,
+        end: u64,
+    ) -> Result<Vec<Entry<TypeConfig>>, StorageError<u64>> {
+        let entries = self.entries(start, end, APPEND_BYTES_MAX).await;
+        let mut entries = entries.map_err(failed(ErrorVerb::Read, ErrorSubject::Logs))?;
+        if entries.first().is_some_and(|first| first.log_id.index != start) {
+            // The first entries were purged while this node stopped leading. Sent without them, the others would leave
+            // a hole in the follower's log.
+            entries.clear();
+        }
+        Ok(entries)
+    }
+}
+
+impl RaftLogStorage<TypeConfig> for RaftLog {
+    type LogReader = Self;
+
+    async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, StorageError<u64>> {
+        let tail = self.tail();
+        Ok(LogState { last_purged_log_id: tail.purged, last_log_id: tail.last })
+    }
+
+    async fn get_log_reader(&mut self) -> Self::LogReader {
+        self.clone()
+    }
+
+    async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError<u64>> {
+        let before = self.tail().vote.replace(*vote);
+        if before.is_some_and(|before| before.leader_id == vote.leader_id) {
+            // The vote is on disk already, and has now won. That need not survive a restart, and openraft's core would
+            // wait for the fsync: a new leader would be silent for that time, and could be replaced before its first
+            // heartbeat.
+            return Ok(());
+        }
+        let bytes = encode(&vote_out(vote));
+        self.stored(|done| self.store.put(Value::Vote, bytes, done))
+            .await
+            .map_err(failed(ErrorVerb::Write, ErrorSubject::Vote))
+    }
+
+    /// Reads the vote. One that this node has won is returned as one that it has only cast.
+    ///
+    /// openraft would let the node lead on in the same term. But it may have lost entries of that term that others
+    /// hold, and new entries must not get the same log ids.
+    async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError<u64>> {
+        let vote = self
+            .store
+            .get(Value::Vote)
+            .and_then(|bytes| bytes.map(|bytes| decode(&bytes).map(vote_in)).transpose().map_err(io::Error::other))
+            .map_err(failed(ErrorVerb::Read, ErrorSubject::Vote))?;
+        let vote = vote.map(|mut vote: Vote| {
+            vote.committed &= vote.leader_id.node_id != self.node;
+            vote
+        });
+        self.tail().vote = vote;
+        Ok(vote)
+    }
+
+    /// Does not wait for the disk, because openraft's core loop waits here. If this hint is lost, entries are only
+    /// applied again from the log.
+    async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError<u64>> {
+        {
+            let mut tail = self.tail();
+            tail.committed = tail.committed.max(committed);
+        }
+        self.store.remember_committed(encode(&committed.as_ref().map(log_id_out)));
+        Ok(())
+    }
+
+    async fn read_committed(&mut self) -> Result<Option<LogId>, StorageError<u64>> {
+        self.store
+            .get(Value::Committed)
+            .and_then(|bytes| {
+                let decoded = bytes.map(|bytes| decode::<Option<_>>(&bytes)).transpose().map_err(io::Error::other)?;
+                // The hint must not point beyond the end of the log.
+                let last = self.tail().last;
+                Ok(decoded.flatten().map(log_id_in).filter(|committed| Some(*committed) <= last))
+            })
+            .map_err(failed(ErrorVerb::Read, ErrorSubject::Logs))
+    }
+
+    async fn append<I>(&mut self, entries: I, callback: LogFlushed<TypeConfig>) -> Result<(), StorageError<u64>>
+    where
+        I: IntoIterator<Item = Entry<TypeConfig>> + OptionalSend,
+        I::IntoIter: OptionalSend,
+    {
+        let entries: Vec<LogEntry> = entries.into_iter().map(|entry| entry_out(&entry)).collect();
+        let (Some(first), Some(last)) = (entries.first(), entries.last()) else {
+            callback.log_io_completed(Ok(()));
+            return Ok(());
+        };
+        let (first, end) = (first.log_id.index, last.log_id.index + 1);
+        let bytes = entries.iter().map(LogEntry::weight).sum();
+        self.fsyncs.wait_for_capacity().await;
+        {
+            let mut tail = self.tail();
+            entries.iter().cloned().for_each(|entry| tail.push(entry));
+        }
+        let (tail, fsyncs) = (self.tail.clone(), self.fsyncs.clone());
+        let number = fsyncs.begin(first);
+        fsyncs.queue(bytes);
+        self.store.append(
+            entries,
+            Box::new(move |result| {
+                let synced = result.map(|()| {
+                    let mut tail = tail.lock().expect("nobody panics while holding this lock");
+                    tail.synced = tail.synced.max(end).min(tail.last.map_or(end, |last| last.index + 1));
+                    tail.trim();
+                    tail.synced
+                });
+                fsyncs.unqueue(bytes);
+                fsyncs.finish(number, synced);
+            }),
+        );
+        callback.log_io_completed(Ok(()));
+        Ok(())
+    }
+
+    async fn truncate(&mut self, log_id: LogId) -> Result<(), StorageError<u64>> {
+        let cut = {
+            let mut tail = self.tail();
+            if tail.committed.is_some_and(|committed| log_id.index <= committed.index) {
+                let leader = tail.vote.map_or(0, |vote| vote.leader_id.node_id);
+                let reason = diverged_history(log_id.index, leader);
+                let refused = failed(ErrorVerb::Delete, ErrorSubject::Logs)(io::Error::other(reason.clone()));
+                self.self_fence.trip(reason);
+                return Err(refused);
+            }
+            tail.dropping = true;
+            tail.drops += 1;
+            tail.vote.map(|Vote { leader_id, .. }| WireLogId {
+                term: leader_id.term,
+                node: leader_id.node_id,
+                index: log_id.index.saturating_sub(1),
+            })
+        };
+        self.stored(|done| self.store.truncate(log_id.index, cut, done))
+            .await
+            .map_err(failed(ErrorVerb::Delete, ErrorSubject::Logs))?;
+        let previous = match log_id.index.checked_sub(1) {
+            None => None,
+            Some(index) => self
+                .entries(index, log_id.index, usize::MAX)
+                .await
+                .map_err(failed(ErrorVerb::Read, ErrorSubject::Logs))?
+                .first()
+                .map(|entry| entry.log_id),
+        };
+        let mut tail = self.tail();
+        tail.cut(log_id.index);
+        tail.cut = tail.cut.max(cut);
+        tail.last = previous.or(tail.purged);
+        tail.dropping = false;
+        Ok(())
+    }
+
+    /// Drops the entries up to `log_id`.
+    ///
+    /// openraft purges only below the last snapshot. A snapshot here is the part of `state.db` that a checkpoint has
+    /// made durable (see [`super::snapshot`]), so a restart needs none of these entries.
+    ///
+    /// openraft's core sends no heartbeats while it waits here. So this waits for the disk only if the end of the log
+    /// moves, after a received snapshot: the leader then counts that end as acknowledged.
+    async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError<u64>> {
+        let moves_the_end;
+        {
+            let mut tail = self.tail();
+            moves_the_end = tail.last < Some(log_id);
+            tail.purged = Some(log_id);
+            tail.start = log_id.index + 1;
+            tail.drops += 1;
+            tail.last = tail.last.max(Some(log_id));
+            while let Some(first) = tail.entries.pop_front_if(|first| first.log_id.index <= log_id.index) {
+                tail.bytes -= first.weight();
+            }
+            tail.synced = tail.synced.max(log_id.index + 1);
+        }
+        let purged = encode(&log_id_out(&log_id));
+        if !moves_the_end {
+            // A failure raises a storage fault, which stops the node.
+            self.store.purge(log_id.index, purged, Box::new(drop));
+            return Ok(());
+        }
+        self.stored(|done| self.store.purge(log_id.index, purged, done))
+            .await
+            .map_err(failed(ErrorVerb::Delete, ErrorSubject::Logs))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use openraft::EntryPayload;
+
+    use super::*;
+    use crate::limits::APPLY_BYTES_MAX;
+    use crate::raft::adapter::types::{Proposal, is_left_in_log};
+    use crate::storage::fault::FaultLatch;
+
+    const ENTRIES: u64 = 400;
+
+    fn entry(index: u64) -> Entry<TypeConfig> {
+        let bytes = vec![u8::try_from(index % 251).unwrap(); 64 << 10];
+        let log_id = LogId::new(openraft::CommittedLeaderId::new(1, 7), index);
+        Entry { log_id, payload: EntryPayload::Normal(Proposal(bytes.into())) }
+    }
+
+    /// Appends as openraft does. Only openraft can make the callback of the real function.
+    async fn append(log: &RaftLog, entry: Entry<TypeConfig>) {
+        let entry = entry_out(&entry);
+        let index = entry.log_id.index;
+        log.tail().push(entry.clone());
+        let number = log.fsyncs().begin(index);
+        log.stored(|done| log.store.append(vec![entry], done)).await.unwrap();
+        log.tail().synced = index + 1;
+        log.tail().trim();
+        log.fsyncs().finish(number, Ok(index + 1));
+    }
+
+    fn held(entries: &[Entry<TypeConfig>]) -> usize {
+        entries.iter().map(content_bytes).sum()
+    }
+
+    #[tokio::test]
+    async fn apply_backlog_is_read_within_the_memory_budget() {
+        let directory = tempfile::tempdir().unwrap();
+        let store = LogStore::open(&directory.path().join("log.db"), FaultLatch::default()).unwrap();
+        let mut log = RaftLog::open(store, 7).unwrap();
+        for index in 0..ENTRIES {
+            append(&log, entry(index)).await;
+        }
+        log.fsyncs().all().await.unwrap();
+        // The content has 25 MiB, and the memory of the log keeps a part of it too.
+        let entries = log.try_get_log_entries(0..ENTRIES).await.unwrap();
+        assert!(entries.iter().map(|entry| entry.log_id.index).eq(0..ENTRIES));
+        assert!((APPLY_BYTES_MAX / 2..=APPLY_BYTES_MAX).contains(&held(&entries)), "{}", held(&entries));
+        let first_left = entries.iter().find(|entry| is_left_in_log(entry)).unwrap().log_id.index;
+        assert!(entries.iter().skip(usize::try_from(first_left).unwrap()).all(is_left_in_log));
+        // Nothing is applied yet, so the budget is still used up.
+        let again = log.try_get_log_entries(0..ENTRIES).await.unwrap();
+        assert!(held(&again) < 64 << 10, "{}", held(&again));
+        // The turn of the entries without content has come.
+        let content = log.content_of(first_left, ENTRIES).await.unwrap();
+        assert!(held(&content) <= APPEND_BYTES_MAX && content[0] == entry(first_left));
+        log.applied(ENTRIES - 1);
+        let entries = log.try_get_log_entries(0..10).await.unwrap();
+        assert!(entries.iter().enumerate().all(|(index, read)| *read == entry(index as u64)));
+        assert!(log.content_of(ENTRIES, ENTRIES + 5).await.is_err());
+    }
+
+    const NODE: u64 = 1;
+
+    fn id(index: u64) -> LogId {
+        LogId::new(openraft::CommittedLeaderId::new(1, NODE), index)
+    }
+
+    async fn store(log: &RaftLog, entries: std::ops::Range<u64>) {
+        let entries = entries.map(|index| LogEntry {
+            log_id: log_id_out(&id(index)),
+            payload: crate::storage::raft_log::entry::LogPayload::Blank,
+        });
+        log.stored(|done| log.store.append(entries.collect(), done)).await.unwrap();
+    }
+
+    /// Opens a log with the entries 0 to 19 on disk, and none of them in memory.
+    async fn opened(path: &std::path::Path, fault_latch: &FaultLatch) -> RaftLog {
+        let log = RaftLog::open(LogStore::open(path, fault_latch.clone()).unwrap(), NODE).unwrap();
+        store(&log, 0..20).await;
+        drop(log);
+        RaftLog::open(LogStore::open(path, fault_latch.clone()).unwrap(), NODE).unwrap()
+    }
+
+    fn indexes(entries: &[Entry<TypeConfig>]) -> Vec<u64> {
+        entries.iter().map(|entry| entry.log_id.index).collect()
+    }
+
+    #[tokio::test]
+    async fn reads_return_consecutive_entries() {
+        let directory = tempfile::tempdir().unwrap();
+        let fault_latch = FaultLatch::default();
+        let mut log = opened(&directory.path().join("log.db"), &fault_latch).await;
+        assert_eq!(indexes(&log.try_get_log_entries(3..7).await.unwrap()), [3, 4, 5, 6]);
+        assert_eq!(log.try_get_log_entries(..).await.unwrap().len(), 20);
+        assert_eq!(indexes(&log.try_get_log_entries(18..100).await.unwrap()), [18, 19]);
+        assert_eq!(indexes(&log.try_get_log_entries(20..100).await.unwrap()), [0; 0]);
+        log.purge(id(4)).await.unwrap();
+        assert_eq!(indexes(&log.try_get_log_entries(3..7).await.unwrap()), [5, 6]);
+        assert_eq!(indexes(&log.limited_get_log_entries(5, 7).await.unwrap()), [5, 6]);
+        // The first entries are purged, and the follower could not connect the rest to its log.
+        assert_eq!(indexes(&log.limited_get_log_entries(3, 7).await.unwrap()), [0; 0]);
+        log.truncate(id(10)).await.unwrap();
+        assert_eq!(indexes(&log.try_get_log_entries(8..).await.unwrap()), [8, 9]);
+        assert_eq!(fault_latch.reason(), None);
+    }
+
+    #[tokio::test]
+    async fn pending_purge_is_not_reported_as_corruption() {
+        let directory = tempfile::tempdir().unwrap();
+        let fault_latch = FaultLatch::default();
+        let mut log = opened(&directory.path().join("log.db"), &fault_latch).await;
+        // The log thread waits in this callback, so the entries stay on disk.
+        let (go_on, wait) = std::sync::mpsc::channel::<()>();
+        log.store.put(Value::Epoch, Vec::new(), Box::new(move |_| assert!(wait.recv().is_err())));
+        log.purge(id(9)).await.unwrap();
+        assert_eq!(indexes(&log.limited_get_log_entries(3, 15).await.unwrap()), [0; 0]);
+        assert_eq!(indexes(&log.try_get_log_entries(3..12).await.unwrap()), [10, 11]);
+        assert_eq!(fault_latch.reason(), None);
+        drop(go_on);
+        log.stored(|done| log.store.put(Value::Epoch, Vec::new(), done)).await.unwrap();
+        assert_eq!(log.store.first_index().unwrap(), Some(10));
+        assert_eq!(indexes(&log.try_get_log_entries(3..12).await.unwrap()), [10, 11]);
+    }
+
+    #[tokio::test]
+    async fn missing_entry_is_reported_as_corruption() {
+        for (gone, asked, missing) in [("idx = 8", 5..12, 8), ("idx = 5", 5..12, 5), ("idx >= 11", 5..12, 11)] {
+            let directory = tempfile::tempdir().unwrap();
+            let path = directory.path().join("log.db");
+            let fault_latch = FaultLatch::default();
+            let mut log = opened(&path, &fault_latch).await;
+            crate::storage::raft_log::log_store::tamper(&path, &format!("DELETE FROM entry WHERE {gone}"));
+            // Entries before the hole are unaffected.
+            assert_eq!(indexes(&log.try_get_log_entries(0..missing).await.unwrap()).len() as u64, missing);
+            assert_eq!(fault_latch.reason(), None);
+            let error = log.try_get_log_entries(asked.clone()).await.unwrap_err().to_string();
+            assert!(error.contains(&format!("log entry {missing} is missing")), "{error}");
+            log.limited_get_log_entries(asked.start, asked.end).await.unwrap_err();
+            let reason = fault_latch.reason().unwrap();
+            assert!(
+                reason.contains("log.db is damaged") && reason.contains("rejoins its cluster automatically"),
+                "{reason}"
+            );
+        }
+    }
+}

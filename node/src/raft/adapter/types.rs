@@ -1,0 +1,164 @@
+//! Types with which openraft is configured, and conversions between its types and [`wire::replication`].
+//!
+//! openraft's types never reach a disk or a link. Functions that end in `_in` convert to openraft, those that end in
+//! `_out` from it.
+
+use std::sync::Arc;
+
+use openraft::{
+    AnyError, CommittedLeaderId, Entry, EntryPayload, ErrorSubject, ErrorVerb, StorageError, StorageIOError,
+};
+use wire::replication::command::Outcome;
+use wire::replication::entry::{LogId as WireLogId, Member, Membership as WireMembership};
+use wire::replication::rpc::Vote as WireVote;
+
+use super::runtime::Runtime;
+use super::snapshot_content::SnapshotContent;
+use crate::storage::raft_log::entry::{LogEntry, LogPayload};
+
+openraft::declare_raft_types!(
+    /// openraft's type parameters for this node.
+    pub TypeConfig:
+        D = Proposal,
+        R = Applied,
+        NodeId = u64,
+        Node = Peer,
+        Entry = Entry<TypeConfig>,
+        SnapshotData = SnapshotContent,
+        AsyncRuntime = Runtime,
+);
+
+/// openraft on this node.
+pub type Raft = openraft::Raft<TypeConfig>;
+/// openraft's log id: leader id and index.
+pub type LogId = openraft::LogId<u64>;
+/// openraft's vote: term, node, and whether a quorum has granted it.
+pub type Vote = openraft::Vote<u64>;
+/// openraft's members, with the log id of the entry that named them.
+pub type StoredMembership = openraft::StoredMembership<u64, Peer>;
+
+/// An encoded [`wire::replication::command::Batch`], shared by log, links and apply.
+///
+/// It is empty if the entry waits to be applied and its content exceeds the memory budget. The content is then read
+/// from the log again. An encoded batch is never empty.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Proposal(pub Arc<[u8]>);
+
+/// Whether the content of an entry was left in the log; see [`Proposal`].
+pub fn is_left_in_log(entry: &Entry<TypeConfig>) -> bool {
+    matches!(&entry.payload, EntryPayload::Normal(Proposal(bytes)) if bytes.is_empty())
+}
+
+/// Drops the content of an entry from memory. It stays in the log.
+pub fn leave_in_log(entry: &mut Entry<TypeConfig>) {
+    if let EntryPayload::Normal(Proposal(bytes)) = &mut entry.payload {
+        *bytes = Arc::default();
+    }
+}
+
+/// Bytes of an entry's content. Members count as zero, because they are few.
+pub fn content_bytes(entry: &Entry<TypeConfig>) -> usize {
+    match &entry.payload {
+        EntryPayload::Normal(Proposal(bytes)) => bytes.len(),
+        EntryPayload::Blank | EntryPayload::Membership(_) => 0,
+    }
+}
+
+/// Result of one applied entry: a list of outcomes for each run of its batch.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Applied(pub Vec<Vec<Outcome>>);
+
+/// A member without its id, as openraft stores it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Peer {
+    /// `HOST:PORT`, TCP for clients and UDP for nodes.
+    pub address: String,
+    /// Name of the node, chosen by its operator.
+    pub name: String,
+}
+
+impl Peer {
+    /// Drops the id of a member.
+    pub fn from_member(member: &Member) -> Self {
+        Peer { address: member.address.clone(), name: member.name.clone() }
+    }
+
+    /// Adds the id again.
+    pub fn into_member(self, id: u64) -> Member {
+        Member { id, address: self.address, name: self.name }
+    }
+}
+
+/// Converts a log id to openraft's.
+pub fn log_id_in(id: WireLogId) -> LogId {
+    LogId::new(CommittedLeaderId::new(id.term, id.node), id.index)
+}
+
+/// Converts a log id from openraft's.
+pub fn log_id_out(id: &LogId) -> WireLogId {
+    WireLogId { term: id.leader_id.term, node: id.leader_id.node_id, index: id.index }
+}
+
+/// Converts a vote to openraft's.
+pub fn vote_in(vote: WireVote) -> Vote {
+    if vote.committed { Vote::new_committed(vote.term, vote.node) } else { Vote::new(vote.term, vote.node) }
+}
+
+/// Converts a vote from openraft's.
+pub fn vote_out(vote: &Vote) -> WireVote {
+    WireVote { term: vote.leader_id.term, node: vote.leader_id.node_id, committed: vote.committed }
+}
+
+/// Converts members to openraft's.
+pub fn membership_in(membership: WireMembership) -> openraft::Membership<u64, Peer> {
+    let nodes = membership.nodes.iter().map(|member| (member.id, Peer::from_member(member)));
+    openraft::Membership::new(
+        membership.configs.into_iter().map(|config| config.into_iter().collect()).collect(),
+        nodes.collect::<std::collections::BTreeMap<_, _>>(),
+    )
+}
+
+/// Converts members from openraft's.
+pub fn membership_out(membership: &openraft::Membership<u64, Peer>) -> WireMembership {
+    WireMembership {
+        configs: membership.get_joint_config().iter().map(|config| config.iter().copied().collect()).collect(),
+        nodes: membership.nodes().map(|(id, peer)| peer.clone().into_member(*id)).collect(),
+    }
+}
+
+/// Converts stored members to openraft's, with the log id of the entry that named them.
+pub fn stored_membership_in((log_id, membership): (Option<WireLogId>, WireMembership)) -> StoredMembership {
+    StoredMembership::new(log_id.map(log_id_in), membership_in(membership))
+}
+
+/// Converts an entry from openraft's.
+pub fn entry_out(entry: &Entry<TypeConfig>) -> LogEntry {
+    LogEntry {
+        log_id: log_id_out(&entry.log_id),
+        payload: match &entry.payload {
+            EntryPayload::Blank => LogPayload::Blank,
+            EntryPayload::Normal(Proposal(bytes)) => LogPayload::Batch(bytes.clone()),
+            EntryPayload::Membership(membership) => LogPayload::Membership(membership_out(membership)),
+        },
+    }
+}
+
+/// Converts an entry to openraft's.
+pub fn entry_in(entry: LogEntry) -> Entry<TypeConfig> {
+    Entry {
+        log_id: log_id_in(entry.log_id),
+        payload: match entry.payload {
+            LogPayload::Blank => EntryPayload::Blank,
+            LogPayload::Batch(bytes) => EntryPayload::Normal(Proposal(bytes)),
+            LogPayload::Membership(membership) => EntryPayload::Membership(membership_in(membership)),
+        },
+    }
+}
+
+/// Converts an error of the storage about `subject` to openraft's.
+pub(in crate::raft) fn failed<E: std::error::Error + 'static>(
+    verb: ErrorVerb,
+    subject: ErrorSubject<u64>,
+) -> impl FnOnce(E) -> StorageError<u64> {
+    move |error| StorageError::from(StorageIOError::new(subject, verb, AnyError::new(&error)))
+}

@@ -1,0 +1,250 @@
+//! Fast failover: leader transfer, and a failure detector for dead processes.
+//!
+//! A leader that is about to stop lets its last entries commit, and then asks all members to stand for election. So
+//! nobody has to detect its exit.
+//!
+//! Election timeouts must be long enough for a busy machine, so they alone give a slow failover. But when a process
+//! dies, its kernel closes its connections. So every node holds one idle TCP connection to every other
+//! ([`wire::limits::WATCH_PREFACE`]). If the connection breaks and the port refuses a new one, the process is certainly
+//! gone.
+//!
+//! If that process was the leader, all survivors stand for election at once. Its QUIC link is closed too, before the
+//! idle timeout, so that the status does not show it as reachable. A machine that loses power or network closes
+//! nothing; the timeouts cover that case.
+
+use std::collections::HashMap;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::task::{AbortHandle, JoinSet};
+use wire::limits::WATCH_PREFACE;
+use wire::replication::rpc::PeerRequest;
+
+use super::leader::Leadership;
+use super::pre_vote::Candidate;
+use crate::limits::{
+    FAST_ELECTION_ROUNDS, FAST_ELECTION_STEP, LEADER_TRANSFER_TIMEOUT, WATCH_CONNECT_TIMEOUT, WATCH_RETRY_INTERVAL,
+};
+use crate::quic::peer::{Lane, Peer};
+use crate::raft::adapter::types::Raft;
+
+/// Monitors all other members, with one task each.
+pub(in crate::raft) struct FailureDetector {
+    candidate: Candidate,
+    watched: HashMap<u64, AbortHandle>,
+}
+
+impl Drop for FailureDetector {
+    fn drop(&mut self) {
+        self.watched.values().for_each(AbortHandle::abort);
+    }
+}
+
+impl FailureDetector {
+    /// Starts without members to watch.
+    pub(in crate::raft) fn new(candidate: Candidate) -> Self {
+        FailureDetector { candidate, watched: HashMap::new() }
+    }
+
+    /// Stops watching all members but those to `keep`.
+    pub(in crate::raft) fn retain(&mut self, keep: impl Fn(u64) -> bool) {
+        self.watched.retain(|&peer, task| {
+            let kept = keep(peer);
+            if !kept {
+                task.abort();
+            }
+            kept
+        });
+    }
+
+    /// Watches a member from now on, at the address of its link.
+    pub(in crate::raft) fn keep(&mut self, peer: u64) {
+        let candidate = &self.candidate;
+        self.watched.entry(peer).or_insert_with(|| tokio::spawn(watch(candidate.clone(), peer)).abort_handle());
+    }
+}
+
+async fn watch(candidate: Candidate, peer: u64) {
+    let leadership = &candidate.leadership;
+    // Address at which the connection has broken, and the number of the link to the same process. Both stay set until
+    // the reason is known.
+    let (mut broken, mut link) = (None, None);
+    'watch: loop {
+        // Only the port that accepted the connection can show whether its process is gone. The member may also be at
+        // another address by now.
+        let known = known_addresses(leadership, peer).into_iter().filter(|address| broken != Some(*address));
+        let targets: Vec<SocketAddr> = broken.into_iter().chain(known).collect();
+        for address in targets {
+            match connect(address, leadership.peers().find(peer)).await {
+                Ok(held) => {
+                    let since = leadership.clock().now();
+                    tokio::select! {
+                        () = end_of(held) => {
+                            broken = Some(address);
+                            link = leadership.peers().find(peer).and_then(|peer| peer.link()).map(|(_, link)| link);
+                        }
+                        // The member has left this address, so a broken connection to it would prove nothing.
+                        () = moved(leadership, peer, address) => {
+                            broken = None;
+                            continue 'watch;
+                        }
+                    }
+                    if leadership.clock().now() - since < WATCH_RETRY_INTERVAL {
+                        // The connection was accepted by a dying process, or refused by a full one. The next attempt
+                        // comes soon, but not at once.
+                        tokio::time::sleep(WATCH_RETRY_INTERVAL / 4).await;
+                    }
+                    continue 'watch;
+                }
+                // A refusal counts only where a connection stood before. Elsewhere a firewall may refuse TCP.
+                Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
+                    if broken == Some(address) {
+                        broken = None;
+                        if let (Some(dead), Some(link)) = (leadership.peers().find(peer), link.take()) {
+                            tokio::spawn(async move { dead.end_unless_answered(link).await });
+                        }
+                        if leadership.leader() == Some(peer) {
+                            tracing::info!(peer = format_args!("{peer:016x}"), %address, "the leader is gone");
+                            campaign(&candidate, peer).await;
+                        }
+                    }
+                }
+                // The process died during the attempt, and the next one shows it.
+                Err(error) if matches!(error.kind(), io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe) => {
+                    continue 'watch;
+                }
+                Err(_) => {}
+            }
+        }
+        pause(leadership, peer).await;
+    }
+}
+
+fn known_addresses(leadership: &Leadership, peer: u64) -> Vec<SocketAddr> {
+    leadership.peers().find(peer).map(|link| link.known_addresses()).unwrap_or_default()
+}
+
+/// Returns once a member is known to be at another address.
+async fn moved(leadership: &Leadership, peer: u64, address: SocketAddr) {
+    let mut links = leadership.peers().links();
+    while links.changed().await.is_ok() {
+        let known = known_addresses(leadership, peer);
+        if !known.is_empty() && !known.contains(&address) {
+            return;
+        }
+    }
+    std::future::pending().await
+}
+
+/// Waits before a member is tried again: until it is linked again, or for [`WATCH_RETRY_INTERVAL`].
+async fn pause(leadership: &Leadership, peer: u64) {
+    let away = leadership.peers().find(peer).filter(|link| !link.is_connected());
+    let back = async {
+        match &away {
+            Some(link) => link.wait_connected().await,
+            None => std::future::pending().await,
+        }
+    };
+    // The next attempt follows in both cases.
+    let _ = tokio::time::timeout(WATCH_RETRY_INTERVAL, back).await;
+}
+
+/// Returns when the connection has ended.
+async fn end_of(mut held: TcpStream) {
+    let mut nothing = [0; 16];
+    // A peer sends nothing here. If it does send bytes, they are ignored.
+    while held.read(&mut nothing).await.is_ok_and(|count| count > 0) {}
+}
+
+async fn connect(address: SocketAddr, link: Option<Arc<Peer>>) -> io::Result<TcpStream> {
+    let open = async {
+        let mut connection = TcpStream::connect(address).await?;
+        connection.write_all(&[WATCH_PREFACE]).await?;
+        Ok(connection)
+    };
+    let round_trip = link.map(|link| link.round_trip()).unwrap_or_default();
+    tokio::time::timeout(WATCH_CONNECT_TIMEOUT + 2 * round_trip, open).await?
+}
+
+/// Transfers leadership before this node stops. Returns once another node leads, or after a timeout. Does nothing
+/// unless this node leads and the others have a majority without it.
+pub(in crate::raft) async fn resign(raft: &Raft, leadership: &Leadership) {
+    if leadership.leader() == Some(leadership.node()) && leadership.is_dispensable() {
+        leadership.resign().make_final();
+        hand_over(raft, leadership, LEADER_TRANSFER_TIMEOUT).await;
+    }
+}
+
+/// Transfers the leadership of a node that keeps running: its disk is nearly full, or it is being removed.
+///
+/// A removal is left to the successor, or the entry that takes this node's vote could be in its log alone. After a
+/// crash it could not stand for election any more, and would refuse its vote to all shorter logs.
+pub(in crate::raft) async fn transfer_leadership(raft: &Raft, leadership: &Leadership) {
+    let _resignation = leadership.resign();
+    // The last entries, the request, the votes and the first append each take a round trip.
+    hand_over(raft, leadership, LEADER_TRANSFER_TIMEOUT + 4 * leadership.round_trip()).await;
+}
+
+async fn hand_over(raft: &Raft, leadership: &Leadership, timeout: Duration) {
+    let me = leadership.node();
+    let handing_over = async {
+        // Writes that are in the log already are answered from here, so that nobody has to repeat them.
+        let mut log = raft.data_metrics();
+        let _ = log.wait_for(|log| log.last_log == log.last_applied).await;
+        let voters = leadership.members().into_iter().filter(|(member, voter)| *voter && member.id != me);
+        let peers = voters.filter_map(|(member, _)| leadership.peers().find(member.id));
+        let mut asked: JoinSet<_> = peers
+            .map(|peer| async move { peer.call(Lane::Vote, &PeerRequest::Resign, timeout).await.is_ok() })
+            .collect();
+        // An earlier release does not know the request. It notices the end of the process instead.
+        while asked.join_next().await.is_some() {}
+        leadership.led_by_another(me).await;
+    };
+    match tokio::time::timeout(timeout, handing_over).await {
+        Ok(()) => tracing::info!("another server leads now"),
+        Err(_) => tracing::warn!("leader transfer timed out"),
+    }
+}
+
+/// Stands for election because the leader is resigning.
+pub(in crate::raft) fn take_over(candidate: Candidate, leader: u64) {
+    tokio::spawn(async move { campaign(&candidate, leader).await });
+}
+
+/// Stands for election until another node leads, or [`FAST_ELECTION_ROUNDS`] are over.
+///
+/// All survivors stand at once. None can vote for another before it has stood itself, because its lease still protects
+/// the dead leader. Among votes of one term the greater node id wins, unless its log is shorter, and that usually
+/// decides the election. Otherwise the survivors go on in turn. Then a node stands only if it could win and has not
+/// just voted for another.
+async fn campaign(candidate: &Candidate, dead: u64) {
+    let leadership = &candidate.leadership;
+    let members = leadership.members();
+    let survivors: Vec<u64> =
+        members.iter().filter(|(member, voter)| *voter && member.id != dead).map(|(member, _)| member.id).collect();
+    let Some(turn) = survivors.iter().position(|&id| id == leadership.node()) else { return };
+    if candidate.still_follows(dead).await && !candidate.elect().await {
+        return;
+    }
+    let steps = u32::try_from(survivors.len() + turn).unwrap_or(u32::MAX);
+    for round in 0..FAST_ELECTION_ROUNDS {
+        // Each round waits twice as long as the one before, because an election takes longer on a busy machine.
+        if led_by_another(leadership, dead, FAST_ELECTION_STEP * steps * (1 << round) + 2 * leadership.round_trip())
+            .await
+        {
+            return;
+        }
+        if candidate.would_win(Some(dead)).await && !candidate.elect().await {
+            return;
+        }
+    }
+}
+
+/// Whether another node leads within `timeout`.
+async fn led_by_another(leadership: &Leadership, dead: u64, timeout: Duration) -> bool {
+    tokio::time::timeout(timeout, leadership.led_by_another(dead)).await.is_ok()
+}

@@ -1,0 +1,474 @@
+//! Idempotent writes: commands in, outcomes out, each applied exactly once.
+//!
+//! All writes of this node pass through one queue, in order. Those that arrive while a run is in flight form the next
+//! run, with this node's sequence numbers ([`Writer`]). A run goes to the [`Batcher`] if this node leads, and is
+//! forwarded to the leader otherwise.
+//!
+//! If the answer is lost, the run is retried with the same numbers at the current leader, and apply deduplicates it. If
+//! a run is abandoned, this node begins a new epoch, which fences a late copy of that run from being applied after
+//! newer writes.
+//!
+//! The batcher packs the waiting runs of all nodes into the next log entry, so that they share one fsync.
+
+use std::collections::VecDeque;
+use std::mem;
+use std::sync::{Arc, Mutex};
+
+use prometheus_client::metrics::histogram::Histogram;
+use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::time::Instant;
+use wire::limits::RUN_BYTES_MAX;
+use wire::replication::command::{Command, Outcome, Refusal, Writer};
+
+use super::batcher::{BatchError, Batcher, OwnedRun};
+use crate::env::{Clock, Entropy};
+use crate::fairness::rate::RateLimited;
+use crate::histogram::times;
+use crate::limits::{LEADER_RETRY_INTERVAL, PROPOSALS_MAX, PROPOSED_RUNS_MAX, WRITE_HOLD};
+use crate::quic::peer::{CallError, Lane};
+use crate::raft::election::leader::Leadership;
+use crate::raft::monitor::rollback_guard::RollbackGuard;
+use crate::storage::fault::FaultLatch;
+use crate::storage::raft_log::log_store::{LogStore, Value};
+use crate::tunables::tunables;
+use wire::replication::rpc::{PeerReply, PeerRequest};
+use wire::replication::{decode, encode};
+
+/// Receiver of the outcome of a write.
+#[derive(Debug)]
+pub enum Ticket {
+    /// The service, which gave the write this number. It receives completions in batches, in the order of submission.
+    Service(u64),
+    /// A single task that waits.
+    Waiter(oneshot::Sender<Result<Outcome, ProposeError>>),
+}
+
+/// Result of one write of the service.
+#[derive(Debug)]
+pub struct Completion {
+    /// Number that the service gave to the write.
+    pub ticket: u64,
+    /// Outcome, or the reason why there is none.
+    pub result: Result<Outcome, ProposeError>,
+}
+
+/// Reasons why a write has no outcome.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ProposeError {
+    /// Too many writes wait already. Nothing was queued.
+    #[error("too many writes are waiting")]
+    Overloaded,
+    /// The writer has exceeded a rate limit. Nothing was queued.
+    #[error(transparent)]
+    RateLimited(#[from] RateLimited),
+    /// No majority has free disk space, and this write would make the databases grow. Nothing was queued.
+    #[error("the disk of a server is nearly full")]
+    DiskFull,
+    /// The sender has stored as much text as one account may. Nothing was queued.
+    #[error("the sender has stored as much text as one account may")]
+    QuotaReached,
+    /// No majority answered in time, and no leader received the write. It is certainly not stored.
+    #[error("not stored: {missing}")]
+    NotStored {
+        /// Explanation for a user: the servers or links that are missing.
+        missing: String,
+    },
+    /// A leader received the write, and its answer never came. The write may be stored now or later.
+    #[error("outcome unknown: {missing}")]
+    Unknown {
+        /// Explanation for a user: the servers or links that are missing.
+        missing: String,
+    },
+    /// This node is stopping.
+    #[error("the server is stopping")]
+    Stopping,
+}
+
+impl ProposeError {
+    /// Error for a write that needs a cluster version which some voter lacks.
+    pub(crate) fn not_known_by_all() -> ProposeError {
+        let missing = "not every server of this cluster knows this kind of write yet; start all of them with the newest release \
+                       that one of them runs";
+        ProposeError::NotStored { missing: missing.to_owned() }
+    }
+}
+
+/// Writes that wait for their turn, already packed into runs.
+#[derive(Debug, Default)]
+struct Queue {
+    runs: VecDeque<Packed>,
+    writes: usize,
+    closed: bool,
+}
+
+/// Writes of one future run.
+#[derive(Debug)]
+struct Packed {
+    tickets: Vec<Ticket>,
+    commands: Vec<u8>,
+    /// Arrival of the first of these writes.
+    since: Instant,
+}
+
+/// Handle to the queue of writes.
+#[derive(Debug, Clone)]
+pub struct Proposer {
+    clock: Clock,
+    queue: Arc<Mutex<Queue>>,
+    filled: Arc<Notify>,
+    rollback_guard: RollbackGuard,
+    /// This node as a writer, with the epoch in which this process began.
+    began: Writer,
+    times: Histogram,
+}
+
+impl Proposer {
+    /// Whether this process made a write, and not an earlier process of this node.
+    pub fn made(&self, by: Writer) -> bool {
+        by.device == self.began.device && by.epoch >= self.began.epoch
+    }
+
+    /// Times from the arrival of writes until their outcome is known.
+    pub fn times(&self) -> &Histogram {
+        &self.times
+    }
+
+    /// Queues one write. If this fails, the ticket is dropped without an answer.
+    ///
+    /// # Errors
+    /// [`ProposeError::Overloaded`] if the queue is full, [`ProposeError::Stopping`] at the end,
+    /// [`ProposeError::NotStored`] if a voter does not know the command.
+    pub fn submit(&self, command: &Command<'_>, ticket: Ticket) -> Result<(), ProposeError> {
+        if command.cluster_version() > self.rollback_guard.active_cluster_version() {
+            let older = self.rollback_guard.older_releases();
+            return Err(
+                older.map_or_else(ProposeError::not_known_by_all, |missing| ProposeError::NotStored { missing })
+            );
+        }
+        {
+            let mut queue = self.lock();
+            if queue.closed {
+                return Err(ProposeError::Stopping);
+            }
+            if queue.writes >= PROPOSALS_MAX || queue.runs.len() >= PROPOSED_RUNS_MAX {
+                return Err(ProposeError::Overloaded);
+            }
+            queue.writes += 1;
+            let has_capacity = |run: &Packed| {
+                run.tickets.len() < tunables().run_commands_max && run.commands.len() < RUN_BYTES_MAX / 2
+            };
+            if !queue.runs.back().is_some_and(has_capacity) {
+                let since = self.clock.now();
+                queue.runs.push_back(Packed { tickets: Vec::new(), commands: Vec::new(), since });
+            }
+            let run = queue.runs.back_mut().expect("one was just made if there was none");
+            run.commands = postcard::to_extend(command, mem::take(&mut run.commands))
+                .expect("postcard writes every command into a growing buffer");
+            run.tickets.push(ticket);
+        }
+        self.filled.notify_one();
+        Ok(())
+    }
+
+    /// The newest cluster version that every voter can apply, as far as the voters have reported it.
+    pub fn active_cluster_version(&self) -> u16 {
+        self.rollback_guard.active_cluster_version()
+    }
+
+    fn lock(&self) -> std::sync::MutexGuard<'_, Queue> {
+        self.queue.lock().expect("nobody panics while holding this lock")
+    }
+
+    /// Queues one write and waits for its outcome.
+    ///
+    /// # Errors
+    /// See [`ProposeError`].
+    pub async fn propose(&self, command: &Command<'_>) -> Result<Outcome, ProposeError> {
+        let (done, outcome) = oneshot::channel();
+        self.submit(command, Ticket::Waiter(done))?;
+        outcome.await.unwrap_or(Err(ProposeError::Stopping))
+    }
+}
+
+/// The task that hands the queued writes to the leader.
+#[derive(Debug)]
+pub(in crate::raft) struct ProposerTask {
+    entropy: Entropy,
+    proposer: Proposer,
+    leadership: Leadership,
+    batcher: Batcher,
+    store: LogStore,
+    completions: mpsc::Sender<Vec<Completion>>,
+    writer: Writer,
+    next_seq: u64,
+    /// Steps by which the next epoch rises in addition, while the cluster knows a higher epoch of this node.
+    leap: u64,
+}
+
+/// Reasons why a run has no outcomes.
+#[derive(Debug)]
+enum Unsettled {
+    /// The cluster knows a higher epoch of this node. Nothing of the run is applied.
+    Behind,
+    Failed(ProposeError),
+}
+
+/// Number of random bits in an epoch. Two processes that count from the same epoch still get different ones.
+const EPOCH_RANDOM_BITS: u32 = 31;
+
+/// Returns an epoch above `last` that no other process of this node has used.
+///
+/// `last` may be older than the newest one, after a restored copy. So the upper part is at least the time in seconds,
+/// and the lower part is random.
+fn next_epoch(last: u64, leap: u64, unix_s: u64, random: u32) -> u64 {
+    let most = u64::from(u32::MAX);
+    let counted = (last >> EPOCH_RANDOM_BITS).saturating_add(1 + leap);
+    let upper = if unix_s < most { counted.max(unix_s) } else { counted };
+    upper.min(most) << EPOCH_RANDOM_BITS | u64::from(random >> (32 - EPOCH_RANDOM_BITS))
+}
+
+impl ProposerTask {
+    /// Starts the queue and its task. The new epoch is on disk when this returns.
+    pub(in crate::raft) async fn start(
+        entropy: Entropy,
+        leadership: Leadership,
+        batcher: Batcher,
+        store: LogStore,
+        completions: mpsc::Sender<Vec<Completion>>,
+        fault_latch: &FaultLatch,
+    ) -> std::io::Result<Proposer> {
+        let rollback_guard = leadership.rollback_guard().clone();
+        let epoch = match store.get(Value::Epoch)? {
+            Some(bytes) => decode::<u64>(&bytes).map_err(std::io::Error::other)?,
+            None => 0,
+        };
+        let writer = Writer { device: leadership.node(), epoch };
+        let (clock, queue, filled) = (leadership.clock(), Arc::default(), Arc::default());
+        let proposer = Proposer { clock, queue, filled, rollback_guard, began: writer, times: times() };
+        let mut task = ProposerTask {
+            entropy,
+            proposer: proposer.clone(),
+            leadership,
+            batcher,
+            store,
+            completions,
+            writer,
+            next_seq: 1,
+            leap: 0,
+        };
+        task.begin_epoch().await?;
+        let began = task.writer;
+        fault_latch.guard("proposing writes", task.run());
+        Ok(Proposer { began, ..proposer })
+    }
+
+    async fn begin_epoch(&mut self) -> std::io::Result<()> {
+        let random = self.entropy.bytes().map_err(std::io::Error::from)?;
+        let unix_s = self.proposer.clock.unix_ms() / 1000;
+        self.writer.epoch = next_epoch(self.writer.epoch, self.leap, unix_s, u32::from_be_bytes(random));
+        self.next_seq = 1;
+        let (done, synced) = oneshot::channel();
+        let tell = Box::new(move |result| {
+            let _ = done.send(result);
+        });
+        self.store.put(Value::Epoch, encode(&self.writer.epoch), tell);
+        synced.await.map_err(std::io::Error::other)?
+    }
+
+    async fn run(mut self) {
+        loop {
+            self.proposer.filled.notified().await;
+            while let Some(Packed { tickets, commands, since }) = self.next_run() {
+                let count = u32::try_from(tickets.len()).expect("a run's length is bounded");
+                let deadline = since + WRITE_HOLD;
+                let run = OwnedRun { writer: self.writer, first_seq: self.next_seq, count, commands };
+                let mut run = Arc::new(run);
+                let result = loop {
+                    let result = self.settle(&run, deadline).await;
+                    if !matches!(result, Err(Unsettled::Behind)) || self.proposer.clock.now() >= deadline {
+                        break result;
+                    }
+                    // The node was started from an older directory, and its clock is behind too.
+                    self.leap = self.leap.saturating_mul(2).max(1);
+                    if let Err(error) = self.begin_epoch().await {
+                        tracing::error!(%error, "cannot begin a new epoch of writes");
+                        break result;
+                    }
+                    let again = Arc::make_mut(&mut run);
+                    (again.writer, again.first_seq) = (self.writer, self.next_seq);
+                };
+                self.proposer.times.observe((self.proposer.clock.now() - since).as_secs_f64());
+                let result = result.map_err(|unsettled| match unsettled {
+                    Unsettled::Failed(error) => error,
+                    Unsettled::Behind => {
+                        let missing = "the cluster knows newer writes of this server; try again".to_owned();
+                        ProposeError::NotStored { missing }
+                    }
+                });
+                if result.is_ok() {
+                    self.leap = 0;
+                    self.next_seq += u64::from(count);
+                } else if let Err(error) = self.begin_epoch().await {
+                    tracing::error!(%error, "cannot begin a new epoch of writes; no write is taken any more");
+                    self.answer(tickets, result).await;
+                    return self.close().await;
+                }
+                self.answer(tickets, result).await;
+            }
+        }
+    }
+
+    fn next_run(&self) -> Option<Packed> {
+        let mut queue = self.proposer.lock();
+        let run = queue.runs.pop_front()?;
+        queue.writes -= run.tickets.len();
+        Some(run)
+    }
+
+    /// Hands a run to leaders until one answers, or until `deadline`.
+    async fn settle(&self, run: &Arc<OwnedRun>, deadline: Instant) -> Result<Vec<Outcome>, Unsettled> {
+        let mut handed_over = false;
+        loop {
+            let handed_over_before = handed_over;
+            let attempt = tokio::time::timeout_at(deadline, self.attempt(run, &mut handed_over));
+            match attempt.await {
+                Ok(Some(outcomes)) if outcomes.len() == run.count as usize => {
+                    if matches!(outcomes.first(), Some(Outcome::Refused(Refusal::SequenceGap | Refusal::StaleEpoch))) {
+                        // Another process has written from a copy of this directory. If the run was handed over before,
+                        // it may have been applied before those writes.
+                        return Err(if handed_over_before {
+                            Unsettled::Failed(ProposeError::Unknown { missing: self.leadership.missing() })
+                        } else {
+                            Unsettled::Behind
+                        });
+                    }
+                    return Ok(outcomes);
+                }
+                Ok(_) if self.proposer.clock.now() < deadline => {
+                    // There is no leader, or it is not ready yet.
+                    self.leadership.pause(LEADER_RETRY_INTERVAL).await;
+                }
+                _ => {
+                    let missing = self.leadership.missing();
+                    return Err(Unsettled::Failed(if handed_over {
+                        ProposeError::Unknown { missing }
+                    } else {
+                        ProposeError::NotStored { missing }
+                    }));
+                }
+            }
+        }
+    }
+
+    /// Hands the run over once. `handed_over` becomes true as soon as a leader may have received the run.
+    async fn attempt(&self, run: &Arc<OwnedRun>, handed_over: &mut bool) -> Option<Vec<Outcome>> {
+        let leader = self.leadership.leader()?;
+        let before = mem::replace(handed_over, true);
+        if leader == self.leadership.node() {
+            if !self.leadership.reaches_majority() {
+                // This leader is cut off. It does not log the run, which is then certainly not stored.
+                *handed_over = before;
+                return None;
+            }
+            let answer = self.batcher.submit(run.clone()).await;
+            if answer == Err(BatchError::Refused) {
+                *handed_over = before;
+            }
+            return answer.ok();
+        }
+        let Some(peer) = self.leadership.peers().find(leader).filter(|peer| peer.is_connected()) else {
+            *handed_over = before;
+            return None;
+        };
+        let request = PeerRequest::Forward { runs: vec![run.as_wire()] };
+        let answer = tokio::select! {
+            answer = peer.call(Lane::Forward, &request, WRITE_HOLD) => answer,
+            // The old leader may have received the run. The next one is asked under the same numbers, and its answer
+            // settles that.
+            () = self.leadership.not_any_more(leader) => return None,
+        };
+        match answer {
+            Ok(PeerReply::Forwarded { mut outcomes }) if outcomes.len() == 1 => outcomes.pop(),
+            Ok(PeerReply::NotLeader { .. } | PeerReply::Overloaded) | Err(CallError::Unreachable) => {
+                *handed_over = before;
+                None
+            }
+            _ => None,
+        }
+    }
+
+    async fn answer(&self, tickets: Vec<Ticket>, result: Result<Vec<Outcome>, ProposeError>) {
+        let mut completions = Vec::with_capacity(tickets.len());
+        let mut outcomes = result.map(Vec::into_iter);
+        for ticket in tickets {
+            let result = match &mut outcomes {
+                Ok(outcomes) => Ok(outcomes.next().expect("a settled run has an outcome per command")),
+                Err(error) => Err(error.clone()),
+            };
+            match ticket {
+                Ticket::Service(ticket) => completions.push(Completion { ticket, result }),
+                // The task that waited may have ended.
+                Ticket::Waiter(waiter) => drop(waiter.send(result)),
+            }
+        }
+        if !completions.is_empty() {
+            // The service ends only with the whole process.
+            let _ = self.completions.send(completions).await;
+        }
+    }
+
+    async fn close(self) {
+        let tickets = {
+            let mut queue = self.proposer.lock();
+            queue.closed = true;
+            queue.runs.drain(..).flat_map(|run| run.tickets).collect()
+        };
+        self.answer(tickets, Err(ProposeError::Stopping)).await;
+    }
+}
+
+/// Proposes runs that another node has forwarded.
+///
+/// # Errors
+/// [`BatchError::Refused`] means that none of them was proposed.
+pub(in crate::raft) async fn forwarded(
+    batcher: &Batcher,
+    runs: Vec<OwnedRun>,
+) -> Result<Vec<Vec<Outcome>>, BatchError> {
+    let mut outcomes = Vec::with_capacity(runs.len());
+    for run in runs {
+        match batcher.submit(Arc::new(run)).await {
+            Ok(settled) => outcomes.push(settled),
+            Err(BatchError::Refused) if outcomes.is_empty() => return Err(BatchError::Refused),
+            Err(_) => return Err(BatchError::Unknown),
+        }
+    }
+    Ok(outcomes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn epoch_is_not_reused_after_a_rollback() {
+        let now = 1_700_000_000;
+        // Epochs of releases that counted by one, and of a node that never wrote.
+        for old in [0, 1, 77] {
+            assert!(next_epoch(old, 0, now, 0) > old);
+            assert!(next_epoch(old, 0, 0, 0) > old, "with a clock at 1970");
+        }
+        let first = next_epoch(0, 0, now, 7);
+        let mut last = first;
+        for random in [u32::MAX, 0, 5] {
+            let next = next_epoch(last, 0, now, random);
+            assert!(next > last);
+            last = next;
+        }
+        // After a restored copy, with a clock that stands still, the random part differs, or the additional steps lead
+        // above the old epoch.
+        assert_ne!(next_epoch(0, 0, now, 1 << 5), first);
+        assert!(next_epoch(first, 1 << 20, 0, 0) > last);
+        assert!(next_epoch(u64::MAX, u64::MAX - 1, u64::MAX, u32::MAX) <= i64::MAX as u64);
+    }
+}

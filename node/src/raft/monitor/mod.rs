@@ -1,0 +1,10 @@
+//! Checks on the running cluster: rollbacks, divergence, forks, clock skew, settings and disk space.
+
+pub mod clocks;
+pub mod disk_space;
+pub(super) mod divergence;
+pub mod forks;
+pub mod rollback_guard;
+pub(super) mod self_fence;
+pub mod settings;
+pub mod write_check;

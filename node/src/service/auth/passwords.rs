@@ -1,0 +1,618 @@
+//! Password hashing, on a thread of its own. One hash takes tens of milliseconds and 9 MiB of memory.
+//!
+//! Clients send the SHA-256 of the password in lowercase hexadecimal, and this text is the secret that is hashed here.
+//! The service hashes on only one thread, so that consensus always has a core of a small machine to itself.
+//!
+//! The queue is bounded and fair, by subnet and then by connection ([`FairQueue`]). A client with many hashes therefore
+//! waits for its own, and is the first to be refused when the queue is full. Connections that recently sent a wrong
+//! password form a separate group, so attackers do not starve the rest of their subnet. A job that has not begun after
+//! [`PASSWORD_WAIT_MAX`] is refused.
+//!
+//! A client that times out disconnects and retries with the same password. If the queue served abandoned jobs in order,
+//! waiting clients would get no answer and time out as well, without end. Abandoned jobs therefore come last
+//! ([`Passwords::while_connected`]), and a full queue drops them first.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::io;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, Weak};
+use std::thread;
+use std::time::Duration;
+
+use argon2::password_hash::phc::{Output, ParamsString, PasswordHash, Salt};
+use argon2::{Algorithm, Argon2, Block, Params, Version};
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep, timeout_at};
+use wire::limits::PASSWORD_DIGITS;
+use zeroize::Zeroizing;
+
+use crate::bridge::{ConnKey, Origin};
+use crate::env::{Clock, Entropy};
+use crate::fairness::fair_queue::{Bounds, FairQueue};
+use crate::fairness::network::Network;
+use crate::limits::{
+    AUTH_FAILURE_DELAY, PASSWORD_NICE, PASSWORD_WAIT_MAX, PASSWORDS_PER_CONNECTION_MAX, PASSWORDS_WAITING_MAX,
+};
+use crate::service::auth::login_throttle::LoginAttempt;
+use crate::storage::lower_thread_priority;
+use crate::tunables::tunables;
+
+/// Highest cost of a stored hash, in the same units. No release has made a more expensive one.
+const COST_MAX: (u32, u32, u32) = (64 * 1024, 16, 4);
+
+/// Blocks of 1 KiB that are reserved for a hash, more than it needs. Unused blocks are never touched and cost no
+/// memory.
+///
+/// Allocators map an area of this size separately (glibc: always above 32 MiB), and return it to the system when it is
+/// dropped. A smaller area would stay with the process for good.
+const RESERVED_BLOCKS: usize = 33 * 1024;
+
+/// Hash that fits no password, with the same cost as real ones. An unknown name is checked against it, so that the time
+/// does not reveal that the name is unknown.
+const DUMMY_HASH: &str =
+    "$argon2id$v=19$m=9216,t=4,p=1$bm9ib2R5IGlzIG5hbWVk$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
+
+/// Error text for a password that [`is_digest`] refuses.
+pub(in crate::service) const NO_DIGEST: &str = "a password is sent as 64 lowercase hexadecimal digits: the SHA-256 of its UTF-8 text in \
+                                    normal form C, and never in clear";
+
+/// Whether `password` has the form that clients send: [`PASSWORD_DIGITS`] lowercase hexadecimal digits.
+pub(in crate::service) fn is_digest(password: &str) -> bool {
+    password.len() == PASSWORD_DIGITS && password.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
+}
+
+/// Reason why a password was not checked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(in crate::service) enum PasswordError {
+    /// Too many passwords wait already.
+    #[error("too many passwords are waiting to be hashed")]
+    Busy,
+    /// The account was throttled for the whole wait. The next check is possible after this time.
+    #[error("too many passwords were wrong")]
+    Throttled(Duration),
+    /// The thread has stopped, a stored hash is damaged, or the operating system has no randomness for a salt.
+    #[error("passwords cannot be hashed")]
+    Failed,
+}
+
+type Work = Box<dyn FnOnce(&mut Hasher) + Send>;
+
+/// Password in the queue.
+struct PasswordJob {
+    id: u64,
+    work: Work,
+    requester: Requester,
+}
+
+/// Client that waits for a hash.
+#[derive(Clone)]
+struct Requester {
+    /// Subnet and connection, the keys in the fair queue.
+    origin: Origin,
+    /// Reference to a value that is dropped when the client disconnects; `None` if nothing reports that.
+    connected: Option<Weak<()>>,
+    /// Whether the connection recently gave a wrong password.
+    has_failed: bool,
+}
+
+impl Requester {
+    const NODE: Requester = Requester { origin: Origin::NODE, connected: None, has_failed: false };
+
+    /// Whether the client has disconnected.
+    fn has_disconnected(&self) -> bool {
+        self.connected.as_ref().is_some_and(|connected| connected.strong_count() == 0)
+    }
+
+    fn group(&self) -> Group {
+        (self.origin.network, self.has_failed)
+    }
+}
+
+/// Group in the fair queue: a subnet, and [`Requester::has_failed`].
+type Group = (Network, bool);
+
+/// Queue in front of the password thread.
+#[derive(Default)]
+struct Queue {
+    state: Mutex<QueueState>,
+    changed: Condvar,
+}
+
+struct QueueState {
+    jobs: FairQueue<Group, ConnKey, PasswordJob>,
+    /// Jobs whose clients had disconnected when they reached the head of the queue.
+    left: VecDeque<PasswordJob>,
+    last_id: u64,
+    closed: bool,
+}
+
+impl Default for QueueState {
+    fn default() -> QueueState {
+        let bounds = Bounds {
+            waiting_max: PASSWORDS_WAITING_MAX,
+            waiting_per_key_max: PASSWORDS_PER_CONNECTION_MAX,
+            in_flight_per_key_max: 1,
+        };
+        QueueState { jobs: FairQueue::new(bounds), left: VecDeque::new(), last_id: 0, closed: false }
+    }
+}
+
+impl QueueState {
+    /// Adds a job and returns its id. When the queue is full, this job or another one is dropped, and the dropped one's
+    /// client receives [`PasswordError::Busy`].
+    fn push(&mut self, work: Work, requester: Requester) -> u64 {
+        if self.jobs.len() + self.left.len() >= PASSWORDS_WAITING_MAX && self.left.pop_front().is_none() {
+            self.jobs.take_if(|job| job.requester.has_disconnected());
+        }
+        self.last_id += 1;
+        self.jobs.push(
+            requester.group(),
+            requester.origin.connection,
+            PasswordJob { id: self.last_id, work, requester },
+        );
+        self.last_id
+    }
+
+    /// Drops a job, unless it has begun.
+    fn cancel(&mut self, id: u64, requester: &Requester) {
+        if self.jobs.take_of(requester.group(), requester.origin.connection, |job| job.id == id).is_none() {
+            self.left.retain(|job| job.id != id);
+        }
+    }
+
+    fn next(&mut self) -> Option<PasswordJob> {
+        let mut begun = self.jobs.begin();
+        while let Some((group, connection, job)) = begun {
+            // The job is reported as done at once: with one thread, no other job begins before it ends.
+            self.jobs.done(group, connection);
+            if !job.requester.has_disconnected() {
+                return Some(job);
+            }
+            self.left.push_back(job);
+            // An abandoned job does not use up the turn, or a flood of them would starve the others of its group.
+            begun = self.jobs.begin_where(|other, _, _| other == group).or_else(|| self.jobs.begin());
+        }
+        self.left.pop_front()
+    }
+}
+
+impl Queue {
+    fn lock(&self) -> MutexGuard<'_, QueueState> {
+        self.state.lock().expect("nobody panics while holding this lock")
+    }
+
+    fn push(&self, work: Work, requester: Requester) -> Result<u64, PasswordError> {
+        let mut state = self.lock();
+        if state.closed {
+            return Err(PasswordError::Failed);
+        }
+        let id = state.push(work, requester);
+        drop(state);
+        self.changed.notify_one();
+        Ok(id)
+    }
+}
+
+/// Shared handle; its drop ends the thread.
+struct Handle(Arc<Queue>);
+
+impl Drop for Handle {
+    fn drop(&mut self) {
+        self.0.lock().closed = true;
+        self.0.changed.notify_one();
+    }
+}
+
+/// Handle to the password thread, which ends when the last clone is dropped.
+#[derive(Clone)]
+pub(in crate::service) struct Passwords {
+    clock: Clock,
+    handle: Arc<Handle>,
+    requester: Requester,
+}
+
+impl fmt::Debug for Passwords {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Passwords(..)")
+    }
+}
+
+impl Passwords {
+    /// Starts the thread. An idle thread sleeps in the kernel and holds no memory for hashing.
+    ///
+    /// # Errors
+    /// The thread cannot be started.
+    pub(in crate::service) fn start(clock: Clock, entropy: Entropy) -> io::Result<Passwords> {
+        let queue = Arc::new(Queue::default());
+        let served = Arc::clone(&queue);
+        thread::Builder::new().name("password".into()).spawn(move || serve(&served, entropy))?;
+        Ok(Passwords { clock, handle: Arc::new(Handle(queue)), requester: Requester::NODE })
+    }
+
+    /// Returns a handle for a request from `origin`.
+    pub(in crate::service) fn asked_from(&self, origin: Origin) -> Passwords {
+        Passwords {
+            clock: self.clock,
+            handle: Arc::clone(&self.handle),
+            requester: Requester { origin, ..Requester::NODE },
+        }
+    }
+
+    /// Returns a handle for a client that may disconnect. Once `connected` is dropped, all other jobs come first.
+    pub(in crate::service) fn while_connected(mut self, connected: &Arc<()>) -> Passwords {
+        self.requester.connected = Some(Arc::downgrade(connected));
+        self
+    }
+
+    /// Hashes a new password, under a random salt, into PHC text form.
+    ///
+    /// # Errors
+    /// See [`PasswordError`].
+    pub(in crate::service) async fn hash(&self, password: String) -> Result<String, PasswordError> {
+        let password = Zeroizing::new(password);
+        let work = move |hasher: &mut Hasher| hasher.hash(&password).ok_or(PasswordError::Failed);
+        self.run(&self.requester, self.deadline(), work).await
+    }
+
+    /// Checks `password` against `hash`. Without a hash (no account has that name) the answer is `false`, after the
+    /// same time. While the account is throttled the check waits, for up to [`PASSWORD_WAIT_MAX`].
+    ///
+    /// # Errors
+    /// See [`PasswordError`].
+    pub(in crate::service) async fn verify(
+        &self,
+        attempt: LoginAttempt,
+        password: String,
+        hash: Option<String>,
+    ) -> Result<bool, PasswordError> {
+        let requester = Requester { has_failed: attempt.connection_has_failed(), ..self.requester.clone() };
+        let shared = Arc::new((attempt, Zeroizing::new(password), hash));
+        let (attempt, deadline) = (&shared.0, self.deadline());
+        loop {
+            let delay = attempt.delay();
+            if delay.is_zero() {
+                let shared = Arc::clone(&shared);
+                let work = move |hasher: &mut Hasher| hasher.check(&shared.0, &shared.1, shared.2.as_deref());
+                if let Some(right) = self.run(&requester, deadline, work).await? {
+                    return Ok(right);
+                }
+                continue;
+            }
+            // A client that has left gives up too, so that only open connections compete for the next check.
+            if timeout_at(deadline, sleep(delay)).await.is_err() || requester.has_disconnected() {
+                attempt.was_refused();
+                return Err(PasswordError::Throttled(attempt.delay()));
+            }
+        }
+    }
+
+    fn deadline(&self) -> Instant {
+        self.clock.now() + PASSWORD_WAIT_MAX
+    }
+
+    /// Runs `work` on the thread, unless `deadline` comes before its start.
+    async fn run<T: Send + 'static>(
+        &self,
+        requester: &Requester,
+        deadline: Instant,
+        work: impl FnOnce(&mut Hasher) -> Result<T, PasswordError> + Send + 'static,
+    ) -> Result<T, PasswordError> {
+        let (answer, mut answered) = oneshot::channel();
+        let work = Box::new(move |hasher: &mut Hasher| {
+            // If the requesting task has ended, the work is skipped.
+            if !answer.is_closed() {
+                let _ = answer.send(work(hasher));
+            }
+        });
+        let queue = &self.handle.0;
+        let id = queue.push(work, requester.clone())?;
+        if let Ok(answer) = timeout_at(deadline, &mut answered).await {
+            // The channel closes without an answer when the job was dropped from the full queue.
+            let Ok(result) = answer else {
+                sleep(AUTH_FAILURE_DELAY).await;
+                return Err(PasswordError::Busy);
+            };
+            return result;
+        }
+        // A hash that has begun is awaited. Under overload every job begins just before its deadline.
+        queue.lock().cancel(id, requester);
+        answered.await.unwrap_or(Err(PasswordError::Busy))
+    }
+}
+
+fn serve(queue: &Queue, entropy: Entropy) {
+    lower_thread_priority(PASSWORD_NICE);
+    let mut hasher = Hasher { entropy, memory: Vec::new() };
+    let mut state = queue.lock();
+    loop {
+        if let Some(job) = state.next() {
+            drop(state);
+            (job.work)(&mut hasher);
+            state = queue.lock();
+        } else if state.closed {
+            return;
+        } else {
+            hasher.memory = Vec::new();
+            state = queue.changed.wait(state).expect("nobody panics while holding this lock");
+        }
+    }
+}
+
+/// Argon2id with its working memory, which is kept from one hash to the next while jobs wait.
+struct Hasher {
+    entropy: Entropy,
+    memory: Vec<Block>,
+}
+
+impl Hasher {
+    fn hash(&mut self, password: &str) -> Option<String> {
+        let (memory, passes, lanes) = tunables().password_cost;
+        let params = Params::new(memory, passes, lanes, None).ok()?;
+        let salt = self.entropy.bytes::<16>().ok()?;
+        let output = self.derive(&params, password, &salt)?;
+        let hash = PasswordHash {
+            algorithm: Algorithm::Argon2id.ident(),
+            version: Some(Version::V0x13.into()),
+            params: ParamsString::try_from(&params).ok()?,
+            salt: Some(Salt::new(&salt).ok()?),
+            hash: Some(output),
+        };
+        Some(hash.to_string())
+    }
+
+    /// Checks and counts one attempt. `None` if another attempt has throttled the account since this one was queued.
+    fn check(
+        &mut self,
+        attempt: &LoginAttempt,
+        password: &str,
+        hash: Option<&str>,
+    ) -> Result<Option<bool>, PasswordError> {
+        if !attempt.delay().is_zero() {
+            return Ok(None);
+        }
+        let fits = self.verify(password, hash.unwrap_or(DUMMY_HASH)).ok_or(PasswordError::Failed)?;
+        let right = fits && hash.is_some();
+        if !right {
+            attempt.was_wrong();
+        }
+        Ok(Some(right))
+    }
+
+    fn verify(&mut self, password: &str, hash: &str) -> Option<bool> {
+        let hash = PasswordHash::new(hash).ok()?;
+        if hash.algorithm != Algorithm::Argon2id.ident() || hash.version != Some(Version::V0x13.into()) {
+            return None;
+        }
+        let params = Params::try_from(&hash).ok()?;
+        // Somebody may have changed the backup from which this hash comes.
+        if params.m_cost() > COST_MAX.0 || params.t_cost() > COST_MAX.1 || params.p_cost() > COST_MAX.2 {
+            return None;
+        }
+        let output = self.derive(&params, password, &hash.salt?)?;
+        // The comparison of two `Output`s takes constant time.
+        Some(output == hash.hash?)
+    }
+
+    fn derive(&mut self, params: &Params, password: &str, salt: &[u8]) -> Option<Output> {
+        let blocks = params.block_count();
+        self.memory.reserve_exact(RESERVED_BLOCKS.saturating_sub(self.memory.len()));
+        self.memory.resize(blocks, Block::new());
+        let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params.clone());
+        let mut output = [0; Params::DEFAULT_OUTPUT_LEN];
+        argon2
+            .hash_password_into_with_memory(password.as_bytes(), salt, &mut output, &mut self.memory[..blocks])
+            .ok()?;
+        Output::new(&output).ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::FileExt;
+
+    use argon2::password_hash::{PasswordHasher, PasswordVerifier};
+
+    use super::*;
+    use crate::service::auth::login_throttle::{AccountHash, AttemptSource, LoginThrottle};
+
+    fn block_on<F: Future>(future: F) -> F::Output {
+        tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap().block_on(future)
+    }
+
+    fn attempt() -> LoginAttempt {
+        LoginThrottle::new(Clock::system(), Entropy::system())
+            .attempt(AccountHash::of("alice"), AttemptSource { origin: Origin::NODE, device: 0 })
+    }
+
+    /// Keeps the thread busy until the returned sender is dropped.
+    fn kept_busy(queue: &Queue) -> std::sync::mpsc::Sender<()> {
+        let (free, busy) = std::sync::mpsc::channel();
+        let (begun, has_begun) = std::sync::mpsc::channel();
+        let work = Box::new(move |_: &mut Hasher| {
+            begun.send(()).unwrap();
+            let _ = busy.recv();
+        });
+        queue.push(work, Requester::NODE).unwrap();
+        has_begun.recv().unwrap();
+        free
+    }
+
+    #[test]
+    fn passwords_are_zeroized() {
+        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        let digest = "0123456789abcdef".repeat(4);
+        let at = digest.as_ptr().addr() as u64;
+        let memory = std::fs::File::open("/proc/self/mem").unwrap();
+        block_on(passwords.hash(digest.clone())).unwrap();
+        let mut found = [0; 64];
+        memory.read_exact_at(&mut found, at).unwrap();
+        assert_eq!(found, digest.as_bytes(), "this one is still in use");
+        block_on(passwords.hash(digest)).unwrap();
+        memory.read_exact_at(&mut found, at).unwrap();
+        // The allocator overwrites the beginning of freed memory with its own data.
+        assert_ne!(&found[16..], &b"0123456789abcdef".repeat(3)[..]);
+    }
+
+    #[test]
+    fn only_the_right_password_verifies() {
+        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        block_on(async {
+            let hash = passwords.hash("secret".into()).await.unwrap();
+            assert!(hash.starts_with("$argon2id$v=19$m=9216,t=4,p=1$"), "{hash}");
+            assert_ne!(hash, passwords.hash("secret".into()).await.unwrap(), "salts differ");
+            assert_eq!(passwords.verify(attempt(), "secret".into(), Some(hash.clone())).await, Ok(true));
+            assert_eq!(passwords.verify(attempt(), "Secret".into(), Some(hash)).await, Ok(false));
+            assert_eq!(passwords.verify(attempt(), "secret".into(), None).await, Ok(false));
+            let damaged = passwords.verify(attempt(), "secret".into(), Some("damaged".into()));
+            assert_eq!(damaged.await, Err(PasswordError::Failed));
+        });
+    }
+
+    /// A client with a connection of its own.
+    fn requester(network: u8, connection: u64, connected: &Arc<()>) -> Requester {
+        let network = Network::V4([192, 0, 2, network]);
+        let origin = Origin { network, connection: ConnKey::Channel(connection) };
+        Requester { origin, connected: Some(Arc::downgrade(connected)), has_failed: false }
+    }
+
+    /// Returns the order in which the thread does jobs that were queued while it was busy.
+    fn order(ask: impl FnOnce(&dyn Fn(u64, Requester))) -> Vec<u64> {
+        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        let queue = &passwords.handle.0;
+        let free = kept_busy(queue);
+        let (order, done) = std::sync::mpsc::channel();
+        ask(&|name, requester| {
+            let order = order.clone();
+            queue.push(Box::new(move |_| order.send(name).unwrap()), requester).unwrap();
+        });
+        drop((free, order));
+        done.iter().collect()
+    }
+
+    #[test]
+    fn abandoned_jobs_run_last_and_are_dropped_first() {
+        let (connected, gone) = (Arc::new(()), Arc::new(()));
+        let count = PASSWORDS_WAITING_MAX as u64;
+        let order = order(|ask| {
+            for name in 0..count {
+                ask(name, requester(1, name, if name < 3 { &gone } else { &connected }));
+            }
+            ask(count, requester(1, count, &connected));
+            drop(gone);
+            ask(count + 1, requester(1, count + 1, &connected));
+        });
+        let expected = (3..count).chain([count + 1, 1, 2]);
+        assert_eq!(order, expected.collect::<Vec<_>>(), "a full queue accepts a job only in place of an abandoned one");
+    }
+
+    #[test]
+    fn greedy_connection_delays_only_itself() {
+        let connected = Arc::new(());
+        let order = order(|ask| {
+            for name in 0..400 {
+                ask(name, requester(1, 1, &connected));
+            }
+            ask(1000, requester(1, 2, &connected));
+            ask(2000, requester(2, 1, &connected));
+        });
+        assert_eq!(order[..3], [0, 2000, 1000]);
+        assert_eq!(order.len(), PASSWORDS_PER_CONNECTION_MAX + 2);
+    }
+
+    #[test]
+    fn flood_from_one_subnet_delays_only_itself() {
+        let connected = Arc::new(());
+        let order = order(|ask| {
+            for name in 0..4000 {
+                ask(name, requester(1, name, &connected));
+            }
+            ask(5000, requester(2, 1, &connected));
+            ask(5001, requester(2, 2, &connected));
+        });
+        assert_eq!(order[..4], [0, 5000, 1, 5001]);
+        assert_eq!(order.len(), PASSWORDS_WAITING_MAX);
+    }
+
+    #[test]
+    fn attackers_and_abandoned_jobs_do_not_starve_their_subnet() {
+        let (connected, gone) = (Arc::new(()), Arc::new(()));
+        let order = order(|ask| {
+            for name in 0..300 {
+                ask(name, Requester { has_failed: true, ..requester(1, name, &connected) });
+                ask(name + 300, requester(1, name + 300, &gone));
+            }
+            ask(1000, requester(1, 1000, &connected));
+            drop(gone);
+        });
+        assert_eq!(order[..3], [0, 1000, 1]);
+    }
+
+    #[test]
+    fn a_job_that_has_not_begun_by_its_deadline_is_dropped() {
+        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        let _free = kept_busy(&passwords.handle.0);
+        let answer = block_on(async { passwords.run(&Requester::NODE, passwords.clock.now(), |_| Ok(())).await });
+        assert_eq!(answer, Err(PasswordError::Busy));
+        assert!(passwords.handle.0.lock().jobs.is_empty());
+    }
+
+    #[test]
+    fn hashes_are_compatible_with_the_argon2_crate() {
+        let mut hasher = Hasher { entropy: Entropy::system(), memory: Vec::new() };
+        let ours = hasher.hash("secret").unwrap();
+        let library = Argon2::default();
+        assert_eq!(library.verify_password(b"secret", &PasswordHash::new(&ours).unwrap()), Ok(()));
+        let (memory, passes, lanes) = (64, 2, 1);
+        let params = Params::new(memory, passes, lanes, None).unwrap();
+        let library = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
+        let theirs: PasswordHash = library.hash_password_with_salt(b"secret", b"some salt").unwrap();
+        assert_eq!(hasher.verify("secret", &theirs.to_string()), Some(true));
+        assert_eq!(hasher.verify("other", &theirs.to_string()), Some(false));
+        for cost in ["m=4294967295,t=1,p=1", "m=9216,t=4294967295,p=1"] {
+            assert_eq!(hasher.verify("secret", &ours.replace("m=9216,t=4,p=1", cost)), None, "{cost}");
+        }
+    }
+
+    #[test]
+    fn dummy_hash_costs_as_much_as_a_real_one() {
+        let parsed = PasswordHash::new(DUMMY_HASH).unwrap();
+        let params = Params::try_from(&parsed).unwrap();
+        assert_eq!((params.m_cost(), params.t_cost(), params.p_cost()), tunables().password_cost);
+        assert_eq!(parsed.hash.unwrap().len(), Params::DEFAULT_OUTPUT_LEN);
+        assert_eq!(
+            Hasher { entropy: Entropy::system(), memory: Vec::new() }.verify("anything", DUMMY_HASH),
+            Some(false)
+        );
+    }
+
+    #[test]
+    fn concurrent_guesses_do_not_overtake_the_throttle() {
+        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        // The clock of the throttle stands still, and clients that have left do not wait for it.
+        let (login_throttle, passwords) =
+            (LoginThrottle::new(Clock::manual(0), Entropy::system()), passwords.while_connected(&Arc::new(())));
+        let attempt =
+            login_throttle.attempt(AccountHash::of("alice"), AttemptSource { origin: Origin::NODE, device: 0 });
+        let answers = block_on(async {
+            let mut attempts = tokio::task::JoinSet::new();
+            for _ in 0..PASSWORDS_PER_CONNECTION_MAX {
+                let (passwords, attempt) = (passwords.clone(), attempt.clone());
+                attempts.spawn(async move { passwords.verify(attempt, "guess".into(), None).await });
+            }
+            attempts.join_all().await
+        });
+        let refused = answers.iter().filter(|answer| matches!(answer, Err(PasswordError::Throttled(_)))).count();
+        assert_eq!((login_throttle.counts().wrong, login_throttle.counts().refused, refused), (5, 3, 3), "{answers:?}");
+    }
+
+    #[test]
+    fn a_full_queue_is_busy() {
+        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        let queue = &passwords.handle.0;
+        let _free = kept_busy(queue);
+        for _ in 0..PASSWORDS_PER_CONNECTION_MAX {
+            queue.push(Box::new(|_| {}), Requester::NODE).unwrap();
+        }
+        assert_eq!(block_on(passwords.verify(attempt(), "x".into(), None)), Err(PasswordError::Busy));
+    }
+}

@@ -1,0 +1,77 @@
+//! Device expiry: records which devices are in use, and logs out idle ones. A token that has not been used for months
+//! may be on a lost device.
+//!
+//! The state records the use of a device at most once a day. Every node reports the devices that are connected to it,
+//! and those that send a token.
+//!
+//! Every node also scans for idle devices, and the first one to find them logs them out. The leader's clock stamps the
+//! entry. A device is logged out only if it has expired by both clocks, the scanning node's and the leader's.
+
+use std::time::Duration;
+
+use wire::limits::{DEVICE_SEEN_MS, DEVICES_PER_COMMAND_MAX};
+use wire::replication::command::{Command, Outcome, VERSION_SESSION_DEVICES};
+
+use crate::limits::{DEVICE_EXPIRY_BATCH_INTERVAL, DEVICE_EXPIRY_INTERVAL};
+use crate::raft::monitor::settings::Settings;
+use crate::service::backend::{Backend, Cluster};
+
+impl<C: Cluster> Backend<C> {
+    /// Records in the background that a device is in use, unless the last record (`seen_ms`) is younger than
+    /// [`DEVICE_SEEN_MS`].
+    pub(in crate::service) fn note_use(&self, device: u64, seen_ms: u64) {
+        if seen_ms.saturating_add(DEVICE_SEEN_MS) <= self.clock.unix_ms() {
+            self.note_uses(vec![device]);
+        }
+    }
+
+    /// Records in the background that these devices are in use.
+    pub(in crate::service) fn note_uses(&self, devices: Vec<u64>) {
+        if devices.is_empty() || self.cluster.cluster_version() < VERSION_SESSION_DEVICES {
+            return;
+        }
+        let backend = self.clone();
+        tokio::spawn(async move {
+            for devices in devices.chunks(DEVICES_PER_COMMAND_MAX) {
+                if let Err(error) = backend.write(&Command::DevicesSeen { devices: devices.to_vec() }).await {
+                    // The next run, half a day later, records it again.
+                    return tracing::debug!(%error, "could not record device activity");
+                }
+            }
+        });
+    }
+}
+
+/// Logs out devices that were unused for [`Settings::device_idle_max`], as long as the node runs. The first scan comes
+/// after [`DEVICE_EXPIRY_INTERVAL`], so that users whose servers were off for a long time can return and find their
+/// devices logged in.
+pub(in crate::service) async fn expire_idle_devices<C: Cluster>(backend: Backend<C>, settings: Settings) {
+    let mut ticks = tokio::time::interval_at(backend.clock.now() + DEVICE_EXPIRY_INTERVAL, DEVICE_EXPIRY_INTERVAL);
+    loop {
+        ticks.tick().await;
+        while let Some(unused) = settings.device_idle_max().await
+            && expire_batch(&backend, unused).await
+        {
+            tokio::time::sleep(DEVICE_EXPIRY_BATCH_INTERVAL).await;
+        }
+    }
+}
+
+/// Logs out one batch of unused devices. Returns whether there may be more.
+pub(in crate::service) async fn expire_batch<C: Cluster>(backend: &Backend<C>, unused: Duration) -> bool {
+    let unused_ms = unused.as_millis() as u64;
+    let before = backend.clock.unix_ms().saturating_sub(unused_ms);
+    let found = backend.queries.run(move |reader| reader.unused_devices(before, DEVICES_PER_COMMAND_MAX)).await;
+    let devices = match found {
+        Ok(devices) if !devices.is_empty() && backend.cluster.cluster_version() >= VERSION_SESSION_DEVICES => devices,
+        _ => return false,
+    };
+    let count = devices.len();
+    match backend.write(&Command::ExpireDevices { devices, unused_ms }).await {
+        Ok(Outcome::Done) => {
+            tracing::info!(count, days = unused.as_secs() / (24 * 60 * 60), "logged out idle devices");
+            count == DEVICES_PER_COMMAND_MAX
+        }
+        _ => false,
+    }
+}

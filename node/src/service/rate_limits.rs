@@ -1,0 +1,285 @@
+//! Per-account and per-subnet rate limits, and the other service settings that can be reloaded at runtime.
+//!
+//! A token bucket holds as much as one person does in a busy hour. It refills faster than any person works, so only a
+//! program that runs for seconds finds it empty. Each refusal includes a retry delay. Reasons and figures are in [ADR
+//! 26](../../../docs/adr/0026-rate-limits-disk-reserve-and-quotas.md). Each node counts separately.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use wire::replication::command::Command;
+
+use crate::config::args::Signup;
+use crate::config::resolved::Config;
+use crate::env::Clock;
+use crate::fairness::expiring_map::ExpiringMap;
+use crate::fairness::network::Network;
+use crate::fairness::rate::{RateKind, RateLimited, Rates, TokenBuckets};
+use crate::fairness::refusal_counts::{RefusalCounts, ReportTimer};
+use crate::limits::{OPENED_COUNT_MAX, OPENED_KEPT_FOR, RETRY_AT_RATE_MIN, TEXT_BYTES_PER_WRITE, TYPING_RATE};
+
+/// Settings of the service that `node reload` changes while the node runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Policy {
+    /// Whether clients may sign up.
+    pub signup_open: bool,
+    /// Rate limits for requests, writes and sign-ups.
+    pub rates: Rates,
+}
+
+impl From<&Config> for Policy {
+    fn from(config: &Config) -> Policy {
+        Policy { signup_open: config.signup == Signup::Open, rates: config.rates }
+    }
+}
+
+#[cfg(test)]
+impl Policy {
+    /// Open sign-up, and no rate limits.
+    pub(crate) const OPEN: Policy = Policy { signup_open: true, rates: Rates::OFF };
+}
+
+/// All buckets of this node, and its policy. Clones share them.
+#[derive(Debug, Clone)]
+pub(crate) struct RateLimits {
+    clock: Clock,
+    state: Arc<Mutex<LimiterState>>,
+}
+
+#[derive(Debug)]
+struct LimiterState {
+    policy: Policy,
+    signups: TokenBuckets<Network>,
+    conversations: TokenBuckets<u64>,
+    writes: TokenBuckets<u64>,
+    requests: TokenBuckets<u64>,
+    /// Keys are the device, and whether its token was already replaced.
+    resumes: TokenBuckets<(u64, bool)>,
+    /// Conversations that were already counted as new. Both opening one and its first message look like a creation.
+    opened: ExpiringMap<u64, ()>,
+    /// Keys are the user, the conversation, and `true` for the beginning or `false` for the end of typing.
+    typing: TokenBuckets<(u64, u64, bool)>,
+    refused_users: RefusalCounts<u64>,
+    refused_networks: RefusalCounts<Network>,
+    report_timer: ReportTimer,
+}
+
+/// Accounts and subnets that exceeded a rate limit, for one log line.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Offenders {
+    /// Number of refused requests, including those of accounts and networks that are not listed.
+    pub(crate) refused: u64,
+    /// Accounts with the most refused requests.
+    pub(crate) users: Vec<u64>,
+    /// Networks with the most refused sign-ups and resumes.
+    pub(crate) networks: Vec<Network>,
+}
+
+impl RateLimits {
+    pub(crate) fn new(policy: Policy, clock: Clock) -> RateLimits {
+        let rates = policy.rates;
+        let state = LimiterState {
+            policy,
+            signups: TokenBuckets::new(rates.signups),
+            conversations: TokenBuckets::new(rates.conversations),
+            writes: TokenBuckets::new(rates.writes),
+            requests: TokenBuckets::new(rates.requests),
+            resumes: TokenBuckets::new(rates.requests),
+            opened: ExpiringMap::new(OPENED_KEPT_FOR, OPENED_COUNT_MAX),
+            typing: TokenBuckets::new(TYPING_RATE),
+            refused_users: RefusalCounts::default(),
+            refused_networks: RefusalCounts::default(),
+            report_timer: ReportTimer::default(),
+        };
+        RateLimits { clock, state: Arc::new(Mutex::new(state)) }
+    }
+
+    /// The current settings.
+    pub(crate) fn policy(&self) -> Policy {
+        self.state().policy
+    }
+
+    /// Replaces the settings. If the rates change, the buckets start full.
+    pub(crate) fn set_policy(&self, policy: Policy) {
+        let mut state = self.state();
+        let Rates { signups, conversations, writes, requests } = policy.rates;
+        if policy.rates != state.policy.rates {
+            state.signups = TokenBuckets::new(signups);
+            state.conversations = TokenBuckets::new(conversations);
+            state.writes = TokenBuckets::new(writes);
+            state.requests = TokenBuckets::new(requests);
+            state.resumes = TokenBuckets::new(requests);
+        }
+        state.policy = policy;
+    }
+
+    /// Checks whether `network` may create another account now. Only [`RateLimits::sign_up`] takes one from the bucket.
+    pub(crate) fn may_sign_up(&self, network: Network) -> Result<(), RateLimited> {
+        self.with(RateKind::Signups, |state, now| {
+            state.signups.check(&network, now).inspect_err(|_| state.refused_networks.note(network))
+        })
+    }
+
+    /// Takes one sign-up from the bucket of `network`.
+    ///
+    /// # Errors
+    /// [`RateLimited`] when the bucket is empty. The same holds for [`RateLimits::write`] and [`RateLimits::request`].
+    pub(crate) fn sign_up(&self, network: Network) -> Result<(), RateLimited> {
+        self.with(RateKind::Signups, |state, now| {
+            let taken = state.signups.take(network, 1, now);
+            taken.inspect_err(|_| state.refused_networks.note(network))
+        })
+    }
+
+    /// Undoes [`RateLimits::sign_up`], because the client has to retry.
+    pub(crate) fn refund_sign_up(&self, network: Network) {
+        self.state().signups.refund(&network, 1);
+    }
+
+    /// Takes the cost of a log entry that a token of `device` causes. Replaced tokens have a bucket of their own, so
+    /// that a thief who resumes all the time cannot keep the reuse from being detected.
+    pub(crate) fn resume(&self, network: Network, device: u64, is_replaced: bool) -> Result<(), RateLimited> {
+        self.with(RateKind::Requests, |state, now| {
+            state.resumes.take((device, is_replaced), 1, now).inspect_err(|_| state.refused_networks.note(network))
+        })
+    }
+
+    /// Checks whether `user` may begin another conversation now. Only [`RateLimits::opened`] takes one from the bucket.
+    pub(crate) fn may_open(&self, user: u64) -> Result<(), RateLimited> {
+        self.with(RateKind::Conversations, |state, now| state.conversations.check(&user, now))
+    }
+
+    /// Notes that `user` was refused a new conversation.
+    pub(crate) fn note_refused(&self, user: u64) {
+        self.state().refused_users.note(user);
+    }
+
+    /// Takes the cost of `command` from the bucket of `user`.
+    pub(crate) fn write(&self, user: u64, command: &Command<'_>) -> Result<(), RateLimited> {
+        self.with(RateKind::Writes, |state, now| {
+            let taken = state.writes.take(user, write_units(command), now);
+            taken.inspect_err(|_| state.refused_users.note(user))
+        })
+    }
+
+    /// Takes a new conversation from the bucket of `user`, once. The caller does this after the write, because only the
+    /// outcome shows whether the conversation is new.
+    pub(crate) fn opened(&self, user: u64, conversation: u64) {
+        let (now, mut state) = (self.clock.monotonic(), self.state());
+        if state.opened.get(&conversation, now).is_none() {
+            state.opened.touch(conversation, now);
+            state.conversations.force_take(user, 1, now);
+        }
+    }
+
+    /// Takes the cost of a request from the bucket of `user`; a small request costs one unit.
+    pub(crate) fn request(&self, user: u64, units: u32) -> Result<(), RateLimited> {
+        self.with(RateKind::Requests, |state, now| {
+            let taken = state.requests.take(user, units, now);
+            taken.inspect_err(|_| state.refused_users.note(user))
+        })
+    }
+
+    /// Whether others are notified that `user` begins or ends typing. Repeated notices beyond [`TYPING_RATE`] are
+    /// dropped, because they contain nothing new.
+    pub(crate) fn allow_typing(&self, user: u64, conversation: u64, on: bool) -> bool {
+        self.with(RateKind::Requests, |state, now| state.typing.take((user, conversation, on), 1, now)).is_ok()
+    }
+
+    /// Returns the refusals since the last report, or `None` if there are none or the last report is too recent.
+    pub(crate) fn report(&self, now: Instant) -> Option<Offenders> {
+        let mut state = self.state();
+        let refused = state.refused_users.count() + state.refused_networks.count();
+        if !state.report_timer.poll(refused, now) {
+            return None;
+        }
+        Some(Offenders { refused, users: state.refused_users.take(), networks: state.refused_networks.take() })
+    }
+
+    fn with(
+        &self,
+        kind: RateKind,
+        take: impl FnOnce(&mut LimiterState, Instant) -> Result<(), Duration>,
+    ) -> Result<(), RateLimited> {
+        // A client that retried as soon as one unit is back would be refused again at once, hence the minimum.
+        take(&mut self.state(), self.clock.monotonic())
+            .map_err(|missing| RateLimited { kind, after: missing.max(RETRY_AT_RATE_MIN) })
+    }
+
+    fn state(&self) -> MutexGuard<'_, LimiterState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Units that one write takes from the bucket of writes.
+fn write_units(command: &Command<'_>) -> u32 {
+    let text = match command {
+        Command::Send { text, .. } | Command::SendTo { text, .. } | Command::SendToAccount { text, .. } => text.len(),
+        _ => 0,
+    };
+    1 + u32::try_from(text / TEXT_BYTES_PER_WRITE).expect("a text has a bound")
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::replication::command::Chat;
+
+    use super::*;
+    use crate::fairness::rate::Rate;
+    use crate::limits::REFUSALS_LOG_INTERVAL;
+
+    fn at(rates: Rates) -> RateLimits {
+        RateLimits::new(Policy { rates, ..Policy::OPEN }, Clock::system())
+    }
+
+    fn send(text: &str) -> Command<'_> {
+        Command::Send { user: 1, chat: Chat::Id(1), text }
+    }
+
+    #[test]
+    fn a_long_text_counts_as_several_writes() {
+        let check = |text: usize, expected| {
+            let text = "x".repeat(text);
+            assert_eq!(write_units(&send(&text)), expected, "{} bytes", text.len());
+        };
+        check(1, 1);
+        check(TEXT_BYTES_PER_WRITE - 1, 1);
+        check(TEXT_BYTES_PER_WRITE, 2);
+        check(wire::limits::MESSAGE_TEXT_BYTES_MAX, 17);
+    }
+
+    #[test]
+    fn a_conversation_counts_once() {
+        let rate_limits = at(Rates { conversations: Rate::over(2, 1, 3600), ..Rates::OFF });
+        for conversation in [1, 1, 2] {
+            assert_eq!(rate_limits.may_open(1), Ok(()));
+            rate_limits.opened(1, conversation);
+        }
+        assert_eq!(rate_limits.may_open(1).unwrap_err().kind, RateKind::Conversations);
+        assert_eq!(rate_limits.may_open(2), Ok(()));
+    }
+
+    #[test]
+    fn offenders_are_reported_once_a_minute() {
+        let rate_limits = at(Rates { requests: Rate::over(1, 1, 3600), ..Rates::OFF });
+        let now = rate_limits.clock.monotonic();
+        assert_eq!(rate_limits.report(now), None);
+        for user in [1, 2, 2, 2] {
+            let _ = rate_limits.request(user, 1);
+        }
+        assert_eq!(rate_limits.report(now), Some(Offenders { refused: 2, users: vec![2], networks: vec![] }));
+        assert!(rate_limits.request(2, 1).is_err());
+        assert_eq!(rate_limits.report(now), None);
+        assert!(rate_limits.report(now + REFUSALS_LOG_INTERVAL).is_some());
+    }
+
+    #[test]
+    fn buckets_reset_only_when_rates_change() {
+        let rate_limits = at(Rates { requests: Rate::over(1, 1, 3600), ..Rates::OFF });
+        assert_eq!(rate_limits.request(1, 1), Ok(()));
+        rate_limits.set_policy(Policy { signup_open: false, ..rate_limits.policy() });
+        assert!(rate_limits.request(1, 1).is_err());
+        rate_limits.set_policy(Policy::OPEN);
+        assert_eq!(rate_limits.request(1, 1000), Ok(()));
+    }
+}

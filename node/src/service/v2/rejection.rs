@@ -1,0 +1,242 @@
+//! Error replies of the v2 dialect: the code, text and retry delay for each kind of failure.
+
+use std::borrow::Cow;
+use std::time::Duration;
+
+use wire::limits::DEVICES_PER_USER_MAX;
+use wire::replication::command::Refusal;
+use wire::v2::reply::Error;
+use wire::v2::{Code, Reply};
+
+use crate::chat::state::Revocation;
+use crate::fairness::rate::{RateKind, RateLimited};
+use crate::fairness::reservation::Busy;
+use crate::raft::io::propose::ProposeError;
+use crate::service::auth::passwords::PasswordError;
+use crate::service::backend::ReadError;
+use crate::storage::query::QueryError;
+
+/// Retry delay in milliseconds, where waiting is the only remedy. An election takes about as long.
+const RETRY_SOON_MS: u64 = 100;
+
+/// Retry delay in milliseconds, for a cause that outlasts an election.
+const RETRY_LATER_MS: u64 = 1000;
+
+/// Error reply for a client. `retry_ms` is the retry delay; 0 suggests none.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(in crate::service) struct Rejection {
+    pub(super) code: Code,
+    pub(super) text: Cow<'static, str>,
+    pub(super) retry_ms: u64,
+}
+
+impl Rejection {
+    pub(super) fn new(code: Code, text: impl Into<Cow<'static, str>>) -> Rejection {
+        Rejection { code, text: text.into(), retry_ms: 0 }
+    }
+
+    fn later(code: Code, text: impl Into<Cow<'static, str>>, retry_ms: u64) -> Rejection {
+        Rejection { code, text: text.into(), retry_ms }
+    }
+
+    /// Temporary refusal while this node does not know the account, which may exist in newer entries.
+    pub(super) fn account_unknown() -> Rejection {
+        Rejection::later(Code::Unavailable, "this server does not know the account yet", RETRY_SOON_MS)
+    }
+
+    /// Refusal for the client of a device that was logged out, with the reason.
+    pub(super) fn revoked(why: Revocation) -> Rejection {
+        Rejection::new(
+            Code::Revoked,
+            match why {
+                Revocation::Asked => "this device was logged out by its user, here or on another device".into(),
+                Revocation::PasswordChanged => "the password was changed: log in with the new one".into(),
+                Revocation::AccountDeleted => "this account was deleted".into(),
+                Revocation::Evicted => Cow::Owned(format!(
+                    "an account has at most {DEVICES_PER_USER_MAX} devices: this one was silent longest, and made room for \
+                     a new one"
+                )),
+                Revocation::Unused => "nobody had used this device for long: log in".into(),
+                Revocation::Operator => "an administrator has logged out all devices: log in again".into(),
+                Revocation::TokenReused => {
+                    "an old token of this device was used again, and somebody may have copied it: log in".into()
+                }
+            },
+        )
+    }
+
+    /// Refusal for a name without an account. The state does not keep whether there ever was one.
+    pub(super) fn nobody(name: &str) -> Rejection {
+        Rejection::new(Code::NoSuchUser, format!("nobody is called {name}"))
+    }
+
+    /// Temporary refusal without a majority, because this node may lack the entry that confirms `what`.
+    pub(super) fn unconfirmed(what: &str) -> Rejection {
+        let text = format!("without a majority this server cannot tell whether {what}");
+        Rejection::later(Code::Unavailable, text, RETRY_LATER_MS)
+    }
+
+    /// Refusal of a write because an earlier one of the same device has to wait for `after`.
+    pub(super) fn blocked_by_earlier_write(after: Duration) -> Rejection {
+        Rejection::later(Code::OutOfOrder, "a write before this one has to wait", millis(after))
+    }
+
+    /// Whether the refusal ends the login on this connection. The device or its account is gone, or the session never
+    /// had a device.
+    pub(super) fn is_revocation(&self) -> bool {
+        matches!(self.code, Code::Revoked | Code::NotLoggedIn)
+    }
+
+    pub(super) fn reply(&self) -> Reply<'_> {
+        Reply::Error(Error { code: self.code, text: &self.text, retry_ms: self.retry_ms })
+    }
+}
+
+impl From<&Refusal> for Rejection {
+    fn from(refusal: &Refusal) -> Rejection {
+        let (code, text): (Code, Cow<'static, str>) = match refusal {
+            Refusal::NameTaken => (
+                Code::NameTaken,
+                "somebody has this user name, or one that people would take for it, or had it until a short while ago"
+                    .into(),
+            ),
+            Refusal::NoSuchUser => (Code::Revoked, "this account was deleted".into()),
+            Refusal::NoSuchConversation => (Code::NoSuchConversation, "you have no such conversation".into()),
+            Refusal::PeerGone { name } => (Code::PeerGone, format!("{name} has deleted the account").into()),
+            Refusal::NotYours => (Code::NotYours, "people delete what they sent themselves".into()),
+            Refusal::DeviceSequenceGap => (Code::OutOfOrder, "a write before this one has not arrived".into()),
+            Refusal::AlreadyApplied => (Code::AlreadyDone, "this was done long ago".into()),
+            Refusal::NumberTaken => (
+                Code::NumberTaken,
+                "a copy of this device has written something else in this place: send it again".into(),
+            ),
+            Refusal::DeviceGone => (
+                Code::Revoked,
+                "this device was logged out: by its user, an administrator or a new password, or because the account has too many devices".into(),
+            ),
+            Refusal::PasswordChanged => (Code::BadCredentials, "the password was changed a moment ago".into()),
+            Refusal::TokenUnknown => (Code::BadToken, "this token is not valid any more: log in".into()),
+            Refusal::TokenReused => (
+                Code::TokenReused,
+                "this token was replaced before and somebody may have copied it: the device was logged out, log in"
+                    .into(),
+            ),
+            Refusal::Superseded => {
+                (Code::Unavailable, "a later request of this device was carried out before this one".into())
+            }
+            // Other refusals come before the write is proposed. The log has only their number, and not their reason.
+            Refusal::Malformed => (
+                Code::Malformed,
+                "nobody has this user id, or this write was refused before: for a wrong value, a nearly full disk or the \
+                 account's quota".into(),
+            ),
+            // Only commands of the nodes themselves end with these refusals.
+            Refusal::CodeUnknown
+            | Refusal::CodeExpired
+            | Refusal::CodeUsed
+            | Refusal::SequenceGap
+            | Refusal::StaleEpoch
+            | Refusal::NodeRemoved
+            | Refusal::OtherKey
+            | Refusal::CaStageConflict
+            | Refusal::DeviceExists => (Code::Busy, "that did not work, try again".into()),
+        };
+        Rejection { retry_ms: if code == Code::Busy { RETRY_SOON_MS } else { 0 }, code, text }
+    }
+}
+
+impl From<&ProposeError> for Rejection {
+    fn from(error: &ProposeError) -> Rejection {
+        match error {
+            ProposeError::Overloaded => Rejection::later(Code::Busy, "too many writes are waiting", RETRY_SOON_MS),
+            ProposeError::RateLimited(limited) => Rejection::from(*limited),
+            ProposeError::QuotaReached => Rejection::new(
+                Code::QuotaReached,
+                "your messages take all the room of one account: delete some of them first",
+            ),
+            ProposeError::DiskFull => {
+                Rejection::new(Code::DiskFull, "the servers' disk is nearly full: ask whoever runs them")
+            }
+            ProposeError::NotStored { missing } => {
+                Rejection::later(Code::Unavailable, format!("not stored: {missing}"), RETRY_LATER_MS)
+            }
+            ProposeError::Unknown { missing } => Rejection::later(
+                Code::Undecided,
+                format!("it is not known whether it is stored: {missing}"),
+                RETRY_LATER_MS,
+            ),
+            ProposeError::Stopping => Rejection::later(Code::Stopping, "this server is stopping", 0),
+        }
+    }
+}
+
+impl From<ProposeError> for Rejection {
+    fn from(error: ProposeError) -> Rejection {
+        Rejection::from(&error)
+    }
+}
+
+impl From<RateLimited> for Rejection {
+    fn from(RateLimited { kind, after }: RateLimited) -> Rejection {
+        let text = match kind {
+            RateKind::Signups => "many people have signed up from this address in a short time: try again later",
+            RateKind::Conversations => "you have begun many conversations in a short time: begin this one later",
+            RateKind::Writes => "you write faster than one account may: try again in a moment",
+            RateKind::Requests => "you ask for more than one account may: try again in a moment",
+        };
+        Rejection::later(Code::Busy, text, millis(after))
+    }
+}
+
+impl From<QueryError> for Rejection {
+    fn from(error: QueryError) -> Rejection {
+        match error {
+            QueryError::Busy => {
+                Rejection::later(Code::Busy, "too many reads are waiting, or the server's disk is slow", RETRY_SOON_MS)
+            }
+            QueryError::Sqlite(error) => {
+                tracing::error!(%error, "a query failed");
+                Rejection::later(Code::ReadFailed, "reading failed on this server", RETRY_LATER_MS)
+            }
+        }
+    }
+}
+
+impl From<Busy> for Rejection {
+    fn from(_: Busy) -> Rejection {
+        QueryError::Busy.into()
+    }
+}
+
+impl From<ReadError> for Rejection {
+    fn from(error: ReadError) -> Rejection {
+        match error {
+            ReadError::Gone => Rejection::from(&Refusal::NoSuchUser),
+            ReadError::LoggedOut => Rejection::from(&Refusal::DeviceGone),
+            ReadError::NoDevice => Rejection::new(Code::NotLoggedIn, "a majority answers again: log in once more"),
+            ReadError::Query(error) => error.into(),
+        }
+    }
+}
+
+impl From<PasswordError> for Rejection {
+    fn from(error: PasswordError) -> Rejection {
+        match error {
+            PasswordError::Busy => Rejection::later(Code::Busy, "too many logins are waiting", RETRY_LATER_MS),
+            // The password may be right, so the code is one that makes clients retry.
+            PasswordError::Throttled(delay) => Rejection::later(
+                Code::Busy,
+                "too many wrong passwords were given for this user name: try again",
+                millis(delay),
+            ),
+            PasswordError::Failed => {
+                Rejection::later(Code::ReadFailed, "passwords cannot be checked here now", RETRY_LATER_MS)
+            }
+        }
+    }
+}
+
+/// Converts a delay into milliseconds, at least 1.
+fn millis(delay: Duration) -> u64 {
+    u64::try_from(delay.as_millis()).unwrap_or(u64::MAX).max(1)
+}

@@ -1,0 +1,115 @@
+//! The requester of a job, and the job's result.
+
+use std::time::Duration;
+
+use wire::session::server::Identity;
+use wire::v2::{Code, Reply};
+
+use super::answer;
+use super::feed::{Found, ReadNumber};
+use super::form::Form;
+use super::rejection::Rejection;
+use super::render;
+use crate::bridge::ConnId;
+use crate::fairness::rate::RateLimited;
+
+/// Identity of a session without a login.
+pub(super) const ANONYMOUS: Identity = Identity { user: 0, device: 0, read_only: true };
+
+/// Sender of a request, as it was when the job began.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Requester {
+    pub(super) conn: ConnId,
+    pub(super) form: Form,
+    /// Id of the request; `None` for work of the session itself, which has no reply.
+    pub(super) id: Option<u64>,
+    /// Account and device that are logged in, or [`ANONYMOUS`].
+    pub(super) who: Identity,
+}
+
+impl Requester {
+    /// Whether the job was begun for an earlier login than `present`.
+    pub(super) fn is_replaced_by(self, present: Identity) -> bool {
+        self.who != ANONYMOUS && (self.who.user, self.who.device) != (present.user, present.device)
+    }
+
+    /// Ends a job with a reply, if a request waits for one.
+    pub(super) fn reply(self, reply: Reply<'_>) -> Done {
+        let frame = self.id.map(|id| answer::reply(self.form, id, reply));
+        Done { requester: self, frame, update: Update::Nothing }
+    }
+
+    /// Ends a job with a refusal. `undone` is the change of the session, unless the refusal ends its login.
+    pub(super) fn refuse(self, rejection: &Rejection, undone: Update) -> Done {
+        let update = match self.id {
+            _ if self.who == ANONYMOUS || !rejection.is_revocation() => undone,
+            None if rejection.code == Code::Revoked => Update::Revoked(Box::new(rejection.clone())),
+            _ => Update::LoggedOut,
+        };
+        Done { update, ..self.reply(rejection.reply()) }
+    }
+}
+
+/// Message held back by the rate limit on new conversations. It may still be sent if its conversation exists.
+#[derive(Debug)]
+pub(super) struct Opening {
+    pub(super) seq: u64,
+    /// Account of the receiver; 0 if the message names a person.
+    pub(super) account: u64,
+    /// User name of the receiver; empty if the message names an account.
+    pub(super) username: Box<str>,
+    pub(super) text: Box<str>,
+    pub(super) limited: RateLimited,
+}
+
+/// Result of a job: a frame for the client, and a change of its session.
+#[derive(Debug)]
+pub(in crate::service) struct Done {
+    pub(super) requester: Requester,
+    /// Frame to send, if there is one.
+    pub(super) frame: Option<Vec<u8>>,
+    /// Change of the session.
+    pub(super) update: Update,
+}
+
+/// Change that a job makes to its session.
+#[derive(Debug)]
+pub(super) enum Update {
+    Nothing,
+    LoggedIn(Identity),
+    LoggedOut,
+    /// The device is logged out, and no reply tells the client. The connection ends with this reason.
+    Revoked(Box<Rejection>),
+    /// The account is deleted, and the connection ends after the reply.
+    AccountDeleted,
+    Synced(Found),
+    NotSynced(ReadNumber),
+    /// Unread messages of a conversation were read as of change number `change`; `left` of them remain. The session
+    /// makes the reply, because only the session knows whether more have arrived meanwhile.
+    HandedOver {
+        conversation: u64,
+        change: u64,
+        more: bool,
+        left: u64,
+        shown: render::MessageRows,
+    },
+    Types {
+        conversation: u64,
+        on: bool,
+        audience: Vec<u64>,
+    },
+    Watches {
+        users: Box<[u64]>,
+        known: Vec<u64>,
+    },
+    Rechecked {
+        writable: bool,
+    },
+    /// The message goes to somebody with whom there is a conversation, or to nobody.
+    OpensNothing(Box<Opening>),
+    /// The write with this sequence number is refused for this long, and so are later ones.
+    Held {
+        seq: u64,
+        after: Duration,
+    },
+}

@@ -1,0 +1,78 @@
+//! Thread-safe connection slots, which enforce the connection limit. The poll thread acquires a slot; whichever thread
+//! serves the connection releases it.
+
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tokio::sync::Notify;
+
+use crate::fairness::connection_slots::{Bounds, ConnectionSlots, SlotId};
+use crate::origin::ConnId;
+
+/// Handle for closing the connection that holds a slot.
+#[derive(Debug, Clone)]
+pub enum Holder {
+    /// A connection that the poll thread serves and closes itself.
+    Here(ConnId),
+    /// Notifies the task that serves the connection.
+    Elsewhere(Arc<Notify>),
+}
+
+/// Shared pool of connection slots of one kind. Clones share it.
+#[derive(Debug, Clone)]
+pub struct SlotPool {
+    pool: Arc<Mutex<ConnectionSlots<Holder>>>,
+}
+
+impl SlotPool {
+    /// Creates a pool with all slots free.
+    pub fn new(bounds: Bounds) -> SlotPool {
+        SlotPool { pool: Arc::new(Mutex::new(ConnectionSlots::new(bounds))) }
+    }
+
+    /// Locks the pool for one change.
+    pub fn lock(&self) -> MutexGuard<'_, ConnectionSlots<Holder>> {
+        self.pool.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The slots of a connection that is served outside the poll thread. Dropping this value releases them.
+#[derive(Debug)]
+pub struct HeldSlots {
+    held: Vec<(SlotPool, SlotId)>,
+    displaced: Arc<Notify>,
+    counter: Option<Arc<AtomicUsize>>,
+    logged_in: AtomicBool,
+}
+
+impl HeldSlots {
+    /// Wraps slots that are already acquired. `displaced` is the `Notify` in their [`Holder::Elsewhere`]; `counter` is
+    /// incremented until this value is dropped.
+    pub fn new(held: Vec<(SlotPool, SlotId)>, displaced: Arc<Notify>, counter: Option<Arc<AtomicUsize>>) -> HeldSlots {
+        if let Some(counter) = &counter {
+            counter.fetch_add(1, Ordering::Relaxed);
+        }
+        HeldSlots { held, displaced, counter, logged_in: AtomicBool::new(false) }
+    }
+
+    /// Records a login on this connection, so that it is no longer evicted as unauthenticated.
+    pub fn note_login(&self) {
+        if !self.logged_in.swap(true, Ordering::Relaxed) {
+            self.held.iter().for_each(|(pool, slot)| pool.lock().note_login(*slot, true));
+        }
+    }
+
+    /// Returns when the connection has been evicted and must close. Only one task may wait for this.
+    pub async fn displaced(&self) {
+        self.displaced.notified().await;
+    }
+}
+
+impl Drop for HeldSlots {
+    fn drop(&mut self) {
+        self.held.iter().for_each(|(pool, slot)| pool.lock().leave(*slot));
+        if let Some(counter) = &self.counter {
+            counter.fetch_sub(1, Ordering::Relaxed);
+        }
+    }
+}

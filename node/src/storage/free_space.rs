@@ -1,0 +1,174 @@
+//! Free disk space, and how much of it an incoming snapshot needs.
+//!
+//! A snapshot occupies up to three times its size before its own file can be deleted: in that file, in the write-ahead
+//! log of `state.db`, and in `state.db`, as far as that grows. If an earlier release created the database with a
+//! different page size, a fourth, converted copy is needed.
+
+use std::path::{Path, PathBuf};
+
+use rusqlite::{Connection, OpenFlags};
+
+use super::schema::{PAGE_BYTES, no_mutex};
+use super::sqlite::pages::Pages;
+use super::sqlite::wal::wal_path;
+use crate::limits::{DISK_RESERVE_BYTES, SNAPSHOT_RESERVE_BYTES};
+
+/// Error when the disk is too full for a snapshot. The node retries automatically.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "the disk of {} is too full to receive a snapshot: free {} more; the transfer is retried automatically",
+    directory.display(), bytes(*missing)
+)]
+pub struct DiskFull {
+    directory: PathBuf,
+    missing: u64,
+}
+
+impl DiskFull {
+    /// Reports that `directory` lacks `needed` free bytes. The reported shortfall is at least the safety margin, even
+    /// if the disk seems to have enough.
+    pub(super) fn new(directory: &Path, needed: u64) -> Self {
+        let missing = needed.saturating_sub(free(directory).unwrap_or(0)).max(SNAPSHOT_RESERVE_BYTES);
+        DiskFull { directory: directory.to_owned(), missing }
+    }
+}
+
+/// Bytes needed to receive a snapshot of `copy` bytes, and to install it into the database at `state`.
+pub(super) fn to_receive(copy: u64, state: &Path) -> u64 {
+    to_install(copy, state).saturating_add(copy)
+}
+
+/// Bytes needed to install a received snapshot of `copy` bytes into the database at `state`.
+pub(super) fn to_install(copy: u64, state: &Path) -> u64 {
+    let length = |path: &Path| std::fs::metadata(path).map_or(0, |file| file.len());
+    // Each page has a small header in the write-ahead log.
+    let wal = (copy + copy / 32).saturating_sub(length(&wal_path(state)));
+    let growth = copy.saturating_sub(length(state));
+    // A snapshot with a different page size is converted first.
+    let converted = if other_pages(state) { copy } else { 0 };
+    wal + growth + converted + SNAPSHOT_RESERVE_BYTES
+}
+
+/// Pages of the database at `path`.
+///
+/// Asks SQLite, and never reads the file itself. When a process closes a file, it loses all its locks on that file, also
+/// those of its other handles. Another program could then delete the write-ahead log of a running server.
+fn pages(path: &Path) -> Option<Pages> {
+    Pages::within(&Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_ONLY | no_mutex()).ok()?)
+}
+
+/// Whether the page size of the database at `state` differs from that of new databases.
+fn other_pages(state: &Path) -> bool {
+    pages(state).is_some_and(|pages| pages.bytes != PAGE_BYTES)
+}
+
+/// Bytes that the database at `state` can take before it grows, in pages that deletions have freed.
+pub fn within(state: &Path) -> u64 {
+    pages(state).map_or(0, Pages::free_bytes)
+}
+
+/// Whether the next start-up will vacuum the database at `state`, and has the free space for that.
+pub fn is_worth_vacuuming(state: &Path) -> bool {
+    pages(state).filter(|pages| pages.are_mostly_free()).is_some_and(|pages| {
+        let used = pages.used_bytes();
+        // The new content goes into a file of its own first, and then into the write-ahead log.
+        state.parent().and_then(free).is_some_and(|free| free > 2 * used + SNAPSHOT_RESERVE_BYTES)
+    })
+}
+
+/// Checks that `directory` has `needed` bytes free.
+///
+/// # Errors
+/// [`DiskFull`] if it has less.
+pub(super) fn check(directory: &Path, needed: u64) -> Result<(), DiskFull> {
+    match free(directory) {
+        Some(free) if free < needed => Err(DiskFull::new(directory, needed)),
+        // If the free space is unknown, writing will show whether there is enough.
+        _ => Ok(()),
+    }
+}
+
+/// Space of a file system.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Disk {
+    /// Bytes that this program may still write.
+    pub free: u64,
+    /// Size of the file system in bytes.
+    pub bytes: u64,
+}
+
+impl Disk {
+    /// Bytes that stay free, unless the operator chooses another number.
+    ///
+    /// They have to hold everything that is still written while the disk is low, which does not depend on the size of the
+    /// databases. On a small disk they are an eighth of it.
+    pub fn default_reserve(self) -> u64 {
+        DISK_RESERVE_BYTES.min(self.bytes / 8)
+    }
+}
+
+/// Space of the file system that holds `directory`, if the system reports it.
+pub fn disk(directory: &Path) -> Option<Disk> {
+    let disk = rustix::fs::statvfs(directory).ok()?;
+    let bytes = |blocks: u64| blocks.checked_mul(disk.f_frsize);
+    Some(Disk { free: bytes(disk.f_bavail)?, bytes: bytes(disk.f_blocks)? })
+}
+
+/// Bytes that may still be written in `directory`.
+fn free(directory: &Path) -> Option<u64> {
+    disk(directory).map(|disk| disk.free)
+}
+
+/// Formats a size in whole mebibytes, rounded up.
+fn bytes(count: u64) -> String {
+    format!("{} MiB", count.div_ceil(1 << 20))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shortfall_is_reported_in_mebibytes() {
+        let directory = tempfile::tempdir().unwrap();
+        let state = directory.path().join("state.db");
+        check(directory.path(), to_receive(1000, &state)).unwrap();
+        let error = check(directory.path(), to_receive(1 << 50, &state)).unwrap_err().to_string();
+        assert!(error.contains("MiB more") && error.contains(&directory.path().display().to_string()), "{error}");
+        assert_eq!(bytes(1), "1 MiB");
+        assert_eq!(bytes(3 << 20), "3 MiB");
+    }
+
+    #[test]
+    fn snapshot_needs_space_for_its_file_the_wal_and_the_database() {
+        let directory = tempfile::tempdir().unwrap();
+        let state = directory.path().join("state.db");
+        assert_eq!(to_receive(32 << 20, &state), (97 << 20) + SNAPSHOT_RESERVE_BYTES);
+        // Bytes that the database already has are written over.
+        assert_eq!(within(&state), 0);
+        let made_with_pages_of = |bytes: u32| {
+            let _ = std::fs::remove_file(&state);
+            let connection = rusqlite::Connection::open(&state).unwrap();
+            connection.execute_batch(&format!("PRAGMA page_size = {bytes}; CREATE TABLE t (text)")).unwrap();
+            std::fs::OpenOptions::new().write(true).open(&state).unwrap().set_len(1 << 20).unwrap();
+        };
+        made_with_pages_of(PAGE_BYTES);
+        assert_eq!(to_install(32 << 20, &state), (64 << 20) + SNAPSHOT_RESERVE_BYTES);
+        made_with_pages_of(4096);
+        assert_eq!(to_install(32 << 20, &state), (96 << 20) + SNAPSHOT_RESERVE_BYTES);
+    }
+
+    #[test]
+    fn deleted_rows_leave_free_pages() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("state.db");
+        let connection = rusqlite::Connection::open(&path).unwrap();
+        connection.execute_batch("CREATE TABLE t (text); INSERT INTO t VALUES (zeroblob(1 << 20))").unwrap();
+        assert_eq!(within(&path), 0);
+        connection.execute_batch("DELETE FROM t").unwrap();
+        assert!(within(&path) >= 1 << 20);
+        assert!(!is_worth_vacuuming(&path));
+        connection.execute_batch("INSERT INTO t VALUES (zeroblob(20 << 20)); DELETE FROM t").unwrap();
+        assert!(is_worth_vacuuming(&path));
+    }
+}

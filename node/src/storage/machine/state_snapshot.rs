@@ -1,0 +1,263 @@
+//! Durable checkpoints of `state.db`, and the creation, verification and installation of snapshots.
+//!
+//! At `synchronous=NORMAL` a commit is written but not fsynced. A checkpoint fsyncs the write-ahead log, copies its
+//! pages into the database, and fsyncs the database. But a `PASSIVE` checkpoint stops, without any fsync, at the first
+//! page whose old version a reader still needs.
+//!
+//! So [`checkpoint`] checks how far SQLite got, and fsyncs the write-ahead log itself if necessary. Everything in that
+//! log then survives a power loss, whether it was copied or not.
+
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::Duration;
+
+use rusqlite::backup::{Backup, StepResult};
+use rusqlite::{Connection, OpenFlags};
+
+use super::state_tx::Progress;
+use crate::env::Clock;
+use crate::storage::free_space::DiskFull;
+use crate::storage::schema::{self, OpenError};
+use crate::storage::sqlite::wal::{beside, wal_path};
+
+/// Time that an operation on its own connection waits for the apply thread's lock.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long a throttled copy works before it sleeps.
+const COPY_SLICE: Duration = Duration::from_millis(5);
+
+/// How long it sleeps, as a multiple of the time that it has worked.
+const COPY_SLEEP_FACTOR: u32 = 9;
+
+/// SQLite VM instructions between two clock checks. They take some microseconds.
+const COPY_STEPS: i32 = 1000;
+
+/// Errors of a checkpoint, or of creating or installing a snapshot.
+#[derive(Debug, thiserror::Error)]
+pub enum CopyError {
+    /// SQLite failed during the operation.
+    #[error("the state database failed")]
+    Sqlite(#[source] rusqlite::Error),
+    /// The disk failed during the operation.
+    #[error("cannot write {path}")]
+    Io {
+        /// Path of the file.
+        path: PathBuf,
+        /// Error of the system.
+        source: io::Error,
+    },
+    /// The file to be installed cannot be used. The state is unchanged.
+    #[error("the snapshot cannot be installed")]
+    Unusable(#[source] OpenError),
+    /// The disk is too full for the snapshot.
+    #[error(transparent)]
+    DiskFull(DiskFull),
+    /// Another connection kept the live database locked.
+    #[error("the state database is locked by another connection")]
+    Busy,
+}
+
+/// A file that is removed when this value is dropped.
+#[derive(Debug)]
+pub(in crate::storage) struct RemoveOnDrop(pub(in crate::storage) PathBuf);
+
+impl Drop for RemoveOnDrop {
+    fn drop(&mut self) {
+        // The next start removes a file that stays.
+        let _ = std::fs::remove_file(&self.0);
+    }
+}
+
+/// Makes the state durable from its own thread, beside the apply thread.
+#[derive(Debug)]
+pub struct Checkpointer {
+    connection: Connection,
+    path: PathBuf,
+}
+
+impl Checkpointer {
+    /// Opens another connection to an existing database.
+    ///
+    /// # Errors
+    /// [`OpenError`] if the database is damaged, has another format, or cannot be accessed.
+    pub fn open(path: &Path) -> Result<Checkpointer, OpenError> {
+        Ok(Checkpointer { connection: open_for_checkpoints(path)?, path: path.to_owned() })
+    }
+
+    /// Makes everything committed before the call durable, and returns how far that is. The log may be purged up to
+    /// there.
+    ///
+    /// # Errors
+    /// [`CopyError`] if SQLite or the disk fails.
+    pub fn checkpoint(&mut self) -> Result<Progress, CopyError> {
+        // The progress is read first, because later commits may miss the sync.
+        let progress = Progress::load(&self.connection).map_err(CopyError::Sqlite)?;
+        checkpoint(&self.connection, &self.path)?;
+        progress.ok_or(CopyError::Sqlite(rusqlite::Error::QueryReturnedNoRows))
+    }
+}
+
+/// Opens a second read-write connection, for checkpoints.
+pub(in crate::storage) fn open_for_checkpoints(path: &Path) -> Result<Connection, OpenError> {
+    let sqlite = |error| OpenError::from_sqlite(path, error);
+    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | schema::no_mutex();
+    let mut connection = Connection::open_with_flags(path, flags).map_err(sqlite)?;
+    schema::prepare_writer(path, &mut connection)?;
+    connection.busy_timeout(LOCK_TIMEOUT).map_err(sqlite)?;
+    Ok(connection)
+}
+
+/// Checkpoints as much as possible without blocking, and returns whether that was everything.
+pub(in crate::storage) fn passive_checkpoint(connection: &Connection) -> rusqlite::Result<bool> {
+    connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |row| {
+        let (busy, frames, moved): (i64, i64, i64) = (row.get(0)?, row.get(1)?, row.get(2)?);
+        Ok(busy == 0 && frames == moved)
+    })
+}
+
+/// Makes everything committed so far durable.
+pub(in crate::storage) fn checkpoint(connection: &Connection, path: &Path) -> Result<(), CopyError> {
+    if passive_checkpoint(connection).map_err(CopyError::Sqlite)? {
+        return Ok(());
+    }
+    let path = wal_path(path);
+    // SQLite holds no locks on this file, so closing this handle drops none of them.
+    File::open(&path).and_then(|wal| wal.sync_data()).map_err(|source| CopyError::Io { path, source })
+}
+
+/// Writes a snapshot of the database at `path` to the new file `copy`, and returns its progress.
+///
+/// This runs concurrently with the apply thread, over another connection. The snapshot is compact and durable, and has
+/// no deleted content.
+///
+/// # Errors
+/// [`CopyError`] if the database cannot be read, or the copy cannot be written. The file at `copy` must not be used
+/// then.
+pub fn copy_to(path: &Path, copy: &Path) -> Result<Progress, CopyError> {
+    copy_over(&schema::open_reader(path).map_err(CopyError::Unusable)?, copy)
+}
+
+/// Like [`copy_to`], but throttled to a tenth of the disk's time, so that it hardly slows a server on the same disk. It
+/// takes no locks on `copy`, which may be on a network share, and leaves the last fsync to the caller.
+///
+/// # Errors
+/// As [`copy_to`].
+pub fn copy_throttled(path: &Path, copy: &Path) -> Result<(), CopyError> {
+    let io = |source| CopyError::Io { path: copy.to_owned(), source };
+    let mut source = schema::open_reader(path).map_err(CopyError::Unusable)?;
+    schema::make_private(copy).map_err(io)?;
+    let (clock, written) = (Clock::system(), File::open(copy).map_err(io)?);
+    let mut began = clock.monotonic();
+    let throttle = move || {
+        if clock.monotonic() - began >= COPY_SLICE {
+            // Fsync incrementally. One large fsync at the end would stall every other one.
+            let _ = written.sync_data();
+            thread::park_timeout((clock.monotonic() - began) * COPY_SLEEP_FACTOR);
+            began = clock.monotonic();
+        }
+        false
+    };
+    source.progress_handler(COPY_STEPS, Some(throttle)).map_err(CopyError::Sqlite)?;
+    source.busy_timeout(LOCK_TIMEOUT).map_err(CopyError::Sqlite)?;
+    source.execute("VACUUM INTO ?1", [schema::uri(copy, "nolock=1")]).map(drop).map_err(CopyError::Sqlite)
+}
+
+fn copy_over(source: &Connection, copy: &Path) -> Result<Progress, CopyError> {
+    let io = |source| CopyError::Io { path: copy.to_owned(), source };
+    source.busy_timeout(LOCK_TIMEOUT).map_err(CopyError::Sqlite)?;
+    // `VACUUM INTO` accepts an empty file and keeps its mode, so the copy stays private.
+    schema::make_private(copy).map_err(io)?;
+    source.execute("VACUUM INTO ?1", [copy.to_string_lossy()]).map_err(CopyError::Sqlite)?;
+    File::open(copy).and_then(|file| file.sync_all()).map_err(io)?;
+    schema::sync_directory(copy).map_err(io)?;
+    let (_, progress) = open_copy(copy).map_err(CopyError::Unusable)?;
+    Ok(progress)
+}
+
+/// A copy with pages of the same size as in `live`, because SQLite copies whole pages. That is `copy` itself, or a new
+/// file beside it, which is removed with the returned guard.
+fn with_pages_of(
+    live: &Connection,
+    source: Connection,
+    copy: &Path,
+) -> Result<(Connection, Option<RemoveOnDrop>), CopyError> {
+    let page_bytes = |connection: &Connection| {
+        connection.pragma_query_value(None, "page_size", |row| row.get::<_, u32>(0)).map_err(CopyError::Sqlite)
+    };
+    let wanted = page_bytes(live)?;
+    if page_bytes(&source)? == wanted {
+        return Ok((source, None));
+    }
+    let path = beside(copy, "-pages");
+    let file = RemoveOnDrop(path.clone());
+    schema::make_private(&path).map_err(|source| CopyError::Io { path: path.clone(), source })?;
+    source.pragma_update(None, "page_size", wanted).map_err(CopyError::Sqlite)?;
+    source.execute("VACUUM INTO ?1", [path.to_string_lossy()]).map_err(CopyError::Sqlite)?;
+    let (source, _) = open_copy(&path).map_err(CopyError::Unusable)?;
+    Ok((source, Some(file)))
+}
+
+/// Opens a snapshot and reads its progress, without checking for corruption.
+fn open_copy(copy: &Path) -> Result<(Connection, Progress), OpenError> {
+    let connection = schema::open_reader(copy)?;
+    let progress = read_progress(copy, &connection)?;
+    Ok((connection, progress))
+}
+
+/// Reads the progress of the database at `path` over an open connection.
+pub(in crate::storage) fn read_progress(path: &Path, connection: &Connection) -> Result<Progress, OpenError> {
+    let damaged = |detail: &str| OpenError::Damaged { path: path.to_owned(), detail: detail.to_owned() };
+    if schema::check_version(path, connection)? == 0 {
+        return Err(damaged("it is empty"));
+    }
+    let progress = Progress::load(connection).map_err(|error| OpenError::from_sqlite(path, error))?;
+    progress.ok_or_else(|| damaged("its progress row is missing"))
+}
+
+/// Verifies a whole snapshot, and returns its progress.
+///
+/// # Errors
+/// [`OpenError`] if the snapshot is incomplete, has a format that this build does not know, or cannot be read.
+pub fn check(copy: &Path) -> Result<Progress, OpenError> {
+    check_open(copy, &schema::open_reader(copy)?)
+}
+
+/// As [`check`], over an open connection.
+pub(in crate::storage) fn check_open(copy: &Path, source: &Connection) -> Result<Progress, OpenError> {
+    let progress = read_progress(copy, source)?;
+    progress.check_cluster_version(copy)?;
+    // The state hash does not cover triggers and views, and they would run with every write.
+    let foreign = "SELECT count(*) FROM sqlite_schema WHERE type IN ('trigger', 'view')";
+    let foreign: u32 =
+        source.query_row(foreign, [], |row| row.get(0)).map_err(|error| OpenError::from_sqlite(copy, error))?;
+    if foreign > 0 {
+        let detail = "it holds a trigger or a view, which no release makes".to_owned();
+        return Err(OpenError::Damaged { path: copy.to_owned(), detail });
+    }
+    let report: String = source
+        .query_row("PRAGMA quick_check(1)", [], |row| row.get(0))
+        .map_err(|error| OpenError::from_sqlite(copy, error))?;
+    match report.as_str() {
+        "ok" => Ok(progress),
+        _ => Err(OpenError::Damaged { path: copy.to_owned(), detail: report }),
+    }
+}
+
+/// Replaces the content of `live` by that of `copy`, which must have been checked.
+pub(in crate::storage) fn install(live: &mut Connection, path: &Path, copy: &Path) -> Result<(), CopyError> {
+    let (source, _) = open_copy(copy).map_err(CopyError::Unusable)?;
+    let (source, _converted) = with_pages_of(live, source, copy)?;
+    live.busy_timeout(LOCK_TIMEOUT).map_err(CopyError::Sqlite)?;
+    {
+        let backup = Backup::new(&source, live).map_err(CopyError::Sqlite)?;
+        // All pages in one step are one transaction of the live database.
+        match backup.step(-1).map_err(CopyError::Sqlite)? {
+            StepResult::Done => {}
+            _ => return Err(CopyError::Busy),
+        }
+    }
+    // Migrate a snapshot from an older release.
+    schema::prepare_writer(path, live).map_err(CopyError::Unusable)
+}

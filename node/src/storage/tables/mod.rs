@@ -1,0 +1,9 @@
+//! Row-level access to the tables of `state.db`.
+
+pub(super) mod device_rows;
+pub(super) mod name_keys;
+pub(super) mod new_messages;
+pub mod roster;
+pub(super) mod rows;
+pub mod usage;
+pub(super) mod writers;

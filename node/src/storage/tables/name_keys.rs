@@ -1,0 +1,103 @@
+//! Normalized name keys (fold, skeleton and search) in table `users`.
+//!
+//! Commands carry the keys. Older rows get theirs in a schema migration, on each node independently. All nodes of a
+//! cluster run that migration with the same release, whose Unicode tables are pinned
+//! (`docs/adr/0023-unicode-name-keys.md`).
+
+use rusqlite::{Connection, params};
+use wire::names::{Keys, Pattern, differ_by_capital_i_and_l, punctuation_variants, search_key};
+
+use super::rows::{self, Prepared as _};
+
+/// Schema version that introduced the keys.
+pub(in crate::storage) const SINCE_VERSION: u32 = 6;
+
+pub(in crate::storage) fn set(
+    connection: &Connection,
+    id: u64,
+    (fold, skeleton, search): (&str, &str, &str),
+) -> rusqlite::Result<()> {
+    connection.write(
+        "UPDATE users SET fold = ?2, skeleton = ?3, search = ?4 WHERE id = ?1",
+        params![rows::sql(id), fold, skeleton, search],
+    )
+}
+
+pub(in crate::storage) fn set_nickname(connection: &Connection, id: u64, search: &str) -> rusqlite::Result<()> {
+    connection.write("UPDATE users SET nickname_search = ?2 WHERE id = ?1", params![rows::sql(id), search])
+}
+
+/// Whether a name with one of these keys belongs to a live account, or to one that was deleted after `since_ms`.
+pub(in crate::storage) fn is_held(
+    connection: &Connection,
+    (fold, skeleton): (&str, &str),
+    since_ms: i64,
+) -> rusqlite::Result<bool> {
+    // There are two queries, because each column has its own index.
+    let held = |column: &str, key: &str| {
+        connection
+            .prepare_cached(&format!(
+                "SELECT 1 FROM users WHERE {column} = ?1 AND (deleted_ms IS NULL OR deleted_ms > ?2 OR deleted_ms < 0)"
+            ))?
+            .exists(params![key, since_ms])
+    };
+    Ok(held("fold", fold)? || held("skeleton", skeleton)?)
+}
+
+/// Ids of the accounts whose names collide with `name`, in ascending order: the live ones, and those deleted after
+/// `since_ms`. This is [`wire::names::collide`] on stored keys.
+pub(in crate::storage) fn colliding(
+    connection: &Connection,
+    name: &str,
+    (fold, skeleton): (&str, &str),
+    since_ms: u64,
+) -> rusqlite::Result<Vec<u64>> {
+    let holders = |column: &str, key: &str| {
+        let query = format!("SELECT id, name, deleted_ms FROM users WHERE {column} = ?1");
+        let mut found = connection.find_all(&query, [key], |row| {
+            Ok((rows::u64_at(row, 0)?, row.get::<_, String>(1)?, row.get::<_, Option<i64>>(2)?))
+        })?;
+        found.retain(|(_, _, deleted_ms)| deleted_ms.is_none_or(|ms| ms.cast_unsigned() > since_ms));
+        Ok::<_, rusqlite::Error>(found.into_iter().map(|(id, name, _)| (id, name)))
+    };
+    let look_alikes = holders("skeleton", skeleton)?.filter(|(_, other)| !differ_by_capital_i_and_l(name, other));
+    let mut ids: Vec<u64> = look_alikes.map(|(id, _)| id).collect();
+    for variant in punctuation_variants(fold) {
+        ids.extend(holders("fold", &variant)?.map(|(id, _)| id));
+    }
+    ids.sort_unstable();
+    ids.dedup();
+    Ok(ids)
+}
+
+/// Whether the user name or the nickname matches the pattern. A name without a key is folded here.
+pub(in crate::storage) fn fits(
+    pattern: &Pattern,
+    (search, name): Keyed<'_>,
+    (nickname_search, nickname): Keyed<'_>,
+) -> bool {
+    let fits = |key: Option<&str>, text: &str| match key {
+        Some(key) => pattern.matches_key(key),
+        None => pattern.matches(text),
+    };
+    fits(search, name) || fits(nickname_search, nickname)
+}
+
+/// The search key of a name, if there is one, and the name.
+type Keyed<'a> = (Option<&'a str>, &'a str);
+
+/// Computes the keys of all rows.
+pub(in crate::storage) fn make_all(connection: &Connection) -> rusqlite::Result<()> {
+    let mut all = connection.prepare("SELECT id, name, nickname FROM users")?;
+    let named = all.query_map([], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
+    // All rows are read before the first is written, because a write may move a row within a running query.
+    let named: Vec<(i64, String, String)> = named.collect::<rusqlite::Result<_>>()?;
+    for (id, name, nickname) in named {
+        let keys = Keys::of(&name);
+        connection.write(
+            "UPDATE users SET fold = ?2, skeleton = ?3, search = ?4, nickname_search = ?5 WHERE id = ?1",
+            params![id, keys.fold, keys.skeleton, keys.search, search_key(&nickname)],
+        )?;
+    }
+    Ok(())
+}

@@ -1,0 +1,81 @@
+//! Cross-signatures: members certify the keys of other nodes.
+//!
+//! A replica that was offline or has just joined may not know a member that dials it, and a certificate from the CA is
+//! no proof ([`crate::raft::membership::keys`]). So each member also signs the others' keys with its own. A replica that knows one
+//! of the signers by key can accept the node. A cross-signature by a removed server is ignored wherever the removal is
+//! known.
+
+use rcgen::KeyPair;
+use rustls::pki_types::CertificateDer;
+use wire::replication::join::CrossSignature;
+
+use super::ca::{Ca, CaError};
+use crate::trust::certificate;
+use crate::trust::fingerprint::Fingerprint;
+
+/// Cross-signs the key of `node`, for which `request` is a certificate request. `certificate` and `key` belong to the
+/// member that cross-signs.
+///
+/// # Errors
+/// The request is damaged or not signed by its own key.
+pub fn cross_sign(
+    certificate: CertificateDer<'static>,
+    key: KeyPair,
+    (node, request): (u64, &[u8]),
+    cluster_id: &str,
+) -> Result<CrossSignature, CaError> {
+    let by = certificate.to_vec();
+    let certificate = Ca::from_parts(certificate, key).sign(request, node, cluster_id)?;
+    Ok(CrossSignature { by, certificate: certificate.to_vec() })
+}
+
+/// Id and key of the member that cross-signed this key of `node`. `None` if the cross-signature is for another node,
+/// key or cluster, or was not signed by the member that it names.
+pub fn cross_signer(
+    cross_signature: &CrossSignature,
+    (node, key): (u64, &Fingerprint),
+    cluster_id: &str,
+) -> Option<(u64, Fingerprint)> {
+    let [by, certificate] =
+        [&cross_signature.by, &cross_signature.certificate].map(|der| CertificateDer::from(der.as_slice()));
+    let about =
+        certificate::is_node(&certificate, node, cluster_id) && Fingerprint::of_certificate(&certificate)? == *key;
+    if !about || !certificate::is_issued_by(&certificate, &by) {
+        return None;
+    }
+    Some((certificate::node_in(&by, cluster_id)?, Fingerprint::of_certificate(&by)?))
+}
+
+/// Id of the member that a cross-signature names as its signer. The signature is not checked.
+pub fn signer_id(cross_signature: &CrossSignature, cluster_id: &str) -> Option<u64> {
+    certificate::node_in(&CertificateDer::from(cross_signature.by.as_slice()), cluster_id)
+}
+
+#[cfg(test)]
+mod tests {
+    use rcgen::PublicKeyData as _;
+
+    use super::*;
+    use crate::trust::ca::request;
+
+    #[test]
+    fn cross_signature_is_bound_to_node_key_and_cluster() {
+        let ca = Ca::generate("c").unwrap();
+        let certified = |node| {
+            let key = KeyPair::generate().unwrap();
+            let certificate = ca.sign(&request(&key).unwrap(), node, "c").unwrap();
+            (certificate, key)
+        };
+        let ((member, member_key), (other, other_key)) = (certified(1), certified(2));
+        let [fingerprint, others] =
+            [&member_key, &other_key].map(|key| Fingerprint::of_key(&key.subject_public_key_info()));
+        let signed = cross_sign(member.clone(), member_key, (2, &request(&other_key).unwrap()), "c").unwrap();
+        assert_eq!(cross_signer(&signed, (2, &others), "c"), Some((1, fingerprint)));
+        assert_eq!(cross_signer(&signed, (3, &others), "c"), None, "another node");
+        assert_eq!(cross_signer(&signed, (2, &fingerprint), "c"), None, "another key");
+        assert_eq!(cross_signer(&signed, (2, &others), "d"), None, "another cluster");
+        // Signed by the CA, as anybody with its key could do, and not by the member.
+        let forged = CrossSignature { by: member.to_vec(), certificate: other.to_vec() };
+        assert_eq!(cross_signer(&forged, (2, &others), "c"), None);
+    }
+}

@@ -1,0 +1,206 @@
+//! The scenario of one run: form a cluster, start the workload, inject faults, recover, and compare all state.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use fastrand::Rng;
+use sim_os::{Machine, Observation};
+use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::prelude::*;
+use wire::replication::command::VERSION_TOKEN_FAMILIES;
+
+use crate::checks::messages::Position;
+use crate::plan::{Cluster, DEVICES, Plan, pick};
+use crate::run_outcome::{self, RunOutcome, count, fail, lock, require};
+use crate::servers::{self, Server};
+use crate::time::{STAGE_TIMEOUT, retry_until};
+use crate::users::audit::Auditor;
+use crate::users::device::Device;
+use crate::users::workload::{self, PEOPLE, messages};
+use crate::users::{bot, legacy, test_client};
+use crate::{faults, recovery, rollback, watch};
+
+/// Virtual time after which a run counts as stuck in a wait without a deadline.
+const RUN_TIME_MAX: Duration = Duration::from_secs(100);
+
+/// Time that the persistent faults of the plan add to [`RUN_TIME_MAX`].
+static EXTRA_TIME: Mutex<Duration> = Mutex::new(Duration::ZERO);
+
+/// Runs plans that share a cluster. `filter` selects the log lines for their traces.
+///
+/// Returns once per plan, each time in a forked process. Finally returns in the original process, with the outcome for
+/// any plans whose fork produced none.
+pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOutcome {
+    cluster.scale.install();
+    node::trace_hooks::set_hook(watch::step);
+    let lines = tracing_subscriber::fmt().with_max_level(LevelFilter::TRACE).without_time().with_ansi(false);
+    lines.with_writer(std::io::stderr).finish().with(filter).init();
+    std::panic::set_hook(Box::new(|panic| fail(format_args!("nothing panics: {panic}"))));
+    let observer = |observation: Observation<'_>| match observation {
+        Observation::Schedule(process) => servers::switch_to(process),
+        Observation::Fsynced(file) => watch::fsynced(file),
+    };
+    run_outcome::conclude(sim_os::run(cluster.seed, observer, move || {
+        thread::spawn(|| {
+            thread::sleep(RUN_TIME_MAX);
+            thread::sleep(*lock(&EXTRA_TIME));
+            fail("every wait has an end: the faults or the last checks are still under way")
+        });
+        form(cluster);
+        let devices = require(create_accounts(&mut Rng::with_seed(cluster.seed).fork()).context("people can sign up"));
+        let plan = branch(plans);
+        let rng = &mut Rng::with_seed(plan.seed).fork();
+        inject_faults(&plan, &devices, rng);
+        recover(&devices);
+        let stored = compare(&devices, rng);
+        require(messages().settle(&stored));
+        count("messages", stored.len());
+        if plan.rolls_back {
+            let shown = rollback::cause(&devices, rng);
+            recover(&devices);
+            compare(&devices, rng);
+            require(devices.iter().zip(&shown).try_for_each(|(device, shown)| rollback::is_readable(device, shown)));
+        }
+        watch::count_progress();
+        if let Some(kind) = plan.recovery {
+            recovery::misuse(kind, &devices, rng);
+        } else if cluster.cluster_version >= VERSION_TOKEN_FAMILIES {
+            log_out_all(rng);
+        }
+    }))
+}
+
+/// Forks once per plan, and returns that plan in the child.
+fn branch(plans: Vec<Plan>) -> Plan {
+    let mut crash = String::new();
+    for plan in plans {
+        let Some(status) = sim_os::branch(plan.seed) else {
+            run_outcome::begin(plan.seed);
+            return plan;
+        };
+        if !status.success() {
+            crash = status.to_string();
+        }
+    }
+    // This outcome applies only to plans whose child process printed none.
+    fail(format_args!("nothing crashes or spins: {crash}"))
+}
+
+fn form(cluster: Cluster) {
+    for number in 1..=cluster.nodes {
+        Server::add(&format!("n{number}"), cluster.cluster_version);
+    }
+    retry_until(sim_os::now() + STAGE_TIMEOUT, "a cluster forms", all_vote);
+}
+
+/// Succeeds if every server runs, knows a leader, and knows that exactly these servers vote.
+fn all_vote() -> Result<()> {
+    let servers = servers::all();
+    for server in servers.iter().rev() {
+        ensure!(!server.is_being_removed(), "{} is not removed yet", server.name);
+        let status = server.status()?;
+        if !status.forks.is_empty() {
+            fail(format_args!("only a fork is reported as one: {} has {:?}", server.name, status.forks));
+        }
+        let are_voters = status.members.len() == servers.len() && status.members.iter().all(|member| member.voter);
+        ensure!(
+            are_voters && status.leader.is_some(),
+            "{} has leader {:?} of {:?}",
+            server.name,
+            status.leader,
+            status.members
+        );
+    }
+    Ok(())
+}
+
+fn create_accounts(rng: &mut Rng) -> Result<Vec<Arc<Device>>> {
+    let servers = servers::all();
+    test_client::sign_up(servers[0].address())?;
+    legacy::sign_up(servers[0].address())?;
+    bot::sign_up(servers[0].address())?;
+    let mut devices: Vec<Arc<Device>> = Vec::new();
+    for (name, account) in DEVICES {
+        let link = pick(rng, &servers).status()?.client_link.parse()?;
+        let device =
+            Device::add((name, account), link, devices.iter().all(|other| other.account != account), rng.fork());
+        retry_until(sim_os::now() + STAGE_TIMEOUT, "people can sign up", || device.is_online());
+        devices.push(device);
+    }
+    Ok(devices)
+}
+
+fn inject_faults(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
+    workload::set_workload_running(true);
+    devices.iter().for_each(|device| device.choose_by(rng.fork()));
+    let visits = [legacy::visit, test_client::visit_to_write, test_client::visit_to_write, test_client::visit_to_read];
+    let visits = visits.into_iter().chain([bot::visit_to_write, bot::visit_to_read]);
+    for (name, visit) in ["lee", "clerk-1", "clerk-2", "reader", "sender", "bot"].into_iter().zip(visits) {
+        let mut rng = rng.fork();
+        Machine::new(name).start(move || workload::visit_servers(&mut rng, visit));
+    }
+    if let Some(persistent) = plan.persistent {
+        *lock(&EXTRA_TIME) = persistent.time_max();
+        persistent.run(devices);
+    }
+    thread::scope(|scope| {
+        for &fault in &plan.faults {
+            // A fault makes the same random choices when other faults are removed.
+            let mut rng = Rng::with_seed(plan.seed ^ fault.at_ms << 32 ^ fault.lasts_ms << 48);
+            scope.spawn(move || faults::cause(fault, devices, &mut rng));
+        }
+    });
+    workload::set_workload_running(false);
+    sim_os::log("CALM: all faults are over");
+}
+
+fn recover(devices: &[Arc<Device>]) {
+    let deadline = sim_os::now() + STAGE_TIMEOUT;
+    retry_until(deadline, "every server is back in time", all_vote);
+    retry_until(deadline, "every server takes a write in time", || {
+        servers::all()
+            .iter()
+            .try_for_each(|server| test_client::write_at(server.address()).context(server.name.clone()))
+    });
+    retry_until(deadline, "every client is online in time", || {
+        devices.iter().try_for_each(|device| device.is_online())
+    });
+}
+
+/// Compares all clients with the cluster, and returns the texts that the cluster holds for the devices' accounts.
+fn compare(devices: &[Arc<Device>], rng: &mut Rng) -> BTreeMap<Position, String> {
+    let deadline = sim_os::now() + STAGE_TIMEOUT;
+    for device in devices {
+        retry_until(deadline, "every command is answered", || {
+            ensure!(device.has_all_answers(), "{} has {:?}", device.name, device.shown().outbox);
+            Ok(())
+        });
+    }
+    let mut stored = BTreeMap::new();
+    for account in &PEOPLE[..2] {
+        let mut auditor = retry_until(deadline, "people can log in", || {
+            Auditor::log_in(pick(rng, &servers::all()).address(), account)
+        });
+        let state = retry_until(deadline, "devices show what the cluster has", || {
+            let state = auditor.read()?;
+            let mut own = devices.iter().filter(|device| device.account == auditor.account);
+            own.try_for_each(|device| state.compare(&device.shown()).context(device.name)).map(|()| state)
+        });
+        stored.extend(state.texts());
+    }
+    bot::catch_up(rng);
+    stored
+}
+
+/// Runs `logout-all` on one server. Once it has replied, no server may serve any session.
+fn log_out_all(rng: &mut Rng) {
+    let (deadline, servers) = (sim_os::now() + STAGE_TIMEOUT, servers::all());
+    let log_in = |address| retry_until(deadline, "people can log in", || test_client::log_in(address));
+    let sessions: Vec<_> = servers.iter().map(|server| log_in(server.address())).collect();
+    count("logout-all", 1);
+    retry_until(deadline, "all devices can be logged out", || pick(rng, &servers).log_out_all());
+    sessions.into_iter().for_each(test_client::assert_logged_out);
+}

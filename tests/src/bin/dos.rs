@@ -1,0 +1,91 @@
+//! `cargo xtask dos`: runs DoS attacks against a local cluster, and prints their effects on other users.
+
+use std::fs::File;
+use std::io::Write;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use clap::Parser;
+use clap::builder::PossibleValuesParser;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use serde::Serialize;
+use tests::dos::attacks::{ALL, Attack};
+use tests::dos::row::AttackRow;
+
+#[derive(Parser)]
+#[command(
+    name = "cargo xtask dos",
+    about = "Run each DoS attack against a fresh three-node cluster on this machine, while control clients use it. \
+             Fails when a bound is exceeded. TMPDIR chooses the disk, SAMIRA_TEST_PROGRAMS a directory with another `node`.",
+    after_help = attacks()
+)]
+struct Cli {
+    /// Length of each attack in seconds
+    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=600))]
+    seconds: u64,
+    /// Only this attack; may be given several times
+    #[arg(long, value_name = "NAME", value_parser = PossibleValuesParser::new(ALL.iter().map(|attack| attack.name)))]
+    attack: Vec<String>,
+    /// Write the results to this file as well
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+}
+
+fn attacks() -> String {
+    let lines = ALL.iter().map(|attack| format!("\n  {:<20} {}", attack.name, attack.about));
+    format!("Attacks:{}", lines.collect::<String>())
+}
+
+/// Content of the file of `--json`. Scripts rely on the names of the fields.
+#[derive(Serialize)]
+struct Report {
+    bench: &'static str,
+    seconds: u64,
+    rows: Vec<AttackRow>,
+}
+
+fn main() -> ExitCode {
+    match run(&Cli::parse()) {
+        Ok(true) => ExitCode::SUCCESS,
+        Ok(false) => ExitCode::FAILURE,
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+/// Runs the chosen attacks, and returns whether all bounds held.
+fn run(cli: &Cli) -> Result<bool> {
+    // Attackers hold thousands of connections. The nodes inherit this limit, because they need as many.
+    let limit = getrlimit(Resource::Nofile);
+    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum })?;
+    println!(
+        "3 nodes; others log in, send and read meanwhile, from another address and from the attacker's own (beside)"
+    );
+    println!("times in ms, p50/p99; memory in MB above idle; back: s until everything was as before");
+    println!("{}", AttackRow::heading());
+    let mut rows = Vec::new();
+    for attack in ALL.iter().filter(|attack| is_wanted(cli, attack)) {
+        let row = tests::dos::run(attack, Duration::from_secs(cli.seconds)).context(attack.name)?;
+        println!("{row}");
+        println!("    {}", row.did);
+        for failure in row.failures() {
+            println!("    {failure}");
+        }
+        rows.push(row);
+    }
+    let all_held = rows.iter().all(|row| row.broken.is_empty());
+    if let Some(path) = &cli.json {
+        let mut file = File::create(path).with_context(|| format!("cannot write {}", path.display()))?;
+        serde_json::to_writer(&mut file, &Report { bench: "siege", seconds: cli.seconds, rows })?;
+        writeln!(file)?;
+    }
+    Ok(all_held)
+}
+
+fn is_wanted(cli: &Cli, attack: &Attack) -> bool {
+    cli.attack.is_empty() || cli.attack.iter().any(|name| name == attack.name)
+}

@@ -1,5 +1,0 @@
-//! The program behind `cargo xtask firmware --run`.
-
-fn main() {
-    tests::board::story::play();
-}

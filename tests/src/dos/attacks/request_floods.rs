@@ -1,0 +1,122 @@
+//! Floods of cheap requests from logged-in users.
+
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
+use std::thread;
+
+use anyhow::Result;
+use wire::codec::Codec;
+use wire::limits::WATCHED_MAX;
+use wire::v2::Request;
+use wire::v2::request::{Open, Send, Watch};
+
+use super::{Attack, AttackFn};
+use crate::dos::attack::AttackContext;
+use crate::dos::clients::{ATTACKER, greet};
+use crate::dos::flood::{flood, flood_writes, together};
+use crate::dos::people;
+
+pub(super) const WATCHING: Attack = Attack {
+    name: "watching",
+    about: "one connection keeps replacing its list of 512 watched users",
+    accounts: 1_000,
+    prepare: prepare_watching,
+};
+
+pub(super) const SIGN_UPS: Attack = Attack {
+    name: "sign-ups",
+    about: "16 connections create accounts as fast as possible",
+    accounts: 0,
+    prepare: |_| Ok(Box::new(sign_up)),
+};
+
+pub(super) const CONVERSATIONS: Attack = Attack {
+    name: "conversations",
+    about: "one connection opens conversations with 20 000 people",
+    accounts: PEOPLE,
+    prepare: prepare_conversations,
+};
+
+pub(super) const MESSAGES: Attack = Attack {
+    name: "messages",
+    about: "4 connections of one account send messages as fast as possible",
+    accounts: 0,
+    prepare: prepare_messages,
+};
+
+const CODEC: Codec = Codec::Samira2;
+
+/// Requests in flight on one connection.
+const OPEN: u64 = 500;
+
+const PEOPLE: usize = 20_000;
+
+const SIGNING_UP: usize = 16;
+
+/// Most accounts that the attack creates.
+const SIGN_UPS_MAX: usize = 20_000;
+
+const SENDING: usize = 4;
+
+/// Bytes of one message. Longer messages would load the disk most, shorter ones the processor.
+const TEXT_BYTES: usize = 1_000;
+
+fn prepare_watching(ctx: &AttackContext<'_>) -> Result<AttackFn> {
+    let client = ctx.attacker(CODEC, "spotter")?;
+    Ok(Box::new(|ctx| {
+        flood(ctx, client, CODEC, OPEN, &mut |number, say| {
+            let users = (number..number + WATCHED_MAX as u64).map(|user| user % 1_000 + 1).collect();
+            say(Request::Watch(Watch { users }));
+        })
+        .to_string()
+    }))
+}
+
+fn sign_up(ctx: &AttackContext<'_>) -> String {
+    let (next, made) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    thread::scope(|scope| {
+        for _ in 0..SIGNING_UP {
+            scope.spawn(|| {
+                while !ctx.is_over() {
+                    let number = next.fetch_add(1, Relaxed);
+                    if number >= SIGN_UPS_MAX {
+                        return;
+                    }
+                    let name = format!("account{number}");
+                    let signed_up = greet(ATTACKER, ctx.target(), CODEC).and_then(|mut client| client.sign_up(&name));
+                    made.fetch_add(usize::from(signed_up.is_ok()), Relaxed);
+                }
+            });
+        }
+    });
+    format!("{} accounts made, {} tried", made.into_inner(), next.into_inner())
+}
+
+fn prepare_conversations(ctx: &AttackContext<'_>) -> Result<AttackFn> {
+    let client = ctx.attacker(CODEC, "networker")?;
+    Ok(Box::new(|ctx| {
+        flood(ctx, client, CODEC, OPEN, &mut |number, say| {
+            let name = people::name(usize::try_from(number).unwrap_or(0) % PEOPLE);
+            say(Request::Open(Open { username: &name }));
+        })
+        .to_string()
+    }))
+}
+
+fn prepare_messages(ctx: &AttackContext<'_>) -> Result<AttackFn> {
+    let mut clients = Vec::new();
+    for index in 0..SENDING {
+        let mut client = ctx.attacker_at(index, CODEC, "talker")?;
+        let conversation = client.open("talker")?;
+        clients.push((client, conversation));
+    }
+    Ok(Box::new(|ctx| {
+        let text = "x".repeat(TEXT_BYTES);
+        let talk = |(client, conversation)| {
+            flood_writes(ctx, client, CODEC, OPEN, &mut |seq, say| {
+                say(Request::Send(Send { conversation, text: &text, seq, ..Send::default() }));
+            })
+        };
+        together(clients, talk).to_string()
+    }))
+}

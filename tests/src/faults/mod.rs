@@ -1,0 +1,7 @@
+//! Fault injection: disk faults, clock skew, network partitions and traffic shaping.
+
+pub mod clock;
+pub mod disk;
+pub mod netns;
+pub mod proxy;
+pub mod shaping;

@@ -1,0 +1,263 @@
+//! Userspace traffic shaping: adds latency, a bandwidth limit with a tail-drop queue, and packet loss to datagrams.
+//!
+//! Every sender has its own link into the switch, with one rate and one queue for everything it sends. Latency is added
+//! after the queue. [`crate::faults::proxy::Network`] sends its datagrams through this switch. Without a [`Shape`] they are
+//! forwarded at once, on the caller's thread.
+
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, HashMap};
+use std::net::{SocketAddr, UdpSocket};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use crate::now;
+
+/// Bytes that the headers of IPv4 and UDP add to a datagram.
+const HEADER_BYTES: usize = 28;
+
+/// Latency, bandwidth and loss of every link.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Shape {
+    /// One-way delay: half a round trip.
+    pub delay: Duration,
+    /// Bytes per second that pass; unlimited if absent.
+    pub bytes_per_s: Option<u64>,
+    /// Queue capacity in bytes. A datagram is dropped when the queue is full.
+    pub queue_bytes: usize,
+    /// Fraction of the datagrams that is lost, between 0 and 1.
+    pub loss: f64,
+}
+
+impl Default for Shape {
+    fn default() -> Self {
+        Self { delay: Duration::ZERO, bytes_per_s: None, queue_bytes: 0, loss: 0.0 }
+    }
+}
+
+impl Shape {
+    /// Links with this round-trip time, unlimited bandwidth and no loss.
+    #[must_use]
+    pub fn round_trip(time: Duration) -> Self {
+        Self { delay: time / 2, ..Self::default() }
+    }
+
+    /// Adds a limit of so many megabits per second. The queue is that of an ordinary router: a quarter of a second, and
+    /// at least 64 KiB.
+    #[must_use]
+    pub fn with_rate(self, megabits: u64) -> Self {
+        let bytes_per_s = megabits * 1_000_000 / 8;
+        let queue_bytes = usize::try_from(bytes_per_s / 4).unwrap_or(usize::MAX).max(64 << 10);
+        Self { bytes_per_s: Some(bytes_per_s), queue_bytes, ..self }
+    }
+}
+
+/// The switch. A thread of its own delivers the datagrams that had to wait.
+#[derive(Debug)]
+pub struct Switch {
+    state: Mutex<SwitchState>,
+    changed: Condvar,
+}
+
+#[derive(Debug, Default)]
+struct SwitchState {
+    shape: Shape,
+    /// Instant at which each sender's link is idle again.
+    free_at: HashMap<SocketAddr, Instant>,
+    waiting: BinaryHeap<Reverse<QueuedDatagram>>,
+    /// Datagrams carried so far. The number keeps those due at the same instant in order, and decides which are lost.
+    carried: u64,
+    ended: bool,
+}
+
+#[derive(Debug)]
+struct QueuedDatagram {
+    due: Instant,
+    number: u64,
+    socket: Arc<UdpSocket>,
+    /// Destination; absent if the socket is connected.
+    to: Option<SocketAddr>,
+    datagram: Vec<u8>,
+}
+
+impl PartialEq for QueuedDatagram {
+    fn eq(&self, other: &Self) -> bool {
+        self.number == other.number
+    }
+}
+
+impl Eq for QueuedDatagram {}
+
+impl PartialOrd for QueuedDatagram {
+    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for QueuedDatagram {
+    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
+        (self.due, self.number).cmp(&(other.due, other.number))
+    }
+}
+
+impl Default for Switch {
+    fn default() -> Self {
+        Self { state: Mutex::default(), changed: Condvar::new() }
+    }
+}
+
+impl Switch {
+    /// Starts a switch without any shaping.
+    #[must_use]
+    pub fn start() -> Arc<Self> {
+        let switch = Arc::new(Self::default());
+        let delivering = switch.clone();
+        thread::spawn(move || delivering.deliver());
+        switch
+    }
+
+    fn state(&self) -> MutexGuard<'_, SwitchState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Applies a new shape to all links. Datagrams that are already queued keep their delay.
+    pub fn set(&self, shape: Shape) {
+        let mut state = self.state();
+        state.shape = shape;
+        state.free_at.clear();
+    }
+
+    /// Stops the delivery of all datagrams that wait.
+    pub fn end(&self) {
+        self.state().ended = true;
+        self.changed.notify_all();
+    }
+
+    /// Carries a datagram from a sender to the peer of `socket`, or to `to` if `socket` is not connected.
+    pub fn carry(&self, from: SocketAddr, socket: &Arc<UdpSocket>, to: Option<SocketAddr>, datagram: &[u8]) {
+        let mut state = self.state();
+        if state.shape == Shape::default() && state.waiting.is_empty() {
+            drop(state);
+            return send(socket, to, datagram);
+        }
+        state.carried += 1;
+        let (shape, number, present) = (state.shape, state.carried, now());
+        if is_lost(number, shape.loss) {
+            return;
+        }
+        let free = state.free_at.get(&from).copied().unwrap_or(present).max(present);
+        let mut due = free;
+        if let Some(rate) = shape.bytes_per_s {
+            #[expect(clippy::cast_precision_loss, reason = "a fraction of a second at a rate is not exact anyway")]
+            let (queued, takes) = (
+                (free - present).as_secs_f64() * rate as f64,
+                Duration::from_secs_f64((datagram.len() + HEADER_BYTES) as f64 / rate as f64),
+            );
+            #[expect(clippy::cast_precision_loss, reason = "see above")]
+            if queued > shape.queue_bytes as f64 {
+                return;
+            }
+            due += takes;
+            state.free_at.insert(from, due);
+        }
+        let entry =
+            QueuedDatagram { due: due + shape.delay, number, socket: socket.clone(), to, datagram: datagram.to_vec() };
+        let first = state.waiting.peek().is_none_or(|Reverse(first)| entry.due < first.due);
+        state.waiting.push(Reverse(entry));
+        drop(state);
+        if first {
+            self.changed.notify_all();
+        }
+    }
+
+    fn deliver(&self) {
+        let mut state = self.state();
+        while !state.ended {
+            let present = now();
+            match state.waiting.peek().map(|Reverse(first)| first.due.saturating_duration_since(present)) {
+                None => state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner),
+                Some(Duration::ZERO) => {
+                    if let Some(Reverse(entry)) = state.waiting.pop() {
+                        drop(state);
+                        send(&entry.socket, entry.to, &entry.datagram);
+                        state = self.state();
+                    }
+                }
+                Some(delay) => {
+                    (state, _) = self.changed.wait_timeout(state, delay).unwrap_or_else(PoisonError::into_inner);
+                }
+            }
+        }
+    }
+}
+
+/// Sends a datagram and ignores errors. UDP reports those of earlier datagrams (a port without a process), which count
+/// as lost.
+fn send(socket: &UdpSocket, to: Option<SocketAddr>, datagram: &[u8]) {
+    let _ = match to {
+        Some(to) => socket.send_to(datagram, to),
+        None => socket.send(datagram),
+    };
+}
+
+/// Decides by the datagram's number (SplitMix64), so that the losses are spread evenly and are the same in every run.
+fn is_lost(number: u64, part: f64) -> bool {
+    let mut mixed = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    let drawn = u32::try_from((mixed ^ (mixed >> 31)) >> 32).unwrap_or_default();
+    f64::from(drawn) < part * f64::from(u32::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn pair() -> (Arc<UdpSocket>, UdpSocket, SocketAddr) {
+        let (from, to) = (UdpSocket::bind("127.0.0.1:0").unwrap(), UdpSocket::bind("127.0.0.1:0").unwrap());
+        to.set_read_timeout(Some(Duration::from_millis(500))).unwrap();
+        from.connect(to.local_addr().unwrap()).unwrap();
+        let address = from.local_addr().unwrap();
+        (Arc::new(from), to, address)
+    }
+
+    fn arrivals(to: &UdpSocket) -> Vec<(u8, Instant)> {
+        let mut datagram = [0; 2048];
+        std::iter::from_fn(|| to.recv(&mut datagram).ok().map(|_| (datagram[0], now()))).collect()
+    }
+
+    #[test]
+    fn delays_datagrams_in_order() {
+        let (from, to, address) = pair();
+        let switch = Switch::start();
+        switch.set(Shape::round_trip(Duration::from_millis(120)));
+        let begin = now();
+        (0..20).for_each(|number| switch.carry(address, &from, None, &[number; 100]));
+        let arrived = arrivals(&to);
+        assert!(arrived.iter().map(|(number, _)| *number).eq(0..20), "{arrived:?}");
+        assert!(arrived.iter().all(|(_, at)| *at - begin >= Duration::from_millis(60)), "{arrived:?}");
+        switch.end();
+    }
+
+    #[test]
+    fn rate_limited_link_drops_datagrams_when_its_queue_is_full() {
+        let (from, to, address) = pair();
+        let switch = Switch::start();
+        switch.set(Shape { bytes_per_s: Some(100_000), queue_bytes: 10_000, ..Shape::default() });
+        let begin = now();
+        (0..40).for_each(|number| switch.carry(address, &from, None, &[number; 972]));
+        let arrived = arrivals(&to);
+        // Ten datagrams fit into the queue and one is on its way; each takes 10 ms.
+        assert!((10..=13).contains(&arrived.len()), "{arrived:?}");
+        let took = arrived.last().unwrap().1 - begin;
+        assert!(took >= Duration::from_millis(95), "{took:?}");
+        switch.end();
+    }
+
+    #[test]
+    fn drops_the_configured_fraction() {
+        let lost = (0..10_000).filter(|number| is_lost(*number, 0.05)).count();
+        assert!((400..600).contains(&lost), "{lost}");
+        assert!(!(0..1000).any(|number| is_lost(number, 0.0)));
+    }
+}

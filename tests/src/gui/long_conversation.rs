@@ -1,0 +1,167 @@
+//! Creates a profile with a conversation of a million messages, and scrolls through it in a real window.
+//!
+//! Without a window manager the window opens at a fixed position and size, so screen coordinates are known.
+
+use std::path::Path;
+use std::thread;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use client_fltk::command::{Answer, Command};
+use client_fltk::env::Clock;
+use client_fltk::model::{Delta, Message, MessageSource, Receipts, Text};
+use client_fltk::store::Store;
+
+use crate::cluster::Cluster;
+use crate::device::Device;
+use crate::gui::desktop::{Area, Picture, Screen, Window};
+use crate::{WAIT_TIMEOUT, now, wait_until};
+
+/// Number of messages in the conversation.
+pub const MESSAGES: u64 = 1_000_000;
+
+/// Messages that are written to the profile in one transaction.
+const STEP: u64 = 10_000;
+
+/// Number of steps in which the mouse moves along the scroll bar.
+const DRAGS: i32 = 150;
+
+/// Size of the screen in pixels.
+pub const SCREEN: (u32, u32) = (1280, 800);
+
+/// Size of the window when it opens, in pixels.
+pub const WINDOW: (i32, i32) = (1100, 720);
+
+/// Rectangle of the messages in the window, without the scroll bar.
+pub const TIMELINE: Area = (320, 80, 740, 500);
+
+/// Time without a change after which the screen counts as idle.
+const IDLE_AFTER: Duration = Duration::from_millis(700);
+
+/// Text of a message: short or long, in several scripts.
+#[must_use]
+pub fn words(number: u64) -> String {
+    const WORDS: [&str; 8] = [
+        "ok",
+        "The backup is done, and the second node is back.",
+        "Can you look at the power supply in rack 3? It hums again, and the last one did that two days before it died.",
+        "バックアップは完了しました",
+        "👍",
+        "See https://example.org/wiki/power?rack=3 for what we did the last time.\nI have ordered another one.",
+        "It rains.",
+        "مرحبا",
+    ];
+    let text = WORDS[usize::try_from(number).unwrap_or(0) % WORDS.len()];
+    if number.is_multiple_of(97) { [text; 12].join(" ") } else { format!("{text} ({number})") }
+}
+
+/// Creates an account with one conversation, whose other member is the existing user `with`. The million messages exist
+/// only in the profile; the cluster has none of them, and does not contradict.
+///
+/// # Errors
+/// When the cluster refuses a request, or the profile cannot be written.
+pub fn make(cluster: &Cluster, profile: &Path, with: &str) -> Result<()> {
+    let mut device = Device::signed_up(profile, &cluster.nodes[0], "historian");
+    let opened = device.ask_retrying(&Command::OpenConversation { username: with.into() });
+    let Answer::Opened(conversation) = opened else { bail!("unexpected reply to the opening: {opened:?}") };
+    let me = device.model.me();
+    let peer = device.model.person_named(with).context("who was found is known")?.user;
+    device.wait_written();
+    drop(device);
+    let (mut store, mut model) = Store::open(&profile.join("profile.db"))?;
+    let now_ms = Clock::start().unix_ms();
+    let marks = Receipts { delivered: MESSAGES, read: MESSAGES };
+    let mut deltas: Vec<_> = [me, peer].map(|user| Delta::Mark { conversation, user, marks }).into();
+    for first in (1..=MESSAGES).step_by(usize::try_from(STEP)?) {
+        deltas.extend((first..first + STEP).map(|number| {
+            let sender = if number % 3 == 0 { me } else { peer };
+            let time_ms = now_ms - (MESSAGES - number) * 20_000;
+            let text = Text(words(number));
+            // An id above the cursor would show the cluster that this device has another history.
+            let message = Message { number, id: 1, sender, time_ms, text, ..Message::default() };
+            Delta::Message { conversation, message, way: MessageSource::Stream }
+        }));
+        model.apply_all(&deltas);
+        store.commit(&deltas, &model)?;
+        model.trim(None);
+        deltas.clear();
+    }
+    Ok(())
+}
+
+/// Opens the first conversation of the list.
+pub fn open_first(window: &Window<'_>) {
+    window.focus();
+    let before = window.title();
+    window.press("alt+Down");
+    wait_until("a conversation", || window.title() != before);
+}
+
+/// Visits both ends and the middle of the conversation, and scrolls `pages` pages from each end.
+///
+/// # Errors
+/// When the window shows the same messages as before, or not those it should.
+pub fn scroll_through(window: &Window<'_>, screen: &Screen, pages: usize) -> Result<()> {
+    open_first(window);
+    // The mouse pointer would be in the picture.
+    window.point(0, WINDOW.1 + 20);
+    // This key moves the focus from the empty text field to the messages.
+    window.press("Up");
+    let mut before = screen.picture(shifted(TIMELINE));
+    for (far, near) in [("Home", "Page_Down"), ("End", "Page_Up")] {
+        window.press(far);
+        before = moved(screen, &before).context(far)?;
+        window.press_often(near, pages);
+        before = moved(screen, &before).context(near)?;
+    }
+    window.press("End");
+    // The mouse drags the scroll bar, at the right edge, all the way up and down again.
+    let (x, top, bottom) = (WINDOW.0 - 6, 66, WINDOW.1 - 104);
+    let down = |step: i32| (x, top + (bottom - top) * step / DRAGS);
+    let newest = moved(screen, &before).context("End, once more")?;
+    window.drag((DRAGS / 2..=DRAGS).rev().map(down));
+    let middle = moved(screen, &newest).context("the scroll bar, half the way")?;
+    // The last step goes beyond the end of the scroll bar, as a hand does.
+    window.drag((0..=DRAGS / 2).rev().chain(0..=DRAGS).map(down).chain([(x, bottom + 40)]));
+    if moved(screen, &middle)? != newest {
+        bail!("the scroll bar does not lead back to the newest message");
+    }
+    Ok(())
+}
+
+/// Waits until the messages are still, and checks that they are drawn and differ from those before.
+fn moved(screen: &Screen, before: &Picture) -> Result<Picture> {
+    wait_screen_idle(screen)?;
+    let picture = screen.picture(shifted(TIMELINE));
+    if picture == *before || picture.colours() < 16 {
+        bail!("the timeline did not scroll");
+    }
+    Ok(picture)
+}
+
+/// Converts a rectangle of the window to one of the screen.
+#[must_use]
+pub fn shifted((x, y, w, h): Area) -> Area {
+    let (left, top) = Window::ORIGIN;
+    (x + left, y + top, w, h)
+}
+
+/// Waits until nothing changes on the screen.
+///
+/// # Errors
+/// When the screen still changes after [`WAIT_TIMEOUT`].
+pub fn wait_screen_idle(screen: &Screen) -> Result<()> {
+    let whole = (0, 0, SCREEN.0 as usize, SCREEN.1 as usize);
+    let (began, mut last, mut since) = (now(), screen.picture(whole), now());
+    while since.elapsed() < IDLE_AFTER {
+        if began.elapsed() > WAIT_TIMEOUT {
+            bail!("the screen keeps changing");
+        }
+        thread::park_timeout(IDLE_AFTER / 20);
+        let picture = screen.picture(whole);
+        if picture != last {
+            (last, since) = (picture, now());
+        }
+    }
+    Ok(())
+}
