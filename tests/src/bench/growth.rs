@@ -1,4 +1,4 @@
-//! The same requests against a state that grows, and the time that a server needs to start or to join with it.
+//! Measures request latency, startup time and join time as the state grows.
 
 use std::thread;
 use std::time::Duration;
@@ -13,12 +13,12 @@ use wire::v2::{Reply, Request};
 
 use super::closed_loop::{self, Plan};
 use super::usage::{resident_bytes, round};
-use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender, speaker};
+use super::{CONVERSATIONS, Protocol, TEXT_BYTES, chat_producer, receiver, sender};
 use crate::cluster::{Cluster, Node};
 use crate::v2_client::Client;
 use crate::{now, wait_until};
 
-/// Messages under way while the state is filled.
+/// Messages in flight while the state is filled.
 const FILLING: usize = 512;
 
 /// Messages a second that no filling exceeds. It keeps the last step from going far past the wanted size.
@@ -30,10 +30,10 @@ const STEP_S: (f64, f64) = (0.05, 20.0);
 /// Repetitions of a request, of which the median counts.
 const SAMPLES: usize = 21;
 
-/// Single messages of which the slowest hundredth counts.
+/// Number of sequential messages from which the p99 is taken.
 const SENDS: usize = 2000;
 
-/// Largest state with which a new server is measured. With more it could outlast [`crate::PATIENCE`].
+/// Largest state with which a new server is measured. With more it could outlast [`crate::WAIT_TIMEOUT`].
 const JOIN_MESSAGES_MAX: u64 = 2_000_000;
 
 /// Results for one size of the state. Times of requests are medians.
@@ -65,7 +65,7 @@ pub struct GrowthRow {
     pub join: Option<Joined>,
 }
 
-/// A server with an empty disk that takes the state in.
+/// Results for a blank node that joins and receives the state.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct Joined {
     /// From running it until it has applied everything that there was.
@@ -103,7 +103,7 @@ pub fn run(cluster: &Cluster, messages: u64, progress: impl Fn(u64)) -> Result<G
 
 /// Returns the number of messages, which is a little above the wanted one.
 fn fill(leader: &Node, wanted: u64, progress: impl Fn(u64)) -> Result<u64> {
-    speaker::accounts(leader.address(), Protocol::Samira1, 1)?;
+    chat_producer::accounts(leader.address(), Protocol::Samira1, 1)?;
     log_in(leader, &receiver(0))?.open(&sender(0))?;
     loop {
         // All conversations grow in step.

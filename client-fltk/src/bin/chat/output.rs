@@ -8,11 +8,11 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::os::fd::AsFd;
 
-use client_fltk::harmless;
+use client_fltk::sanitize;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::Value;
 
-use crate::{Stop, json};
+use crate::{CliError, json};
 
 /// Buffered standard output.
 #[derive(Debug, Default)]
@@ -31,7 +31,7 @@ impl Output {
 
     /// Appends an object on one line.
     pub(crate) fn object(&mut self, value: &Value) {
-        self.line(&harmless::json(value));
+        self.line(&sanitize::json(value));
     }
 
     /// Appends `value` with `--json`, and `text` without.
@@ -44,9 +44,9 @@ impl Output {
         self.either(&json::done(), text);
     }
 
-    /// Writes everything that was appended. A closed pipe is [`Stop::OutputClosed`], any other error
-    /// [`Stop::OutputFailed`].
-    pub(crate) fn flush(&mut self) -> Result<(), Stop> {
+    /// Writes everything that was appended. A closed pipe is [`CliError::OutputClosed`], any other error
+    /// [`CliError::OutputFailed`].
+    pub(crate) fn flush(&mut self) -> Result<(), CliError> {
         let pending = std::mem::take(&mut self.pending);
         if pending.is_empty() {
             return Ok(());
@@ -54,16 +54,16 @@ impl Output {
         // Through a `File`, because `Stdout` reports success on a descriptor that is not open for writing.
         let out = io::stdout().as_fd().try_clone_to_owned().map(File::from);
         out.and_then(|mut out| out.write_all(pending.as_bytes())).map_err(|error| match error.kind() {
-            io::ErrorKind::BrokenPipe => Stop::OutputClosed,
-            _ => Stop::OutputFailed(format!("cannot write to standard output: {error}")),
+            io::ErrorKind::BrokenPipe => CliError::OutputClosed,
+            _ => CliError::OutputFailed(format!("cannot write to standard output: {error}")),
         })
     }
 
     /// Prints the reason for the exit code on standard error.
-    pub(crate) fn error(&self, stop: &Stop) {
-        match stop.text() {
+    pub(crate) fn error(&self, error: &CliError) {
+        match error.text() {
             "" => {}
-            text if self.json => to_stderr(&harmless::json(&json::error(stop.code(), text))),
+            text if self.json => to_stderr(&sanitize::json(&json::error(error.code(), text))),
             text => warn(text),
         }
     }
@@ -79,7 +79,7 @@ pub(crate) fn is_closed() -> bool {
 
 /// Prints a diagnostic on standard error.
 pub(crate) fn warn(text: impl Display) {
-    to_stderr(&format!("chat: {}", harmless::for_terminal(&text.to_string())));
+    to_stderr(&format!("chat: {}", sanitize::for_terminal(&text.to_string())));
 }
 
 fn to_stderr(line: &str) {

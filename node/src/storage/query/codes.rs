@@ -1,8 +1,8 @@
-//! Join codes. The code of a newcomer is checked here before anything else is done for the newcomer.
+//! Join code lookup. A joining node's code is checked here before any other work is done for it.
 
 use super::{QueryError, StateReader};
 use crate::chat::state::JoinCode;
-use crate::storage::rows;
+use crate::storage::tables::rows;
 
 impl StateReader {
     /// The join code with this hash.

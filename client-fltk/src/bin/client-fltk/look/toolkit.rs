@@ -1,14 +1,14 @@
-//! Calls that pass text to FLTK.
+//! Wrappers that sanitize text before passing it to FLTK.
 //!
 //! FLTK takes C strings, and some of its calls also take a length. For those (`copy`, `copy2`, `rtl_draw`) the crate
 //! `fltk` cuts the text at its first NUL, but passes the length of the whole. So FLTK reads whatever follows in memory:
 //! a message with a NUL once put 20 000 such bytes on the clipboard. Here every text loses its control characters
 //! first. clippy.toml forbids these calls everywhere else.
-#![expect(clippy::disallowed_methods, reason = "this is the one place, and it hands over texts without a NUL")]
+#![expect(clippy::disallowed_methods, reason = "the only call site, and its texts have no NUL")]
 
 use std::borrow::Cow;
 
-use client_fltk::harmless;
+use client_fltk::sanitize;
 use fltk::app;
 use fltk::draw;
 use fltk::enums::Shortcut;
@@ -18,35 +18,35 @@ use fltk::prelude::*;
 use fltk::text::TextBuffer;
 
 /// Mark that makes FLTK read a text from right to left.
-const FROM_RIGHT: char = '\u{200f}';
+const RTL_MARK: char = '\u{200f}';
 
 /// Spaces that are drawn for a tab.
 const TAB: &str = "    ";
 
 /// Puts text on the clipboard.
 pub(crate) fn copy(text: &str) {
-    app::copy(&harmless::plain(text));
+    app::copy(&sanitize::plain(text));
 }
 
-/// Sets the text that the middle mouse button inserts.
+/// Sets the primary selection, which the middle mouse button pastes.
 pub(crate) fn select(text: &str) {
-    app::copy2(&harmless::plain(text));
+    app::copy2(&sanitize::plain(text));
 }
 
-/// Text as it is drawn, without control characters and without characters that turn their neighbours. The caller draws
-/// it in runs that are in order already.
+/// Text as it is drawn, without control characters or bidirectional controls. The caller has already put the runs in
+/// visual order.
 pub(crate) fn drawn(text: &str) -> Cow<'_, str> {
-    let is_plain = |c: char| c >= ' ' && !c.is_control() && !harmless::is_direction(c) && !harmless::is_separator(c);
+    let is_plain = |c: char| c >= ' ' && !c.is_control() && !sanitize::is_direction(c) && !sanitize::is_separator(c);
     if text.chars().all(is_plain) {
         return Cow::Borrowed(text);
     }
     let mut drawn = String::with_capacity(text.len());
-    for c in harmless::plain(text).chars() {
+    for c in sanitize::plain(text).chars() {
         match c {
             '\t' => drawn.push_str(TAB),
             '\n' => drawn.push(' '),
-            c if harmless::is_separator(c) => drawn.push(' '),
-            c if harmless::is_direction(c) => {}
+            c if sanitize::is_separator(c) => drawn.push(' '),
+            c if sanitize::is_direction(c) => {}
             c => drawn.push(c),
         }
     }
@@ -59,8 +59,8 @@ pub(crate) fn draw(text: &str, x: i32, baseline: i32) {
 }
 
 /// Draws text that is read from right to left, whatever its first letter is.
-pub(crate) fn draw_from_right(text: &str, x: i32, baseline: i32) {
-    draw::draw_text_n(&format!("{FROM_RIGHT}{}", drawn(text)), x, baseline);
+pub(crate) fn draw_rtl(text: &str, x: i32, baseline: i32) {
+    draw::draw_text_n(&format!("{RTL_MARK}{}", drawn(text)), x, baseline);
 }
 
 /// Width in pixels that [`draw`] needs for a text.
@@ -70,17 +70,17 @@ pub(crate) fn width(text: &str) -> f64 {
 
 /// Sets the text of a widget, or the title of a window.
 pub(crate) fn label<W: WidgetExt>(widget: &mut W, text: &str) {
-    widget.set_label(&harmless::for_line(text));
+    widget.set_label(&sanitize::for_line(text));
 }
 
-/// Sets the text that appears while the mouse rests on a widget.
+/// Sets a widget's tooltip.
 pub(crate) fn tooltip<W: WidgetExt>(widget: &mut W, text: &str) {
-    widget.set_tooltip(&harmless::plain(text));
+    widget.set_tooltip(&sanitize::plain(text));
 }
 
 /// Fills a field, and puts the cursor at its end.
 pub(crate) fn fill_in(input: &mut Input, text: &str) {
-    let text = harmless::plain(text);
+    let text = sanitize::plain(text);
     input.set_value(&text);
     // FLTK holds far less text than the largest number, and limits the position itself.
     let _ = input.set_position(i32::try_from(text.len()).unwrap_or(i32::MAX));
@@ -88,12 +88,12 @@ pub(crate) fn fill_in(input: &mut Input, text: &str) {
 
 /// Replaces the text of an editor.
 pub(crate) fn fill(buffer: &mut TextBuffer, text: &str) {
-    buffer.set_text(&harmless::plain(text));
+    buffer.set_text(&sanitize::plain(text));
 }
 
 /// Adds an item to a menu.
 pub(crate) fn add_to_menu(menu: &mut MenuButton, label: &str, mut chosen: impl FnMut() + 'static) {
-    menu.add(&harmless::for_line(label), Shortcut::None, MenuFlag::Normal, move |_| chosen());
+    menu.add(&sanitize::for_line(label), Shortcut::None, MenuFlag::Normal, move |_| chosen());
 }
 
 #[cfg(test)]
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_drawn_has_no_nul_and_turns_nothing() {
+    fn drawn_text_has_no_nul_or_bidi_controls() {
         assert_eq!(drawn("plain, שלום, 🎉"), "plain, שלום, 🎉");
         assert_eq!(drawn("a\0b\u{1b}c\u{9b}"), "a\u{fffd}b\u{fffd}c\u{fffd}");
         assert_eq!(drawn("a\tb\u{2028}c\nd"), "a    b c d");

@@ -1,4 +1,4 @@
-//! List in the sidebar, with conversations and people that a search has found. Only lines in sight are drawn.
+//! List in the sidebar, with conversations and people that a search has found. Only lines in view are drawn.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -12,11 +12,11 @@ use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use super::Ui;
+use super::accessibility::{node_at, node_of};
 use super::keys::{self, InList};
-use super::spoken::{node_at, node_of};
-use super::ui::{NodeIds, Speaks};
+use super::ui::{Accessible, NodeIds};
 use crate::app::chat::LineContent;
-use crate::app::{App, Listed, Msg, Tab, words};
+use crate::app::{App, Listed, Msg, Tab, strings};
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
 
@@ -36,7 +36,7 @@ pub(super) struct List {
 #[derive(Default)]
 struct ListState {
     offset: i32,
-    /// Line that has the keyboard.
+    /// Line that has focus.
     cursor: Option<usize>,
     hover: Option<usize>,
     open: u64,
@@ -72,7 +72,7 @@ impl List {
             let (ui, state) = (ui.clone(), Rc::clone(&state));
             widget.handle(move |widget, event| handle(&state, widget, event, &ui));
         }
-        ui.speak(&widget, SpokenList { widget: widget.clone(), state: Rc::clone(&state) });
+        ui.add_accessible(&widget, AccessibleList { widget: widget.clone(), state: Rc::clone(&state) });
         Self { widget, state }
     }
 
@@ -101,7 +101,7 @@ impl List {
         self.widget.redraw();
     }
 
-    /// Moves the keyboard to the first line of the list.
+    /// Focuses the first row of the list.
     pub(super) fn focus(&mut self) {
         let _ = self.widget.take_focus();
     }
@@ -113,7 +113,7 @@ impl List {
 }
 
 impl ListState {
-    /// Scrolls a line into sight.
+    /// Scrolls a line into view.
     fn show(&mut self, listed: &[Listed<'_>], at: usize, h: i32) {
         let top: i32 = listed[..at].iter().copied().map(height).sum();
         let bottom = top + height(listed[at]);
@@ -133,8 +133,8 @@ impl ListState {
     }
 }
 
-/// List as screen readers read it: the lines in sight, and the one that has the keyboard.
-struct SpokenList {
+/// Accessibility nodes of the list: the visible rows and the focused one.
+struct AccessibleList {
     widget: Widget,
     state: Rc<RefCell<ListState>>,
 }
@@ -150,10 +150,10 @@ fn number(listed: Listed<'_>) -> Option<u64> {
 }
 
 /// Text of a line for screen readers.
-fn in_words(app: &App, listed: Listed<'_>) -> String {
+fn accessible_label(app: &App, listed: Listed<'_>) -> String {
     match listed {
         Listed::Heading(words) => words.to_owned(),
-        Listed::More(more) => words::show_more(more),
+        Listed::More(more) => strings::show_more(more),
         Listed::Person(person) => format!("{}, @{}", person.shown(), person.username),
         Listed::Conversation(id) => {
             let unread = app.model.unread(id);
@@ -161,15 +161,15 @@ fn in_words(app: &App, listed: Listed<'_>) -> String {
             let parts = [
                 app.model.title(id),
                 if unread > 0 { format!("{unread} unread") } else { String::new() },
-                if app.drafts.of(id).is_empty() { String::new() } else { "begun".to_owned() },
-                last.map_or_else(String::new, |last| words::one_line(&last.text)),
+                if app.drafts.of(id).is_empty() { String::new() } else { "draft".to_owned() },
+                last.map_or_else(String::new, |last| strings::one_line(&last.text)),
             ];
             parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
         }
     }
 }
 
-impl Speaks for SpokenList {
+impl Accessible for AccessibleList {
     fn nodes(&self, app: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
         let (listed, state, window) = (app.listed(), self.state.borrow(), Rect::of(&self.widget));
         let name = if app.tab == Tab::People { "People" } else { "Conversations" };
@@ -180,7 +180,7 @@ impl Speaks for SpokenList {
             let h = height(line);
             let in_sight = y + h > window.y && y < window.y + window.h;
             if let Some(number) = number(line).filter(|_| in_sight || state.cursor == Some(at)) {
-                let mut node = node_at(Role::ListBoxOption, &in_words(app, line), (window.x, y, window.w, h));
+                let mut node = node_at(Role::ListBoxOption, &accessible_label(app, line), (window.x, y, window.w, h));
                 node.set_selected(matches!(line, Listed::Conversation(id) if id == state.open));
                 node.set_position_in_set(at);
                 node.set_size_of_set(listed.len());
@@ -261,7 +261,7 @@ fn handle(state: &Rc<RefCell<ListState>>, widget: &mut Widget, event: Event, ui:
             match key {
                 InList::Down => state.cursor = step(state.cursor, true).or(state.cursor),
                 InList::Up => match step(state.cursor, false) {
-                    // FLTK then moves the keyboard to the search field.
+                    // FLTK then moves focus to the search field.
                     None => return false,
                     found => state.cursor = found,
                 },
@@ -318,7 +318,7 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
                 paint::line(words, rect, SMALL, palette.text_dim);
             }
             Listed::More(more) => {
-                paint::centered(&words::show_more(more), rect, PLAIN, palette.accent);
+                paint::centered(&strings::show_more(more), rect, PLAIN, palette.accent);
             }
             Listed::Conversation(id) => conversation(&app, id, rect, palette),
             Listed::Person(person) => {
@@ -358,7 +358,7 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
     let body = last.as_ref().and_then(LineContent::body);
     let mut name_right = right;
     if let Some(body) = body.filter(|body| body.time_ms > 0) {
-        let time = words::short(body.time_ms, app.now_ms);
+        let time = strings::short(body.time_ms, app.now_ms);
         let width = SMALL.width(&time).ceil() as i32;
         paint::line(&time, Rect::new(right - width, rect.y + 9, width + 2, 20), SMALL, palette.text_dim);
         name_right = right - width - 8;
@@ -375,7 +375,7 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
     let typing = app.typing(id);
     let text = match (body, &typing, draft) {
         (_, Some(_), _) => "typing…".to_owned(),
-        (_, _, Some(draft)) => format!("Draft: {}", words::one_line(draft)),
+        (_, _, Some(draft)) => format!("Draft: {}", strings::one_line(draft)),
         (None, ..) => String::new(),
         (Some(body), ..) => {
             if let Some(delivery) = body.delivery {
@@ -386,7 +386,7 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
                 }
                 left += paint::DELIVERY_WIDTH + 2;
             }
-            words::one_line(body.text)
+            strings::one_line(body.text)
         }
     };
     let rgb = if typing.is_some() || draft.is_some() { palette.accent } else { palette.text_dim };

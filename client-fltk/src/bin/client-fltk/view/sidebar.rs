@@ -1,4 +1,4 @@
-//! Sidebar with the user's name, the search field, the list, and buttons for its three places.
+//! Sidebar with the user's name, the search field, the list, and three tabs.
 
 use accesskit::Role;
 use fltk::enums::{Event, FrameType};
@@ -8,13 +8,13 @@ use fltk::widget::Widget;
 
 use client_fltk::model::LinkState;
 
+use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::keys::{self, InSearch};
 use super::list::List;
-use super::spoken::Words;
 use super::{Ui, canvas, show};
-use crate::app::{Msg, Tab, words};
+use crate::app::{Msg, Tab, strings};
 use crate::look::paint::{self, BOLD, Rect, SMALL};
 use crate::look::sizes;
 
@@ -36,9 +36,9 @@ impl Sidebar {
         let mut group = Group::new(0, 0, 0, 0, None);
         group.set_frame(FrameType::FlatBox);
         let head = canvas(ui, draw_head);
-        Words::join(ui, &head, Role::Heading, false, |app| {
+        AccessibleText::join(ui, &head, Role::Heading, false, |app| {
             let nickname = &app.model.account.as_ref()?.nickname;
-            Some(format!("{nickname}, {}", words::status(&app.model)))
+            Some(format!("{nickname}, {}", strings::status(&app.model)))
         });
         let log_in = Button::new(ui, Style::Primary, "Log in", || Msg::LogIn);
         let mut search = Field::new(ui, FieldKind::Line, "Search  ·  Ctrl+K");
@@ -94,7 +94,7 @@ impl Sidebar {
         {
             let app = ui.app();
             self.search.set_value(&app.search.text);
-            self.search.hint(if app.tab == Tab::People { "Find people, * for any" } else { "Search  ·  Ctrl+K" });
+            self.search.hint(if app.tab == Tab::People { "Search people (* for any)" } else { "Search  ·  Ctrl+K" });
             for (tab, button) in &mut self.tabs {
                 let chosen = app.tab == *tab;
                 if button.value() != chosen {
@@ -129,5 +129,5 @@ fn draw_head(head: &Widget, ui: &Ui) {
             paint::circle(x + 1, y + 1, 7, palette.panel);
         }
     }
-    paint::line(&words::status(&app.model), Rect::new(x + 14, text.y + 20, text.w - 14, 20), SMALL, palette.text_dim);
+    paint::line(&strings::status(&app.model), Rect::new(x + 14, text.y + 20, text.w - 14, 20), SMALL, palette.text_dim);
 }

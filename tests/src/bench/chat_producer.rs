@@ -1,0 +1,123 @@
+//! Producer for the closed loop: encodes send requests and checks their replies, in each dialect.
+
+use std::net::{SocketAddr, TcpStream};
+
+use anyhow::{Context, Result, anyhow, bail};
+use wire::codec::Codec;
+use wire::frame::{self, Splitter};
+use wire::legacy;
+use wire::legacy::reply::Outcome;
+use wire::v2::request::Send;
+use wire::v2::{FromClient, FromNode, Reply};
+
+use super::producer::Producer;
+use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender};
+use crate::legacy_client::{CallError, Client};
+use crate::v2_client;
+
+/// A source of messages for all conversations in turn.
+pub(super) struct ChatProducer {
+    turn: usize,
+    splitter: Splitter,
+    dialect: Dialect,
+}
+
+enum Dialect {
+    /// All requests are prepared, and all replies are equal.
+    Legacy { requests: Vec<Vec<u8>>, stored: Vec<u8> },
+    /// Each request has numbers of its own.
+    V2 { codec: Codec, conversations: Vec<u64>, text: String, next_id: u64, next_seq: u64 },
+}
+
+/// Creates the accounts that are missing.
+pub(super) fn accounts(target: SocketAddr, protocol: Protocol, connections: usize) -> Result<()> {
+    let names = (0..CONVERSATIONS).map(receiver).chain((0..connections).map(sender));
+    if protocol.is_legacy() {
+        let mut setup = Client::connect(target, protocol.codec()).map_err(failed("connecting"))?;
+        for name in names {
+            match setup.signup(&name) {
+                Err(CallError::Refused(text)) if text.contains("taken") => {}
+                other => other.map_err(failed("making an account"))?,
+            }
+        }
+    } else {
+        for name in names {
+            v2_client::Client::logged_in(target, protocol.codec(), &name)?;
+        }
+    }
+    Ok(())
+}
+
+/// Adds the failed step to a client's error.
+fn failed(doing: &'static str) -> impl Fn(CallError) -> anyhow::Error {
+    move |error| anyhow!("{doing}: {error}")
+}
+
+impl ChatProducer {
+    /// Logs in as the user of connection `place`, and opens the conversations.
+    pub(super) fn open(target: SocketAddr, protocol: Protocol, index: usize) -> Result<(Self, TcpStream)> {
+        let (me, text, codec) = (sender(index), "x".repeat(TEXT_BYTES), protocol.codec());
+        // Each connection begins with another conversation.
+        let receivers = (0..CONVERSATIONS).map(|i| receiver((i + index) % CONVERSATIONS));
+        if !protocol.is_legacy() {
+            let mut client = v2_client::Client::logged_in(target, codec, &me)?;
+            let conversations = receivers.map(|name| client.open(&name)).collect::<Result<_>>()?;
+            let (stream, next_id, next_seq) = client.into_stream();
+            let dialect = Dialect::V2 { codec, conversations, text, next_id, next_seq };
+            return Ok((Self { turn: 0, splitter: Splitter::of_node(codec), dialect }, stream));
+        }
+        let mut client = Client::logged_in(target, codec, &me).map_err(failed("logging in"))?;
+        let mut requests = Vec::with_capacity(CONVERSATIONS);
+        for name in receivers {
+            let chat = client.start_chat(&me, &name).map_err(failed("opening a conversation"))?;
+            let request = legacy::Request::SendChatMessage {
+                chat_id: chat.as_str().into(),
+                sender: me.as_str().into(),
+                content: text.as_str().into(),
+            };
+            requests.push(client.encode(&request));
+        }
+        let stored = client.encode(&Outcome { success: true, error_message: "" });
+        let dialect = Dialect::Legacy { requests, stored };
+        Ok((Self { turn: 0, splitter: Splitter::new(codec), dialect }, client.into_stream()))
+    }
+
+    /// Checks that a frame acknowledges a message. Replies come in the order of the messages.
+    fn check(&self, reply: &mut [u8]) -> Result<()> {
+        match &self.dialect {
+            Dialect::Legacy { stored, .. } if reply == stored.as_slice() => Ok(()),
+            Dialect::Legacy { .. } => bail!("instead of an acknowledgement: {}", String::from_utf8_lossy(reply)),
+            Dialect::V2 { codec, .. } => match codec.decode(frame::body(*codec, reply))? {
+                FromNode::Reply { reply: Some(Reply::Sent(_)), .. } => Ok(()),
+                FromNode::Reply { reply: Some(Reply::Error(error)), .. } => {
+                    Err(anyhow!("{:?}: {}", error.code, error.text)).context("instead of an acknowledgement")
+                }
+                other => bail!("instead of an acknowledgement: {other:?}"),
+            },
+        }
+    }
+}
+
+impl Producer for ChatProducer {
+    fn write(&mut self, output: &mut Vec<u8>) -> Result<()> {
+        let turn = self.turn;
+        self.turn = (turn + 1) % CONVERSATIONS;
+        match &mut self.dialect {
+            Dialect::Legacy { requests, .. } => output.extend_from_slice(&requests[turn]),
+            Dialect::V2 { codec, conversations, text, next_id, next_seq } => {
+                let send = Send { conversation: conversations[turn], text, seq: *next_seq, ..Send::default() };
+                let request = FromClient { id: *next_id, request: Some(wire::v2::Request::Send(send)) };
+                codec.encode_frame_to_vec(&request, output)?;
+                *next_id += 1;
+                *next_seq += 1;
+            }
+        }
+        Ok(())
+    }
+
+    fn read(&mut self, input: &mut [u8]) -> Result<Option<(usize, usize)>> {
+        let Some(bytes) = self.splitter.push(input)? else { return Ok(None) };
+        self.check(&mut input[..bytes])?;
+        Ok(Some((bytes, 1)))
+    }
+}

@@ -1,0 +1,303 @@
+//! CA rotation under load, and forged node identities. No client or server is cut off, and the old key ends up useless.
+#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
+
+use std::process::{Command as Program, Output};
+use std::sync::Arc;
+
+use client_fltk::command::Command;
+use client_fltk::model::Target;
+use client_fltk::net::tls;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use serde_json::{Value, json};
+use tests::cluster::{Cluster, Node, built, run_to_end};
+use tests::device::{Device, link};
+use tests::impostor::{Impostor, PeerLink, StolenKeys, server_config};
+use tests::load::Load;
+use tests::wait_until;
+use wire::replication::command::{Command as Write, Outcome, Refusal, Writer};
+use wire::replication::rpc::{PeerReply, PeerRequest};
+
+/// Sends one request of the command `node ca rotate`.
+fn rotate(node: &Node, finish: bool) -> Result<Value, String> {
+    node.ask(&json!({ "command": "rotate-authority", "finish": finish })).map_err(|error| error.to_string())
+}
+
+/// Runs the command `node ca rotate`.
+fn rotate_by_command(node: &Node, more: &[&str]) -> Output {
+    run_to_end(Program::new(built("node")).args(["ca", "rotate", "--data-dir"]).arg(&node.dir).args(more))
+}
+
+fn pin(node: &Node) -> String {
+    link(node).pin.expect("a link has a pin").to_string()
+}
+
+/// Sends a message to the device's own account and waits until it is stored.
+fn send_note(device: &mut Device, name: &str, text: &str) {
+    let to = Target::Username(name.into());
+    device.ask_retrying(&Command::Send { to, text: text.to_owned().into() });
+    device.wait_written();
+}
+
+/// Whether a client with this pin accepts a server with this certificate.
+fn is_trusted(pin: &str, server: &Impostor) -> bool {
+    let config = server_config(server.chain(), server.key.clone_key(), &[tls::ALPN]);
+    let mut server = rustls::ServerConnection::new(Arc::new(config)).unwrap();
+    let (mut client, _) = tls::connect(pin.parse().unwrap(), None).unwrap();
+    while client.is_handshaking() || server.is_handshaking() {
+        let mut bytes = Vec::new();
+        client.write_tls(&mut bytes).unwrap();
+        server.read_tls(&mut bytes.as_slice()).unwrap();
+        if server.process_new_packets().is_err() {
+            return false;
+        }
+        let mut bytes = Vec::new();
+        server.write_tls(&mut bytes).unwrap();
+        client.read_tls(&mut bytes.as_slice()).unwrap();
+        if client.process_new_packets().is_err() {
+            return false;
+        }
+    }
+    true
+}
+
+#[test]
+fn ca_rotation_under_load_keeps_clients_and_nodes_connected() {
+    let mut cluster = Cluster::start(4);
+    let profiles = tempfile::tempdir().unwrap();
+    let load = Load::start(&cluster, 4);
+    let old = pin(&cluster.nodes[0]);
+    let mut devices: Vec<_> = ["ann", "bob"]
+        .into_iter()
+        .enumerate()
+        .map(|(at, name)| (name, Device::signed_up(&profiles.path().join(name), &cluster.nodes[at], name)))
+        .collect();
+    for (name, device) in &mut devices {
+        send_note(device, name, "before");
+    }
+
+    // A copy of a server's disk, taken shortly before the server is removed.
+    let gone = cluster.follower();
+    let thief = StolenKeys::copying(&cluster.nodes[gone]);
+    let leader = cluster.leader();
+    cluster.nodes[leader].ask(&json!({ "command": "remove-member", "member": cluster.nodes[gone].name })).unwrap();
+    assert_eq!(cluster.nodes[gone].wait_end(), 3);
+    cluster.nodes.remove(gone);
+    cluster.wait_voters(3);
+    let first_link = link(&cluster.nodes[0]);
+
+    // The leader dies during the rotation. While one voter is frozen, the new CA is only offered.
+    let (leader, frozen) = (cluster.leader(), cluster.follower());
+    let asked = (0..3).find(|&i| i != leader && i != frozen).unwrap();
+    cluster.nodes[frozen].freeze();
+    std::thread::scope(|scope| {
+        let nodes = &cluster.nodes;
+        let rotation = scope.spawn(move || rotate_by_command(&nodes[asked], &[]));
+        wait_until("a new CA to be offered", || {
+            let status = nodes[asked].admin("status").unwrap();
+            status["warnings"].to_string().contains(" CA is ")
+        });
+        nodes[leader].kill();
+        nodes[frozen].thaw();
+        // The next leader continues the change.
+        let done = rotation.join().unwrap();
+        assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
+    });
+    let adopted = |node: &Node| pin(node) != old;
+    wait_until("the next leader to go on", || adopted(&cluster.nodes[asked]) && adopted(&cluster.nodes[frozen]));
+    let new = pin(&cluster.nodes[asked]);
+    cluster.nodes[leader].start(None);
+    wait_until("the dead one to follow", || pin(&cluster.nodes[leader]) == new);
+    load.wait_for_more(50);
+
+    // While both CAs are valid, a client with the old link signs up, a server joins, and all servers restart in turn.
+    let mut late = Device::start(&profiles.path().join("cyd"), first_link);
+    late.sign_up("cyd");
+    devices.push(("cyd", late));
+    assert!(rotate(&cluster.nodes[asked], false).unwrap_err().contains("--finish"));
+    cluster.join("n5", &cluster.nodes[asked].invite());
+    cluster.wait_voters(4);
+    for (name, device) in &mut devices {
+        send_note(device, name, "between");
+    }
+    for place in 0..cluster.nodes.len() {
+        cluster.nodes[place].stop();
+        cluster.nodes[place].start(None);
+        cluster.wait_voters(4);
+    }
+    for (name, device) in &mut devices {
+        // The device makes a new connection with the pin that it received from the cluster.
+        device.cut();
+        device.resume();
+        send_note(device, name, "by the new pin");
+    }
+
+    // The second step retires the old CA.
+    assert_eq!(rotate(&cluster.nodes[0], true).unwrap()["pin"], new.as_str());
+    assert!(rotate(&cluster.nodes[0], true).unwrap_err().contains("only one"));
+    wait_until("every server to have one CA", || {
+        cluster.nodes.iter().all(|node| {
+            let here = std::fs::read_to_string(node.dir.join("ca.crt")).unwrap();
+            !node.dir.join("next-ca.crt").exists()
+                && CertificateDer::from_pem_slice(here.as_bytes()).unwrap() != thief.ca
+        })
+    });
+    for place in 0..cluster.nodes.len() {
+        cluster.nodes[place].stop();
+        cluster.nodes[place].start(None);
+        cluster.wait_voters(4);
+    }
+    for (name, device) in &mut devices {
+        device.cut();
+        device.resume();
+        send_note(device, name, "after");
+    }
+    cluster.join("n6", &cluster.nodes[0].invite());
+    cluster.wait_voters(5);
+    load.wait_for_more(50);
+
+    // With the old key an attacker can pose as a server only to clients with the old pin. No client of the cluster has
+    // it any more.
+    let forged = thief.as_node(7);
+    assert!(is_trusted(&old, &forged) && !is_trusted(&new, &forged));
+    for victim in &cluster.nodes {
+        let living = cluster.nodes.iter().find(|node| node.name != victim.name).unwrap();
+        for claimed in [7, u64::from_str_radix(&living.id(), 16).unwrap()] {
+            assert_eq!(thief.ask(victim.address(), claimed), [""; 0], "{} answered {claimed:016x}", victim.name);
+        }
+    }
+    let stored = |place: &str| {
+        let (store, _) = client_fltk::store::Store::open(&profiles.path().join(place).join("profile.db")).unwrap();
+        store.identity().pin.unwrap().to_string()
+    };
+    for (name, mut device) in devices {
+        device.cut();
+        assert_eq!(stored(name), new, "{name} knows the old pin");
+    }
+    load.end(&cluster);
+}
+
+#[test]
+fn node_joins_while_a_stalled_voter_delays_ca_rotation() {
+    let mut cluster = Cluster::start(3);
+    let (asked, frozen) = (cluster.leader(), cluster.follower());
+    let (old, code) = (pin(&cluster.nodes[asked]), cluster.nodes[asked].invite());
+    cluster.nodes[frozen].freeze();
+    let (joiner, done) = std::thread::scope(|scope| {
+        let nodes = &cluster.nodes;
+        let rotation = scope.spawn(move || rotate_by_command(&nodes[asked], &[]));
+        wait_until("a new CA to be offered", || {
+            nodes[asked].admin("status").unwrap()["warnings"].to_string().contains(" CA is ")
+        });
+        let joiner = cluster.new_node("n4");
+        joiner.start(Some(&code));
+        (joiner, rotation.join().unwrap())
+    });
+    let printed = String::from_utf8_lossy(&done.stderr);
+    let reason = format!("waiting: not every server has the new key yet: {} (", cluster.nodes[frozen].name);
+    assert!(done.status.success() && printed.contains(&reason), "{printed}");
+    cluster.nodes[frozen].thaw();
+    cluster.nodes.push(joiner);
+    wait_until("all to show the same new pin", || {
+        let new = pin(&cluster.nodes[asked]);
+        new != old && cluster.nodes.iter().all(|node| pin(node) == new)
+    });
+    cluster.wait_voters(4);
+    cluster.stop();
+}
+
+#[test]
+fn node_and_client_offline_for_a_whole_ca_rotation_recover() {
+    let cluster = Cluster::start(3);
+    let profiles = tempfile::tempdir().unwrap();
+    let mut ann = Device::signed_up(&profiles.path().join("ann"), &cluster.nodes[0], "ann");
+    send_note(&mut ann, "ann", "before");
+    ann.cut();
+    let (old, code) = (pin(&cluster.nodes[0]), cluster.nodes[0].invite());
+    cluster.nodes[2].stop();
+
+    let done = rotate_by_command(&cluster.nodes[0], &[]);
+    let printed = String::from_utf8_lossy(&done.stdout);
+    let new = pin(&cluster.nodes[0]);
+    assert!(done.status.success() && old != new, "{done:?}");
+    assert!(printed.contains(&format!("#{new}")) && printed.contains("node ca rotate --finish"), "{printed}");
+    let again = rotate_by_command(&cluster.nodes[1], &[]);
+    let printed = String::from_utf8_lossy(&again.stderr);
+    assert!(again.status.code() == Some(1) && printed.contains("--finish"), "{printed}");
+    let done = rotate_by_command(&cluster.nodes[1], &["--finish", "--yes", "--json"]);
+    let printed: Value = serde_json::from_slice(&done.stdout).unwrap();
+    assert_eq!((printed["pin"].as_str(), printed["finished"].as_bool()), (Some(&*new), Some(true)));
+
+    // A join code of the old CA is useless to a joining node, and to an attacker with the old key.
+    let printed = cluster.new_node("late").refused(&code);
+    assert!(printed.contains("node join-code"), "{printed}");
+
+    cluster.nodes[2].start(None);
+    cluster.wait_voters(3);
+    wait_until("the server that was away to follow", || pin(&cluster.nodes[2]) == new);
+
+    // The client reports what it needs, and works as before after it gets the new link.
+    ann.resume();
+    wait_until("the client to say what it needs", || {
+        ann.turn();
+        ann.model.link.outage.as_ref().is_some_and(|outage| outage.why.contains("`node status`"))
+    });
+    ann.cut();
+    let mut ann = Device::start(&profiles.path().join("ann"), link(&cluster.nodes[2]));
+    send_note(&mut ann, "ann", "after");
+    ann.cut();
+    ann.resume();
+    send_note(&mut ann, "ann", "without the link");
+    cluster.stop();
+}
+
+#[test]
+fn forged_node_id_cannot_write_and_is_dropped_with_its_cross_signer() {
+    const INVENTED: u64 = 7;
+    let cluster = Cluster::start(3);
+    let (leader, stolen) = (&cluster.nodes[cluster.leader()], &cluster.nodes[cluster.follower()]);
+    let invented = StolenKeys::copying(stolen).cross_sign(INVENTED);
+    stolen.stop();
+
+    // The link is accepted, because a node that was away must listen to a leader that it does not know.
+    let link = PeerLink::open(leader.address(), &invented, INVENTED).unwrap();
+    let signup = Write::Signup { username: "eve", nickname: "eve", password_hash: "hash" };
+    assert_eq!(link.forward(Writer { device: INVENTED, epoch: 1 }, &signup), None);
+    let remove = PeerRequest::Remove { node: u64::from_str_radix(&leader.id(), 16).unwrap(), by: "thief" };
+    for request in [PeerRequest::ReadIndex, remove] {
+        assert!(matches!(link.ask(&request), Some(PeerReply::NotLeader { .. })), "{request:?}");
+    }
+
+    leader.ask(&json!({ "command": "remove-member", "member": stolen.name })).unwrap();
+    wait_until("the open link to be closed", || link.ask(&PeerRequest::Clock).is_none());
+    for node in cluster.running() {
+        wait_until("new links to be refused", || PeerLink::open(node.address(), &invented, INVENTED).is_none());
+    }
+    cluster.stop();
+}
+
+#[test]
+fn a_member_cannot_forward_membership_commands_or_write_as_another_node() {
+    let cluster = Cluster::start(3);
+    let (leader, stolen) = (&cluster.nodes[cluster.leader()], &cluster.nodes[cluster.follower()]);
+    let [leader_id, stolen_id] = [leader, stolen].map(|node| u64::from_str_radix(&node.id(), 16).unwrap());
+    let thief = StolenKeys::copying(stolen);
+    stolen.stop();
+
+    let link = PeerLink::open(leader.address(), &thief.as_stolen_node(), stolen_id).unwrap();
+    let mut writers = (1 << 62 | 1 << 61..).map(|epoch| Writer { device: stolen_id, epoch });
+    let mut forward = |command: &Write<'_>| link.forward(writers.next().unwrap(), command);
+    let add_code = Write::AddJoinCode { hash: [1; 32], expires_ms: 1 << 62 };
+    assert_eq!(forward(&add_code), Some(Outcome::Done), "the thief is a member");
+    for command in [
+        Write::SetNodeKey { node: 7, key: [7; 32] },
+        Write::ConsumeJoinCode { hash: [1; 32], node: 7 },
+        Write::RemoveNode { node: leader_id, name: "n", by: "thief" },
+    ] {
+        assert_eq!(forward(&command), Some(Outcome::Refused(Refusal::Malformed)), "{command:?}");
+    }
+    // With the highest epoch, all later writes of the leader would be refused for good.
+    assert_eq!(link.forward(Writer { device: leader_id, epoch: u64::MAX >> 1 }, &add_code), None);
+    leader.invite();
+    cluster.stop();
+}
