@@ -13,7 +13,7 @@
 //! * [`raft`], [`quic`], [`cluster`]: consensus, peer links, and bootstrapping or joining a cluster.
 //! * [`backup`]: backups and disaster recovery.
 //! * [`trust`]: keys, certificates and pins, for peer links and for clients.
-//! * [`operator`], [`config`], [`telemetry`], `times`: admin commands, configuration, logs and metrics.
+//! * [`operator`], [`config`], [`telemetry`], [`histogram`]: admin commands, configuration, logs and metrics.
 //! * [`os::terminal`], [`os::signals`], [`os::systemd`], [`os::arguments`]: standard streams, signals, systemd and re-execution.
 //! * [`listen`], [`host`], [`origin`], [`causes`]: listening sockets, address validation, request origins, error
 //!   chains.

@@ -510,7 +510,7 @@ pub const DEVICE_DAYS_DEFAULT: u32 = 90;
 /// Fewest such days that an operator may set, because use is noted once a day.
 pub const DEVICE_DAYS_MIN: u32 = 7;
 
-/// Time after which a report of who is online is forgotten if it was not repeated. Two repetitions may be lost.
+/// Time after which a report of who is online is forgotten if it was not repeated. Two refreshes may be lost.
 pub const PRESENCE_TTL: Duration = Duration::from_secs(50);
 
 /// Maximum queued gossip batches (presence and typing) in each direction. Further ones are dropped: they expire soon.

@@ -400,7 +400,7 @@ fn install_panic_hook() {
             terminal::print_error(backtrace);
         }
         let thread = std::thread::current();
-        // `complain` ignores errors, so that a closed or full standard error causes no second panic.
+        // `print_error` ignores errors, so that a closed or full standard error causes no second panic.
         terminal::print_error(format_args!(
             "node: internal error in thread {}. This is a bug; please report the lines above. The data directory is left as it is",
             thread.name().unwrap_or("(unnamed)")

@@ -29,7 +29,7 @@ impl ConnId {
     }
 }
 
-/// Origin of a request. Fair shares are counted by network first, then by connection.
+/// Origin of a request. Quotas are counted by network first, then by connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Origin {
     /// Subnet of the client's address, see [`Network`].

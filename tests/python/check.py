@@ -11,7 +11,7 @@ from samira_client import Client, Closed, Page, Refused
 
 # Of a new account.
 VIEW_LIMIT = 6
-# More than that, so that a device that comes back is behind.
+# More than that, so that a device that comes back has a backlog.
 BACKLOG = 9
 TALK = 20
 

@@ -1,4 +1,4 @@
-"""What a stranger might say to a server in order to rule it, or to write behind everybody's back.
+"""Forged calls by which an unauthenticated client might try to control a server or write to it.
 
     python grpc_forged.py ADDRESS...
 

@@ -262,7 +262,7 @@ class Client:
 
     def __init__(self, page, host, port, state=None, version=VERSION, timeout=60.0):
         self.page = page
-        # Device, newest token, cursor, highest change number in any reply, conversations that are behind, next number
+        # Device, newest token, cursor, highest change number in any reply, conversations with a backlog, next number
         # of a write.
         new = {"device": 0, "token": None, "cursor": 0, "seen": 0, "behind": [], "seq": 0}
         self.state = new if state is None else state
@@ -358,7 +358,7 @@ class Client:
                 return parts
 
     def next(self, conversation, after):
-        """Fetches unread messages of a conversation that is behind. A stale reply always has `more`."""
+        """Fetches unread messages of a conversation with a backlog. A stale reply always has `more`."""
         reply = self.request("next", conversation=conversation, after=after)
         if not reply.get("more") and conversation in self.state["behind"]:
             self.state["behind"].remove(conversation)

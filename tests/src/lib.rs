@@ -8,10 +8,10 @@
 //! * [`impostor`]: an attacker that impersonates a node.
 //!
 //! Fault injection:
-//! * [`crate::faults::disk`], [`crate::faults::clock`]: disk faults and clock skew.
-//! * [`crate::faults::proxy`]: a proxy between nodes that injects network partitions, per direction.
-//! * [`crate::faults::shaping`]: latency, bandwidth limits and packet loss for that proxy.
-//! * [`crate::faults::netns`]: network namespaces on a bridge that can be partitioned.
+//! * [`faults::disk`], [`faults::clock`]: disk faults and clock skew.
+//! * [`faults::proxy`]: a proxy between nodes that injects network partitions, per direction.
+//! * [`faults::shaping`]: latency, bandwidth limits and packet loss for that proxy.
+//! * [`faults::netns`]: network namespaces on a bridge that can be partitioned.
 //!
 //! Clients:
 //! * [`v2_client`]: a small blocking v2 client, from the `contract` crate.
@@ -20,15 +20,15 @@
 //! * [`grpc`]: gRPC helpers for both dialects.
 //! * [`device`]: a test device built on the client library.
 //! * [`board`]: a microcontroller in QEMU.
-//! * [`crate::gui::desktop`], [`crate::gui::accessibility`]: the real desktop client on a virtual display, and a screen reader.
+//! * [`gui::desktop`], [`gui::accessibility`]: the real desktop client on a virtual display, and a screen reader.
 //! * [`terminal`], [`python`]: a pseudo-terminal, and the Python clients.
 //! * [`origin`]: connections from several loopback addresses.
 //! * [`load`]: a background write load.
-//! * [`crate::gui::long_conversation`]: a conversation of a million messages.
+//! * [`gui::long_conversation`]: a conversation of a million messages.
 //!
 //! Checks and tools:
 //! * [`oracle`]: compares the replies that clients received with the database of every node.
-//! * [`mod@bench`], [`chaos`], [`crate::dos`]: benchmarks, random fault campaigns and DoS tests, each with a binary.
+//! * [`mod@bench`], [`chaos`], [`dos`]: benchmarks, random fault campaigns and DoS tests, each with a binary.
 //! * [`crashes`]: simulates power loss after every disk call, also with a binary.
 //!
 //! The scenarios are in `tests/tests/`. None of them sleeps: each waits for a condition with a timeout.

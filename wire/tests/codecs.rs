@@ -65,7 +65,7 @@ fn damaged() -> impl Strategy<Value = (Codec, Vec<u8>)> {
     prop_oneof![1 => noise, 4 => edited]
 }
 
-/// Cuts `bytes` into chunks at the places in `cuts`.
+/// Cuts `bytes` into chunks at the offsets in `cuts`.
 fn chunks<'a>(bytes: &'a [u8], cuts: &[prop::sample::Index]) -> Vec<&'a [u8]> {
     let mut ends: Vec<usize> = cuts.iter().map(|cut| cut.index(bytes.len() + 1)).collect();
     ends.push(bytes.len());

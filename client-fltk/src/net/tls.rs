@@ -176,7 +176,7 @@ pub(crate) mod tests {
 
     use super::*;
 
-    /// Authority of a cluster, with a certificate like those that nodes make.
+    /// CA of a cluster, with a certificate like those that nodes make.
     pub(crate) struct Ca {
         ca: CertificateDer<'static>,
         key: KeyPair,

@@ -42,7 +42,7 @@ impl AddressBook {
         }
     }
 
-    /// All addresses without repetitions, in the order in which they are tried.
+    /// All addresses without duplicates, in the order in which they are tried.
     pub(super) fn candidates(&self, came_from: Option<SocketAddr>) -> Vec<String> {
         let spelled = |address: Option<SocketAddr>| address.map(|address| address.to_string());
         let all = [Some(self.listed.clone()), spelled(self.reached), spelled(came_from)].into_iter().flatten();

@@ -97,7 +97,7 @@ pub async fn ask_to_join(
     };
     let (reply, known_peers, cas) = reply.map_err(JoinError::Unreachable)?;
     connection.close(VarInt::from_u32(0), b"joined");
-    // QUIC would wait for nine round trips, and the pause of a server that was stopped counts as one.
+    // QUIC would wait for nine round trips, and a process stall of the server counts as one.
     let _ = tokio::time::timeout(FATAL_EXIT_DELAY, endpoint.wait_idle()).await;
     let ca = match &reply {
         JoinReply::Admitted { certificate, .. } => {

@@ -10,7 +10,7 @@
 //! * [`connection`], [`dialler`]: shared connection settings, and the client side.
 //! * [`endpoint`]: the UDP socket, incoming connections and their streams.
 //! * [`handshakes`]: the limit on unauthenticated connections.
-//! * [`mod@link_stats`], [`congestion`]: link statistics and congestion control.
+//! * [`link_stats`], [`congestion`]: link statistics and congestion control.
 //! * [`incarnations`]: the incarnation at the other end of each link, and clone detection.
 //! * [`join_client`], [`probe`]: the join request, and the reachability check before the join code is consumed.
 //! * [`fork_probe`]: finds servers of this cluster that serve a different history.

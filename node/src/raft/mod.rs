@@ -11,7 +11,8 @@
 //!
 //! Above openraft:
 //!
-//! * [`io::propose`], [`io::batcher`], [`io::authorization`]: idempotent writes, group commit, and checks on forwarded writes.
+//! * [`io::propose`], [`io::batcher`], [`io::authorization`]: idempotent writes, group commit, and checks on
+//!   forwarded writes.
 //! * [`io::gaps`]: skipped numbers, by which a cursor identifies its history.
 //! * [`io::read`]: linearizable reads on any node.
 //! * [`election::leader`], [`election::leader_term`]: leader tracking, and waits that end with the leadership term.
@@ -21,7 +22,8 @@
 //! * [`monitor::forks`]: detection of a second cluster with this one's identity, after a recovery or a restore.
 //! * [`membership::keys`], [`membership::ca_rotation`]: node keys and CA rotation.
 //! * [`server`], [`incoming`]: handlers for requests from other nodes.
-//! * [`membership::addresses`], [`monitor::clocks`], [`monitor::settings`], [`monitor::disk_space`], [`io::gossip`]: reports and gossip that bypass the log.
+//! * [`membership::addresses`], [`monitor::clocks`], [`monitor::settings`], [`monitor::disk_space`], [`io::gossip`]:
+//!   reports and gossip that bypass the log.
 //! * [`monitor::write_check`]: the test write of `node doctor`.
 
 pub mod adapter;

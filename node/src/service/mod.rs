@@ -15,10 +15,10 @@
 //! * [`rate_limits`]: per-account and per-subnet rate limits.
 //! * [`auth::authorization`]: authorization of writes.
 //! * [`auth::bearer`]: bearer tokens in gRPC calls.
-//! * [`maintenance::device_expiry`]: device expiry.
-//! * [`admin`]: administrative commands.
 //! * [`auth::passwords`]: Argon2id on a dedicated thread.
 //! * [`auth::login_throttle`]: login throttling.
+//! * [`maintenance`]: message retention and device expiry.
+//! * [`admin`]: administrative commands.
 //! * [`stall`]: process stall detection.
 //!
 //! In both dialects the permissions of a client follow from the account that is logged in on its connection.

@@ -2,8 +2,8 @@
 //!
 //! | file       | thread  | durability                                                                            |
 //! |------------|---------|---------------------------------------------------------------------------------------|
-//! | `log.db`   | `log`   | `synchronous=FULL`: a job that [`raft_log::log_store::LogStore`] has answered is on disk              |
-//! | `state.db` | `apply` | `synchronous=NORMAL`: changes and applied index together, on disk after a checkpoint   |
+//! | `log.db`   | `log`   | `synchronous=FULL`: a job that [`LogStore`] has answered is on disk                   |
+//! | `state.db` | `apply` | `synchronous=NORMAL`: changes and applied index together, on disk after a checkpoint  |
 //!
 //! After a power loss the state may lag behind the log, but it is never inconsistent. Its applied index is committed in
 //! the same transaction as the changes, and the log keeps everything after the last checkpoint.
@@ -16,6 +16,15 @@
 //!
 //! Readers have their own connections, and see the last committed transaction. The apply thread commits early when a
 //! reader is waiting.
+//!
+//! * [`raft_log`]: the Raft log in `log.db`.
+//! * [`machine`], [`tables`], [`schema`]: the apply thread, and the rows and migrations of `state.db`.
+//! * [`query`], [`query_pool`], [`inspect`]: read-only queries.
+//! * [`snapshot`]: Raft snapshot files.
+//! * `sqlite`: helpers for both databases.
+//! * [`fault`], [`free_space`]: storage faults and free disk space.
+//!
+//! [`LogStore`]: raft_log::log_store::LogStore
 
 pub mod fault;
 pub mod free_space;

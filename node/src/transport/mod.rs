@@ -8,9 +8,10 @@
 //! * `tls`: encrypts and decrypts, if the client uses TLS.
 //! * `sniff`: recognises the protocol by the first bytes.
 //! * `listener`: accepts connections and decides which are served.
+//! * `handshake_queue`: a fair queue for TLS handshakes.
 //! * `refusal`: last messages to connections that are refused or closed.
 //! * `outbox`: bounded queue of bytes to one client.
-//! * `end`: reasons for which a connection is closed.
+//! * `close_reason`: reasons for which a connection is closed.
 //! * `table`: finds a connection by slot and generation.
 //!
 //! Each pass of the loop sends its input to the service as one [`bridge::Turn`], and replies return through

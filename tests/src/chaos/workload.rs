@@ -358,7 +358,7 @@ impl Writer {
     /// Asks for the messages, as the page's timer does, and checks them.
     ///
     /// A page shows the part by which its list has grown. Apart from deletions, a message that it shows may never be
-    /// older than those shown before. A list shorter than the last one begins anew. The page shows nothing of such a
+    /// older than those shown before. A list shorter than the last one starts over. The page shows nothing of such a
     /// list, and the next list contains the same messages again (ADR 7).
     fn read(&mut self, conn: &mut WriterConnection) -> Result<Vec<ListedMessage<String>>, Lost> {
         let asked = now();
@@ -385,7 +385,7 @@ impl Writer {
             return Ok(messages);
         }
         if std::mem::take(&mut conn.unsure) {
-            // If the page continues, this list may begin anew, and a page shows nothing of such a list.
+            // If the page continues, this list may start over, and a page shows nothing of such a list.
             conn.count = messages.len();
             return Ok(messages);
         }

@@ -60,7 +60,7 @@ impl Pair {
     }
 }
 
-/// Number of the message in a row; `None` for a line that the server itself has added.
+/// Number of the message in a row; `None` for a row that the server itself has added.
 fn number(content: &str) -> Option<usize> {
     content.split_once(':')?.0.parse().ok()
 }
@@ -217,7 +217,7 @@ fn page_is_right(
                     expected.remove(&meant);
                     prop_assert!(mine || !exist_before.contains(&meant), "{meant}");
                 } else if after == AfterDeletion::RemoveRow && meant.is_none() {
-                    // The page removed a line that the server keeps, so rows and list no longer match.
+                    // The page removed a row that the server keeps, so rows and list no longer match.
                     page = pair.open(counting);
                 }
                 // A reloaded page may have placeholders as rows. Deleting one deletes the message it stands for.

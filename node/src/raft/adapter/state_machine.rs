@@ -36,7 +36,7 @@ impl ChatStateMachine {
     /// Starts with a running apply thread.
     ///
     /// `log` has the content of entries that came without it. `applied` receives the index of each applied entry, for
-    /// readers that wait. `flushes` shows when entries are on disk. `time` receives the times in the entries.
+    /// readers that wait. `fsyncs` shows when entries are on disk. `time` receives the times in the entries.
     pub fn new(
         apply: ApplyThread,
         builder: SnapshotBuilder,

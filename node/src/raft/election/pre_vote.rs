@@ -30,7 +30,7 @@ use crate::raft::adapter::types::{Raft, log_id_out};
 /// Most times that the election timeout doubles after failed elections, to between 3.2 and 4.8 s.
 const BACKOFF_DOUBLINGS_MAX: u32 = 3;
 
-/// Most time by which a slow disk delays a candidacy. It is enough for a node with a fast disk to stand first.
+/// Maximum delay of a pre-vote due to a slow disk. It is enough for a node with a fast disk to stand first.
 const SLOW_DISK_DELAY_MAX: Duration = ELECTION_TIMEOUT_MAX;
 
 /// This node as a voter that may stand for election. Clones share everything.

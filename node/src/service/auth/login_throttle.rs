@@ -1,4 +1,4 @@
-//! Login throttling ([ADR 44](../../../docs/adr/0044-login-throttling.md)).
+//! Login throttling ([ADR 44](../../../../docs/adr/0044-login-throttling.md)).
 //!
 //! Each user name has one token bucket for wrong passwords ([`WRONG_PASSWORD_RATE`]). While it is empty, attempts wait
 //! for the next check. Nothing is limited by address, and a name without an account is treated like any other.

@@ -1,8 +1,8 @@
 //! The apply thread: the only writer of `state.db`.
 //!
 //! An entry is acknowledged as soon as it is applied, because it is already durable in the Raft log. Its transaction
-//! stays open for the entries of the next [`UNPUBLISHED_FOR`], which mostly change the same pages (group commit). The
-//! commit *publishes* them to other connections. A reader that must see every acknowledged write calls
+//! stays open for the entries of the next [`APPLY_COMMIT_DELAY`], which mostly change the same pages (group commit).
+//! The commit *publishes* them to other connections. A reader that must see every acknowledged write calls
 //! [`ApplyThread::publish`] first (ADR 39).
 
 use std::io;

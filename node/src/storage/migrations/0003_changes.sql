@@ -12,7 +12,7 @@ UPDATE conversations SET changed = first.id
 -- Messages up to this number are on a device of the member. Who has read has received.
 ALTER TABLE members ADD COLUMN delivered_mark INTEGER NOT NULL DEFAULT 0;
 UPDATE members SET delivered_mark = read_mark;
--- Of the marks.
+-- Change number of the read and delivery receipts.
 ALTER TABLE members ADD COLUMN changed INTEGER NOT NULL DEFAULT 0;
 -- Messages up to this number are gone from the member's own view, and when that last changed.
 ALTER TABLE members ADD COLUMN cleared INTEGER NOT NULL DEFAULT 0;

@@ -1,5 +1,5 @@
 -- What a user name is found by, what it looks like, and what a search compares: made of the name by the node that proposed it,
--- and of older rows by this step (storage/name_keys.rs). NULL: an account made at a rule level without keys.
+-- and of older rows by this step (storage/tables/name_keys.rs). NULL: created at a cluster version without keys.
 ALTER TABLE users ADD COLUMN fold TEXT;
 ALTER TABLE users ADD COLUMN skeleton TEXT;
 ALTER TABLE users ADD COLUMN search TEXT;

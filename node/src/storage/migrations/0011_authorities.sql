@@ -1,4 +1,4 @@
--- The authority in force and its successor, once there is to be one. Their keys are never here.
+-- The current CA and, during a rotation, its successor. Their keys are never here.
 CREATE TABLE authorities (
     number       INTEGER PRIMARY KEY,
     certificate  BLOB    NOT NULL,

@@ -4,7 +4,7 @@
 use fuzz_targets::{TARGETS, Target, seeds};
 use proptest::prelude::*;
 
-/// Number of places at which a seed is cut and damaged. Long recordings would otherwise take most of the time, and show
+/// Number of offsets at which a seed is cut and damaged. Long recordings would otherwise take most of the time, and show
 /// no more than short ones.
 const OFFSETS_MAX: usize = 64;
 /// Bytes of a seed up to which every bit of a place is flipped; in a longer seed it is one bit.
