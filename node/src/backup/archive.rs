@@ -122,15 +122,23 @@ impl Manifest {
             Some("has more than twice as many messages as this server. Check that they were deleted on purpose")
         } else if self.keys.is_some() && !source.with_keys {
             Some("holds the CA key, and the new backup would not (--with-ca)")
+        } else if self.keys.is_some() && self.pin != source.pin {
+            Some("holds the key of another CA, as after a CA rotation or a restore with --new-ca")
         } else {
             None
         })
+    }
+
+    /// Whether this backup holds keys that `passphrase` does not open. Runs Argon2id.
+    pub(super) fn has_other_passphrase(&self, passphrase: Option<&str>) -> bool {
+        self.keys.as_ref().zip(passphrase).is_some_and(|(keys, phrase)| keys.open(&self.sha256, phrase).is_none())
     }
 }
 
 /// The node that is backed up, for a comparison with existing backups.
 pub(super) struct Source {
     cluster_id: String,
+    pin: String,
     state: Inspector,
     with_keys: bool,
 }
@@ -138,8 +146,8 @@ pub(super) struct Source {
 impl Source {
     /// Opens the state in a data directory. `with_keys` says whether its backups hold the keys.
     pub(super) fn open(data: &Path, with_keys: bool) -> Result<Source, BackupError> {
-        let cluster_id = export::identity(data)?.cluster_id;
-        Ok(Source { cluster_id, state: Inspector::of_state(&data.join("state.db"))?, with_keys })
+        let (cluster_id, pin) = (export::identity(data)?.cluster_id, export::export(data)?.pin);
+        Ok(Source { cluster_id, pin, state: Inspector::of_state(&data.join("state.db"))?, with_keys })
     }
 
     /// Index of the last entry in the state now.
@@ -278,10 +286,9 @@ fn check_replaceable(file: &Path, source: &Source, index: u64, options: Options<
     if options.force {
         return Ok(());
     }
-    // Not part of `Manifest::loss`, because pruning would then run Argon2id for every scheduled backup that is kept.
     let other_passphrase = || {
-        let opened = existing.keys.as_ref()?.open(&existing.sha256, options.passphrase?);
-        opened.is_none().then_some("holds the CA key under another passphrase. Check --passphrase-file")
+        let why = "holds the CA key under another passphrase. Check --passphrase-file";
+        existing.has_other_passphrase(options.passphrase).then_some(why)
     };
     let Some(why) = existing.loss(source, index)?.or_else(other_passphrase) else { return Ok(()) };
     let Manifest { cluster, cluster_id, time_ms, index, messages, .. } = existing;

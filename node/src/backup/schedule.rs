@@ -178,16 +178,19 @@ impl Inner {
         let file = self.directory.join(format!("{}{ENDING}", stamp(self.clock.unix_ms())));
         let manifest = archive::make(&self.data, &file, options)?;
         let made = CompletedBackup::new(file, &manifest);
-        if let Err(error) = self.prune(&made, manifest.index) {
+        if let Err(error) = self.prune(&made, manifest.index, options.passphrase) {
             tracing::warn!(error = causes(&error), "an old backup cannot be deleted");
         }
         Ok(made)
     }
 
-    /// Deletes one older backup if there are too many beside `new`, which ends at the log `index`.
-    fn prune(&self, new: &CompletedBackup, index: u64) -> Result<(), BackupError> {
+    /// Deletes one older backup if there are too many beside `new`, which ends at the log `index`. Backups
+    /// under another passphrase stay, because the new one may have been set by mistake.
+    fn prune(&self, new: &CompletedBackup, index: u64, passphrase: Option<&str>) -> Result<(), BackupError> {
         let mut backups = self.superseded(Some(index))?;
-        backups.retain(|backup| backup.file != new.file);
+        let opens =
+            |file: &Path| archive::manifest(file).is_ok_and(|manifest| !manifest.has_other_passphrase(passphrase));
+        backups.retain(|backup| backup.file != new.file && opens(&backup.file));
         backups.push(new.clone());
         let times: Vec<u64> = backups.iter().map(|backup| backup.time_ms).collect();
         let Some(surplus) = surplus(&times, &self.plan) else { return Ok(()) };

@@ -132,6 +132,24 @@ fn a_backup_under_another_passphrase_is_replaced_only_with_force() {
 }
 
 #[test]
+fn a_backup_with_the_key_of_another_ca_is_replaced_only_with_force() {
+    let mut cluster = Cluster::start(1);
+    let mut node = cluster.nodes.remove(0);
+    let [file, secret] = ["backup", "secret"].map(|extension| node.dir.with_extension(extension));
+    fs::write(&secret, "correct horse").unwrap();
+    let with_keys = ["--with-ca", "--passphrase-file", secret.to_str().unwrap()];
+    backup(&node.dir, &file, &with_keys).unwrap();
+    node.kill();
+
+    let restored = cluster.new_node("restored");
+    let flags = ["--new-ca", "--yes", "--json", "--data-dir"];
+    json(&run_to_end(bare_command().arg("restore").arg(&file).args(flags).arg(&restored.dir))).unwrap();
+    let restored = cluster.start_node(restored, None);
+    let refused = backup(&restored.dir, &file, &with_keys).unwrap_err();
+    assert!(refused.contains("another CA") && refused.contains("--force"), "{refused}");
+}
+
+#[test]
 fn a_backup_is_not_replaced_after_most_messages_were_deleted() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
