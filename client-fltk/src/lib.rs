@@ -1,18 +1,14 @@
 //! Client library for a Samira cluster, without a UI. One thread owns the connection and the on-disk profile, and a
-//! [`model`] holds what an application displays.
+//! [`client_core::model`] holds what an application displays.
 //!
 //! The command line `chat`, the desktop client and the tests are built on it. Other clients are written from
 //! docs/wire.md, without this library.
 //!
 //! Reading order:
 //!
-//! * [`link`]: client links, which hold a cluster's addresses and the pin of its CA.
-//! * [`command`]: commands to the driver, and events from it.
 //! * [`net`]: [`net::driver::Driver`], the thread that takes commands and emits events. [`net::tls`] verifies servers.
 //! * `engine`: the sans-IO state machine that the driver runs.
-//! * [`model`]: the user-visible state as plain data, and the rules that update it.
 //! * [`store`], [`profile`]: a profile's SQLite database and its directory. [`options`]: shared command-line options.
-//! * [`sanitize`]: sanitizes untrusted text for display.
 //! * [`limits`], [`mod@env`]: limits and timeouts; time and randomness.
 //!
 //! # Guarantees
@@ -24,15 +20,15 @@
 //! sequence number is. A crash at any point therefore leaves a consistent profile.
 //!
 //! *The delivery status is never optimistic.* A sent message is queued locally, stored by the cluster, delivered, or
-//! read ([`model::Delivery`]).
+//! read ([`client_core::model::Delivery`]).
 //!
 //! # Example
 //!
 //! ```no_run
 //! use std::time::Duration;
 //!
-//! use client_fltk::command::{Command, Event, Password};
-//! use client_fltk::model::{Model, Target};
+//! use client_core::command::{Command, Event, Password};
+//! use client_core::model::{Model, Target};
 //! use client_fltk::net::driver::{Driver, Settings};
 //!
 //! let link = Some("127.0.0.1:5555".parse()?);
@@ -54,14 +50,10 @@
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
-pub mod command;
 mod engine;
 pub mod env;
 pub mod limits;
-pub mod link;
-pub mod model;
 pub mod net;
 pub mod options;
 pub mod profile;
-pub mod sanitize;
 pub mod store;

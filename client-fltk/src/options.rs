@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use clap::ValueEnum;
+use client_core::link::Link;
 
-use crate::link::Link;
 use crate::net::driver::Settings;
 use crate::profile::{self, ProfileError};
 

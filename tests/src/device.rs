@@ -5,10 +5,10 @@ use std::fmt;
 use std::path::Path;
 use std::time::Duration;
 
-use client_fltk::command::{Answer, Command, Event, Failure, Password, Ticket};
-use client_fltk::limits::TAIL_MESSAGES;
-use client_fltk::link::Link;
-use client_fltk::model::{Conversation, Delta, LinkState, Model, Outgoing, WriteState};
+use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
+use client_core::limits::TAIL_MESSAGES;
+use client_core::link::Link;
+use client_core::model::{Conversation, Delta, LinkState, Model, Outgoing, WriteState};
 use client_fltk::net::driver::{Driver, SendError, Settings};
 
 use crate::cluster::Node;

@@ -125,18 +125,10 @@ const FORBIDDEN: &[Forbidden] = &[
     Forbidden { under: "node/src/raft", names: &["crate::transport", "crate::service"] },
     Forbidden { under: "client-fltk", names: &["node"] },
     Forbidden {
-        under: "client-fltk/src/model",
-        names: &[
-            "crate::engine",
-            "crate::net",
-            "crate::store",
-            "std::fs",
-            "std::net",
-            "std::thread",
-            "HashMap",
-            "HashSet",
-        ],
+        under: "client-fltk/core",
+        names: &["std::fs", "std::thread", "TcpStream", "UdpSocket", "ToSocketAddrs", "Instant", "SystemTime"],
     },
+    Forbidden { under: "client-fltk/core/src/model", names: &["crate::engine", "crate::store", "HashMap", "HashSet"] },
     // The tests of the desktop client's knowledge and actions run without a display.
     Forbidden { under: "client-fltk/src/bin/client-fltk/app", names: &["fltk", "crate::view", "crate::look"] },
     Forbidden { under: "client-fltk/src/engine", names: &["crate::net", "std::net", "std::thread", "rustls"] },

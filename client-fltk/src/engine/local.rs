@@ -5,13 +5,13 @@
 
 use std::mem;
 
+use client_core::command::{Answer, Event, Failure, Ticket};
+use client_core::limits::DELTAS_PER_EVENT_MAX;
+use client_core::model::{Delta, Link, LinkState, MessageSource, Model, Outage};
 use wire::limits::MESSAGES_PER_REPLY_MAX;
 use wire::time::Millis;
 
-use crate::command::{Answer, Event, Failure, Ticket};
 use crate::env::Clock;
-use crate::limits::DELTAS_PER_EVENT_MAX;
-use crate::model::{Delta, Link, LinkState, MessageSource, Model, Outage};
 use crate::store::{Identity, Store, StoreError};
 
 /// The profile's contents, and the events to emit at the end of the turn.

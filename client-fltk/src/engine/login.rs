@@ -4,6 +4,8 @@
 
 use std::collections::BTreeMap;
 
+use client_core::command::{Password, Ticket};
+use client_core::model::{Account, Model};
 use wire::limits::RETRY_MS_MAX;
 use wire::names::collide;
 use wire::session::client::Credentials;
@@ -11,9 +13,7 @@ use wire::time::Millis;
 use wire::v2::reply::Session;
 use wire::v2::{Code, request};
 
-use crate::command::{Password, Ticket};
 use crate::env::random;
-use crate::model::{Account, Model};
 use crate::store::Identity;
 
 /// Login prompt for a profile that has never been logged in.

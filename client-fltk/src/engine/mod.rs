@@ -26,18 +26,19 @@ use ::wire::v2::event::Bye;
 use ::wire::v2::reply::{Changes, Error, Session, Welcome};
 use ::wire::v2::{Code, Event as NodeEvent, Reply, Request, request};
 
+use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
+use client_core::limits::{ADDRESSES_MAX, FIELD_BYTES_MAX};
+use client_core::link::{Address, Pin};
+use client_core::model::delta::{of_changes, of_event, of_history};
+use client_core::model::{self, Account, Delta, Link, LinkState, Model, Refusal, is_orphaned};
+
 use self::addresses::Addresses;
 use self::local::Local;
 use self::login::Login;
 use self::outbox::Outbox;
 use self::sync::SyncState;
 pub(crate) use self::wire::Wire;
-use crate::command::{Answer, Command, Event, Failure, Password, Ticket};
 use crate::env::Clock;
-use crate::limits::{ADDRESSES_MAX, FIELD_BYTES_MAX};
-use crate::link::{Address, Pin};
-use crate::model::delta::{of_changes, of_event, of_history};
-use crate::model::{self, Account, Delta, Link, LinkState, Model, Refusal, is_orphaned};
 use crate::store::{Identity, Store, StoreError};
 use pending::{PendingRequests, Purpose};
 

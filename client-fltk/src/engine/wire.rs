@@ -4,6 +4,7 @@
 
 use std::{iter, mem};
 
+use client_core::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SILENCE_TIMEOUT_MS};
 use wire::codec::Codec;
 use wire::error::DecodeError;
 use wire::frame::{self, Splitter};
@@ -12,8 +13,6 @@ use wire::session::Client;
 use wire::session::client::{Credentials, DisconnectReason, Received, State};
 use wire::time::Millis;
 use wire::v2::{Code, FromClient, FromNode, Request};
-
-use crate::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SILENCE_TIMEOUT_MS};
 
 /// State of the connection.
 #[derive(Debug)]

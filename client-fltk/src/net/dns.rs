@@ -11,8 +11,9 @@ use std::sync::mpsc::{Receiver, TryRecvError, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
+use client_core::link::Address;
+
 use crate::limits::LOOKUPS_MAX;
-use crate::link::Address;
 use crate::store::{Store, StoreError};
 
 /// Name of the profile's setting that holds the cache, as JSON.

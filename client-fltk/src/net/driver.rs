@@ -18,6 +18,8 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use client_core::command::{Command, Event, Ticket};
+use client_core::link::{Address, Link, Pin};
 use mio::{Events, Poll, Token, Waker};
 use wire::codec::Codec;
 use wire::session::candidates::Next;
@@ -28,13 +30,11 @@ use super::failover_probe::FailoverProbe;
 use super::sharing::Sharing;
 use super::socket::{Socket, SocketError};
 use super::tls;
-use crate::command::{Command, Event, Ticket};
 use crate::engine::{Engine, Options};
 use crate::env::{Clock, random};
 use crate::limits::{
     CACHED_LOOKUP_MS_MAX, COMMANDS_MAX, CONNECT_MS_MAX, EVENTS_MAX, PROBES_PER_HOST_MAX, READ_BYTES, SHUTDOWN_MS_MAX,
 };
-use crate::link::{Address, Link, Pin};
 use crate::profile::{Profile, ProfileError};
 use crate::store::{Identity, Store, StoreError};
 
@@ -653,7 +653,7 @@ impl Worker {
     }
 
     fn look_up(&self, text: &str) -> Result<Lookup, String> {
-        let address: Address = text.parse().map_err(|error: crate::link::LinkError| error.to_string())?;
+        let address: Address = text.parse().map_err(|error: client_core::link::LinkError| error.to_string())?;
         if !self.engine.may_use(&address) {
             return Err("a remote server cannot be verified without a pin".to_owned());
         }

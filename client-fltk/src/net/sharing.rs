@@ -15,13 +15,13 @@ use std::os::unix::net::UnixStream as BlockingStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use client_core::command::{Command, Event, Ticket};
+use client_core::model::Model;
 use mio::net::{UnixListener, UnixStream};
 use mio::{Interest, Registry, Token};
 
-use crate::command::{Command, Event, Ticket};
 use crate::env::Clock;
 use crate::limits::{ATTACHED_BACKLOG_BYTES_MAX, ATTACHED_COMMAND_BYTES_MAX, ATTACHED_MAX};
-use crate::model::Model;
 
 /// File name of the socket in the profile's directory.
 const SOCKET: &str = "driver.sock";
@@ -255,7 +255,7 @@ mod tests {
     use mio::Poll;
 
     use super::*;
-    use crate::model::Delta;
+    use client_core::model::Delta;
 
     #[test]
     fn attached_programs_and_their_backlogs_are_bounded() {

@@ -7,14 +7,13 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use client_core::link::Pin;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::CryptoProvider;
 use rustls::crypto::ring::kx_group::X25519;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, SignatureScheme};
 use webpki::{EndEntityCert, KeyUsage, anchor_from_trusted_cert, spki_for_anchor};
-
-use crate::link::Pin;
 
 /// ALPN protocol of a v2 client, in either codec.
 pub const ALPN: &[u8] = b"samira/2";

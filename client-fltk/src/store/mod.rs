@@ -16,12 +16,13 @@ mod touched;
 use std::path::Path;
 use std::time::Duration;
 
+use client_core::limits::TAIL_MESSAGES;
+use client_core::link::{Address, Link, Pin};
+use client_core::model::{Delta, Message, Model};
 use rusqlite::{Connection, OptionalExtension, params};
 use wire::v2::item::Token;
 
-use crate::limits::{BUSY_MS, TAIL_MESSAGES};
-use crate::link::{Address, Link, Pin};
-use crate::model::{Delta, Message, Model};
+use crate::limits::BUSY_MS;
 use touched::Touched;
 
 /// Why a profile's database cannot be used.

@@ -3,17 +3,17 @@
 
 use std::collections::BTreeMap;
 
+use client_core::model::orphaned::{ORPHANED_ID_MIN, next_range};
+use client_core::model::{
+    Account, Conversation, Message, Model, Outgoing, Person, Receipts, Refusal, Spans, Target, Text, Write, WriteState,
+    is_orphaned,
+};
 use rusqlite::{Connection, Params, Row, Transaction, params};
 use wire::v2::Code;
 use wire::v2::item::Token;
 
 use super::touched::Touched;
 use super::{Identity, StoreError};
-use crate::model::orphaned::{ORPHANED_ID_MIN, next_range};
-use crate::model::{
-    Account, Conversation, Message, Model, Outgoing, Person, Receipts, Refusal, Spans, Target, Text, Write, WriteState,
-    is_orphaned,
-};
 
 pub(super) fn integer(number: u64) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)

@@ -1,12 +1,12 @@
 use std::path::Path;
 
+use client_core::model::timeline::TimelineRow;
+use client_core::model::{
+    Account, MessageSource, Outgoing, Person, Receipts, Refusal, Summary, Target, Text, Write, WriteState,
+};
 use proptest::prelude::*;
 
 use super::*;
-use crate::model::tests::timeline::TimelineRow;
-use crate::model::{
-    Account, MessageSource, Outgoing, Person, Receipts, Refusal, Summary, Target, Text, Write, WriteState,
-};
 use wire::v2::Code;
 
 const ME: u64 = 1;
@@ -198,7 +198,7 @@ fn evicted_messages_stay_on_disk() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("p.db");
     let (mut store, mut model) = open(&path);
-    let last = crate::limits::MEMORY_MESSAGES_MAX as u64 + 10;
+    let last = client_core::limits::MEMORY_MESSAGES_MAX as u64 + 10;
     let mut deltas = vec![account()];
     deltas.extend((1..=last).map(|number| message(3, number, 2, 0)));
     deltas.push(Delta::Mark { conversation: 3, user: ME, marks: Receipts { delivered: 0, read: last } });

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::Delta;
+use client_core::model::Delta;
 
 /// Rows to write again from the model. The default writes nothing.
 #[derive(Debug, Default, PartialEq)]

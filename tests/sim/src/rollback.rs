@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::thread::{self, sleep};
 
 use anyhow::{Result, ensure};
-use client_fltk::model::Model;
+use client_core::model::Model;
 use fastrand::Rng;
 
 use crate::plan::pick;

@@ -11,8 +11,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use client_fltk::command::{Answer, Command};
-use client_fltk::model::{Target, Text};
+use client_core::command::{Answer, Command};
+use client_core::model::{Target, Text};
 use serde::Serialize;
 use serde_json::Value;
 

@@ -9,8 +9,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use client_fltk::command::{Answer, Command};
-use client_fltk::model::Target;
+use client_core::command::{Answer, Command};
+use client_core::model::Target;
 use serde::Serialize;
 
 use super::usage::round;

@@ -1,8 +1,8 @@
 //! Scenario with the sensor firmware, one user and three nodes: a failover, resets and a burst of messages. Prints the
 //! output of both the board and the user.
 
-use client_fltk::command::Command;
-use client_fltk::model::Target;
+use client_core::command::Command;
+use client_core::model::Target;
 use rig::firmware;
 use wire::codec::Codec;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};

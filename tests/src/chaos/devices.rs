@@ -4,8 +4,8 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 
-use client_fltk::command::{Answer, Command};
-use client_fltk::model::{LinkState, Target};
+use client_core::command::{Answer, Command};
+use client_core::model::{LinkState, Target};
 
 use super::pass;
 use super::rng::Rng;

@@ -10,7 +10,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-use client_fltk::model::Model;
+use client_core::model::Model;
 use client_fltk::store::Store;
 use rig::child::{die_with_parent, spawn};
 use rustix::process::{Pid, Signal, kill_process};

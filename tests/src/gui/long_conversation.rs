@@ -7,9 +7,9 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use client_fltk::command::{Answer, Command};
+use client_core::command::{Answer, Command};
+use client_core::model::{Delta, Message, MessageSource, Receipts, Text};
 use client_fltk::env::Clock;
-use client_fltk::model::{Delta, Message, MessageSource, Receipts, Text};
 use client_fltk::store::Store;
 
 use crate::cluster::Cluster;

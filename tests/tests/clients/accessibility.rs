@@ -1,8 +1,8 @@
 //! Accessibility of the desktop client, tested with a screen reader. All elements have a name and a role, keyboard
 //! focus is reported, and new messages are announced.
 
-use client_fltk::command::Command;
-use client_fltk::model::Target;
+use client_core::command::Command;
+use client_core::model::Target;
 use tests::cluster::Cluster;
 use tests::device::Device;
 use tests::gui::accessibility::{Received, with_screen_reader};

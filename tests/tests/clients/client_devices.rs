@@ -5,9 +5,9 @@
 use std::path::Path;
 use std::thread;
 
-use client_fltk::command::{Answer, Command, Failure, Password, Ticket};
-use client_fltk::model::orphaned::ORPHANED_ID_MIN;
-use client_fltk::model::{Conversation, Delta, LinkState, Model, Target, WriteState};
+use client_core::command::{Answer, Command, Failure, Password, Ticket};
+use client_core::model::orphaned::ORPHANED_ID_MIN;
+use client_core::model::{Conversation, Delta, LinkState, Model, Target, WriteState};
 use client_fltk::store::Store;
 use tests::chaos::rng::Rng;
 use tests::cluster::Cluster;

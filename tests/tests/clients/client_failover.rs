@@ -10,9 +10,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use client_fltk::command::{Answer, Command, Ticket};
-use client_fltk::link::Link;
-use client_fltk::model::Target;
+use client_core::command::{Answer, Command, Ticket};
+use client_core::link::Link;
+use client_core::model::Target;
 use tests::cluster::Cluster;
 use tests::device::{Device, link};
 use tests::oracle::{self, Ledger, Turn, WriteOutcome};

@@ -4,8 +4,8 @@
 
 use std::path::Path;
 
-use client_fltk::command::Command;
-use client_fltk::model::{Model, Target, WriteState};
+use client_core::command::Command;
+use client_core::model::{Model, Target, WriteState};
 use sha2::{Digest, Sha256};
 use tests::cluster::Cluster;
 use tests::device::{Device, link};

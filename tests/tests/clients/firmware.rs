@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use client_fltk::command::Command;
-use client_fltk::model::Target;
+use client_core::command::Command;
+use client_core::model::Target;
 use rig::firmware;
 use tests::board::emulated::{self, Board};
 use tests::device::Device;

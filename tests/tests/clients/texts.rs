@@ -1,7 +1,7 @@
 //! Pasted texts in several clients. Line breaks and tabs are accepted, and other control characters are refused.
 
-use client_fltk::command::{Answer, Command, Failure};
-use client_fltk::model::Target;
+use client_core::command::{Answer, Command, Failure};
+use client_core::model::Target;
 use proto::legacy::SendMessageRequest;
 use tests::cluster::Cluster;
 use tests::device::Device;

@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
-use client_fltk::command::Command;
-use client_fltk::model::{Delta, Message, MessageSource, Target};
+use client_core::command::Command;
+use client_core::model::{Delta, Message, MessageSource, Target};
 use client_fltk::store::Store;
 use tempfile::TempDir;
 use tests::cluster::Cluster;

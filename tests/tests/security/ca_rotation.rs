@@ -4,8 +4,8 @@
 use std::process::{Command as Program, Output};
 use std::sync::Arc;
 
-use client_fltk::command::Command;
-use client_fltk::model::Target;
+use client_core::command::Command;
+use client_core::model::Target;
 use client_fltk::net::tls;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;

@@ -4,8 +4,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use client_fltk::command::{Answer, Command};
-use client_fltk::model::Target;
+use client_core::command::{Answer, Command};
+use client_core::model::Target;
 use serde_json::Value;
 use tests::cluster::{Cluster, Node, bare_command, run_to_end};
 use tests::device::Device;

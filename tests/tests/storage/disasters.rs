@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Instant;
 
-use client_fltk::command::Command;
+use client_core::command::Command;
 use serde_json::json;
 use tests::cluster::{Cluster, Node, bare_command, run_to_end};
 use tests::device::{Device, link};

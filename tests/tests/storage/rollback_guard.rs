@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::Path;
 
-use client_fltk::model::{Conversation, LinkState};
+use client_core::model::{Conversation, LinkState};
 use rusqlite::{Connection, params};
 use tests::cluster::{Cluster, Node, bare_command, copy_files, run_to_end};
 use tests::device::Device;

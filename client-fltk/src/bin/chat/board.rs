@@ -4,7 +4,7 @@ use std::error::Error;
 use std::path::Path;
 use std::time::Duration;
 
-use client_fltk::command::Command;
+use client_core::command::Command;
 use client_fltk::net::driver::Settings;
 use client_fltk::profile::DATABASE;
 use client_fltk::store::Store;

@@ -4,13 +4,13 @@ use std::collections::HashMap;
 use std::thread;
 use std::time::Duration;
 
-use client_fltk::command::{Answer, Command, Event, Failure, Ticket};
+use client_core::command::{Answer, Command, Event, Failure, Ticket};
+use client_core::model::{Conversation, Delta, LinkState, Model, Target};
+use client_core::sanitize::for_line;
 use client_fltk::env::Clock;
-use client_fltk::model::{Conversation, Delta, LinkState, Model, Target};
 use client_fltk::net::driver::{Driver, Settings, StartError};
 use client_fltk::net::sharing::Attached;
 use client_fltk::profile::ProfileError;
-use client_fltk::sanitize::for_line;
 use wire::v2::Code;
 
 use crate::CliError;

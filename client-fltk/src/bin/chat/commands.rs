@@ -3,11 +3,11 @@
 use std::io::{self, IsTerminal, Write as _};
 use std::time::Duration;
 
-use client_fltk::command::{Answer, Command, ListedDevice};
-use client_fltk::link::Link;
-use client_fltk::model::{LinkState, Model, Person, Target, Write, WriteState, is_orphaned};
+use client_core::command::{Answer, Command, ListedDevice};
+use client_core::link::Link;
+use client_core::model::{LinkState, Model, Person, Target, Write, WriteState, is_orphaned};
+use client_core::sanitize::{for_line, for_terminal};
 use client_fltk::net::driver::Settings;
-use client_fltk::sanitize::{for_line, for_terminal};
 use wire::limits::VIEW_LIMIT_MAX;
 use wire::v2::Code;
 

@@ -1,7 +1,7 @@
 //! `--json` output, one object per line. Existing keys are stable, and new ones may be added.
 
-use client_fltk::command::ListedDevice;
-use client_fltk::model::{Conversation, Delivery, LinkState, Message, Model, Person};
+use client_core::command::ListedDevice;
+use client_core::model::{Conversation, Delivery, LinkState, Message, Model, Person};
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 

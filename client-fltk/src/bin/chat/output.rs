@@ -8,7 +8,7 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::os::fd::AsFd;
 
-use client_fltk::sanitize;
+use client_core::sanitize;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde_json::Value;
 

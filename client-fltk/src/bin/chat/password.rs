@@ -2,7 +2,7 @@
 
 use std::io::{self, BufRead, IsTerminal};
 
-use client_fltk::command::Password;
+use client_core::command::Password;
 use zeroize::Zeroizing;
 
 use crate::CliError;

@@ -4,8 +4,8 @@ use std::io::{self, IsTerminal};
 use std::ops::Range;
 
 use chrono::{DateTime, Local, NaiveDate};
-use client_fltk::model::{Delivery, Message, Model};
-use client_fltk::sanitize::{for_line, for_terminal};
+use client_core::model::{Delivery, Message, Model};
+use client_core::sanitize::{for_line, for_terminal};
 use textwrap::WordSeparator;
 use textwrap::core::{Word, display_width};
 use textwrap::wrap_algorithms::wrap_first_fit;
@@ -196,8 +196,8 @@ pub(crate) fn local(time_ms: u64) -> Option<DateTime<Local>> {
 
 #[cfg(test)]
 mod tests {
-    use client_fltk::model::delta::Summary;
-    use client_fltk::model::{Account, Delta, Person, Receipts};
+    use client_core::model::delta::Summary;
+    use client_core::model::{Account, Delta, Person, Receipts};
 
     use super::*;
 

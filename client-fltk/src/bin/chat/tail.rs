@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client_fltk::command::{Answer, Command, Ticket};
-use client_fltk::model::{Conversation, Delta, Link, LinkState, is_orphaned};
-use client_fltk::sanitize::for_line;
+use client_core::command::{Answer, Command, Ticket};
+use client_core::model::{Conversation, Delta, Link, LinkState, is_orphaned};
+use client_core::sanitize::for_line;
 
 use crate::client::Client;
 use crate::output::{self, Output, warn};

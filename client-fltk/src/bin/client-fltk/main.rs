@@ -18,9 +18,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use clap::Parser;
-use client_fltk::command::{Event, Failure, Ticket};
+use client_core::command::{Event, Failure, Ticket};
+use client_core::link::Link;
 use client_fltk::env::Clock;
-use client_fltk::link::Link;
 use client_fltk::net::driver::{Driver, SendError, Settings, StartError};
 use client_fltk::options::Options;
 use fltk::prelude::*;

@@ -8,16 +8,16 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
+use client_core::model::timeline::TimelineRow;
+use client_core::model::{Delivery, Delta, LinkState, Model, Outgoing, Summary, Target, Write, WriteState};
 use wire::codec::Codec;
 use wire::limits::NAME_RESERVATION_MS;
 use wire::v2::Code;
 
 use super::dns::ResolveFn;
 use super::driver::{Driver, Settings, StartError};
-use crate::command::{Answer, Command, Event, Failure, Password, Ticket};
 use crate::env::Clock;
-use crate::model::tests::timeline::TimelineRow;
-use crate::model::{Delivery, Delta, LinkState, Model, Outgoing, Summary, Target, Write, WriteState};
 use crate::store::Store;
 use mock_node::Node;
 
@@ -574,7 +574,7 @@ fn orphaned_history_stays_readable_and_is_labelled() {
     al.until("there", |al| al.texts(1).len() == 3 && al.is_online());
     node.roll_back(1);
     node.cut();
-    let kept = 1 | crate::model::orphaned::ORPHANED_ID_MIN;
+    let kept = 1 | client_core::model::orphaned::ORPHANED_ID_MIN;
     al.until("begun again", |al| al.is_online() && al.texts(1) == ["one"]);
     assert_eq!(al.texts(kept), ["one", "two", "three"]);
     assert_eq!((al.model.title(1), al.model.title(kept)), ("bo".to_owned(), "bo (kept here)".to_owned()));

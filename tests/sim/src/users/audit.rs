@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use anyhow::{Context, Result, bail, ensure};
-use client_fltk::model::{Message, Model, Summary, is_orphaned};
+use client_core::model::{Message, Model, Summary, is_orphaned};
 use contract::client::Client;
 use sha2::{Digest, Sha256};
 use wire::v2::request::{History, Login, Page};

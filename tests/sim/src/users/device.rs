@@ -6,9 +6,9 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
-use client_fltk::command::{Answer, Command, Event, Failure, Password, Ticket};
-use client_fltk::link::Link;
-use client_fltk::model::{Delta, LinkState, Model, Target, Write, WriteState};
+use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
+use client_core::link::Link;
+use client_core::model::{Delta, LinkState, Model, Target, Write, WriteState};
 use client_fltk::net::driver::{Driver, Settings};
 use fastrand::Rng;
 use sim_os::{Machine, Process};

@@ -8,7 +8,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use client_fltk::link::Pin;
+use client_core::link::Pin;
 use client_fltk::net::tls;
 
 use super::{Attack, AttackFn};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use client_fltk::model::{Conversation, Delivery, Message, Model, Outgoing, Spans, Write, WriteState};
+use client_core::model::{Conversation, Delivery, Message, Model, Outgoing, Spans, Write, WriteState};
 
 /// Messages that one request fetches, which is enough for several screens.
 pub(crate) const PAGE: u64 = 200;

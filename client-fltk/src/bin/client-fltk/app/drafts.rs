@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client_fltk::command::Command;
-use client_fltk::model::Text;
+use client_core::command::Command;
+use client_core::model::Text;
 
 use super::{Cmd, Purpose};
 

@@ -1,7 +1,7 @@
 //! Form for logging in and signing up.
 
-use client_fltk::command::Failure;
-use client_fltk::model::LinkState;
+use client_core::command::Failure;
+use client_core::model::LinkState;
 use wire::limits::NAME_CHARS_MAX;
 use wire::v2::Code;
 

@@ -16,7 +16,7 @@ pub(crate) mod strings;
 mod tests;
 pub(crate) mod update;
 
-use client_fltk::model::{LinkState, Model, Person, is_orphaned};
+use client_core::model::{LinkState, Model, Person, is_orphaned};
 use wire::names::Pattern;
 
 pub(crate) use chat::Chat;

@@ -1,7 +1,7 @@
 //! Inputs to the application state, and the actions that it returns.
 
-use client_fltk::command::{Answer, Command, Failure};
-use client_fltk::model::{Delta, Model};
+use client_core::command::{Answer, Command, Failure};
+use client_core::model::{Delta, Model};
 
 use super::{Tab, Theme};
 

@@ -3,8 +3,8 @@
 //! Text is never lost: it stays a draft until the driver has the message, and returns to the composer if the driver's
 //! queue is full.
 
-use client_fltk::command::Command;
-use client_fltk::model::Target;
+use client_core::command::Command;
+use client_core::model::Target;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
 use super::{App, Cmd, Confirmation, Purpose, strings};
@@ -120,7 +120,7 @@ pub(super) fn stop_typing(app: &mut App) -> Vec<Cmd> {
 
 #[cfg(test)]
 mod tests {
-    use client_fltk::command::Failure;
+    use client_core::command::Failure;
 
     use super::super::{Chat, Msg, Page, update};
     use super::*;

@@ -1,6 +1,6 @@
 //! State of the settings page.
 
-use client_fltk::command::ListedDevice;
+use client_core::command::ListedDevice;
 
 use super::Setting;
 

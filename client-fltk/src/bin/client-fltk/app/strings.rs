@@ -1,8 +1,8 @@
 //! UI strings and formatting: times, dates, banners and errors.
 
 use chrono::{DateTime, Datelike, Days, Local, NaiveDate, TimeZone};
-use client_fltk::command::Failure;
-use client_fltk::model::{Delivery, Link, LinkState, Model};
+use client_core::command::Failure;
+use client_core::model::{Delivery, Link, LinkState, Model};
 
 /// Converts milliseconds since 1970 to local time. A time that no calendar has becomes the beginning of 1970.
 fn local(ms: u64) -> DateTime<Local> {
@@ -220,7 +220,7 @@ mod tests {
 
     #[test]
     fn a_banner_says_what_still_works_and_only_when_it_matters() {
-        use client_fltk::model::Outage;
+        use client_core::model::Outage;
         let offline = LinkState::Offline { retry_ms: 0 };
         let connecting = LinkState::Connecting { address: "10.0.0.5:5555".to_owned() };
         let link = |state, since_ms: Option<u64>| {

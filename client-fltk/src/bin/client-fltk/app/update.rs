@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use client_fltk::command::{Answer, Command, Failure, Password};
-use client_fltk::model::{Delta, LinkState, Write, is_orphaned};
+use client_core::command::{Answer, Command, Failure, Password};
+use client_core::model::{Delta, LinkState, Write, is_orphaned};
 use wire::limits::{ITEMS_PER_REQUEST_MAX, VIEW_LIMIT_MAX};
 use wire::v2::Code;
 
@@ -218,7 +218,7 @@ fn changed(app: &mut App, deltas: &[Delta]) {
     // A user who has written here, on any device, has seen the new messages.
     let me = app.model.me();
     for delta in deltas {
-        if let Delta::Message { conversation, message, way: client_fltk::model::MessageSource::Stream } = delta
+        if let Delta::Message { conversation, message, way: client_core::model::MessageSource::Stream } = delta
             && *conversation == chat.id
             && message.sender == me
         {

@@ -1,6 +1,6 @@
 //! Shapes and text, drawn on the current surface of FLTK.
 
-use client_fltk::model::Delivery;
+use client_core::model::Delivery;
 use fltk::draw;
 use fltk::enums::{Color, Font};
 use fltk::prelude::WidgetExt;

@@ -8,7 +8,7 @@
 
 use std::ops::Range;
 
-use client_fltk::sanitize::is_direction;
+use client_core::sanitize::is_direction;
 use textwrap::WordSeparator;
 use unicode_bidi::{BidiClass, BidiDataSource, HardcodedBidiData, Level, ParagraphBidiInfo};
 use unicode_segmentation::UnicodeSegmentation;

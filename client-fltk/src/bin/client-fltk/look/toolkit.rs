@@ -8,7 +8,7 @@
 
 use std::borrow::Cow;
 
-use client_fltk::sanitize;
+use client_core::sanitize;
 use fltk::app;
 use fltk::draw;
 use fltk::enums::Shortcut;

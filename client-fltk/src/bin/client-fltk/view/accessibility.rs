@@ -43,7 +43,7 @@ pub(super) fn node_of<W: WidgetExt>(widget: &W, role: Role, label: &str) -> Node
 /// Creates a node at a place in the window, which is given as left, top, width and height.
 pub(super) fn node_at(role: Role, label: &str, (x, y, w, h): (i32, i32, i32, i32)) -> Node {
     let mut node = Node::new(role);
-    node.set_label(client_fltk::sanitize::plain(label).as_ref());
+    node.set_label(client_core::sanitize::plain(label).as_ref());
     let (x, y, w, h) = (f64::from(x), f64::from(y), f64::from(w), f64::from(h));
     node.set_bounds(Rect { x0: x, y0: y, x1: x + w, y1: y + h });
     node

@@ -11,7 +11,7 @@ use fltk::menu::MenuButton;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
-use client_fltk::model::is_orphaned;
+use client_core::model::is_orphaned;
 
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};

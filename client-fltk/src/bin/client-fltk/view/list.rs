@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_fltk::model::{Delivery, LinkState};
+use client_core::model::{Delivery, LinkState};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};

@@ -6,7 +6,7 @@ use fltk::group::Group;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
-use client_fltk::model::LinkState;
+use client_core::model::LinkState;
 
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use client_fltk::model::WriteState;
+use client_core::model::WriteState;
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use client_fltk::model::{Delivery, WriteState};
+use client_core::model::{Delivery, WriteState};
 
 use crate::app::chat::{Line, LineContent, MessageBody};
 use crate::app::{App, strings};

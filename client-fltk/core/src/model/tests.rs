@@ -1,9 +1,7 @@
-pub(crate) mod timeline;
-
 use proptest::prelude::*;
 
-use self::timeline::TimelineRow;
 use super::delta::{of_changes, of_event, of_history, of_next};
+use super::timeline::TimelineRow;
 use super::*;
 use wire::limits::TYPING_TTL_MS;
 use wire::v2::code::Code;

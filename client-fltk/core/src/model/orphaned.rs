@@ -25,7 +25,7 @@ pub const fn is_orphaned(id: u64) -> bool {
 }
 
 /// First id of the range for the next orphaned history, given the `last` orphaned id.
-pub(crate) fn next_range(last: Option<u64>) -> u64 {
+pub fn next_range(last: Option<u64>) -> u64 {
     let history = last.filter(|&id| is_orphaned(id)).map_or(0, |id| (id >> HISTORY_SHIFT) + 1);
     ORPHANED_ID_MIN | history.min(HISTORIES_MAX - 1) << HISTORY_SHIFT
 }

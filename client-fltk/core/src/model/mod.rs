@@ -31,7 +31,8 @@ pub mod orphaned;
 pub mod outgoing;
 pub mod spans;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;
+pub mod timeline;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -354,7 +355,7 @@ impl Model {
     }
 
     /// Rebuilds the name collision index. Must be called after changing `people` directly.
-    pub(crate) fn reindex_names(&mut self) {
+    pub fn reindex_names(&mut self) {
         let mut collisions = NameCollisions::default();
         for person in self.people.values().filter(|person| !is_orphaned(person.user)) {
             collisions.person(person);

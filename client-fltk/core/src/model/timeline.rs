@@ -4,7 +4,7 @@ use crate::model::{Conversation, Delivery, Message, Model, Outgoing};
 
 /// One row of a conversation.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum TimelineRow<'m> {
+pub enum TimelineRow<'m> {
     /// Message of the conversation. Own messages come with their delivery status.
     Message(&'m Message, Option<Delivery>),
     /// Gap between two numbers, where messages may be missing.
@@ -20,7 +20,7 @@ pub(crate) enum TimelineRow<'m> {
 
 impl Model {
     /// Rows of a conversation, oldest first: messages in memory with the gaps between them, then those in the outbox.
-    pub(crate) fn timeline(&self, conversation: u64) -> Vec<TimelineRow<'_>> {
+    pub fn timeline(&self, conversation: u64) -> Vec<TimelineRow<'_>> {
         let mut rows = Vec::new();
         if let Some(found) = self.conversations.get(&conversation) {
             self.messages(found, &mut rows);

@@ -23,7 +23,8 @@ impl Password {
         Self(Zeroizing::new(HEXLOWER.encode(&Sha256::digest(typed.as_bytes()))))
     }
 
-    pub(crate) fn wire(&self) -> &str {
+    /// The digest as it is sent to a node.
+    pub fn wire(&self) -> &str {
         &self.0
     }
 }
@@ -34,7 +35,7 @@ impl fmt::Debug for Password {
     }
 }
 
-/// Request id returned by [`Driver::send`](crate::net::driver::Driver::send) and repeated in the answer.
+/// Request id that accompanies a command and is repeated in the answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Ticket(pub u64);
 

@@ -1,0 +1,17 @@
+//! Sans-IO core of the Samira clients. It opens no socket or file, starts no thread and reads no clock, and it builds
+//! for `wasm32-unknown-unknown`. The crate `client-fltk` adds sockets and a SQLite store.
+//!
+//! Reading order:
+//!
+//! * [`link`]: client links, which hold a cluster's addresses and the pin of its CA.
+//! * [`command`]: commands from the application, and events for it.
+//! * [`model`]: the user-visible state as plain data, and the rules that update it.
+//! * [`sanitize`]: sanitizes untrusted text for display.
+//! * [`limits`]: limits and timeouts.
+#![forbid(unsafe_code)]
+
+pub mod command;
+pub mod limits;
+pub mod link;
+pub mod model;
+pub mod sanitize;
