@@ -129,8 +129,6 @@ const FORBIDDEN: &[Forbidden] = &[
         names: &["std::fs", "std::thread", "TcpStream", "UdpSocket", "ToSocketAddrs", "Instant", "SystemTime"],
     },
     Forbidden { under: "client-fltk/core/src/model", names: &["crate::engine", "crate::store", "HashMap", "HashSet"] },
-    // The tests of the desktop client's knowledge and actions run without a display.
-    Forbidden { under: "client-fltk/src/bin/client-fltk/app", names: &["fltk", "crate::view", "crate::look"] },
     Forbidden { under: "client-fltk/src/engine", names: &["crate::net", "std::net", "std::thread", "rustls"] },
 ];
 
@@ -316,9 +314,8 @@ mod tests {
         check("wire/src/x.rs", "extern crate std;", 0);
         check("wire/src/x.rs", "#[cfg(test)]\nmod tests {\n use std::vec::Vec;", 0);
         check("wire/tests/x.rs", "use std::vec::Vec;", 0);
-        check("client-fltk/src/bin/client-fltk/app/x.rs", "use crate::look::sizes;", 1);
-        // The crate belongs to another folder, and is forbidden here in addition.
-        check("client-fltk/src/bin/client-fltk/app/x.rs", "use fltk::app;", 2);
+        check("client-fltk/core/src/app/x.rs", "use std::thread;", 1);
+        check("client-fltk/core/src/app/x.rs", "use fltk::app;", 1);
         check("client-fltk/src/bin/client-fltk/view/x.rs", "use fltk::app;", 0);
     }
 

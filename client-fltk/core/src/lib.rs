@@ -6,10 +6,12 @@
 //! * [`link`]: client links, which hold a cluster's addresses and the pin of its CA.
 //! * [`command`]: commands from the application, and events for it.
 //! * [`model`]: the user-visible state as plain data, and the rules that update it.
+//! * [`app`]: the view model of a graphical client, a pure function from inputs to actions.
 //! * [`sanitize`]: sanitizes untrusted text for display.
 //! * [`limits`]: limits and timeouts.
 #![forbid(unsafe_code)]
 
+pub mod app;
 pub mod command;
 pub mod limits;
 pub mod link;

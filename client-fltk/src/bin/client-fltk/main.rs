@@ -5,7 +5,6 @@
 //! state and return commands, and then the views are synced. `frames` measures how long that takes.
 #![forbid(unsafe_code)]
 
-mod app;
 mod frames;
 mod look;
 mod view;
@@ -18,6 +17,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use clap::Parser;
+use client_core::app::{App, Cmd, Msg, Purpose, Theme, update};
 use client_core::command::{Event, Failure, Ticket};
 use client_core::link::Link;
 use client_fltk::env::Clock;
@@ -25,7 +25,6 @@ use client_fltk::net::driver::{Driver, SendError, Settings, StartError};
 use client_fltk::options::Options;
 use fltk::prelude::*;
 
-use app::{App, Cmd, Msg, Purpose, Theme, update};
 use frames::Frames;
 use view::Ui;
 use view::shell::Shell;

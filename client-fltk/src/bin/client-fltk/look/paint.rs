@@ -189,7 +189,7 @@ pub(crate) fn avatar(username: &str, shown: &str, gone: bool, (x, y): (i32, i32)
     let rgb = if gone { palette.avatar_gone } else { palette.avatar(username) };
     circle(x, y, sizes::AVATAR, rgb);
     centered(
-        &crate::app::strings::initial(shown),
+        &client_core::app::strings::initial(shown),
         Rect::new(x, y, sizes::AVATAR, sizes::AVATAR),
         BOLD,
         palette.on_fill,

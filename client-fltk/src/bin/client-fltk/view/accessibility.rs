@@ -17,13 +17,13 @@ use accesskit::{
     TreeId, TreeInfo, TreeUpdate,
 };
 use accesskit_unix::Adapter;
+use client_core::app::App;
 use fltk::app;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 use fltk::window::Window;
 
 use super::ui::{Accessible, NodeIds, Ui};
-use crate::app::App;
 
 /// Capacity of the queue of screen reader actions. Nobody presses more buttons at once, so further ones are dropped.
 const REQUESTS_MAX: usize = 64;

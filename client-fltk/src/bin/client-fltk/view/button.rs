@@ -3,6 +3,7 @@
 use std::ops::{Deref, DerefMut};
 
 use accesskit::{Action, Node, NodeId, Role};
+use client_core::app::{App, Msg};
 use fltk::app;
 use fltk::button;
 use fltk::draw;
@@ -13,7 +14,6 @@ use super::accessibility::node_of;
 use super::keys;
 use super::ui::{Accessible, NodeIds};
 use super::{Ui, enable};
-use crate::app::{App, Msg};
 use crate::look::paint::{self, BOLD, PLAIN, Rect};
 use crate::look::{sizes, toolkit};
 

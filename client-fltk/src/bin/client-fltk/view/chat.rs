@@ -5,13 +5,14 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use accesskit::Role;
+use client_core::app::sending::long_draft;
+use client_core::app::{App, Msg, strings};
+use client_core::model::is_orphaned;
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::menu::MenuButton;
 use fltk::prelude::*;
 use fltk::widget::Widget;
-
-use client_core::model::is_orphaned;
 
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
@@ -19,8 +20,6 @@ use super::composer::Composer;
 use super::keys::{self, InComposer};
 use super::timeline::Timeline;
 use super::{Ui, canvas, head_left, show};
-use crate::app::sending::long_draft;
-use crate::app::{App, Msg, strings};
 use crate::frames::Frames;
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
 use crate::look::sizes;

@@ -8,6 +8,8 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
+use client_core::app::sending::FIELD_BYTES_MAX;
+use client_core::app::{App, Msg};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Align, Event, FrameType};
@@ -20,8 +22,6 @@ use super::accessibility::node_of;
 use super::field::frame;
 use super::ui::{Accessible, NodeIds};
 use super::{Ui, enable, show};
-use crate::app::sending::FIELD_BYTES_MAX;
-use crate::app::{App, Msg};
 use crate::look::paint::{self, PLAIN, Rect};
 use crate::look::{sizes, toolkit};
 

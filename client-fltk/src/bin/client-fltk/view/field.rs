@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use accesskit::{Action, Invalid, Node, NodeId, Role};
+use client_core::app::{App, Msg};
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::input::{Input, InputType};
@@ -14,7 +15,6 @@ use super::button::{Button, Style};
 use super::keys;
 use super::ui::{Accessible, NodeIds};
 use super::{Ui, show};
-use crate::app::{App, Msg};
 use crate::look::paint::{self, PLAIN, Rect};
 use crate::look::{sizes, toolkit};
 

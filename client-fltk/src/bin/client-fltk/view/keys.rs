@@ -1,10 +1,9 @@
 //! Key bindings. [`in_window`] has the global ones; the others depend on which widget has focus. Keys that are not
 //! listed here are left to FLTK.
 
+use client_core::app::Tab;
 use fltk::app;
 use fltk::enums::Key;
-
-use crate::app::Tab;
 
 const SPACE: Key = Key::from_char(' ');
 const C: Key = Key::from_char('c');

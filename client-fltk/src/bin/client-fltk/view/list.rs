@@ -4,6 +4,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
+use client_core::app::chat::LineContent;
+use client_core::app::{App, Listed, Msg, Tab, strings};
 use client_core::model::{Delivery, LinkState};
 use fltk::app;
 use fltk::draw;
@@ -15,8 +17,6 @@ use super::Ui;
 use super::accessibility::{node_at, node_of};
 use super::keys::{self, InList};
 use super::ui::{Accessible, NodeIds};
-use crate::app::chat::LineContent;
-use crate::app::{App, Listed, Msg, Tab, strings};
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
 

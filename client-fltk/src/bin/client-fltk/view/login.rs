@@ -1,6 +1,7 @@
 //! Page for logging in and signing up.
 
 use accesskit::Role;
+use client_core::app::{App, LoginField, Msg, strings};
 use fltk::enums::FrameType;
 use fltk::group::Group;
 use fltk::prelude::*;
@@ -10,7 +11,6 @@ use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::{Ui, canvas, show};
-use crate::app::{App, LoginField, Msg, strings};
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
 use crate::look::sizes;
 

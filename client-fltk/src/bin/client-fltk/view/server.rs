@@ -1,6 +1,7 @@
 //! Page for the address of a server. It also reports that the disk has failed.
 
 use accesskit::Role;
+use client_core::app::{App, Msg, Page};
 use fltk::enums::FrameType;
 use fltk::group::Group;
 use fltk::prelude::*;
@@ -10,7 +11,6 @@ use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::{Ui, canvas, show};
-use crate::app::{App, Msg, Page};
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
 use crate::look::sizes;
 

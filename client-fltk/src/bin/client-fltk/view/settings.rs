@@ -1,6 +1,7 @@
 //! Page for the settings.
 
 use accesskit::Role;
+use client_core::app::{App, Confirmation, Msg, Setting, Theme, strings};
 use fltk::enums::FrameType;
 use fltk::group::{Group, Scroll, ScrollType};
 use fltk::prelude::*;
@@ -10,7 +11,6 @@ use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::{Ui, canvas, head_left, show};
-use crate::app::{App, Confirmation, Msg, Setting, Theme, strings};
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
 

@@ -1,5 +1,6 @@
 //! Window of the client, and the page that it shows.
 
+use client_core::app::{Cmd, Confirmation, Msg, Page, Tab, Theme, Top};
 use fltk::app;
 use fltk::enums::{Event, FrameType};
 use fltk::prelude::*;
@@ -16,7 +17,6 @@ use super::server::Server;
 use super::settings::Settings;
 use super::sidebar::Sidebar;
 use super::{Ui, canvas, is_narrow, show};
-use crate::app::{Cmd, Confirmation, Msg, Page, Tab, Theme, Top};
 use crate::frames::Frames;
 use crate::look::{Rgb, paint, sizes, toolkit};
 

@@ -1,12 +1,12 @@
 //! Sidebar with the user's name, the search field, the list, and three tabs.
 
 use accesskit::Role;
+use client_core::app::{Msg, Tab, strings};
+use client_core::model::LinkState;
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::prelude::*;
 use fltk::widget::Widget;
-
-use client_core::model::LinkState;
 
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
@@ -14,7 +14,6 @@ use super::field::{Field, FieldKind};
 use super::keys::{self, InSearch};
 use super::list::List;
 use super::{Ui, canvas, show};
-use crate::app::{Msg, Tab, strings};
 use crate::look::paint::{self, BOLD, Rect, SMALL};
 use crate::look::sizes;
 

@@ -13,13 +13,13 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
+use client_core::app::chat::{Line, LineContent, PAGE};
+use client_core::app::{App, Msg};
 use fltk::menu::MenuButton;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use super::Ui;
-use crate::app::chat::{Line, LineContent, PAGE};
-use crate::app::{App, Msg};
 use crate::frames::Frames;
 use crate::look::paint::Rect;
 use layout::{Cache, HOLE, Row};

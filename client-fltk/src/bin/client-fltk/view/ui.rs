@@ -5,10 +5,10 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId};
+use client_core::app::{App, Msg, Theme};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
-use crate::app::{App, Msg, Theme};
 use crate::look::Palette;
 use crate::look::palette::{CONTRAST, DARK, LIGHT};
 

@@ -4,14 +4,14 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
+use client_core::app::chat::{Line, LineContent};
+use client_core::app::{App, Msg, strings};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use super::super::Ui;
 use super::super::ui::{Accessible, NodeIds};
 use super::TimelineState;
-use crate::app::chat::{Line, LineContent};
-use crate::app::{App, Msg, strings};
 use crate::view::accessibility::{node_at, node_of};
 
 /// The visible rows and the focused one.

@@ -3,6 +3,8 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use client_core::app::chat::{Line, LineContent};
+use client_core::app::{App, Msg, strings};
 use client_core::model::WriteState;
 use fltk::app;
 use fltk::draw;
@@ -14,8 +16,6 @@ use fltk::widget::Widget;
 use super::super::keys::{self, InMessages};
 use super::super::{Ui, add_to_menu, wheel};
 use super::{ARROW, Anchor, BAR_REACH, Pressed, TextSelection, TimelineState, WHEEL};
-use crate::app::chat::{Line, LineContent};
-use crate::app::{App, Msg, strings};
 use crate::look::text::word_at;
 use crate::look::toolkit;
 

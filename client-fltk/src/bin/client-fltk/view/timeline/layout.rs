@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
+use client_core::app::chat::{Line, LineContent, MessageBody};
+use client_core::app::{App, strings};
 use client_core::model::{Delivery, WriteState};
 
-use crate::app::chat::{Line, LineContent, MessageBody};
-use crate::app::{App, strings};
 use crate::look::paint::{DELIVERY_WIDTH, PLAIN, Rect, SMALL};
 use crate::look::sizes;
 use crate::look::text::{Block, TextLine, lay_out};

@@ -1,13 +1,13 @@
 //! Drawing of the lines in view.
 
+use client_core::app::chat::{Line, LineContent, MessageBody};
+use client_core::app::{App, strings};
 use fltk::draw;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, NAME, NEW, Row, state_word};
 use super::{BAR, BAR_REACH, TimelineState, Ui};
-use crate::app::chat::{Line, LineContent, MessageBody};
-use crate::app::{App, strings};
 use crate::look::paint::{self, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::text::TextLine;
 use crate::look::{Palette, Rgb, sizes};

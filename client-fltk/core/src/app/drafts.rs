@@ -5,18 +5,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client_core::command::Command;
-use client_core::model::Text;
-
 use super::{Cmd, Purpose};
+use crate::command::Command;
+use crate::model::Text;
 
 /// Milliseconds that typed text may be in memory alone. That much is lost if the machine fails.
-pub(crate) const SAVE_AFTER_MS: u64 = 300;
+pub(super) const SAVE_AFTER_MS: u64 = 300;
 
 /// Drafts of all conversations. Only this client changes them while it runs, so those that the driver reports are
 /// older.
 #[derive(Debug, Default)]
-pub(crate) struct Drafts {
+pub struct Drafts {
     texts: BTreeMap<u64, Text>,
     /// Conversations whose draft the driver does not have in its present form.
     unsaved: BTreeSet<u64>,
@@ -26,17 +25,17 @@ pub(crate) struct Drafts {
 
 impl Drafts {
     /// Adopts the drafts that were on disk.
-    pub(crate) fn from_disk(texts: BTreeMap<u64, Text>) -> Self {
+    pub fn from_disk(texts: BTreeMap<u64, Text>) -> Self {
         Self { texts, ..Self::default() }
     }
 
     /// Text in the composer of a conversation.
-    pub(crate) fn of(&self, conversation: u64) -> &str {
+    pub fn of(&self, conversation: u64) -> &str {
         self.texts.get(&conversation).map_or("", |text| text)
     }
 
     /// Stores the new text of a composer. Returns false if it is the same.
-    pub(crate) fn write(&mut self, conversation: u64, text: &str, now_ms: u64) -> bool {
+    pub fn write(&mut self, conversation: u64, text: &str, now_ms: u64) -> bool {
         if self.of(conversation) == text {
             return false;
         }
@@ -50,13 +49,13 @@ impl Drafts {
     }
 
     /// Marks a draft that the driver does not have, so that it is sent again.
-    pub(crate) fn not_saved(&mut self, conversation: u64, now_ms: u64) {
+    pub fn not_saved(&mut self, conversation: u64, now_ms: u64) {
         self.unsaved.insert(conversation);
         self.save_at_ms.get_or_insert(now_ms + SAVE_AFTER_MS);
     }
 
     /// Returns the commands that store all changed drafts.
-    pub(crate) fn save(&mut self) -> Vec<Cmd> {
+    pub fn save(&mut self) -> Vec<Cmd> {
         self.save_at_ms = None;
         let unsaved = std::mem::take(&mut self.unsaved).into_iter();
         let draft = |conversation| Command::Draft { conversation, text: self.of(conversation).into() };
@@ -64,12 +63,12 @@ impl Drafts {
     }
 
     /// Returns the commands of [`Drafts::save`], if the drafts have waited long enough.
-    pub(crate) fn save_due(&mut self, now_ms: u64) -> Vec<Cmd> {
+    pub fn save_due(&mut self, now_ms: u64) -> Vec<Cmd> {
         if self.due_in_ms(now_ms) == Some(0) { self.save() } else { Vec::new() }
     }
 
     /// Milliseconds until a draft has to go to disk.
-    pub(crate) fn due_in_ms(&self, now_ms: u64) -> Option<u64> {
+    pub fn due_in_ms(&self, now_ms: u64) -> Option<u64> {
         // A clock that is set back must not delay this.
         self.save_at_ms.map(|at| at.saturating_sub(now_ms)).map(|ms| if ms > SAVE_AFTER_MS { 0 } else { ms })
     }

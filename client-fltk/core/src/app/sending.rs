@@ -3,14 +3,14 @@
 //! Text is never lost: it stays a draft until the driver has the message, and returns to the composer if the driver's
 //! queue is full.
 
-use client_core::command::Command;
-use client_core::model::Target;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
 use super::{App, Cmd, Confirmation, Purpose, strings};
+use crate::command::Command;
+use crate::model::Target;
 
 /// Bytes in the composer, which is enough for 16 messages. A longer text belongs into a file.
-pub(crate) const FIELD_BYTES_MAX: usize = 16 * MESSAGE_TEXT_BYTES_MAX;
+pub const FIELD_BYTES_MAX: usize = 16 * MESSAGE_TEXT_BYTES_MAX;
 
 /// Sends a text that was taken out of the composer.
 pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
@@ -71,7 +71,7 @@ pub(super) fn send_parts(app: &mut App, conversation: u64) -> Vec<Cmd> {
 }
 
 /// Hint about a text in the field that is too long for one message.
-pub(crate) fn long_draft(text: &str) -> Option<String> {
+pub fn long_draft(text: &str) -> Option<String> {
     (text.trim().len() > MESSAGE_TEXT_BYTES_MAX).then(|| {
         let (bytes, parts) = (text.trim().len().div_ceil(1024), parts(text).len());
         format!(
@@ -120,7 +120,7 @@ pub(super) fn stop_typing(app: &mut App) -> Vec<Cmd> {
 
 #[cfg(test)]
 mod tests {
-    use client_core::command::Failure;
+    use crate::command::Failure;
 
     use super::super::{Chat, Msg, Page, update};
     use super::*;

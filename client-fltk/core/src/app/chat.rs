@@ -5,10 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use client_core::model::{Conversation, Delivery, Message, Model, Outgoing, Spans, Write, WriteState};
+use crate::model::{Conversation, Delivery, Message, Model, Outgoing, Spans, Write, WriteState};
 
 /// Messages that one request fetches, which is enough for several screens.
-pub(crate) const PAGE: u64 = 200;
+pub const PAGE: u64 = 200;
 
 /// Messages in memory at which those far from the user's view are dropped. They stay on disk.
 const HELD_MAX: usize = 4_000;
@@ -18,30 +18,30 @@ const KEPT: u64 = 1_000;
 
 /// State of the open conversation.
 #[derive(Debug, Default)]
-pub(crate) struct Chat {
+pub struct Chat {
     /// Id of the conversation.
-    pub(crate) id: u64,
+    pub id: u64,
     /// Numbers of which everything is in memory.
-    pub(crate) loaded: Spans,
+    pub loaded: Spans,
     /// First message that was unread when the conversation was opened. A line is drawn above it.
-    pub(crate) new_from: Option<u64>,
+    pub new_from: Option<u64>,
     /// Number of messages that were unread at that time.
-    pub(crate) new_count: u64,
+    pub new_count: u64,
     /// True in selection mode.
-    pub(crate) selecting: bool,
+    pub selecting: bool,
     /// Numbers of the selected messages.
-    pub(crate) selected: BTreeSet<u64>,
+    pub selected: BTreeSet<u64>,
     /// Number below which messages are being fetched.
-    pub(crate) asked: Option<u64>,
+    pub asked: Option<u64>,
     /// True if missing messages are not on disk either, and no server answers.
-    pub(crate) history_unavailable: bool,
+    pub history_unavailable: bool,
     /// True while the next unread messages are being fetched.
-    pub(crate) next_asked: bool,
+    pub next_asked: bool,
 }
 
 /// Line of the window, identified by its content, so that it is found again after changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Line {
+pub enum Line {
     /// Message, by its number.
     Message(u64),
     /// Gap between two numbers, where messages may be missing.
@@ -64,7 +64,7 @@ pub(crate) enum Line {
 
 impl Chat {
     /// Creates the state for a conversation that is opened now.
-    pub(crate) fn open(model: &Model, id: u64) -> Self {
+    pub fn open(model: &Model, id: u64) -> Self {
         let mut chat = Self { id, ..Self::default() };
         let me = model.me();
         if let Some(found) = model.conversations.get(&id) {
@@ -78,13 +78,13 @@ impl Chat {
     }
 
     /// Leaves selection mode.
-    pub(crate) fn end_selection(&mut self) {
+    pub fn end_selection(&mut self) {
         self.selecting = false;
         self.selected.clear();
     }
 
     /// Follows a change of the model, which always has the newest messages in memory.
-    pub(crate) fn refresh(&mut self, model: &Model) {
+    pub fn refresh(&mut self, model: &Model) {
         let Some(found) = model.conversations.get(&self.id) else {
             self.loaded = Spans::default();
             return;
@@ -99,7 +99,7 @@ impl Chat {
     }
 
     /// Handles the arrival of messages below `before`, which have these `numbers`. `more`: there are older ones.
-    pub(crate) fn arrived(&mut self, found: &Conversation, before: u64, numbers: &[u64], more: bool) {
+    pub fn arrived(&mut self, found: &Conversation, before: u64, numbers: &[u64], more: bool) {
         let end = if before == 0 { found.last_number } else { before - 1 };
         let first = match numbers.iter().min() {
             _ if !more => found.cleared + 1,
@@ -111,7 +111,7 @@ impl Chat {
     }
 
     /// Drops messages far from the range `first` to `last`, once there are many.
-    pub(crate) fn evict_distant(&mut self, model: &mut Model, first: u64, last: u64) {
+    pub fn evict_distant(&mut self, model: &mut Model, first: u64, last: u64) {
         let me = model.me();
         let Some(found) = model.conversations.get_mut(&self.id) else { return };
         if found.messages.len() <= HELD_MAX {
@@ -128,7 +128,7 @@ impl Chat {
     }
 
     /// Line above this one; `None` if this is the first.
-    pub(crate) fn above(&self, model: &Model, line: Line) -> Option<Line> {
+    pub fn above(&self, model: &Model, line: Line) -> Option<Line> {
         let found = model.conversations.get(&self.id);
         match line {
             Line::Outgoing(key) => match model.outgoing(self.id).filter(|one| one.key < key).last() {
@@ -144,7 +144,7 @@ impl Chat {
     }
 
     /// Line below this one; `None` if this is the last.
-    pub(crate) fn below(&self, model: &Model, line: Line) -> Option<Line> {
+    pub fn below(&self, model: &Model, line: Line) -> Option<Line> {
         let found = model.conversations.get(&self.id);
         let outgoing = |above: Option<u64>| {
             let mut all = model.outgoing(self.id);
@@ -162,7 +162,7 @@ impl Chat {
     }
 
     /// Last line of the conversation.
-    pub(crate) fn last(&self, model: &Model) -> Option<Line> {
+    pub fn last(&self, model: &Model) -> Option<Line> {
         let outgoing = model.outgoing(self.id).last().map(|one| Line::Outgoing(one.key));
         outgoing.or_else(|| {
             let found = model.conversations.get(&self.id)?;
@@ -171,7 +171,7 @@ impl Chat {
     }
 
     /// Line with the message of that number, or with whatever is in its place.
-    pub(crate) fn at(&self, model: &Model, number: u64) -> Option<Line> {
+    pub fn at(&self, model: &Model, number: u64) -> Option<Line> {
         let found = model.conversations.get(&self.id)?;
         match self.above_number(found, number + 1) {
             None => self.below_number(found, number.max(found.cleared)),
@@ -185,7 +185,7 @@ impl Chat {
 
     /// Number below which messages have to be fetched, to get this one with some on both sides. `None`: the message is
     /// in memory, or does not exist.
-    pub(crate) fn needed_for(&self, model: &Model, number: u64) -> Option<u64> {
+    pub fn needed_for(&self, model: &Model, number: u64) -> Option<u64> {
         let found = model.conversations.get(&self.id)?;
         let is_there = number > found.cleared && number <= found.last_number;
         let is_missing = is_there && !self.loaded.covers(number, number);
@@ -223,7 +223,7 @@ impl Chat {
 }
 
 /// Content of a line in the window.
-pub(crate) enum LineContent<'m> {
+pub enum LineContent<'m> {
     /// Message of the conversation. Own messages come with their delivery status.
     Message(&'m Message, Option<Delivery>),
     /// Pending message, with its delivery status.
@@ -236,19 +236,20 @@ pub(crate) enum LineContent<'m> {
 
 /// Text of a message, with everything that is shown beside it.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct MessageBody<'m> {
-    pub(crate) text: &'m str,
+pub struct MessageBody<'m> {
+    /// Text of the message.
+    pub text: &'m str,
     /// Time of the message, in Unix milliseconds.
-    pub(crate) time_ms: u64,
+    pub time_ms: u64,
     /// User id of the sender; `None` for a sent message.
-    pub(crate) by: Option<u64>,
+    pub by: Option<u64>,
     /// Delivery status of a sent message.
-    pub(crate) delivery: Option<Delivery>,
+    pub delivery: Option<Delivery>,
 }
 
 impl<'m> LineContent<'m> {
     /// Text of the line, if it has one.
-    pub(crate) fn body(&self) -> Option<MessageBody<'m>> {
+    pub fn body(&self) -> Option<MessageBody<'m>> {
         match *self {
             LineContent::Message(message, delivery) => Some(MessageBody {
                 text: &message.text,
@@ -267,7 +268,7 @@ impl<'m> LineContent<'m> {
     }
 
     /// Whether the message was refused. It stays visible until the user decides what to do with it.
-    pub(crate) fn is_refused(&self) -> bool {
+    pub fn is_refused(&self) -> bool {
         matches!(self, LineContent::Outgoing(outgoing, _) if matches!(outgoing.state, WriteState::Refused(_)))
     }
 }

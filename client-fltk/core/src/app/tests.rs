@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use client_core::command::{Answer, Command, Failure};
-use client_core::model::{
-    Account, Delta, Link, LinkState, Message, MessageSource, Model, Outage, Outgoing, Person, Receipts, Refusal,
-    Summary, Target, Write, WriteState,
-};
 use proptest::prelude::*;
 use wire::v2::Code;
 
 use super::chat::Line;
 use super::drafts::SAVE_AFTER_MS;
 use super::*;
+use crate::command::{Answer, Command, Failure};
+use crate::model::{
+    Account, Delta, Link, LinkState, Message, MessageSource, Model, Outage, Outgoing, Person, Receipts, Refusal,
+    Summary, Target, Write, WriteState,
+};
 
 const ME: u64 = 1;
 const SAM: u64 = 2;
@@ -554,7 +554,7 @@ fn history_page_fills_its_gap() {
     found.messages.retain(|number, _| *number > 800);
     update(&mut app, Msg::Open(CHAT), NOW);
     let chat = app.chat.as_mut().unwrap();
-    chat.loaded = client_core::model::Spans::from_ranges([(801, 1_000)]);
+    chat.loaded = crate::model::Spans::from_ranges([(801, 1_000)]);
     assert_eq!(chat.above(&app.model, Line::Message(801)), Some(Line::Gap { after: 0, before: 801 }));
     let messages: Vec<_> = (601..=800).rev().map(|number| message(number, SAM)).collect();
     let deltas = messages.iter().cloned();
@@ -587,7 +587,7 @@ proptest! {
         found.messages = messages
             .map(|(&number, &deleted)| (number, Message { deleted, ..message(number, SAM) }))
             .collect();
-        let mut spans = client_core::model::Spans::default();
+        let mut spans = crate::model::Spans::default();
         for (first, length) in ranges {
             spans.add(first, (first + length).min(40));
         }

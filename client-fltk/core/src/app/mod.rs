@@ -1,31 +1,32 @@
-//! State of the desktop client, independent of the GUI toolkit. An input ([`Msg`]) changes the state and returns
+//! View model of a graphical client, independent of the GUI toolkit. An input ([`Msg`]) changes the state and returns
 //! actions ([`Cmd`]). Nothing here draws, blocks or reads a clock, so it is tested without a display.
 //!
 //! [`msg`] lists inputs and actions, and [`update()`] is the only function that handles inputs. [`sending`] handles
 //! Enter in the composer, [`chat`] has the open conversation, [`drafts`] the unsent texts, and [`strings`] the UI
 //! strings.
 
-pub(crate) mod chat;
+pub mod chat;
 mod drafts;
 mod login;
-pub(crate) mod msg;
-pub(crate) mod sending;
+pub mod msg;
+pub mod sending;
 mod settings;
-pub(crate) mod strings;
+pub mod strings;
 #[cfg(test)]
 mod tests;
-pub(crate) mod update;
+pub mod update;
 
-use client_core::model::{LinkState, Model, Person, is_orphaned};
 use wire::names::Pattern;
 
-pub(crate) use chat::Chat;
+use crate::model::{LinkState, Model, Person, is_orphaned};
+
+pub use chat::Chat;
 use chat::{Line, LineContent};
-pub(crate) use drafts::Drafts;
-pub(crate) use login::{LoginField, LoginForm};
-pub(crate) use msg::{Cmd, Msg, Purpose, Setting};
-pub(crate) use settings::{Settings, Theme};
-pub(crate) use update::update;
+pub use drafts::Drafts;
+pub use login::{LoginField, LoginForm};
+pub use msg::{Cmd, Msg, Purpose, Setting};
+pub use settings::{Settings, Theme};
+pub use update::update;
 
 /// Interval between typing notifications.
 const TYPING_REPEAT_MS: u64 = 3_000;
@@ -38,42 +39,42 @@ const PEOPLE_PAGE: u64 = 50;
 
 /// State that the window shows.
 #[derive(Debug, Default)]
-pub(crate) struct App {
+pub struct App {
     /// Model of the driver, kept up to date by its events.
-    pub(crate) model: Model,
+    pub model: Model,
     /// True while a driver runs.
-    pub(crate) is_started: bool,
+    pub is_started: bool,
     /// Error on the server page, empty if there is none; `None` while the page is not needed.
-    pub(crate) server: Option<String>,
+    pub server: Option<String>,
     /// Server that the user named last.
-    pub(crate) wanted: String,
+    pub wanted: String,
     /// State of the login page.
-    pub(crate) login: LoginForm,
+    pub login: LoginForm,
     /// True if a user who is logged out wants to log in, and not to read what is here.
-    pub(crate) wants_login: bool,
+    pub wants_login: bool,
     /// Selected sidebar tab.
-    pub(crate) tab: Tab,
+    pub tab: Tab,
     /// Search of the sidebar, with the people that it found.
-    pub(crate) search: Search,
+    pub search: Search,
     /// Open conversation, if there is one.
-    pub(crate) chat: Option<Chat>,
+    pub chat: Option<Chat>,
     /// Texts that were typed and not sent.
-    pub(crate) drafts: Drafts,
+    pub drafts: Drafts,
     /// State of the settings page.
-    pub(crate) settings: Settings,
+    pub settings: Settings,
     /// Open confirmation prompt.
-    pub(crate) question: Option<Confirmation>,
+    pub question: Option<Confirmation>,
     /// Time of the last prompt, or of the last count of messages that would be lost with the account. In milliseconds
     /// since 1970.
     asked_ms: u64,
     /// Error that belongs to no field.
-    pub(crate) notice: Option<String>,
+    pub notice: Option<String>,
     /// True if the window has focus.
-    pub(crate) has_focus: bool,
+    pub has_focus: bool,
     /// Time of the last input, in Unix milliseconds.
-    pub(crate) now_ms: u64,
+    pub now_ms: u64,
     /// Fatal storage error.
-    pub(crate) broken: Option<String>,
+    pub broken: Option<String>,
     wants_attention: bool,
     watched: Vec<u64>,
     typing_until_ms: u64,
@@ -81,16 +82,19 @@ pub(crate) struct App {
 
 /// Sidebar tabs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum Tab {
+pub enum Tab {
+    /// List of conversations.
     #[default]
     Chats,
+    /// List of users.
     People,
+    /// The settings page.
     Settings,
 }
 
 /// Page that fills the window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Page {
+pub enum Page {
     /// The user has to name a server.
     Server,
     /// The user has to log in or sign up.
@@ -103,23 +107,24 @@ pub(crate) enum Page {
 
 /// Search field of the sidebar, with its results.
 #[derive(Debug, Default)]
-pub(crate) struct Search {
+pub struct Search {
     /// Text that the user has typed.
-    pub(crate) text: String,
+    pub text: String,
     /// People that were found so far.
-    pub(crate) people: Vec<Person>,
+    pub people: Vec<Person>,
     /// Number of all people that match.
-    pub(crate) total: u64,
+    pub total: u64,
     /// True until the answer has come.
-    pub(crate) waiting: bool,
+    pub waiting: bool,
     /// Why the search has failed.
-    pub(crate) failure: Option<String>,
+    pub failure: Option<String>,
     serial: u64,
 }
 
 /// Prompt that the user must confirm before an action runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Confirmation {
+#[expect(missing_docs, reason = "each variant describes its fields")]
+pub enum Confirmation {
     /// Asks whether these messages are to be deleted for everybody.
     Delete(Vec<u64>),
     /// Asks whether the user's own view is to be emptied up to this number.
@@ -132,12 +137,12 @@ pub(crate) enum Confirmation {
 
 impl Confirmation {
     /// Whether the prompt appears in place of the composer.
-    pub(crate) fn is_of_chat(&self) -> bool {
+    pub fn is_of_chat(&self) -> bool {
         !matches!(self, Self::LogOut { .. })
     }
 
     /// Text of the prompt, and of the button that confirms it.
-    pub(crate) fn words(&self) -> (String, &'static str) {
+    pub fn words(&self) -> (String, &'static str) {
         match self {
             Self::Delete(numbers) => {
                 (format!("Delete {} for everybody?", strings::count(numbers.len() as u64, "message")), "Delete")
@@ -163,7 +168,7 @@ impl Confirmation {
 
 /// Line of the list in the sidebar.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Listed<'a> {
+pub enum Listed<'a> {
     /// Conversation, by its id.
     Conversation(u64),
     /// Person that a search has found.
@@ -176,20 +181,26 @@ pub(crate) enum Listed<'a> {
 
 /// Part of the window that [`Msg::Back`] leaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Top {
+pub enum Top {
+    /// The open prompt.
     Confirmation,
+    /// The error notice.
     Notice,
     /// The server page, if there is a driver to return to.
     Server,
+    /// Selection mode.
     Selecting,
+    /// The search.
     Search,
+    /// The settings page.
     Settings,
+    /// The open conversation.
     Chat,
 }
 
 impl App {
     /// Part on top of everything else; `None` if there is only the list.
-    pub(crate) fn on_top(&self) -> Option<Top> {
+    pub fn on_top(&self) -> Option<Top> {
         match () {
             () if self.question.is_some() => Some(Top::Confirmation),
             () if self.notice.is_some() => Some(Top::Notice),
@@ -208,7 +219,7 @@ impl App {
     }
 
     /// Page that is shown now.
-    pub(crate) fn page(&self) -> Page {
+    pub fn page(&self) -> Page {
         if self.broken.is_some() {
             return Page::Broken;
         }
@@ -223,17 +234,17 @@ impl App {
     }
 
     /// Whether messages are shown although their user is not logged in any more.
-    pub(crate) fn is_logged_out(&self) -> bool {
+    pub fn is_logged_out(&self) -> bool {
         self.model.account.is_some() && matches!(self.model.link.state, LinkState::LogInNeeded { .. })
     }
 
     /// Whether selection mode is on.
-    pub(crate) fn is_selecting(&self) -> bool {
+    pub fn is_selecting(&self) -> bool {
         self.chat.as_ref().is_some_and(|chat| chat.selecting)
     }
 
     /// Content of a line in the open conversation; `None` if the line does not exist any more.
-    pub(crate) fn shown(&self, line: Line) -> Option<LineContent<'_>> {
+    pub fn shown(&self, line: Line) -> Option<LineContent<'_>> {
         let (model, id) = (&self.model, self.chat.as_ref()?.id);
         Some(match line {
             Line::Message(number) => {
@@ -250,7 +261,7 @@ impl App {
     }
 
     /// Lines of the list in the sidebar.
-    pub(crate) fn listed(&self) -> Vec<Listed<'_>> {
+    pub fn listed(&self) -> Vec<Listed<'_>> {
         let text = self.search.text.trim();
         let mut listed = Vec::new();
         if self.tab != Tab::People {
@@ -286,7 +297,7 @@ impl App {
     }
 
     /// Explanation in place of an empty list.
-    pub(crate) fn why_empty(&self) -> Option<String> {
+    pub fn why_empty(&self) -> Option<String> {
         let people = self.tab == Tab::People;
         if let Some(failure) = self.search.failure.as_ref().filter(|_| people || !self.search.text.is_empty()) {
             return Some(failure.clone());
@@ -303,7 +314,7 @@ impl App {
     }
 
     /// Title of the window, with the number of unread messages.
-    pub(crate) fn window_title(&self) -> String {
+    pub fn window_title(&self) -> String {
         let unread = match self.model.unread_total() {
             0 => String::new(),
             unread => format!("({unread}) "),
@@ -315,14 +326,14 @@ impl App {
     }
 
     /// Newest message of others in the open conversation, as screen readers say it.
-    pub(crate) fn newest_message(&self) -> Option<String> {
+    pub fn newest_message(&self) -> Option<String> {
         let found = self.model.conversations.get(&self.chat.as_ref()?.id)?;
         let newest = found.newest().filter(|newest| newest.sender != self.model.me())?;
         Some(format!("{}: {}", self.model.name(newest.sender), newest.text.0))
     }
 
     /// Other member of a conversation of two.
-    pub(crate) fn peer(&self, conversation: u64) -> Option<&Person> {
+    pub fn peer(&self, conversation: u64) -> Option<&Person> {
         let me = self.model.me();
         let members = &self.model.conversations.get(&conversation)?.members;
         let mut others = members.keys().filter(|&&user| user != me);
@@ -331,7 +342,7 @@ impl App {
     }
 
     /// Text under the name of a conversation, with the presence of the other member.
-    pub(crate) fn presence(&self, conversation: u64) -> String {
+    pub fn presence(&self, conversation: u64) -> String {
         match self.peer(conversation) {
             _ if is_orphaned(conversation) => "no longer on the servers".to_owned(),
             Some(person) if person.gone => "deleted their account".to_owned(),
@@ -346,7 +357,7 @@ impl App {
     }
 
     /// Text about the people who type in a conversation.
-    pub(crate) fn typing(&self, conversation: u64) -> Option<String> {
+    pub fn typing(&self, conversation: u64) -> Option<String> {
         let names: Vec<_> = self.model.typing(conversation, self.now_ms).map(|user| self.model.name(user)).collect();
         match names.len() {
             0 => None,
@@ -356,7 +367,7 @@ impl App {
     }
 
     /// Milliseconds until the window changes or a draft is due without any input.
-    pub(crate) fn changes_in_ms(&self) -> u64 {
+    pub fn changes_in_ms(&self) -> u64 {
         let mut next = strings::until_midnight(self.now_ms);
         if let Some(outage) = &self.model.link.outage {
             let shown_at = outage.since_ms.saturating_add(strings::GRACE_MS);

@@ -1,8 +1,9 @@
 //! UI strings and formatting: times, dates, banners and errors.
 
 use chrono::{DateTime, Datelike, Days, Local, NaiveDate, TimeZone};
-use client_core::command::Failure;
-use client_core::model::{Delivery, Link, LinkState, Model};
+
+use crate::command::Failure;
+use crate::model::{Delivery, Link, LinkState, Model};
 
 /// Converts milliseconds since 1970 to local time. A time that no calendar has becomes the beginning of 1970.
 fn local(ms: u64) -> DateTime<Local> {
@@ -15,17 +16,17 @@ fn date(ms: u64) -> NaiveDate {
 }
 
 /// Formats a time as `14:02`.
-pub(crate) fn clock(ms: u64) -> String {
+pub fn clock(ms: u64) -> String {
     local(ms).format("%H:%M").to_string()
 }
 
 /// Formats a time for a list, as short as possible: `14:02`, `Mon`, `3 Nov`, `3 Nov 2024`.
-pub(crate) fn short(ms: u64, now_ms: u64) -> String {
+pub fn short(ms: u64, now_ms: u64) -> String {
     if date(ms) == date(now_ms) { clock(ms) } else { other_day(ms, now_ms, "%a", "%-d %b") }
 }
 
 /// Formats a day for the line above its first message: `Today`, `Monday`, `3 November`, `3 November 2024`.
-pub(crate) fn day(ms: u64, now_ms: u64) -> String {
+pub fn day(ms: u64, now_ms: u64) -> String {
     let (then, today) = (date(ms), date(now_ms));
     if then == today {
         "Today".to_owned()
@@ -49,17 +50,17 @@ fn other_day(ms: u64, now_ms: u64, weekday: &str, day: &str) -> String {
 }
 
 /// Whether the two times are on different days.
-pub(crate) fn is_other_day(earlier_ms: u64, later_ms: u64) -> bool {
+pub fn is_other_day(earlier_ms: u64, later_ms: u64) -> bool {
     date(earlier_ms) != date(later_ms)
 }
 
 /// Formats a time with everything: `Monday, 3 November 2025, 14:02:11`.
-pub(crate) fn exact(ms: u64) -> String {
+pub fn exact(ms: u64) -> String {
     local(ms).format("%A, %-d %B %Y, %H:%M:%S").to_string()
 }
 
 /// Milliseconds until the next day begins, when short times change.
-pub(crate) fn until_midnight(now_ms: u64) -> u64 {
+pub fn until_midnight(now_ms: u64) -> u64 {
     let next = date(now_ms).succ_opt().and_then(|day| day.and_hms_opt(0, 0, 0));
     let next = next.and_then(|time| Local.from_local_datetime(&time).earliest());
     let next = next.and_then(|time| u64::try_from(time.timestamp_millis()).ok());
@@ -67,7 +68,7 @@ pub(crate) fn until_midnight(now_ms: u64) -> u64 {
 }
 
 /// Tooltip for the delivery status of a sent message.
-pub(crate) fn delivery(delivery: Delivery) -> &'static str {
+pub fn delivery(delivery: Delivery) -> &'static str {
     match delivery {
         Delivery::Queued => "queued on this device",
         Delivery::Stored => "stored by the servers",
@@ -77,7 +78,7 @@ pub(crate) fn delivery(delivery: Delivery) -> &'static str {
 }
 
 /// Text of the banner above the messages, if something is wrong or logins have failed.
-pub(crate) fn banner(model: &Model, now_ms: u64) -> Option<String> {
+pub fn banner(model: &Model, now_ms: u64) -> Option<String> {
     let failed = (model.failed_logins > 0).then(|| count(model.failed_logins, "failed login"));
     let failed = failed.map(|failed| {
         format!("{failed} since your last visit. If that was not you, change your password in Settings.")
@@ -86,7 +87,7 @@ pub(crate) fn banner(model: &Model, now_ms: u64) -> Option<String> {
 }
 
 /// Connection warning, once the problem has lasted long enough to matter.
-pub(crate) fn connection_warning(link: &Link, now_ms: u64) -> Option<String> {
+pub fn connection_warning(link: &Link, now_ms: u64) -> Option<String> {
     match &link.state {
         LinkState::Online if link.stale => {
             Some("Most servers are unreachable. You can read; new messages are queued and sent later.".to_owned())
@@ -108,13 +109,13 @@ pub(crate) fn connection_warning(link: &Link, now_ms: u64) -> Option<String> {
 }
 
 /// Notice shown when the local history is orphaned.
-pub(crate) const HISTORY_ORPHANED: &str = "The servers were restored or have split, and may lack messages. Your local history stays readable, marked “kept here”.";
+pub const HISTORY_ORPHANED: &str = "The servers were restored or have split, and may lack messages. Your local history stays readable, marked “kept here”.";
 
 /// Milliseconds that a connection may be gone before the banner appears. An election takes a fraction of that.
-pub(crate) const GRACE_MS: u64 = 1_500;
+pub const GRACE_MS: u64 = 1_500;
 
 /// Text under the user's own name, with the node and the state of the connection.
-pub(crate) fn status(model: &Model) -> String {
+pub fn status(model: &Model) -> String {
     let link = &model.link;
     let host = if link.node.is_empty() { link.address.as_str() } else { link.node.as_str() };
     match &link.state {
@@ -131,7 +132,7 @@ pub(crate) fn status(model: &Model) -> String {
 
 /// Text under the login form, with its server. `wanted` is the one that the user named last, in case there is no
 /// connection yet.
-pub(crate) fn server(link: &Link, wanted: &str) -> String {
+pub fn server(link: &Link, wanted: &str) -> String {
     let address = if link.address.is_empty() { wanted } else { link.address.as_str() };
     match &link.state {
         LinkState::Connecting { address } => format!("connecting to {address}…"),
@@ -144,12 +145,12 @@ pub(crate) fn server(link: &Link, wanted: &str) -> String {
 }
 
 /// Formats a failure as a sentence.
-pub(crate) fn failure(failure: &Failure) -> String {
+pub fn failure(failure: &Failure) -> String {
     sentence(&failure.to_string())
 }
 
 /// Adds a capital letter and a full stop to a text.
-pub(crate) fn sentence(text: &str) -> String {
+pub fn sentence(text: &str) -> String {
     let mut chars = text.trim().chars();
     let Some(first) = chars.next() else { return String::new() };
     let mut sentence: String = first.to_uppercase().chain(chars).collect();
@@ -160,18 +161,18 @@ pub(crate) fn sentence(text: &str) -> String {
 }
 
 /// Formats a number of things: `1 message`, `2 messages`.
-pub(crate) fn count(count: u64, thing: &str) -> String {
+pub fn count(count: u64, thing: &str) -> String {
     if count == 1 { format!("1 {thing}") } else { format!("{count} {thing}s") }
 }
 
 /// Initial for an avatar.
-pub(crate) fn initial(name: &str) -> String {
+pub fn initial(name: &str) -> String {
     let letter = name.chars().find(|c| c.is_alphanumeric()).or_else(|| name.chars().next());
     letter.map_or_else(String::new, |letter| letter.to_uppercase().collect())
 }
 
 /// Collapses a text to one line, truncated to more than any list can show.
-pub(crate) fn one_line(text: &str) -> String {
+pub fn one_line(text: &str) -> String {
     const CHARS: usize = 160;
     text.split_whitespace()
         .flat_map(|word| [word, " "])
@@ -183,7 +184,7 @@ pub(crate) fn one_line(text: &str) -> String {
 }
 
 /// Text of the button for more people. Servers count only a limited number of them.
-pub(crate) fn show_more(more: u64) -> String {
+pub fn show_more(more: u64) -> String {
     let counted_max = wire::limits::PEOPLE_COUNTED_MAX as u64;
     if more < counted_max { format!("Show more ({more})") } else { format!("Show more ({counted_max}+)") }
 }
@@ -220,7 +221,7 @@ mod tests {
 
     #[test]
     fn a_banner_says_what_still_works_and_only_when_it_matters() {
-        use client_core::model::Outage;
+        use crate::model::Outage;
         let offline = LinkState::Offline { retry_ms: 0 };
         let connecting = LinkState::Connecting { address: "10.0.0.5:5555".to_owned() };
         let link = |state, since_ms: Option<u64>| {

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use client_core::command::{Answer, Command, Failure, Password};
-use client_core::model::{Delta, LinkState, Write, is_orphaned};
 use wire::limits::{ITEMS_PER_REQUEST_MAX, VIEW_LIMIT_MAX};
 use wire::v2::Code;
 
@@ -12,9 +10,11 @@ use super::{
     App, CONFIRM_DELAY_MS, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Setting, TYPING_REPEAT_MS,
     Tab, Top, sending, strings,
 };
+use crate::command::{Answer, Command, Failure, Password};
+use crate::model::{Delta, LinkState, Write, is_orphaned};
 
 /// Applies one input to the state. `now_ms` is the time in Unix milliseconds.
-pub(crate) fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
+pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     app.now_ms = now_ms;
     let (page, before) = (app.page(), app.chat.as_ref().map(|chat| chat.id));
     // No other input changes the people or the number of unread messages.
@@ -218,7 +218,7 @@ fn changed(app: &mut App, deltas: &[Delta]) {
     // A user who has written here, on any device, has seen the new messages.
     let me = app.model.me();
     for delta in deltas {
-        if let Delta::Message { conversation, message, way: client_core::model::MessageSource::Stream } = delta
+        if let Delta::Message { conversation, message, way: crate::model::MessageSource::Stream } = delta
             && *conversation == chat.id
             && message.sender == me
         {

@@ -1,13 +1,13 @@
 //! Inputs to the application state, and the actions that it returns.
 
-use client_core::command::{Answer, Command, Failure};
-use client_core::model::{Delta, Model};
-
 use super::{Tab, Theme};
+use crate::command::{Answer, Command, Failure};
+use crate::model::{Delta, Model};
 
 /// Input of [`super::update()`]: something that the driver has reported, or that the user has done.
 #[derive(Debug)]
-pub(crate) enum Msg {
+#[expect(missing_docs, reason = "each variant describes its fields")]
+pub enum Msg {
     /// The driver has started. The model has everything that the profile holds.
     Started(Box<Model>),
     /// No driver runs. The text gives the reason, and is empty if none was started yet.
@@ -126,7 +126,8 @@ pub(crate) enum Msg {
 
 /// Action that follows from an input. [`super::update()`] only returns it, and the loop of the program carries it out.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Cmd {
+#[expect(missing_docs, reason = "each variant describes its fields")]
+pub enum Cmd {
     /// Sends a command to the driver, and keeps its purpose for the answer.
     Ask(Command, Purpose),
     /// Starts a driver for this client link.
@@ -157,7 +158,7 @@ pub(crate) enum Cmd {
 
 /// Purpose of a command, which decides what happens with the answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub enum Purpose {
     /// Only a failure matters, which is shown to the user.
     ReportFailure,
     /// The answer does not matter at all.
@@ -201,9 +202,13 @@ pub(crate) enum Purpose {
 
 /// Setting whose result is shown under its field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Setting {
+pub enum Setting {
+    /// The nickname.
     Nickname,
+    /// The view limit.
     ViewLimit,
+    /// The password.
     Password,
+    /// Deletion of the account.
     Account,
 }

@@ -1,16 +1,18 @@
 //! Form for logging in and signing up.
 
-use client_core::command::Failure;
-use client_core::model::LinkState;
 use wire::limits::NAME_CHARS_MAX;
 use wire::v2::Code;
 
 use super::{App, strings};
+use crate::command::Failure;
+use crate::model::LinkState;
 
 /// Field of the login form to which an error belongs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum LoginField {
+pub enum LoginField {
+    /// The username field.
     Username,
+    /// The password field.
     Password,
     /// The form as a whole.
     Form,
@@ -18,18 +20,18 @@ pub(crate) enum LoginField {
 
 /// State of the login form.
 #[derive(Debug, Default)]
-pub(crate) struct LoginForm {
+pub struct LoginForm {
     /// True if the form makes an account.
-    pub(crate) is_signup: bool,
+    pub is_signup: bool,
     /// True until the answer to the form has come.
-    pub(crate) waiting: bool,
+    pub waiting: bool,
     /// Error in the form, with the field that it belongs to.
-    pub(crate) error: Option<(LoginField, String)>,
+    pub error: Option<(LoginField, String)>,
 }
 
 impl LoginForm {
     /// Checks the input before it is sent. Returns the first error, with its field.
-    pub(crate) fn check(&self, username: &str, password: &str) -> Option<(LoginField, String)> {
+    pub fn check(&self, username: &str, password: &str) -> Option<(LoginField, String)> {
         let wrong = |field, text: &str| Some((field, text.to_owned()));
         let chars = username.chars().count();
         if username.is_empty() {
@@ -45,7 +47,7 @@ impl LoginForm {
     }
 
     /// Shows a refusal at the field that it belongs to.
-    pub(crate) fn refused(&mut self, failure: &Failure) {
+    pub fn refused(&mut self, failure: &Failure) {
         self.waiting = false;
         let code = match failure {
             Failure::Refused(refusal) => Some(refusal.code),
@@ -65,7 +67,7 @@ impl LoginForm {
 
 impl App {
     /// Why a user who was logged in has to log in again.
-    pub(crate) fn why_login(&self) -> Option<String> {
+    pub fn why_login(&self) -> Option<String> {
         match (&self.model.account, &self.model.link.state) {
             (Some(_), LinkState::LogInNeeded { why }) => Some(strings::sentence(why)),
             _ => None,
@@ -73,7 +75,7 @@ impl App {
     }
 
     /// Why nobody can log in at the moment.
-    pub(crate) fn why_login_unavailable(&self) -> Option<String> {
+    pub fn why_login_unavailable(&self) -> Option<String> {
         let why = strings::sentence(self.model.link.why()?);
         let given_up = matches!(self.model.link.state, LinkState::Stopped { .. });
         Some(if given_up { why } else { format!("{why} Retrying…") })

@@ -1,14 +1,15 @@
 //! State of the settings page.
 
-use client_core::command::ListedDevice;
-
 use super::Setting;
+use crate::command::ListedDevice;
 
 /// Colour theme.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum Theme {
+pub enum Theme {
+    /// Light text on a dark background.
     #[default]
     Dark,
+    /// Dark text on a light background.
     Light,
     /// High contrast, mostly black and white.
     Contrast,
@@ -16,7 +17,7 @@ pub(crate) enum Theme {
 
 impl Theme {
     /// Name of the theme in the file on disk.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Dark => "dark",
             Self::Light => "light",
@@ -25,7 +26,7 @@ impl Theme {
     }
 
     /// Parses a theme name. Unknown names give the dark theme.
-    pub(crate) fn named(name: &str) -> Self {
+    pub fn named(name: &str) -> Self {
         let known = [Self::Light, Self::Contrast];
         known.into_iter().find(|theme| theme.name() == name.trim()).unwrap_or_default()
     }
@@ -33,28 +34,28 @@ impl Theme {
 
 /// State of the settings page, apart from the account.
 #[derive(Debug, Default)]
-pub(crate) struct Settings {
+pub struct Settings {
     /// Result of the last change: its setting, whether it succeeded, and a text.
-    pub(crate) result: Option<(Setting, bool, String)>,
+    pub result: Option<(Setting, bool, String)>,
     /// Setting whose change is not answered yet.
-    pub(crate) waiting: Option<Setting>,
+    pub waiting: Option<Setting>,
     /// Devices that are logged in to this account.
-    pub(crate) devices: Vec<ListedDevice>,
+    pub devices: Vec<ListedDevice>,
     /// Number of unread messages that are lost with the account, once it was counted. Only then can the account be
     /// deleted.
-    pub(crate) loss: Option<u64>,
+    pub loss: Option<u64>,
     /// Selected theme.
-    pub(crate) theme: Theme,
+    pub theme: Theme,
 }
 
 impl Settings {
     /// Text under a field, and whether it reports a success.
-    pub(crate) fn under(&self, setting: Setting) -> Option<(bool, &str)> {
+    pub fn under(&self, setting: Setting) -> Option<(bool, &str)> {
         self.result.as_ref().filter(|result| result.0 == setting).map(|(_, done, text)| (*done, text.as_str()))
     }
 
     /// Shows the result of a change.
-    pub(crate) fn show_result(&mut self, setting: Setting, done: bool, text: impl Into<String>) {
+    pub fn show_result(&mut self, setting: Setting, done: bool, text: impl Into<String>) {
         self.waiting = None;
         self.result = Some((setting, done, text.into()));
     }
