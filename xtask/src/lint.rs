@@ -12,6 +12,8 @@ use crate::{firmware, size, tidy};
 
 const CARGO_DENY: &str = "0.22.2";
 const CARGO_INSTA: &str = "1.49.0";
+/// The target of the browser client.
+const WASM: &str = "wasm32-unknown-unknown";
 
 pub(crate) fn run() -> Result<()> {
     heading("set-up");
@@ -19,6 +21,7 @@ pub(crate) fn run() -> Result<()> {
     for component in ["rustfmt", "clippy"] {
         rustup_add("component", component, |installed| installed.starts_with(component))?;
     }
+    rustup_add("target", WASM, |installed| installed == WASM)?;
     DESKTOP.require()?;
 
     step("format", cargo().args(["fmt", "--all", "--check"]))?;
@@ -27,6 +30,10 @@ pub(crate) fn run() -> Result<()> {
     step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", "--", "--deny", "warnings"]))?;
     let doc = ["doc", "--workspace", "--no-deps", "--document-private-items", "--locked"];
     step("documentation", cargo().args(doc).env("RUSTDOCFLAGS", "--deny warnings"))?;
+    step(
+        "client core for browsers",
+        cargo().args(["check", "--package", "client-core", "--locked", "--target", WASM]),
+    )?;
     microcontrollers()?;
     let mut insta = in_workspace(Command::new(tool("cargo-insta", CARGO_INSTA, &["--version"])?));
     step("unreferenced goldens", insta.args(["test", "--package", "snapshots", "--check"]))?;
