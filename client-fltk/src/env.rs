@@ -6,6 +6,8 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
 use wire::time::Millis;
 
+use crate::engine::Now;
+
 /// Monotonic time since [`Clock::start`], and the time of day.
 #[derive(Debug, Clone, Copy)]
 pub struct Clock {
@@ -30,6 +32,11 @@ impl Clock {
     #[must_use]
     pub fn monotonic(self) -> Millis {
         Millis::from_ms(u64::try_from(self.elapsed().as_millis()).unwrap_or(u64::MAX))
+    }
+
+    /// Both times, for an input to the engine.
+    pub(crate) fn now(self) -> Now {
+        Now { monotonic: self.monotonic(), unix_ms: self.unix_ms() }
     }
 
     /// Time since the start, for measurements.

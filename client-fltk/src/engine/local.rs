@@ -11,15 +11,24 @@ use client_core::model::{Delta, Link, LinkState, MessageSource, Model, Outage};
 use wire::limits::MESSAGES_PER_REPLY_MAX;
 use wire::time::Millis;
 
-use crate::env::Clock;
 use crate::store::{Identity, Store, StoreError};
+
+/// Time of an input to the engine.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Now {
+    /// Time for deadlines. It must never go back.
+    pub(crate) monotonic: Millis,
+    /// Milliseconds since 1970, UTC. Nothing is ordered by them.
+    pub(crate) unix_ms: u64,
+}
 
 /// The profile's contents, and the events to emit at the end of the turn.
 #[derive(Debug)]
 pub(super) struct Local {
     pub(super) store: Store,
     pub(super) model: Model,
-    pub(super) clock: Clock,
+    /// Time of the current input.
+    pub(super) time: Now,
     /// Changes that are in the model and not yet on disk.
     deltas: Vec<Delta>,
     /// Answers to emit once `deltas` are on disk.
@@ -35,11 +44,11 @@ pub(super) struct Local {
 }
 
 impl Local {
-    pub(super) fn new(store: Store, model: Model, clock: Clock) -> Self {
+    pub(super) fn new(store: Store, model: Model, time: Now) -> Self {
         Self {
             store,
             model,
-            clock,
+            time,
             deltas: Vec::new(),
             answers: Vec::new(),
             queued: Vec::new(),
@@ -50,7 +59,7 @@ impl Local {
     }
 
     pub(super) fn now(&self) -> Millis {
-        self.clock.monotonic()
+        self.time.monotonic
     }
 
     /// Applies a change to the model. The disk and the program receive it at the end of the turn.
@@ -109,7 +118,7 @@ impl Local {
         let outage = match &state {
             LinkState::Connecting { .. } | LinkState::Offline { .. } => {
                 let since_ms = self.model.link.outage.as_ref().map(|outage| outage.since_ms);
-                let since_ms = since_ms.unwrap_or_else(|| self.clock.unix_ms());
+                let since_ms = since_ms.unwrap_or(self.time.unix_ms);
                 Some(Outage { since_ms, why: self.last_error.clone() })
             }
             _ => None,
@@ -197,7 +206,7 @@ pub(super) mod tests {
     impl Local {
         pub(in crate::engine) fn in_memory() -> Self {
             let (store, model) = Store::in_memory().unwrap();
-            Self::new(store, model, Clock::start())
+            Self::new(store, model, Now { monotonic: Millis::from_ms(0), unix_ms: 1_700_000_000_000 })
         }
 
         /// Ends the turn, and returns its answers.

@@ -13,7 +13,6 @@ use wire::time::Millis;
 use wire::v2::reply::Session;
 use wire::v2::{Code, request};
 
-use crate::env::random;
 use crate::store::Identity;
 
 /// Login prompt for a profile that has never been logged in.
@@ -63,10 +62,10 @@ enum Attempt {
 }
 
 impl Login {
-    pub(super) fn new(device_name: String) -> Self {
+    pub(super) fn new(device_name: String, incarnation: u64) -> Self {
         Self {
             device_name,
-            incarnation: random(),
+            incarnation,
             wanted: None,
             kept_password: None,
             read_only: false,
@@ -239,7 +238,7 @@ mod tests {
     use super::*;
 
     fn wanted(signup: Option<&str>) -> Login {
-        let mut login = Login::new("phone".into());
+        let mut login = Login::new("phone".into(), 1);
         login.want(Ticket(1), "Al".into(), Password::of("secret"), signup.map(str::to_owned));
         login
     }

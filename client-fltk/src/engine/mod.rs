@@ -34,11 +34,11 @@ use client_core::model::{self, Account, Delta, Link, LinkState, Model, Refusal, 
 
 use self::addresses::Addresses;
 use self::local::Local;
+pub(crate) use self::local::Now;
 use self::login::Login;
 use self::outbox::Outbox;
 use self::sync::SyncState;
 pub(crate) use self::wire::Wire;
-use crate::env::Clock;
 use crate::store::{Identity, Store, StoreError};
 use pending::{PendingRequests, Purpose};
 
@@ -61,17 +61,23 @@ pub(crate) struct Engine {
 /// Settings that an engine starts with.
 #[derive(Debug)]
 pub(crate) struct Options {
+    /// Codec of the connection, either [`Codec::Samira2`] or [`Codec::Json2`].
     pub(crate) codec: Codec,
+    /// Name of this device, for the list of the account's devices.
     pub(crate) device_name: String,
+    /// Allows connections without TLS to other machines.
     pub(crate) plaintext_any: bool,
-    pub(crate) clock: Clock,
+    /// Addresses that the user gave. They are tried before the stored ones.
+    pub(crate) addresses: Vec<Address>,
+    /// Random number that tells this engine from earlier ones on the same profile.
+    pub(crate) incarnation: u64,
 }
 
 impl Engine {
-    /// Creates an engine for the contents of a store. `addresses` are tried before those that the store remembers.
-    pub(crate) fn new(options: Options, store: Store, model: Model, addresses: &[Address]) -> Result<Self, StoreError> {
-        let addresses = Addresses::new(addresses, &store.addresses()?, options.plaintext_any);
-        let mut local = Local::new(store, model, options.clock);
+    /// Creates an engine for the contents of a store.
+    pub(crate) fn new(options: Options, store: Store, model: Model, now: Now) -> Result<Self, StoreError> {
+        let addresses = Addresses::new(&options.addresses, &store.addresses()?, options.plaintext_any);
+        let mut local = Local::new(store, model, now);
         let outbox = Outbox::restored(&mut local);
         let mut engine = Self {
             local,
@@ -79,7 +85,7 @@ impl Engine {
             wire: Wire::new(options.codec),
             is_node_stopping: false,
             redial: None,
-            login: Login::new(options.device_name),
+            login: Login::new(options.device_name, options.incarnation),
             requests: PendingRequests::default(),
             sync: SyncState::default(),
             outbox,
@@ -164,7 +170,8 @@ impl Engine {
     // ---- a turn ------------------------------------------------------------------------------------------------
 
     /// Handles timeouts of the connection, and checks for a majority when that is due.
-    pub(crate) fn tick(&mut self) {
+    pub(crate) fn tick(&mut self, now: Now) {
+        self.local.time = now;
         let now = self.local.now();
         self.wire.client.handle_timeout(now);
         self.outbox.handle_timeout(now);
@@ -180,7 +187,8 @@ impl Engine {
     ///
     /// # Errors
     /// [`StoreError`] if the disk fails. Nothing may be emitted or sent afterwards.
-    pub(crate) fn finish(&mut self) -> Result<Vec<Event>, StoreError> {
+    pub(crate) fn finish(&mut self, now: Now) -> Result<Vec<Event>, StoreError> {
+        self.local.time = now;
         self.pump();
         let events = self.local.commit()?;
         // A delivery receipt asserts that the message is on disk, so receipts are sent after the commit.
@@ -228,7 +236,8 @@ impl Engine {
     }
 
     /// Starts a `sync` if there is a connection, so that a program that has just attached sees every acknowledged write.
-    pub(crate) fn catch_up(&mut self) {
+    pub(crate) fn catch_up(&mut self, now: Now) {
+        self.local.time = now;
         if self.wire.is_ready() && !self.sync.is_open {
             self.sync();
         }
@@ -241,19 +250,22 @@ impl Engine {
     // ---- the connection ----------------------------------------------------------------------------------------
 
     /// Shows the address that is about to be tried.
-    pub(crate) fn dialling(&mut self, address: &str) {
+    pub(crate) fn dialling(&mut self, address: &str, now: Now) {
+        self.local.time = now;
         self.local.set_link(LinkState::Connecting { address: address.to_owned() });
     }
 
     /// Handles a failed connection attempt. `from_server` is true if the error came from a server.
-    pub(crate) fn dial_failed(&mut self, why: String, from_server: bool) {
+    pub(crate) fn dial_failed(&mut self, why: String, from_server: bool, now: Now) {
+        self.local.time = now;
         self.local.record_error(why, from_server);
         self.addresses.candidates.failed(self.local.now());
     }
 
     /// Handles the end of a round in which no address answered. The next one begins at `retry`.
-    pub(crate) fn offline(&mut self, retry: Millis) {
-        let retry_ms = self.local.clock.unix_ms().saturating_add(retry.since(self.local.now()));
+    pub(crate) fn offline(&mut self, retry: Millis, now: Now) {
+        self.local.time = now;
+        let retry_ms = self.local.time.unix_ms.saturating_add(retry.since(self.local.now()));
         if self.addresses.lacks_link {
             self.local.append_error(addresses::NO_LINK);
         }
@@ -262,20 +274,23 @@ impl Engine {
     }
 
     /// Stops trying, because further attempts would fail too until the user does something.
-    pub(crate) fn stopped(&mut self, why: &str) {
+    pub(crate) fn stopped(&mut self, why: &str, now: Now) {
+        self.local.time = now;
         self.local.set_link(LinkState::Stopped { why: why.to_owned() });
         self.requests.fail_waiting(&mut self.local, &Failure::Offline(why.to_owned()));
         self.fail_login(Failure::Offline(why.to_owned()));
     }
 
     /// Starts a session on an established connection. `certified` is the cluster id in the server's TLS certificate.
-    pub(crate) fn connected(&mut self, encrypted: bool, certified: Option<&str>) {
+    pub(crate) fn connected(&mut self, encrypted: bool, certified: Option<&str>, now: Now) {
+        self.local.time = now;
         self.local.model.link.encrypted = encrypted;
         self.wire.connected(certified, self.local.now());
     }
 
     /// Handles a closed connection. Idempotent requests are queued for the next one.
-    pub(crate) fn lost(&mut self, why: String) {
+    pub(crate) fn lost(&mut self, why: String, now: Now) {
+        self.local.time = now;
         let commands = self.requests.lost(&self.wire.lost());
         self.local.record_error(why, true);
         self.outbox.writes.handle_lost();
@@ -311,7 +326,8 @@ impl Engine {
     }
 
     /// Takes bytes from the node out of `bytes`, and handles every whole frame.
-    pub(crate) fn received(&mut self, bytes: &mut Vec<u8>) {
+    pub(crate) fn received(&mut self, bytes: &mut Vec<u8>, now: Now) {
+        self.local.time = now;
         // Frames borrow from the buffer while the rest of the engine changes, so the buffer is moved out.
         let mut incoming = self.wire.receive(bytes, self.local.now());
         loop {
@@ -350,7 +366,7 @@ impl Engine {
             NodeEvent::Update(changes) => self.handle_sync_flags(changes),
             _ => {}
         }
-        self.local.change_all(of_event(event, self.local.clock.unix_ms()));
+        self.local.change_all(of_event(event, self.local.time.unix_ms));
         if let NodeEvent::Update(_) = event {
             self.fetch_missed_echoes();
         }
@@ -577,7 +593,8 @@ impl Engine {
     // ---- commands and replies ----------------------------------------------------------------------------------
 
     /// Handles a command. It is done immediately, queued in the outbox, or sent to a node.
-    pub(crate) fn command(&mut self, ticket: Ticket, command: Command) {
+    pub(crate) fn command(&mut self, ticket: Ticket, command: Command, now: Now) {
+        self.local.time = now;
         if pending::has_long_field(&command) {
             let text = format!("input too long: at most {FIELD_BYTES_MAX} bytes");
             return self.local.answer(ticket, Err(Failure::NotNow(text)));

@@ -158,7 +158,7 @@ impl Outbox {
         let write = addressed(&local.model, write);
         let key = self.next_key;
         self.next_key += 1;
-        let created_ms = local.clock.unix_ms();
+        let created_ms = local.time.unix_ms;
         local.change(Delta::Queued(Outgoing { key, seq: 0, write, created_ms, state: WriteState::Queued }));
         local.queued.push((ticket, key));
         self.queued.insert(key);
@@ -473,7 +473,7 @@ fn addressed(model: &Model, write: Write) -> Write {
 /// Whether a message to a name has waited so long that the name may have a new owner. Messages to an account are
 /// never outdated.
 fn is_outdated(local: &Local, key: u64) -> bool {
-    let written_before = local.clock.unix_ms().saturating_sub(NAME_RESERVATION_MS);
+    let written_before = local.time.unix_ms.saturating_sub(NAME_RESERVATION_MS);
     local.model.outbox.get(&key).is_some_and(|outgoing| {
         let named = matches!(outgoing.write, Write::Send { to: Target::Username(_), .. });
         named && outgoing.created_ms < written_before

@@ -161,10 +161,11 @@ impl Driver {
             codec: settings.codec,
             device_name: settings.device_name,
             plaintext_any: settings.plaintext_any,
-            clock,
+            addresses: from_link.addresses,
+            incarnation: random(),
         };
         let names = Resolver::new(look_up, &store)?;
-        let engine = Engine::new(options, store, model, &from_link.addresses)?;
+        let engine = Engine::new(options, store, model, clock.now())?;
         let poll = Poll::new()?;
         let directory = settings.directory.as_deref().filter(|_| settings.shares_profile);
         // Everything else works without this socket. Other programs then wait for the profile.
@@ -417,10 +418,10 @@ impl Worker {
         if self.sharing.as_ref().is_some_and(Sharing::has_new_program) {
             self.retry_at = None;
             self.engine.reset_backoff();
-            self.engine.catch_up();
+            self.engine.catch_up(self.clock.now());
         }
         for (ticket, command) in self.sharing.iter_mut().flat_map(Sharing::take_commands) {
-            self.engine.command(ticket, command);
+            self.engine.command(ticket, command, self.clock.now());
         }
         for _ in 0..COMMANDS_MAX {
             match self.commands.try_recv() {
@@ -429,7 +430,7 @@ impl Worker {
                         self.retry_at = None;
                         self.engine.reset_backoff();
                     }
-                    self.engine.command(ticket, command);
+                    self.engine.command(ticket, command, self.clock.now());
                 }
                 Err(TryRecvError::Empty | TryRecvError::Disconnected) => return,
             }
@@ -440,7 +441,7 @@ impl Worker {
 
     /// Does everything that is possible without waiting.
     fn turn(&mut self) -> Result<(), StoreError> {
-        self.engine.tick();
+        self.engine.tick(self.clock.now());
         while self.step()? || self.probe_other_nodes() {}
         // Commands change the model and are answered without a connection too.
         self.finish()?;
@@ -491,7 +492,7 @@ impl Worker {
                             self.engine.renew_pin(pin);
                         }
                         self.names.worked(self.engine.candidates().current().unwrap_or_default(), target);
-                        self.engine.connected(socket.is_encrypted(), socket.cluster());
+                        self.engine.connected(socket.is_encrypted(), socket.cluster(), self.clock.now());
                         self.phase = Phase::Connected { socket, deadline };
                         return Ok(true);
                     }
@@ -502,7 +503,7 @@ impl Worker {
                     Ok(false) => self.try_next(rest, "no answer before the timeout".to_owned(), false),
                     Err(error) if self.link_pin.is_some() && error.is_of_another_cluster() => {
                         self.is_foreign = true;
-                        self.engine.stopped(OTHER_CLUSTER);
+                        self.engine.stopped(OTHER_CLUSTER, self.clock.now());
                     }
                     Err(error) => {
                         let is_tls = matches!(error, SocketError::Tls(_));
@@ -526,7 +527,7 @@ impl Worker {
         let read = socket.read(&mut self.buffer);
         let mut io_error = read.err().map(|error| error.to_string());
         if !self.buffer.is_empty() {
-            self.engine.received(&mut self.buffer);
+            self.engine.received(&mut self.buffer, self.clock.now());
         }
         self.finish()?;
         if let Phase::Connected { socket, .. } = &mut self.phase
@@ -547,7 +548,7 @@ impl Worker {
         if let Phase::Connected { mut socket, .. } = std::mem::replace(&mut self.phase, Phase::Idle) {
             socket.shut_down();
         }
-        self.engine.lost(why);
+        self.engine.lost(why, self.clock.now());
     }
 
     /// Probes the other nodes for a leader while the current one is partitioned. Returns true if the client fails over.
@@ -584,7 +585,7 @@ impl Worker {
 
     /// Writes to disk, hands out the events, and passes bytes to the socket, in this order.
     fn finish(&mut self) -> Result<(), StoreError> {
-        let events = self.engine.finish()?;
+        let events = self.engine.finish(self.clock.now())?;
         let any = !events.is_empty();
         for event in events {
             if self.sharing.as_mut().is_none_or(|sharing| sharing.forward(&event)) {
@@ -632,15 +633,15 @@ impl Worker {
             Next::Try(address) => address.to_owned(),
             Next::WaitUntil(at) => {
                 self.retry_at = Some(at);
-                self.engine.offline(at);
+                self.engine.offline(at, self.clock.now());
                 return false;
             }
             Next::NoAddresses => {
-                self.engine.stopped("no server is known: specify one with --connect");
+                self.engine.stopped("no server is known: specify one with --connect", self.clock.now());
                 return false;
             }
         };
-        self.engine.dialling(&text);
+        self.engine.dialling(&text, self.clock.now());
         match self.look_up(&text) {
             Ok(lookup) => {
                 let is_cached = !self.names.cached(&text).is_empty();
@@ -678,7 +679,7 @@ impl Worker {
 
     fn address_failed(&mut self, why: &str, from_server: bool) {
         let address = self.engine.candidates().current().unwrap_or("the server").to_owned();
-        self.engine.dial_failed(format!("{address}: {why}"), from_server);
+        self.engine.dial_failed(format!("{address}: {why}"), from_server, self.clock.now());
     }
 
     /// Connects to the first of `targets` that takes a socket. If none does, the current address has failed because of
