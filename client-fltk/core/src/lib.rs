@@ -6,6 +6,7 @@
 //! * [`link`]: client links, which hold a cluster's addresses and the pin of its CA.
 //! * [`command`]: commands from the application, and events for it.
 //! * [`model`]: the user-visible state as plain data, and the rules that update it.
+//! * [`store`]: the trait that the storage of a profile implements.
 //! * [`app`]: the view model of a graphical client, a pure function from inputs to actions.
 //! * [`sanitize`]: sanitizes untrusted text for display.
 //! * [`limits`]: limits and timeouts.
@@ -17,3 +18,4 @@ pub mod limits;
 pub mod link;
 pub mod model;
 pub mod sanitize;
+pub mod store;

@@ -7,7 +7,7 @@ use wire::session::Candidates;
 use wire::v2::item::Node;
 
 use super::local::Local;
-use crate::store::Identity;
+use client_core::store::Identity;
 
 /// Appended to a connection error if the other nodes cannot be tried because the profile has no pin.
 pub(super) const NO_LINK: &str =
@@ -19,7 +19,7 @@ pub(super) struct Addresses {
     pub(super) candidates: Candidates<ADDRESSES_MAX>,
     /// Addresses in the client link that the user gave.
     given: Vec<String>,
-    /// Addresses as they were last written to disk.
+    /// Addresses as they were last handed to the store.
     kept: Vec<String>,
     /// Allows connections without TLS to other machines.
     plaintext_any: bool,
@@ -56,7 +56,7 @@ impl Addresses {
 
     /// Adds the nodes of the cluster to the addresses that are tried.
     pub(super) fn learn(&mut self, nodes: &[Node<'_>], local: &mut Local) {
-        let may_use = |address| self.may_use(&address, local.store.identity());
+        let may_use = |address| self.may_use(&address, local.identity());
         let usable: Vec<_> = nodes.iter().filter(|node| node.address.parse().is_ok_and(may_use)).copied().collect();
         self.lacks_link = usable.len() < nodes.len();
         self.candidates.learn(&usable);
@@ -66,13 +66,11 @@ impl Addresses {
     /// Stores the known addresses of the cluster.
     pub(super) fn keep(&mut self, local: &mut Local) {
         let addresses = self.best_first();
-        if local.store.identity().cluster.is_empty() || addresses == self.kept {
+        if local.identity().cluster.is_empty() || addresses == self.kept {
             return;
         }
-        let outcome = local.store.set_addresses(addresses.iter().map(|address| &**address));
-        if local.is_kept(outcome) {
-            self.kept = addresses;
-        }
+        local.new_addresses = Some(addresses.clone());
+        self.kept = addresses;
     }
 
     /// All known addresses, the one that worked last first.
@@ -110,10 +108,9 @@ mod tests {
         addresses.candidates.succeeded(now);
         let mut local = Local::in_memory();
         addresses.keep(&mut local);
-        assert!(local.store.addresses().unwrap().is_empty(), "the cluster is not known yet");
+        assert!(local.batch().addresses.is_none(), "the cluster is not known yet");
         local.set_identity(Identity { cluster: "c".into(), ..Identity::default() });
         addresses.keep(&mut local);
-        let kept: Vec<_> = local.store.addresses().unwrap().iter().map(Address::to_string).collect();
-        assert_eq!(kept, ["127.0.0.1:2", "127.0.0.1:1"]);
+        assert_eq!(local.batch().addresses.unwrap(), ["127.0.0.1:2", "127.0.0.1:1"]);
     }
 }

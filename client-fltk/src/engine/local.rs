@@ -1,4 +1,4 @@
-//! Local state: the model, the store, and pending answers to the application.
+//! Local state: the model, the identity, and pending answers to the application.
 //!
 //! A change is applied to the model immediately, committed to disk at the end of the turn, and only then reported.
 //! Answers also wait for the commit, so they never acknowledge anything that is not durable.
@@ -11,7 +11,7 @@ use client_core::model::{Delta, Link, LinkState, MessageSource, Model, Outage};
 use wire::limits::MESSAGES_PER_REPLY_MAX;
 use wire::time::Millis;
 
-use crate::store::{Identity, Store, StoreError};
+use client_core::store::{Batch, Identity, Storage};
 
 /// Time of an input to the engine.
 #[derive(Debug, Clone, Copy)]
@@ -25,34 +25,51 @@ pub(crate) struct Now {
 /// The profile's contents, and the events to emit at the end of the turn.
 #[derive(Debug)]
 pub(super) struct Local {
-    pub(super) store: Store,
+    identity: Identity,
     pub(super) model: Model,
     /// Time of the current input.
     pub(super) time: Now,
+    /// Whether `identity` is not yet on disk.
+    is_identity_new: bool,
+    /// Addresses of the cluster that are not yet on disk.
+    pub(super) new_addresses: Option<Vec<String>>,
     /// Changes that are in the model and not yet on disk.
     deltas: Vec<Delta>,
     /// Answers to emit once `deltas` are on disk.
     answers: Vec<(Ticket, Result<Answer, Failure>)>,
     /// Tickets and outbox keys of new writes, which are reported once `deltas` are on disk.
     pub(super) queued: Vec<(Ticket, u64)>,
-    /// Storage error. Once it is set, nothing may be emitted or sent.
-    broken: Option<StoreError>,
+    /// Pages of history that are still to be read from disk.
+    pages: Vec<PageRead>,
     /// Error to show during an outage: the last one in this round over all addresses, preferring one that came from a
     /// server.
     last_error: String,
     error_is_from_server: bool,
 }
 
+/// Request for a page of history from disk.
+#[derive(Debug)]
+struct PageRead {
+    ticket: Ticket,
+    conversation: u64,
+    before: u64,
+    limit: u64,
+    /// Accepts gaps in the page.
+    stale: bool,
+}
+
 impl Local {
-    pub(super) fn new(store: Store, model: Model, time: Now) -> Self {
+    pub(super) fn new(identity: Identity, model: Model, time: Now) -> Self {
         Self {
-            store,
+            identity,
             model,
             time,
+            is_identity_new: false,
+            new_addresses: None,
             deltas: Vec::new(),
             answers: Vec::new(),
             queued: Vec::new(),
-            broken: None,
+            pages: Vec::new(),
             last_error: String::new(),
             error_is_from_server: false,
         }
@@ -76,17 +93,22 @@ impl Local {
         self.answers.push((ticket, outcome));
     }
 
-    /// Writes all changes to disk, and returns them with the answers that waited for it.
-    ///
-    /// # Errors
-    /// [`StoreError`] if the disk fails, now or earlier in this turn.
-    pub(super) fn commit(&mut self) -> Result<Vec<Event>, StoreError> {
-        if let Some(error) = self.broken.take() {
-            return Err(error);
+    /// Changes that are not yet on disk.
+    pub(super) fn batch(&self) -> Batch<'_> {
+        Batch {
+            identity: self.is_identity_new.then_some(&self.identity),
+            addresses: self.new_addresses.as_deref(),
+            deltas: &self.deltas,
+            model: &self.model,
         }
+    }
+
+    /// Returns the changes of the batch, which is now on disk, and the answers that waited for it.
+    pub(super) fn persisted(&mut self) -> Vec<Event> {
+        self.is_identity_new = false;
+        self.new_addresses = None;
         let mut events = Vec::new();
         if !self.deltas.is_empty() {
-            self.store.commit(&self.deltas, &self.model)?;
             self.model.trim(None);
             let mut deltas = mem::take(&mut self.deltas);
             while deltas.len() > DELTAS_PER_EVENT_MAX {
@@ -97,18 +119,17 @@ impl Local {
         }
         events.extend(self.queued.drain(..).map(|(ticket, key)| Event::Queued { ticket, key }));
         events.extend(self.answers.drain(..).map(|(ticket, outcome)| Event::Answer { ticket, outcome }));
-        Ok(events)
+        events
     }
 
-    /// Returns whether a disk write succeeded, and records the error otherwise.
-    pub(super) fn is_kept(&mut self, outcome: Result<(), StoreError>) -> bool {
-        outcome.map_err(|error| self.broken = Some(error)).is_ok()
+    pub(super) fn identity(&self) -> &Identity {
+        &self.identity
     }
 
-    /// Stores the identity of this device. Returns false if the disk has failed.
-    pub(super) fn set_identity(&mut self, identity: Identity) -> bool {
-        let outcome = self.store.set_identity(identity);
-        self.is_kept(outcome)
+    /// Replaces the identity of this device. The disk receives it at the end of the turn.
+    pub(super) fn set_identity(&mut self, identity: Identity) {
+        self.identity = identity;
+        self.is_identity_new = true;
     }
 
     // ---- state of the connection, as programs show it ----------------------------------------------------------
@@ -173,17 +194,26 @@ impl Local {
         self.model.conversations.get(&conversation).is_some_and(|found| found.spans.covers(first, last))
     }
 
-    /// Answers with a page of history from disk. `stale` accepts gaps in it.
+    /// Queues the read of a page of history, which answers `ticket`. `stale` accepts gaps in the page.
     pub(super) fn answer_page(&mut self, ticket: Ticket, conversation: u64, before: u64, limit: u64, stale: bool) {
+        self.pages.push(PageRead { ticket, conversation, before, limit, stale });
+    }
+
+    pub(super) async fn read_pages<S: Storage>(&mut self, store: &S) -> Result<(), S::Error> {
+        for read in mem::take(&mut self.pages) {
+            self.read_page(store, read).await?;
+        }
+        Ok(())
+    }
+
+    async fn read_page<S: Storage>(&mut self, store: &S, read: PageRead) -> Result<(), S::Error> {
+        let PageRead { ticket, conversation, before, limit, stale } = read;
         let Some((first, last)) = self.page(conversation, before, limit) else {
-            let text = "no such conversation on this device".to_owned();
-            return self.answer(ticket, Err(Failure::NotNow(text)));
+            self.answer(ticket, Err(Failure::NotNow("no such conversation on this device".to_owned())));
+            return Ok(());
         };
         let count = usize::try_from(limit.clamp(1, MESSAGES_PER_REPLY_MAX as u64)).unwrap_or(MESSAGES_PER_REPLY_MAX);
-        let mut messages = match self.store.messages_before(conversation, last.saturating_add(1), count) {
-            Ok(messages) => messages,
-            Err(error) => return self.broken = Some(error),
-        };
+        let mut messages = store.read_page(conversation, last.saturating_add(1), count).await?;
         // Without a node, a page with gaps is better than none.
         messages.retain(|message| stale || message.number >= first);
         let lowest = messages.last().map_or(first, |message| message.number.min(first));
@@ -196,6 +226,7 @@ impl Local {
         messages.retain(|message| !message.deleted);
         let more = lowest > cleared + 1;
         self.answer(ticket, Ok(Answer::Messages { conversation, messages, more, stale }));
+        Ok(())
     }
 }
 
@@ -205,13 +236,16 @@ pub(super) mod tests {
 
     impl Local {
         pub(in crate::engine) fn in_memory() -> Self {
-            let (store, model) = Store::in_memory().unwrap();
-            Self::new(store, model, Now { monotonic: Millis::from_ms(0), unix_ms: 1_700_000_000_000 })
+            Self::new(
+                Identity::default(),
+                Model::default(),
+                Now { monotonic: Millis::from_ms(0), unix_ms: 1_700_000_000_000 },
+            )
         }
 
         /// Ends the turn, and returns its answers.
         pub(in crate::engine) fn take_answers(&mut self) -> Vec<(u64, Result<Answer, Failure>)> {
-            let events = self.commit().unwrap().into_iter();
+            let events = self.persisted().into_iter();
             events
                 .filter_map(|event| match event {
                     Event::Answer { ticket, outcome } => Some((ticket.0, outcome)),
@@ -235,10 +269,13 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn storage_error_suppresses_all_events() {
+    fn changes_stay_in_the_batch_until_persisted() {
         let mut local = Local::in_memory();
+        local.set_identity(Identity { device: 70, ..Identity::default() });
+        local.change(Delta::Wipe);
         local.answer(Ticket(1), Ok(Answer::Done));
-        assert!(!local.is_kept(Err(StoreError::Damaged("test"))));
-        assert!(local.commit().is_err());
+        assert_eq!((local.batch().identity.unwrap().device, local.batch().deltas.len()), (70, 1));
+        assert!(matches!(local.persisted()[..], [Event::Changed(_), Event::Answer { .. }]));
+        assert!(local.batch().identity.is_none() && local.batch().deltas.is_empty());
     }
 }

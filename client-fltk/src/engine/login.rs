@@ -13,7 +13,7 @@ use wire::time::Millis;
 use wire::v2::reply::Session;
 use wire::v2::{Code, request};
 
-use crate::store::Identity;
+use client_core::store::Identity;
 
 /// Login prompt for a profile that has never been logged in.
 pub(super) const NOT_LOGGED_IN: &str = "nobody is logged in: log in or sign up";

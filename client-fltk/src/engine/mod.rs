@@ -1,9 +1,14 @@
-//! The client's sans-IO state machine. It has no socket and no thread.
+//! The client's sans-IO state machine. It has no socket, thread, clock or store.
 //!
 //! Inputs are commands ([`Engine::command`]), connection events ([`Engine::connected`], [`Engine::received`],
-//! [`Engine::lost`], [`Engine::dial_failed`]) and time ([`Engine::tick`]). After any number of inputs,
-//! [`Engine::finish`] decides what to send and commits all changes to disk. Only then are events and bytes released, so
-//! they never acknowledge anything that is not durable.
+//! [`Engine::lost`], [`Engine::dial_failed`]) and time ([`Engine::tick`]). After any number of inputs, the caller ends
+//! the turn with these steps, and holds back further inputs until the last one:
+//!
+//! 1. [`Engine::read_pages`] reads the history that commands asked for.
+//! 2. [`Engine::poll_batch`] decides what to send, and returns the changes to pass to [`Storage::persist`].
+//! 3. [`Engine::persisted`] releases events and bytes, which therefore never acknowledge anything that is not durable.
+//!
+//! After a storage error, the caller drops the engine.
 //!
 //! This file dispatches each input to the components, which have their own state and do not depend on the engine:
 //! [`Wire`] (the connection), [`Login`], [`PendingRequests`], [`SyncState`] (sync and receipts), [`Outbox`] (idempotent
@@ -39,7 +44,7 @@ use self::login::Login;
 use self::outbox::Outbox;
 use self::sync::SyncState;
 pub(crate) use self::wire::Wire;
-use crate::store::{Identity, Store, StoreError};
+use client_core::store::{Batch, Identity, Storage};
 use pending::{PendingRequests, Purpose};
 
 /// State of one client: its profile, its connection and its open requests.
@@ -73,11 +78,21 @@ pub(crate) struct Options {
     pub(crate) incarnation: u64,
 }
 
+/// Output of a turn.
+#[derive(Debug)]
+#[must_use]
+pub(crate) struct Output {
+    /// Events for the application, in order.
+    pub(crate) events: Vec<Event>,
+    /// Bytes for the node. They are dropped if there is no connection.
+    pub(crate) bytes: Vec<u8>,
+}
+
 impl Engine {
-    /// Creates an engine for the contents of a store.
-    pub(crate) fn new(options: Options, store: Store, model: Model, now: Now) -> Result<Self, StoreError> {
-        let addresses = Addresses::new(&options.addresses, &store.addresses()?, options.plaintext_any);
-        let mut local = Local::new(store, model, now);
+    /// Creates an engine from the contents of a store: its identity, the cluster's `known` addresses and its model.
+    pub(crate) fn new(options: Options, identity: Identity, known: &[Address], model: Model, now: Now) -> Self {
+        let addresses = Addresses::new(&options.addresses, known, options.plaintext_any);
+        let mut local = Local::new(identity, model, now);
         let outbox = Outbox::restored(&mut local);
         let mut engine = Self {
             local,
@@ -93,7 +108,7 @@ impl Engine {
         if !engine.wants_connection() {
             engine.need_account();
         }
-        Ok(engine)
+        engine
     }
 
     // ---- getters -----------------------------------------------------------------------------------------------
@@ -107,22 +122,19 @@ impl Engine {
         self.addresses.reset_backoff();
     }
 
-    pub(crate) fn store(&self) -> &Store {
-        &self.local.store
-    }
-
-    pub(crate) fn store_mut(&mut self) -> &mut Store {
-        &mut self.local.store
+    /// Identity of this device, including changes that are not yet persisted.
+    pub(crate) fn identity(&self) -> &Identity {
+        self.local.identity()
     }
 
     /// Whether there is an account to connect for.
     pub(crate) fn wants_connection(&self) -> bool {
-        self.login.has_account(self.local.store.identity())
+        self.login.has_account(self.local.identity())
     }
 
     /// Whether an address may be used without or with the profile's pin.
     pub(crate) fn may_use(&self, address: &Address) -> bool {
-        self.addresses.may_use(address, self.local.store.identity())
+        self.addresses.may_use(address, self.local.identity())
     }
 
     /// Whether the node still has to answer the `hello`.
@@ -183,21 +195,33 @@ impl Engine {
         }
     }
 
-    /// Decides what to send and writes all changes to disk. Only then may events and bytes be released.
+    /// Reads the pages of history that commands have asked for. Call it after each command too, so that no deletion
+    /// from the node gets between the command and its read.
     ///
     /// # Errors
-    /// [`StoreError`] if the disk fails. Nothing may be emitted or sent afterwards.
-    pub(crate) fn finish(&mut self, now: Now) -> Result<Vec<Event>, StoreError> {
+    /// Those of [`Storage::read_page`].
+    pub(crate) async fn read_pages<S: Storage>(&mut self, store: &S) -> Result<(), S::Error> {
+        self.local.read_pages(store).await
+    }
+
+    /// Decides what to send, and returns the changes that must be durable first.
+    pub(crate) fn poll_batch(&mut self, now: Now) -> Batch<'_> {
         self.local.time = now;
         self.pump();
-        let events = self.local.commit()?;
+        self.local.batch()
+    }
+
+    /// Releases events and bytes. Call it once the last batch is durable, with no input since [`Engine::poll_batch`].
+    pub(crate) fn persisted(&mut self, now: Now) -> Output {
+        self.local.time = now;
+        let events = self.local.persisted();
         // A delivery receipt asserts that the message is on disk, so receipts are sent after the commit.
         if self.may_send_receipts()
             && let Some((request, purpose)) = self.sync.poll_receipts(&self.local.model, self.local.now())
         {
             self.ask(&request, purpose);
         }
-        Ok(events)
+        Output { events, bytes: std::mem::take(&mut self.wire.out) }
     }
 
     fn pump(&mut self) {
@@ -221,11 +245,6 @@ impl Engine {
         {
             self.requests.ask(&mut self.wire, &request, purpose, now);
         }
-    }
-
-    /// Takes the bytes that are ready to be sent.
-    pub(crate) fn take_out(&mut self) -> Vec<u8> {
-        std::mem::take(&mut self.wire.out)
     }
 
     /// Event with the whole model, which a program receives first. The model is not `synced` before the next `sync`.
@@ -392,16 +411,13 @@ impl Engine {
 
     /// Stores a new pin of the same cluster. A profile without a pin does not get one.
     pub(crate) fn renew_pin(&mut self, pin: Pin) {
-        let store = &mut self.local.store;
-        if store.identity().pin.is_none_or(|known| known == pin) {
-            return;
+        let mut identity = self.local.identity().clone();
+        // A node that lags behind may still report a former pin.
+        if let Some(known) = identity.pin.filter(|&known| known != pin && !identity.former_pins.contains(&pin)) {
+            identity.former_pins.push(known);
+            identity.pin = Some(pin);
+            self.local.set_identity(identity);
         }
-        // A node that lags behind may still report the former pin.
-        let renewed = match store.is_former_pin(pin) {
-            Ok(false) => store.renew_pin(pin),
-            former => former.map(drop),
-        };
-        self.local.is_kept(renewed);
     }
 
     // ---- login and logout --------------------------------------------------------------------------------------
@@ -428,16 +444,14 @@ impl Engine {
     /// Handles the node's `welcome`. A node of another cluster than the profile's is refused.
     fn welcome(&mut self, welcome: &Welcome<'_>) {
         let address = self.addresses.candidates.current();
-        let known = self.local.store.identity().clone();
+        let known = self.local.identity().clone();
         if known.cluster != welcome.cluster {
             if known.device != 0 {
                 let address = address.unwrap_or("this node");
                 let why = format!("{address} belongs to another cluster than this profile: use another profile");
                 return self.wire.hang_up(&why);
             }
-            if !self.local.set_identity(Identity { cluster: welcome.cluster.to_owned(), ..known }) {
-                return;
-            }
+            self.local.set_identity(Identity { cluster: welcome.cluster.to_owned(), ..known });
         }
         let (node, address) = (welcome.node.to_owned(), address.unwrap_or_default().to_owned());
         self.learn_pin(welcome.pin);
@@ -456,16 +470,16 @@ impl Engine {
         if self.login.defer(self.addresses.candidates.current().unwrap_or_default(), self.local.now()) {
             return;
         }
-        let (identity, own) = (self.local.store.identity(), self.local.model.account.as_ref());
+        let (identity, own) = (self.local.identity(), self.local.model.account.as_ref());
         if let Some(credentials) = self.login.credentials(identity, own) {
             return self.wire.log_in(credentials, self.local.now());
         }
         self.need_account();
     }
 
-    /// Handles a successful login. The token goes to disk before anything else happens.
+    /// Handles a successful login. The token is on disk before anything is sent or reported.
     fn logged_in(&mut self, session: &Session<'_>) {
-        let before = self.local.store.identity().clone();
+        let before = self.local.identity().clone();
         let me = self.local.model.me();
         let is_another = me != 0 && me != session.user;
         if is_another && let Some(why) = login::held(&self.local.model) {
@@ -478,8 +492,8 @@ impl Engine {
         // Without a majority a node gives out neither tokens nor devices, and the ones stored here stay valid.
         let is_kept = session.stale && before.device != 0;
         let same_device = is_kept || session.device == before.device;
-        if !is_kept && !self.local.set_identity(Identity { device: session.device, token: session.token, ..before }) {
-            return;
+        if !is_kept {
+            self.local.set_identity(Identity { device: session.device, token: session.token, ..before });
         }
         let ticket = self.login.logged_in(session);
         if is_another {
@@ -543,9 +557,8 @@ impl Engine {
             return;
         }
         self.login.forget_password();
-        if self.local.set_identity(Identity { token: None, ..self.local.store.identity().clone() }) {
-            self.need_login(login::logged_out(code, text));
-        }
+        self.local.set_identity(Identity { token: None, ..self.local.identity().clone() });
+        self.need_login(login::logged_out(code, text));
     }
 
     /// Reconnects and logs in with the new password, because the change has logged out this device too. That login
@@ -561,12 +574,11 @@ impl Engine {
     /// Deletes everything this profile holds of the account, and ends the connection.
     fn leave(&mut self, why: &str) {
         self.login.forget_password();
-        if self.local.set_identity(Identity { device: 0, token: None, ..self.local.store.identity().clone() }) {
-            self.local.change(Delta::Wipe);
-            self.outbox.forget(&mut self.local);
-            self.wire.hang_up(why);
-            self.need_login(login::NOT_LOGGED_IN);
-        }
+        self.local.set_identity(Identity { device: 0, token: None, ..self.local.identity().clone() });
+        self.local.change(Delta::Wipe);
+        self.outbox.forget(&mut self.local);
+        self.wire.hang_up(why);
+        self.need_login(login::NOT_LOGGED_IN);
     }
 
     fn log_out(&mut self, ticket: Ticket) {

@@ -506,13 +506,13 @@ fn request_of(write: &Write, seq: u64) -> Request<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::Identity;
     use client_core::model::Account;
+    use client_core::store::Identity;
 
     /// Profile of a device that is logged in, with a message in its outbox under the key 1.
     fn queued() -> (Local, Outbox) {
         let mut local = Local::in_memory();
-        assert!(local.set_identity(Identity { device: 70, ..Identity::default() }));
+        local.set_identity(Identity { device: 70, ..Identity::default() });
         local.change(Delta::Account(Account { user: 7, ..Account::default() }));
         let mut outbox = Outbox::restored(&mut local);
         outbox.logged_in(&mut local, &Session { user: 7, device: 70, ..Session::default() }, true);

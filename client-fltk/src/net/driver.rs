@@ -20,6 +20,7 @@ use std::time::Duration;
 
 use client_core::command::{Command, Event, Ticket};
 use client_core::link::{Address, Link, Pin};
+use client_core::store::{Identity, Storage};
 use mio::{Events, Poll, Token, Waker};
 use wire::codec::Codec;
 use wire::session::candidates::Next;
@@ -30,13 +31,13 @@ use super::failover_probe::FailoverProbe;
 use super::sharing::Sharing;
 use super::socket::{Socket, SocketError};
 use super::tls;
-use crate::engine::{Engine, Options};
+use crate::engine::{Engine, Options, Output};
 use crate::env::{Clock, random};
 use crate::limits::{
     CACHED_LOOKUP_MS_MAX, COMMANDS_MAX, CONNECT_MS_MAX, EVENTS_MAX, PROBES_PER_HOST_MAX, READ_BYTES, SHUTDOWN_MS_MAX,
 };
 use crate::profile::{Profile, ProfileError};
-use crate::store::{Identity, Store, StoreError};
+use crate::store::{Store, StoreError, block_on};
 
 /// Settings that a driver starts with.
 #[derive(Debug, Clone)]
@@ -165,7 +166,7 @@ impl Driver {
             incarnation: random(),
         };
         let names = Resolver::new(look_up, &store)?;
-        let engine = Engine::new(options, store, model, clock.now())?;
+        let engine = Engine::new(options, store.identity().clone(), &store.addresses()?, model, clock.now());
         let poll = Poll::new()?;
         let directory = settings.directory.as_deref().filter(|_| settings.shares_profile);
         // Everything else works without this socket. Other programs then wait for the profile.
@@ -175,6 +176,7 @@ impl Driver {
         let (event_queue, events) = sync_channel(EVENTS_MAX);
         let worker = Worker {
             engine,
+            store,
             clock,
             poll,
             shared: shared.clone(),
@@ -267,7 +269,7 @@ fn take_link(store: &mut Store, link: Option<Link>, plaintext_any: bool) -> Resu
         return if store.addresses()?.is_empty() { Err(StartError::NoLink) } else { Ok(FromLink::default()) };
     };
     // An old link may linger in a script or a menu. Its key may be compromised, so it never replaces the newer pin.
-    let is_old = link.pin.map_or(Ok(false), |pin| store.is_former_pin(pin))?;
+    let is_old = link.pin.is_some_and(|pin| identity.former_pins.contains(&pin));
     if let Some(pin) = link.pin
         && identity.pin != Some(pin)
         && !is_old
@@ -300,6 +302,7 @@ const SHARING: Token = Token(3);
 /// State of the driver's thread.
 struct Worker {
     engine: Engine,
+    store: Store,
     clock: Clock,
     poll: Poll,
     shared: Arc<Shared>,
@@ -365,7 +368,7 @@ impl Worker {
                 return self.shut_down();
             }
             self.wait(&mut events, None);
-            self.take_commands();
+            self.take_commands()?;
         }
     }
 
@@ -414,7 +417,7 @@ impl Worker {
             || self.failover_probe.as_ref().is_some_and(FailoverProbe::may_have_more)
     }
 
-    fn take_commands(&mut self) {
+    fn take_commands(&mut self) -> Result<(), StoreError> {
         if self.sharing.as_ref().is_some_and(Sharing::has_new_program) {
             self.retry_at = None;
             self.engine.reset_backoff();
@@ -422,6 +425,7 @@ impl Worker {
         }
         for (ticket, command) in self.sharing.iter_mut().flat_map(Sharing::take_commands) {
             self.engine.command(ticket, command, self.clock.now());
+            block_on(self.engine.read_pages(&self.store))?;
         }
         for _ in 0..COMMANDS_MAX {
             match self.commands.try_recv() {
@@ -431,12 +435,14 @@ impl Worker {
                         self.engine.reset_backoff();
                     }
                     self.engine.command(ticket, command, self.clock.now());
+                    block_on(self.engine.read_pages(&self.store))?;
                 }
-                Err(TryRecvError::Empty | TryRecvError::Disconnected) => return,
+                Err(TryRecvError::Empty | TryRecvError::Disconnected) => return Ok(()),
             }
         }
         // More commands may wait, so the poller must return immediately.
         let _ = self.shared.waker.wake();
+        Ok(())
     }
 
     /// Does everything that is possible without waiting.
@@ -451,7 +457,7 @@ impl Worker {
             if !self.engine.is_greeting() {
                 let wake = self.waker();
                 self.names.prefetch(self.engine.candidates().addresses(), wake);
-                self.names.save(self.engine.store_mut())?;
+                self.names.save(&mut self.store)?;
             }
         }
         Ok(())
@@ -575,7 +581,7 @@ impl Worker {
             let targets = self.usable(found.unwrap_or_default()).unwrap_or_default();
             targets.into_iter().take(PROBES_PER_HOST_MAX).filter_map(|target| self.open(target, PROBES).ok()).collect()
         };
-        let better = round.poll(&self.engine.store().identity().cluster, now, dial);
+        let better = round.poll(&self.engine.identity().cluster, now, dial);
         self.failover_probe = Some(round);
         let Some(better) = better else { return false };
         self.hang_up("the node is partitioned from the others".to_owned());
@@ -585,7 +591,9 @@ impl Worker {
 
     /// Writes to disk, hands out the events, and passes bytes to the socket, in this order.
     fn finish(&mut self) -> Result<(), StoreError> {
-        let events = self.engine.finish(self.clock.now())?;
+        block_on(self.engine.read_pages(&self.store))?;
+        block_on(self.store.persist(self.engine.poll_batch(self.clock.now())))?;
+        let Output { events, bytes } = self.engine.persisted(self.clock.now());
         let any = !events.is_empty();
         for event in events {
             if self.sharing.as_mut().is_none_or(|sharing| sharing.forward(&event)) {
@@ -598,7 +606,7 @@ impl Worker {
             (self.wake)();
         }
         if let Phase::Connected { socket, .. } = &mut self.phase {
-            socket.send(&self.engine.take_out());
+            socket.send(&bytes);
         }
         Ok(())
     }
@@ -671,7 +679,7 @@ impl Worker {
     /// Selects the IP addresses of a host that may be tried.
     fn usable(&self, found: Vec<SocketAddr>) -> Result<VecDeque<SocketAddr>, String> {
         // Without a pin only this machine is trusted, whatever the DNS server answers.
-        let local_only = self.engine.store().identity().pin.is_none() && !self.plaintext_any;
+        let local_only = self.engine.identity().pin.is_none() && !self.plaintext_any;
         let targets: VecDeque<_> =
             found.into_iter().filter(|target| !local_only || target.ip().to_canonical().is_loopback()).collect();
         if targets.is_empty() { Err("the host name has no usable address".to_owned()) } else { Ok(targets) }
@@ -699,7 +707,7 @@ impl Worker {
     }
 
     fn open(&self, target: SocketAddr, token: Token) -> Result<Socket, String> {
-        let identity = self.engine.store().identity();
+        let identity = self.engine.identity();
         let tls = match self.link_pin.or(identity.pin) {
             None => None,
             Some(pin) => {
@@ -719,7 +727,7 @@ impl Worker {
     fn shut_down(&mut self) -> Result<(), StoreError> {
         let deadline = self.clock.monotonic().after(SHUTDOWN_MS_MAX);
         let mut events = Events::with_capacity(16);
-        self.take_commands();
+        self.take_commands()?;
         loop {
             self.turn()?;
             let unsent = matches!(&self.phase, Phase::Connected { socket, .. } if socket.unsent() > 0);

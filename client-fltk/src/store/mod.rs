@@ -14,13 +14,15 @@ mod tests;
 mod touched;
 
 use std::path::Path;
+use std::pin::pin;
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use client_core::limits::TAIL_MESSAGES;
-use client_core::link::{Address, Link, Pin};
+use client_core::link::{Address, Link};
 use client_core::model::{Delta, Message, Model};
+use client_core::store::{Batch, Identity, Storage};
 use rusqlite::{Connection, OptionalExtension, params};
-use wire::v2::item::Token;
 
 use crate::limits::BUSY_MS;
 use touched::Touched;
@@ -42,19 +44,6 @@ pub enum StoreError {
     /// SQLite has returned an error.
     #[error("profile database error: {0}")]
     Sqlite(#[from] rusqlite::Error),
-}
-
-/// Identity of this device, with the token that proves it.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Identity {
-    /// Id of the cluster; empty before the first contact.
-    pub cluster: String,
-    /// Pin of the cluster's CA; `None` in a profile that is used without TLS.
-    pub pin: Option<Pin>,
-    /// Id that the cluster gave to this device; 0 before the first login.
-    pub device: u64,
-    /// Token for the next `resume`; `None` if a password is needed.
-    pub token: Option<Token>,
 }
 
 /// Open database of one profile.
@@ -109,7 +98,8 @@ impl Store {
     /// # Errors
     /// [`StoreError::Sqlite`] if the disk fails. The old identity stays.
     pub fn set_identity(&mut self, identity: Identity) -> Result<(), StoreError> {
-        self.connection.execute(
+        let transaction = self.connection.transaction()?;
+        transaction.execute(
             "UPDATE identity SET cluster = ?1, pin = ?2, device = ?3, token = ?4",
             params![
                 identity.cluster,
@@ -118,30 +108,12 @@ impl Store {
                 identity.token.map(|token| token.0),
             ],
         )?;
+        for pin in &identity.former_pins {
+            transaction.execute("INSERT OR IGNORE INTO former_pins VALUES (?1)", [pin.to_string()])?;
+        }
+        transaction.commit()?;
         self.identity = identity;
         Ok(())
-    }
-
-    /// Stores the pin of the cluster's new CA. Links with the former pin are still recognised as links to this cluster.
-    ///
-    /// # Errors
-    /// [`StoreError::Sqlite`] if the disk fails. The old pin stays.
-    pub fn renew_pin(&mut self, pin: Pin) -> Result<(), StoreError> {
-        let transaction = self.connection.transaction()?;
-        transaction.execute("INSERT OR IGNORE INTO former_pins SELECT pin FROM identity WHERE pin IS NOT NULL", [])?;
-        transaction.execute("UPDATE identity SET pin = ?1", [pin.to_string()])?;
-        transaction.commit()?;
-        self.identity.pin = Some(pin);
-        Ok(())
-    }
-
-    /// Whether the cluster had this pin before its present one.
-    ///
-    /// # Errors
-    /// [`StoreError::Sqlite`] if the database cannot be read.
-    pub fn is_former_pin(&self, pin: Pin) -> Result<bool, StoreError> {
-        let mut query = self.connection.prepare_cached("SELECT 1 FROM former_pins WHERE pin = ?1")?;
-        Ok(query.exists([pin.to_string()])?)
     }
 
     /// Known addresses of the cluster, the one that worked last first.
@@ -216,6 +188,33 @@ impl Store {
     pub fn set_setting(&mut self, name: &str, value: &str) -> Result<(), StoreError> {
         self.connection.execute("INSERT OR REPLACE INTO settings VALUES (?1, ?2)", [name, value])?;
         Ok(())
+    }
+}
+
+impl Storage for Store {
+    type Error = StoreError;
+
+    async fn persist(&mut self, batch: Batch<'_>) -> Result<(), StoreError> {
+        // In a transaction of its own, so that a new token is kept even if the rest does not fit on the disk.
+        if let Some(identity) = batch.identity {
+            self.set_identity(identity.clone())?;
+        }
+        if let Some(addresses) = batch.addresses {
+            self.set_addresses(addresses.iter().map(String::as_str))?;
+        }
+        self.commit(batch.deltas, batch.model)
+    }
+
+    async fn read_page(&self, conversation: u64, before: u64, limit: usize) -> Result<Vec<Message>, StoreError> {
+        self.messages_before(conversation, before, limit)
+    }
+}
+
+/// Runs a future that awaits nothing but a [`Store`], which blocks instead of yielding.
+pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
+    match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
+        Poll::Ready(output) => output,
+        Poll::Pending => unreachable!("SQLite never yields"),
     }
 }
 

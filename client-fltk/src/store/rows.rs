@@ -8,12 +8,13 @@ use client_core::model::{
     Account, Conversation, Message, Model, Outgoing, Person, Receipts, Refusal, Spans, Target, Text, Write, WriteState,
     is_orphaned,
 };
+use client_core::store::Identity;
 use rusqlite::{Connection, Params, Row, Transaction, params};
 use wire::v2::Code;
 use wire::v2::item::Token;
 
+use super::StoreError;
 use super::touched::Touched;
-use super::{Identity, StoreError};
 
 pub(super) fn integer(number: u64) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
@@ -259,7 +260,10 @@ pub(super) fn identity(from: &Connection) -> Result<Identity, StoreError> {
     let pin = pin.map(|pin| pin.parse()).transpose().map_err(|_| StoreError::Damaged("invalid pin"))?;
     let token =
         token.map(|bytes| bytes.try_into().map(Token)).transpose().map_err(|_| StoreError::Damaged("invalid token"))?;
-    Ok(Identity { cluster, pin, device, token })
+    let mut query = from.prepare("SELECT pin FROM former_pins")?;
+    let texts = query.query_map([], |row| row.get::<_, String>(0))?.collect::<Result<Vec<_>, _>>()?;
+    let former_pins = texts.iter().filter_map(|text| text.parse().ok()).collect();
+    Ok(Identity { cluster, pin, former_pins, device, token })
 }
 
 pub(super) fn model(from: &Connection) -> Result<Model, StoreError> {

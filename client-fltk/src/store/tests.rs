@@ -1,5 +1,6 @@
 use std::path::Path;
 
+use client_core::link::Pin;
 use client_core::model::timeline::TimelineRow;
 use client_core::model::{
     Account, MessageSource, Outgoing, Person, Receipts, Refusal, Summary, Target, Text, Write, WriteState,
@@ -8,6 +9,7 @@ use proptest::prelude::*;
 
 use super::*;
 use wire::v2::Code;
+use wire::v2::item::Token;
 
 const ME: u64 = 1;
 
@@ -42,8 +44,13 @@ fn message(conversation: u64, number: u64, sender: u64, seq: u64) -> Delta {
 fn identity_and_token_survive_reopen() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("p.db");
-    let identity =
-        Identity { cluster: "c1".into(), pin: Some(Pin([7; 16])), device: u64::MAX >> 1, token: Some(Token([9; 24])) };
+    let identity = Identity {
+        cluster: "c1".into(),
+        pin: Some(Pin([7; 16])),
+        former_pins: vec![Pin([6; 16])],
+        device: u64::MAX >> 1,
+        token: Some(Token([9; 24])),
+    };
     {
         let (mut store, model) = open(&path);
         assert_eq!((store.identity(), &model), (&Identity::default(), &Model::default()));

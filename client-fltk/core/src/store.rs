@@ -1,0 +1,54 @@
+//! What the engine needs from the storage of a profile.
+
+use wire::v2::item::Token;
+
+use crate::link::Pin;
+use crate::model::{Delta, Message, Model};
+
+/// Identity of this device, with the token that proves it.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Identity {
+    /// Id of the cluster; empty before the first contact.
+    pub cluster: String,
+    /// Pin of the cluster's CA; `None` in a profile that is used without TLS.
+    pub pin: Option<Pin>,
+    /// Pins that the cluster had before a CA rotation. A link with one of them never replaces `pin`.
+    pub former_pins: Vec<Pin>,
+    /// Id that the cluster gave to this device; 0 before the first login.
+    pub device: u64,
+    /// Token for the next `resume`; `None` if a password is needed.
+    pub token: Option<Token>,
+}
+
+/// Changes that must be durable before the engine releases events and bytes. It may be empty.
+#[derive(Debug, Clone, Copy)]
+pub struct Batch<'a> {
+    /// New identity; `None` if it is unchanged.
+    pub identity: Option<&'a Identity>,
+    /// New list of the cluster's addresses, the one that worked last first; `None` if it is unchanged.
+    pub addresses: Option<&'a [String]>,
+    /// Changes of the model, oldest first.
+    pub deltas: &'a [Delta],
+    /// The model after these changes, from which the changed rows are read.
+    pub model: &'a Model,
+}
+
+/// Storage of one profile. The methods are asynchronous for IndexedDB; a blocking store is ready at the first poll.
+#[expect(async_fn_in_trait, reason = "a store stays on one thread, so its futures need not be Send")]
+pub trait Storage {
+    /// Why the storage has failed. The engine must not be used after an error.
+    type Error;
+
+    /// Writes a batch durably. The deltas are written atomically, and not before the identity and the addresses.
+    ///
+    /// # Errors
+    /// If any part may not be durable.
+    async fn persist(&mut self, batch: Batch<'_>) -> Result<(), Self::Error>;
+
+    /// Reads up to `limit` messages of a conversation below the number `before`, newest first. Deleted messages are
+    /// included.
+    ///
+    /// # Errors
+    /// If the storage cannot be read.
+    async fn read_page(&self, conversation: u64, before: u64, limit: usize) -> Result<Vec<Message>, Self::Error>;
+}
