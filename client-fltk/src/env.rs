@@ -2,11 +2,10 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use client_core::engine::Now;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
 use wire::time::Millis;
-
-use crate::engine::Now;
 
 /// Monotonic time since [`Clock::start`], and the time of day.
 #[derive(Debug, Clone, Copy)]

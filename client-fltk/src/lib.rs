@@ -7,7 +7,7 @@
 //! Reading order:
 //!
 //! * [`net`]: [`net::driver::Driver`], the thread that takes commands and emits events. [`net::tls`] verifies servers.
-//! * `engine`: the sans-IO state machine that the driver runs.
+//! * [`client_core::engine`]: the sans-IO state machine that the driver runs.
 //! * [`store`], [`profile`]: a profile's SQLite database and its directory. [`options`]: shared command-line options.
 //! * [`limits`], [`mod@env`]: limits and timeouts; time and randomness.
 //!
@@ -50,7 +50,6 @@
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
-mod engine;
 pub mod env;
 pub mod limits;
 pub mod net;

@@ -129,7 +129,6 @@ const FORBIDDEN: &[Forbidden] = &[
         names: &["std::fs", "std::thread", "TcpStream", "UdpSocket", "ToSocketAddrs", "Instant", "SystemTime"],
     },
     Forbidden { under: "client-fltk/core/src/model", names: &["crate::engine", "crate::store", "HashMap", "HashSet"] },
-    Forbidden { under: "client-fltk/src/engine", names: &["crate::net", "std::net", "std::thread", "rustls"] },
 ];
 
 /// Most lines that a source file may have.

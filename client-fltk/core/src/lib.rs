@@ -5,6 +5,7 @@
 //!
 //! * [`link`]: client links, which hold a cluster's addresses and the pin of its CA.
 //! * [`command`]: commands from the application, and events for it.
+//! * [`engine`]: the state machine that turns commands and bytes from a node into changes, events and bytes.
 //! * [`model`]: the user-visible state as plain data, and the rules that update it.
 //! * [`store`]: the trait that the storage of a profile implements.
 //! * [`app`]: the view model of a graphical client, a pure function from inputs to actions.
@@ -14,6 +15,7 @@
 
 pub mod app;
 pub mod command;
+pub mod engine;
 pub mod limits;
 pub mod link;
 pub mod model;

@@ -19,6 +19,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use client_core::command::{Command, Event, Ticket};
+use client_core::engine::{Engine, Options, Output};
 use client_core::link::{Address, Link, Pin};
 use client_core::store::{Identity, Storage};
 use mio::{Events, Poll, Token, Waker};
@@ -31,7 +32,6 @@ use super::failover_probe::FailoverProbe;
 use super::sharing::Sharing;
 use super::socket::{Socket, SocketError};
 use super::tls;
-use crate::engine::{Engine, Options, Output};
 use crate::env::{Clock, random};
 use crate::limits::{
     CACHED_LOOKUP_MS_MAX, COMMANDS_MAX, CONNECT_MS_MAX, EVENTS_MAX, PROBES_PER_HOST_MAX, READ_BYTES, SHUTDOWN_MS_MAX,

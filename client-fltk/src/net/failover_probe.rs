@@ -3,13 +3,13 @@
 //! A probe is a second connection that only reads a node's `welcome`. The main connection stays open, so the user can
 //! keep reading if no node is better.
 
+use client_core::engine::Wire;
 use wire::codec::Codec;
 use wire::session::client::{Received, State};
 use wire::time::Millis;
 
 use super::dns::{Found, Lookup};
 use super::socket::{Socket, SocketError};
-use crate::engine::Wire;
 
 /// One round of probes, to all other addresses in parallel.
 pub(super) struct FailoverProbe {

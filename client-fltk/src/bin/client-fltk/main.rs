@@ -1,8 +1,9 @@
 //! Desktop client for a Samira cluster.
 //!
-//! `app` has the state and its logic, `look` the colours, shapes and text layout, and `view` the widgets. This file
-//! parses the command line and runs the event loop: driver events and user actions become messages, messages update the
-//! state and return commands, and then the views are synced. `frames` measures how long that takes.
+//! [`client_core::app`] has the state and its logic, `look` the colours, shapes and text layout, and `view` the
+//! widgets. This file parses the command line and runs the event loop: driver events and user actions become messages,
+//! messages update the state and return commands, and then the views are synced. `frames` measures how
+//! long that takes.
 #![forbid(unsafe_code)]
 
 mod frames;

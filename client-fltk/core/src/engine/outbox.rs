@@ -10,9 +10,6 @@
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
-use client_core::command::{Answer, Command, Failure, Ticket};
-use client_core::limits::{OUTBOX_MAX, WRITES_MAX};
-use client_core::model::{Delta, Model, Outgoing, Refusal, Target, Text, Write, WriteState, is_orphaned};
 use wire::limits::{ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS};
 use wire::session::Writes;
 use wire::session::writes::{Disposition, blank, uses_number};
@@ -25,6 +22,9 @@ use wire::v2::{Code, Reply, Request, request};
 use super::local::Local;
 use super::login::nobody;
 use super::pending::Purpose;
+use crate::command::{Answer, Command, Failure, Ticket};
+use crate::limits::{OUTBOX_MAX, WRITES_MAX};
+use crate::model::{Delta, Model, Outgoing, Refusal, Target, Text, Write, WriteState, is_orphaned};
 
 /// Error for writes to an orphaned conversation.
 pub(super) const GONE: &str = "the servers no longer have this conversation: it is kept here read-only";
@@ -506,8 +506,8 @@ fn request_of(write: &Write, seq: u64) -> Request<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use client_core::model::Account;
-    use client_core::store::Identity;
+    use crate::model::Account;
+    use crate::store::Identity;
 
     /// Profile of a device that is logged in, with a message in its outbox under the key 1.
     fn queued() -> (Local, Outbox) {

@@ -1,13 +1,13 @@
 //! Sync state: catch-up, read and delivery receipts, presence subscriptions, and probing for a majority.
 
-use client_core::limits::{MAJORITY_PROBE_MS, RECEIPT_BATCH_MS};
-use client_core::model::{Model, WriteState, is_orphaned};
 use wire::limits::{ITEMS_PER_REQUEST_MAX, RETRY_MS_MAX, WATCHED_MAX};
 use wire::time::Millis;
 use wire::v2::item::{Mark, Node};
 use wire::v2::{Request, request};
 
 use super::pending::Purpose;
+use crate::limits::{MAJORITY_PROBE_MS, RECEIPT_BATCH_MS};
+use crate::model::{Model, WriteState, is_orphaned};
 
 /// Sync state of the current session.
 #[derive(Debug, Default)]
@@ -147,7 +147,7 @@ pub(super) fn missed(model: &Model) -> Vec<(u64, u64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use client_core::model::{Delta, Message, MessageSource, Person, Receipts, Summary};
+    use crate::model::{Delta, Message, MessageSource, Person, Receipts, Summary};
 
     fn at(ms: u64) -> Millis {
         Millis::from_ms(ms)

@@ -3,15 +3,15 @@
 use std::collections::{HashMap, VecDeque};
 use std::mem;
 
-use client_core::command::{Answer, Command, Failure, ListedDevice, Password, Ticket};
-use client_core::limits::{FIELD_BYTES_MAX, PENDING_MAX};
-use client_core::model::delta::{of_history, of_next};
-use client_core::model::{Delta, LinkState, Message, Model, Person, Receipts, Refusal, Summary, Target};
 use wire::time::Millis;
 use wire::v2::{Reply, Request, reply, request};
 
 use super::local::Local;
 use super::wire::Wire;
+use crate::command::{Answer, Command, Failure, ListedDevice, Password, Ticket};
+use crate::limits::{FIELD_BYTES_MAX, PENDING_MAX};
+use crate::model::delta::{of_history, of_next};
+use crate::model::{Delta, LinkState, Message, Model, Person, Receipts, Refusal, Summary, Target};
 
 /// Requests and commands that the node has not answered.
 #[derive(Debug, Default)]

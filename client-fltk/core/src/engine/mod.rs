@@ -31,25 +31,24 @@ use ::wire::v2::event::Bye;
 use ::wire::v2::reply::{Changes, Error, Session, Welcome};
 use ::wire::v2::{Code, Event as NodeEvent, Reply, Request, request};
 
-use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
-use client_core::limits::{ADDRESSES_MAX, FIELD_BYTES_MAX};
-use client_core::link::{Address, Pin};
-use client_core::model::delta::{of_changes, of_event, of_history};
-use client_core::model::{self, Account, Delta, Link, LinkState, Model, Refusal, is_orphaned};
-
 use self::addresses::Addresses;
 use self::local::Local;
-pub(crate) use self::local::Now;
+pub use self::local::Now;
 use self::login::Login;
 use self::outbox::Outbox;
+use self::pending::{PendingRequests, Purpose};
 use self::sync::SyncState;
-pub(crate) use self::wire::Wire;
-use client_core::store::{Batch, Identity, Storage};
-use pending::{PendingRequests, Purpose};
+pub use self::wire::{Incoming, Wire};
+use crate::command::{Answer, Command, Event, Failure, Password, Ticket};
+use crate::limits::{ADDRESSES_MAX, FIELD_BYTES_MAX};
+use crate::link::{Address, Pin};
+use crate::model::delta::{of_changes, of_event, of_history};
+use crate::model::{self, Account, Delta, Link, LinkState, Model, Refusal, is_orphaned};
+use crate::store::{Batch, Identity, Storage};
 
 /// State of one client: its profile, its connection and its open requests.
 #[derive(Debug)]
-pub(crate) struct Engine {
+pub struct Engine {
     local: Local,
     addresses: Addresses,
     wire: Wire,
@@ -65,32 +64,32 @@ pub(crate) struct Engine {
 
 /// Settings that an engine starts with.
 #[derive(Debug)]
-pub(crate) struct Options {
+pub struct Options {
     /// Codec of the connection, either [`Codec::Samira2`] or [`Codec::Json2`].
-    pub(crate) codec: Codec,
+    pub codec: Codec,
     /// Name of this device, for the list of the account's devices.
-    pub(crate) device_name: String,
+    pub device_name: String,
     /// Allows connections without TLS to other machines.
-    pub(crate) plaintext_any: bool,
+    pub plaintext_any: bool,
     /// Addresses that the user gave. They are tried before the stored ones.
-    pub(crate) addresses: Vec<Address>,
+    pub addresses: Vec<Address>,
     /// Random number that tells this engine from earlier ones on the same profile.
-    pub(crate) incarnation: u64,
+    pub incarnation: u64,
 }
 
 /// Output of a turn.
 #[derive(Debug)]
 #[must_use]
-pub(crate) struct Output {
+pub struct Output {
     /// Events for the application, in order.
-    pub(crate) events: Vec<Event>,
+    pub events: Vec<Event>,
     /// Bytes for the node. They are dropped if there is no connection.
-    pub(crate) bytes: Vec<u8>,
+    pub bytes: Vec<u8>,
 }
 
 impl Engine {
     /// Creates an engine from the contents of a store: its identity, the cluster's `known` addresses and its model.
-    pub(crate) fn new(options: Options, identity: Identity, known: &[Address], model: Model, now: Now) -> Self {
+    pub fn new(options: Options, identity: Identity, known: &[Address], model: Model, now: Now) -> Self {
         let addresses = Addresses::new(&options.addresses, known, options.plaintext_any);
         let mut local = Local::new(identity, model, now);
         let outbox = Outbox::restored(&mut local);
@@ -113,44 +112,45 @@ impl Engine {
 
     // ---- getters -----------------------------------------------------------------------------------------------
 
-    pub(crate) fn candidates(&mut self) -> &mut Candidates<ADDRESSES_MAX> {
+    /// Addresses of the cluster, with the order and the backoff of connection attempts.
+    pub fn candidates(&mut self) -> &mut Candidates<ADDRESSES_MAX> {
         &mut self.addresses.candidates
     }
 
     /// Resets the backoff, so that the next attempt starts immediately.
-    pub(crate) fn reset_backoff(&mut self) {
+    pub fn reset_backoff(&mut self) {
         self.addresses.reset_backoff();
     }
 
     /// Identity of this device, including changes that are not yet persisted.
-    pub(crate) fn identity(&self) -> &Identity {
+    pub fn identity(&self) -> &Identity {
         self.local.identity()
     }
 
     /// Whether there is an account to connect for.
-    pub(crate) fn wants_connection(&self) -> bool {
+    pub fn wants_connection(&self) -> bool {
         self.login.has_account(self.local.identity())
     }
 
     /// Whether an address may be used without or with the profile's pin.
-    pub(crate) fn may_use(&self, address: &Address) -> bool {
+    pub fn may_use(&self, address: &Address) -> bool {
         self.addresses.may_use(address, self.local.identity())
     }
 
     /// Whether the node still has to answer the `hello`.
-    pub(crate) fn is_greeting(&self) -> bool {
+    pub fn is_greeting(&self) -> bool {
         self.wire.state() == State::Greeting
     }
 
     /// Whether the connected node has neither a majority nor a leader. Another node may have both.
-    pub(crate) fn is_partitioned(&self) -> bool {
+    pub fn is_partitioned(&self) -> bool {
         let model = &self.local.model;
         self.wire.is_ready() && model.link.stale && !model.nodes.iter().any(|node| node.leader)
     }
 
     /// Whether the application can exit cleanly: receipts and writes are acknowledged, and missed echoes have arrived.
     /// One that always exited earlier would request those echoes at every start and never get them.
-    pub(crate) fn is_idle(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         let is_busy = !self.sync.are_receipts_acked(&self.local.model)
             || self.outbox.writes.in_flight() > 0
             || self.requests.awaits_echo();
@@ -158,7 +158,7 @@ impl Engine {
     }
 
     /// Time at which [`Engine::tick`] is due.
-    pub(crate) fn deadline(&self) -> Option<Millis> {
+    pub fn deadline(&self) -> Option<Millis> {
         let marks = if self.may_send_receipts() { self.sync.receipts_deadline(&self.local.model) } else { None };
         let writes =
             if self.wire.has_capacity() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
@@ -182,7 +182,7 @@ impl Engine {
     // ---- a turn ------------------------------------------------------------------------------------------------
 
     /// Handles timeouts of the connection, and checks for a majority when that is due.
-    pub(crate) fn tick(&mut self, now: Now) {
+    pub fn tick(&mut self, now: Now) {
         self.local.time = now;
         let now = self.local.now();
         self.wire.client.handle_timeout(now);
@@ -200,19 +200,19 @@ impl Engine {
     ///
     /// # Errors
     /// Those of [`Storage::read_page`].
-    pub(crate) async fn read_pages<S: Storage>(&mut self, store: &S) -> Result<(), S::Error> {
+    pub async fn read_pages<S: Storage>(&mut self, store: &S) -> Result<(), S::Error> {
         self.local.read_pages(store).await
     }
 
     /// Decides what to send, and returns the changes that must be durable first.
-    pub(crate) fn poll_batch(&mut self, now: Now) -> Batch<'_> {
+    pub fn poll_batch(&mut self, now: Now) -> Batch<'_> {
         self.local.time = now;
         self.pump();
         self.local.batch()
     }
 
     /// Releases events and bytes. Call it once the last batch is durable, with no input since [`Engine::poll_batch`].
-    pub(crate) fn persisted(&mut self, now: Now) -> Output {
+    pub fn persisted(&mut self, now: Now) -> Output {
         self.local.time = now;
         let events = self.local.persisted();
         // A delivery receipt asserts that the message is on disk, so receipts are sent after the commit.
@@ -248,14 +248,14 @@ impl Engine {
     }
 
     /// Event with the whole model, which a program receives first. The model is not `synced` before the next `sync`.
-    pub(crate) fn first_event(&self) -> Event {
+    pub fn first_event(&self) -> Event {
         let mut model = Box::new(self.local.model.clone());
         model.synced = false;
         Event::Model(model)
     }
 
     /// Starts a `sync` if there is a connection, so that a program that has just attached sees every acknowledged write.
-    pub(crate) fn catch_up(&mut self, now: Now) {
+    pub fn catch_up(&mut self, now: Now) {
         self.local.time = now;
         if self.wire.is_ready() && !self.sync.is_open {
             self.sync();
@@ -269,20 +269,20 @@ impl Engine {
     // ---- the connection ----------------------------------------------------------------------------------------
 
     /// Shows the address that is about to be tried.
-    pub(crate) fn dialling(&mut self, address: &str, now: Now) {
+    pub fn dialling(&mut self, address: &str, now: Now) {
         self.local.time = now;
         self.local.set_link(LinkState::Connecting { address: address.to_owned() });
     }
 
     /// Handles a failed connection attempt. `from_server` is true if the error came from a server.
-    pub(crate) fn dial_failed(&mut self, why: String, from_server: bool, now: Now) {
+    pub fn dial_failed(&mut self, why: String, from_server: bool, now: Now) {
         self.local.time = now;
         self.local.record_error(why, from_server);
         self.addresses.candidates.failed(self.local.now());
     }
 
     /// Handles the end of a round in which no address answered. The next one begins at `retry`.
-    pub(crate) fn offline(&mut self, retry: Millis, now: Now) {
+    pub fn offline(&mut self, retry: Millis, now: Now) {
         self.local.time = now;
         let retry_ms = self.local.time.unix_ms.saturating_add(retry.since(self.local.now()));
         if self.addresses.lacks_link {
@@ -293,7 +293,7 @@ impl Engine {
     }
 
     /// Stops trying, because further attempts would fail too until the user does something.
-    pub(crate) fn stopped(&mut self, why: &str, now: Now) {
+    pub fn stopped(&mut self, why: &str, now: Now) {
         self.local.time = now;
         self.local.set_link(LinkState::Stopped { why: why.to_owned() });
         self.requests.fail_waiting(&mut self.local, &Failure::Offline(why.to_owned()));
@@ -301,14 +301,14 @@ impl Engine {
     }
 
     /// Starts a session on an established connection. `certified` is the cluster id in the server's TLS certificate.
-    pub(crate) fn connected(&mut self, encrypted: bool, certified: Option<&str>, now: Now) {
+    pub fn connected(&mut self, encrypted: bool, certified: Option<&str>, now: Now) {
         self.local.time = now;
         self.local.model.link.encrypted = encrypted;
         self.wire.connected(certified, self.local.now());
     }
 
     /// Handles a closed connection. Idempotent requests are queued for the next one.
-    pub(crate) fn lost(&mut self, why: String, now: Now) {
+    pub fn lost(&mut self, why: String, now: Now) {
         self.local.time = now;
         let commands = self.requests.lost(&self.wire.lost());
         self.local.record_error(why, true);
@@ -340,12 +340,12 @@ impl Engine {
     }
 
     /// Returns the reason to close the connection, if there is one.
-    pub(crate) fn wants_hangup(&mut self) -> Option<String> {
+    pub fn wants_hangup(&mut self) -> Option<String> {
         self.wire.take_hangup()
     }
 
     /// Takes bytes from the node out of `bytes`, and handles every whole frame.
-    pub(crate) fn received(&mut self, bytes: &mut Vec<u8>, now: Now) {
+    pub fn received(&mut self, bytes: &mut Vec<u8>, now: Now) {
         self.local.time = now;
         // Frames borrow from the buffer while the rest of the engine changes, so the buffer is moved out.
         let mut incoming = self.wire.receive(bytes, self.local.now());
@@ -410,7 +410,7 @@ impl Engine {
     }
 
     /// Stores a new pin of the same cluster. A profile without a pin does not get one.
-    pub(crate) fn renew_pin(&mut self, pin: Pin) {
+    pub fn renew_pin(&mut self, pin: Pin) {
         let mut identity = self.local.identity().clone();
         // A node that lags behind may still report a former pin.
         if let Some(known) = identity.pin.filter(|&known| known != pin && !identity.former_pins.contains(&pin)) {
@@ -605,7 +605,7 @@ impl Engine {
     // ---- commands and replies ----------------------------------------------------------------------------------
 
     /// Handles a command. It is done immediately, queued in the outbox, or sent to a node.
-    pub(crate) fn command(&mut self, ticket: Ticket, command: Command, now: Now) {
+    pub fn command(&mut self, ticket: Ticket, command: Command, now: Now) {
         self.local.time = now;
         if pending::has_long_field(&command) {
             let text = format!("input too long: at most {FIELD_BYTES_MAX} bytes");

@@ -4,8 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use client_core::command::{Password, Ticket};
-use client_core::model::{Account, Model};
 use wire::limits::RETRY_MS_MAX;
 use wire::names::collide;
 use wire::session::client::Credentials;
@@ -13,7 +11,9 @@ use wire::time::Millis;
 use wire::v2::reply::Session;
 use wire::v2::{Code, request};
 
-use client_core::store::Identity;
+use crate::command::{Password, Ticket};
+use crate::model::{Account, Model};
+use crate::store::Identity;
 
 /// Login prompt for a profile that has never been logged in.
 pub(super) const NOT_LOGGED_IN: &str = "nobody is logged in: log in or sign up";

@@ -4,7 +4,6 @@
 
 use std::{iter, mem};
 
-use client_core::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SILENCE_TIMEOUT_MS};
 use wire::codec::Codec;
 use wire::error::DecodeError;
 use wire::frame::{self, Splitter};
@@ -14,16 +13,18 @@ use wire::session::client::{Credentials, DisconnectReason, Received, State};
 use wire::time::Millis;
 use wire::v2::{Code, FromClient, FromNode, Request};
 
-/// State of the connection.
+use crate::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SILENCE_TIMEOUT_MS};
+
+/// State of a connection. A failover probe uses it without an engine, to read a `welcome`.
 #[derive(Debug)]
-pub(crate) struct Wire {
+pub struct Wire {
     codec: Codec,
     pub(super) client: Client<PENDING_MAX>,
     /// Finds the ends of frames; `None` until the node's preface is complete.
     splitter: Option<Splitter>,
     incoming: Incoming,
     /// Bytes to send once all changes are on disk.
-    pub(crate) out: Vec<u8>,
+    pub out: Vec<u8>,
     /// Cluster id in the certificate of this connection; `None` without TLS.
     certified: Option<String>,
     /// Reason to close the connection, as soon as there is one.
@@ -32,13 +33,14 @@ pub(crate) struct Wire {
 
 /// Bytes from the node, of which the first `taken` are handled.
 #[derive(Debug, Default)]
-pub(crate) struct Incoming {
+pub struct Incoming {
     bytes: Vec<u8>,
     taken: usize,
 }
 
 impl Wire {
-    pub(crate) fn new(codec: Codec) -> Self {
+    /// Creates the state without a connection.
+    pub fn new(codec: Codec) -> Self {
         Self {
             codec,
             client: Client::new(PROGRAM).idle_timeout(SILENCE_TIMEOUT_MS),
@@ -50,7 +52,8 @@ impl Wire {
         }
     }
 
-    pub(crate) fn state(&self) -> State {
+    /// State of the session.
+    pub fn state(&self) -> State {
         self.client.state()
     }
 
@@ -66,7 +69,8 @@ impl Wire {
 
     // ---- begin and end -----------------------------------------------------------------------------------------
 
-    pub(crate) fn connected(&mut self, certified: Option<&str>, now: Millis) {
+    /// Starts a session. `certified` is the cluster id in the server's TLS certificate.
+    pub fn connected(&mut self, certified: Option<&str>, now: Millis) {
         self.certified = certified.map(str::to_owned);
         // A logout without a connection may have left one, which would end this connection immediately.
         self.hangup = None;
@@ -114,14 +118,14 @@ impl Wire {
 
     /// Takes bytes out of `bytes`, and hands out all that are not handled yet. [`Wire::next`] finds the frames in them,
     /// and [`Wire::put_back`] keeps the rest.
-    pub(crate) fn receive(&mut self, bytes: &mut Vec<u8>, now: Millis) -> Incoming {
+    pub fn receive(&mut self, bytes: &mut Vec<u8>, now: Millis) -> Incoming {
         self.client.handle_bytes(now);
         self.incoming.bytes.append(bytes);
         mem::take(&mut self.incoming)
     }
 
     /// Handles the next whole frame, and returns its meaning. `None`: there is no other, or the connection is lost.
-    pub(crate) fn next<'a>(&mut self, incoming: &'a mut Incoming, now: Millis) -> Option<Received<'a>> {
+    pub fn next<'a>(&mut self, incoming: &'a mut Incoming, now: Millis) -> Option<Received<'a>> {
         if matches!(self.state(), State::Lost(_)) {
             return None;
         }
@@ -155,7 +159,8 @@ impl Wire {
         self.codec.decode_v2(frame::body(self.codec, frame)).map(Some)
     }
 
-    pub(crate) fn put_back(&mut self, mut incoming: Incoming) {
+    /// Keeps the bytes that are not yet a whole frame.
+    pub fn put_back(&mut self, mut incoming: Incoming) {
         incoming.bytes.drain(..mem::take(&mut incoming.taken));
         self.incoming = incoming;
     }
@@ -163,7 +168,7 @@ impl Wire {
     // ---- bytes to the node -------------------------------------------------------------------------------------
 
     /// Writes the hello or a ping, if one is due.
-    pub(crate) fn pump(&mut self, now: Millis) {
+    pub fn pump(&mut self, now: Millis) {
         while let Some(frame) = self.client.poll_transmit(now) {
             self.encode(&frame);
         }

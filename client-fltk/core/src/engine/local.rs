@@ -5,21 +5,21 @@
 
 use std::mem;
 
-use client_core::command::{Answer, Event, Failure, Ticket};
-use client_core::limits::DELTAS_PER_EVENT_MAX;
-use client_core::model::{Delta, Link, LinkState, MessageSource, Model, Outage};
 use wire::limits::MESSAGES_PER_REPLY_MAX;
 use wire::time::Millis;
 
-use client_core::store::{Batch, Identity, Storage};
+use crate::command::{Answer, Event, Failure, Ticket};
+use crate::limits::DELTAS_PER_EVENT_MAX;
+use crate::model::{Delta, Link, LinkState, MessageSource, Model, Outage};
+use crate::store::{Batch, Identity, Storage};
 
 /// Time of an input to the engine.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Now {
+pub struct Now {
     /// Time for deadlines. It must never go back.
-    pub(crate) monotonic: Millis,
+    pub monotonic: Millis,
     /// Milliseconds since 1970, UTC. Nothing is ordered by them.
-    pub(crate) unix_ms: u64,
+    pub unix_ms: u64,
 }
 
 /// The profile's contents, and the events to emit at the end of the turn.

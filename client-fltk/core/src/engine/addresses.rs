@@ -1,13 +1,13 @@
 //! Address book: which of the cluster's addresses are allowed, the order in which they are tried, and their
 //! persistence.
 
-use client_core::limits::ADDRESSES_MAX;
-use client_core::link::Address;
 use wire::session::Candidates;
 use wire::v2::item::Node;
 
 use super::local::Local;
-use client_core::store::Identity;
+use crate::limits::ADDRESSES_MAX;
+use crate::link::Address;
+use crate::store::Identity;
 
 /// Appended to a connection error if the other nodes cannot be tried because the profile has no pin.
 pub(super) const NO_LINK: &str =
