@@ -2,6 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use client_core::engine::Now;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
 use wire::time::Millis;
@@ -30,6 +31,11 @@ impl Clock {
     #[must_use]
     pub fn monotonic(self) -> Millis {
         Millis::from_ms(u64::try_from(self.elapsed().as_millis()).unwrap_or(u64::MAX))
+    }
+
+    /// Both times, for an input to the engine.
+    pub(crate) fn now(self) -> Now {
+        Now { monotonic: self.monotonic(), unix_ms: self.unix_ms() }
     }
 
     /// Time since the start, for measurements.

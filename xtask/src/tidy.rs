@@ -125,21 +125,10 @@ const FORBIDDEN: &[Forbidden] = &[
     Forbidden { under: "node/src/raft", names: &["crate::transport", "crate::service"] },
     Forbidden { under: "client-fltk", names: &["node"] },
     Forbidden {
-        under: "client-fltk/src/model",
-        names: &[
-            "crate::engine",
-            "crate::net",
-            "crate::store",
-            "std::fs",
-            "std::net",
-            "std::thread",
-            "HashMap",
-            "HashSet",
-        ],
+        under: "client-fltk/core",
+        names: &["std::fs", "std::thread", "TcpStream", "UdpSocket", "ToSocketAddrs", "Instant", "SystemTime"],
     },
-    // The tests of the desktop client's knowledge and actions run without a display.
-    Forbidden { under: "client-fltk/src/bin/client-fltk/app", names: &["fltk", "crate::view", "crate::look"] },
-    Forbidden { under: "client-fltk/src/engine", names: &["crate::net", "std::net", "std::thread", "rustls"] },
+    Forbidden { under: "client-fltk/core/src/model", names: &["crate::engine", "crate::store", "HashMap", "HashSet"] },
 ];
 
 /// Most lines that a source file may have.
@@ -324,9 +313,8 @@ mod tests {
         check("wire/src/x.rs", "extern crate std;", 0);
         check("wire/src/x.rs", "#[cfg(test)]\nmod tests {\n use std::vec::Vec;", 0);
         check("wire/tests/x.rs", "use std::vec::Vec;", 0);
-        check("client-fltk/src/bin/client-fltk/app/x.rs", "use crate::look::sizes;", 1);
-        // The crate belongs to another folder, and is forbidden here in addition.
-        check("client-fltk/src/bin/client-fltk/app/x.rs", "use fltk::app;", 2);
+        check("client-fltk/core/src/app/x.rs", "use std::thread;", 1);
+        check("client-fltk/core/src/app/x.rs", "use fltk::app;", 1);
         check("client-fltk/src/bin/client-fltk/view/x.rs", "use fltk::app;", 0);
     }
 

@@ -1,11 +1,11 @@
 //! Desktop client for a Samira cluster.
 //!
-//! `app` has the state and its logic, `look` the colours, shapes and text layout, and `view` the widgets. This file
-//! parses the command line and runs the event loop: driver events and user actions become messages, messages update the
-//! state and return commands, and then the views are synced. `frames` measures how long that takes.
+//! [`client_core::app`] has the state and its logic, `look` the colours, shapes and text layout, and `view` the
+//! widgets. This file parses the command line and runs the event loop: driver events and user actions become messages,
+//! messages update the state and return commands, and then the views are synced. `frames` measures how
+//! long that takes.
 #![forbid(unsafe_code)]
 
-mod app;
 mod frames;
 mod look;
 mod view;
@@ -18,14 +18,14 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use clap::Parser;
-use client_fltk::command::{Event, Failure, Ticket};
+use client_core::app::{App, Cmd, Msg, Purpose, Theme, update};
+use client_core::command::{Event, Failure, Ticket};
+use client_core::link::Link;
 use client_fltk::env::Clock;
-use client_fltk::link::Link;
 use client_fltk::net::driver::{Driver, SendError, Settings, StartError};
 use client_fltk::options::Options;
 use fltk::prelude::*;
 
-use app::{App, Cmd, Msg, Purpose, Theme, update};
 use frames::Frames;
 use view::Ui;
 use view::shell::Shell;

@@ -1,9 +1,14 @@
-//! The client's sans-IO state machine. It has no socket and no thread.
+//! The client's sans-IO state machine. It has no socket, thread, clock or store.
 //!
 //! Inputs are commands ([`Engine::command`]), connection events ([`Engine::connected`], [`Engine::received`],
-//! [`Engine::lost`], [`Engine::dial_failed`]) and time ([`Engine::tick`]). After any number of inputs,
-//! [`Engine::finish`] decides what to send and commits all changes to disk. Only then are events and bytes released, so
-//! they never acknowledge anything that is not durable.
+//! [`Engine::lost`], [`Engine::dial_failed`]) and time ([`Engine::tick`]). After any number of inputs, the caller ends
+//! the turn with these steps, and holds back further inputs until the last one:
+//!
+//! 1. [`Engine::read_pages`] reads the history that commands asked for.
+//! 2. [`Engine::poll_batch`] decides what to send, and returns the changes to pass to [`Storage::persist`].
+//! 3. [`Engine::persisted`] releases events and bytes, which therefore never acknowledge anything that is not durable.
+//!
+//! After a storage error, the caller drops the engine.
 //!
 //! This file dispatches each input to the components, which have their own state and do not depend on the engine:
 //! [`Wire`] (the connection), [`Login`], [`PendingRequests`], [`SyncState`] (sync and receipts), [`Outbox`] (idempotent
@@ -28,22 +33,22 @@ use ::wire::v2::{Code, Event as NodeEvent, Reply, Request, request};
 
 use self::addresses::Addresses;
 use self::local::Local;
+pub use self::local::Now;
 use self::login::Login;
 use self::outbox::Outbox;
+use self::pending::{PendingRequests, Purpose};
 use self::sync::SyncState;
-pub(crate) use self::wire::Wire;
+pub use self::wire::{Incoming, Wire};
 use crate::command::{Answer, Command, Event, Failure, Password, Ticket};
-use crate::env::Clock;
 use crate::limits::{ADDRESSES_MAX, FIELD_BYTES_MAX};
 use crate::link::{Address, Pin};
 use crate::model::delta::{of_changes, of_event, of_history};
 use crate::model::{self, Account, Delta, Link, LinkState, Model, Refusal, is_orphaned};
-use crate::store::{Identity, Store, StoreError};
-use pending::{PendingRequests, Purpose};
+use crate::store::{Batch, Identity, Storage};
 
 /// State of one client: its profile, its connection and its open requests.
 #[derive(Debug)]
-pub(crate) struct Engine {
+pub struct Engine {
     local: Local,
     addresses: Addresses,
     wire: Wire,
@@ -59,18 +64,34 @@ pub(crate) struct Engine {
 
 /// Settings that an engine starts with.
 #[derive(Debug)]
-pub(crate) struct Options {
-    pub(crate) codec: Codec,
-    pub(crate) device_name: String,
-    pub(crate) plaintext_any: bool,
-    pub(crate) clock: Clock,
+pub struct Options {
+    /// Codec of the connection, either [`Codec::Samira2`] or [`Codec::Json2`].
+    pub codec: Codec,
+    /// Name of this device, for the list of the account's devices.
+    pub device_name: String,
+    /// Allows connections without TLS to other machines.
+    pub plaintext_any: bool,
+    /// Addresses that the user gave. They are tried before the stored ones.
+    pub addresses: Vec<Address>,
+    /// Random number that tells this engine from earlier ones on the same profile.
+    pub incarnation: u64,
+}
+
+/// Output of a turn.
+#[derive(Debug)]
+#[must_use]
+pub struct Output {
+    /// Events for the application, in order.
+    pub events: Vec<Event>,
+    /// Bytes for the node. They are dropped if there is no connection.
+    pub bytes: Vec<u8>,
 }
 
 impl Engine {
-    /// Creates an engine for the contents of a store. `addresses` are tried before those that the store remembers.
-    pub(crate) fn new(options: Options, store: Store, model: Model, addresses: &[Address]) -> Result<Self, StoreError> {
-        let addresses = Addresses::new(addresses, &store.addresses()?, options.plaintext_any);
-        let mut local = Local::new(store, model, options.clock);
+    /// Creates an engine from the contents of a store: its identity, the cluster's `known` addresses and its model.
+    pub fn new(options: Options, identity: Identity, known: &[Address], model: Model, now: Now) -> Self {
+        let addresses = Addresses::new(&options.addresses, known, options.plaintext_any);
+        let mut local = Local::new(identity, model, now);
         let outbox = Outbox::restored(&mut local);
         let mut engine = Self {
             local,
@@ -78,7 +99,7 @@ impl Engine {
             wire: Wire::new(options.codec),
             is_node_stopping: false,
             redial: None,
-            login: Login::new(options.device_name),
+            login: Login::new(options.device_name, options.incarnation),
             requests: PendingRequests::default(),
             sync: SyncState::default(),
             outbox,
@@ -86,52 +107,50 @@ impl Engine {
         if !engine.wants_connection() {
             engine.need_account();
         }
-        Ok(engine)
+        engine
     }
 
     // ---- getters -----------------------------------------------------------------------------------------------
 
-    pub(crate) fn candidates(&mut self) -> &mut Candidates<ADDRESSES_MAX> {
+    /// Addresses of the cluster, with the order and the backoff of connection attempts.
+    pub fn candidates(&mut self) -> &mut Candidates<ADDRESSES_MAX> {
         &mut self.addresses.candidates
     }
 
     /// Resets the backoff, so that the next attempt starts immediately.
-    pub(crate) fn reset_backoff(&mut self) {
+    pub fn reset_backoff(&mut self) {
         self.addresses.reset_backoff();
     }
 
-    pub(crate) fn store(&self) -> &Store {
-        &self.local.store
-    }
-
-    pub(crate) fn store_mut(&mut self) -> &mut Store {
-        &mut self.local.store
+    /// Identity of this device, including changes that are not yet persisted.
+    pub fn identity(&self) -> &Identity {
+        self.local.identity()
     }
 
     /// Whether there is an account to connect for.
-    pub(crate) fn wants_connection(&self) -> bool {
-        self.login.has_account(self.local.store.identity())
+    pub fn wants_connection(&self) -> bool {
+        self.login.has_account(self.local.identity())
     }
 
     /// Whether an address may be used without or with the profile's pin.
-    pub(crate) fn may_use(&self, address: &Address) -> bool {
-        self.addresses.may_use(address, self.local.store.identity())
+    pub fn may_use(&self, address: &Address) -> bool {
+        self.addresses.may_use(address, self.local.identity())
     }
 
     /// Whether the node still has to answer the `hello`.
-    pub(crate) fn is_greeting(&self) -> bool {
+    pub fn is_greeting(&self) -> bool {
         self.wire.state() == State::Greeting
     }
 
     /// Whether the connected node has neither a majority nor a leader. Another node may have both.
-    pub(crate) fn is_partitioned(&self) -> bool {
+    pub fn is_partitioned(&self) -> bool {
         let model = &self.local.model;
         self.wire.is_ready() && model.link.stale && !model.nodes.iter().any(|node| node.leader)
     }
 
     /// Whether the application can exit cleanly: receipts and writes are acknowledged, and missed echoes have arrived.
     /// One that always exited earlier would request those echoes at every start and never get them.
-    pub(crate) fn is_idle(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         let is_busy = !self.sync.are_receipts_acked(&self.local.model)
             || self.outbox.writes.in_flight() > 0
             || self.requests.awaits_echo();
@@ -139,7 +158,7 @@ impl Engine {
     }
 
     /// Time at which [`Engine::tick`] is due.
-    pub(crate) fn deadline(&self) -> Option<Millis> {
+    pub fn deadline(&self) -> Option<Millis> {
         let marks = if self.may_send_receipts() { self.sync.receipts_deadline(&self.local.model) } else { None };
         let writes =
             if self.wire.has_capacity() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
@@ -163,7 +182,8 @@ impl Engine {
     // ---- a turn ------------------------------------------------------------------------------------------------
 
     /// Handles timeouts of the connection, and checks for a majority when that is due.
-    pub(crate) fn tick(&mut self) {
+    pub fn tick(&mut self, now: Now) {
+        self.local.time = now;
         let now = self.local.now();
         self.wire.client.handle_timeout(now);
         self.outbox.handle_timeout(now);
@@ -175,20 +195,33 @@ impl Engine {
         }
     }
 
-    /// Decides what to send and writes all changes to disk. Only then may events and bytes be released.
+    /// Reads the pages of history that commands have asked for. Call it after each command too, so that no deletion
+    /// from the node gets between the command and its read.
     ///
     /// # Errors
-    /// [`StoreError`] if the disk fails. Nothing may be emitted or sent afterwards.
-    pub(crate) fn finish(&mut self) -> Result<Vec<Event>, StoreError> {
+    /// Those of [`Storage::read_page`].
+    pub async fn read_pages<S: Storage>(&mut self, store: &S) -> Result<(), S::Error> {
+        self.local.read_pages(store).await
+    }
+
+    /// Decides what to send, and returns the changes that must be durable first.
+    pub fn poll_batch(&mut self, now: Now) -> Batch<'_> {
+        self.local.time = now;
         self.pump();
-        let events = self.local.commit()?;
+        self.local.batch()
+    }
+
+    /// Releases events and bytes. Call it once the last batch is durable, with no input since [`Engine::poll_batch`].
+    pub fn persisted(&mut self, now: Now) -> Output {
+        self.local.time = now;
+        let events = self.local.persisted();
         // A delivery receipt asserts that the message is on disk, so receipts are sent after the commit.
         if self.may_send_receipts()
             && let Some((request, purpose)) = self.sync.poll_receipts(&self.local.model, self.local.now())
         {
             self.ask(&request, purpose);
         }
-        Ok(events)
+        Output { events, bytes: std::mem::take(&mut self.wire.out) }
     }
 
     fn pump(&mut self) {
@@ -214,20 +247,16 @@ impl Engine {
         }
     }
 
-    /// Takes the bytes that are ready to be sent.
-    pub(crate) fn take_out(&mut self) -> Vec<u8> {
-        std::mem::take(&mut self.wire.out)
-    }
-
     /// Event with the whole model, which a program receives first. The model is not `synced` before the next `sync`.
-    pub(crate) fn first_event(&self) -> Event {
+    pub fn first_event(&self) -> Event {
         let mut model = Box::new(self.local.model.clone());
         model.synced = false;
         Event::Model(model)
     }
 
     /// Starts a `sync` if there is a connection, so that a program that has just attached sees every acknowledged write.
-    pub(crate) fn catch_up(&mut self) {
+    pub fn catch_up(&mut self, now: Now) {
+        self.local.time = now;
         if self.wire.is_ready() && !self.sync.is_open {
             self.sync();
         }
@@ -240,19 +269,22 @@ impl Engine {
     // ---- the connection ----------------------------------------------------------------------------------------
 
     /// Shows the address that is about to be tried.
-    pub(crate) fn dialling(&mut self, address: &str) {
+    pub fn dialling(&mut self, address: &str, now: Now) {
+        self.local.time = now;
         self.local.set_link(LinkState::Connecting { address: address.to_owned() });
     }
 
     /// Handles a failed connection attempt. `from_server` is true if the error came from a server.
-    pub(crate) fn dial_failed(&mut self, why: String, from_server: bool) {
+    pub fn dial_failed(&mut self, why: String, from_server: bool, now: Now) {
+        self.local.time = now;
         self.local.record_error(why, from_server);
         self.addresses.candidates.failed(self.local.now());
     }
 
     /// Handles the end of a round in which no address answered. The next one begins at `retry`.
-    pub(crate) fn offline(&mut self, retry: Millis) {
-        let retry_ms = self.local.clock.unix_ms().saturating_add(retry.since(self.local.now()));
+    pub fn offline(&mut self, retry: Millis, now: Now) {
+        self.local.time = now;
+        let retry_ms = self.local.time.unix_ms.saturating_add(retry.since(self.local.now()));
         if self.addresses.lacks_link {
             self.local.append_error(addresses::NO_LINK);
         }
@@ -261,20 +293,23 @@ impl Engine {
     }
 
     /// Stops trying, because further attempts would fail too until the user does something.
-    pub(crate) fn stopped(&mut self, why: &str) {
+    pub fn stopped(&mut self, why: &str, now: Now) {
+        self.local.time = now;
         self.local.set_link(LinkState::Stopped { why: why.to_owned() });
         self.requests.fail_waiting(&mut self.local, &Failure::Offline(why.to_owned()));
         self.fail_login(Failure::Offline(why.to_owned()));
     }
 
     /// Starts a session on an established connection. `certified` is the cluster id in the server's TLS certificate.
-    pub(crate) fn connected(&mut self, encrypted: bool, certified: Option<&str>) {
+    pub fn connected(&mut self, encrypted: bool, certified: Option<&str>, now: Now) {
+        self.local.time = now;
         self.local.model.link.encrypted = encrypted;
         self.wire.connected(certified, self.local.now());
     }
 
     /// Handles a closed connection. Idempotent requests are queued for the next one.
-    pub(crate) fn lost(&mut self, why: String) {
+    pub fn lost(&mut self, why: String, now: Now) {
+        self.local.time = now;
         let commands = self.requests.lost(&self.wire.lost());
         self.local.record_error(why, true);
         self.outbox.writes.handle_lost();
@@ -305,12 +340,13 @@ impl Engine {
     }
 
     /// Returns the reason to close the connection, if there is one.
-    pub(crate) fn wants_hangup(&mut self) -> Option<String> {
+    pub fn wants_hangup(&mut self) -> Option<String> {
         self.wire.take_hangup()
     }
 
     /// Takes bytes from the node out of `bytes`, and handles every whole frame.
-    pub(crate) fn received(&mut self, bytes: &mut Vec<u8>) {
+    pub fn received(&mut self, bytes: &mut Vec<u8>, now: Now) {
+        self.local.time = now;
         // Frames borrow from the buffer while the rest of the engine changes, so the buffer is moved out.
         let mut incoming = self.wire.receive(bytes, self.local.now());
         loop {
@@ -349,7 +385,7 @@ impl Engine {
             NodeEvent::Update(changes) => self.handle_sync_flags(changes),
             _ => {}
         }
-        self.local.change_all(of_event(event, self.local.clock.unix_ms()));
+        self.local.change_all(of_event(event, self.local.time.unix_ms));
         if let NodeEvent::Update(_) = event {
             self.fetch_missed_echoes();
         }
@@ -374,17 +410,14 @@ impl Engine {
     }
 
     /// Stores a new pin of the same cluster. A profile without a pin does not get one.
-    pub(crate) fn renew_pin(&mut self, pin: Pin) {
-        let store = &mut self.local.store;
-        if store.identity().pin.is_none_or(|known| known == pin) {
-            return;
+    pub fn renew_pin(&mut self, pin: Pin) {
+        let mut identity = self.local.identity().clone();
+        // A node that lags behind may still report a former pin.
+        if let Some(known) = identity.pin.filter(|&known| known != pin && !identity.former_pins.contains(&pin)) {
+            identity.former_pins.push(known);
+            identity.pin = Some(pin);
+            self.local.set_identity(identity);
         }
-        // A node that lags behind may still report the former pin.
-        let renewed = match store.is_former_pin(pin) {
-            Ok(false) => store.renew_pin(pin),
-            former => former.map(drop),
-        };
-        self.local.is_kept(renewed);
     }
 
     // ---- login and logout --------------------------------------------------------------------------------------
@@ -411,16 +444,14 @@ impl Engine {
     /// Handles the node's `welcome`. A node of another cluster than the profile's is refused.
     fn welcome(&mut self, welcome: &Welcome<'_>) {
         let address = self.addresses.candidates.current();
-        let known = self.local.store.identity().clone();
+        let known = self.local.identity().clone();
         if known.cluster != welcome.cluster {
             if known.device != 0 {
                 let address = address.unwrap_or("this node");
                 let why = format!("{address} belongs to another cluster than this profile: use another profile");
                 return self.wire.hang_up(&why);
             }
-            if !self.local.set_identity(Identity { cluster: welcome.cluster.to_owned(), ..known }) {
-                return;
-            }
+            self.local.set_identity(Identity { cluster: welcome.cluster.to_owned(), ..known });
         }
         let (node, address) = (welcome.node.to_owned(), address.unwrap_or_default().to_owned());
         self.learn_pin(welcome.pin);
@@ -439,16 +470,16 @@ impl Engine {
         if self.login.defer(self.addresses.candidates.current().unwrap_or_default(), self.local.now()) {
             return;
         }
-        let (identity, own) = (self.local.store.identity(), self.local.model.account.as_ref());
+        let (identity, own) = (self.local.identity(), self.local.model.account.as_ref());
         if let Some(credentials) = self.login.credentials(identity, own) {
             return self.wire.log_in(credentials, self.local.now());
         }
         self.need_account();
     }
 
-    /// Handles a successful login. The token goes to disk before anything else happens.
+    /// Handles a successful login. The token is on disk before anything is sent or reported.
     fn logged_in(&mut self, session: &Session<'_>) {
-        let before = self.local.store.identity().clone();
+        let before = self.local.identity().clone();
         let me = self.local.model.me();
         let is_another = me != 0 && me != session.user;
         if is_another && let Some(why) = login::held(&self.local.model) {
@@ -461,8 +492,8 @@ impl Engine {
         // Without a majority a node gives out neither tokens nor devices, and the ones stored here stay valid.
         let is_kept = session.stale && before.device != 0;
         let same_device = is_kept || session.device == before.device;
-        if !is_kept && !self.local.set_identity(Identity { device: session.device, token: session.token, ..before }) {
-            return;
+        if !is_kept {
+            self.local.set_identity(Identity { device: session.device, token: session.token, ..before });
         }
         let ticket = self.login.logged_in(session);
         if is_another {
@@ -526,9 +557,8 @@ impl Engine {
             return;
         }
         self.login.forget_password();
-        if self.local.set_identity(Identity { token: None, ..self.local.store.identity().clone() }) {
-            self.need_login(login::logged_out(code, text));
-        }
+        self.local.set_identity(Identity { token: None, ..self.local.identity().clone() });
+        self.need_login(login::logged_out(code, text));
     }
 
     /// Reconnects and logs in with the new password, because the change has logged out this device too. That login
@@ -544,12 +574,11 @@ impl Engine {
     /// Deletes everything this profile holds of the account, and ends the connection.
     fn leave(&mut self, why: &str) {
         self.login.forget_password();
-        if self.local.set_identity(Identity { device: 0, token: None, ..self.local.store.identity().clone() }) {
-            self.local.change(Delta::Wipe);
-            self.outbox.forget(&mut self.local);
-            self.wire.hang_up(why);
-            self.need_login(login::NOT_LOGGED_IN);
-        }
+        self.local.set_identity(Identity { device: 0, token: None, ..self.local.identity().clone() });
+        self.local.change(Delta::Wipe);
+        self.outbox.forget(&mut self.local);
+        self.wire.hang_up(why);
+        self.need_login(login::NOT_LOGGED_IN);
     }
 
     fn log_out(&mut self, ticket: Ticket) {
@@ -576,7 +605,8 @@ impl Engine {
     // ---- commands and replies ----------------------------------------------------------------------------------
 
     /// Handles a command. It is done immediately, queued in the outbox, or sent to a node.
-    pub(crate) fn command(&mut self, ticket: Ticket, command: Command) {
+    pub fn command(&mut self, ticket: Ticket, command: Command, now: Now) {
+        self.local.time = now;
         if pending::has_long_field(&command) {
             let text = format!("input too long: at most {FIELD_BYTES_MAX} bytes");
             return self.local.answer(ticket, Err(Failure::NotNow(text)));

@@ -1,0 +1,23 @@
+//! Sans-IO core of the Samira clients. It opens no socket or file, starts no thread and reads no clock, and it builds
+//! for `wasm32-unknown-unknown`. The crate `client-fltk` adds sockets and a SQLite store.
+//!
+//! Reading order:
+//!
+//! * [`link`]: client links, which hold a cluster's addresses and the pin of its CA.
+//! * [`command`]: commands from the application, and events for it.
+//! * [`engine`]: the state machine that turns commands and bytes from a node into changes, events and bytes.
+//! * [`model`]: the user-visible state as plain data, and the rules that update it.
+//! * [`store`]: the trait that the storage of a profile implements.
+//! * [`app`]: the view model of a graphical client, a pure function from inputs to actions.
+//! * [`sanitize`]: sanitizes untrusted text for display.
+//! * [`limits`]: limits and timeouts.
+#![forbid(unsafe_code)]
+
+pub mod app;
+pub mod command;
+pub mod engine;
+pub mod limits;
+pub mod link;
+pub mod model;
+pub mod sanitize;
+pub mod store;
