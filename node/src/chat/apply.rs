@@ -145,7 +145,7 @@ fn apply_run<S: Rows>(state: &mut Recorded<'_, S>, batch: &Batch<'_>, run: &Run<
                     None => Outcome::Refused(Refusal::Malformed),
                 }
             }
-            (SeqCheck::Repeat, Some(seq)) => kept_outcome(state, &mut kept, writer.device, seq)?,
+            (SeqCheck::Repeat, Some(seq)) => dedup::kept_outcome(state, &mut kept, writer.device, seq)?,
             (SeqCheck::Forgotten, _) => Outcome::Refused(Refusal::AlreadyApplied),
             (SeqCheck::Stale, _) => Outcome::Refused(Refusal::StaleEpoch),
             _ => Outcome::Refused(Refusal::SequenceGap),
@@ -170,26 +170,6 @@ fn apply_run<S: Rows>(state: &mut Recorded<'_, S>, batch: &Batch<'_>, run: &Run<
         state.write(&Change::WriterMoved { writer, last_seq, kept: &[], kept_first: 0, kept_count: 0 })?;
     }
     Ok(outcomes)
-}
-
-/// The cached outcome of `seq`. `kept` holds on to its run, because the neighbours are usually needed next.
-pub(super) fn kept_outcome<S: State>(
-    state: &S,
-    kept: &mut Option<KeptRun>,
-    device: u64,
-    seq: u64,
-) -> Result<Outcome, S::Error> {
-    let find = |kept: &Option<KeptRun>| {
-        let run = kept.as_ref()?;
-        run.outcomes.get(usize::try_from(seq.checked_sub(run.first_seq)?).ok()?).cloned()
-    };
-    if let Some(outcome) = find(kept) {
-        return Ok(outcome);
-    }
-    *kept = state.kept_run(device, seq)?;
-    // Outcomes of numbers this close to the last one are always kept. If one is missing, its command was certainly
-    // applied.
-    Ok(find(kept).unwrap_or(Outcome::Refused(Refusal::AlreadyApplied)))
 }
 
 /// Kinds of records in the hash. Each record begins with its kind, so that two histories never write the same bytes.

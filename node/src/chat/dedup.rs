@@ -4,10 +4,9 @@
 //! that reaches the log twice, after a lost reply or through a second leader, takes effect once. A retry is answered
 //! from the cached outcomes of the last [`wire::limits::OUTCOMES_KEPT`] numbers.
 
-use wire::replication::command::Writer;
+use wire::replication::command::{Outcome, Refusal, Writer};
 
-use super::state::Position;
-use crate::tunables::tunables;
+use crate::state::{KeptRun, Position, Rows, State};
 
 /// Result of checking a command's sequence number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,6 +43,26 @@ pub fn classify(position: Position, epoch: u64, seq: Option<u64>) -> SeqCheck {
         Some(seq) if Some(seq) == position.last_seq.checked_add(1) => SeqCheck::Apply,
         Some(_) => SeqCheck::Gap,
     }
+}
+
+/// The cached outcome of `seq`. `kept` holds on to its run, because the neighbours are usually needed next.
+pub(super) fn kept_outcome<S: State>(
+    state: &S,
+    kept: &mut Option<KeptRun>,
+    device: u64,
+    seq: u64,
+) -> Result<Outcome, S::Error> {
+    let find = |kept: &Option<KeptRun>| {
+        let run = kept.as_ref()?;
+        run.outcomes.get(usize::try_from(seq.checked_sub(run.first_seq)?).ok()?).cloned()
+    };
+    if let Some(outcome) = find(kept) {
+        return Ok(outcome);
+    }
+    *kept = state.kept_run(device, seq)?;
+    // Outcomes of numbers this close to the last one are always kept. If one is missing, its command was certainly
+    // applied.
+    Ok(find(kept).unwrap_or(Outcome::Refused(Refusal::AlreadyApplied)))
 }
 
 #[cfg(test)]

@@ -21,7 +21,6 @@ use wire::replication::command::{Command, Outcome, Refusal, VERSION_DEVICE_PRUNI
 
 use super::retries::is_different_write;
 use super::{Context, Rejection, RuleResult, live};
-use crate::chat::apply::kept_outcome;
 use crate::chat::dedup::{self, SeqCheck};
 use crate::chat::state::{Change, Revocation, Rows, State, Token, TokenRole};
 use crate::limits::{DEVICES_FORGOTTEN_AT_ONCE, PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
@@ -59,7 +58,7 @@ pub(super) fn write<S: State>(state: &mut S, at: Context, device: u64, seq: u64,
 
 /// Answers a retry: a write with a sequence number that the device has already used.
 fn repeat<S: State>(state: &S, at: Context, device: u64, seq: u64, command: &[u8]) -> RuleResult<S> {
-    let kept = kept_outcome(state, &mut None, device, seq)?;
+    let kept = dedup::kept_outcome(state, &mut None, device, seq)?;
     if at.cluster_version >= VERSION_RETRY_CHECK
         && let Ok(command) = postcard::from_bytes::<Command<'_>>(command)
         && command.cluster_version() <= at.cluster_version
