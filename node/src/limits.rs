@@ -265,33 +265,6 @@ pub const SNAPSHOT_STALL: Duration = Duration::from_secs(60);
 /// Maximum duration of a snapshot transfer: ten gigabytes at 1 Mbit/s.
 pub const SNAPSHOT_TIME_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
-// ---- replicated: changing a value needs a new cluster version ----------------------------------------------
-
-/// Maximum tokens of a device that are valid but not yet used, so this many replies in a row may be lost. With one
-/// more, the oldest counts as used. Tied to the cluster version.
-pub const PENDING_TOKENS_MAX: usize = 4;
-
-/// Used tokens remembered per device by hash. Older ones are recognised by their family. Tied to the cluster version.
-pub const RETIRED_TOKENS_MAX: usize = 8;
-
-/// Revoked devices remembered per user. A client that returns with one is told why it was logged out, not that the
-/// device is unknown. Tied to the cluster version.
-pub const REVOKED_DEVICES_KEPT: usize = 32;
-
-/// Revoked devices pruned per logout. More than one, so that accounts from earlier releases shrink. Tied to the cluster
-/// version.
-pub const DEVICES_FORGOTTEN_AT_ONCE: usize = 4;
-
-const _: () = assert!(DEVICES_FORGOTTEN_AT_ONCE > 1, "each logout adds one");
-
-/// Minimum change numbers skipped at once, as every new leader does; the maximum is twice this. A cluster assigns fewer
-/// in half a day of continuous writes. Tied to the cluster version.
-pub const CHANGES_SKIPPED: u64 = 1 << 32;
-
-/// Minimum account and conversation ids skipped in the same case. Nobody creates this many between two backups, and the
-/// ids stay short. Tied to the cluster version.
-pub const IDS_SKIPPED: u64 = 1 << 20;
-
 // ---- consensus, passwords and sessions ---------------------------------------------------------------------
 
 /// Maximum queued jobs of the apply thread. openraft has one in flight at a time.

@@ -14,7 +14,6 @@ use wire::replication::join::JoinRefusal;
 use crate::backup::schedule::Schedule;
 use crate::bridge::{self, CallReplies};
 use crate::causes::causes;
-use crate::chat::apply;
 use crate::cluster::bootstrap::{BootstrapError, Progress, RemovedError, bootstrap_or_join};
 use crate::cluster::identity::{ADMIN_SOCKET, DataDir, Identity, IdentityError};
 use crate::cluster::rejoin::{self, rejoin};
@@ -40,7 +39,7 @@ use crate::storage::raft_log::log_store;
 use crate::storage::tables::usage::Quota;
 use crate::trust::chains::{Chains, TlsError};
 use crate::trust::setup;
-use crate::{grpc, serial, service, transport};
+use crate::{grpc, serial, service, transport, tunables};
 
 /// Errors that keep a node from starting, or that end it while it runs.
 #[derive(Debug, thiserror::Error)]
@@ -283,7 +282,7 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
         tracing::warn!("{warning}");
     }
     if let Some(level) = config.test_cluster_version {
-        apply::set_cluster_version(level);
+        tunables::set_cluster_version(level);
     }
     let data = Arc::new(DataDir::open(&config.data_dir, entropy)?);
     rejoin::finish(&data)?;

@@ -1,11 +1,14 @@
-//! Tunables that tests shrink, so that log purges, snapshots and pruning happen within seconds.
+//! Tunables that tests shrink, so that log purges, snapshots and pruning happen within seconds, and the
+//! supported cluster version, which tests lower.
 //!
 //! They are process-wide. Operators cannot change them: replicas that keep different numbers of outcomes would diverge.
 
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU16, Ordering};
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{BATCH_BYTES_MAX, IDLE_TIMEOUT_MS_MAX, OUTCOMES_KEPT, RUN_COMMANDS_MAX};
+use wire::replication::command::CLUSTER_VERSION;
 
 use crate::limits::{APPLY_BYTES_MAX, CHECKPOINT_BYTES, LOG_CACHE_BYTES, LOG_KEPT_ENTRIES, SNAPSHOT_ENTRIES};
 
@@ -80,4 +83,19 @@ impl Tunables {
         let purged_entries_min = Tunables::DEFAULT.purged_entries_min.min(log_kept_entries);
         Some(Tunables { snapshot_entries, log_kept_entries, purged_entries_min, ..Tunables::DEFAULT })
     }
+}
+
+/// Highest cluster version that this process applies. It is process-wide, and set before anything is applied. Tests
+/// lower it to emulate older releases.
+static SUPPORTED_VERSION: AtomicU16 = AtomicU16::new(CLUSTER_VERSION);
+
+/// The highest cluster version that this process can apply: [`CLUSTER_VERSION`], or a lower one in tests.
+pub fn cluster_version() -> u16 {
+    SUPPORTED_VERSION.load(Ordering::Relaxed)
+}
+
+/// Lowers the supported cluster version, so that the process acts like an older release. For tests only, before
+/// anything is applied.
+pub fn set_cluster_version(version: u16) {
+    SUPPORTED_VERSION.store(version.min(CLUSTER_VERSION), Ordering::Relaxed);
 }

@@ -14,12 +14,12 @@ use wire::replication::rpc::Vote;
 use wire::replication::{decode, encode};
 
 use super::BackupError;
-use crate::chat::apply::cluster_version;
 use crate::cluster::identity::DataDir;
 use crate::env::{Clock, Entropy};
 use crate::storage::machine::state::StateDb;
 use crate::storage::raft_log::log_store::{LogStore, Value};
 use crate::trust::fingerprint::Fingerprint;
+use crate::tunables::cluster_version;
 
 /// The server that becomes the only member.
 pub(super) struct Successor<'a> {

@@ -1,33 +1,17 @@
 //! Applies log entries. Runs of commands go in, outcomes come out, and every changed row enters the chained hash.
 
 use std::ops::Deref;
-use std::sync::atomic::{AtomicU16, Ordering};
 
 use sha2::{Digest, Sha256};
 use wire::DecodeError;
 use wire::limits::RUN_COMMANDS_MAX;
-use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Refusal, Run};
+use wire::replication::command::{Batch, Command, Outcome, Refusal, Run};
 use wire::replication::entry::{Entry, LogId, Payload};
 
 use super::dedup::{self, SeqCheck};
 use super::effect::Effects;
 use super::rules::{self, Context};
 use super::state::{Change, KeptRun, Rows, State};
-
-/// Highest cluster version that this process applies. It is process-wide, and set before anything is applied. Tests
-/// lower it to emulate older releases.
-static SUPPORTED_VERSION: AtomicU16 = AtomicU16::new(CLUSTER_VERSION);
-
-/// The highest cluster version that this process can apply: [`CLUSTER_VERSION`], or a lower one in tests.
-pub fn cluster_version() -> u16 {
-    SUPPORTED_VERSION.load(Ordering::Relaxed)
-}
-
-/// Lowers the supported cluster version, so that the process acts like an older release. For tests only, before
-/// anything is applied.
-pub fn set_cluster_version(version: u16) {
-    SUPPORTED_VERSION.store(version.min(CLUSTER_VERSION), Ordering::Relaxed);
-}
 
 /// Outcomes of a batch: for each run one per command.
 type Outcomes = Vec<Vec<Outcome>>;
@@ -48,13 +32,14 @@ pub struct AppliedEntry {
 pub enum EntryError<E> {
     /// The entry needs a cluster version that this build does not support.
     #[error(
-        "it requires cluster version {got}, but this release supports only up to {}: start this server with the release that \
-         the others run. Its data is complete up to there; nothing has to be removed",
-        cluster_version()
+        "it requires cluster version {got}, but this release supports only up to {supported}: start this server with \
+         the release that the others run. Its data is complete up to there; nothing has to be removed"
     )]
     ClusterVersion {
         /// Cluster version of the entry.
         got: u16,
+        /// Highest cluster version that the caller supports.
+        supported: u16,
     },
     /// The batch around the commands cannot be decoded.
     #[error("undecodable batch: {0}")]
@@ -64,7 +49,8 @@ pub enum EntryError<E> {
     Storage(#[from] E),
 }
 
-/// Applies one entry and advances `hash`. Effects for live sessions are added to `effects`.
+/// Applies one entry and advances `hash`. Effects for live sessions are added to `effects`. `supported` is the
+/// highest cluster version that may be applied.
 ///
 /// The new hash is `SHA-256(hash, index, records)`. The records are the changed rows in order, and the outcomes of each
 /// run after its rows. Replicas with the same hash at the same index are equal.
@@ -76,6 +62,7 @@ pub fn apply_entry<S: Rows>(
     state: &mut S,
     hash: &mut [u8; 32],
     entry: &Entry<'_>,
+    supported: u16,
     effects: &mut Effects,
 ) -> Result<AppliedEntry, EntryError<S::Error>> {
     let mut hasher = Sha256::new();
@@ -89,17 +76,21 @@ pub fn apply_entry<S: Rows>(
             recorded.effects.note_membership(recorded.state);
             (0, Vec::new())
         }
-        Payload::Batch(bytes) => apply_batch(&mut recorded, bytes)?,
+        Payload::Batch(bytes) => apply_batch(&mut recorded, bytes, supported)?,
     };
     *hash = recorded.hasher.finalize().into();
     Ok(AppliedEntry { log_id: entry.log_id, outcomes, cluster_version })
 }
 
 /// Applies a batch. Returns its cluster version, and the outcomes.
-fn apply_batch<S: Rows>(state: &mut Recorded<'_, S>, bytes: &[u8]) -> Result<(u16, Outcomes), EntryError<S::Error>> {
+fn apply_batch<S: Rows>(
+    state: &mut Recorded<'_, S>,
+    bytes: &[u8],
+    supported: u16,
+) -> Result<(u16, Outcomes), EntryError<S::Error>> {
     let batch: Batch<'_> = wire::replication::decode(bytes).map_err(EntryError::Batch)?;
-    if batch.cluster_version > cluster_version() {
-        return Err(EntryError::ClusterVersion { got: batch.cluster_version });
+    if batch.cluster_version > supported {
+        return Err(EntryError::ClusterVersion { got: batch.cluster_version, supported });
     }
     let mut outcomes = Vec::with_capacity(batch.runs.len());
     for run in &batch.runs {
@@ -134,7 +125,7 @@ fn apply_run<S: Rows>(state: &mut Recorded<'_, S>, batch: &Batch<'_>, run: &Run<
         let command = command.filter(|(command, _)| command.cluster_version() <= cluster_version);
         rest = command.as_ref().map(|(_, remaining)| *remaining);
         let seq = run.first_seq.checked_add(offset);
-        let outcome = match (dedup::classify(position, writer.epoch, seq), seq) {
+        let outcome = match (dedup::classify(position, writer.epoch, seq, state.outcomes_kept()), seq) {
             (SeqCheck::Apply, Some(seq)) => {
                 first_new.get_or_insert((seq, outcomes.len()));
                 position.last_seq = seq;

@@ -6,7 +6,7 @@
 
 use wire::replication::command::{Outcome, Refusal, Writer};
 
-use crate::state::{KeptRun, Position, Rows, State};
+use super::state::{KeptRun, Position, State};
 
 /// Result of checking a command's sequence number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,8 +32,8 @@ pub fn begin(stored: Option<Position>, writer: Writer) -> Position {
 }
 
 /// Classifies command `seq` of `epoch` for a writer at `position`. `None` means that the number overflows 64 bits.
-pub fn classify(position: Position, epoch: u64, seq: Option<u64>) -> SeqCheck {
-    let kept_above = position.last_seq.saturating_sub(tunables().outcomes_kept as u64);
+pub fn classify(position: Position, epoch: u64, seq: Option<u64>, outcomes_kept: usize) -> SeqCheck {
+    let kept_above = position.last_seq.saturating_sub(outcomes_kept as u64);
     match seq {
         _ if epoch < position.epoch => SeqCheck::Stale,
         // Numbers start at 1, so nothing was ever applied under 0.
@@ -89,7 +89,11 @@ mod tests {
             (at(u64::MAX), 5, None, SeqCheck::Gap),
         ];
         for (position, epoch, seq, expected) in table {
-            assert_eq!(classify(position, epoch, seq), expected, "{position:?} {epoch} {seq:?}");
+            assert_eq!(
+                classify(position, epoch, seq, wire::limits::OUTCOMES_KEPT),
+                expected,
+                "{position:?} {epoch} {seq:?}"
+            );
         }
     }
 

@@ -2,7 +2,7 @@
 //! storage itself failed.
 
 mod addresses;
-mod devices;
+pub mod devices;
 mod messages;
 mod names;
 mod nodes;
@@ -16,7 +16,14 @@ use wire::replication::command::{Command, Outcome, Refusal, VERSION_CHANGE_NUMBE
 pub(crate) use self::sessions::password_digest;
 use super::resolve::free_id;
 use super::state::{Change, Lookup, NextIds, Revocation, Rows, State};
-use crate::limits::{CHANGES_SKIPPED, IDS_SKIPPED};
+
+/// Minimum change numbers skipped at once, as every new leader does; the maximum is twice this. A cluster assigns fewer
+/// in half a day of continuous writes. Tied to the cluster version.
+const CHANGES_SKIPPED: u64 = 1 << 32;
+
+/// Minimum account and conversation ids skipped in the same case. Nobody creates this many between two backups, and the
+/// ids stay short. Tied to the cluster version.
+const IDS_SKIPPED: u64 = 1 << 20;
 
 /// Largest password hash in bytes. An Argon2id PHC text takes about a hundred.
 const PASSWORD_HASH_BYTES_MAX: usize = 256;

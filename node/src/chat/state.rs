@@ -269,6 +269,9 @@ pub trait Rows: Lookup + Sized {
     /// The kept run of a device's newest epoch that holds `seq`.
     fn kept_run(&self, device: u64, seq: u64) -> Result<Option<KeptRun>, Self::Error>;
 
+    /// How many of the newest outcomes of each writer are kept. All replicas must return the same number.
+    fn outcomes_kept(&self) -> usize;
+
     /// Addresses to which a login of the user is bound, earliest expiry first.
     fn addresses(&self, user: u64) -> Result<Vec<[u8; 16]>, Self::Error>;
 

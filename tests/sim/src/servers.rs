@@ -77,7 +77,7 @@ pub(crate) fn all() -> Vec<Arc<Server>> {
 /// Sets the supported cluster version for a process, because nodes keep it in a static variable that all of them share.
 pub(crate) fn switch_to(process: Process) {
     if let Some(&version) = lock(&VERSIONS).get(&process) {
-        node::chat::apply::set_cluster_version(version);
+        node::tunables::set_cluster_version(version);
     }
 }
 

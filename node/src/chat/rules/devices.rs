@@ -23,7 +23,23 @@ use super::retries::is_different_write;
 use super::{Context, Rejection, RuleResult, live};
 use crate::chat::dedup::{self, SeqCheck};
 use crate::chat::state::{Change, Revocation, Rows, State, Token, TokenRole};
-use crate::limits::{DEVICES_FORGOTTEN_AT_ONCE, PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
+
+/// Maximum tokens of a device that are valid but not yet used, so this many replies in a row may be lost. With one
+/// more, the oldest counts as used. Tied to the cluster version.
+pub const PENDING_TOKENS_MAX: usize = 4;
+
+/// Used tokens remembered per device by hash. Older ones are recognised by their family. Tied to the cluster version.
+pub const RETIRED_TOKENS_MAX: usize = 8;
+
+/// Revoked devices remembered per user. A client that returns with one is told why it was logged out, not that the
+/// device is unknown. Tied to the cluster version.
+pub const REVOKED_DEVICES_KEPT: usize = 32;
+
+/// Revoked devices pruned per logout. More than one, so that accounts from earlier releases shrink. Tied to the cluster
+/// version.
+const DEVICES_FORGOTTEN_AT_ONCE: usize = 4;
+
+const _: () = assert!(DEVICES_FORGOTTEN_AT_ONCE > 1, "each logout adds one");
 
 /// Epoch of all devices. A device never restarts its sequence numbers.
 const EPOCH: u64 = 1;
@@ -36,7 +52,7 @@ pub(super) fn write<S: State>(state: &mut S, at: Context, device: u64, seq: u64,
     };
     let writer = Writer { device, epoch: EPOCH };
     let position = dedup::begin(state.position(device)?, writer);
-    match dedup::classify(position, EPOCH, Some(seq)) {
+    match dedup::classify(position, EPOCH, Some(seq), state.outcomes_kept()) {
         SeqCheck::Apply => {}
         SeqCheck::Repeat => return repeat(state, at, device, seq, command),
         SeqCheck::Forgotten => return Err(Rejection::Refused(Refusal::AlreadyApplied)),

@@ -8,8 +8,8 @@ use wire::replication::command::{
 use wire::replication::entry::Payload;
 
 use super::{Machine, encode_batch, encode_commands};
+use crate::chat::rules::devices::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
 use crate::chat::state::TokenRole;
-use crate::limits::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
 use crate::storage::machine::state::StateDb;
 use crate::storage::query::StateReader;
 

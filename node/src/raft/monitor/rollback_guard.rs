@@ -31,7 +31,6 @@ use wire::replication::entry::{LogId, Member};
 use wire::replication::rpc::{CrossSignatures, Hello, Incarnation, LastKnown, Vote};
 
 use super::self_fence::SelfFence;
-use crate::chat::apply::cluster_version;
 use crate::env::Clock;
 use crate::limits::{CLONE_REPORTED_FOR, FATAL_EXIT_DELAY, ROLLBACK_GUARD_TIMEOUT};
 use crate::quic::incarnations::{HelloCheck, KeyCheck, PeerRegistry};
@@ -39,6 +38,7 @@ use crate::raft::adapter::log_storage::RaftLog;
 use crate::raft::membership::keys::Keys;
 use crate::storage::raft_log::log_store::{LOST, LogStore, Value, place};
 use crate::storage::raft_log::peer_acks::{MemberRecord, PeerAcks};
+use crate::tunables::cluster_version;
 use rustls::pki_types::CertificateDer;
 
 /// The members' acknowledged indexes, and the checks based on them. Clones share it.

@@ -110,7 +110,7 @@ impl Cluster for FakeCluster {
     }
 
     fn cluster_version(&self) -> u16 {
-        crate::chat::apply::cluster_version()
+        crate::tunables::cluster_version()
     }
 
     fn has_free_space(&self) -> bool {

@@ -29,6 +29,7 @@ use crate::storage::tables::roster::Roster;
 use crate::storage::tables::rows::{Prepared as _, u64_at};
 use crate::storage::tables::usage::{Quota, Usage};
 use crate::trace_hooks::{self, Step};
+use crate::tunables::cluster_version;
 
 pub use super::state_snapshot::{Checkpointer, CopyError, check, copy_throttled, copy_to};
 pub use crate::chat::apply::AppliedEntry;
@@ -362,11 +363,14 @@ fn apply_one(tx: &mut Tx<'_>, entry: &Entry<'_>, effects: &mut Effects) -> Resul
         return Err(ApplyError::OutOfOrder { applied: last, got: index });
     }
     let mut hash = tx.progress.state_hash;
-    let applied = apply::apply_entry(tx, &mut hash, entry, effects).map_err(|error| match error {
-        EntryError::Storage(error) => ApplyError::Sqlite(error),
-        EntryError::ClusterVersion { got } => ApplyError::Entry { index, reason: EntryError::ClusterVersion { got } },
-        EntryError::Batch(error) => ApplyError::Entry { index, reason: EntryError::Batch(error) },
-    })?;
+    let applied =
+        apply::apply_entry(tx, &mut hash, entry, cluster_version(), effects).map_err(|error| match error {
+            EntryError::Storage(error) => ApplyError::Sqlite(error),
+            EntryError::ClusterVersion { got, supported } => {
+                ApplyError::Entry { index, reason: EntryError::ClusterVersion { got, supported } }
+            }
+            EntryError::Batch(error) => ApplyError::Entry { index, reason: EntryError::Batch(error) },
+        })?;
     trace_hooks::emit(Step::Applied(entry.log_id, hash));
     tx.progress.state_hash = hash;
     tx.progress.applied = Some(entry.log_id);

@@ -11,7 +11,6 @@ use std::rc::Rc;
 use rusqlite::{Connection, params};
 use wire::replication::entry::{LogId, Membership};
 
-use crate::chat::apply::cluster_version;
 use crate::chat::state::{
     Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NextIds,
     Position, Rows, Token, User,
@@ -22,6 +21,7 @@ use crate::storage::tables::rows::Prepared as _;
 use crate::storage::tables::usage::Changes;
 use crate::storage::tables::writers::{KeptOutcomes, Writers};
 use crate::storage::tables::{device_rows, name_keys, roster, rows};
+use crate::tunables::{cluster_version, tunables};
 
 /// Apply progress of a database: the single row of table `progress`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -355,6 +355,10 @@ impl Rows for Tx<'_> {
 
     fn kept_run(&self, device: u64, seq: u64) -> rusqlite::Result<Option<KeptRun>> {
         self.writers.kept_run(self.connection, device, seq)
+    }
+
+    fn outcomes_kept(&self) -> usize {
+        tunables().outcomes_kept
     }
 
     fn addresses(&self, user: u64) -> rusqlite::Result<Vec<[u8; 16]>> {
