@@ -9,7 +9,7 @@
 //! * [`transport`], [`bridge`], [`service`]: a client's bytes become requests, requests become commands and queries.
 //! * [`fairness`], [`slot_pool`]: rate limits, fair queues, per-subnet quotas and the connection limit.
 //! * [`grpc`], [`serial`]: the same path for gRPC clients and for boards on serial links.
-//! * [`chat`], [`storage`]: the replicated state machine, and the SQLite databases behind it.
+//! * [`chat_state`], [`storage`]: the replicated state machine, and the SQLite databases behind it.
 //! * [`raft`], [`quic`], [`cluster`]: consensus, peer links, and bootstrapping or joining a cluster.
 //! * [`backup`]: backups and disaster recovery.
 //! * [`trust`]: keys, certificates and pins, for peer links and for clients.
@@ -28,7 +28,6 @@
 pub mod backup;
 pub mod bridge;
 pub mod causes;
-pub mod chat;
 pub mod cluster;
 pub mod config;
 pub mod env;

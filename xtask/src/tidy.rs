@@ -112,15 +112,11 @@ struct Forbidden {
 const FORBIDDEN: &[Forbidden] = &[
     Forbidden { under: "wire/src", names: &["std", "tracing"] },
     Forbidden {
-        under: "node/src/chat",
-        names: &["tokio", "crate::raft", "crate::storage", "crate::transport", "crate::quic", "crate::service"],
-    },
-    Forbidden {
-        under: "node/src/chat",
+        under: "node/chat/src",
         names: &["std::fs", "std::net", "std::thread", "Instant", "SystemTime", "HashMap", "HashSet"],
     },
     Forbidden { under: "node/src/trust", names: &["crate::quic", "crate::raft", "crate::cluster", "crate::config"] },
-    Forbidden { under: "node/src/transport", names: &["crate::raft", "crate::chat", "crate::storage", "crate::quic"] },
+    Forbidden { under: "node/src/transport", names: &["crate::raft", "chat_state", "crate::storage", "crate::quic"] },
     Forbidden { under: "node/src/storage", names: &["crate::raft", "crate::transport", "crate::quic"] },
     Forbidden { under: "node/src/raft", names: &["crate::transport", "crate::service"] },
     Forbidden { under: "client-fltk", names: &["node"] },
@@ -317,8 +313,8 @@ mod tests {
     fn lower_layers_cannot_import_higher_ones() {
         let check = |path, code, expected| assert_eq!(found(path, code).len(), expected, "{path}: {code}");
         check("node/src/transport/x.rs", "use crate::raft::propose::Proposer;", 1);
-        check("node/src/chat/apply.rs", "let now = Instant::now();", 1);
-        check("node/src/chat/apply.rs", "use std::collections::BTreeMap;", 0);
+        check("node/chat/src/apply.rs", "let now = Instant::now();", 1);
+        check("node/chat/src/apply.rs", "use std::collections::BTreeMap;", 0);
         check("wire/src/x.rs", "use std::vec::Vec;", 1);
         check("wire/src/x.rs", "use core::str;", 0);
         check("wire/src/x.rs", "extern crate std;", 0);

@@ -9,12 +9,12 @@
 use std::fs;
 use std::io;
 
+use chat_state::state::KnownCa;
 use rcgen::{KeyPair, PublicKeyData as _};
 use rustls::pki_types::CertificateDer;
 use wire::replication::command::CaStage;
 
 use super::identity::{DataDir, Identity, IdentityError, certificate_pem};
-use crate::chat::state::KnownCa;
 use crate::trust::ca::{Ca, CaError};
 use crate::trust::certificate;
 use crate::trust::chains::Credentials;

@@ -38,6 +38,7 @@ use std::collections::BTreeMap;
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::Arc;
 
+use chat_state::effect::Listener;
 use openraft::error::Fatal;
 use openraft::{Config, SnapshotPolicy};
 use prometheus_client::metrics::histogram::Histogram;
@@ -46,7 +47,6 @@ use wire::replication::entry::Member;
 use wire::replication::rpc::ClusterSettings;
 
 use self::server::{AnswerParts, PeerServer};
-use crate::chat::effect::Listener;
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::env::{Clock, ClusterTime, Entropy};
 use crate::limits::{CALL_TIMEOUT, ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, HEARTBEAT};

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
 
+use chat_state::effect::{Applied, Audience, Listener};
 use tokio::sync::{Notify, mpsc};
 
-use crate::chat::effect::{Applied, Audience, Listener};
 use crate::limits::EFFECTS_MAX;
 
 /// The service's end of the queue, which holds at most [`EFFECTS_MAX`] reports.

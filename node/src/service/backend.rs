@@ -2,6 +2,7 @@
 
 use std::future::Future;
 
+use chat_state::state::Lookup;
 use tokio::sync::{oneshot, watch};
 use wire::replication::command::{Command, Outcome, VERSION_SESSION_DEVICES, Writer};
 use wire::replication::rpc::GossipEvent;
@@ -12,7 +13,6 @@ use super::auth::look_alikes::LookAlikeLogins;
 use super::auth::passwords::{PasswordError, Passwords};
 use super::rate_limits::{Offenders, RateLimits};
 use crate::bridge::{Answers, Origin};
-use crate::chat::state::Lookup;
 use crate::env::{Clock, Entropy};
 use crate::raft::io::propose::{ProposeError, Ticket};
 use crate::raft::io::read::Freshness;

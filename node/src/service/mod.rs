@@ -44,6 +44,7 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Instant;
 
+use chat_state::effect::Audience;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
@@ -59,7 +60,6 @@ use self::sessions::{Session, Sessions};
 use self::v2::V2;
 use self::work::{Client, SessionTicket};
 use crate::bridge::{Answers, CallReplies, ConnId, Event, Origin, Outgoing, Replies, Security, Turn};
-use crate::chat::effect::Audience;
 use crate::env::{Clock, Entropy};
 use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_TURN, PROCESS_STALL_CHECK_INTERVAL};
 use crate::raft::Consensus;

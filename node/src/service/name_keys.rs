@@ -3,6 +3,7 @@
 //! While a voter runs a release without these keys, writes go out without them. An account that was created so is found
 //! only by its exact name.
 
+use chat_state::state::Lookup;
 use wire::limits::NAME_RESERVATION_MS;
 use wire::names::{Keys, found_by, looks_like, search_key};
 use wire::replication::command::{
@@ -11,7 +12,6 @@ use wire::replication::command::{
 
 use super::auth::login_throttle::AccountHash;
 use super::backend::{Backend, Cluster};
-use crate::chat::state::Lookup;
 use crate::raft::io::propose::ProposeError;
 use crate::storage::query::{Account, QueryError};
 

@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use chat_state::state::KnownCa;
 use rusqlite::{Connection, OptionalExtension as _};
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +11,6 @@ use super::machine::state_snapshot;
 use super::machine::state_tx::Progress;
 use super::schema::{self, OpenError};
 use super::tables::roster;
-use crate::chat::state::KnownCa;
 
 /// Identifies a message across histories. After a restore or a rollback, its id may belong to a message of another time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

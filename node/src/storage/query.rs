@@ -16,13 +16,13 @@ use std::ops::Range;
 use std::path::Path;
 use std::rc::Rc;
 
+use chat_state::state::{Conversation, Lookup, User};
 use rusqlite::{Connection, params};
 use wire::replication::entry::LogId;
 
 use super::machine::state_tx::Progress;
 use super::schema::{self, OpenError};
 use super::tables::rows::{self, Prepared, sql, u64_at};
-use crate::chat::state::{Conversation, Lookup, User};
 
 pub use super::query_pool::Queries;
 

@@ -46,7 +46,7 @@ mod tests {
     use wire::replication::command::Writer;
 
     use super::*;
-    use crate::chat::tests::encode_commands;
+    use crate::storage::machine::tests::encode_commands;
 
     fn forward(from: u64, commands: &[u8]) -> Option<Vec<u8>> {
         let run = Run { writer: Writer { device: 1, epoch: 1 }, first_seq: 1, count: 3, commands };

@@ -12,11 +12,11 @@
 
 use std::sync::Arc;
 
+use chat_state::state::KnownCa;
 use tokio::sync::watch;
 use wire::replication::command::{CaStage, Command, Outcome, VERSION_CA_ROTATION};
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
-use crate::chat::state::KnownCa;
 use crate::cluster::ca_rotation::{active_pin, pin_of};
 use crate::cluster::identity::{DataDir, Identity};
 use crate::limits::{CA_OFFER_TIMEOUT, CA_ROTATION_POLL_TIMEOUT, CALL_TIMEOUT, MEMBERSHIP_CHECK_INTERVAL};

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use chat_state::state::KnownCa;
 use openraft::ChangeMembers;
 use tokio::sync::watch;
 use wire::replication::command::{CaStage, Command, Outcome, Refusal, VERSION_NODE_KEYS};
@@ -12,7 +13,6 @@ use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinR
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::key_distribution::key_of_member;
-use crate::chat::state::KnownCa;
 use crate::cluster::ca_rotation::pin_of;
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::cluster::takes_place_of;

@@ -164,10 +164,10 @@ impl Keys {
 
 #[cfg(test)]
 mod tests {
+    use chat_state::state::RemovedNode;
     use rcgen::KeyPair;
 
     use super::*;
-    use crate::chat::state::RemovedNode;
     use crate::trust::ca::{self, Ca};
     use crate::trust::cross_signature::cross_sign;
 

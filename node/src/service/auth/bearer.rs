@@ -6,6 +6,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use chat_state::state::TokenRole;
 use sha2::{Digest, Sha256};
 use wire::legacy::text;
 use wire::limits::TOKEN_BYTES;
@@ -14,7 +15,6 @@ use wire::session::server::Identity;
 use wire::v2::item::Token;
 
 use crate::bridge::Origin;
-use crate::chat::state::TokenRole;
 use crate::limits::AUTH_FAILURE_DELAY;
 use crate::raft::io::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Read};

@@ -19,6 +19,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use chat_state::state::Lookup;
 use tokio::sync::{mpsc, watch};
 use wire::legacy::text;
 use wire::replication::command::{Command, Outcome, VERSION_SESSION_DEVICES, VERSION_UNBIND_ADDRESS, Writer};
@@ -28,7 +29,6 @@ use super::answer::Answer;
 use super::job;
 use super::login::{Credential, LegacyLogin};
 use crate::bridge::Origin;
-use crate::chat::state::Lookup;
 use crate::limits::{
     ADDRESS_BOUND_AGAIN, ADDRESS_BOUND_FOR, FAILOVER_BOUND_AGAIN, FAILOVER_BOUND_FOR, FAILOVER_POLL_INTERVAL,
     FAILOVER_TIMEOUT,

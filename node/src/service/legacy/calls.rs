@@ -13,6 +13,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use chat_state::state::Lookup;
 use wire::legacy::{Request, text};
 use wire::replication::command::Command;
 
@@ -25,7 +26,6 @@ use super::job::{self, LegacyDone, LegacyJob, LegacyUpdate};
 use super::login::LegacyLogin;
 use super::pages::Pages;
 use crate::bridge::Origin;
-use crate::chat::state::Lookup;
 use crate::limits::{DELETE_AFTER_LOGIN, GRPC_POSITIONS_CLIENTS_MAX, GRPC_POSITIONS_MAX};
 use crate::raft::io::read::Freshness;
 use crate::service::auth::bearer::{AuthError, Bearer};

@@ -15,6 +15,8 @@
 
 use std::collections::BTreeMap;
 
+use chat_state::resolve::{Resolved, resolve};
+use chat_state::state::Lookup;
 use wire::legacy::reply::{ListedMessage, Placeholder};
 use wire::replication::command::Chat;
 
@@ -24,8 +26,6 @@ use super::positions::{Page, Slot};
 use super::reply::{self, small};
 use super::row::{CUT_BYTES_MIN, MessageRow, PageRow};
 use super::timestamp::Timestamp;
-use crate::chat::resolve::{Resolved, resolve};
-use crate::chat::state::Lookup;
 use crate::storage::query::{self, Member, PageMessage, QueryError, StateReader};
 
 /// Query that only finds out whether a message exists, without its text.

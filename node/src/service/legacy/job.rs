@@ -1,6 +1,8 @@
 //! Jobs: reads, logins, and writes that depend on a read. Each runs as a task of its own, and its connection handles no
 //! other request meanwhile.
 
+use chat_state::resolve::canonical_id;
+use chat_state::state::Lookup;
 use wire::legacy::text;
 use wire::limits::DEVICE_SEEN_MS;
 use wire::replication::command::{Command, Outcome, Refusal, VERSION_SESSION_DEVICES};
@@ -11,8 +13,6 @@ use super::history::{View, history};
 use super::login::{Credential, LegacyLogin};
 use super::positions::{Ambiguous, Page};
 use crate::bridge::Origin;
-use crate::chat::resolve::canonical_id;
-use crate::chat::state::Lookup;
 use crate::limits::STALE_AFTER;
 use crate::raft::io::propose::ProposeError;
 use crate::raft::io::read::Freshness;

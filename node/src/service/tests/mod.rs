@@ -27,10 +27,10 @@ use wire::replication::command::{Chat, Outcome, Writer};
 
 use super::*;
 use crate::bridge::{ConnId, ConnKey, Security};
-use crate::chat::tests::{Machine, START_MS};
 use crate::fairness::rate::Rates;
 use crate::storage::fault::FaultLatch;
 use crate::storage::machine::state::StateDb;
+use crate::storage::machine::tests::{Machine, START_MS};
 use crate::storage::query::{Page, StateReader};
 
 /// Digest that the tests send in place of a password.

@@ -1,8 +1,9 @@
 //! Tests of pushes whose read ends late, or whose effect was dropped.
 
+use chat_state::effect::Listener;
+
 use super::v2::LoggedIn;
 use super::*;
-use crate::chat::effect::Listener;
 
 impl Server {
     /// Opens a conversation from `sender` to `receiver`, whose synced session then has to read for a push. That read

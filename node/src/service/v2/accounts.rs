@@ -1,5 +1,6 @@
 //! Accounts and devices: sign-up, login, resumption with a token, passwords, deletion.
 
+use chat_state::state::{Lookup, Revocation};
 use sha2::{Digest, Sha256};
 use wire::replication::command::{Command, Outcome, Refusal};
 use wire::session::server::Identity;
@@ -11,7 +12,6 @@ use super::answer;
 use super::rejection::Rejection;
 use super::requester::{Done, Requester, Update};
 use super::{checks, render};
-use crate::chat::state::{Lookup, Revocation};
 use crate::env::Entropy;
 use crate::raft::io::read::Freshness;
 use crate::service::auth::authorization::{new_device_id, password_digest};

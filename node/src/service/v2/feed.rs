@@ -32,9 +32,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chat_state::effect::{Effect, EffectKind};
 use wire::v2::request;
 
-use crate::chat::effect::{Effect, EffectKind};
 use crate::storage::query::sync::{SyncFrom, client_cursor};
 
 /// State of a session's feed.

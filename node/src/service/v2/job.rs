@@ -1,6 +1,7 @@
 //! Jobs: requests that read, write or hash. Each runs as a task of its own and ends with its reply. Several jobs of one
 //! connection may run at the same time.
 
+use chat_state::state::Lookup;
 use wire::limits::{
     CONVERSATIONS_PER_REPLY_MAX, MESSAGE_TEXT_BYTES_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_COUNTED_MAX,
     PEOPLE_PER_REPLY_MAX, PREVIEW_BYTES_MAX, REPLY_CONTENT_BYTES_MAX, SEARCH_PATTERN_BYTES_MAX, VIEW_LIMIT_DEFAULT,
@@ -16,7 +17,6 @@ use super::feed::{Found, From};
 use super::rejection::Rejection;
 use super::render;
 use super::requester::{ANONYMOUS, Done, Opening, Requester, Update};
-use crate::chat::state::Lookup;
 use crate::limits::RECHECK_TIMEOUT;
 use crate::raft::io::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Read};

@@ -38,6 +38,8 @@ mod shared;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
+use chat_state::effect::{Applied, Audience, Effect};
+use chat_state::state::Revocation;
 use wire::DecodeError;
 use wire::frame;
 use wire::replication::command::{Outcome, Refusal};
@@ -55,8 +57,6 @@ use super::sessions::Sessions;
 use super::stall::StallDetector;
 use super::work::{Client, SessionTicket, Work};
 use crate::bridge::{AnswerMemory, Outgoing};
-use crate::chat::effect::{Applied, Audience, Effect};
-use crate::chat::state::Revocation;
 use crate::limits::FEED_RETRY_INTERVAL;
 use crate::raft::io::propose::ProposeError;
 use rejection::Rejection;

@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
+use chat_state::state::Revocation;
 use wire::limits::DEVICES_PER_USER_MAX;
 use wire::replication::command::Refusal;
 use wire::v2::reply::Error;
 use wire::v2::{Code, Reply};
 
-use crate::chat::state::Revocation;
 use crate::fairness::rate::{RateKind, RateLimited};
 use crate::fairness::reservation::Busy;
 use crate::raft::io::propose::ProposeError;

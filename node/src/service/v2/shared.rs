@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use chat_state::effect::{Audience, Effect, EffectKind};
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX, PROTOCOL_VERSION};
 use wire::replication::command::Command;
 use wire::session::server::{Identity, Step};
@@ -26,7 +27,6 @@ use super::requester::{ANONYMOUS, Done};
 use super::retries::UsedNumbers;
 use super::session::V2Session;
 use crate::bridge::{ConnId, Outgoing};
-use crate::chat::effect::{Audience, Effect, EffectKind};
 use crate::fairness::rate::RateLimited;
 use crate::limits::{RECHECK_HINT_MS, RETRY_AT_RATE_MIN, WATCHED_PER_REQUEST};
 use crate::raft::io::propose::ProposeError;

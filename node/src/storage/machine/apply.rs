@@ -197,7 +197,7 @@ mod tests {
     use tempfile::TempDir;
 
     use super::*;
-    use crate::chat::tests::log_id;
+    use crate::storage::machine::tests::log_id;
     use crate::storage::query::StateReader;
     use crate::storage::raft_log::entry::LogPayload;
 

@@ -6,3 +6,5 @@ pub mod hashes;
 pub mod state;
 pub(super) mod state_snapshot;
 pub(super) mod state_tx;
+#[cfg(test)]
+pub(crate) mod tests;

@@ -11,14 +11,14 @@ use std::mem;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use chat_state::apply::{self, EntryError};
+use chat_state::effect::{Applied, Effects, Listener};
 use rusqlite::Connection;
 use wire::replication::entry::{Entry, LogId, Membership, Payload};
 
 use super::hashes::{Hashes, StateHash};
 use super::state_snapshot;
 use super::state_tx::{Progress, Tx};
-use crate::chat::apply::{self, EntryError};
-use crate::chat::effect::{Applied, Effects, Listener};
 use crate::storage::fault::FaultLatch;
 use crate::storage::schema;
 use crate::storage::sqlite::checkpoints::Checkpoints;
@@ -32,8 +32,8 @@ use crate::trace_hooks::{self, Step};
 use crate::tunables::cluster_version;
 
 pub use super::state_snapshot::{Checkpointer, CopyError, check, copy_throttled, copy_to};
-pub use crate::chat::apply::AppliedEntry;
 pub use crate::storage::schema::OpenError;
+pub use chat_state::apply::AppliedEntry;
 
 /// Errors of applying entries. The state is then as it was before the transaction, and the node must stop.
 #[derive(Debug, thiserror::Error)]

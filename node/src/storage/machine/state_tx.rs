@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::rc::Rc;
 
-use rusqlite::{Connection, params};
-use wire::replication::entry::{LogId, Membership};
-
-use crate::chat::state::{
+use chat_state::state::{
     Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NextIds,
     Position, Rows, Token, User,
 };
+use rusqlite::{Connection, params};
+use wire::replication::entry::{LogId, Membership};
+
 use crate::storage::schema::OpenError;
 use crate::storage::tables::new_messages::NewMessages;
 use crate::storage::tables::rows::Prepared as _;

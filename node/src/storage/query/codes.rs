@@ -1,8 +1,8 @@
 //! Join code lookup. A joining node's code is checked here before any other work is done for it.
 
 use super::{QueryError, StateReader};
-use crate::chat::state::JoinCode;
 use crate::storage::tables::rows;
+use chat_state::state::JoinCode;
 
 impl StateReader {
     /// The join code with this hash.

@@ -1,11 +1,11 @@
 //! Queries of devices, tokens and address-bound logins.
 
+use chat_state::state::TokenRole;
 use rusqlite::{Row, params};
 
 use wire::replication::command::Writer;
 
 use super::{QueryError, StateReader};
-use crate::chat::state::TokenRole;
 use crate::storage::tables::rows::{Prepared as _, sql, u64_at};
 use crate::storage::tables::{device_rows, writers};
 

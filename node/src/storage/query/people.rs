@@ -1,11 +1,11 @@
 //! Queries of accounts, and user search.
 
+use chat_state::state::Lookup;
 use rusqlite::Row;
 use wire::limits::NAME_CHARS_MAX;
 use wire::names::{Pattern, found_by, looks_like};
 
 use super::{QueryError, StateReader};
-use crate::chat::state::Lookup;
 use crate::storage::tables::name_keys;
 use crate::storage::tables::rows::{self, Prepared as _, sql, u64_at};
 

@@ -1,10 +1,10 @@
 //! The tables `devices` and `device_tokens`.
 
+use chat_state::state::{Device, Token, TokenRole};
 use rusqlite::types::Type;
 use rusqlite::{Connection, params};
 
 use super::rows::{Prepared as _, sql, u64_at};
-use crate::chat::state::{Device, Token, TokenRole};
 
 /// Encodes a role for the `role` column.
 pub(in crate::storage) const fn role_to_sql(role: TokenRole) -> i64 {

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chat_state::state::{KnownCa, RemovedNode};
 use rusqlite::{Connection, Row, params};
 use wire::replication::command::CaStage;
 use wire::replication::entry::Membership;
 
 use super::rows::{self, Prepared as _};
-use crate::chat::state::{KnownCa, RemovedNode};
 
 /// The members as of the last applied entry, the node keys, the CAs, and the nodes that operators removed.
 ///

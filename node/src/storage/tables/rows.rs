@@ -1,10 +1,9 @@
 //! Lookups that the writing transaction and the readers share, and the form of values in SQLite's columns.
 
+use chat_state::state::{Conversation, JoinCode, MemberReceipts, User};
 use rusqlite::types::Type;
 use rusqlite::{Connection, OptionalExtension, Params, Row, params};
 use serde::Deserialize;
-
-use crate::chat::state::{Conversation, JoinCode, MemberReceipts, User};
 
 /// Queries and writes with cached prepared statements.
 pub(in crate::storage) trait Prepared {

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use chat_state::state::{KeptRun, Position};
 use rusqlite::{Connection, params};
 use wire::replication::command::{Outcome, Writer};
 
 use super::rows::{self, Prepared as _, sql, u64_at};
-use crate::chat::state::{KeptRun, Position};
 use crate::tunables::tunables;
 
 /// Number of commands after which outcomes that nobody may need any more are deleted.

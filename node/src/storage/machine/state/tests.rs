@@ -7,7 +7,7 @@ use wire::replication::command::{Chat, Command, Outcome, Writer};
 use wire::replication::entry::{Entry, Member, Membership, Payload};
 
 use super::*;
-use crate::chat::tests::{Machine, encode_batch, log_id};
+use crate::storage::machine::tests::{Machine, encode_batch, log_id};
 use crate::storage::query::{Page, PageMessage, StateReader};
 
 const PAGE: Page = Page { messages_max: 100, text_chars_max: 1000, bytes_max: usize::MAX };

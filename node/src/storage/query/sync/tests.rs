@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use chat_state::effect::{Applied, Audience, Effect, EffectKind, Listener};
 use proptest::prelude::*;
 use tempfile::TempDir;
 use wire::replication::command::{Chat, Command, Outcome, ReceiptUpdate};
 
 use super::*;
-use crate::chat::effect::{Applied, Audience, Effect, EffectKind, Listener};
-use crate::chat::tests::Machine;
 use crate::storage::machine::state::StateDb;
+use crate::storage::machine::tests::Machine;
 use crate::storage::query::timeline::Span;
 
 const USERS: u64 = 4;

@@ -8,8 +8,8 @@ use super::{
     Context, Rejection, RuleResult, bounded, change_number, create_direct, direct_between, direct_with, live,
     live_name, refuse_if_peer_gone,
 };
-use crate::chat::resolve::{Resolved, resolve};
-use crate::chat::state::{Change, MessageLocation, Rows, State};
+use crate::resolve::{Resolved, resolve};
+use crate::state::{Change, MessageLocation, Rows, State};
 
 pub(super) fn send<S: State>(state: &mut S, at: Context, user: u64, chat: Chat<'_>, text: &str) -> RuleResult<S> {
     refuse_unless_text(text)?;

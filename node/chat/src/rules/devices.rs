@@ -21,8 +21,8 @@ use wire::replication::command::{Command, Outcome, Refusal, VERSION_DEVICE_PRUNI
 
 use super::retries::is_different_write;
 use super::{Context, Rejection, RuleResult, live};
-use crate::chat::dedup::{self, SeqCheck};
-use crate::chat::state::{Change, Revocation, Rows, State, Token, TokenRole};
+use crate::dedup::{self, SeqCheck};
+use crate::state::{Change, Revocation, Rows, State, Token, TokenRole};
 
 /// Maximum tokens of a device that are valid but not yet used, so this many replies in a row may be lost. With one
 /// more, the oldest counts as used. Tied to the cluster version.

@@ -7,7 +7,7 @@
 use wire::replication::command::{Addressee, Chat, Command, Outcome};
 
 use super::names::owner_of;
-use crate::chat::state::Rows;
+use crate::state::Rows;
 
 /// Whether `command` is certainly not the write that had the outcome `kept`.
 pub(super) fn is_different_write<R: Rows>(rows: &R, command: &Command<'_>, kept: &Outcome) -> Result<bool, R::Error> {

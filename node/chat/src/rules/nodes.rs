@@ -4,7 +4,7 @@ use wire::limits::{CA_CERTIFICATE_BYTES_MAX, SERVER_NAME_BYTES_MAX};
 use wire::replication::command::{CaStage, Outcome, Refusal, VERSION_TOKEN_FAMILIES};
 
 use super::{Context, Rejection, RuleResult};
-use crate::chat::state::{Change, Rows, State};
+use crate::state::{Change, Rows, State};
 
 pub(super) fn remove<S: State>(state: &mut S, at: Context, node: u64, name: &str, by: &str) -> RuleResult<S> {
     if name.len() > SERVER_NAME_BYTES_MAX || by.len() > SERVER_NAME_BYTES_MAX {

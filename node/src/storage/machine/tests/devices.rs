@@ -1,5 +1,7 @@
 //! Devices: their writes, and the tokens with which they resume.
 
+use chat_state::rules::devices::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
+use chat_state::state::TokenRole;
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX, OUTCOMES_KEPT};
 use wire::replication::command::{
     Addressee, Chat, Command, Outcome, Refusal, VERSION_CHANGE_NUMBERS, VERSION_DEVICE_PRUNING, VERSION_RETRY_CHECK,
@@ -8,8 +10,6 @@ use wire::replication::command::{
 use wire::replication::entry::Payload;
 
 use super::{Machine, encode_batch, encode_commands};
-use crate::chat::rules::devices::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
-use crate::chat::state::TokenRole;
 use crate::storage::machine::state::StateDb;
 use crate::storage::query::StateReader;
 

@@ -13,9 +13,9 @@ mod sessions;
 use wire::limits::{NAME_CHARS_MAX, VIEW_LIMIT_DEFAULT, VIEW_LIMIT_MAX};
 use wire::replication::command::{Command, Outcome, Refusal, VERSION_CHANGE_NUMBERS, Writer};
 
-pub(crate) use self::sessions::password_digest;
-use super::resolve::free_id;
-use super::state::{Change, Lookup, NextIds, Revocation, Rows, State};
+pub use self::sessions::password_digest;
+use crate::resolve::free_id;
+use crate::state::{Change, Lookup, NextIds, Revocation, Rows, State};
 
 /// Minimum change numbers skipped at once, as every new leader does; the maximum is twice this. A cluster assigns fewer
 /// in half a day of continuous writes. Tied to the cluster version.

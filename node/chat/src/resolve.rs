@@ -9,7 +9,7 @@
 
 use wire::replication::command::Chat;
 
-use super::state::Lookup;
+use crate::state::Lookup;
 
 /// Meaning of a conversation that a user has named.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,12 +2,12 @@
 
 use std::sync::{Arc, Mutex};
 
+use chat_state::effect::{Applied, Audience, Effect, EffectKind, Listener};
+use chat_state::state::Revocation;
 use wire::replication::command::{Chat, Command, ReceiptUpdate, VERSION_CHANGE_NUMBERS, Writer};
 use wire::replication::entry::{Membership, Payload};
 
 use super::{Machine, START_MS, encode_run};
-use crate::chat::effect::{Applied, Audience, Effect, EffectKind, Listener};
-use crate::chat::state::Revocation;
 use crate::storage::machine::state::{StateDb, copy_to};
 
 const ALICE: u64 = 1;

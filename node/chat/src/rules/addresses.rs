@@ -5,7 +5,7 @@ use wire::limits::ADDRESSES_PER_USER_MAX;
 use wire::replication::command::{Outcome, Refusal, VERSION_SESSION_DEVICES, VERSION_UNBIND_ADDRESS};
 
 use super::{Context, Rejection, RuleResult, live};
-use crate::chat::state::{Change, Rows, State};
+use crate::state::{Change, Rows, State};
 
 pub(super) fn bind<S: State>(state: &mut S, at: Context, user: u64, address: &[u8; 16], for_ms: u64) -> RuleResult<S> {
     if for_ms == 0 && at.cluster_version >= VERSION_UNBIND_ADDRESS {

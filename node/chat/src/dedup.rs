@@ -6,7 +6,7 @@
 
 use wire::replication::command::{Outcome, Refusal, Writer};
 
-use super::state::{KeptRun, Position, State};
+use crate::state::{KeptRun, Position, State};
 
 /// Result of checking a command's sequence number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub fn classify(position: Position, epoch: u64, seq: Option<u64>, outcomes_kept:
 }
 
 /// The cached outcome of `seq`. `kept` holds on to its run, because the neighbours are usually needed next.
-pub(super) fn kept_outcome<S: State>(
+pub(crate) fn kept_outcome<S: State>(
     state: &S,
     kept: &mut Option<KeptRun>,
     device: u64,

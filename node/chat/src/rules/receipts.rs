@@ -4,7 +4,7 @@ use wire::limits::ITEMS_PER_REQUEST_MAX;
 use wire::replication::command::{Outcome, ReceiptUpdate, Refusal, VERSION_CHANGE_NUMBERS};
 
 use super::{Context, Rejection, RuleResult, change_number, live};
-use crate::chat::state::{Change, Lookup, MemberReceipts, Rows, State};
+use crate::state::{Change, Lookup, MemberReceipts, Rows, State};
 
 /// Advances both receipts. Legacy clients know only read receipts, and a read message was also delivered.
 pub(super) fn mark_read<S: State>(

@@ -8,10 +8,10 @@ use wire::limits::RUN_COMMANDS_MAX;
 use wire::replication::command::{Batch, Command, Outcome, Refusal, Run};
 use wire::replication::entry::{Entry, LogId, Payload};
 
-use super::dedup::{self, SeqCheck};
-use super::effect::Effects;
-use super::rules::{self, Context};
-use super::state::{Change, KeptRun, Rows, State};
+use crate::dedup::{self, SeqCheck};
+use crate::effect::Effects;
+use crate::rules::{self, Context};
+use crate::state::{Change, KeptRun, Rows, State};
 
 /// Outcomes of a batch: for each run one per command.
 type Outcomes = Vec<Vec<Outcome>>;

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use super::state::{Change, Revocation, Rows};
+use crate::state::{Change, Revocation, Rows};
 
 /// One changed row, as live sessions are notified of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -184,7 +184,7 @@ impl Audience {
     }
 
     /// The users in the audience now.
-    pub(crate) fn present(&self) -> Present {
+    pub fn present(&self) -> Present {
         Present(Arc::clone(&self.lock()))
     }
 
@@ -195,11 +195,11 @@ impl Audience {
 
 /// The users of an [`Audience`] at one moment.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Present(Arc<Counts>);
+pub struct Present(Arc<Counts>);
 
 impl Present {
     /// Users who were not in the audience yet at an `earlier` moment.
-    pub(crate) fn since(&self, earlier: &Present) -> Vec<u64> {
+    pub fn since(&self, earlier: &Present) -> Vec<u64> {
         if Arc::ptr_eq(&self.0, &earlier.0) {
             return Vec::new();
         }
@@ -221,16 +221,18 @@ pub struct Effects {
 }
 
 impl Effects {
-    pub(crate) fn new(present: Present) -> Effects {
+    /// Starts a collection for the users who are `present`.
+    pub fn new(present: Present) -> Effects {
         Effects { present, ..Effects::default() }
     }
 
-    pub(crate) fn into_vec(self) -> Vec<Effect> {
+    /// The effects, in the order of their changes.
+    pub fn into_vec(self) -> Vec<Effect> {
         self.effects
     }
 
     /// Adds the effect of a change that was just written.
-    pub(super) fn note<S: Rows>(&mut self, state: &S, change: &Change<'_>) -> Result<(), S::Error> {
+    pub(crate) fn note<S: Rows>(&mut self, state: &S, change: &Change<'_>) -> Result<(), S::Error> {
         if self.present.0.is_empty() {
             return Ok(());
         }
@@ -279,7 +281,7 @@ impl Effects {
     }
 
     /// Adds the effect of a change of the cluster's members.
-    pub(super) fn note_membership<S: Rows>(&mut self, state: &S) {
+    pub(crate) fn note_membership<S: Rows>(&mut self, state: &S) {
         if !self.present.0.is_empty() {
             let id = state.next_ids().message - 1;
             self.effects.push(Effect { id, audience: Arc::default(), kind: EffectKind::MembersChanged });

@@ -12,7 +12,7 @@ use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICE_SEEN_MS, DEVICES_PER_COMMAND_MA
 use wire::replication::command::{Command, Outcome, Refusal};
 
 use super::{Context, Rejection, RuleResult, devices, live};
-use crate::chat::state::{Change, Revocation, Rows, State};
+use crate::state::{Change, Revocation, Rows, State};
 
 /// Applies a write of a session that uses no sequence numbers.
 pub(super) fn write_as<S: State>(state: &mut S, at: Context, device: u64, command: &[u8]) -> RuleResult<S> {
@@ -41,7 +41,7 @@ pub(super) fn write_with<S: State>(
 
 /// Digest that names a stored password hash in the log. The hash has a salt, so the same password has another digest
 /// once it is set again.
-pub(crate) fn password_digest(hash: &str) -> [u8; 32] {
+pub fn password_digest(hash: &str) -> [u8; 32] {
     Sha256::digest(hash).into()
 }
 

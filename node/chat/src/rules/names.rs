@@ -8,7 +8,7 @@ use wire::limits::{NAME_KEY_BYTES_MAX, NAME_RESERVATION_MS};
 use wire::replication::command::{Addressee, NameKeys, Outcome, Refusal, VERSION_NAME_COLLISIONS};
 
 use super::{Context, Rejection, RuleResult, bounded, set_nickname as set_plain_nickname, signup};
-use crate::chat::state::{Change, Lookup, Rows, State, User};
+use crate::state::{Change, Lookup, Rows, State, User};
 
 pub(super) fn register<S: State>(
     state: &mut S,

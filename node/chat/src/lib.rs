@@ -18,6 +18,8 @@
 //!
 //! Before anything is proposed, [`wire::names`] decides which names are allowed, and which names are the same.
 //!
+//! The rules are tested on the SQLite state, in `node/src/storage/machine/tests/`.
+//!
 //! Invariants:
 //!
 //! * The ids of users, conversations and messages are never used twice, not even after a deletion.
@@ -34,6 +36,3 @@ pub mod effect;
 pub mod resolve;
 pub mod rules;
 pub mod state;
-
-#[cfg(test)]
-pub(crate) mod tests;
