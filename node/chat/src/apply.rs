@@ -9,8 +9,9 @@ use wire::replication::command::{Batch, Command, Outcome, Refusal, Run};
 use wire::replication::entry::{Entry, LogId, Payload};
 
 use crate::dedup::{self, SeqCheck};
+use crate::dispatch;
 use crate::effect::Effects;
-use crate::rules::{self, Context};
+use crate::rule::Context;
 use crate::state::{Change, KeptRun, Rows, State};
 
 /// Outcomes of a batch: for each run one per command.
@@ -131,7 +132,7 @@ fn apply_run<S: Rows>(state: &mut Recorded<'_, S>, batch: &Batch<'_>, run: &Run<
                 position.last_seq = seq;
                 match command {
                     Some((command, _)) => {
-                        rules::apply(state, Context { time_ms, writer, seq, cluster_version }, &command)?
+                        dispatch::apply(state, Context { time_ms, writer, seq, cluster_version }, &command)?
                     }
                     None => Outcome::Refused(Refusal::Malformed),
                 }

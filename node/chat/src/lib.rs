@@ -11,8 +11,9 @@
 //!
 //! * [`state`]: the lookups and changes that the rules need. Storage implements them.
 //! * [`apply`]: from an entry to its outcomes, the changed rows and the next hash.
-//! * [`rules`]: one function per command.
-//! * [`dedup`]: deduplication by sequence number, which makes writes idempotent.
+//! * [`dispatch`]: from a command to its rule, with the authorization of wrapped writes.
+//! * [`features`], [`rule`]: the rules, one file per feature, and what they share.
+//! * [`dedup`], [`retries`]: deduplication by sequence number, which makes writes idempotent.
 //! * [`effect`]: change notifications for live sessions.
 //! * [`resolve`]: the text ids that legacy clients use for conversations.
 //!
@@ -32,7 +33,10 @@
 
 pub mod apply;
 pub mod dedup;
+mod dispatch;
 pub mod effect;
+pub mod features;
 pub mod resolve;
-pub mod rules;
+mod retries;
+mod rule;
 pub mod state;

@@ -14,7 +14,7 @@ use crate::raft::io::propose::{ProposeError, Ticket};
 use crate::service::backend::{Backend, Cluster};
 
 /// Digest of a stored password hash, which identifies the hash that a password was checked against.
-pub(in crate::service) use chat_state::rules::password_digest;
+pub(in crate::service) use chat_state::features::accounts::password_digest;
 
 /// Bits of a device id. Every program that reads JSON can hold 53 bits without rounding.
 const DEVICE_ID_BITS: u32 = 53;

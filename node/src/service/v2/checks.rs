@@ -1,5 +1,5 @@
 //! Request validation, before anything is proposed or read: texts, names, passwords and list lengths. Authorization
-//! depends on the state, and is decided in [`chat_state::rules`].
+//! depends on the state, and is decided in [`chat_state::features`].
 
 use wire::limits::{DEVICE_NAME_BYTES_MAX, NAME_CHARS_MAX, VIEW_LIMIT_MAX};
 use wire::v2::Code;

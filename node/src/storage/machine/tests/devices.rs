@@ -1,6 +1,6 @@
 //! Devices: their writes, and the tokens with which they resume.
 
-use chat_state::rules::devices::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
+use chat_state::features::devices::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
 use chat_state::state::TokenRole;
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX, OUTCOMES_KEPT};
 use wire::replication::command::{

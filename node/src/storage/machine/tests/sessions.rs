@@ -1,6 +1,6 @@
 //! Tests of authorization: a session's rights end with its device, and a password's with a password change.
 
-use chat_state::rules::password_digest;
+use chat_state::features::accounts::password_digest;
 use wire::limits::DEVICE_SEEN_MS;
 use wire::replication::command::{Chat, Command, Outcome, Refusal, VERSION_NAME_KEYS, Writer};
 use wire::replication::entry::Payload;

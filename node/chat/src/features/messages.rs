@@ -3,15 +3,13 @@
 use wire::limits::{DELETE_INDICES_MAX, EXPIRED_MESSAGES_PER_COMMAND_MAX, MESSAGE_AGE_MS_MIN, MESSAGE_TEXT_BYTES_MAX};
 use wire::replication::command::{Addressee, Chat, Outcome, Refusal};
 
+use super::conversations::{create_direct, direct_between, direct_with, refuse_if_peer_gone};
 use super::names::account_of;
-use super::{
-    Context, Rejection, RuleResult, bounded, change_number, create_direct, direct_between, direct_with, live,
-    live_name, refuse_if_peer_gone,
-};
 use crate::resolve::{Resolved, resolve};
+use crate::rule::{Context, Rejection, RuleResult, bounded, change_number, live};
 use crate::state::{Change, MessageLocation, Rows, State};
 
-pub(super) fn send<S: State>(state: &mut S, at: Context, user: u64, chat: Chat<'_>, text: &str) -> RuleResult<S> {
+pub(crate) fn send<S: State>(state: &mut S, at: Context, user: u64, chat: Chat<'_>, text: &str) -> RuleResult<S> {
     refuse_unless_text(text)?;
     let account = live(state, user)?;
     let conversation = match resolve(&**state, user, &account.name, chat)? {
@@ -20,7 +18,7 @@ pub(super) fn send<S: State>(state: &mut S, at: Context, user: u64, chat: Chat<'
             id
         }
         Resolved::New { other } => {
-            let other_name = live_name(state, other)?;
+            let other_name = live(state, other)?.name.clone();
             create_direct(state, at, (user, &account.name), (other, &other_name))?
         }
         Resolved::PeerGone { name } => return Err(Rejection::Refused(Refusal::PeerGone { name: bounded(&name)? })),
@@ -29,14 +27,14 @@ pub(super) fn send<S: State>(state: &mut S, at: Context, user: u64, chat: Chat<'
     store(state, at, user, conversation, text)
 }
 
-pub(super) fn send_to<S: State>(state: &mut S, at: Context, user: u64, username: &str, text: &str) -> RuleResult<S> {
+pub(crate) fn send_to<S: State>(state: &mut S, at: Context, user: u64, username: &str, text: &str) -> RuleResult<S> {
     refuse_unless_text(text)?;
     let account = live(state, user)?;
     let conversation = direct_with(state, at, (user, &account.name), username)?;
     store(state, at, user, conversation, text)
 }
 
-pub(super) fn send_to_account<S: State>(
+pub(crate) fn send_to_account<S: State>(
     state: &mut S,
     at: Context,
     user: u64,
@@ -72,7 +70,7 @@ fn store<S: State>(state: &mut S, at: Context, user: u64, conversation: u64, tex
     Ok(Outcome::Sent { conversation, number, id })
 }
 
-pub(super) fn delete<S: State>(
+pub(crate) fn delete<S: State>(
     state: &mut S,
     at: Context,
     user: u64,
@@ -107,7 +105,7 @@ pub(super) fn delete<S: State>(
 }
 
 /// Retention: deletes messages that are at least `age_ms` old at the time of the entry.
-pub(super) fn delete_old<S: State>(state: &mut S, at: Context, messages: &[u64], age_ms: u64) -> RuleResult<S> {
+pub(crate) fn delete_old<S: State>(state: &mut S, at: Context, messages: &[u64], age_ms: u64) -> RuleResult<S> {
     if messages.len() > EXPIRED_MESSAGES_PER_COMMAND_MAX || age_ms < MESSAGE_AGE_MS_MIN {
         return Err(Rejection::Refused(Refusal::Malformed));
     }

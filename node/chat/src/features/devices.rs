@@ -1,4 +1,4 @@
-//! Devices: login, token rotation with reuse detection, and idempotent writes.
+//! Devices: login, logout, and token rotation with reuse detection.
 //!
 //! A device has one *current* token. A request to resume with it creates a *pending* successor, which the reply
 //! carries. Both are valid until the successor is used, because only that proves that the reply has arrived. So a lost
@@ -17,11 +17,9 @@
 //! writes to disk. Such a request is refused without a logout.
 
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX};
-use wire::replication::command::{Command, Outcome, Refusal, VERSION_DEVICE_PRUNING, VERSION_RETRY_CHECK, Writer};
+use wire::replication::command::{Outcome, Refusal, VERSION_DEVICE_PRUNING};
 
-use super::retries::is_different_write;
-use super::{Context, Rejection, RuleResult, live};
-use crate::dedup::{self, SeqCheck};
+use crate::rule::{Context, Rejection, RuleResult, live};
 use crate::state::{Change, Revocation, Rows, State, Token, TokenRole};
 
 /// Maximum tokens of a device that are valid but not yet used, so this many replies in a row may be lost. With one
@@ -41,66 +39,7 @@ const DEVICES_FORGOTTEN_AT_ONCE: usize = 4;
 
 const _: () = assert!(DEVICES_FORGOTTEN_AT_ONCE > 1, "each logout adds one");
 
-/// Epoch of all devices. A device never restarts its sequence numbers.
-const EPOCH: u64 = 1;
-
-/// Applies an idempotent write, which carries the device's own sequence number.
-pub(super) fn write<S: State>(state: &mut S, at: Context, device: u64, seq: u64, command: &[u8]) -> RuleResult<S> {
-    let owner = match state.device(device)? {
-        Some(found) if found.live => found.user,
-        _ => return Err(Rejection::Refused(Refusal::DeviceGone)),
-    };
-    let writer = Writer { device, epoch: EPOCH };
-    let position = dedup::begin(state.position(device)?, writer);
-    match dedup::classify(position, EPOCH, Some(seq), state.outcomes_kept()) {
-        SeqCheck::Apply => {}
-        SeqCheck::Repeat => return repeat(state, at, device, seq, command),
-        SeqCheck::Forgotten => return Err(Rejection::Refused(Refusal::AlreadyApplied)),
-        SeqCheck::Gap | SeqCheck::Stale => return Err(Rejection::Refused(Refusal::DeviceSequenceGap)),
-    }
-    let outcome = match postcard::take_from_bytes::<Command<'_>>(command) {
-        // A command above the entry's cluster version is refused, because older builds cannot read it.
-        Ok((inner, [])) if writes_for(&inner) == Some(owner) && inner.cluster_version() <= at.cluster_version => {
-            super::apply(state, Context { writer, seq, ..at }, &inner)?
-        }
-        // This includes [`Command::Void`]. The number is used up, so that the next write need not wait for one that can
-        // never be applied.
-        _ => Outcome::Refused(Refusal::Malformed),
-    };
-    let kept = postcard::to_allocvec(std::slice::from_ref(&outcome)).expect("outcomes always encode");
-    state.write(&Change::WriterMoved { writer, last_seq: seq, kept: &kept, kept_first: seq, kept_count: 1 })?;
-    Ok(outcome)
-}
-
-/// Answers a retry: a write with a sequence number that the device has already used.
-fn repeat<S: State>(state: &S, at: Context, device: u64, seq: u64, command: &[u8]) -> RuleResult<S> {
-    let kept = dedup::kept_outcome(state, &mut None, device, seq)?;
-    if at.cluster_version >= VERSION_RETRY_CHECK
-        && let Ok(command) = postcard::from_bytes::<Command<'_>>(command)
-        && command.cluster_version() <= at.cluster_version
-        && is_different_write(&**state, &command, &kept)?
-    {
-        return Err(Rejection::Refused(Refusal::NumberTaken));
-    }
-    Ok(kept)
-}
-
-/// The user for whom a command writes, or `None` if the command is not allowed as an idempotent device write.
-fn writes_for(command: &Command<'_>) -> Option<u64> {
-    match *command {
-        Command::Send { user, .. }
-        | Command::SendTo { user, .. }
-        | Command::DeleteMessages { user, .. }
-        | Command::ClearView { user, .. }
-        | Command::SetNickname { user, .. }
-        | Command::SetNicknameKeyed { user, .. }
-        | Command::SendToAccount { user, .. }
-        | Command::SetViewLimit { user, .. } => Some(user),
-        _ => None,
-    }
-}
-
-pub(super) fn add<S: State>(
+pub(crate) fn add<S: State>(
     state: &mut S,
     at: Context,
     user: u64,
@@ -122,7 +61,7 @@ pub(super) fn add<S: State>(
 }
 
 /// Refuses the id of a known device or node. Nodes are writers too, and their ids come from the same space.
-pub(super) fn refuse_known_id<S: State>(state: &S, id: u64) -> Result<(), Rejection<S::Error>> {
+pub(crate) fn refuse_known_id<S: State>(state: &S, id: u64) -> Result<(), Rejection<S::Error>> {
     if state.device(id)?.is_some() || state.position(id)?.is_some() {
         return Err(Rejection::Refused(Refusal::DeviceExists));
     }
@@ -130,7 +69,7 @@ pub(super) fn refuse_known_id<S: State>(state: &S, id: u64) -> Result<(), Reject
 }
 
 /// Logs out the user's least recently used devices if one more would exceed the limit.
-pub(super) fn evict_if_at_limit<S: State>(state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
+pub(crate) fn evict_if_at_limit<S: State>(state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
     let devices = state.live_devices(user)?;
     let too_many = (devices.len() + 1).saturating_sub(DEVICES_PER_USER_MAX);
     for &idle in &devices[..too_many] {
@@ -139,7 +78,7 @@ pub(super) fn evict_if_at_limit<S: State>(state: &mut S, at: Context, user: u64)
     Ok(())
 }
 
-pub(super) fn login<S: State>(
+pub(crate) fn login<S: State>(
     state: &mut S,
     at: Context,
     user: u64,
@@ -166,7 +105,7 @@ pub(super) fn login<S: State>(
     Ok(Outcome::DeviceAdded { device })
 }
 
-pub(super) fn resume<S: State>(
+pub(crate) fn resume<S: State>(
     state: &mut S,
     at: Context,
     device: u64,
@@ -243,14 +182,14 @@ pub(super) fn resume<S: State>(
     Ok(Outcome::Resumed { user })
 }
 
-pub(super) fn revoke<S: State>(state: &mut S, at: Context, user: u64, device: u64) -> RuleResult<S> {
+pub(crate) fn revoke<S: State>(state: &mut S, at: Context, user: u64, device: u64) -> RuleResult<S> {
     refuse_unless_theirs(state, user, device)?;
     log_out(state, at, user, device, Revocation::Asked)?;
     Ok(Outcome::Done)
 }
 
 /// Logs out all devices of a user, except `keep`.
-pub(super) fn revoke_all<S: State>(
+pub(crate) fn revoke_all<S: State>(
     state: &mut S,
     at: Context,
     user: u64,
@@ -269,7 +208,7 @@ pub(super) fn revoke_all<S: State>(
 ///
 /// The oldest tombstones are pruned. Otherwise one account that keeps logging in and out could fill every server. Ids
 /// are random, so a pruned one is not reused by chance.
-pub(super) fn log_out<S: State>(
+pub(crate) fn log_out<S: State>(
     state: &mut S,
     at: Context,
     user: u64,

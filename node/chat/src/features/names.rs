@@ -7,10 +7,11 @@ use std::rc::Rc;
 use wire::limits::{NAME_KEY_BYTES_MAX, NAME_RESERVATION_MS};
 use wire::replication::command::{Addressee, NameKeys, Outcome, Refusal, VERSION_NAME_COLLISIONS};
 
-use super::{Context, Rejection, RuleResult, bounded, set_nickname as set_plain_nickname, signup};
+use super::accounts;
+use crate::rule::{Context, Rejection, RuleResult, bounded};
 use crate::state::{Change, Lookup, Rows, State, User};
 
-pub(super) fn register<S: State>(
+pub(crate) fn register<S: State>(
     state: &mut S,
     at: Context,
     (name, nickname, password_hash): (&str, &str, &str),
@@ -32,7 +33,7 @@ pub(super) fn register<S: State>(
     if is_taken {
         return Err(Rejection::Refused(Refusal::NameTaken));
     }
-    let made = signup(state, at, name, nickname, password_hash)?;
+    let made = accounts::signup(state, at, name, nickname, password_hash)?;
     if let Outcome::UserCreated { user: id } = made {
         state.write(&Change::NameKeysSet { id, fold, skeleton, search })?;
         state.write(&Change::NicknameKeySet { id, search: nickname_search })?;
@@ -40,7 +41,7 @@ pub(super) fn register<S: State>(
     Ok(made)
 }
 
-pub(super) fn set_nickname<S: State>(
+pub(crate) fn set_nickname<S: State>(
     state: &mut S,
     at: Context,
     user: u64,
@@ -50,13 +51,13 @@ pub(super) fn set_nickname<S: State>(
     if !is_key(search) {
         return Err(Rejection::Refused(Refusal::Malformed));
     }
-    let done = set_plain_nickname(state, at, user, nickname)?;
+    let done = accounts::set_nickname(state, at, user, nickname)?;
     state.write(&Change::NicknameKeySet { id: user, search })?;
     Ok(done)
 }
 
 /// The account that a message is for. An account that is gone is refused.
-pub(super) fn account_of<S: State>(state: &S, to: Addressee<'_>) -> Result<(u64, Rc<User>), Rejection<S::Error>> {
+pub(crate) fn account_of<S: State>(state: &S, to: Addressee<'_>) -> Result<(u64, Rc<User>), Rejection<S::Error>> {
     let found = match to {
         Addressee::Account(id) => Some(id),
         Addressee::Named { name, fold } => owner_of(&**state, name, fold)?,
@@ -78,7 +79,7 @@ pub(super) fn account_of<S: State>(state: &S, to: Addressee<'_>) -> Result<(u64,
 }
 
 /// Id of the account with exactly this name, or else of the only one whose name has the key `fold`.
-pub(super) fn owner_of<L: Lookup>(rows: &L, name: &str, fold: &str) -> Result<Option<u64>, L::Error> {
+pub(crate) fn owner_of<L: Lookup>(rows: &L, name: &str, fold: &str) -> Result<Option<u64>, L::Error> {
     rows.user_named(name)?.map_or_else(|| rows.user_folded(fold), |id| Ok(Some(id)))
 }
 

@@ -3,11 +3,11 @@
 use wire::limits::ITEMS_PER_REQUEST_MAX;
 use wire::replication::command::{Outcome, ReceiptUpdate, Refusal, VERSION_CHANGE_NUMBERS};
 
-use super::{Context, Rejection, RuleResult, change_number, live};
+use crate::rule::{Context, Rejection, RuleResult, change_number, live};
 use crate::state::{Change, Lookup, MemberReceipts, Rows, State};
 
 /// Advances both receipts. Legacy clients know only read receipts, and a read message was also delivered.
-pub(super) fn mark_read<S: State>(
+pub(crate) fn mark_read<S: State>(
     state: &mut S,
     at: Context,
     user: u64,
@@ -29,7 +29,7 @@ pub(super) fn mark_read<S: State>(
     Ok(Outcome::Done)
 }
 
-pub(super) fn mark<S: State>(state: &mut S, at: Context, user: u64, receipts: &[ReceiptUpdate]) -> RuleResult<S> {
+pub(crate) fn mark<S: State>(state: &mut S, at: Context, user: u64, receipts: &[ReceiptUpdate]) -> RuleResult<S> {
     if receipts.len() > ITEMS_PER_REQUEST_MAX {
         return Err(Rejection::Refused(Refusal::Malformed));
     }
@@ -42,7 +42,7 @@ pub(super) fn mark<S: State>(state: &mut S, at: Context, user: u64, receipts: &[
     Ok(Outcome::Done)
 }
 
-pub(super) fn clear_view<S: State>(
+pub(crate) fn clear_view<S: State>(
     state: &mut S,
     at: Context,
     user: u64,

@@ -3,10 +3,10 @@
 use wire::limits::{CA_CERTIFICATE_BYTES_MAX, SERVER_NAME_BYTES_MAX};
 use wire::replication::command::{CaStage, Outcome, Refusal, VERSION_TOKEN_FAMILIES};
 
-use super::{Context, Rejection, RuleResult};
+use crate::rule::{Context, Rejection, RuleResult};
 use crate::state::{Change, Rows, State};
 
-pub(super) fn remove<S: State>(state: &mut S, at: Context, node: u64, name: &str, by: &str) -> RuleResult<S> {
+pub(crate) fn remove<S: State>(state: &mut S, at: Context, node: u64, name: &str, by: &str) -> RuleResult<S> {
     if name.len() > SERVER_NAME_BYTES_MAX || by.len() > SERVER_NAME_BYTES_MAX {
         return Err(Rejection::Refused(Refusal::Malformed));
     }
@@ -16,7 +16,7 @@ pub(super) fn remove<S: State>(state: &mut S, at: Context, node: u64, name: &str
     Ok(Outcome::Done)
 }
 
-pub(super) fn set_key<S: State>(state: &mut S, node: u64, key: &[u8; 32]) -> RuleResult<S> {
+pub(crate) fn set_key<S: State>(state: &mut S, node: u64, key: &[u8; 32]) -> RuleResult<S> {
     if state.is_removed(node)? {
         return Err(Rejection::Refused(Refusal::NodeRemoved));
     }
@@ -28,7 +28,7 @@ pub(super) fn set_key<S: State>(state: &mut S, node: u64, key: &[u8; 32]) -> Rul
     Ok(Outcome::Done)
 }
 
-pub(super) fn set_ca_stage<S: State>(state: &mut S, at: Context, certificate: &[u8], stage: CaStage) -> RuleResult<S> {
+pub(crate) fn set_ca_stage<S: State>(state: &mut S, at: Context, certificate: &[u8], stage: CaStage) -> RuleResult<S> {
     if certificate.is_empty() || certificate.len() > CA_CERTIFICATE_BYTES_MAX {
         return Err(Rejection::Refused(Refusal::Malformed));
     }

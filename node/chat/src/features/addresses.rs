@@ -4,10 +4,10 @@
 use wire::limits::ADDRESSES_PER_USER_MAX;
 use wire::replication::command::{Outcome, Refusal, VERSION_SESSION_DEVICES, VERSION_UNBIND_ADDRESS};
 
-use super::{Context, Rejection, RuleResult, live};
+use crate::rule::{Context, Rejection, RuleResult, live};
 use crate::state::{Change, Rows, State};
 
-pub(super) fn bind<S: State>(state: &mut S, at: Context, user: u64, address: &[u8; 16], for_ms: u64) -> RuleResult<S> {
+pub(crate) fn bind<S: State>(state: &mut S, at: Context, user: u64, address: &[u8; 16], for_ms: u64) -> RuleResult<S> {
     if for_ms == 0 && at.cluster_version >= VERSION_UNBIND_ADDRESS {
         live(state, user)?;
         state.write(&Change::AddressFreed { address, user })?;
@@ -34,7 +34,7 @@ pub(super) fn bind<S: State>(state: &mut S, at: Context, user: u64, address: &[u
 }
 
 /// Ends all address-bound logins of one user.
-pub(super) fn free_all<S: State>(state: &mut S, user: u64) -> Result<(), S::Error> {
+pub(crate) fn free_all<S: State>(state: &mut S, user: u64) -> Result<(), S::Error> {
     for address in state.addresses(user)? {
         state.write(&Change::AddressFreed { address: &address, user })?;
     }

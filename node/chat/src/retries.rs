@@ -6,11 +6,11 @@
 
 use wire::replication::command::{Addressee, Chat, Command, Outcome};
 
-use super::names::owner_of;
+use crate::features::names::owner_of;
 use crate::state::Rows;
 
 /// Whether `command` is certainly not the write that had the outcome `kept`.
-pub(super) fn is_different_write<R: Rows>(rows: &R, command: &Command<'_>, kept: &Outcome) -> Result<bool, R::Error> {
+pub(crate) fn is_different_write<R: Rows>(rows: &R, command: &Command<'_>, kept: &Outcome) -> Result<bool, R::Error> {
     Ok(match (command, kept) {
         // A refusal acknowledges nothing, and these two commands stand in for any write.
         (_, Outcome::Refused(_)) | (Command::Void | Command::ClearView { conversation: 0, .. }, _) => false,
