@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
 use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
 use wire::replication::join::JoinRefusal;
 
 use crate::backup::schedule::Schedule;
@@ -275,7 +276,7 @@ pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunEr
     }
 }
 
-/// Runs a node once, on sockets that may be `bound` already.
+/// Runs a node once, on sockets that may be `bound` already: opens the data directory, bootstraps or joins, and serves.
 async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Result<Next, RunError> {
     let (clock, entropy) = (Clock::system(), Entropy::system());
     if let Some(warning) = clock.warning() {
@@ -308,7 +309,31 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
             return Ok(Next::Exit);
         }
     };
+    let sockets = Sockets { listen, listener, socket, watched, serial_links };
+    serve(config, signals, (clock, entropy), data, identity, sockets).await
+}
 
+/// The bound sockets of a node.
+struct Sockets {
+    /// Address of `listener` and `socket`, with its real port.
+    listen: SocketAddr,
+    listener: std::net::TcpListener,
+    socket: std::net::UdpSocket,
+    /// Listener of `--admin-http`.
+    watched: Option<tokio::net::TcpListener>,
+    serial_links: serial::SerialLinks,
+}
+
+/// Starts Raft, the service and the client transports of a cluster member, and runs until they have stopped.
+async fn serve(
+    config: Config,
+    signals: &mut Signals,
+    (clock, entropy): (Clock, Entropy),
+    data: Arc<DataDir>,
+    identity: Arc<Identity>,
+    sockets: Sockets,
+) -> Result<Next, RunError> {
+    let Sockets { listen, listener, socket, watched, serial_links } = sockets;
     let (completed, completions) = mpsc::channel(COMPLETIONS_MAX);
     let (gossip_tx, gossip_rx) = mpsc::channel(GOSSIP_BATCHES_MAX);
     let (effects, applied) = service::applied_queue();
@@ -370,7 +395,7 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
         policy: service::Policy::from(&config),
     };
     let inputs = service::Inputs { turns, called: calls, completions, applied, gossip_rx };
-    let service::Started { task: mut service, legacy_calls, verifier, managed } =
+    let service::Started { task: service, legacy_calls, verifier, managed } =
         service::start(parts, inputs).map_err(RunError::Thread)?;
     let parts = serial::Parts {
         clock,
@@ -420,46 +445,27 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
     if let Some(listener) = watched {
         monitoring::serve(listener, running.clone());
     }
+    supervise(transport, service, grpc, running, listen, &fault_latch, signals).await
+}
+
+/// Serves the admin socket until the node has to end. Then shuts it down, gracefully unless it has failed.
+async fn supervise(
+    transport: transport::TransportHandle,
+    mut service: JoinHandle<()>,
+    grpc: grpc::GrpcHandle,
+    running: Arc<RunningNode>,
+    listen: SocketAddr,
+    fault_latch: &FaultLatch,
+    signals: &mut Signals,
+) -> Result<Next, RunError> {
     let admin_error = |source| RunError::Admin { directory: running.data.path().to_owned(), source };
     let administered = admin::serve(running.data.path(), running.clone()).map_err(admin_error)?;
     let greeting = tokio::spawn(running.clone().greet(listen));
     tokio::spawn(running.clone().ping_watchdog());
 
-    let end = tokio::select! {
-        biased;
-        raised = fault_latch.raised() => Err(raised.into()),
-        reason = consensus.rollback_guard.fenced() => Err(RunError::Fenced(reason)),
-        failure = consensus.failed() => {
-            Err(match (consensus.rollback_guard.self_fence().reason(), fault_latch.first(), failure) {
-                (Some(reason), ..) => RunError::Fenced(reason),
-                (_, Some(raised), _) => raised.into(),
-                (_, _, Failure::Storage(reason)) => RunError::Failed { reason, is_damage: false },
-                (_, _, Failure::Defect(reason)) => RunError::Internal(reason),
-            })
-        }
-        by = consensus.removed() => Ok(End::Removed(by)),
-        by = consensus.forks.superseded() => Err(RunError::Superseded {
-            cluster: running.identity.cluster_name.clone(),
-            by: Box::new(by),
-            directory: running.data.path().to_owned(),
-        }),
-        () = data_dir_gone(running.data.clone()) => Err(RunError::Fenced(format!(
-            "its data directory {} was deleted or moved away while it ran, and what it stores would be gone with it. If it was \
-             moved, put it back and start again. If it is lost, start here with the line that `node join-code` prints on \
-             another server. If `node members list` still shows the old one then, remove it with `node members remove {:016x}`",
-            running.data.path().display(),
-            running.identity.node
-        ))),
-        ended = &mut service => Err(RunError::Internal(match ended {
-            // The transport thread has ended before; the log has the reason.
-            Ok(()) => "clients are not served any more".to_owned(),
-            Err(panicked) => format!("serving clients: {panicked}"),
-        })),
-        () = running.clone().wait_for_compaction() => Ok(End::Compaction),
-        signal = signals.stop() => Ok(End::Signal(signal)),
-    };
+    let end = wait_for_end(&running, fault_latch, &mut service, signals).await;
     greeting.abort();
-    let stopping_since = clock.now();
+    let stopping_since = running.clock.now();
     let end = match end {
         Err(error) => {
             // Ends at once, with consensus still running: the closed connections show the others that this leader is
@@ -498,7 +504,7 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
             Ok(Next::Exit)
         }
     };
-    let handed_over_in = (clock.now() - stopping_since).min(LEADER_TRANSFER_TIMEOUT);
+    let handed_over_in = (running.clock.now() - stopping_since).min(LEADER_TRANSFER_TIMEOUT);
     let shutdown = async {
         // Client connections close first, so that clients still receive what was acknowledged. Consensus stops last.
         let timeout = DRAIN_TIMEOUT.saturating_sub(handed_over_in);
@@ -508,7 +514,7 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
             tracing::error!("the clients' connections were not closed cleanly");
         }
         service.abort();
-        consensus.stop().await;
+        running.consensus.stop().await;
     };
     tokio::select! {
         ended = tokio::time::timeout(SHUTDOWN_TIMEOUT, shutdown) => match ended {
@@ -520,6 +526,49 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
     // A socket file that stays would be found stale at the next start.
     let _ = std::fs::remove_file(running.data.file(ADMIN_SOCKET));
     end.map(|next| if signals.has_come() { Next::Exit } else { next })
+}
+
+/// Waits for the first reason to stop: an error, or a reason for a graceful shutdown.
+async fn wait_for_end(
+    running: &Arc<RunningNode>,
+    fault_latch: &FaultLatch,
+    service: &mut JoinHandle<()>,
+    signals: &mut Signals,
+) -> Result<End, RunError> {
+    let consensus = &running.consensus;
+    tokio::select! {
+        biased;
+        raised = fault_latch.raised() => Err(raised.into()),
+        reason = consensus.rollback_guard.fenced() => Err(RunError::Fenced(reason)),
+        failure = consensus.failed() => {
+            Err(match (consensus.rollback_guard.self_fence().reason(), fault_latch.first(), failure) {
+                (Some(reason), ..) => RunError::Fenced(reason),
+                (_, Some(raised), _) => raised.into(),
+                (_, _, Failure::Storage(reason)) => RunError::Failed { reason, is_damage: false },
+                (_, _, Failure::Defect(reason)) => RunError::Internal(reason),
+            })
+        }
+        by = consensus.removed() => Ok(End::Removed(by)),
+        by = consensus.forks.superseded() => Err(RunError::Superseded {
+            cluster: running.identity.cluster_name.clone(),
+            by: Box::new(by),
+            directory: running.data.path().to_owned(),
+        }),
+        () = data_dir_gone(running.data.clone()) => Err(RunError::Fenced(format!(
+            "its data directory {} was deleted or moved away while it ran, and what it stores would be gone with it. If it was \
+             moved, put it back and start again. If it is lost, start here with the line that `node join-code` prints on \
+             another server. If `node members list` still shows the old one then, remove it with `node members remove {:016x}`",
+            running.data.path().display(),
+            running.identity.node
+        ))),
+        ended = service => Err(RunError::Internal(match ended {
+            // The transport thread has ended before; the log has the reason.
+            Ok(()) => "clients are not served any more".to_owned(),
+            Err(panicked) => format!("serving clients: {panicked}"),
+        })),
+        () = running.clone().wait_for_compaction() => Ok(End::Compaction),
+        signal = signals.stop() => Ok(End::Signal(signal)),
+    }
 }
 
 /// [`Consensus::is_current`] for a thread outside of the runtime. It returns false once the runtime has stopped.
