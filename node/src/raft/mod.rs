@@ -36,6 +36,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, UdpSocket};
+use std::path::Path;
 use std::sync::Arc;
 
 use chat_state::effect::Listener;
@@ -61,7 +62,7 @@ use crate::storage::snapshot::{StateFiles, finish_received};
 use crate::storage::tables::roster::Roster;
 use crate::storage::tables::usage::Quota;
 use crate::trace_hooks::{self, Step};
-use crate::trust::chains::Chains;
+use crate::trust::chains::{Chains, Credentials};
 use crate::trust::fingerprint::Pin;
 use crate::tunables::tunables;
 use adapter::log_storage::RaftLog;
@@ -235,6 +236,120 @@ fn config() -> Config {
     }
 }
 
+/// Opens both databases, checks that they fit together, and creates the rollback guard from them.
+fn open_storage(
+    parts: &Parts,
+    credentials: &Credentials,
+    state_path: &Path,
+) -> Result<(LogStore, StateDb, RaftLog, watch::Receiver<Roster>, RollbackGuard), StartError> {
+    let Parts { ref data, ref identity, ref fault_latch, clock, entropy, trust_data, .. } = *parts;
+    let log_path = data.file("log.db");
+    storage::check_files(&log_path, state_path)?;
+    let store = LogStore::open_as(&log_path, fault_latch.clone(), trust_data, clock, entropy)?;
+    let mut state = StateDb::open(state_path)?;
+    finish_received(&mut state, state_path, &store)?;
+    let log = RaftLog::open(store.clone(), identity.node)?;
+    storage::check_positions(state_path, state.applied(), log.purged_index())?;
+    log.set_committed(state.applied());
+    log.self_fence().persist_in(data);
+    let (roster_changed, roster) = watch::channel(Roster::default());
+    state.observe_roster(move |roster| drop(roster_changed.send_replace(roster.clone())));
+    let rollback_guard = RollbackGuard::new(
+        clock,
+        Keys::new(
+            (identity.node, credentials.fingerprint().map_err(EndpointError::from)?),
+            credentials.ca.clone(),
+            roster.clone(),
+            identity.known_peers.clone(),
+        )
+        .restored(identity.restored_ms)
+        .cross_signed(data.cross_signatures()?),
+        identity.name.clone(),
+        store.clone(),
+        log.clone(),
+        state.membership().1.nodes,
+        trust_data,
+    );
+    Ok((store, state, log, roster, rollback_guard))
+}
+
+/// Starts openraft. At the first start of a cluster's first node, makes `me` the only member.
+async fn start_raft(
+    identity: &Identity,
+    me: &Member,
+    network: &Network,
+    log: &RaftLog,
+    machine: ChatStateMachine,
+) -> Result<Raft, StartError> {
+    let raft_error = |error: &dyn std::fmt::Display| StartError::Raft(error.to_string());
+    let config = Arc::new(config().validate().map_err(|error| raft_error(&error))?);
+    let raft = Raft::new(identity.node, config, network.clone(), log.clone(), machine)
+        .await
+        .map_err(|error| raft_error(&error))?;
+    network.know(&raft);
+    if identity.founder && !identity.begun && !raft.is_initialized().await.map_err(|error| raft_error(&error))? {
+        let members = BTreeMap::from([(me.id, Peer::from_member(me))]);
+        raft.initialize(members).await.map_err(|error| raft_error(&error))?;
+    }
+    Ok(raft)
+}
+
+/// Spawns the tasks that notice a change of this node's address. `listed` is its entry in the stored membership.
+fn track_own_address(
+    me: Member,
+    listed: Option<Member>,
+    identity: &Identity,
+    listen: SocketAddr,
+    leadership: &Leadership,
+    data: &Arc<DataDir>,
+    fault_latch: &FaultLatch,
+) -> watch::Sender<Member> {
+    if let Some(listed) = listed {
+        tokio::spawn(membership::addresses::visit_own(leadership.clone(), listed.address, me.address.clone()));
+    }
+    let own = watch::Sender::new(me);
+    // An address that an operator has chosen is not followed.
+    if identity.advertise.is_none() && listen.ip().is_unspecified() {
+        let follow = membership::addresses::follow(own.clone(), listen, leadership.clone(), data.clone());
+        fault_latch.guard("following this machine's address", follow);
+    }
+    own
+}
+
+/// Spawns the election timer, and the tasks that maintain the membership and the members' certificates, keys and
+/// addresses. `given` are the addresses from `--peers`.
+fn spawn_membership_tasks(
+    rotator: &Rotator,
+    candidate: &Candidate,
+    own: &watch::Sender<Member>,
+    credentials: &Credentials,
+    given: Vec<String>,
+    fault_latch: &FaultLatch,
+) {
+    let Rotator { leadership, proposer, data, roster, .. } = rotator;
+    fault_latch.guard("syncing the CA files", membership::ca_rotation::follow(rotator.clone()));
+    fault_latch.guard("rotating the CA", rotator.clone().lead());
+    fault_latch.guard("standing for election", candidate.clone().run_election_timer());
+    let reconcile =
+        membership::changes::reconcile(candidate.raft.clone(), leadership.clone(), roster.clone(), candidate.clone());
+    fault_latch.guard("reconciling the membership", reconcile);
+    fault_latch.guard(
+        "recording the members' keys",
+        membership::key_distribution::note(leadership.clone(), proposer.clone(), roster.clone()),
+    );
+    tokio::spawn(membership::key_distribution::gather(
+        leadership.clone(),
+        data.clone(),
+        credentials.cluster_id.clone(),
+    ));
+    let announce = membership::addresses::announce(candidate.raft.clone(), leadership.clone(), own.subscribe());
+    fault_latch.guard("announcing this server's address", announce);
+    fault_latch.guard("reporting addresses", membership::addresses::report(leadership.clone(), own.subscribe()));
+    tokio::spawn(membership::addresses::remember(leadership.clone(), data.clone()));
+    tokio::spawn(membership::addresses::remember_reached(leadership.clone(), data.clone()));
+    tokio::spawn(membership::addresses::visit(leadership.clone(), given));
+}
+
 impl Consensus {
     /// Opens the databases and starts all tasks. `completions` receives the outcomes of the service's writes, and
     /// `gossip_sink` the gossip from other nodes.
@@ -246,56 +361,16 @@ impl Consensus {
         completions: mpsc::Sender<Vec<Completion>>,
         gossip_sink: mpsc::Sender<io::gossip::Received>,
     ) -> Result<Self, StartError> {
-        let Parts {
-            data,
-            identity,
-            socket,
-            clock,
-            entropy,
-            chains,
-            fault_latch,
-            listener,
-            trust_data,
-            listen,
-            peers: given,
-            disk_reserve,
-            quota,
-            settings,
-        } = parts;
+        let Parts { ref data, ref identity, ref fault_latch, clock, entropy, listen, .. } = parts;
         trace_hooks::emit(Step::Began(identity.node));
-        let credentials = data.credentials(&identity)?;
+        let credentials = data.credentials(identity)?;
         // Read here, so that a damaged key is reported before anything is served.
         let _ = data.ca()?;
-        let (log_path, state_path) = (data.file("log.db"), data.file("state.db"));
-        storage::check_files(&log_path, &state_path)?;
-        let store = LogStore::open_as(&log_path, fault_latch.clone(), trust_data, clock, entropy)?;
-        let mut state = StateDb::open(&state_path)?;
-        finish_received(&mut state, &state_path, &store)?;
-        let log = RaftLog::open(store.clone(), identity.node)?;
-        storage::check_positions(&state_path, state.applied(), log.purged_index())?;
-        log.set_committed(state.applied());
-        log.self_fence().persist_in(&data);
-        let (roster_changed, roster) = watch::channel(Roster::default());
-        state.observe_roster(move |roster| drop(roster_changed.send_replace(roster.clone())));
-        let rollback_guard = RollbackGuard::new(
-            clock,
-            Keys::new(
-                (identity.node, credentials.fingerprint().map_err(EndpointError::from)?),
-                credentials.ca.clone(),
-                roster.clone(),
-                identity.known_peers.clone(),
-            )
-            .restored(identity.restored_ms)
-            .cross_signed(data.cross_signatures()?),
-            identity.name.clone(),
-            store.clone(),
-            log.clone(),
-            state.membership().1.nodes,
-            trust_data,
-        );
+        let state_path = data.file("state.db");
+        let (store, mut state, log, roster, rollback_guard) = open_storage(&parts, &credentials, &state_path)?;
         let listed = state.membership().1.nodes.into_iter().find(|member| member.id == identity.node);
-        state.set_listener(listener);
-        state.set_quota(quota)?;
+        state.set_listener(parts.listener);
+        state.set_quota(parts.quota)?;
         let files = Arc::new(StateFiles::open(&state_path, fault_latch.clone())?);
         let builder = SnapshotBuilder::new(files.clone());
         let applied = Arc::new(watch::Sender::new(state.applied().map(|id| id.index)));
@@ -310,8 +385,14 @@ impl Consensus {
 
         let server = Arc::new(PeerServer::default());
         let registry = Arc::new(rollback_guard.clone());
-        let peers =
-            endpoint::start(clock, socket, (&credentials, chains.clone()), identity.node, server.clone(), registry)?;
+        let peers = endpoint::start(
+            clock,
+            parts.socket,
+            (&credentials, parts.chains.clone()),
+            identity.node,
+            server.clone(),
+            registry,
+        )?;
         peers.set_reached_before(data.reached());
         let contact = LeaderContact::new(clock);
         let network = Network::new(
@@ -322,19 +403,9 @@ impl Consensus {
             store.latency().clone(),
             rollback_guard.peer_acks().clone(),
         );
-        let raft_error = |error: &dyn std::fmt::Display| StartError::Raft(error.to_string());
-        let config = Arc::new(config().validate().map_err(|error| raft_error(&error))?);
-        let raft = Raft::new(identity.node, config, network.clone(), log.clone(), machine)
-            .await
-            .map_err(|error| raft_error(&error))?;
-        network.know(&raft);
-
         let me = Member { id: identity.node, address: identity.address.clone(), name: identity.name.clone() };
-        if identity.founder && !identity.begun && !raft.is_initialized().await.map_err(|error| raft_error(&error))? {
-            let members = BTreeMap::from([(me.id, Peer::from_member(&me))]);
-            raft.initialize(members).await.map_err(|error| raft_error(&error))?;
-        }
-        data.begun(&identity)?;
+        let raft = start_raft(identity, &me, &network, &log, machine).await?;
+        data.begun(identity)?;
 
         let leadership = Leadership::new(
             identity.node,
@@ -343,24 +414,16 @@ impl Consensus {
             contact.clone(),
             rollback_guard.clone(),
             store.latency().clone(),
-            &fault_latch,
+            fault_latch,
         );
-        let batcher = Batcher::start(raft.clone(), time.clone(), entropy, leadership.clone(), &fault_latch);
+        let batcher = Batcher::start(raft.clone(), time.clone(), entropy, leadership.clone(), fault_latch);
         let proposer =
-            ProposerTask::start(entropy, leadership.clone(), batcher.clone(), store, completions, &fault_latch).await?;
-        let reads = Reads::start(raft.clone(), leadership.clone(), applied.subscribe(), &fault_latch);
-        if let Some(listed) = listed {
-            tokio::spawn(membership::addresses::visit_own(leadership.clone(), listed.address, me.address.clone()));
-        }
-        let own = watch::Sender::new(me);
-        // An address that an operator has chosen is not followed.
-        if identity.advertise.is_none() && listen.ip().is_unspecified() {
-            let follow = membership::addresses::follow(own.clone(), listen, leadership.clone(), data.clone());
-            fault_latch.guard("following this machine's address", follow);
-        }
-        let space = Space::new(clock, data.path().to_owned(), disk_reserve, fault_latch.clone());
+            ProposerTask::start(entropy, leadership.clone(), batcher.clone(), store, completions, fault_latch).await?;
+        let reads = Reads::start(raft.clone(), leadership.clone(), applied.subscribe(), fault_latch);
+        let own = track_own_address(me, listed, identity, listen, &leadership, data, fault_latch);
+        let space = Space::new(clock, data.path().to_owned(), parts.disk_reserve, fault_latch.clone());
         let clocks = Clocks::new(leadership.clone(), time.clone());
-        let settings = Settings::new(leadership.clone(), settings);
+        let settings = Settings::new(leadership.clone(), parts.settings);
         let admission = MemberAdmission {
             apply: apply.clone(),
             data: data.clone(),
@@ -375,32 +438,12 @@ impl Consensus {
             leadership: leadership.clone(),
             proposer: proposer.clone(),
             data: data.clone(),
-            identity,
+            identity: identity.clone(),
             roster: roster.clone(),
-            chains,
+            chains: parts.chains,
         };
-        fault_latch.guard("syncing the CA files", membership::ca_rotation::follow(rotator.clone()));
-        fault_latch.guard("rotating the CA", rotator.clone().lead());
         let candidate = Candidate { raft: raft.clone(), leadership: leadership.clone(), contact, entropy };
-        fault_latch.guard("standing for election", candidate.clone().run_election_timer());
-        let reconcile =
-            membership::changes::reconcile(raft.clone(), leadership.clone(), roster.clone(), candidate.clone());
-        fault_latch.guard("reconciling the membership", reconcile);
-        fault_latch.guard(
-            "recording the members' keys",
-            membership::key_distribution::note(leadership.clone(), proposer.clone(), roster.clone()),
-        );
-        tokio::spawn(membership::key_distribution::gather(
-            leadership.clone(),
-            data.clone(),
-            credentials.cluster_id.clone(),
-        ));
-        let announce = membership::addresses::announce(raft.clone(), leadership.clone(), own.subscribe());
-        fault_latch.guard("announcing this server's address", announce);
-        fault_latch.guard("reporting addresses", membership::addresses::report(leadership.clone(), own.subscribe()));
-        tokio::spawn(membership::addresses::remember(leadership.clone(), data.clone()));
-        tokio::spawn(membership::addresses::remember_reached(leadership.clone(), data.clone()));
-        tokio::spawn(membership::addresses::visit(leadership.clone(), given));
+        spawn_membership_tasks(&rotator, &candidate, &own, &credentials, parts.peers, fault_latch);
         let forks = ForkDetector::new(leadership.clone(), roster.clone(), data.clone());
         fault_latch.guard("probing for forks", forks.clone().keep_probing());
         fault_latch.guard("recording forks", forks.clone().record_refusals());
@@ -408,7 +451,7 @@ impl Consensus {
             leadership: leadership.clone(),
             proposer: proposer.clone(),
             reads: reads.clone(),
-            data,
+            data: data.clone(),
             roster,
             turn: Arc::default(),
         };
