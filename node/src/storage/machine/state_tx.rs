@@ -17,7 +17,7 @@ use wire::replication::entry::{LogId, Membership};
 
 use crate::storage::schema::OpenError;
 use crate::storage::tables::new_messages::NewMessages;
-use crate::storage::tables::rows::Prepared as _;
+use crate::storage::tables::rows::{Prepared as _, sql};
 use crate::storage::tables::usage::Changes;
 use crate::storage::tables::writers::{KeptOutcomes, Writers};
 use crate::storage::tables::{device_rows, name_keys, roster, rows};
@@ -114,9 +114,9 @@ impl Progress {
                 self.membership_log_id.as_ref().map(blob),
                 wire::replication::encode(&self.membership),
                 self.state_hash,
-                rows::sql(self.next.user),
-                rows::sql(self.next.conversation),
-                rows::sql(self.next.message),
+                sql(self.next.user),
+                sql(self.next.conversation),
+                sql(self.next.message),
                 self.cluster_version,
             ],
         )
@@ -185,7 +185,7 @@ impl<'c> Tx<'c> {
             if conversation.unwritten {
                 self.connection.write(
                     "UPDATE conversations SET last_number = ?2, changed = ?3 WHERE id = ?1",
-                    params![rows::sql(id), rows::sql(conversation.last_number), rows::sql(conversation.rules.changed)],
+                    params![sql(id), sql(conversation.last_number), sql(conversation.rules.changed)],
                 )?;
             }
         }
@@ -280,7 +280,7 @@ impl Rows for Tx<'_> {
     fn sender(&self, conversation: u64, number: u64) -> rusqlite::Result<Option<u64>> {
         self.messages()?.find_one(
             "SELECT sender FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
-            params![rows::sql(conversation), rows::sql(number)],
+            params![sql(conversation), sql(number)],
             |row| rows::u64_at(row, 0),
         )
     }
@@ -288,7 +288,7 @@ impl Rows for Tx<'_> {
     fn locate_message(&self, id: u64) -> rusqlite::Result<Option<MessageLocation>> {
         self.messages()?.find_one(
             "SELECT conversation, number, time_ms FROM messages WHERE id = ?1 AND deleted = 0",
-            [rows::sql(id)],
+            [sql(id)],
             |row| {
                 Ok(MessageLocation {
                     conversation: rows::u64_at(row, 0)?,
@@ -301,7 +301,7 @@ impl Rows for Tx<'_> {
 
     fn has_other_text(&self, id: u64, text: &str) -> rusqlite::Result<bool> {
         let query = "SELECT 1 FROM messages WHERE id = ?1 AND deleted = 0 AND text != ?2";
-        Ok(self.messages()?.find_one(query, params![rows::sql(id), text], |_| Ok(()))?.is_some())
+        Ok(self.messages()?.find_one(query, params![sql(id), text], |_| Ok(()))?.is_some())
     }
 
     fn member_receipts(&self, conversation: u64, user: u64) -> rusqlite::Result<MemberReceipts> {
@@ -364,7 +364,7 @@ impl Rows for Tx<'_> {
     fn addresses(&self, user: u64) -> rusqlite::Result<Vec<[u8; 16]>> {
         self.connection.find_all(
             "SELECT address FROM bound_addresses WHERE user = ?1 ORDER BY until_ms, address",
-            [rows::sql(user)],
+            [sql(user)],
             |row| row.get(0),
         )
     }
@@ -374,11 +374,11 @@ impl Rows for Tx<'_> {
     }
 
     fn is_removed(&self, node: u64) -> rusqlite::Result<bool> {
-        self.connection.prepare_cached("SELECT 1 FROM removed_nodes WHERE node = ?1")?.exists([rows::sql(node)])
+        self.connection.prepare_cached("SELECT 1 FROM removed_nodes WHERE node = ?1")?.exists([sql(node)])
     }
 
     fn node_key(&self, node: u64) -> rusqlite::Result<Option<[u8; 32]>> {
-        self.connection.find_one("SELECT key FROM node_keys WHERE node = ?1", [rows::sql(node)], |row| row.get(0))
+        self.connection.find_one("SELECT key FROM node_keys WHERE node = ?1", [sql(node)], |row| row.get(0))
     }
 
     fn has_skipped(&self, gap_id: &[u8; 16]) -> rusqlite::Result<bool> {
@@ -390,73 +390,21 @@ impl Rows for Tx<'_> {
     }
 
     fn store(&mut self, change: &Change<'_>) -> rusqlite::Result<()> {
-        let (db, sql) = (self.connection, rows::sql);
+        let db = self.connection;
         match *change {
             Change::UserAdded { id, name, nickname, password_hash, view_limit, time_ms } => {
-                db.write(
-                    "INSERT INTO users (id, name, nickname, password_hash, view_limit, created_ms)
-                     VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
-                    params![sql(id), name, nickname, password_hash, view_limit, sql(time_ms)],
-                )?;
-                self.progress.next.user = id + 1;
+                self.add_user(id, name, nickname, password_hash, view_limit, time_ms)?
             }
-            Change::UserDeleted { id, time_ms, changed } => {
-                db.write(
-                    "UPDATE users SET deleted_ms = ?2, password_hash = NULL, changed = max(changed, ?3), shown = max(shown, ?3)
-                     WHERE id = ?1",
-                    params![sql(id), sql(time_ms), sql(changed)],
-                )?;
-                self.users.get_mut().remove(&id);
-                self.number(changed);
-            }
-            Change::ViewLimitSet { id, limit, changed } => {
-                db.write(
-                    "UPDATE users SET view_limit = ?2, changed = max(changed, ?3) WHERE id = ?1",
-                    params![sql(id), limit, sql(changed)],
-                )?;
-                self.users.get_mut().remove(&id);
-                self.number(changed);
-            }
-            Change::NicknameSet { id, nickname, changed } => {
-                db.write(
-                    // A change of the key follows if the proposing node knows it.
-                    "UPDATE users SET nickname = ?2, nickname_search = NULL, changed = ?3, shown = ?3 WHERE id = ?1",
-                    params![sql(id), nickname, sql(changed)],
-                )?;
-                self.number(changed);
-            }
+            Change::UserDeleted { id, time_ms, changed } => self.delete_user(id, time_ms, changed)?,
+            Change::ViewLimitSet { id, limit, changed } => self.set_view_limit(id, limit, changed)?,
+            Change::NicknameSet { id, nickname, changed } => self.set_nickname(id, nickname, changed)?,
             Change::NameKeysSet { id, fold, skeleton, search } => name_keys::set(db, id, (fold, skeleton, search))?,
             Change::NicknameKeySet { id, search } => name_keys::set_nickname(db, id, search)?,
             Change::PasswordSet { id, password_hash } => {
                 db.write("UPDATE users SET password_hash = ?2 WHERE id = ?1", params![sql(id), password_hash])?
             }
             Change::ConversationAdded { id, legacy_id, members, time_ms, changed } => {
-                // One member is a notebook, stored as a pair of the same person.
-                let pair = match *members {
-                    [one] => Some((one, one)),
-                    [one, two] => Some((one, two)),
-                    _ => None,
-                };
-                db.write(
-                    "INSERT INTO conversations (id, legacy_id, low, high, last_number, created_ms, changed)
-                     VALUES (?1, ?2, ?3, ?4, 0, ?5, ?6)",
-                    params![
-                        sql(id),
-                        legacy_id,
-                        pair.map(|p| sql(p.0)),
-                        pair.map(|p| sql(p.1)),
-                        sql(time_ms),
-                        sql(changed)
-                    ],
-                )?;
-                for &member in members {
-                    db.write(
-                        "INSERT INTO members (conversation, user, read_mark) VALUES (?1, ?2, 0)",
-                        params![sql(id), sql(member)],
-                    )?;
-                }
-                self.progress.next.conversation = id + 1;
-                self.number(changed);
+                self.add_conversation(id, legacy_id, members, time_ms, changed)?
             }
             Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq } => {
                 let numbers = [id, conversation, number, sender, time_ms, writer.device, writer.epoch, seq];
@@ -473,23 +421,7 @@ impl Rows for Tx<'_> {
                 })?;
             }
             Change::MessageDeleted { conversation, number, changed } => {
-                self.deleted = true;
-                let db = self.messages()?;
-                let stored = db.find_one(
-                    "SELECT sender, octet_length(text) FROM messages
-                     WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
-                    params![sql(conversation), sql(number)],
-                    |row| Ok((rows::u64_at(row, 0)?, row.get::<_, i64>(1)?)),
-                )?;
-                if let Some((sender, bytes)) = stored {
-                    *self.texts.entry(sender).or_default() -= bytes;
-                }
-                db.write(
-                    "UPDATE messages SET text = '', deleted = 1, changed = ?3
-                     WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
-                    params![sql(conversation), sql(number), sql(changed)],
-                )?;
-                self.number(changed);
+                self.delete_message(conversation, number, changed)?
             }
             Change::ReadReceiptAdvanced { conversation, user, upto } => db.write(
                 "UPDATE members SET read_mark = ?3, delivered_mark = max(delivered_mark, ?3)
@@ -596,6 +528,109 @@ impl Rows for Tx<'_> {
                 self.nodes = true;
             }
         }
+        Ok(())
+    }
+}
+
+/// The longer cases of [`Rows::store`].
+impl Tx<'_> {
+    fn add_user(
+        &mut self,
+        id: u64,
+        name: &str,
+        nickname: &str,
+        password_hash: &str,
+        view_limit: u32,
+        time_ms: u64,
+    ) -> rusqlite::Result<()> {
+        self.connection.write(
+            "INSERT INTO users (id, name, nickname, password_hash, view_limit, created_ms)
+                 VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
+            params![sql(id), name, nickname, password_hash, view_limit, sql(time_ms)],
+        )?;
+        self.progress.next.user = id + 1;
+        Ok(())
+    }
+
+    fn delete_user(&mut self, id: u64, time_ms: u64, changed: u64) -> rusqlite::Result<()> {
+        self.connection.write(
+            "UPDATE users SET deleted_ms = ?2, password_hash = NULL, changed = max(changed, ?3), shown = max(shown, ?3)
+                 WHERE id = ?1",
+            params![sql(id), sql(time_ms), sql(changed)],
+        )?;
+        self.users.get_mut().remove(&id);
+        self.number(changed);
+        Ok(())
+    }
+
+    fn set_view_limit(&mut self, id: u64, limit: u32, changed: u64) -> rusqlite::Result<()> {
+        self.connection.write(
+            "UPDATE users SET view_limit = ?2, changed = max(changed, ?3) WHERE id = ?1",
+            params![sql(id), limit, sql(changed)],
+        )?;
+        self.users.get_mut().remove(&id);
+        self.number(changed);
+        Ok(())
+    }
+
+    fn set_nickname(&mut self, id: u64, nickname: &str, changed: u64) -> rusqlite::Result<()> {
+        self.connection.write(
+            // A change of the key follows if the proposing node knows it.
+            "UPDATE users SET nickname = ?2, nickname_search = NULL, changed = ?3, shown = ?3 WHERE id = ?1",
+            params![sql(id), nickname, sql(changed)],
+        )?;
+        self.number(changed);
+        Ok(())
+    }
+
+    fn add_conversation(
+        &mut self,
+        id: u64,
+        legacy_id: &str,
+        members: &[u64],
+        time_ms: u64,
+        changed: u64,
+    ) -> rusqlite::Result<()> {
+        // One member is a notebook, stored as a pair of the same person.
+        let pair = match *members {
+            [one] => Some((one, one)),
+            [one, two] => Some((one, two)),
+            _ => None,
+        };
+        self.connection.write(
+            "INSERT INTO conversations (id, legacy_id, low, high, last_number, created_ms, changed)
+                 VALUES (?1, ?2, ?3, ?4, 0, ?5, ?6)",
+            params![sql(id), legacy_id, pair.map(|p| sql(p.0)), pair.map(|p| sql(p.1)), sql(time_ms), sql(changed)],
+        )?;
+        for &member in members {
+            self.connection.write(
+                "INSERT INTO members (conversation, user, read_mark) VALUES (?1, ?2, 0)",
+                params![sql(id), sql(member)],
+            )?;
+        }
+        self.progress.next.conversation = id + 1;
+        self.number(changed);
+        Ok(())
+    }
+
+    fn delete_message(&mut self, conversation: u64, number: u64, changed: u64) -> rusqlite::Result<()> {
+        self.deleted = true;
+        let db = self.messages()?;
+        let stored = db.find_one(
+            "SELECT sender, octet_length(text) FROM messages
+                 WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
+            params![sql(conversation), sql(number)],
+            |row| Ok((rows::u64_at(row, 0)?, row.get::<_, i64>(1)?)),
+        )?;
+        if let Some((sender, bytes)) = stored {
+            *self.texts.entry(sender).or_default() -= bytes;
+        }
+        db.write(
+            "UPDATE messages SET text = '', deleted = 1, changed = ?3
+                 WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
+            params![sql(conversation), sql(number), sql(changed)],
+        )?;
+        self.number(changed);
         Ok(())
     }
 }
