@@ -42,6 +42,7 @@ fn main() -> ExitCode {
         Err(help) => return print(&help.to_string()),
     };
     match cli {
+        Cli { command: Some(command), .. } => administer(command),
         Cli { command: None, run } => {
             arguments::hide_join_code();
             let yes = run.yes;
@@ -57,7 +58,13 @@ fn main() -> ExitCode {
                 Err(error) => fail(&error, 2),
             }
         }
-        Cli { command: Some(AdminCommand::Check { run }), .. } => match Config::resolve(*run) {
+    }
+}
+
+/// Runs a subcommand.
+fn administer(command: AdminCommand) -> ExitCode {
+    match command {
+        AdminCommand::Check { run } => match Config::resolve(*run) {
             Ok(config) => {
                 match config.backups.as_ref().map_or(Ok(()), |plan| schedule::check(plan, &config.data_dir)) {
                     Ok(()) => print(&report::config(&config)),
@@ -66,14 +73,14 @@ fn main() -> ExitCode {
             }
             Err(error) => fail(&error, 2),
         },
-        Cli { command: Some(AdminCommand::Init { run }), .. } => match Config::resolve(*run) {
+        AdminCommand::Init { run } => match Config::resolve(*run) {
             Ok(config) => commands::init(&config).map_or_else(|error| fail(&*error, 1), |text| print(&text)),
             Err(error) => fail(&error, 2),
         },
-        Cli { command: Some(AdminCommand::Backup { file, node, passphrase_file, force, json, .. }), .. } => {
+        AdminCommand::Backup { file, node, passphrase_file, force, json, .. } => {
             back_up(&data_dir(node.data_dir), &file, passphrase_file, force, json)
         }
-        Cli { command: Some(AdminCommand::Restore { file, passphrase_file, .. }), .. }
+        AdminCommand::Restore { file, passphrase_file, .. }
             if is_dash(&file) && (passphrase_file.as_deref().is_some_and(is_dash) || io::stdin().is_terminal()) =>
         {
             terminal::print_error(
@@ -81,16 +88,13 @@ fn main() -> ExitCode {
             );
             ExitCode::from(2)
         }
-        Cli { command: Some(AdminCommand::Restore { file, check: true, passphrase_file, json, .. }), .. } => {
+        AdminCommand::Restore { file, check: true, passphrase_file, json, .. } => {
             let checked = secret(passphrase_file).and_then(|passphrase| {
                 restore::check(Input::open(&file)?.path(), passphrase.as_deref().map(String::as_str))
             });
             done(json, checked, |manifest| report::backup(manifest, &file))
         }
-        Cli {
-            command: Some(AdminCommand::Restore { file, node, name, passphrase_file, new_ca, drill, yes, json, .. }),
-            ..
-        } => {
+        AdminCommand::Restore { file, node, name, passphrase_file, new_ca, drill, yes, json, .. } => {
             let restored = secret(passphrase_file).and_then(|passphrase| {
                 let rights = match new_ca {
                     true => CaChoice::New,
@@ -102,10 +106,10 @@ fn main() -> ExitCode {
             });
             done(json, restored, report::restored)
         }
-        Cli { command: Some(AdminCommand::Recover { plan: true, node, json, .. }), .. } => {
+        AdminCommand::Recover { plan: true, node, json, .. } => {
             done(json, recover::plan(&data_dir(node.data_dir)), report::held)
         }
-        Cli { command: Some(AdminCommand::Recover { node, trust_data, yes, json, .. }), .. } => {
+        AdminCommand::Recover { node, trust_data, yes, json, .. } => {
             let recover = || {
                 let recovered =
                     recover::recover(&data_dir(node.data_dir), trust_data, |takeover| approve(takeover, yes));
@@ -114,45 +118,24 @@ fn main() -> ExitCode {
             // Asked separately, because opening the log with `--trust-data` already resets its mark.
             if trust_data { confirmed(confirm::TRUST_DATA, yes, recover) } else { recover() }
         }
-        Cli { command: Some(AdminCommand::Status { connect: Some(address), json, .. }), .. } => {
-            match remote::ask(&address) {
-                Ok(status) => {
-                    let code = print_for(json, &status, |status| report::public(&terminal::sanitize_fields(status)));
-                    if status.has_leader() { code } else { ExitCode::from(CANNOT_WRITE) }
-                }
-                Err(error) => fail(&error, 1),
+        AdminCommand::Status { connect: Some(address), json, .. } => match remote::ask(&address) {
+            Ok(status) => {
+                let code = print_for(json, &status, |status| report::public(&terminal::sanitize_fields(status)));
+                if status.has_leader() { code } else { ExitCode::from(CANNOT_WRITE) }
             }
-        }
-        Cli { command: Some(AdminCommand::Doctor { node, bundle, json }), .. } => {
-            let examination = doctor::examine(&data_dir(node.data_dir));
-            // An existing file may be a key, a database or a backup.
-            if let Some(file) = bundle
-                && let Err(error) =
-                    File::create_new(&file).and_then(|mut new| writeln!(new, "{}", terminal::json(&examination)))
-            {
-                terminal::print_error(format_args!(
-                    "node: cannot make {}: {error}; choose another name",
-                    file.display()
-                ));
-                return ExitCode::from(1);
-            }
-            let code = print_for(json, &examination, |found| doctor::report(&terminal::sanitize_fields(found)));
-            if examination.is_fine() { code } else { ExitCode::from(1) }
-        }
-        Cli { command: Some(AdminCommand::Manual { directory }), .. } => match manual::write(&directory, PACKAGED) {
+            Err(error) => fail(&error, 1),
+        },
+        AdminCommand::Doctor { node, bundle, json } => examine(node, bundle, json),
+        AdminCommand::Manual { directory } => match manual::write(&directory, PACKAGED) {
             Ok(()) => ExitCode::SUCCESS,
             Err(error) => fail(&error, 1),
         },
-        Cli { command: Some(AdminCommand::LogLevel { filter, node, json }), .. } => {
-            ask(node, &Request::Log { filter }, json, report::logged)
-        }
-        Cli { command: Some(AdminCommand::Reload { node, yes, json }), .. } => {
-            match commands::reload(&data_dir(node.data_dir), yes) {
-                Ok(answer) => print_for(json, &answer, |answer| report::reloaded(&terminal::sanitize_fields(answer))),
-                Err(error) => fail(&*error, 1),
-            }
-        }
-        Cli { command: Some(AdminCommand::Status { node, json, .. }), .. } => {
+        AdminCommand::LogLevel { filter, node, json } => ask(node, &Request::Log { filter }, json, report::logged),
+        AdminCommand::Reload { node, yes, json } => match commands::reload(&data_dir(node.data_dir), yes) {
+            Ok(answer) => print_for(json, &answer, |answer| report::reloaded(&terminal::sanitize_fields(answer))),
+            Err(error) => fail(&*error, 1),
+        },
+        AdminCommand::Status { node, json, .. } => {
             match admin::ask::<Status>(&data_dir(node.data_dir), &Request::Status) {
                 Ok(status) => {
                     let code = print_for(json, &status, |status| report::status(&terminal::sanitize_fields(status)));
@@ -161,17 +144,14 @@ fn main() -> ExitCode {
                 Err(error) => fail(&error, 1),
             }
         }
-        Cli { command: Some(AdminCommand::JoinCode { node, valid, json }), .. } => {
+        AdminCommand::JoinCode { node, valid, json } => {
             let request = Request::JoinCode { valid_s: valid.map(|valid| valid.as_secs()) };
             ask(node, &request, json, report::join_code)
         }
-        Cli { command: Some(AdminCommand::Members { command: MembersCommand::List { node, json } }), .. } => {
+        AdminCommand::Members { command: MembersCommand::List { node, json } } => {
             ask(node, &Request::Members, json, report::members)
         }
-        Cli {
-            command: Some(AdminCommand::Members { command: MembersCommand::Remove { member, yes, node, json } }),
-            ..
-        } => {
+        AdminCommand::Members { command: MembersCommand::Remove { member, yes, node, json } } => {
             let same_server = report::same_server(node.data_dir.as_deref());
             match admin::ask::<Status>(&data_dir(node.data_dir.clone()), &Request::Status) {
                 Ok(status) => {
@@ -184,27 +164,38 @@ fn main() -> ExitCode {
                 Err(error) => fail(&error, 1),
             }
         }
-        Cli {
-            command: Some(AdminCommand::Account { command: AccountCommand::Password { account, node, json } }),
-            ..
-        } => ask(node, &Request::ResetPassword { account }, json, report::password_reset),
-        Cli {
-            command: Some(AdminCommand::Account { command: AccountCommand::Delete { account, yes, node, json } }),
-            ..
-        } => delete_account(node, account, yes, json),
-        Cli {
-            command: Some(AdminCommand::Account { command: AccountCommand::LogoutAll { yes, node, json } }), ..
-        } => log_out_all(node, yes, json),
-        Cli { command: Some(AdminCommand::Ca { command: CaCommand::Rotate { finish, yes, node, json } }), .. } => {
-            match finish {
-                true => confirmed(confirm::FINISH_ROTATION, yes, || rotate(node.data_dir, true, json)),
-                false => rotate(node.data_dir, false, json),
-            }
+        AdminCommand::Account { command: AccountCommand::Password { account, node, json } } => {
+            ask(node, &Request::ResetPassword { account }, json, report::password_reset)
         }
-        Cli { command: Some(AdminCommand::Ca { command: CaCommand::Export { node, json } }), .. } => {
+        AdminCommand::Account { command: AccountCommand::Delete { account, yes, node, json } } => {
+            delete_account(node, account, yes, json)
+        }
+        AdminCommand::Account { command: AccountCommand::LogoutAll { yes, node, json } } => {
+            log_out_all(node, yes, json)
+        }
+        AdminCommand::Ca { command: CaCommand::Rotate { finish, yes, node, json } } => match finish {
+            true => confirmed(confirm::FINISH_ROTATION, yes, || rotate(node.data_dir, true, json)),
+            false => rotate(node.data_dir, false, json),
+        },
+        AdminCommand::Ca { command: CaCommand::Export { node, json } } => {
             done(json, export(&data_dir(node.data_dir)), report::ca_certificate)
         }
     }
+}
+
+/// Runs `node doctor`, and writes its findings to the new file `bundle`.
+fn examine(node: RunningNode, bundle: Option<PathBuf>, json: bool) -> ExitCode {
+    let examination = doctor::examine(&data_dir(node.data_dir));
+    // An existing file may be a key, a database or a backup.
+    if let Some(file) = bundle
+        && let Err(error) =
+            File::create_new(&file).and_then(|mut new| writeln!(new, "{}", terminal::json(&examination)))
+    {
+        terminal::print_error(format_args!("node: cannot make {}: {error}; choose another name", file.display()));
+        return ExitCode::from(1);
+    }
+    let code = print_for(json, &examination, |found| doctor::report(&terminal::sanitize_fields(found)));
+    if examination.is_fine() { code } else { ExitCode::from(1) }
 }
 
 /// Runs a destructive command once the operator has confirmed its consequences.

@@ -302,20 +302,7 @@ impl AnswerParts {
                 Some(pem) => PeerReply::CaKey { pem },
                 None => PeerReply::Failed { reason: "not a voter, or the key is not here".into() },
             },
-            PeerRequest::Announce { member } => {
-                if !self.leads() {
-                    // The member may not reach the leader itself. The announcement is passed on only once, so it does
-                    // not circulate.
-                    return if member.id == from { self.pass_on(member).await } else { self.not_leader() };
-                }
-                if !self.is_member(from) {
-                    return self.not_leader();
-                }
-                match changes::update_member(&self.raft, member).await {
-                    Ok(()) => PeerReply::Done,
-                    Err(reason) => PeerReply::Failed { reason },
-                }
-            }
+            PeerRequest::Announce { member } => self.answer_announce(from, member).await,
             PeerRequest::Join { request } => match decode::<JoinRequest>(request) {
                 Ok(request) => PeerReply::Join { reply: encode(&self.admission.admit(&self.raft, request).await) },
                 Err(_) => PeerReply::Join { reply: encode(&JoinReply::Refused(JoinRefusal::BadRequest)) },
@@ -381,6 +368,22 @@ impl AnswerParts {
                 Some(Err(reason)) => PeerReply::Failed { reason },
                 None => self.not_leader(),
             },
+        }
+    }
+
+    /// Records a member's new name or address, or has the leader do so.
+    async fn answer_announce(&self, from: u64, member: Member) -> PeerReply {
+        if !self.leads() {
+            // The member may not reach the leader itself. The announcement is passed on only once, so it does
+            // not circulate.
+            return if member.id == from { self.pass_on(member).await } else { self.not_leader() };
+        }
+        if !self.is_member(from) {
+            return self.not_leader();
+        }
+        match changes::update_member(&self.raft, member).await {
+            Ok(()) => PeerReply::Done,
+            Err(reason) => PeerReply::Failed { reason },
         }
     }
 
