@@ -21,12 +21,15 @@ use crate::fairness::network::Network;
 use crate::fairness::quota::QuotaCounts;
 use crate::fairness::reservation::{Reservations, Reserved};
 use crate::limits::{
-    ANSWERS_BYTES_MAX, ANSWERS_PER_CONNECTION_MAX, ANSWERS_WAITING_MAX, GRPC_EVENTS_WAITING_BYTES_MAX,
-    OUTBOX_PUSH_BYTES_MAX, PUSHED_BYTES_MAX,
+    ANSWERS_BYTES_MAX, ANSWERS_PER_CONNECTION_MAX, ANSWERS_WAITING_MAX, OUTBOX_PUSH_BYTES_MAX, PUSHED_BYTES_MAX,
 };
 use crate::slot_pool::HeldSlots;
 
 pub use crate::origin::{ConnId, ConnKey, Origin};
+
+/// Bytes of events that wait for all streams together, shared by networks. A stream whose event does not fit ends, and
+/// its caller continues from the cursor.
+const GRPC_EVENTS_WAITING_BYTES_MAX: usize = 8 << 20;
 
 /// Frames and other events that one turn of the poll loop has collected.
 #[derive(Debug, Default)]
@@ -46,7 +49,7 @@ pub type Answers = Reservations<Network, ConnKey>;
 /// Reservation for one reply, held until the reply is written to the client.
 pub type AnswerMemory = Box<Reserved<Network, ConnKey>>;
 
-/// Creates the memory budget for read replies, with the bounds of [`crate::limits`].
+/// Creates the memory budget for read replies.
 pub fn answers() -> Answers {
     Answers::new(crate::fairness::reservation::Bounds {
         bytes_max: ANSWERS_BYTES_MAX,

@@ -17,7 +17,7 @@
 //! * [`os::terminal`], [`os::signals`], [`os::systemd`], [`os::arguments`]: standard streams, signals, systemd and re-execution.
 //! * [`listen`], [`host`], [`origin`], [`causes`]: listening sockets, address validation, request origins, error
 //!   chains.
-//! * [`limits`], [`env`](mod@env): limits and timeouts with their rationale; the clock and the random source.
+//! * [`limits`], [`env`](mod@env): shared limits and timeouts; the clock and the random source.
 //! * [`tunables`], [`trace_hooks`]: tunables that tests shrink; trace hooks for the simulator.
 //!
 //! Its threads, and the queues between them, are in docs/ARCHITECTURE.md.

@@ -8,7 +8,10 @@ use std::os::fd::OwnedFd;
 use rustix::io::Errno;
 use rustix::net::{AddressFamily, SocketType, listen, socket, sockopt};
 
-use crate::limits::{ACCEPT_QUEUE, PORT_TRIES};
+use crate::limits::ACCEPT_QUEUE;
+
+/// Attempts to find a port that is free for both TCP and UDP.
+const PORT_TRIES: u32 = 20;
 
 /// Error for an address that cannot be listened on.
 #[derive(Debug, thiserror::Error)]

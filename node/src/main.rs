@@ -16,6 +16,7 @@ use std::io::{self, IsTerminal as _, Write};
 use std::os::fd::AsFd as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::Duration;
 
 use clap::Parser;
 use node::backup::archive::{Input, Options};
@@ -25,13 +26,16 @@ use node::cluster::export::export;
 use node::config::args::{AccountCommand, AdminCommand, CaCommand, Cli, MembersCommand, RunningNode};
 use node::config::resolved::{Config, data_dir};
 use node::env::Clock;
-use node::limits::CA_ROTATION_TIMEOUT;
 use node::operator::admin::{self, AccountFound, AskError, Barrier, LoggedOut, Request, Rotated, Status};
 use node::operator::{commands, confirm, doctor, manual, remote, report};
 use node::os::{arguments, terminal};
 use node::{run, telemetry};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
+
+/// How long `node ca rotate` waits for the new CA to become active. Longer than a lost server still counts as
+/// reachable. The rotation continues without the command.
+const CA_ROTATION_TIMEOUT: Duration = Duration::from_secs(60);
 
 fn main() -> ExitCode {
     arguments::without_core_dumps();

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -21,10 +22,7 @@ use crate::cluster::rejoin::{self, rejoin};
 use crate::config::listed::cluster_wide;
 use crate::config::resolved::Config;
 use crate::env::{Clock, Entropy};
-use crate::limits::{
-    COMPLETIONS_MAX, DIRECTORY_CHECK_INTERVAL, DRAIN_TIMEOUT, GOSSIP_BATCHES_MAX, GRPC_HANDED_OVER_MAX, GRPC_TURNS_MAX,
-    LEADER_TRANSFER_TIMEOUT, QUERY_THREADS, SHUTDOWN_TIMEOUT, TURNS_MAX,
-};
+use crate::limits::{DRAIN_TIMEOUT, GOSSIP_BATCHES_MAX, GRPC_CALLS_MAX, GRPC_HANDED_OVER_MAX, LEADER_TRANSFER_TIMEOUT};
 use crate::listen::{self, Bound, ListenError};
 use crate::operator::notice::{Notice, say};
 use crate::operator::running::RunningNode;
@@ -41,6 +39,26 @@ use crate::storage::tables::usage::Quota;
 use crate::trust::chains::{Chains, TlsError};
 use crate::trust::setup;
 use crate::{grpc, serial, service, transport, tunables};
+
+/// Interval between checks that the data directory is still in place.
+const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Timeout of the whole shutdown: clients, then Raft and the links. Anything still running then ends with the process,
+/// which loses nothing that was acknowledged.
+const SHUTDOWN_TIMEOUT: Duration = DRAIN_TIMEOUT.saturating_mul(2);
+
+/// Turns of the poll loop that wait for the service. When the queue is full the poll thread waits, and so do the
+/// clients.
+const TURNS_MAX: usize = 64;
+
+/// Batches of write outcomes that wait for the service.
+const COMPLETIONS_MAX: usize = 64;
+
+/// Threads that read `state.db`.
+const QUERY_THREADS: usize = 2;
+
+/// Capacity of the queue from calls to the service. Each open call reserves a slot for its close event.
+const GRPC_TURNS_MAX: usize = 4 * GRPC_CALLS_MAX;
 
 /// Errors that keep a node from starting, or that end it while it runs.
 #[derive(Debug, thiserror::Error)]

@@ -10,7 +10,21 @@ use serde::{Deserialize, Serialize};
 use wire::limits::{BATCH_BYTES_MAX, IDLE_TIMEOUT_MS_MAX, OUTCOMES_KEPT, RUN_COMMANDS_MAX};
 use wire::replication::command::CLUSTER_VERSION;
 
-use crate::limits::{APPLY_BYTES_MAX, CHECKPOINT_BYTES, LOG_CACHE_BYTES, LOG_KEPT_ENTRIES, SNAPSHOT_ENTRIES};
+use crate::limits::APPLY_BYTES_MAX;
+
+/// WAL size that triggers a checkpoint: rare enough to cost little, and small enough to take milliseconds.
+const CHECKPOINT_BYTES: u32 = 4 << 20;
+
+/// Bytes of the newest log entries that are kept in memory. They are several full batches for followers that keep up,
+/// and little beside the 40 MB that a node may occupy.
+const LOG_CACHE_BYTES: usize = 6 << 20;
+
+/// Log entries between two durable checkpoints of the state. The log is purged up to a checkpoint, except for
+/// [`LOG_KEPT_ENTRIES`].
+const SNAPSHOT_ENTRIES: u64 = 4096;
+
+/// Log entries that are kept before a checkpoint, so that a follower that was away for a moment needs no snapshot.
+const LOG_KEPT_ENTRIES: u64 = 8192;
 
 /// Values of the tunables. None may exceed its value in [`Tunables::DEFAULT`], whose constants give the rationale.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -19,8 +19,16 @@ use super::{BackupError, sealed};
 use crate::causes::causes;
 use crate::config::resolved::BackupPlan;
 use crate::env::{Clock, civil};
-use crate::limits::{BACKUP_FIRST_CHECK_INTERVAL, BACKUP_NICE, BACKUP_RETRY};
 use crate::storage::lower_thread_priority;
+
+/// Maximum delay before a failed backup is retried.
+const BACKUP_RETRY: Duration = Duration::from_secs(10 * 60);
+
+/// Interval at which a new server checks whether it has anything to back up yet.
+const BACKUP_FIRST_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Niceness of the thread that makes backups in a server. Nobody waits for them.
+const BACKUP_NICE: i32 = 15;
 
 /// End of a backup's name. The rest is its time.
 const ENDING: &str = "Z.backup";

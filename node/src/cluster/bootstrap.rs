@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
+use std::time::Duration;
 
 use rustls::pki_types::CertificateDer;
 use wire::replication::entry::Member;
@@ -13,13 +14,16 @@ use super::identity::{DataDir, Identity, IdentityError, Names};
 use crate::cluster::takes_place_of;
 use crate::config::error::ConfigError;
 use crate::config::resolved::{CodeSource, Config};
-use crate::limits::{JOIN_RETRY_INTERVAL, LOSSES_MAX};
+use crate::limits::LOSSES_MAX;
 use crate::quic::endpoint::EndpointError;
 use crate::quic::join_client::{JoinError, ask_to_join};
 use crate::quic::probe::ProbeResponder;
 use crate::trust::WRONG_SERVER;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 use crate::trust::join_code::JoinCode;
+
+/// Interval between rounds of join requests.
+const JOIN_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Reasons why this node cannot become a member.
 #[derive(Debug, thiserror::Error)]

@@ -13,13 +13,40 @@ use super::serial::Serial;
 use super::size::Size;
 use super::time::Time;
 use crate::causes::causes;
+use crate::fairness::rate::Rate;
 use crate::fairness::rate::Rates;
 use crate::host::{is_host_port, is_link_local, valid_name};
-use crate::limits::{
-    ACCOUNT_QUOTA_BYTES, BACKUP_EVERY, BACKUPS_KEPT, CONVERSATION_RATE, DEVICE_DAYS_DEFAULT, DEVICE_DAYS_MIN,
-    JOIN_CODE_FILE_BYTES_MAX, MAX_CLIENTS_DEFAULT, REQUEST_RATE, SIGNUP_RATE, WRITE_RATE,
-};
+use crate::limits::{DEVICE_DAYS_MIN, MAX_CLIENTS_DEFAULT};
 use crate::trust::join_code::JoinCode;
+
+/// Bytes that are read of a file with a join code. The code is one line.
+const JOIN_CODE_FILE_BYTES_MAX: u64 = 4096;
+
+/// Default for the days after which an unused device is logged out. A summer without school is shorter.
+const DEVICE_DAYS_DEFAULT: u32 = 90;
+
+/// Default interval between scheduled backups.
+const BACKUP_EVERY: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// Default number of scheduled backups kept: a mistake is noticed within a week.
+const BACKUPS_KEPT: usize = 7;
+
+/// New accounts from one network: a school that signs up in one lesson behind one address, and some latecomers.
+const SIGNUP_RATE: Rate = Rate::over(500, 10, 60);
+
+/// New conversations of one account: one with everybody in a small school, and then one every two seconds.
+const CONVERSATION_RATE: Rate = Rate::over(300, 30, 60);
+
+/// Writes of one account. The burst holds what a device has gathered offline in a day, and the rate is more than people
+/// read. Others wait behind such a burst: at three servers with two cores for 30 ms, and for 150 ms if it were 1000.
+const WRITE_RATE: Rate = Rate::per_second(150, 100);
+
+/// Small requests of one account that every node carries out, such as typing or a choice of people to watch. This is a
+/// hundred times what people cause.
+const REQUEST_RATE: Rate = Rate::per_second(1000, 100);
+
+/// Default quota of stored text per account: a lifetime of typing. One account alone does not fill a disk.
+const ACCOUNT_QUOTA_BYTES: u64 = 1 << 30;
 
 /// Default port. The original system listened on the same one, so legacy clients find the node.
 pub const PORT_DEFAULT: u16 = 5555;

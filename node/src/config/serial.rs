@@ -7,7 +7,11 @@ use std::str::FromStr;
 
 use serde::Deserialize;
 
-use crate::limits::{SERIAL_BAUD, SERIAL_BAUD_MIN};
+/// Default baud rate. Nearly every board and adapter supports it.
+const SERIAL_BAUD: u32 = 115_200;
+
+/// Minimum baud rate. On a slower port a packet is retransmitted before its answer can arrive.
+const SERIAL_BAUD_MIN: u32 = 9600;
 
 /// A serial endpoint on which a node serves boards.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]

@@ -5,6 +5,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use http::{HeaderValue, Request, Response};
 use http_body::{Frame, SizeHint};
@@ -23,9 +24,17 @@ use crate::bridge::{Answers, ConnKey, Origin};
 use crate::fairness::network::Network;
 use crate::fairness::quota::{FairQuota, QuotaPermit};
 use crate::fairness::reservation::{self, Busy};
-use crate::limits::{
-    GRPC_CALLS_MAX, GRPC_LONG_EVENTS_BYTES_MAX, GRPC_REQUEST_BYTES_MAX, GRPC_REQUEST_TIMEOUT, GRPC_REQUESTS_BYTES_MAX,
-};
+use crate::limits::{GRPC_CALLS_MAX, GRPC_REQUEST_BYTES_MAX};
+
+/// Timeout for receiving a request. The largest takes 50 s at 5 KB/s.
+const GRPC_REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Bytes of all requests whose calls have not ended, shared by networks.
+const GRPC_REQUESTS_BYTES_MAX: usize = 32 << 20;
+
+/// Bytes of long events in streams, shared by networks. Each stream counts its longest one until it ends, because its
+/// encoder keeps that memory.
+const GRPC_LONG_EVENTS_BYTES_MAX: usize = 8 << 20;
 
 /// Prefix of the paths of v2 calls.
 const V2: &str = "/samira.v2.Chat/";

@@ -30,6 +30,7 @@ mod v2;
 use std::io;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
 use proto::legacy::chat_service_server::{ChatServiceServer, SERVICE_NAME as LEGACY_SERVICE};
 use proto::replication::replication_service_server::ReplicationServiceServer;
@@ -45,14 +46,26 @@ use self::v2::call::Calls;
 use crate::bridge::{Answers, HandedOver};
 use crate::config::args::LegacyGrpc;
 use crate::env::Clock;
-use crate::limits::{
-    DRAIN_TIMEOUT, GRPC_CALLS_PER_CONNECTION_MAX, GRPC_HANDED_OVER_MAX, GRPC_HEADER_BYTES_MAX, GRPC_KEEP_ALIVE,
-    GRPC_KEEP_ALIVE_TIMEOUT, GRPC_REQUEST_BYTES_MAX, GRPC_WINDOW_BYTES,
-};
+use crate::limits::{DRAIN_TIMEOUT, GRPC_HANDED_OVER_MAX, GRPC_REQUEST_BYTES_MAX};
 use crate::raft::election::leader::Leadership;
 use crate::service::{LegacyCalls, NodeNames, Verifier};
 
 pub use self::v2::call::CallPort;
+
+/// Maximum concurrent calls per connection. HTTP/2 advertises the limit, so the client queues further ones.
+const GRPC_CALLS_PER_CONNECTION_MAX: u32 = 128;
+
+/// Bytes of the headers of a call. The path and a token take a few hundred.
+const GRPC_HEADER_BYTES_MAX: u32 = 4 << 10;
+
+/// Bytes that a client may have under way unread, on one connection and on one of its calls (HTTP/2 windows).
+const GRPC_WINDOW_BYTES: u32 = 256 << 10;
+
+/// Idle time before an HTTP/2 keep-alive ping.
+const GRPC_KEEP_ALIVE: Duration = Duration::from_secs(60);
+
+/// Timeout of that ping.
+const GRPC_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Dependencies and settings of the gRPC thread, for [`start`].
 #[derive(Debug)]

@@ -8,6 +8,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
@@ -19,9 +20,13 @@ use wire::v2::Code;
 use super::answers::Flow;
 use crate::bridge::{ConnKey, HandedOver, Origin, Security};
 use crate::env::Clock;
-use crate::limits::{GRPC_CONNECTIONS_MAX, GRPC_FIRST_CALL_TIMEOUT, HANDSHAKE_TIMEOUT, REFUSED_WAITING_MAX};
+use crate::limits::{GRPC_CONNECTIONS_MAX, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, REFUSED_WAITING_MAX};
 use crate::service::legacy::calls::Connection;
 use crate::slot_pool::HeldSlots;
+
+/// Time for a gRPC connection to make its first call, the beginning of HTTP/2 included. A client that needs a
+/// connection later opens another one.
+const GRPC_FIRST_CALL_TIMEOUT: Duration = LOGIN_TIMEOUT;
 
 /// Properties of a connection, which each of its calls can read.
 #[derive(Debug, Clone)]

@@ -26,14 +26,26 @@ use wire::replication::entry::Member;
 use crate::backup::schedule::BackupStatus;
 use crate::cluster::identity::{ADMIN_SOCKET, LOCK};
 use crate::config::listed::Setting;
-use crate::limits::{
-    ADMIN_ANSWER_BYTES_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_DRAIN_TIMEOUT, ADMIN_IDLE_TIMEOUT, ADMIN_REQUEST_BYTES_MAX,
-    ADMIN_TIMEOUT, GONE_AFTER,
-};
+use crate::limits::{ADMIN_TIMEOUT, GONE_AFTER};
 use crate::raft::election::leader::Quorum;
 use crate::raft::monitor::clocks::is_skewed;
 use crate::raft::monitor::forks::Fork;
 use crate::service::LoginFailureCounts;
+
+/// Administrators served at once. Further ones wait.
+const ADMIN_CONNECTIONS_MAX: usize = 8;
+
+/// Bytes of one administrative request.
+const ADMIN_REQUEST_BYTES_MAX: u64 = 4096;
+
+/// Bytes of the answer to one. The status of a large cluster takes some 100 KB.
+const ADMIN_ANSWER_BYTES_MAX: u64 = 4 << 20;
+
+/// Idle timeout of an admin connection, for reads and writes. Requests come from programs, and slots are few.
+const ADMIN_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long an exiting node waits for pending admin replies to be sent.
+const ADMIN_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Requests of an administrator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

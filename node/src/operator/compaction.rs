@@ -5,10 +5,19 @@
 //! other voters have been reachable for a while, so the cluster keeps its majority.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::running::RunningNode;
-use crate::limits::{COMPACTION_CHECK_INTERVAL, COMPACTION_STABLE_FOR, COMPACTION_VOTERS_MIN};
 use crate::storage::free_space;
+
+/// Interval between checks whether this server should restart to compact its database.
+const COMPACTION_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// How long all voters must have been reachable before such a restart. One that came back has caught up by then.
+const COMPACTION_STABLE_FOR: Duration = Duration::from_secs(10 * 60);
+
+/// Minimum voters for an automatic restart. With fewer, the restart would interrupt service.
+const COMPACTION_VOTERS_MIN: usize = 3;
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
 

@@ -20,9 +20,16 @@ use crate::backup::schedule::BackupStatus;
 use crate::causes::causes;
 use crate::config::time::Time;
 use crate::env::{Clock, day};
-use crate::limits::{DOCTOR_FSYNC_SLOW, FSYNC_SAMPLES, REMOTE_TIMEOUT};
+use crate::limits::REMOTE_TIMEOUT;
 use crate::raft::monitor::write_check::WRITE_CHECK_TIMEOUT;
 use crate::storage::free_space;
+
+/// Number of fsyncs that `node doctor` times. Their median is not affected by a single slow one.
+const FSYNC_SAMPLES: usize = 15;
+
+/// Fsync latency above which `node doctor` reports a slow disk. A message waits for two fsyncs, and people notice 100
+/// ms.
+const DOCTOR_FSYNC_SLOW: Duration = Duration::from_millis(50);
 
 /// Result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,6 +7,7 @@ use std::fmt::Write as _;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
+use std::time::Duration;
 
 use http::header::{ALLOW, CONTENT_TYPE, HOST};
 use http::uri::Authority;
@@ -19,9 +20,18 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 
-use crate::limits::{
-    MONITORING_ACCEPT_BACKOFF, MONITORING_CONNECTIONS_MAX, MONITORING_REQUEST_TIMEOUT, MONITORING_TIMEOUT,
-};
+/// Connections for monitoring that are served at once. Further ones wait.
+const MONITORING_CONNECTIONS_MAX: usize = 64;
+
+/// Timeout for the request on a monitoring connection. Local programs send it at once, and a silent connection must not
+/// block others.
+const MONITORING_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Time for a whole connection for monitoring. Each carries one request, and an answer takes milliseconds.
+const MONITORING_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Backoff after accepting a monitoring connection has failed.
+const MONITORING_ACCEPT_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Content type of `/metrics`.
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";

@@ -12,9 +12,12 @@ use wire::v2::{FromClient, FromNode, Reply, Request};
 
 use crate::env::Clock;
 use crate::host::{is_host_port, valid_name};
-use crate::limits::{REMOTE_BYTES_MAX, REMOTE_TIMEOUT};
+use crate::limits::REMOTE_TIMEOUT;
 use crate::trust::chains::TlsError;
 use crate::trust::unverified::UnverifiedTls;
+
+/// Bytes of a remote status reply. The list of servers takes some kilobytes.
+const REMOTE_BYTES_MAX: usize = 256 << 10;
 
 /// Public status of a server and its cluster. Only the pin is authenticated: the server at the address has a
 /// certificate from that CA.

@@ -25,7 +25,7 @@ use crate::config::listed::{changed, cluster_wide};
 use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::env::{Clock, Entropy};
-use crate::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX, STARTUP_LINKS_TIMEOUT};
+use crate::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX};
 use crate::listen;
 use crate::os::{systemd, terminal};
 use crate::raft::Consensus;
@@ -39,6 +39,9 @@ use crate::transport::Stats;
 use crate::trust::chains::Chains;
 use crate::trust::fingerprint::Pin;
 use crate::trust::join_code::JoinCode;
+
+/// Time after the start for links to all members, before a node prints how many servers the cluster can lose.
+const STARTUP_LINKS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A running node, as its operator sees it.
 pub struct RunningNode {

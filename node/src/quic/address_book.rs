@@ -11,7 +11,9 @@ use quinn::Connection;
 use tokio::sync::watch;
 
 use crate::host::unmapped;
-use crate::limits::ARRIVALS_MAX;
+
+/// Members whose last address is remembered, including those that have just joined or been removed.
+const ARRIVALS_MAX: usize = 256;
 
 /// Known addresses of one member.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

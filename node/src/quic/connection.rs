@@ -9,8 +9,14 @@ use rustls::pki_types::CertificateDer;
 
 use super::congestion::Bounded;
 use super::incarnations::HelloRejection;
-use crate::limits::{DATAGRAMS_BYTES_MAX, LINK_IDLE_TIMEOUT, LINK_KEEP_ALIVE, PEER_STREAMS_MAX};
+use crate::limits::{LINK_IDLE_TIMEOUT, PEER_STREAMS_MAX};
 use crate::trust::fingerprint::Fingerprint;
+
+/// Bytes of datagrams that may wait on a link in each direction: dozens of heartbeats. The oldest are dropped first.
+const DATAGRAMS_BYTES_MAX: usize = 4 << 10;
+
+/// Keep-alive interval of an idle link, so that [`LINK_IDLE_TIMEOUT`] means that the peer is gone.
+const LINK_KEEP_ALIVE: Duration = Duration::from_secs(1);
 
 /// Codes with which a connection is closed. The other side receives the code and a reason in text.
 pub(super) mod close {

@@ -5,12 +5,23 @@ use std::future::Future;
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
 use crate::host::{literal, unmapped};
-use crate::limits::{DIAL_STAGGER, DIAL_TARGETS_MAX, RESOLVES_MAX};
+
+/// Delay before the next address of a host name or member is tried, unless the previous one has already failed. Longer
+/// than a LAN round trip, and too short to notice.
+const DIAL_STAGGER: Duration = Duration::from_millis(250);
+
+/// Addresses that one attempt tries: several names with several addresses each.
+const DIAL_TARGETS_MAX: usize = 16;
+
+/// Maximum concurrent DNS lookups. Each can hang for as long as the system resolver does, and holds one of four shared
+/// blocking threads.
+const RESOLVES_MAX: usize = 2;
 
 /// Limits concurrent DNS lookups. One that hangs holds a thread until the system gives up, even if it was cancelled.
 static RESOLVES: LazyLock<Arc<Semaphore>> = LazyLock::new(|| Arc::new(Semaphore::new(RESOLVES_MAX)));

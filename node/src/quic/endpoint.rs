@@ -5,6 +5,7 @@ use std::future::Future;
 use std::io;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex, OnceLock};
+use std::time::Duration;
 
 use quinn::crypto::rustls::{HandshakeData, QuicClientConfig};
 use quinn::{Connection, EndpointConfig, Incoming, RecvStream, VarInt};
@@ -31,13 +32,28 @@ use crate::fairness::network::Network;
 use crate::fairness::rate::{Rate, TokenBuckets};
 use crate::host::{is_link_local, unmapped};
 use crate::limits::{
-    CROSS_SIGNATURES_TIMEOUT, DIAL_TIMEOUT, FATAL_EXIT_DELAY, HANDSHAKES_MAX, JOIN_CONNECTIONS_MAX, JOIN_TIMEOUT,
-    LINKS_CLOSE_TIMEOUT, PEER_STREAMS_MAX, UNAUTHENTICATED_WINDOW_BYTES,
+    DIAL_TIMEOUT, FATAL_EXIT_DELAY, HANDSHAKES_MAX, JOIN_CONNECTIONS_MAX, JOIN_TIMEOUT, PEER_STREAMS_MAX,
 };
 use crate::trust::certificate;
 use crate::trust::chains::{Chains, Credentials, TlsError};
 use crate::trust::setup;
 use crate::trust::setup::{ALPN_FORK, ALPN_JOIN, ALPN_JOIN_KEYED, ALPN_PEER};
+
+/// How long a stopping server keeps retransmitting the close of its links. QUIC would take up to nine round trips, and
+/// a process stall counts as a round trip.
+const LINKS_CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Flow-control window of an unauthenticated peer: two join requests.
+const UNAUTHENTICATED_WINDOW_BYTES: u32 = 32 << 10;
+
+const _: () = assert!(
+    UNAUTHENTICATED_WINDOW_BYTES as usize >= 2 * wire::limits::JOIN_FRAME_BYTES_MAX,
+    "two join requests must fit"
+);
+
+/// Timeout for the cross-signatures that follow the hello of an unknown node, immediately or, on a bad link, a few
+/// round trips later. Earlier releases send none, and wait for [`DIAL_TIMEOUT`].
+const CROSS_SIGNATURES_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// QUIC handshakes from one network in which no member is. They run on the thread of Raft, and the bound on concurrent
 /// ones does not stop an attacker who finishes each at once. A node that joins needs a handful.

@@ -14,7 +14,14 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
 use crate::fairness::network::Network;
-use crate::limits::{ANSWERED_MAX, HANDSHAKES_MAX, HANDSHAKES_PER_NETWORK_MAX};
+use crate::limits::HANDSHAKES_MAX;
+
+/// Unauthenticated links from one address, enough for a machine with a whole cluster on it, each server with several attempts. In
+/// a flood of 600 a second each link still has 25 milliseconds, five times what a handshake takes on a LAN.
+const HANDSHAKES_PER_NETWORK_MAX: usize = 16;
+
+/// Addresses at which a server has recently answered this node, mostly joining nodes. Few join at the same time.
+const ANSWERED_MAX: usize = 16;
 
 /// All handshakes in progress.
 #[derive(Debug, Default)]

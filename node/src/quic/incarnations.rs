@@ -8,6 +8,7 @@ use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use quinn::{Connection, VarInt};
 use rustls::pki_types::CertificateDer;
@@ -15,7 +16,13 @@ use tokio::task::JoinSet;
 use wire::replication::rpc::{CrossSignatures, Hello, Incarnation};
 
 use crate::host::unmapped;
-use crate::limits::{CLONE_PROBE_INTERVAL, CLONE_PROBE_TIMEOUT};
+
+/// Time for the previous incarnation of a server to show that it is still running when another process connects with
+/// the same identity. On slow links it is three round trips, if that is longer.
+const CLONE_PROBE_TIMEOUT: Duration = Duration::from_millis(300);
+
+/// Polling interval while waiting for the previous incarnation to answer.
+const CLONE_PROBE_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Result of checking a node's hello against its recorded incarnation and acknowledged index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,6 +4,7 @@
 use std::io;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use quinn::{Connection, ConnectionError, VarInt};
 use rustls::pki_types::CertificateDer;
@@ -13,11 +14,14 @@ use wire::replication::join::{CaCertificates, JoinReply, JoinRequest, KnownPeers
 use super::connection::{close_when_silent, explain_connect_error, is_alpn_mismatch, transport};
 use super::dial;
 use super::frame::{encode_frame, read_message, write_frame};
-use crate::limits::{FATAL_EXIT_DELAY, JOIN_DIAL_TIMEOUT, JOIN_TIMEOUT, ROUND_TRIP_MAX};
+use crate::limits::{FATAL_EXIT_DELAY, JOIN_TIMEOUT, ROUND_TRIP_MAX};
 use crate::trust::certificate;
 use crate::trust::chains::TlsError;
 use crate::trust::fingerprint::Pin;
 use crate::trust::setup;
+
+/// Handshake timeout of a joining node: four times [`ROUND_TRIP_MAX`]. QUIC's own timeout grows with every late answer.
+const JOIN_DIAL_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// A connection to a member of the cluster with the pinned CA, from a node without a certificate.
 #[derive(Debug)]

@@ -10,7 +10,17 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use wire::replication::rpc::Vote;
 
-use crate::limits::{APPEND_BYTES_MAX, APPEND_BYTES_MIN, APPEND_BYTES_START, APPEND_TIME, DISK_REPORT_VALIDITY};
+use crate::limits::{APPEND_BYTES_MAX, DISK_REPORT_VALIDITY};
+
+/// Bytes of entries in the first append over a link of unknown bandwidth: one second at 1 Mbit/s.
+const APPEND_BYTES_START: usize = 128 << 10;
+
+/// Lower bound of the adaptive append size, for the slowest links.
+const APPEND_BYTES_MIN: usize = 4 << 10;
+
+/// Target duration of an append, excluding the round trip, from which the next one is sized. Long enough to fill a
+/// link, short enough that an entry queued behind it waits little.
+const APPEND_TIME: Duration = Duration::from_millis(250);
 
 /// Measurements of the link to one peer.
 #[derive(Debug)]

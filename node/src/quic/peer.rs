@@ -28,9 +28,22 @@ use super::incarnations::{KeyCheck, Registration, answers_now, close_as_dead};
 use super::link_stats::LinkStats;
 use crate::env::Clock;
 use crate::host::unmapped;
-use crate::limits::{DIAL_AGAIN, DIAL_BACKOFF_MAX, DIAL_BACKOFF_MIN, DIAL_TIMEOUT, DIALS_MAX};
+use crate::limits::DIAL_TIMEOUT;
 use crate::trust::WRONG_SERVER;
 use crate::trust::fingerprint::Fingerprint;
+
+/// Delay before another attempt starts alongside an unanswered one. An attempt retransmits with growing backoff, which
+/// a peer that has come back should not have to wait for.
+const DIAL_AGAIN: Duration = Duration::from_secs(2);
+
+/// Attempts to connect to one peer at the same time: one for each [`DIAL_AGAIN`] of a [`DIAL_TIMEOUT`].
+const DIALS_MAX: usize = 4;
+
+/// Backoff after the first failed attempt. It doubles with each failure, up to [`DIAL_BACKOFF_MAX`].
+const DIAL_BACKOFF_MIN: Duration = Duration::from_millis(50);
+
+/// Maximum backoff between attempts. A peer that has returned is found within this time.
+const DIAL_BACKOFF_MAX: Duration = Duration::from_millis(500);
 
 /// Purpose of a stream. A call in one lane never waits for one in another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

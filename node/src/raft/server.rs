@@ -31,7 +31,7 @@ use super::monitor::divergence::ReceivedHashes;
 use super::monitor::forks::ForkDetector;
 use super::monitor::settings::Settings;
 use crate::host::is_host_port;
-use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL, REJECTED_PEERS_LOG_INTERVAL};
+use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL};
 use crate::quic::endpoint::{Admission, Content, Handler};
 use crate::quic::fork_probe::{ForkProbe, Received};
 use crate::quic::incarnations::{KeyCheck, PeerRegistry as _};
@@ -39,6 +39,9 @@ use crate::trace_hooks::{self, Step};
 use crate::trust::ca;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 use rustls::pki_types::CertificateDer;
+
+/// Minimum interval between log lines about rejected nodes, which retry twice a second.
+const REJECTED_PEERS_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Parts of this node that answers need.
 pub(super) struct AnswerParts {

@@ -14,8 +14,13 @@ use wire::samira2::PREFACE;
 use crate::bridge::{CallReplies, ConnId, ConnKey, Event, Origin, Outgoing, OutgoingKind, Turn};
 use crate::env::{Clock, Entropy};
 use crate::fairness::network::Network;
-use crate::limits::{SERIAL_FRAMES_MAX, SERIAL_LOGIN_TIMEOUT};
 use crate::storage::Queries;
+
+/// Timeout from key authentication to login, so that the key of a device revoked meanwhile holds no connection slot.
+const SERIAL_LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Maximum frames queued for one link. At 115 200 baud this many short ones take half a minute.
+const SERIAL_FRAMES_MAX: usize = 2048;
 
 /// Parts of the node that serial links need.
 #[derive(Debug)]

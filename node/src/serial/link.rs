@@ -13,7 +13,13 @@ use wire::time::Millis;
 use super::connection::{Connection, Parts};
 use super::port::Port;
 use crate::fairness::network::Network;
-use crate::limits::{SERIAL_CALL_INTERVAL, SERIAL_READ_BYTES, SERIAL_READ_INTERVAL};
+use crate::limits::SERIAL_CALL_INTERVAL;
+
+/// Bytes read from one link per [`SERIAL_READ_INTERVAL`]. That limits it to about a megabaud, even in a flood over TCP.
+const SERIAL_READ_BYTES: usize = 1024;
+
+/// Delay after reading [`SERIAL_READ_BYTES`].
+const SERIAL_READ_INTERVAL: Duration = Duration::from_millis(10);
 
 struct SerialLink<'p> {
     parts: &'p Parts,

@@ -15,6 +15,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::net::TcpListener;
 
@@ -23,7 +24,16 @@ use self::port::Port;
 use crate::config::serial::Serial;
 use crate::fairness::network::Network;
 use crate::fairness::quota::FairQuota;
-use crate::limits::{SERIAL_CALL_INTERVAL, SERIAL_LINKS_MAX, SERIAL_REOPEN_INTERVAL, SERIAL_UNUSED_MAX};
+use crate::limits::SERIAL_CALL_INTERVAL;
+
+/// Maximum serial links over TCP; one network gets half of the free slots. They use half of `FILES_RESERVED`.
+const SERIAL_LINKS_MAX: usize = 64;
+
+/// Timeout of a serial link over TCP that carries no connection. A device that is awake calls within 5 seconds.
+const SERIAL_UNUSED_MAX: Duration = Duration::from_secs(15);
+
+/// Time between two attempts to open a port that is unplugged, or to accept after an error.
+const SERIAL_REOPEN_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Failure to listen for serial links over TCP.
 #[derive(Debug, thiserror::Error)]

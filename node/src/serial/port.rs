@@ -3,6 +3,7 @@
 use std::io;
 use std::os::fd::OwnedFd;
 use std::path::Path;
+use std::time::Duration;
 
 use rustix::fs::{FlockOperation, Mode, OFlags};
 use rustix::termios::{self, ControlModes, InputModes, OptionalActions};
@@ -10,7 +11,8 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tokio::net::TcpStream;
 
-use crate::limits::SERIAL_WRITE_TIMEOUT;
+/// Timeout for writing one packet. The kernel buffers many, so a timeout means that the other end has stopped reading.
+const SERIAL_WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct Port(AsyncFd<OwnedFd>);
 

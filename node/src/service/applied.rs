@@ -11,7 +11,8 @@ use std::sync::atomic::Ordering::SeqCst;
 use chat_state::effect::{Applied, Audience, Listener};
 use tokio::sync::{Notify, mpsc};
 
-use crate::limits::EFFECTS_MAX;
+/// Transactions whose effects may wait for the service. After more, sessions read changes from the database.
+const EFFECTS_MAX: usize = 256;
 
 /// The service's end of the queue, which holds at most [`EFFECTS_MAX`] reports.
 #[derive(Debug)]

@@ -42,7 +42,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::mem;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use chat_state::effect::Audience;
 use tokio::sync::{mpsc, watch};
@@ -61,7 +61,7 @@ use self::v2::V2;
 use self::work::{Client, SessionTicket};
 use crate::bridge::{Answers, CallReplies, ConnId, Event, Origin, Outgoing, Replies, Security, Turn};
 use crate::env::{Clock, Entropy};
-use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_TURN, PROCESS_STALL_CHECK_INTERVAL};
+use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_TURN};
 use crate::raft::Consensus;
 use crate::raft::election::leader::Leadership;
 use crate::raft::io::gossip::Received;
@@ -75,6 +75,9 @@ use auth::login_throttle::LoginThrottle;
 use auth::passwords::Passwords;
 pub use rate_limits::Policy;
 use rate_limits::RateLimits;
+
+/// Interval between checks for a process stall.
+const PROCESS_STALL_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Dependencies and settings of the service, for [`start`].
 #[derive(Debug)]

@@ -14,9 +14,22 @@ use crate::config::resolved::Config;
 use crate::env::Clock;
 use crate::fairness::expiring_map::ExpiringMap;
 use crate::fairness::network::Network;
+use crate::fairness::rate::Rate;
 use crate::fairness::rate::{RateKind, RateLimited, Rates, TokenBuckets};
 use crate::fairness::refusal_counts::{RefusalCounts, ReportTimer};
-use crate::limits::{OPENED_COUNT_MAX, OPENED_KEPT_FOR, RETRY_AT_RATE_MIN, TEXT_BYTES_PER_WRITE, TYPING_RATE};
+use crate::limits::RETRY_AT_RATE_MIN;
+
+/// Bytes of text that count as a further write. So 100 writes a second are at most 400 KiB.
+const TEXT_BYTES_PER_WRITE: usize = 4 << 10;
+
+/// Beginnings and ends of typing by one person in one conversation that others are notified of.
+const TYPING_RATE: Rate = Rate::per_second(2, 1);
+
+/// Time for which a node remembers that it has counted a conversation as new.
+const OPENED_KEPT_FOR: Duration = Duration::from_secs(60 * 60);
+
+/// Conversations that it remembers, at some 50 bytes each.
+const OPENED_COUNT_MAX: usize = 10_000;
 
 /// Settings of the service that `node reload` changes while the node runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,9 +1,11 @@
 //! Detection of process stalls, caused by a stop signal or a suspension of the whole machine. Requests that sat in
 //! socket buffers meanwhile may be older than any client's timeout, and nothing shows their age.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use crate::limits::PROCESS_STALL_MIN;
+/// Time after which a process that has not run counts as stalled. Any client waits longer for an answer, and a busy
+/// machine keeps no thread waiting so long.
+const PROCESS_STALL_MIN: Duration = Duration::from_secs(3);
 
 /// Records the end of the last stall, detected as a gap between two calls of [`StallDetector::note`].
 #[derive(Debug)]
@@ -34,7 +36,6 @@ impl StallDetector {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
 
     use super::*;
     use crate::env::Clock;

@@ -11,7 +11,13 @@ use rusqlite::{Connection, OpenFlags};
 use super::schema::{PAGE_BYTES, no_mutex};
 use super::sqlite::pages::Pages;
 use super::sqlite::wal::wal_path;
-use crate::limits::{DISK_RESERVE_BYTES, SNAPSHOT_RESERVE_BYTES};
+
+/// Disk space that must stay free after receiving a snapshot, because the log grows meanwhile.
+const SNAPSHOT_RESERVE_BYTES: u64 = 16 << 20;
+
+/// Default disk reserve of the data directory. It holds writes that were already accepted, both WALs, and hours of
+/// receipts, logins and deletions.
+const DISK_RESERVE_BYTES: u64 = 256 << 20;
 
 /// Error when the disk is too full for a snapshot. The node retries automatically.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -17,7 +17,9 @@ use super::query::{QueryError, StateReader};
 use super::schema::OpenError;
 use crate::fairness::fair_queue::{Bounds, FairQueue};
 use crate::fairness::network::Network;
-use crate::limits::QUERY_NICE;
+
+/// Niceness of the threads that read for clients. Long pages for a few would otherwise hold up the messages of all.
+const QUERY_NICE: i32 = 7;
 
 /// Maximum number of queued queries. At some tens of microseconds each, they take a fraction of a second. Beyond that,
 /// queries are rejected as busy (load shedding), starting with the client that has the most.

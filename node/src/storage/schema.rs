@@ -10,7 +10,9 @@ use rusqlite::{Connection, ErrorCode, OpenFlags};
 use super::fault::{DAMAGED, is_invalid_value, is_schema_mismatch};
 use super::sqlite::pages::Pages;
 use super::tables::name_keys;
-use crate::limits::STATE_CHECK_BYTES_MAX;
+
+/// Size of `state.db` up to which its whole structure is checked at each start, which takes a tenth of a second.
+const STATE_CHECK_BYTES_MAX: u64 = 64 << 20;
 
 /// Identity of the file (`PRAGMA application_id`): "Smra".
 const APPLICATION_ID: i32 = 0x536d_7261;

@@ -32,10 +32,14 @@ use super::sniff::{Layer, Sniffed, sniff};
 use super::tls::{Tls, wants_http2};
 use crate::bridge::{AnswerMemory, ConnId, Event, HandedOver, Outgoing, OutgoingKind, Security, Turn};
 use crate::limits::{
-    BYE_TIMEOUT, FRAME_TIMEOUT, LINGER, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, READ_BYTES_PER_TURN,
+    BYE_TIMEOUT, FRAME_TIMEOUT, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, READ_BYTES_PER_TURN,
     TLS_RECORD_BYTES_MAX,
 };
 use crate::slot_pool::HeldSlots;
+
+/// Time for which bytes of a client are discarded after the server has shut its side of the connection. Closing with
+/// unread bytes would reset the connection, and could destroy the last reply on its way.
+const LINGER: Duration = Duration::from_secs(1);
 
 /// Resources of the poll loop that a connection uses during its turn.
 pub(super) struct Io<'a> {

@@ -18,9 +18,19 @@ use crate::fairness::connection_slots::{Bounds, Full, SlotId};
 use crate::fairness::network::Network;
 use crate::limits::{
     ACCEPT_QUEUE, CLIENT_DEAD_AFTER, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES,
-    FILES_RESERVED, GRPC_CONNECTIONS_MAX, NETWORK_SHARE, REFUSED_WAITING_MAX, WATCHERS_MAX,
+    GRPC_CONNECTIONS_MAX, REFUSED_WAITING_MAX,
 };
 use crate::slot_pool::{HeldSlots, Holder, SlotPool};
+
+/// Maximum failure detector TCP connections from other nodes. A cluster has only a few nodes.
+const WATCHERS_MAX: usize = 64;
+
+/// One network's share is the connection limit divided by this. When all slots are taken, a network's logged-in users
+/// keep that share. A school behind one address needs many slots, but no network gets all.
+const NETWORK_SHARE: usize = 2;
+
+/// File descriptors that clients cannot use up: databases, snapshots, peer and admin sockets, and a margin.
+const FILES_RESERVED: usize = 128;
 
 /// The connection slots, and the decision which connection is admitted or evicted. The slots are shared with the gRPC
 /// thread; apart from them this type has no side effects.

@@ -16,7 +16,7 @@
 //! Each pass of the loop sends its input to the service as one [`bridge::Turn`], and replies return through
 //! [`bridge::Replies`]. The transport knows frames, but never decodes the messages in them.
 //!
-//! Every bound is in [`crate::limits`].
+//! Every bound is a named constant, in [`crate::limits`] or beside its only user.
 
 mod close_reason;
 mod connection;

@@ -12,7 +12,10 @@ use std::io::{self, IoSlice, Write};
 use std::time::Instant;
 
 use crate::bridge::AnswerMemory;
-use crate::limits::{OUTBOX_BYTES_MAX, WRITE_PIECES_MAX};
+use crate::limits::OUTBOX_BYTES_MAX;
+
+/// Replies joined into one write. Linux takes at most 1024 pieces, and more than some dozens gain nothing.
+const WRITE_PIECES_MAX: usize = 64;
 
 /// Encoded replies and events on their way to one client, in order.
 #[derive(Debug, Default)]

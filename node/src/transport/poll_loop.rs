@@ -37,10 +37,25 @@ use crate::bridge::{Event, Outgoing, Queue, Replies, Turn};
 use crate::fairness::network::Network;
 use crate::host::unmapped;
 use crate::limits::{
-    ACCEPT_BACKOFF, ACCEPTS_PER_TURN, BUFFERED_BYTES_MAX, BUFFERED_BYTES_RESUME, BUFFERED_BYTES_TIGHT,
-    HANDSHAKES_PER_TURN, MEMORY_PRESSURE_CHECK_INTERVAL, READ_BYTES_PER_TURN, STALL_TIMEOUT_TIGHT,
-    TLS_RECORD_BYTES_MAX, TURN_BYTES_MAX, TURN_EVENTS_MAX, UNAUTHENTICATED_PER_TURN,
+    BUFFERED_BYTES_MAX, BUFFERED_BYTES_RESUME, BUFFERED_BYTES_TIGHT, HANDSHAKES_PER_TURN, READ_BYTES_PER_TURN,
+    STALL_TIMEOUT_TIGHT, TLS_RECORD_BYTES_MAX, UNAUTHENTICATED_PER_TURN,
 };
+
+/// Backoff before accepting again after the process or the system ran out of file descriptors or memory.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(500);
+
+/// Frames and other events at which a turn is handed to the service although more connections are ready. Everybody else's
+/// requests wait for as long as one turn takes, which is a millisecond.
+const TURN_EVENTS_MAX: usize = 256;
+
+/// Bytes of frames at which a turn is handed to the service although more connections are ready.
+const TURN_BYTES_MAX: usize = 1 << 20;
+
+/// Connections accepted before those already open have their turn.
+const ACCEPTS_PER_TURN: usize = 256;
+
+/// Interval between scans for clients that read nothing, under memory pressure.
+const MEMORY_PRESSURE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) const LISTENER: Token = Token(usize::MAX);
 pub(super) const WAKER: Token = Token(usize::MAX - 1);

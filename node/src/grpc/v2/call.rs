@@ -20,9 +20,16 @@ use crate::fairness::network::Network;
 use crate::fairness::quota::{FairQuota, QuotaPermit};
 use crate::grpc::caller::Caller;
 use crate::grpc::status::{refusal, status};
-use crate::limits::{GRPC_EVENTS_WAITING_MAX, GRPC_STREAMS_MAX, GRPC_WRITES_IN_FLIGHT_MAX};
+use crate::limits::GRPC_WRITES_IN_FLIGHT_MAX;
 use crate::service::Verifier;
 use crate::service::auth::bearer;
+
+/// Streams of events and of writes that are open at once on all connections, shared by networks. They are for programs;
+/// people's clients use sockets, which cost a fraction.
+const GRPC_STREAMS_MAX: usize = 512;
+
+/// Frames that wait for an event stream. A client that leaves more is disconnected, and continues from its cursor.
+const GRPC_EVENTS_WAITING_MAX: usize = 1024;
 
 /// Channels between the gRPC thread and the service.
 #[derive(Debug, Clone)]

@@ -13,7 +13,11 @@ use wire::v2::Code;
 use super::call::{Call, gone};
 use super::frames::FromService;
 use crate::grpc::status::{coded, refusal};
-use crate::limits::{GRPC_WRITES_BYTES_MAX, GRPC_WRITES_IN_FLIGHT_MAX};
+use crate::limits::GRPC_WRITES_IN_FLIGHT_MAX;
+
+/// Maximum bytes in flight per write stream. Long messages wait at the client instead of filling the cluster's queues
+/// and being refused.
+const GRPC_WRITES_BYTES_MAX: usize = 1 << 20;
 
 /// Handles writes until the caller has ended the stream and all are answered, or until an error ends it.
 pub(super) async fn stream_writes(

@@ -9,7 +9,9 @@
 
 use wire::replication::entry::LogId;
 
-use crate::limits::COMMIT_NOTIFICATION_BACKOFF_MAX;
+/// Maximum backoff, in commit notifications, after delaying one did not help. Too few messages are delayed to show at
+/// p99, and a stream of messages is still detected within half a second.
+const COMMIT_NOTIFICATION_BACKOFF_MAX: u32 = 256;
 
 /// Backoff state of one link.
 #[derive(Debug, Default)]

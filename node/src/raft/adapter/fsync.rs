@@ -19,7 +19,9 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use tokio::sync::watch;
 
-use crate::limits::LOG_QUEUE_BYTES_MAX;
+/// Bytes of entries received by the log thread but not yet fsynced at which Raft gets backpressure. A single append of
+/// maximum size is never blocked.
+const LOG_QUEUE_BYTES_MAX: usize = 8 << 20;
 
 /// Fsync progress of the log. Clones share it.
 #[derive(Debug, Clone)]

@@ -107,7 +107,7 @@ impl Tail {
         self.bytes = 0;
     }
 
-    /// Drops the oldest entries that exceed [`crate::limits::LOG_CACHE_BYTES`] and are on disk.
+    /// Drops the oldest entries that exceed `LOG_CACHE_BYTES` and are on disk.
     fn trim(&mut self) {
         while self.bytes > tunables().log_cache_bytes
             && let Some(first) = self.entries.pop_front_if(|first| first.log_id.index < self.synced)

@@ -33,9 +33,8 @@ use super::snapshot::header_out;
 use super::types::{Peer as Node, Raft, TypeConfig, Vote, entry_out, log_id_in, log_id_out, vote_in, vote_out};
 use crate::env::Clock;
 use crate::limits::{
-    APPEND_STALL, CALL_BACKSTOP, COMMIT_NOTIFICATION_DELAY, ELECTION_TIMEOUT_MIN, HEARTBEAT, LEADER_FSYNC_TIMEOUT,
-    LONG_ROUND_TRIP, RAFT_BACKOFF, RAFT_CORE_TIMEOUT, ROUND_TRIP_MAX, SNAPSHOT_BACKOFF_MAX, SNAPSHOT_BACKOFF_MIN,
-    SNAPSHOT_STALL, SNAPSHOT_TIME_MAX, VOTE_TIMEOUT,
+    CALL_BACKSTOP, ELECTION_TIMEOUT_MIN, HEARTBEAT, LEADER_FSYNC_TIMEOUT, RAFT_CORE_TIMEOUT, ROUND_TRIP_MAX,
+    VOTE_TIMEOUT,
 };
 use crate::quic::endpoint::Peers;
 use crate::quic::link_stats::LastVote;
@@ -44,6 +43,34 @@ use crate::storage::raft_log::entry::LogEntry;
 use crate::storage::raft_log::latency::FsyncLatency;
 use crate::storage::raft_log::peer_acks::PeerAcks;
 use crate::trace_hooks::{self, Step};
+
+/// Time without progress, plus three round trips, after which an append is abandoned and resent in smaller pieces.
+const APPEND_STALL: Duration = Duration::from_secs(3);
+
+/// Round trip above which a leader does not wait for the answer to a heartbeat, if the last one was answered. Otherwise
+/// the next entry would wait for a second round trip, a multiple of what a disk takes.
+const LONG_ROUND_TRIP: Duration = Duration::from_millis(25);
+
+/// How long a commit notification waits to piggyback on an entry. This is tokio's timer resolution, and enough for a
+/// writer on a LAN to receive its reply and send the next message.
+const COMMIT_NOTIFICATION_DELAY: Duration = Duration::from_millis(1);
+
+/// Backoff of openraft after a peer was unreachable. The peer is redialled in the background meanwhile.
+const RAFT_BACKOFF: Duration = Duration::from_millis(100);
+
+/// Backoff before another snapshot is built for a follower that rejected the last one. It doubles up to
+/// [`SNAPSHOT_BACKOFF_MAX`] while the follower reports that it cannot accept one.
+const SNAPSHOT_BACKOFF_MIN: Duration = Duration::from_secs(1);
+
+/// Maximum snapshot backoff. A snapshot costs a pass over the whole state, and only an operator can free disk space.
+const SNAPSHOT_BACKOFF_MAX: Duration = Duration::from_secs(16);
+
+/// Time without progress after which a snapshot transfer is abandoned. The receiver is silent while it verifies and
+/// installs the snapshot, which takes seconds per gigabyte.
+const SNAPSHOT_STALL: Duration = Duration::from_secs(60);
+
+/// Maximum duration of a snapshot transfer: ten gigabytes at 1 Mbit/s.
+const SNAPSHOT_TIME_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
 type RpcError<E = openraft::error::Infallible> = RPCError<u64, Node, RaftError<u64, E>>;
 

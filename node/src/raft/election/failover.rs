@@ -26,11 +26,26 @@ use wire::replication::rpc::PeerRequest;
 
 use super::leader::Leadership;
 use super::pre_vote::Candidate;
-use crate::limits::{
-    FAST_ELECTION_ROUNDS, FAST_ELECTION_STEP, LEADER_TRANSFER_TIMEOUT, WATCH_CONNECT_TIMEOUT, WATCH_RETRY_INTERVAL,
-};
+use crate::limits::LEADER_TRANSFER_TIMEOUT;
 use crate::quic::peer::{Lane, Peer};
 use crate::raft::adapter::types::Raft;
+
+/// Connect timeout of the failure detector, both to watch a peer and to confirm that it is gone.
+const WATCH_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Interval at which the failure detector redials a peer. A node that has just come back may soon be leader, and until
+/// it is watched only timeouts detect its failure.
+const WATCH_RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Unit of the backoff between elections after a leader has failed, longer than one election takes.
+///
+/// All survivors campaign at once. If none wins, each waits one unit per survivor, plus one per survivor ordered before
+/// it, and tries again.
+const FAST_ELECTION_STEP: Duration = Duration::from_millis(30);
+
+/// Rounds of such elections, each twice as long as the previous one. Afterwards the normal election timeouts apply;
+/// with three nodes that is half a second later.
+const FAST_ELECTION_ROUNDS: u32 = 3;
 
 /// Monitors all other members, with one task each.
 pub(in crate::raft) struct FailureDetector {

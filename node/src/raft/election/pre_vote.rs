@@ -21,11 +21,12 @@ use wire::replication::rpc::{PeerReply, PeerRequest};
 use super::contact::LeaderContact;
 use super::leader::Leadership;
 use crate::env::Entropy;
-use crate::limits::{
-    ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, LEADER_RETRY_INTERVAL, RAFT_CORE_TIMEOUT, VOTE_GRACE_PERIOD,
-};
+use crate::limits::{ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, LEADER_RETRY_INTERVAL, RAFT_CORE_TIMEOUT};
 use crate::quic::peer::Lane;
 use crate::raft::adapter::types::{Raft, log_id_out};
+
+/// Time after voting during which a voter neither campaigns nor supports another candidate, because its own may win.
+const VOTE_GRACE_PERIOD: Duration = Duration::from_millis(100);
 
 /// Most times that the election timeout doubles after failed elections, to between 3.2 and 4.8 s.
 const BACKOFF_DOUBLINGS_MAX: u32 = 3;

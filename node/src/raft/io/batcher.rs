@@ -4,6 +4,7 @@
 //! still be applied. Retries are idempotent, because a writer reuses the sequence numbers.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
 use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, Writer};
@@ -11,12 +12,19 @@ use wire::replication::encode;
 
 use super::gaps::Gaps;
 use crate::env::{ClusterTime, Entropy};
-use crate::limits::{BATCHER_RUNS_MAX, PROPOSAL_TIMEOUT};
+use crate::limits::WRITE_HOLD;
 use crate::raft::adapter::types::{Proposal, Raft};
 use crate::raft::election::leader::Leadership;
 use crate::raft::election::leader_term::{Unanswered, while_leader};
 use crate::storage::fault::FaultLatch;
 use crate::tunables::tunables;
+
+/// Maximum runs queued in the leader's batcher. Each node has at most one in flight; the others were abandoned.
+const BATCHER_RUNS_MAX: usize = 64;
+
+/// How long a leader waits for openraft's answer to an entry before it proposes the next. No client waits this long for
+/// its write, so a slow link only makes other writes queue.
+const PROPOSAL_TIMEOUT: Duration = WRITE_HOLD.saturating_mul(3);
 
 /// Owned counterpart of [`Run`].
 #[derive(Debug, Clone, PartialEq, Eq)]

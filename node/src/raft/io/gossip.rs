@@ -2,14 +2,18 @@
 //! dropped when a queue is full.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use wire::replication::rpc::{GossipEvent, PeerRequest};
 
-use crate::limits::{GOSSIP_BATCHES_MAX, GOSSIP_TIMEOUT};
+use crate::limits::GOSSIP_BATCHES_MAX;
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
+
+/// Timeout for sending one gossip batch to a peer.
+const GOSSIP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Queue of gossip for the other nodes.
 #[derive(Debug, Clone)]

@@ -24,7 +24,7 @@ use super::batcher::{BatchError, Batcher, OwnedRun};
 use crate::env::{Clock, Entropy};
 use crate::fairness::rate::RateLimited;
 use crate::histogram::times;
-use crate::limits::{LEADER_RETRY_INTERVAL, PROPOSALS_MAX, PROPOSED_RUNS_MAX, WRITE_HOLD};
+use crate::limits::{LEADER_RETRY_INTERVAL, WRITE_HOLD};
 use crate::quic::peer::{CallError, Lane};
 use crate::raft::election::leader::Leadership;
 use crate::raft::monitor::rollback_guard::RollbackGuard;
@@ -33,6 +33,12 @@ use crate::storage::raft_log::log_store::{LogStore, Value};
 use crate::tunables::tunables;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 use wire::replication::{decode, encode};
+
+/// Maximum queued writes from this node's clients. Further ones are refused as busy.
+const PROPOSALS_MAX: usize = 16 << 10;
+
+/// Runs that these writes may fill. So their bytes are at most this many times [`wire::limits::RUN_BYTES_MAX`].
+const PROPOSED_RUNS_MAX: usize = 64;
 
 /// Receiver of the outcome of a write.
 #[derive(Debug)]

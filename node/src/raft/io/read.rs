@@ -8,17 +8,22 @@
 //! reads: after a failover the new leader would have to wait for the old lease to expire.
 
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::Instant;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use crate::env::Clock;
-use crate::limits::{LEADER_RETRY_INTERVAL, STALE_AFTER, STALE_AGAIN_AFTER};
+use crate::limits::{LEADER_RETRY_INTERVAL, STALE_AFTER};
 use crate::quic::peer::Lane;
 use crate::raft::adapter::types::Raft;
 use crate::raft::election::leader::Leadership;
 use crate::storage::fault::FaultLatch;
+
+/// Replaces [`STALE_AFTER`] while the last quorum check went unanswered, so that clients that poll a minority once a
+/// second do not wait two seconds each time.
+const STALE_AGAIN_AFTER: Duration = Duration::from_millis(150);
 
 /// Guarantee of a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

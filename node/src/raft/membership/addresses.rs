@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -19,12 +20,19 @@ use super::changes::update_member;
 use crate::cluster::addresses::address_now;
 use crate::cluster::identity::DataDir;
 use crate::host::{is_link_local, literal};
-use crate::limits::{
-    ADDRESS_CHECK, CALL_TIMEOUT, MEMBERSHIP_CHECK_INTERVAL, SEED_DIAL_BACKOFF_MAX, SEED_DIAL_BACKOFF_MIN,
-};
+use crate::limits::{CALL_TIMEOUT, MEMBERSHIP_CHECK_INTERVAL};
 use crate::quic::peer::Lane;
 use crate::raft::adapter::types::Raft;
 use crate::raft::election::leader::Leadership;
+
+/// Maximum interval between checks that this machine still has the address that its peers know.
+const ADDRESS_CHECK: Duration = Duration::from_secs(10);
+
+/// Initial backoff before dialling the `--peers` addresses while a member is unreachable. Most members have not moved.
+const SEED_DIAL_BACKOFF_MIN: Duration = Duration::from_millis(500);
+
+/// Maximum backoff between such rounds. Each costs a server a handshake, and a member may be gone for days.
+const SEED_DIAL_BACKOFF_MAX: Duration = Duration::from_secs(16);
 
 /// Tracks this machine's address when `--advertise` is not set. If the machine loses the known address, the source
 /// address towards the other members replaces it.

@@ -11,6 +11,7 @@
 //! Links between nodes do not depend on the CA, because each node is known by its own key ([`super::keys`]).
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use chat_state::state::KnownCa;
 use tokio::sync::watch;
@@ -19,13 +20,21 @@ use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use crate::cluster::ca_rotation::{active_pin, pin_of};
 use crate::cluster::identity::{DataDir, Identity};
-use crate::limits::{CA_OFFER_TIMEOUT, CA_ROTATION_POLL_TIMEOUT, CALL_TIMEOUT, MEMBERSHIP_CHECK_INTERVAL};
+use crate::limits::{CALL_TIMEOUT, MEMBERSHIP_CHECK_INTERVAL};
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
 use crate::raft::io::propose::Proposer;
 use crate::storage::tables::roster::Roster;
 use crate::trust::chains::Chains;
 use crate::trust::fingerprint::Pin;
+
+/// Time after which a leader generates another CA because no voter has the key of the offered one. Enough for a few
+/// requests to each voter, and for a restart of the one with the key.
+const CA_OFFER_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long one CA rotation request waits before it reports progress. Also the timeout for asking one server for its
+/// key.
+const CA_ROTATION_POLL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Drives a CA rotation: starts and finishes it for an operator, and advances it on the leader.
 #[derive(Debug, Clone)]

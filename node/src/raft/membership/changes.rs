@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use chat_state::state::KnownCa;
 use openraft::ChangeMembers;
@@ -18,10 +19,7 @@ use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::cluster::takes_place_of;
 use crate::host::is_host_port;
 use crate::host::valid_name;
-use crate::limits::{
-    AUTH_FAILURE_DELAY, CALL_TIMEOUT, CATCH_UP_ENTRIES, LEADER_TRANSFERS_MAX, MEMBERSHIP_CHANGE_TIMEOUT,
-    MEMBERSHIP_CHECK_INTERVAL,
-};
+use crate::limits::{AUTH_FAILURE_DELAY, CALL_TIMEOUT, MEMBERSHIP_CHECK_INTERVAL, WRITE_HOLD};
 use crate::quic::peer::Lane;
 use crate::raft::adapter::types::{Peer, Raft};
 use crate::raft::election::failover::{FailureDetector, transfer_leadership};
@@ -37,6 +35,17 @@ use crate::trust::ca;
 use crate::trust::ca::Ca;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 use crate::trust::join_code::JoinCode;
+
+/// Timeout of one membership change, which takes two entries. Afterwards the leader checks again, because the change
+/// may have completed or still be in progress.
+const MEMBERSHIP_CHANGE_TIMEOUT: Duration = WRITE_HOLD;
+
+/// Leader transfer attempts by a leader that is being removed. Writes wait during each, so afterwards it changes the
+/// membership itself.
+const LEADER_TRANSFERS_MAX: u32 = 3;
+
+/// Entries that a learner may lack and still count as caught up: a fraction of a second under load.
+const CATCH_UP_ENTRIES: u64 = 128;
 
 /// Admits joining nodes on the leader, and gives CA keys to voters.
 #[derive(Debug, Clone)]

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::watch;
 use wire::limits::CROSS_SIGNATURES_MAX;
@@ -11,13 +12,16 @@ use wire::replication::join::CrossSignature;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use crate::cluster::identity::DataDir;
-use crate::limits::{CALL_TIMEOUT, CROSS_SIGNATURE_RETRY_INTERVAL, MEMBERSHIP_CHECK_INTERVAL};
+use crate::limits::{CALL_TIMEOUT, MEMBERSHIP_CHECK_INTERVAL};
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
 use crate::raft::io::propose::Proposer;
 use crate::storage::tables::roster::Roster;
 use crate::trust::cross_signature::signer_id;
 use crate::trust::fingerprint::Fingerprint;
+
+/// Delay before asking a member for its cross-signature again. The member may not know this node yet.
+const CROSS_SIGNATURE_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Key of a member: the recorded one, or the one that it has proven on an open link. `None` for a non-member.
 pub(in crate::raft) fn key_of_member(leadership: &Leadership, node: u64) -> Option<Fingerprint> {

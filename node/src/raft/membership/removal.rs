@@ -6,6 +6,7 @@
 //! links with the reason, and it exits.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::{Mutex, watch};
 use wire::replication::command::{Command, Outcome, Refusal};
@@ -14,11 +15,14 @@ use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::ca_rotation::holds_key;
 use crate::cluster::identity::DataDir;
-use crate::limits::{MEMBERSHIP_CHECK_INTERVAL, REMOVAL_TIMEOUT};
+use crate::limits::MEMBERSHIP_CHECK_INTERVAL;
 use crate::raft::election::leader::Leadership;
 use crate::raft::io::propose::Proposer;
 use crate::raft::io::read::{Freshness, Reads};
 use crate::storage::tables::roster::Roster;
+
+/// Time that an operator waits for the removal of a member, which takes an election and two changes of the members.
+const REMOVAL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Result of a removal.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,14 +6,21 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use tokio::time::Instant;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use crate::env::ClusterTime;
-use crate::limits::{CALL_TIMEOUT, CLOCK_CHECK_INTERVAL, CLOCK_SKEW_MAX, LEADER_RETRY_INTERVAL, WRITE_HOLD};
+use crate::limits::{CALL_TIMEOUT, LEADER_RETRY_INTERVAL, WRITE_HOLD};
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
+
+/// Difference between the clocks of two servers above which an operator is warned.
+const CLOCK_SKEW_MAX: Duration = Duration::from_secs(2);
+
+/// Interval between clock skew checks while an operator is watching the status.
+const CLOCK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Last known differences of the members' clocks. Clones share them.
 #[derive(Debug, Clone)]

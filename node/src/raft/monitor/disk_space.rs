@@ -22,16 +22,28 @@ use tokio::time::Instant;
 use wire::replication::rpc::PeerRequest;
 
 use crate::env::Clock;
-use crate::limits::{
-    CALL_TIMEOUT, DISK_CHANGE_REPORT_INTERVAL, DISK_CHECK_INTERVAL_MAX, DISK_CHECK_INTERVAL_MIN, DISK_FILLED_PER_S_MAX,
-    DISK_REPORT_INTERVAL, DISK_REPORT_VALIDITY, LEADER_FSYNC_TIMEOUT, LOG_KEPT_ENTRIES_LOW,
-};
+use crate::limits::{CALL_TIMEOUT, DISK_REPORT_INTERVAL, DISK_REPORT_VALIDITY, LEADER_FSYNC_TIMEOUT};
 use crate::quic::peer::{Lane, Peer};
 use crate::raft::adapter::types::Raft;
 use crate::raft::election::failover::transfer_leadership;
 use crate::raft::election::leader::Leadership;
 use crate::storage::fault::FaultLatch;
 use crate::storage::free_space::{self, Disk};
+
+/// Assumed maximum rate at which a disk fills, in bytes per second. It determines the time of the next disk check.
+const DISK_FILLED_PER_S_MAX: u64 = 1 << 30;
+
+/// Minimum interval between free space checks.
+const DISK_CHECK_INTERVAL_MIN: Duration = Duration::from_millis(100);
+
+/// Maximum interval between free space checks.
+const DISK_CHECK_INTERVAL_MAX: Duration = Duration::from_secs(5);
+
+/// Interval at which a node repeats a change of its disk state, for [`DISK_REPORT_VALIDITY`].
+const DISK_CHANGE_REPORT_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Log entries kept for followers that lag while the disk is low: some seconds of a quiet cluster.
+const LOG_KEPT_ENTRIES_LOW: u64 = 128;
 
 /// State of the voters' disks. Clones share it.
 #[derive(Debug, Clone)]

@@ -1,24 +1,32 @@
 //! Divergence check: replicas must have the same state at the same log index.
 //!
 //! Every node sends the others its state hashes at fixed intervals of the log
-//! ([`STATE_COMPARED_ENTRIES`](crate::limits::STATE_COMPARED_ENTRIES)) and at its last applied entry. A node that
+//! (`STATE_COMPARED_ENTRIES`) and at its last applied entry. A node that
 //! differs from a majority of the voters stops. Without such a majority it is unknown which is right, so a follower
 //! that differs from its leader stops, and all nodes report it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use tokio::time::Instant;
 use wire::replication::rpc::PeerRequest;
 
-use crate::limits::{
-    CALL_TIMEOUT, DIVERGENCE_CHECK_INTERVAL, DIVERGENCE_RESEND_INTERVAL, DIVERGENCE_TIMEOUT, STATE_HASHES_KEPT,
-};
+use crate::limits::{CALL_TIMEOUT, STATE_HASHES_KEPT};
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
 use crate::storage::fault::{Damage, FaultLatch};
 use crate::storage::machine::hashes::{Hashes, StateHash};
+
+/// Interval between divergence checks, in which replicas exchange less than a kilobyte.
+const DIVERGENCE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Interval at which a replica resends unchanged hashes, for members that have started since.
+const DIVERGENCE_RESEND_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Time for all members to send their hashes when two replicas differ and no majority shows which one is right.
+const DIVERGENCE_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// Hashes that the other nodes have sent last.
 #[derive(Debug, Clone, Default)]

@@ -23,6 +23,7 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -32,7 +33,7 @@ use wire::replication::rpc::{CrossSignatures, Hello, Incarnation, LastKnown, Vot
 
 use super::self_fence::SelfFence;
 use crate::env::Clock;
-use crate::limits::{CLONE_REPORTED_FOR, FATAL_EXIT_DELAY, ROLLBACK_GUARD_TIMEOUT};
+use crate::limits::FATAL_EXIT_DELAY;
 use crate::quic::incarnations::{HelloCheck, KeyCheck, PeerRegistry};
 use crate::raft::adapter::log_storage::RaftLog;
 use crate::raft::membership::keys::Keys;
@@ -40,6 +41,14 @@ use crate::storage::raft_log::log_store::{LOST, LogStore, Value, place};
 use crate::storage::raft_log::peer_acks::{MemberRecord, PeerAcks};
 use crate::tunables::cluster_version;
 use rustls::pki_types::CertificateDer;
+
+/// Time after which a new incarnation votes even if some voters have not reported what they remember of it. Running
+/// voters connect within a fraction of this time, and stopped ones must not delay an election.
+const ROLLBACK_GUARD_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// How long operators are warned of a cloned server after its last connection attempt. A running clone retries every
+/// second.
+const CLONE_REPORTED_FOR: Duration = Duration::from_secs(60);
 
 /// The members' acknowledged indexes, and the checks based on them. Clones share it.
 #[derive(Clone)]

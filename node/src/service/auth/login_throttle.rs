@@ -29,7 +29,15 @@ use crate::fairness::expiring_map::ExpiringMap;
 use crate::fairness::network::Network;
 use crate::fairness::rate::{Rate, TokenBuckets};
 use crate::fairness::refusal_counts::{RefusalCounts, ReportTimer};
-use crate::limits::{GOSSIPED_LOGIN_ATTEMPTS_MAX, LOGIN_THROTTLE_ENTRIES_MAX, LOGINS_REMEMBERED_FOR};
+
+/// Maximum accounts, networks and pairs of them tracked for login throttling, at about 50 bytes each.
+const LOGIN_THROTTLE_ENTRIES_MAX: usize = 1 << 16;
+
+/// Time for which a node remembers wrong passwords that the owner of the account has not been told of.
+const LOGINS_REMEMBERED_FOR: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+
+/// Maximum failed and successful logins queued for gossip to other nodes. Far fewer are checked per second.
+const GOSSIPED_LOGIN_ATTEMPTS_MAX: usize = 1024;
 
 /// Wrong passwords for one user name: five at once, then one every 1.5 seconds. A lower rate would slow guessing
 /// further, but the owner of an attacked account waits for the same checks.

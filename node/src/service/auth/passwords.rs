@@ -30,12 +30,21 @@ use crate::bridge::{ConnKey, Origin};
 use crate::env::{Clock, Entropy};
 use crate::fairness::fair_queue::{Bounds, FairQueue};
 use crate::fairness::network::Network;
-use crate::limits::{
-    AUTH_FAILURE_DELAY, PASSWORD_NICE, PASSWORD_WAIT_MAX, PASSWORDS_PER_CONNECTION_MAX, PASSWORDS_WAITING_MAX,
-};
+use crate::limits::{AUTH_FAILURE_DELAY, PASSWORD_WAIT_MAX};
 use crate::service::auth::login_throttle::LoginAttempt;
 use crate::storage::lower_thread_priority;
 use crate::tunables::tunables;
+
+/// Passwords that wait to be hashed, at a few KiB each. [`PASSWORD_WAIT_MAX`] is the usual limit: this one is far
+/// higher, so that a flood from one address cannot refuse others at that address a place in the queue.
+const PASSWORDS_WAITING_MAX: usize = 2048;
+
+/// Passwords of one connection that wait to be hashed. Further ones are refused as busy. A client on a socket needs
+/// one, while an HTTP/2 connection may carry the logins of many people.
+const PASSWORDS_PER_CONNECTION_MAX: usize = 8;
+
+/// Niceness of the thread that hashes passwords. Somebody who logs in waits a tenth of a second in any case.
+const PASSWORD_NICE: i32 = 7;
 
 /// Highest cost of a stored hash, in the same units. No release has made a more expensive one.
 const COST_MAX: (u32, u32, u32) = (64 * 1024, 16, 4);

@@ -29,15 +29,31 @@ use super::answer::Answer;
 use super::job;
 use super::login::{Credential, LegacyLogin};
 use crate::bridge::Origin;
-use crate::limits::{
-    ADDRESS_BOUND_AGAIN, ADDRESS_BOUND_FOR, FAILOVER_BOUND_AGAIN, FAILOVER_BOUND_FOR, FAILOVER_POLL_INTERVAL,
-    FAILOVER_TIMEOUT,
-};
 use crate::raft::io::propose::ProposeError;
 use crate::raft::io::read::Freshness;
 use crate::service::auth::bearer::{self, AuthError, Bearer};
 use crate::service::backend::{Backend, Cluster};
 use crate::storage::query::QueryError;
+
+/// Time for which a login over the legacy package lets its address act for the account.
+const ADDRESS_BOUND_FOR: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// Remaining time below which the next login renews the address binding. With more left, no write is needed.
+const ADDRESS_BOUND_AGAIN: Duration = Duration::from_secs(12 * 60 * 60);
+
+/// Time after its last use for which a login over the legacy package outlives the server that took it. Its clients try
+/// another server with their next call.
+const FAILOVER_BOUND_FOR: Duration = Duration::from_secs(10 * 60);
+
+/// Interval at which a login is recorded as in use. Each record costs one write.
+const FAILOVER_BOUND_AGAIN: Duration = Duration::from_secs(5 * 60);
+
+/// How long a call waits for the server that holds its login to be reported as failed. A failure is usually detected
+/// within milliseconds.
+const FAILOVER_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Polling interval during that wait.
+const FAILOVER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Error text where only tokens count.
 const TOKEN_REQUIRED: &str = "This server knows callers of package chat by tokens only: log in with samira.v2.";

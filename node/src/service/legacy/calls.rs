@@ -11,7 +11,7 @@
 use std::collections::HashMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use chat_state::state::Lookup;
 use wire::legacy::{Request, text};
@@ -26,10 +26,20 @@ use super::job::{self, LegacyDone, LegacyJob, LegacyUpdate};
 use super::login::LegacyLogin;
 use super::pages::Pages;
 use crate::bridge::Origin;
-use crate::limits::{DELETE_AFTER_LOGIN, GRPC_POSITIONS_CLIENTS_MAX, GRPC_POSITIONS_MAX};
 use crate::raft::io::read::Freshness;
 use crate::service::auth::bearer::{AuthError, Bearer};
 use crate::service::backend::{Backend, Cluster};
+
+/// Time for which a password that was checked over the legacy package allows the deletion of the account. The call for
+/// the deletion carries no password.
+const DELETE_AFTER_LOGIN: Duration = Duration::from_secs(5 * 60);
+
+/// List positions remembered for clients of the legacy package, at 16 bytes each, so that an index refers to the same
+/// message as when the list was sent.
+const GRPC_POSITIONS_MAX: usize = 1 << 20;
+
+/// Maximum clients whose list positions are remembered.
+const GRPC_POSITIONS_CLIENTS_MAX: usize = 4096;
 
 /// Handler of legacy gRPC calls.
 pub(crate) struct Calls<C> {

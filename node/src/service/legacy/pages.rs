@@ -1,11 +1,17 @@
 //! Conversation pages of one legacy client, and which of them are still open.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use wire::replication::command::{Chat, Command};
 
 use super::positions::Page;
-use crate::limits::{PAGE_SILENCE_MAX, PAGES_KEPT_MAX};
+
+/// Conversation pages remembered per legacy connection, so that a page continues from what it shows and
+/// `delete_messages` can name messages by position. The original client has one conversation open at a time.
+const PAGES_KEPT_MAX: usize = 8;
+
+/// Time after which a page without requests counts as closed. An open one asks every second.
+const PAGE_SILENCE_MAX: Duration = Duration::from_secs(5);
 
 /// Pages by their last reply, newest last; at most [`PAGES_KEPT_MAX`].
 #[derive(Debug, Default)]
@@ -107,7 +113,6 @@ impl KeptPage {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
 
     use super::*;
     use crate::env::Clock;

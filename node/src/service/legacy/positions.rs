@@ -16,7 +16,9 @@
 //!
 //! Reasons and rejected designs are in docs/adr/0007-legacy-message-polling.md.
 
-use crate::limits::PAGE_ROWS_MAX;
+/// Rows remembered per page since it was last reset, at 16 bytes each. A later position refers to the list that was
+/// sent last.
+const PAGE_ROWS_MAX: usize = 1024;
 
 /// Content of one position: the number of a message, or `None` for a placeholder or notice.
 pub(super) type Slot = Option<u64>;

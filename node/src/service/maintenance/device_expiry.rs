@@ -12,9 +12,12 @@ use std::time::Duration;
 use wire::limits::{DEVICE_SEEN_MS, DEVICES_PER_COMMAND_MAX};
 use wire::replication::command::{Command, Outcome, VERSION_SESSION_DEVICES};
 
-use crate::limits::{DEVICE_EXPIRY_BATCH_INTERVAL, DEVICE_EXPIRY_INTERVAL};
+use crate::limits::DEVICE_EXPIRY_INTERVAL;
 use crate::raft::monitor::settings::Settings;
 use crate::service::backend::{Backend, Cluster};
+
+/// Delay between batches of expired devices, so that other writes proceed.
+const DEVICE_EXPIRY_BATCH_INTERVAL: Duration = Duration::from_secs(1);
 
 impl<C: Cluster> Backend<C> {
     /// Records in the background that a device is in use, unless the last record (`seen_ms`) is younger than

@@ -9,9 +9,14 @@ use std::time::Duration;
 use wire::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX;
 use wire::replication::command::{Command, Outcome, VERSION_RETENTION};
 
-use crate::limits::{RETENTION_BATCH_INTERVAL, RETENTION_INTERVAL};
 use crate::raft::monitor::settings::Settings;
 use crate::service::backend::{Backend, Cluster};
+
+/// Interval of the message retention job. The retention period is given in days.
+const RETENTION_INTERVAL: Duration = Duration::from_secs(60 * 60);
+
+/// Delay between batches of retention deletes, so that other writes proceed: about 1000 messages a second.
+const RETENTION_BATCH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Deletes messages that are older than [`Settings::message_age_max`], as long as the node runs. The first scan comes
 /// after [`RETENTION_INTERVAL`], when the clocks have had time to be set, or when an operator has changed the settings.

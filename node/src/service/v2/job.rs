@@ -1,6 +1,8 @@
 //! Jobs: requests that read, write or hash. Each runs as a task of its own and ends with its reply. Several jobs of one
 //! connection may run at the same time.
 
+use std::time::Duration;
+
 use chat_state::state::Lookup;
 use wire::limits::{
     CONVERSATIONS_PER_REPLY_MAX, MESSAGE_TEXT_BYTES_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_COUNTED_MAX,
@@ -17,7 +19,6 @@ use super::feed::{Found, From};
 use super::rejection::Rejection;
 use super::render;
 use super::requester::{ANONYMOUS, Done, Opening, Requester, Update};
-use crate::limits::RECHECK_TIMEOUT;
 use crate::raft::io::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Read};
 use crate::storage::query::devices::DeviceInfo;
@@ -27,6 +28,9 @@ use crate::storage::query::timeline::{HistoryPage, Span};
 use crate::storage::query::{QueryError, StateReader};
 use wire::replication::command::{Command, Outcome, Refusal};
 use wire::v2::{Code, Event, Reply};
+
+/// Timeout for checking whether a read-only session may write again.
+const RECHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Bytes to reserve for an answer without a list.
 const SMALL_ANSWER_BYTES: usize = 1024;

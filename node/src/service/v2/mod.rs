@@ -36,7 +36,7 @@ pub(super) mod session;
 mod shared;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use chat_state::effect::{Applied, Audience, Effect};
 use chat_state::state::Revocation;
@@ -57,13 +57,15 @@ use super::sessions::Sessions;
 use super::stall::StallDetector;
 use super::work::{Client, SessionTicket, Work};
 use crate::bridge::{AnswerMemory, Outgoing};
-use crate::limits::FEED_RETRY_INTERVAL;
 use crate::raft::io::propose::ProposeError;
 use rejection::Rejection;
 use requester::{Done, Requester, Update};
 use retries::UsedNumbers;
 
 pub(super) use self::shared::V2;
+
+/// Delay before a failed read of changes is retried.
+const FEED_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 impl<C: Cluster> V2<C> {
     pub(super) fn new(backend: Backend<C>, node_names: NodeNames, audience: Audience) -> Self {

@@ -7,13 +7,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use wire::limits::GOSSIP_USERS_MAX;
 use wire::replication::rpc::GossipEvent;
 
 use crate::bridge::ConnId;
-use crate::limits::{ABSENCE_GRACE, PRESENCE_REFRESH, PRESENCE_TTL};
+
+/// A user who reconnects within this time is never shown as offline. Failover to another node takes a fraction of it.
+const ABSENCE_GRACE: Duration = Duration::from_secs(4);
+
+/// Interval between full presence reports, so that a node that was unreachable catches up.
+const PRESENCE_REFRESH: Duration = Duration::from_secs(15);
+
+/// Time after which a report of who is online is forgotten if it was not repeated. Two repetitions may be lost.
+const PRESENCE_TTL: Duration = Duration::from_secs(50);
 
 /// Presence of all users, as far as this node has received it.
 #[derive(Debug, Default)]

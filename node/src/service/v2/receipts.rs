@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::mem;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use wire::limits::ITEMS_PER_REQUEST_MAX;
 use wire::replication::command::ReceiptUpdate;
 use wire::v2::item::Mark;
 
-use crate::limits::RECEIPTS_INTERVAL;
+/// Minimum interval between writes of one session's receipts. Nobody notices a check mark that is 250 ms late.
+const RECEIPTS_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Receipts of one session that are not stored yet.
 #[derive(Debug, Default)]

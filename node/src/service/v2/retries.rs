@@ -7,7 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::limits::RETRYING_DEVICES_MAX;
+/// Devices remembered for having retried a message while the disk was full. A forgotten one only sends it once more.
+const RETRYING_DEVICES_MAX: usize = 4096;
 
 /// Highest sequence number that is known to be used, by device.
 #[derive(Debug, Default)]

@@ -28,13 +28,19 @@ use super::retries::UsedNumbers;
 use super::session::V2Session;
 use crate::bridge::{ConnId, Outgoing};
 use crate::fairness::rate::RateLimited;
-use crate::limits::{RECHECK_HINT_MS, RETRY_AT_RATE_MIN, WATCHED_PER_REQUEST};
+use crate::limits::RETRY_AT_RATE_MIN;
 use crate::raft::io::propose::ProposeError;
 use crate::service::backend::{Cluster, NodeAddress, NodeNames};
 use crate::service::name_keys;
 use crate::service::stall::StallDetector;
 use crate::service::work::Work;
 use crate::tunables::tunables;
+
+/// Retry-after hint, in milliseconds, for a write on a read-only session.
+const RECHECK_HINT_MS: u64 = 1000;
+
+/// People in a `watch` request that cost as much as one small request.
+const WATCHED_PER_REQUEST: usize = 16;
 
 /// Origin of an in-flight write, to find its session when the outcome arrives.
 #[derive(Debug)]

@@ -15,12 +15,22 @@ use wire::replication::command::Outcome;
 use super::commit_wait::CommitWait;
 use super::state::{ApplyError, CopyError, OpenState, StateDb};
 use crate::env::Clock;
-use crate::limits::{APPLY_COMMIT_DELAY, APPLY_JOBS_MAX, APPLY_NICE};
 use crate::storage::fault::FaultLatch;
 use crate::storage::lower_thread_priority;
 use crate::storage::raft_log::entry::LogEntry;
 use crate::storage::raft_log::entry::Position;
 use crate::storage::snapshot::SnapshotFile;
+
+/// Maximum queued jobs of the apply thread. openraft has one in flight at a time.
+const APPLY_JOBS_MAX: usize = 16;
+
+/// How long applied entries share one SQLite transaction, unless a read needs them. At full load they dirty half of the
+/// writer's cache in this time. A longer delay saves few more pages, and the next entry waits for the commit.
+const APPLY_COMMIT_DELAY: Duration = Duration::from_millis(50);
+
+/// Niceness of the apply thread. It is low: clients wait for this thread too, and on a machine with other work it must
+/// go on.
+const APPLY_NICE: i32 = 2;
 
 const CANNOT_APPLY: &str = "cannot apply to state.db";
 

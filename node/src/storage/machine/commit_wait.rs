@@ -2,10 +2,12 @@
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
 
 use tokio::sync::oneshot;
 
-use crate::limits::COMMIT_WAIT_TIMEOUT;
+/// How long a reader waits for the apply thread to commit. A commit fsyncs at most once, when the WAL restarts.
+const COMMIT_WAIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// State shared by the apply thread and the waiting readers.
 #[derive(Debug, Default)]

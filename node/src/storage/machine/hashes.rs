@@ -3,7 +3,10 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
-use crate::limits::{STATE_COMPARED_ENTRIES, STATE_HASHES_KEPT};
+use crate::limits::STATE_HASHES_KEPT;
+
+/// Every replica records its state hash once per this many entries.
+const STATE_COMPARED_ENTRIES: u64 = 256;
 
 /// Index of an applied entry, and the hash of the state after it.
 pub type StateHash = (u64, [u8; 32]);

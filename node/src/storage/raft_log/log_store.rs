@@ -18,7 +18,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use prometheus_client::metrics::histogram::Histogram;
 use rusqlite::config::DbConfig;
@@ -33,7 +33,6 @@ use super::peer_acks::PeerAcks;
 use super::rollback_guard::{EndMarker, FileId};
 use crate::env::{Clock, Entropy};
 use crate::histogram::times;
-use crate::limits::{FSYNCS_PER_COMMIT_INDEX, HINTS_INTERVAL, LOG_JOBS_MAX};
 use crate::storage::fault::{DAMAGED, Damage, FaultLatch, is_invalid_value, is_schema_mismatch};
 use crate::storage::schema;
 use crate::storage::sqlite::checkpoints::Checkpoints;
@@ -43,6 +42,17 @@ use crate::storage::sqlite::wal;
 use crate::storage::sqlite::wal::wal_path;
 use crate::storage::tables::rows::Prepared as _;
 use crate::trace_hooks::{self, Step};
+
+/// Maximum queued jobs of the log thread, and so the most that one fsync covers. Raft has only a few in flight.
+const LOG_JOBS_MAX: usize = 256;
+
+/// Persist the commit index once every N fsyncs, at the cost of one more page. A stale index costs only time: entries
+/// are applied again if the state was lost with the machine.
+const FSYNCS_PER_COMMIT_INDEX: u32 = 64;
+
+/// Maximum interval between writes of the commit index and the other members' acknowledged indexes, while they change.
+/// A crash loses at most this much of them.
+const HINTS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Callback of a job. It runs once the effects of the job are on disk, or with the error that prevented that.
 pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;

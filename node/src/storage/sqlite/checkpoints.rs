@@ -15,11 +15,13 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use rusqlite::Connection;
 
-use crate::limits::CHECKPOINT_NICE;
 use crate::storage::fault::FaultLatch;
 use crate::storage::lower_thread_priority;
 use crate::storage::machine::state_snapshot::passive_checkpoint;
 use crate::tunables::tunables;
+
+/// Niceness of the WAL checkpoint threads. Nobody waits for them.
+const CHECKPOINT_NICE: i32 = 10;
 
 /// The writer's side of the checkpoints.
 #[derive(Debug)]

@@ -2,7 +2,8 @@
 
 use rusqlite::Connection;
 
-use crate::limits::STATE_FREE_BYTES_MAX;
+/// Free bytes in `state.db` above which a start rewrites it, if they are over half of the file.
+const STATE_FREE_BYTES_MAX: u64 = 16 << 20;
 
 /// Pages of a database file.
 #[derive(Debug, Clone, Copy)]

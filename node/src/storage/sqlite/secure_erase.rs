@@ -13,8 +13,19 @@ use std::time::{Duration, Instant};
 
 use rusqlite::Connection;
 
-use crate::limits::{VACUUM_INTERVAL, VACUUM_INTERVAL_DISK_LOW, VACUUM_PAGES, VACUUM_SKIPS_MAX};
 use crate::storage::fault::FaultLatch;
+
+/// Free pages released by one incremental vacuum step. For `log.db` that is a megabyte, which takes a few milliseconds.
+const VACUUM_PAGES: u32 = 256;
+
+/// Interval between vacuum steps. A step is skipped if the thread had other work during the interval.
+const VACUUM_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Interval between vacuum steps while the disk is nearly full.
+const VACUUM_INTERVAL_DISK_LOW: Duration = Duration::from_millis(20);
+
+/// Maximum consecutive skipped vacuum steps, so that at least one runs every four minutes.
+const VACUUM_SKIPS_MAX: u32 = 240;
 
 /// Secure erase state of one writer thread.
 #[derive(Debug)]

@@ -11,7 +11,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use rusqlite::{Connection, params};
 
 use super::rows::{Prepared as _, sql};
-use crate::limits::{STORED_TEXT_UNWRITTEN_MAX, STORED_TEXT_USERS_KNOWN_MAX};
+
+/// Bytes of text of one account that are counted in memory before their sum is written to the database.
+const STORED_TEXT_UNWRITTEN_MAX: i64 = 64 << 10;
+
+/// Accounts whose sums are kept in memory, at some 50 bytes each.
+const STORED_TEXT_USERS_KNOWN_MAX: usize = 4096;
 
 /// The accounts that have reached the quota. Clones share them.
 #[derive(Debug, Clone, Default)]
