@@ -6,7 +6,7 @@
 
 use wire::replication::command::{Outcome, Refusal, Writer};
 
-use crate::state::{KeptRun, Position, State};
+use crate::state::{KeptRun, Position, Rows, State};
 
 /// Result of checking a command's sequence number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
