@@ -9,7 +9,7 @@
 //! * [`transport`], [`bridge`], [`service`]: a client's bytes become requests, requests become commands and queries.
 //! * [`fairness`], [`slot_pool`]: rate limits, fair queues, per-subnet quotas and the connection limit.
 //! * [`grpc`], [`serial`]: the same path for gRPC clients and for boards on serial links.
-//! * [`chat`], [`storage`]: the replicated state machine, and the SQLite databases behind it.
+//! * [`chat_state`], [`storage`]: the replicated state machine, and the SQLite databases behind it.
 //! * [`raft`], [`quic`], [`cluster`]: consensus, peer links, and bootstrapping or joining a cluster.
 //! * [`backup`]: backups and disaster recovery.
 //! * [`trust`]: keys, certificates and pins, for peer links and for clients.
@@ -17,7 +17,7 @@
 //! * [`os::terminal`], [`os::signals`], [`os::systemd`], [`os::arguments`]: standard streams, signals, systemd and re-execution.
 //! * [`listen`], [`host`], [`origin`], [`causes`]: listening sockets, address validation, request origins, error
 //!   chains.
-//! * [`limits`], [`env`](mod@env): limits and timeouts with their rationale; the clock and the random source.
+//! * [`limits`], [`env`](mod@env): shared limits and timeouts; the clock and the random source.
 //! * [`tunables`], [`trace_hooks`]: tunables that tests shrink; trace hooks for the simulator.
 //!
 //! Its threads, and the queues between them, are in docs/ARCHITECTURE.md.
@@ -28,7 +28,6 @@
 pub mod backup;
 pub mod bridge;
 pub mod causes;
-pub mod chat;
 pub mod cluster;
 pub mod config;
 pub mod env;

@@ -7,24 +7,22 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
 use wire::replication::join::JoinRefusal;
 
 use crate::backup::schedule::Schedule;
 use crate::bridge::{self, CallReplies};
 use crate::causes::causes;
-use crate::chat::apply;
 use crate::cluster::bootstrap::{BootstrapError, Progress, RemovedError, bootstrap_or_join};
 use crate::cluster::identity::{ADMIN_SOCKET, DataDir, Identity, IdentityError};
 use crate::cluster::rejoin::{self, rejoin};
 use crate::config::listed::cluster_wide;
 use crate::config::resolved::Config;
 use crate::env::{Clock, Entropy};
-use crate::limits::{
-    COMPLETIONS_MAX, DIRECTORY_CHECK_INTERVAL, DRAIN_TIMEOUT, GOSSIP_BATCHES_MAX, GRPC_HANDED_OVER_MAX, GRPC_TURNS_MAX,
-    LEADER_TRANSFER_TIMEOUT, QUERY_THREADS, SHUTDOWN_TIMEOUT, TURNS_MAX,
-};
+use crate::limits::{DRAIN_TIMEOUT, GOSSIP_BATCHES_MAX, GRPC_CALLS_MAX, GRPC_HANDED_OVER_MAX, LEADER_TRANSFER_TIMEOUT};
 use crate::listen::{self, Bound, ListenError};
 use crate::operator::notice::{Notice, say};
 use crate::operator::running::RunningNode;
@@ -40,7 +38,27 @@ use crate::storage::raft_log::log_store;
 use crate::storage::tables::usage::Quota;
 use crate::trust::chains::{Chains, TlsError};
 use crate::trust::setup;
-use crate::{grpc, serial, service, transport};
+use crate::{grpc, serial, service, transport, tunables};
+
+/// Interval between checks that the data directory is still in place.
+const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Timeout of the whole shutdown: clients, then Raft and the links. Anything still running then ends with the process,
+/// which loses nothing that was acknowledged.
+const SHUTDOWN_TIMEOUT: Duration = DRAIN_TIMEOUT.saturating_mul(2);
+
+/// Turns of the poll loop that wait for the service. When the queue is full the poll thread waits, and so do the
+/// clients.
+const TURNS_MAX: usize = 64;
+
+/// Batches of write outcomes that wait for the service.
+const COMPLETIONS_MAX: usize = 64;
+
+/// Threads that read `state.db`.
+const QUERY_THREADS: usize = 2;
+
+/// Capacity of the queue from calls to the service. Each open call reserves a slot for its close event.
+const GRPC_TURNS_MAX: usize = 4 * GRPC_CALLS_MAX;
 
 /// Errors that keep a node from starting, or that end it while it runs.
 #[derive(Debug, thiserror::Error)]
@@ -276,14 +294,14 @@ pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunEr
     }
 }
 
-/// Runs a node once, on sockets that may be `bound` already.
+/// Runs a node once, on sockets that may be `bound` already: opens the data directory, bootstraps or joins, and serves.
 async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -> Result<Next, RunError> {
     let (clock, entropy) = (Clock::system(), Entropy::system());
     if let Some(warning) = clock.warning() {
         tracing::warn!("{warning}");
     }
     if let Some(level) = config.test_cluster_version {
-        apply::set_cluster_version(level);
+        tunables::set_cluster_version(level);
     }
     let data = Arc::new(DataDir::open(&config.data_dir, entropy)?);
     rejoin::finish(&data)?;
@@ -309,7 +327,31 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
             return Ok(Next::Exit);
         }
     };
+    let sockets = Sockets { listen, listener, socket, watched, serial_links };
+    serve(config, signals, (clock, entropy), data, identity, sockets).await
+}
 
+/// The bound sockets of a node.
+struct Sockets {
+    /// Address of `listener` and `socket`, with its real port.
+    listen: SocketAddr,
+    listener: std::net::TcpListener,
+    socket: std::net::UdpSocket,
+    /// Listener of `--admin-http`.
+    watched: Option<tokio::net::TcpListener>,
+    serial_links: serial::SerialLinks,
+}
+
+/// Starts Raft, the service and the client transports of a cluster member, and runs until they have stopped.
+async fn serve(
+    config: Config,
+    signals: &mut Signals,
+    (clock, entropy): (Clock, Entropy),
+    data: Arc<DataDir>,
+    identity: Arc<Identity>,
+    sockets: Sockets,
+) -> Result<Next, RunError> {
+    let Sockets { listen, listener, socket, watched, serial_links } = sockets;
     let (completed, completions) = mpsc::channel(COMPLETIONS_MAX);
     let (gossip_tx, gossip_rx) = mpsc::channel(GOSSIP_BATCHES_MAX);
     let (effects, applied) = service::applied_queue();
@@ -371,7 +413,7 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
         policy: service::Policy::from(&config),
     };
     let inputs = service::Inputs { turns, called: calls, completions, applied, gossip_rx };
-    let service::Started { task: mut service, legacy_calls, verifier, managed } =
+    let service::Started { task: service, legacy_calls, verifier, managed } =
         service::start(parts, inputs).map_err(RunError::Thread)?;
     let parts = serial::Parts {
         clock,
@@ -421,46 +463,27 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
     if let Some(listener) = watched {
         monitoring::serve(listener, running.clone());
     }
+    supervise(transport, service, grpc, running, listen, &fault_latch, signals).await
+}
+
+/// Serves the admin socket until the node has to end. Then shuts it down, gracefully unless it has failed.
+async fn supervise(
+    transport: transport::TransportHandle,
+    mut service: JoinHandle<()>,
+    grpc: grpc::GrpcHandle,
+    running: Arc<RunningNode>,
+    listen: SocketAddr,
+    fault_latch: &FaultLatch,
+    signals: &mut Signals,
+) -> Result<Next, RunError> {
     let admin_error = |source| RunError::Admin { directory: running.data.path().to_owned(), source };
     let administered = admin::serve(running.data.path(), running.clone()).map_err(admin_error)?;
     let greeting = tokio::spawn(running.clone().greet(listen));
     tokio::spawn(running.clone().ping_watchdog());
 
-    let end = tokio::select! {
-        biased;
-        raised = fault_latch.raised() => Err(raised.into()),
-        reason = consensus.rollback_guard.fenced() => Err(RunError::Fenced(reason)),
-        failure = consensus.failed() => {
-            Err(match (consensus.rollback_guard.self_fence().reason(), fault_latch.first(), failure) {
-                (Some(reason), ..) => RunError::Fenced(reason),
-                (_, Some(raised), _) => raised.into(),
-                (_, _, Failure::Storage(reason)) => RunError::Failed { reason, is_damage: false },
-                (_, _, Failure::Defect(reason)) => RunError::Internal(reason),
-            })
-        }
-        by = consensus.removed() => Ok(End::Removed(by)),
-        by = consensus.forks.superseded() => Err(RunError::Superseded {
-            cluster: running.identity.cluster_name.clone(),
-            by: Box::new(by),
-            directory: running.data.path().to_owned(),
-        }),
-        () = data_dir_gone(running.data.clone()) => Err(RunError::Fenced(format!(
-            "its data directory {} was deleted or moved away while it ran, and what it stores would be gone with it. If it was \
-             moved, put it back and start again. If it is lost, start here with the line that `node join-code` prints on \
-             another server. If `node members list` still shows the old one then, remove it with `node members remove {:016x}`",
-            running.data.path().display(),
-            running.identity.node
-        ))),
-        ended = &mut service => Err(RunError::Internal(match ended {
-            // The transport thread has ended before; the log has the reason.
-            Ok(()) => "clients are not served any more".to_owned(),
-            Err(panicked) => format!("serving clients: {panicked}"),
-        })),
-        () = running.clone().wait_for_compaction() => Ok(End::Compaction),
-        signal = signals.stop() => Ok(End::Signal(signal)),
-    };
+    let end = wait_for_end(&running, fault_latch, &mut service, signals).await;
     greeting.abort();
-    let stopping_since = clock.now();
+    let stopping_since = running.clock.now();
     let end = match end {
         Err(error) => {
             // Ends at once, with consensus still running: the closed connections show the others that this leader is
@@ -499,7 +522,7 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
             Ok(Next::Exit)
         }
     };
-    let handed_over_in = (clock.now() - stopping_since).min(LEADER_TRANSFER_TIMEOUT);
+    let handed_over_in = (running.clock.now() - stopping_since).min(LEADER_TRANSFER_TIMEOUT);
     let shutdown = async {
         // Client connections close first, so that clients still receive what was acknowledged. Consensus stops last.
         let timeout = DRAIN_TIMEOUT.saturating_sub(handed_over_in);
@@ -509,7 +532,7 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
             tracing::error!("the clients' connections were not closed cleanly");
         }
         service.abort();
-        consensus.stop().await;
+        running.consensus.stop().await;
     };
     tokio::select! {
         ended = tokio::time::timeout(SHUTDOWN_TIMEOUT, shutdown) => match ended {
@@ -521,6 +544,49 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
     // A socket file that stays would be found stale at the next start.
     let _ = std::fs::remove_file(running.data.file(ADMIN_SOCKET));
     end.map(|next| if signals.has_come() { Next::Exit } else { next })
+}
+
+/// Waits for the first reason to stop: an error, or a reason for a graceful shutdown.
+async fn wait_for_end(
+    running: &Arc<RunningNode>,
+    fault_latch: &FaultLatch,
+    service: &mut JoinHandle<()>,
+    signals: &mut Signals,
+) -> Result<End, RunError> {
+    let consensus = &running.consensus;
+    tokio::select! {
+        biased;
+        raised = fault_latch.raised() => Err(raised.into()),
+        reason = consensus.rollback_guard.fenced() => Err(RunError::Fenced(reason)),
+        failure = consensus.failed() => {
+            Err(match (consensus.rollback_guard.self_fence().reason(), fault_latch.first(), failure) {
+                (Some(reason), ..) => RunError::Fenced(reason),
+                (_, Some(raised), _) => raised.into(),
+                (_, _, Failure::Storage(reason)) => RunError::Failed { reason, is_damage: false },
+                (_, _, Failure::Defect(reason)) => RunError::Internal(reason),
+            })
+        }
+        by = consensus.removed() => Ok(End::Removed(by)),
+        by = consensus.forks.superseded() => Err(RunError::Superseded {
+            cluster: running.identity.cluster_name.clone(),
+            by: Box::new(by),
+            directory: running.data.path().to_owned(),
+        }),
+        () = data_dir_gone(running.data.clone()) => Err(RunError::Fenced(format!(
+            "its data directory {} was deleted or moved away while it ran, and what it stores would be gone with it. If it was \
+             moved, put it back and start again. If it is lost, start here with the line that `node join-code` prints on \
+             another server. If `node members list` still shows the old one then, remove it with `node members remove {:016x}`",
+            running.data.path().display(),
+            running.identity.node
+        ))),
+        ended = service => Err(RunError::Internal(match ended {
+            // The transport thread has ended before; the log has the reason.
+            Ok(()) => "clients are not served any more".to_owned(),
+            Err(panicked) => format!("serving clients: {panicked}"),
+        })),
+        () = running.clone().wait_for_compaction() => Ok(End::Compaction),
+        signal = signals.stop() => Ok(End::Signal(signal)),
+    }
 }
 
 /// [`Consensus::is_current`] for a thread outside of the runtime. It returns false once the runtime has stopped.

@@ -1,13 +1,30 @@
-//! Tunables that tests shrink, so that log purges, snapshots and pruning happen within seconds.
+//! Tunables that tests shrink, so that log purges, snapshots and pruning happen within seconds, and the
+//! supported cluster version, which tests lower.
 //!
 //! They are process-wide. Operators cannot change them: replicas that keep different numbers of outcomes would diverge.
 
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU16, Ordering};
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{BATCH_BYTES_MAX, IDLE_TIMEOUT_MS_MAX, OUTCOMES_KEPT, RUN_COMMANDS_MAX};
+use wire::replication::command::CLUSTER_VERSION;
 
-use crate::limits::{APPLY_BYTES_MAX, CHECKPOINT_BYTES, LOG_CACHE_BYTES, LOG_KEPT_ENTRIES, SNAPSHOT_ENTRIES};
+use crate::limits::APPLY_BYTES_MAX;
+
+/// WAL size that triggers a checkpoint: rare enough to cost little, and small enough to take milliseconds.
+const CHECKPOINT_BYTES: u32 = 4 << 20;
+
+/// Bytes of the newest log entries that are kept in memory. They are several full batches for followers that keep up,
+/// and little beside the 40 MB that a node may occupy.
+const LOG_CACHE_BYTES: usize = 6 << 20;
+
+/// Log entries between two durable checkpoints of the state. The log is purged up to a checkpoint, except for
+/// [`LOG_KEPT_ENTRIES`].
+const SNAPSHOT_ENTRIES: u64 = 4096;
+
+/// Log entries that are kept before a checkpoint, so that a follower that was away for a moment needs no snapshot.
+const LOG_KEPT_ENTRIES: u64 = 8192;
 
 /// Values of the tunables. None may exceed its value in [`Tunables::DEFAULT`], whose constants give the rationale.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,4 +97,19 @@ impl Tunables {
         let purged_entries_min = Tunables::DEFAULT.purged_entries_min.min(log_kept_entries);
         Some(Tunables { snapshot_entries, log_kept_entries, purged_entries_min, ..Tunables::DEFAULT })
     }
+}
+
+/// Highest cluster version that this process applies. It is process-wide, and set before anything is applied. Tests
+/// lower it to emulate older releases.
+static SUPPORTED_VERSION: AtomicU16 = AtomicU16::new(CLUSTER_VERSION);
+
+/// The highest cluster version that this process can apply: [`CLUSTER_VERSION`], or a lower one in tests.
+pub fn cluster_version() -> u16 {
+    SUPPORTED_VERSION.load(Ordering::Relaxed)
+}
+
+/// Lowers the supported cluster version, so that the process acts like an older release. For tests only, before
+/// anything is applied.
+pub fn set_cluster_version(version: u16) {
+    SUPPORTED_VERSION.store(version.min(CLUSTER_VERSION), Ordering::Relaxed);
 }

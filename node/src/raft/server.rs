@@ -31,7 +31,7 @@ use super::monitor::divergence::ReceivedHashes;
 use super::monitor::forks::ForkDetector;
 use super::monitor::settings::Settings;
 use crate::host::is_host_port;
-use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL, REJECTED_PEERS_LOG_INTERVAL};
+use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL};
 use crate::quic::endpoint::{Admission, Content, Handler};
 use crate::quic::fork_probe::{ForkProbe, Received};
 use crate::quic::incarnations::{KeyCheck, PeerRegistry as _};
@@ -39,6 +39,9 @@ use crate::trace_hooks::{self, Step};
 use crate::trust::ca;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 use rustls::pki_types::CertificateDer;
+
+/// Minimum interval between log lines about rejected nodes, which retry twice a second.
+const REJECTED_PEERS_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Parts of this node that answers need.
 pub(super) struct AnswerParts {
@@ -302,20 +305,7 @@ impl AnswerParts {
                 Some(pem) => PeerReply::CaKey { pem },
                 None => PeerReply::Failed { reason: "not a voter, or the key is not here".into() },
             },
-            PeerRequest::Announce { member } => {
-                if !self.leads() {
-                    // The member may not reach the leader itself. The announcement is passed on only once, so it does
-                    // not circulate.
-                    return if member.id == from { self.pass_on(member).await } else { self.not_leader() };
-                }
-                if !self.is_member(from) {
-                    return self.not_leader();
-                }
-                match changes::update_member(&self.raft, member).await {
-                    Ok(()) => PeerReply::Done,
-                    Err(reason) => PeerReply::Failed { reason },
-                }
-            }
+            PeerRequest::Announce { member } => self.answer_announce(from, member).await,
             PeerRequest::Join { request } => match decode::<JoinRequest>(request) {
                 Ok(request) => PeerReply::Join { reply: encode(&self.admission.admit(&self.raft, request).await) },
                 Err(_) => PeerReply::Join { reply: encode(&JoinReply::Refused(JoinRefusal::BadRequest)) },
@@ -381,6 +371,22 @@ impl AnswerParts {
                 Some(Err(reason)) => PeerReply::Failed { reason },
                 None => self.not_leader(),
             },
+        }
+    }
+
+    /// Records a member's new name or address, or has the leader do so.
+    async fn answer_announce(&self, from: u64, member: Member) -> PeerReply {
+        if !self.leads() {
+            // The member may not reach the leader itself. The announcement is passed on only once, so it does
+            // not circulate.
+            return if member.id == from { self.pass_on(member).await } else { self.not_leader() };
+        }
+        if !self.is_member(from) {
+            return self.not_leader();
+        }
+        match changes::update_member(&self.raft, member).await {
+            Ok(()) => PeerReply::Done,
+            Err(reason) => PeerReply::Failed { reason },
         }
     }
 

@@ -11,14 +11,14 @@ use std::mem;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use chat_state::apply::{self, EntryError};
+use chat_state::effect::{Applied, Effects, Listener};
 use rusqlite::Connection;
 use wire::replication::entry::{Entry, LogId, Membership, Payload};
 
 use super::hashes::{Hashes, StateHash};
 use super::state_snapshot;
 use super::state_tx::{Progress, Tx};
-use crate::chat::apply::{self, EntryError};
-use crate::chat::effect::{Applied, Effects, Listener};
 use crate::storage::fault::FaultLatch;
 use crate::storage::schema;
 use crate::storage::sqlite::checkpoints::Checkpoints;
@@ -29,10 +29,11 @@ use crate::storage::tables::roster::Roster;
 use crate::storage::tables::rows::{Prepared as _, u64_at};
 use crate::storage::tables::usage::{Quota, Usage};
 use crate::trace_hooks::{self, Step};
+use crate::tunables::cluster_version;
 
 pub use super::state_snapshot::{Checkpointer, CopyError, check, copy_throttled, copy_to};
-pub use crate::chat::apply::AppliedEntry;
 pub use crate::storage::schema::OpenError;
+pub use chat_state::apply::AppliedEntry;
 
 /// Errors of applying entries. The state is then as it was before the transaction, and the node must stop.
 #[derive(Debug, thiserror::Error)]
@@ -362,11 +363,14 @@ fn apply_one(tx: &mut Tx<'_>, entry: &Entry<'_>, effects: &mut Effects) -> Resul
         return Err(ApplyError::OutOfOrder { applied: last, got: index });
     }
     let mut hash = tx.progress.state_hash;
-    let applied = apply::apply_entry(tx, &mut hash, entry, effects).map_err(|error| match error {
-        EntryError::Storage(error) => ApplyError::Sqlite(error),
-        EntryError::ClusterVersion { got } => ApplyError::Entry { index, reason: EntryError::ClusterVersion { got } },
-        EntryError::Batch(error) => ApplyError::Entry { index, reason: EntryError::Batch(error) },
-    })?;
+    let applied =
+        apply::apply_entry(tx, &mut hash, entry, cluster_version(), effects).map_err(|error| match error {
+            EntryError::Storage(error) => ApplyError::Sqlite(error),
+            EntryError::ClusterVersion { got, supported } => {
+                ApplyError::Entry { index, reason: EntryError::ClusterVersion { got, supported } }
+            }
+            EntryError::Batch(error) => ApplyError::Entry { index, reason: EntryError::Batch(error) },
+        })?;
     trace_hooks::emit(Step::Applied(entry.log_id, hash));
     tx.progress.state_hash = hash;
     tx.progress.applied = Some(entry.log_id);

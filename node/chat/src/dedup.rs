@@ -4,10 +4,9 @@
 //! that reaches the log twice, after a lost reply or through a second leader, takes effect once. A retry is answered
 //! from the cached outcomes of the last [`wire::limits::OUTCOMES_KEPT`] numbers.
 
-use wire::replication::command::Writer;
+use wire::replication::command::{Outcome, Refusal, Writer};
 
-use super::state::Position;
-use crate::tunables::tunables;
+use crate::state::{KeptRun, Position, Rows, State};
 
 /// Result of checking a command's sequence number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,8 +32,8 @@ pub fn begin(stored: Option<Position>, writer: Writer) -> Position {
 }
 
 /// Classifies command `seq` of `epoch` for a writer at `position`. `None` means that the number overflows 64 bits.
-pub fn classify(position: Position, epoch: u64, seq: Option<u64>) -> SeqCheck {
-    let kept_above = position.last_seq.saturating_sub(tunables().outcomes_kept as u64);
+pub fn classify(position: Position, epoch: u64, seq: Option<u64>, outcomes_kept: usize) -> SeqCheck {
+    let kept_above = position.last_seq.saturating_sub(outcomes_kept as u64);
     match seq {
         _ if epoch < position.epoch => SeqCheck::Stale,
         // Numbers start at 1, so nothing was ever applied under 0.
@@ -44,6 +43,26 @@ pub fn classify(position: Position, epoch: u64, seq: Option<u64>) -> SeqCheck {
         Some(seq) if Some(seq) == position.last_seq.checked_add(1) => SeqCheck::Apply,
         Some(_) => SeqCheck::Gap,
     }
+}
+
+/// The cached outcome of `seq`. `kept` holds on to its run, because the neighbours are usually needed next.
+pub(crate) fn kept_outcome<S: State>(
+    state: &S,
+    kept: &mut Option<KeptRun>,
+    device: u64,
+    seq: u64,
+) -> Result<Outcome, S::Error> {
+    let find = |kept: &Option<KeptRun>| {
+        let run = kept.as_ref()?;
+        run.outcomes.get(usize::try_from(seq.checked_sub(run.first_seq)?).ok()?).cloned()
+    };
+    if let Some(outcome) = find(kept) {
+        return Ok(outcome);
+    }
+    *kept = state.kept_run(device, seq)?;
+    // Outcomes of numbers this close to the last one are always kept. If one is missing, its command was certainly
+    // applied.
+    Ok(find(kept).unwrap_or(Outcome::Refused(Refusal::AlreadyApplied)))
 }
 
 #[cfg(test)]
@@ -70,7 +89,11 @@ mod tests {
             (at(u64::MAX), 5, None, SeqCheck::Gap),
         ];
         for (position, epoch, seq, expected) in table {
-            assert_eq!(classify(position, epoch, seq), expected, "{position:?} {epoch} {seq:?}");
+            assert_eq!(
+                classify(position, epoch, seq, wire::limits::OUTCOMES_KEPT),
+                expected,
+                "{position:?} {epoch} {seq:?}"
+            );
         }
     }
 

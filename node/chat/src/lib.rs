@@ -11,12 +11,15 @@
 //!
 //! * [`state`]: the lookups and changes that the rules need. Storage implements them.
 //! * [`apply`]: from an entry to its outcomes, the changed rows and the next hash.
-//! * [`rules`]: one function per command.
-//! * [`dedup`]: deduplication by sequence number, which makes writes idempotent.
+//! * [`dispatch`]: from a command to its rule, with the authorization of wrapped writes.
+//! * [`features`], [`rule`]: the rules, one file per feature, and what they share.
+//! * [`dedup`], [`retries`]: deduplication by sequence number, which makes writes idempotent.
 //! * [`effect`]: change notifications for live sessions.
 //! * [`resolve`]: the text ids that legacy clients use for conversations.
 //!
 //! Before anything is proposed, [`wire::names`] decides which names are allowed, and which names are the same.
+//!
+//! The rules are tested on the SQLite state, in `node/src/storage/machine/tests/`.
 //!
 //! Invariants:
 //!
@@ -30,10 +33,10 @@
 
 pub mod apply;
 pub mod dedup;
+mod dispatch;
 pub mod effect;
+pub mod features;
 pub mod resolve;
-pub mod rules;
+mod retries;
+mod rule;
 pub mod state;
-
-#[cfg(test)]
-pub(crate) mod tests;
