@@ -21,7 +21,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::faults::netns::Machine;
+use crate::netns::Machine;
 use crate::{WAIT_TIMEOUT, terminal, wait_for, wait_until};
 
 pub use rig::admin::{Member, Status};

@@ -11,7 +11,7 @@
 //! * [`faults::disk`], [`faults::clock`]: disk faults and clock skew.
 //! * [`faults::proxy`]: a proxy between nodes that injects network partitions, per direction.
 //! * [`faults::shaping`]: latency, bandwidth limits and packet loss for that proxy.
-//! * [`faults::netns`]: network namespaces on a bridge that can be partitioned.
+//! * [`netns`]: network namespaces on a bridge that can be partitioned.
 //!
 //! Clients:
 //! * [`v2_client`]: a small blocking v2 client, from the `contract` crate.
@@ -48,6 +48,7 @@ pub mod impostor;
 pub mod legacy_page;
 pub mod load;
 pub mod machines;
+pub mod netns;
 pub mod oracle;
 pub mod origin;
 pub mod python;

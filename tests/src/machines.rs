@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 
 use crate::cluster::{Cluster, Node};
-use crate::faults::netns::{Lan, Machine};
+use crate::netns::{Lan, Machine};
 use crate::wait_for;
 
 /// Default port of a node.

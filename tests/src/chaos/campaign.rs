@@ -16,8 +16,8 @@ use super::watch::Watch;
 use super::workload::Workload;
 use super::{Hogs, Violations, pass};
 use crate::cluster::{Cluster, Node, built};
-use crate::faults::netns::{Lan, can_make_machines};
 use crate::faults::proxy::{self, Network};
+use crate::netns::{Lan, can_make_machines};
 use crate::oracle::WriteOutcome;
 use crate::{now, wait_until};
 

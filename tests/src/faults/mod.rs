@@ -2,6 +2,5 @@
 
 pub mod clock;
 pub mod disk;
-pub mod netns;
 pub mod proxy;
 pub mod shaping;

@@ -23,8 +23,8 @@ use std::thread;
 use std::time::Duration;
 
 use crate::cluster::{Cluster, Join, Node};
-use crate::faults::netns::Machine;
 use crate::faults::shaping::{Shape, Switch};
+use crate::netns::Machine;
 use crate::wait_for;
 
 /// Interval at which a thread that waits for datagrams checks whether the network still exists.

@@ -4,9 +4,9 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use tests::cluster::{Cluster, Node, program, run_to_end};
-use tests::faults::netns::{Lan, on_separate_machines};
 use tests::legacy_client::Client;
 use tests::machines::{PORT, addresses, at, cluster_on, on, open, printed_join_args};
+use tests::netns::{Lan, on_separate_machines};
 use tests::{wait_for, wait_until};
 use wire::codec::Codec;
 

@@ -7,8 +7,8 @@ use std::process::Stdio;
 
 use serde_json::{Value, json};
 use tests::cluster::{Cluster, Join, Node, bare_command, run_to_end};
-use tests::faults::netns::{Lan, on_separate_machines};
 use tests::legacy_client::Client;
+use tests::netns::{Lan, on_separate_machines};
 use tests::wait_until;
 use wire::codec::Codec;
 

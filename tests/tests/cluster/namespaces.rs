@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 
 use tests::cluster::Cluster;
-use tests::faults::netns::{Lan, Machine, on_separate_machines};
 use tests::legacy_client::{Call, CallError, Client};
 use tests::machines::{PORT, addresses, at, cluster_on, on, printed_join_args};
+use tests::netns::{Lan, Machine, on_separate_machines};
 use tests::oracle::{Ledger, WriteOutcome};
 use tests::wait_until;
 use wire::codec::Codec;

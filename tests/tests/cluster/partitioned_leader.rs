@@ -4,9 +4,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use tests::cluster::Cluster;
-use tests::faults::netns::{Lan, Machine, on_separate_machines};
 use tests::legacy_client::{Call, Client};
 use tests::machines::at;
+use tests::netns::{Lan, Machine, on_separate_machines};
 use tests::oracle::Ledger;
 use tests::wait_until;
 use wire::codec::Codec;

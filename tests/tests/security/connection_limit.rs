@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tests::cluster::{Cluster, Node};
 use tests::dos::clients::{NEIGHBOUR, dial};
-use tests::faults::netns::{Lan, on_separate_machines};
 use tests::legacy_client::Client;
+use tests::netns::{Lan, on_separate_machines};
 use tests::{WAIT_TIMEOUT, now, wait_until};
 use wire::codec::Codec;
 use wire::v2::request::Hello;
