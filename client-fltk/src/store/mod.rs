@@ -189,6 +189,13 @@ impl Store {
         self.connection.execute("INSERT OR REPLACE INTO settings VALUES (?1, ?2)", [name, value])?;
         Ok(())
     }
+
+    /// Makes every later write to the outbox fail, also after the profile is opened again.
+    #[cfg(test)]
+    pub(crate) fn break_outbox(&self) {
+        let trigger = "CREATE TRIGGER fault BEFORE INSERT ON outbox BEGIN SELECT RAISE(ABORT, 'injected'); END";
+        self.connection.execute_batch(trigger).unwrap();
+    }
 }
 
 impl Storage for Store {

@@ -305,6 +305,27 @@ fn shutdown_waits_for_missed_echoes() {
 }
 
 #[test]
+fn a_write_that_cannot_be_persisted_is_neither_reported_nor_sent() {
+    let (node, directory) = (Node::start(), tempfile::tempdir().unwrap());
+    node.add_user("bo");
+    drop(Program::signed_up(on_disk(&node, directory.path()), "al"));
+    Store::open(&directory.path().join("profile.db")).unwrap().0.break_outbox();
+
+    let mut al = Program::start(on_disk(&node, directory.path()));
+    al.until("online", Program::is_online);
+    al.send("bo", "hello");
+    loop {
+        match al.driver.wait_event(TIMEOUT).expect("the storage error is reported") {
+            Event::Broken(_) => break,
+            Event::Queued { .. } => panic!("the write was reported as queued"),
+            event => al.fold(event),
+        }
+    }
+    assert!(al.model.outbox.is_empty() && al.answers.is_empty());
+    assert!(node.state().applied.is_empty());
+}
+
+#[test]
 fn a_message_is_for_the_account_that_had_the_name_when_it_was_written() {
     let (node, bo, mut al, me) = al_and_bo();
     node.say(bo, me, "hello");
