@@ -244,10 +244,7 @@ fn corruption_is_detected_before_use() {
         put_back(from);
         harm();
         let printed = refuses(node);
-        assert!(
-            printed.contains("is damaged") && printed.contains("rejoins its cluster automatically"),
-            "{what}: {printed}"
-        );
+        assert!(printed.contains("is damaged") && printed.contains("rejoin automatically"), "{what}: {printed}");
     }
     drop(harms);
 
