@@ -134,7 +134,7 @@ fn a_backup_under_another_passphrase_is_replaced_only_with_force() {
 #[test]
 fn a_backup_with_the_key_of_another_ca_is_replaced_only_with_force() {
     let mut cluster = Cluster::start(1);
-    let mut node = cluster.nodes.remove(0);
+    let node = cluster.nodes.remove(0);
     let [file, secret] = ["backup", "secret"].map(|extension| node.dir.with_extension(extension));
     fs::write(&secret, "correct horse").unwrap();
     let with_keys = ["--with-ca", "--passphrase-file", secret.to_str().unwrap()];
