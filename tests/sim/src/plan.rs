@@ -54,7 +54,6 @@ pub(crate) struct Cluster {
     pub(crate) seed: u64,
     pub(crate) nodes: usize,
     /// Highest cluster version that the initial servers support.
-    #[serde(rename = "rule_level")]
     pub(crate) cluster_version: u16,
     pub(crate) scale: Tunables,
 }
