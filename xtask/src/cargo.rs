@@ -91,7 +91,7 @@ pub(crate) struct ForwardedArgs {
     pub(crate) args: Vec<OsString>,
 }
 
-/// Builds a tool of the crate `tests` and the programs and libraries that it starts, and runs it with these arguments.
+/// Builds the server, the fault libraries and a tool of the crate `tests`, and runs the tool with these arguments.
 ///
 /// # Errors
 /// When a build fails, or the program ends with an error.
@@ -100,7 +100,6 @@ pub(crate) fn run_tool<A: AsRef<OsStr>>(program: &str, release: bool, args: impl
     needed.args(["build", "--package", "diskfaults", "--package", "clockfaults"]).args(release.then_some("--release"));
     run("cargo build", &mut needed)?;
     build_binary("node", release)?;
-    build_binary("chat", release)?;
     run(program, Command::new(build_binary(program, release)?).args(args))
 }
 

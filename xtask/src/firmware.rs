@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::Result;
 use rig::firmware::{self, EMULATED, TARGETS};
 
-use crate::cargo::{cargo, root, run_tool};
+use crate::cargo::{build_binary, cargo, root, run_tool};
 use crate::set_up::{BARE_METAL, boards};
 use crate::size::Memory;
 use crate::steps::step;
@@ -20,6 +20,7 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args) -> Result<()> {
     boards()?;
     if args.run {
+        build_binary("chat", false)?;
         return run_tool::<&str>("sensor-scenario", false, []);
     }
     for (target, _) in TARGETS {
