@@ -11,6 +11,9 @@ use crate::test;
 
 const CARGO_LLVM_COV: &str = "0.9.4";
 
+/// Smallest percentage of lines with which a run of all tests succeeds.
+const PERCENT_MIN: &str = "80";
+
 /// Files that are no part of the product.
 const IGNORED: &str = "(^|/)(tests|xtask|snapshots)/|/tests.rs$";
 
@@ -32,6 +35,7 @@ pub(crate) fn run(args: &test::Args) -> Result<()> {
     test::nextest(args, &env)?;
     // A process that a test kills while it writes its profile damages that file.
     let report = ["report", "--failure-mode", "all", "--ignore-filename-regex", IGNORED];
-    step("coverage", llvm_cov(&report).envs(env.iter().copied()))?;
-    step("coverage by line", llvm_cov(&report).arg("--html").envs(env.iter().copied()))
+    step("coverage by line", llvm_cov(&report).arg("--html").envs(env.iter().copied()))?;
+    let floor = if args.filter.is_empty() { PERCENT_MIN } else { "0" };
+    step("coverage", llvm_cov(&report).args(["--fail-under-lines", floor]).envs(env.iter().copied()))
 }

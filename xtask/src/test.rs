@@ -17,7 +17,7 @@ const TARGETS: [&str; 5] = ["--workspace", "--lib", "--bins", "--tests", "--lock
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Run only the tests whose names contain one of these texts, and no doctests or simulator
-    filter: Vec<String>,
+    pub(crate) filter: Vec<String>,
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {

@@ -244,7 +244,9 @@ fn quorum_loss_does_not_log_out_devices() {
     cluster.kill_together(&[1, 2]);
     let there = ann.chat(&["status"]).done();
     assert!(there.contains("no majority"), "{there}");
-    ann.chat(&["send", "ann", "now", "--timeout", "2s"]).failed(UNREACHABLE, "no majority");
+    let sent = ann.chat(&["send", "ann", "now", "--timeout", "2s"]);
+    assert!(sent.err.contains("is reachable"), "{}", sent.err);
+    sent.failed(UNREACHABLE, "no majority");
     let second = Terminal { profile: profiles.path().join("second"), link: links[0].clone(), ..ann };
     let welcome = second.chat(&["login", "ann"]).done();
     let reading_only = "no majority answers: reading only, and not remembered: log in again once it does";
