@@ -152,6 +152,10 @@ pub const KEYS: &[&str] = &[
     "lean",
     "stores_behind",
     "seen",
+    "records",
+    "table",
+    "key",
+    "value",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

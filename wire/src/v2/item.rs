@@ -92,6 +92,17 @@ messages! {
         number: u64,
     }
 
+    /// Row of a small table that is synced between the devices of one user (docs/adr/0047).
+    #[derive(Copy, Eq)]
+    Record<'a> {
+        /// Name of the table. A client stores the rows of unknown tables too, so that it has them after an upgrade.
+        table: &'a str,
+        /// Key of the row. The table defines its meaning.
+        key: u64,
+        /// Value of the row; 0 if the row was deleted.
+        value: u64,
+    }
+
     /// A device on which a user is logged in.
     #[derive(Copy, Eq)]
     Device<'a> {

@@ -2,7 +2,7 @@
 //! {"conversation": 3, "number": 9, "id": 71}}`.
 
 use super::content::messages;
-use super::item::{Conversation as Summary, Deleted, Device, Mark, Message, Node, Person, Token};
+use super::item::{Conversation as Summary, Deleted, Device, Mark, Message, Node, Person, Record, Token};
 use super::request::Nothing;
 use super::{Code, List};
 
@@ -114,6 +114,8 @@ messages! {
         people: List<'a, Person<'a>>,
         /// The user's own account, if it has changed.
         account: Option<Account<'a>>,
+        /// Current values of the user's records that have changed.
+        records: List<'a, Record<'a>>,
         /// Cursor for the next `sync`, once the device has stored all of this.
         cursor: u64,
         /// Whether more changes are waiting, so that the client asks again. If not, new changes are pushed from now on.
