@@ -78,6 +78,11 @@ impl LeaderContact {
         self.lock().voted = Some(self.clock.now());
     }
 
+    /// Time of this node's last vote for another.
+    pub(in crate::raft) fn voted_at(&self) -> Option<Instant> {
+        self.lock().voted
+    }
+
     /// Records that this node stands for election.
     pub(in crate::raft) fn record_candidacy(&self) {
         self.lock().stood = Some(self.clock.now());

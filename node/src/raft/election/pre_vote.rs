@@ -83,6 +83,7 @@ impl Candidate {
         if !self.would_vote(last_log_id, dead) {
             return false;
         }
+        let voted_at = self.contact.voted_at();
         let mut answers = JoinSet::new();
         for voter in self.leadership.voters() {
             let peer = self.leadership.peers().find(voter).filter(|peer| peer.is_connected());
@@ -101,7 +102,8 @@ impl Candidate {
                 None => return false,
             }
         }
-        true
+        // A candidate that got this node's vote meanwhile may have won, and another election would depose it.
+        self.contact.voted_at() == voted_at
     }
 
     /// Stands for election, unless this node may not vote yet, and returns once its vote is on disk and requested from
@@ -146,7 +148,9 @@ impl Candidate {
             }
             let delay = leadership.fsync_latency().slow().unwrap_or_default().min(SLOW_DISK_DELAY_MAX);
             let timeout = backed_off(election_timeout, attempts) + delay;
-            let due = |contact: &LeaderContact| contact.quiet_since(leadership.round_trip()) + timeout;
+            // Read once: the pre-vote itself changes the estimate, and a higher one would pass for a leader's message.
+            let round_trip = leadership.round_trip();
+            let due = |contact: &LeaderContact| contact.quiet_since(round_trip) + timeout;
             let due_at = due(&self.contact);
             // A single voter has no leader to wait for.
             if !is_alone && leadership.clock().now() < due_at {
