@@ -4,15 +4,20 @@ use wire::codec::Codec;
 use wire::legacy::Request;
 use wire::legacy::reply::Outcome;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Node};
 use crate::legacy_client::Client;
 
-/// Number of log entries after which the first ones are surely purged. It covers a snapshot's interval and the entries
-/// kept after one.
-pub const ENTRIES_PURGED: u64 = 4096 + 8192 + 1024;
+/// Number of entries after which a node with a [`short_log`] has purged its first ones: the snapshot interval, the
+/// entries kept, and two purge steps.
+pub const ENTRIES_PURGED: u64 = 256 + 1024 + 512;
 
 /// Requests sent before the first of their replies is read.
 const WINDOW: usize = 512;
+
+/// Makes a node take a snapshot every 256 entries and keep 1,024 before it, an eighth of the usual log.
+pub fn short_log(node: &mut Node) {
+    node.env.push(("SAMIRA_TEST_LOG_ENTRIES".into(), "256,1024".into()));
+}
 
 /// Connects to the leader and creates the accounts `scribe` and `reader`.
 ///

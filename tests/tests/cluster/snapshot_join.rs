@@ -2,7 +2,7 @@
 
 use tests::bench::usage::resident_bytes;
 use tests::cluster::Cluster;
-use tests::history::{ENTRIES_PURGED, fill, lengthen_log, writer_client};
+use tests::history::{ENTRIES_PURGED, fill, lengthen_log, short_log, writer_client};
 use tests::legacy_client::Client;
 use tests::load::Load;
 use tests::wait_until;
@@ -17,7 +17,7 @@ const RESIDENT_MAX: u64 = 96 << 20;
 #[test]
 fn empty_node_joins_by_snapshot_under_load() {
     let history = std::env::var("SAMIRA_HISTORY").ok().and_then(|count| count.parse().ok()).unwrap_or(HISTORY);
-    let mut cluster = Cluster::start(3);
+    let mut cluster = Cluster::start_prepared(3, short_log);
     let mut writer_client = writer_client(&cluster);
     fill(&mut writer_client, history);
     lengthen_log(&cluster, &mut writer_client, ENTRIES_PURGED);

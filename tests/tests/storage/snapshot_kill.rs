@@ -7,7 +7,7 @@ use std::fs;
 
 use tests::cluster::{Cluster, Node};
 use tests::faults::disk::BadDisk;
-use tests::history::{ENTRIES_PURGED, fill, lengthen_log, writer_client};
+use tests::history::{ENTRIES_PURGED, fill, lengthen_log, short_log, writer_client};
 use tests::legacy_client::Client;
 use tests::load::Load;
 use tests::wait_until;
@@ -32,8 +32,7 @@ const KILLS: [&str; 8] = [
 
 /// A single server with a history that is longer than its log.
 fn long_history() -> Cluster {
-    let mut cluster = Cluster::empty();
-    cluster.add_node();
+    let cluster = Cluster::start_prepared(1, short_log);
     let mut writer_client = writer_client(&cluster);
     fill(&mut writer_client, HISTORY);
     lengthen_log(&cluster, &mut writer_client, ENTRIES_PURGED);
@@ -97,7 +96,10 @@ fn node_restarts_after_a_signal_during_snapshot_install() {
 #[test]
 fn lagging_follower_survives_crashes_during_snapshot_catch_up() {
     let mut disks = Vec::new();
-    let cluster = Cluster::start_prepared(3, |node| disks.push(BadDisk::under(node)));
+    let cluster = Cluster::start_prepared(3, |node| {
+        short_log(node);
+        disks.push(BadDisk::under(node));
+    });
     let mut writer_client = writer_client(&cluster);
     let index = cluster.follower();
     let node = &cluster.nodes[index];
@@ -175,8 +177,7 @@ fn full_disk_only_delays_a_snapshot_install() {
 
 #[test]
 fn deleted_text_is_erased_from_all_files_after_log_purge() {
-    let mut cluster = Cluster::empty();
-    cluster.add_node();
+    let cluster = Cluster::start_prepared(1, short_log);
     let mut writer_client = writer_client(&cluster);
     let chat = writer_client.start_chat("scribe", "reader").unwrap();
     let secret = "a text that shall be gone";
