@@ -19,6 +19,7 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> Result<()> {
     boards()?;
+    firmware::build_examples()?;
     if args.run {
         build_binary("chat", false)?;
         return run_tool::<&str>("sensor-scenario", false, []);
@@ -27,7 +28,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         let program = firmware::build(&firmware::sources(), target, &["--locked", "--bin", "sensor"])?.join("sensor");
         println!("{:>6} bytes of flash  {}", Memory::of(&program)?.flash, program.display());
     }
-    let program = firmware::build_in_c()?;
+    let program = firmware::example("echo");
     println!("{:>6} bytes of flash  {}, with libsamira.a beside it", Memory::of(&program)?.flash, program.display());
     Ok(())
 }

@@ -34,6 +34,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 pub(crate) fn nextest(args: &Args, env: &[(&str, &str)]) -> Result<()> {
     let mut nextest = in_workspace(Command::new(tool("cargo-nextest", CARGO_NEXTEST, &["nextest", "--version"])?));
     step("build", cargo().arg("build").args(TARGETS).envs(env.iter().copied()))?;
+    rig::firmware::build_examples()?;
     nextest.args(["nextest", "run"]).args(TARGETS).args(&args.filter);
     step("tests", nextest.envs(env.iter().copied()).env("INSTA_UPDATE", "no"))
 }

@@ -34,6 +34,17 @@ pub fn output() -> PathBuf {
     root().join("target/firmware")
 }
 
+/// Path of a program that [`build_examples`] has built for QEMU: `sensor`, or `echo` in C.
+///
+/// # Panics
+/// When it is not built.
+#[must_use]
+pub fn example(name: &str) -> PathBuf {
+    let program = output().join(EMULATED).join("release").join(name);
+    assert!(program.exists(), "{} is missing: run `cargo xtask firmware`", program.display());
+    program
+}
+
 /// A command of cargo for the crate in `directory`, without the flags and coverage instrumentation of the outer build.
 #[must_use]
 pub fn cargo(directory: &Path) -> Command {
@@ -50,15 +61,16 @@ pub fn build(directory: &Path, target: &str, arguments: &[&str]) -> Result<PathB
     Ok(output().join(target).join("release"))
 }
 
-/// Builds the static library, links the C example against it, and returns the path of the program.
-pub fn build_in_c() -> Result<PathBuf> {
+/// Builds the sensor and the static library for QEMU, and links the C example against that library.
+pub fn build_examples() -> Result<()> {
+    build(&sources(), EMULATED, &["--locked", "--bin", "sensor"])?;
     let built = build(&sources(), EMULATED, &["--locked", "--package", "samira"])?;
     let mut gcc = Command::new("arm-none-eabi-gcc");
     gcc.current_dir(sources().join("c")).args(["-mcpu=cortex-m3", "-mthumb", "-Os", "-Wall", "-Wextra", "-Werror"]);
     gcc.args(["-ffreestanding", "-nostdlib", "-Wl,--gc-sections,-z,noexecstack", "-Techo.ld", "echo.c"]);
     let status = gcc.arg(built.join("libsamira.a")).arg("-o").arg(built.join("echo")).status();
     ensure!(status.context("cannot run arm-none-eabi-gcc")?.success(), "echo.c does not build");
-    Ok(built.join("echo"))
+    Ok(())
 }
 
 /// A command that runs `program`, with `serial` at its UART and the files in `directory`.

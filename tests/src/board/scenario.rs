@@ -61,8 +61,7 @@ impl Scenario {
 /// # Panics
 /// When an invariant is violated.
 pub fn play() {
-    let built = firmware::build(&firmware::sources(), firmware::EMULATED, &["--locked", "--bin", "sensor"]);
-    let (sensor, cluster) = (built.expect("the firmware builds").join("sensor"), emulated::cluster(3));
+    let (sensor, cluster) = (firmware::example("sensor"), emulated::cluster(3));
     let board = Board::provisioned(&cluster.nodes[0]);
     let mut alice = Device::signed_up(&board.directory.path().join("alice"), &cluster.nodes[0], "alice");
     alice.ask_retrying(&Command::ViewLimit(VIEW_LIMIT_MAX.into()));

@@ -28,7 +28,7 @@ fn say(alice: &mut Device, text: &str) {
 
 #[test]
 fn a_program_in_c_chats_through_a_reset() {
-    let (program, cluster) = (firmware::build_in_c().unwrap(), emulated::cluster(1));
+    let (program, cluster) = (firmware::example("echo"), emulated::cluster(1));
     let mut board = Board::provisioned(&cluster.nodes[0]);
     let mut alice = Device::signed_up(&board.directory.path().join("alice"), &cluster.nodes[0], "alice");
     for text in ["grüß dich", "once more"] {
@@ -41,6 +41,8 @@ fn a_program_in_c_chats_through_a_reset() {
 }
 
 /// Builds a crate from the guide's code blocks. The line before each block ends with the name of its file.
+///
+/// This is the only test that starts cargo: the guide compiles a key into the program, and only a cluster can issue it.
 #[test]
 fn embedded_guide_builds_a_working_sensor() {
     let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
