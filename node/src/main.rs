@@ -4,7 +4,7 @@
 //!
 //! * 0: done
 //! * 1: failed; the reason is the last line on standard error
-//! * 2: wrong arguments or configuration
+//! * 2: wrong arguments or configuration, or a data directory of a pre-release build
 //! * 3: this server was removed from its cluster, so starting it again is of no use
 //! * 5: this server has fenced itself, because its data directory is stale, duplicated or gone; do not restart it
 
@@ -23,13 +23,13 @@ use node::backup::archive::{Input, Options};
 use node::backup::restore::CaChoice;
 use node::backup::{BackupError, Takeover, archive, destination, recover, restore, schedule, sealed};
 use node::cluster::export::export;
-use node::config::args::{AccountCommand, AdminCommand, CaCommand, Cli, MembersCommand, RunningNode};
+use node::config::args::{AccountCommand, AdminCommand, CaCommand, Cli, MembersCommand, RunArgs, RunningNode};
 use node::config::resolved::{Config, data_dir};
 use node::env::Clock;
 use node::operator::admin::{self, AccountFound, AskError, Barrier, LoggedOut, Request, Rotated, Status};
 use node::operator::{commands, confirm, doctor, manual, remote, report};
 use node::os::{arguments, terminal};
-use node::{run, telemetry};
+use node::{run, storage, telemetry};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -50,39 +50,50 @@ fn main() -> ExitCode {
         Cli { command: None, run } => {
             arguments::hide_join_code();
             let yes = run.yes;
-            match Config::resolve(run) {
-                Ok(config) => {
-                    let code = match config.trust_data {
-                        true => confirmed(confirm::TRUST_DATA, yes, || serve(config)),
-                        false => serve(config),
-                    };
-                    terminal::flush();
-                    code
-                }
-                Err(error) => fail(&error, 2),
-            }
+            with_config(run, |config| {
+                let code = match config.trust_data {
+                    true => confirmed(confirm::TRUST_DATA, yes, || serve(config)),
+                    false => serve(config),
+                };
+                terminal::flush();
+                code
+            })
         }
+    }
+}
+
+/// Runs a command with the configuration of a server, if that is valid and its data directory can be used.
+fn with_config(run: RunArgs, command: impl FnOnce(Config) -> ExitCode) -> ExitCode {
+    match Config::resolve(run) {
+        Ok(config) => with_data_dir(Some(config.data_dir.clone()), |_| command(config)),
+        Err(error) => fail(&error, 2),
+    }
+}
+
+/// Runs a command that opens a data directory, unless a pre-release build wrote it. That directory must stay untouched,
+/// so that the old build can still make a backup.
+fn with_data_dir(given: Option<PathBuf>, command: impl FnOnce(&Path) -> ExitCode) -> ExitCode {
+    let directory = data_dir(given);
+    match storage::refuse_pre_release(&directory.join("state.db")) {
+        Ok(()) => command(&directory),
+        Err(error) => fail(&error, 2),
     }
 }
 
 /// Runs a subcommand.
 fn administer(command: AdminCommand) -> ExitCode {
     match command {
-        AdminCommand::Check { run } => match Config::resolve(*run) {
-            Ok(config) => {
-                match config.backups.as_ref().map_or(Ok(()), |plan| schedule::check(plan, &config.data_dir)) {
-                    Ok(()) => print(&report::config(&config)),
-                    Err(error) => fail(&error, 2),
-                }
+        AdminCommand::Check { run } => with_config(*run, |config| {
+            match config.backups.as_ref().map_or(Ok(()), |plan| schedule::check(plan, &config.data_dir)) {
+                Ok(()) => print(&report::config(&config)),
+                Err(error) => fail(&error, 2),
             }
-            Err(error) => fail(&error, 2),
-        },
-        AdminCommand::Init { run } => match Config::resolve(*run) {
-            Ok(config) => commands::init(&config).map_or_else(|error| fail(&*error, 1), |text| print(&text)),
-            Err(error) => fail(&error, 2),
-        },
+        }),
+        AdminCommand::Init { run } => with_config(*run, |config| {
+            commands::init(&config).map_or_else(|error| fail(&*error, 1), |text| print(&text))
+        }),
         AdminCommand::Backup { file, node, passphrase_file, force, json, .. } => {
-            back_up(&data_dir(node.data_dir), &file, passphrase_file, force, json)
+            with_data_dir(node.data_dir, |data| back_up(data, &file, passphrase_file, force, json))
         }
         AdminCommand::Restore { file, passphrase_file, .. }
             if is_dash(&file) && (passphrase_file.as_deref().is_some_and(is_dash) || io::stdin().is_terminal()) =>
@@ -111,17 +122,16 @@ fn administer(command: AdminCommand) -> ExitCode {
             done(json, restored, report::restored)
         }
         AdminCommand::Recover { plan: true, node, json, .. } => {
-            done(json, recover::plan(&data_dir(node.data_dir)), report::held)
+            with_data_dir(node.data_dir, |data| done(json, recover::plan(data), report::held))
         }
-        AdminCommand::Recover { node, trust_data, yes, json, .. } => {
+        AdminCommand::Recover { node, trust_data, yes, json, .. } => with_data_dir(node.data_dir, |data| {
             let recover = || {
-                let recovered =
-                    recover::recover(&data_dir(node.data_dir), trust_data, |takeover| approve(takeover, yes));
+                let recovered = recover::recover(data, trust_data, |takeover| approve(takeover, yes));
                 done(json, recovered, report::recovered)
             };
             // Asked separately, because opening the log with `--trust-data` already resets its mark.
             if trust_data { confirmed(confirm::TRUST_DATA, yes, recover) } else { recover() }
-        }
+        }),
         AdminCommand::Status { connect: Some(address), json, .. } => match remote::ask(&address) {
             Ok(status) => {
                 let code = print_for(json, &status, |status| report::public(&terminal::sanitize_fields(status)));
@@ -129,7 +139,7 @@ fn administer(command: AdminCommand) -> ExitCode {
             }
             Err(error) => fail(&error, 1),
         },
-        AdminCommand::Doctor { node, bundle, json } => examine(node, bundle, json),
+        AdminCommand::Doctor { node, bundle, json } => with_data_dir(node.data_dir, |data| examine(data, bundle, json)),
         AdminCommand::Manual { directory } => match manual::write(&directory, PACKAGED) {
             Ok(()) => ExitCode::SUCCESS,
             Err(error) => fail(&error, 1),
@@ -188,8 +198,8 @@ fn administer(command: AdminCommand) -> ExitCode {
 }
 
 /// Runs `node doctor`, and writes its findings to the new file `bundle`.
-fn examine(node: RunningNode, bundle: Option<PathBuf>, json: bool) -> ExitCode {
-    let examination = doctor::examine(&data_dir(node.data_dir));
+fn examine(data: &Path, bundle: Option<PathBuf>, json: bool) -> ExitCode {
+    let examination = doctor::examine(data);
     // An existing file may be a key, a database or a backup.
     if let Some(file) = bundle
         && let Err(error) =

@@ -4,8 +4,6 @@
 //! state.db, as SQLite writes it | manifest, JSON | its SHA-256 | length of both, 8 bytes, big endian | "SAMIRA BACKUP 2\n"
 //! ```
 //!
-//! Format 1 had no SHA-256 of the manifest, and can still be read.
-//!
 //! SQLite ignores what follows its last page, so its tools can read a backup too. The process that asks for a backup makes
 //! the copy, over a connection of its own. The node need not run.
 //!
@@ -34,6 +32,7 @@ use crate::cluster::export::{self, Exported};
 use crate::env::{Clock, Entropy, day};
 use crate::host::valid_name;
 use crate::storage::fault::{self, DAMAGED};
+use crate::storage::import;
 use crate::storage::inspect::{Inspector, MessageStamp};
 use crate::storage::machine::state::{CopyError, OpenError, copy_throttled};
 use crate::trust::ca::CaError;
@@ -41,9 +40,6 @@ use crate::trust::fingerprint::Pin;
 
 /// Last bytes of every backup, with its format version.
 const MAGIC: &[u8; 16] = b"SAMIRA BACKUP 2\n";
-
-/// Last bytes of a backup in format 1. They differ from [`MAGIC`] in two bits.
-const FIRST_MAGIC: &[u8; 16] = b"SAMIRA BACKUP 1\n";
 
 /// Longest manifest. Its longest part are the names of the members.
 const MANIFEST_BYTES_MAX: u64 = 1 << 20;
@@ -71,7 +67,7 @@ pub struct Manifest {
     #[serde(default)]
     pub former_pins: Vec<String>,
     /// [`Identity::superseded`](crate::cluster::identity::Identity::superseded) of the server that made the backup.
-    /// Earlier releases did not record it.
+    /// Pre-release backups lack it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub superseded: BTreeSet<u64>,
     /// Index of the last entry in the state.
@@ -82,7 +78,7 @@ pub struct Manifest {
     pub state_hash: String,
     /// Names of the members.
     pub members: Vec<String>,
-    /// Number of messages. Earlier releases did not record it.
+    /// Number of messages. Pre-release backups lack it.
     #[serde(default)]
     pub messages: Option<u64>,
     /// The message that was stored last, by which another history with the same log indexes is recognised.
@@ -398,14 +394,13 @@ pub fn manifest(file: &Path) -> Result<Manifest, BackupError> {
         backup.read_exact(&mut tail)?;
         let [length @ .., _, _, _, _, _, _, _, _, _, _, _, _, _, _, _, _] = tail;
         let length = u64::from_be_bytes(length);
-        if !(tail.ends_with(MAGIC) || tail.ends_with(FIRST_MAGIC)) || length > MANIFEST_BYTES_MAX || length > tail_at {
+        if !tail.ends_with(MAGIC) || length > MANIFEST_BYTES_MAX || length > tail_at {
             return Ok(None);
         }
         backup.seek(SeekFrom::Start(tail_at - length))?;
         let mut text = Vec::new();
         (&mut backup).take(length).read_to_end(&mut text)?;
-        let json = if tail.ends_with(MAGIC) { without_checksum(&text) } else { Some(&text[..]) };
-        let manifest = json.and_then(|json| serde_json::from_slice::<Manifest>(json).ok());
+        let manifest = without_checksum(&text).and_then(|json| serde_json::from_slice::<Manifest>(json).ok());
         Ok(manifest.filter(|manifest| manifest.bytes == tail_at - length && manifest.has_valid_names()))
     };
     let manifest = read().map_err(BackupError::file(file))?;
@@ -420,11 +415,16 @@ fn without_checksum(bytes: &[u8]) -> Option<&[u8]> {
     (Sha256::digest(content)[..] == checksum[..]).then_some(content)
 }
 
-/// Writes the state in a backup to the empty or new file `state`, and checks all of it.
+/// Writes the state in a backup to the empty or new file `state`, and checks all of it. A pre-release state is
+/// imported.
 ///
 /// # Errors
 /// [`BackupError`] if the backup is damaged, or if the file cannot be written.
 pub(super) fn extract(file: &Path, manifest: &Manifest, state: &Path) -> Result<(), BackupError> {
+    if import::is_needed(file) {
+        verify(file)?;
+        return Ok(import::import(file, state)?);
+    }
     let mut options = OpenOptions::new();
     let opened = options.write(true).create(true).truncate(true).mode(0o600).open(state);
     let mut to = opened.map_err(BackupError::file(state))?;

@@ -1,14 +1,13 @@
 //! Free disk space, and how much of it an incoming snapshot needs.
 //!
 //! A snapshot occupies up to three times its size before its own file can be deleted: in that file, in the write-ahead
-//! log of `state.db`, and in `state.db`, as far as that grows. If an earlier release created the database with a
-//! different page size, a fourth, converted copy is needed.
+//! log of `state.db`, and in `state.db`, as far as that grows.
 
 use std::path::{Path, PathBuf};
 
 use rusqlite::{Connection, OpenFlags};
 
-use super::schema::{PAGE_BYTES, no_mutex};
+use super::schema::no_mutex;
 use super::sqlite::pages::Pages;
 use super::sqlite::wal::wal_path;
 
@@ -50,9 +49,7 @@ pub(super) fn to_install(copy: u64, state: &Path) -> u64 {
     // Each page has a small header in the write-ahead log.
     let wal = (copy + copy / 32).saturating_sub(length(&wal_path(state)));
     let growth = copy.saturating_sub(length(state));
-    // A snapshot with a different page size is converted first.
-    let converted = if other_pages(state) { copy } else { 0 };
-    wal + growth + converted + SNAPSHOT_RESERVE_BYTES
+    wal + growth + SNAPSHOT_RESERVE_BYTES
 }
 
 /// Pages of the database at `path`.
@@ -61,11 +58,6 @@ pub(super) fn to_install(copy: u64, state: &Path) -> u64 {
 /// those of its other handles. Another program could then delete the write-ahead log of a running server.
 fn pages(path: &Path) -> Option<Pages> {
     Pages::within(&Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_ONLY | no_mutex()).ok()?)
-}
-
-/// Whether the page size of the database at `state` differs from that of new databases.
-fn other_pages(state: &Path) -> bool {
-    pages(state).is_some_and(|pages| pages.bytes != PAGE_BYTES)
 }
 
 /// Bytes that the database at `state` can take before it grows, in pages that deletions have freed.
@@ -152,16 +144,8 @@ mod tests {
         assert_eq!(to_receive(32 << 20, &state), (97 << 20) + SNAPSHOT_RESERVE_BYTES);
         // Bytes that the database already has are written over.
         assert_eq!(within(&state), 0);
-        let made_with_pages_of = |bytes: u32| {
-            let _ = std::fs::remove_file(&state);
-            let connection = rusqlite::Connection::open(&state).unwrap();
-            connection.execute_batch(&format!("PRAGMA page_size = {bytes}; CREATE TABLE t (text)")).unwrap();
-            std::fs::OpenOptions::new().write(true).open(&state).unwrap().set_len(1 << 20).unwrap();
-        };
-        made_with_pages_of(PAGE_BYTES);
+        std::fs::File::create(&state).unwrap().set_len(1 << 20).unwrap();
         assert_eq!(to_install(32 << 20, &state), (64 << 20) + SNAPSHOT_RESERVE_BYTES);
-        made_with_pages_of(4096);
-        assert_eq!(to_install(32 << 20, &state), (96 << 20) + SNAPSHOT_RESERVE_BYTES);
     }
 
     #[test]

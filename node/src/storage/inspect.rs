@@ -7,6 +7,7 @@ use chat_state::state::KnownCa;
 use rusqlite::{Connection, OptionalExtension as _};
 use serde::{Deserialize, Serialize};
 
+use super::import;
 use super::machine::state_snapshot;
 use super::machine::state_tx::Progress;
 use super::schema::{self, OpenError};
@@ -35,9 +36,16 @@ impl Inspector {
     }
 
     /// Opens a backup or another immutable copy. This takes no locks and writes nothing, so it works on read-only media
-    /// and on network file systems without locking.
+    /// and on network file systems without locking. A pre-release state is accepted if it can be imported.
     pub fn of_copy(path: &Path) -> Result<Inspector, OpenError> {
-        let connection = schema::open_reader_at(path, Path::new(&schema::uri(path, "immutable=1")))?;
+        let connection = schema::open_any_version(path, Path::new(&schema::uri(path, "immutable=1")))?;
+        match schema::check_version(path, &connection) {
+            Err(OpenError::PreRelease { found: import::IMPORTED_VERSION, .. }) => {
+                import::preview(&connection).map_err(|error| OpenError::from_sqlite(path, error))?;
+            }
+            Err(error) => return Err(error),
+            Ok(_) => {}
+        }
         Ok(Inspector { connection, path: path.to_owned() })
     }
 

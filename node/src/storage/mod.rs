@@ -19,6 +19,7 @@
 //!
 //! * [`raft_log`]: the Raft log in `log.db`.
 //! * [`machine`], [`tables`], [`schema`]: the apply thread, and the rows and migrations of `state.db`.
+//! * [`import`]: conversion of a pre-release backup.
 //! * [`query`], [`query_pool`], [`inspect`]: read-only queries.
 //! * [`snapshot`]: Raft snapshot files.
 //! * `sqlite`: helpers for both databases.
@@ -28,6 +29,7 @@
 
 pub mod fault;
 pub mod free_space;
+pub mod import;
 pub mod inspect;
 pub mod machine;
 pub mod query;
@@ -39,6 +41,7 @@ mod sqlite;
 pub mod tables;
 
 pub use query_pool::Queries;
+pub use schema::refuse_pre_release;
 
 use std::path::Path;
 
@@ -78,8 +81,8 @@ pub fn check_positions(state: &Path, applied: Option<LogId>, purged: Option<u64>
         let place =
             |index: Option<u64>| index.map_or_else(|| "the beginning".to_owned(), |index| format!("entry {index}"));
         let detail = format!(
-            "it is applied up to {}, but the log starts after {}: it was restored from a copy, or an earlier release exited while \
-             installing a snapshot. The other servers of the cluster have what is missing",
+            "it is applied up to {}, but the log starts after {}: it was probably replaced by an older copy. The other \
+             servers of the cluster have what is missing",
             place(applied),
             place(purged)
         );

@@ -2,6 +2,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io;
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
 use rusqlite::config::DbConfig;
@@ -9,7 +10,6 @@ use rusqlite::{Connection, ErrorCode, OpenFlags};
 
 use super::fault::{DAMAGED, is_invalid_value, is_schema_mismatch};
 use super::sqlite::pages::Pages;
-use super::tables::name_keys;
 
 /// Size of `state.db` up to which its whole structure is checked at each start, which takes a tenth of a second.
 const STATE_CHECK_BYTES_MAX: u64 = 64 << 20;
@@ -17,32 +17,20 @@ const STATE_CHECK_BYTES_MAX: u64 = 64 << 20;
 /// Identity of the file (`PRAGMA application_id`): "Smra".
 const APPLICATION_ID: i32 = 0x536d_7261;
 
-/// Migrations, one per schema version. `PRAGMA user_version` counts those already applied. Released migrations never
-/// change.
-const MIGRATIONS: &[&str] = &[
-    include_str!("migrations/0001_initial.sql"),
-    include_str!("migrations/0002_removed_nodes.sql"),
-    include_str!("migrations/0003_changes.sql"),
-    include_str!("migrations/0004_bound_addresses.sql"),
-    include_str!("migrations/0005_revoked_devices.sql"),
-    include_str!("migrations/0006_name_keys.sql"),
-    include_str!("migrations/0007_node_keys.sql"),
-    include_str!("migrations/0008_stored_text.sql"),
-    include_str!("migrations/0009_legacy_devices.sql"),
-    include_str!("migrations/0010_skipped_numbers.sql"),
-    include_str!("migrations/0011_authorities.sql"),
-    include_str!("migrations/0012_rule_level.sql"),
-    include_str!("migrations/0013_shown_changes.sql"),
-];
+/// Format version (`PRAGMA user_version`) of the baseline schema. Lower ones belong to pre-release builds. The numbers
+/// continue theirs, so that such a build refuses a newer file instead of treating it as damaged.
+pub(super) const BASELINE_VERSION: u32 = 14;
+
+/// The baseline schema, followed by one migration per later format version. Released steps never change.
+pub(super) const MIGRATIONS: &[&str] = &[include_str!("schema/baseline.sql")];
 
 /// Newest format that this build knows.
-pub(super) const VERSION: u32 = MIGRATIONS.len() as u32;
+pub(super) const VERSION: u32 = BASELINE_VERSION + MIGRATIONS.len() as u32 - 1;
 
 /// Bytes in a page of a new database.
 ///
 /// A transaction writes every changed page to the write-ahead log in full. A single message changes six pages, by some
-/// 20 bytes each. Small pages cut the bytes to write, checksum and fsync to a quarter. Databases of earlier releases
-/// keep their 4096.
+/// 20 bytes each. Small pages cut the bytes to write, checksum and fsync to a quarter.
 pub(super) const PAGE_BYTES: u32 = 1024;
 
 /// Cache of the writing connection in KiB: a batch of a megabyte with its index pages.
@@ -99,6 +87,18 @@ pub enum OpenError {
         found: u16,
         /// Highest cluster version that this process supports.
         known: u16,
+    },
+    /// A pre-release build wrote the file.
+    #[error(
+        "{path} has format {found} of a pre-release build, and was not changed. Make a backup with the build that \
+         wrote it (`node backup`), then run `node restore` of this release into an empty directory. A format below 13 \
+         must first be upgraded by starting commit 63a25c1. See docs/operations/upgrade.md"
+    )]
+    PreRelease {
+        /// Path of the file.
+        path: PathBuf,
+        /// Format version of the file.
+        found: u32,
     },
     /// A newer release wrote the file.
     #[error("{path} has format {found}, this release knows up to {VERSION}: start it with a newer release")]
@@ -177,15 +177,17 @@ pub(super) fn prepare_writer(path: &Path, connection: &mut Connection) -> Result
 /// # Errors
 /// [`OpenError`] if the file is damaged, newer or foreign, or cannot be accessed.
 pub(super) fn open_reader(path: &Path) -> Result<Connection, OpenError> {
-    open_reader_at(path, path)
+    let connection = open_any_version(path, path)?;
+    check_version(path, &connection)?;
+    Ok(connection)
 }
 
-/// As [`open_reader`], where SQLite knows the file at `path` as `name`, which may be a [`uri`].
-pub(super) fn open_reader_at(path: &Path, name: &Path) -> Result<Connection, OpenError> {
+/// As [`open_reader`], but leaves [`check_version`] to the caller. SQLite knows the file at `path` as `name`, which may
+/// be a [`uri`].
+pub(super) fn open_any_version(path: &Path, name: &Path) -> Result<Connection, OpenError> {
     let sqlite = |error| OpenError::from_sqlite(path, error);
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI | no_mutex();
     let connection = Connection::open_with_flags(name, flags).map_err(sqlite)?;
-    check_version(path, &connection)?;
     connection
         .execute_batch(&format!(
             "PRAGMA temp_store = MEMORY;
@@ -220,9 +222,36 @@ pub(super) fn check_version(path: &Path, connection: &Connection) -> Result<u32,
         return Err(OpenError::Foreign { path: path.to_owned() });
     }
     match u32::try_from(version) {
+        Ok(found @ 1..BASELINE_VERSION) => Err(OpenError::PreRelease { path: path.to_owned(), found }),
         Ok(version) if version <= VERSION => Ok(version),
         Ok(found) => Err(OpenError::Newer { path: path.to_owned(), found }),
         Err(_) => Err(OpenError::Damaged { path: path.to_owned(), detail: format!("its format version is {version}") }),
+    }
+}
+
+/// Format version in the header of a state database (<https://sqlite.org/fileformat.html#the_database_header>), or
+/// `None` for any other or unreadable file. It ignores the write-ahead log, and so may lag behind a migration.
+///
+/// SQLite is not involved, because even a reader writes files beside the database. The calling process must not have
+/// the database open: closing the file would drop its locks.
+pub(super) fn version_in_header(path: &Path) -> Option<u32> {
+    let file = File::open(path).ok()?;
+    let field = |offset| {
+        let mut bytes = [0; 4];
+        file.read_exact_at(&mut bytes, offset).ok().map(|()| bytes)
+    };
+    field(60).map(u32::from_be_bytes).filter(|_| field(68) == Some(APPLICATION_ID.to_be_bytes()))
+}
+
+/// Refuses the `state.db` of a pre-release build without writing anything. It must be called before the data directory
+/// is opened, which already changes files, and never while this process has the database open.
+///
+/// # Errors
+/// [`OpenError::PreRelease`]. Any other problem is left to the code that opens the database.
+pub fn refuse_pre_release(path: &Path) -> Result<(), OpenError> {
+    match version_in_header(path) {
+        Some(found @ 1..BASELINE_VERSION) => Err(OpenError::PreRelease { path: path.to_owned(), found }),
+        _ => Ok(()),
     }
 }
 
@@ -268,20 +297,14 @@ fn vacuum(path: &Path, connection: &Connection) -> rusqlite::Result<()> {
     written
 }
 
-/// Applies all pending migrations atomically.
-fn migrate(connection: &mut Connection, steps: &[&str]) -> rusqlite::Result<()> {
+/// Applies all pending `steps` atomically. The first step is the baseline.
+pub(super) fn migrate(connection: &mut Connection, steps: &[&str]) -> rusqlite::Result<()> {
     let transaction = connection.transaction_with_behavior(rusqlite::TransactionBehavior::Immediate)?;
-    let taken: u32 = transaction.pragma_query_value(None, "user_version", |row| row.get(0))?;
-    let missing = steps.get(taken as usize..).unwrap_or_default();
-    if !missing.is_empty() {
-        for (step, version) in missing.iter().zip(taken + 1..) {
-            transaction.execute_batch(step)?;
-            if version == name_keys::SINCE_VERSION {
-                name_keys::make_all(&transaction)?;
-            }
-        }
+    let stored: u32 = transaction.pragma_query_value(None, "user_version", |row| row.get(0))?;
+    for (version, step) in (BASELINE_VERSION..).zip(steps).filter(|(version, _)| *version > stored) {
+        transaction.execute_batch(step)?;
         transaction.pragma_update(None, "application_id", APPLICATION_ID)?;
-        transaction.pragma_update(None, "user_version", steps.len() as u32)?;
+        transaction.pragma_update(None, "user_version", version)?;
     }
     transaction.commit()
 }
@@ -308,7 +331,6 @@ pub(super) fn directory_of(path: &Path) -> &Path {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::storage::query::people;
 
     #[test]
     fn vacuum_uses_a_temporary_file_next_to_the_database() {
@@ -358,108 +380,8 @@ mod tests {
         let note: String =
             connection.query_row("SELECT note FROM writers WHERE device = 7", [], |row| row.get(0)).unwrap();
         assert_eq!(note, "old");
-    }
-
-    #[test]
-    fn migration_from_version_1_keeps_the_content() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("state.db");
-        let mut old = Connection::open(&path).unwrap();
-        migrate(&mut old, &MIGRATIONS[..1]).unwrap();
-        old.execute_batch("INSERT INTO writers VALUES (7, 1, 3)").unwrap();
-        drop(old);
-        let new = open_writer(&path).unwrap();
-        let count = |table: &str| -> u32 {
-            new.query_row(&format!("SELECT count(*) FROM {table}"), [], |row| row.get(0)).unwrap()
-        };
-        assert_eq!((count("writers"), count("removed_nodes")), (1, 0));
-    }
-
-    #[test]
-    fn migration_backfills_change_numbers() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("state.db");
-        let mut old = Connection::open(&path).unwrap();
-        migrate(&mut old, &MIGRATIONS[..2]).unwrap();
-        old.execute_batch(
-            "INSERT INTO progress VALUES (0, NULL, NULL, x'01', x'00', 3, 3, 12);
-             INSERT INTO users VALUES (1, 'a', 'A', 'h', 6, 0, NULL), (2, 'b', 'B', 'h', 6, 0, NULL);
-             INSERT INTO conversations VALUES (1, 'a_b', 1, 2, 3, 0), (2, 'a_a', 1, 1, 0, 0);
-             INSERT INTO members VALUES (1, 1, 0), (1, 2, 2), (2, 1, 0);
-             INSERT INTO messages VALUES (7, 1, 1, 1, 0, 1, 9, 1, 1, ''), (8, 1, 2, 1, 0, 0, 9, 1, 2, 'x'),
-                                         (11, 1, 3, 1, 0, 0, 9, 1, 3, 'y');",
-        )
-        .unwrap();
-        drop(old);
-        let new = open_writer(&path).unwrap();
-        let numbers = |query: &str| -> Vec<i64> {
-            let mut statement = new.prepare(query).unwrap();
-            statement.query_map([], |row| row.get(0)).unwrap().collect::<Result<_, _>>().unwrap()
-        };
-        assert_eq!(numbers("SELECT changed FROM conversations ORDER BY id"), [7, 0]);
-        assert_eq!(numbers("SELECT delivered_mark FROM members ORDER BY conversation, user"), [0, 2, 0]);
-        assert_eq!(numbers("SELECT changed + cleared + cleared_changed FROM members"), [0, 0, 0]);
-        assert_eq!(numbers("SELECT changed FROM messages UNION ALL SELECT changed FROM users"), [0; 5]);
-        assert_eq!(numbers("SELECT count(*) FROM devices"), [0]);
-    }
-
-    #[test]
-    fn migration_backfills_stored_text_usage() {
-        let mut connection = Connection::open_in_memory().unwrap();
-        migrate(&mut connection, &MIGRATIONS[..7]).unwrap();
-        connection
-            .execute_batch(
-                "PRAGMA foreign_keys = OFF;
-                 INSERT INTO messages (id, conversation, number, sender, time_ms, deleted, device, epoch, seq, text)
-                 VALUES (1, 1, 1, 7, 0, 0, 1, 1, 1, 'Zoë'), (2, 1, 2, 7, 0, 1, 1, 1, 2, ''), (3, 1, 3, 8, 0, 0, 1, 1, 3, 'x');",
-            )
-            .unwrap();
-        migrate(&mut connection, MIGRATIONS).unwrap();
-        let mut statement = connection.prepare("SELECT user, bytes FROM stored_text ORDER BY user").unwrap();
-        let sums = statement.query_map([], |row| Ok((row.get(0)?, row.get(1)?))).unwrap();
-        assert_eq!(sums.collect::<Result<Vec<(i64, i64)>, _>>().unwrap(), [(7, 4), (8, 1)]);
-    }
-
-    #[test]
-    fn migration_backfills_name_keys() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("state.db");
-        let mut old = Connection::open(&path).unwrap();
-        migrate(&mut old, &MIGRATIONS[..5]).unwrap();
-        old.execute_batch(
-            "INSERT INTO users VALUES (1, 'Zoë', 'Zoë Müller', 'h', 6, 0, NULL, 0), (2, 'Ann', 'A', 'h', 6, 0, NULL, 0),
-                                      (3, 'ann', 'B', 'h', 6, 0, NULL, 0), (4, '#1', 'C', 'h', 6, 0, NULL, 0),
-                                      (5, 'Bob', 'D', NULL, 6, 0, 1000, 0);",
-        )
-        .unwrap();
-        drop(old);
-        let new = crate::storage::machine::state::StateDb::open(&path).unwrap();
-        let reader = crate::storage::query::StateReader::open(&path).unwrap();
-        let found = |name: &str| reader.account_found(name).unwrap().map(|account| account.id);
-        // An exact name is always found. The key finds an account only if it is the only one.
-        for (name, expected) in [
-            ("Zoë", Some(1)),
-            ("ZOË", Some(1)),
-            ("Ann", Some(2)),
-            ("ann", Some(3)),
-            ("ANN", None),
-            ("#1", Some(4)),
-            ("bob", None),
-        ] {
-            assert_eq!(found(name), expected, "{name}");
-        }
-        let mut found = people::Search::new(wire::names::Pattern::parse("muller"), 0, 9);
-        while !found.is_over {
-            found = reader.search(found).unwrap();
-        }
-        assert_eq!((found.people[0].user, found.total), (1, 1));
-        let connection = Connection::open(&path).unwrap();
-        let held = |name: &str, since| {
-            let keys = wire::names::Keys::of(name);
-            name_keys::is_held(&connection, (&keys.fold, &keys.skeleton), since).unwrap()
-        };
-        assert!(held("BOB", 999) && !held("BOB", 1000) && held("аnn", 0));
-        drop(new);
+        let version: u32 = connection.pragma_query_value(None, "user_version", |row| row.get(0)).unwrap();
+        assert_eq!(version, VERSION + 1);
     }
 
     #[test]
@@ -477,12 +399,16 @@ mod tests {
     }
 
     #[test]
-    fn foreign_newer_and_damaged_files_are_told_apart() {
+    fn foreign_pre_release_newer_and_damaged_files_are_told_apart() {
         let directory = tempfile::tempdir().unwrap();
         let path = |name: &str| directory.path().join(name);
 
         Connection::open(path("foreign")).unwrap().execute_batch("CREATE TABLE t (x)").unwrap();
         assert!(matches!(open_writer(&path("foreign")), Err(OpenError::Foreign { .. })));
+
+        drop(open_writer(&path("older")).unwrap());
+        Connection::open(path("older")).unwrap().pragma_update(None, "user_version", 13).unwrap();
+        assert!(matches!(open_writer(&path("older")), Err(OpenError::PreRelease { found: 13, .. })));
 
         drop(open_writer(&path("newer")).unwrap());
         Connection::open(path("newer")).unwrap().pragma_update(None, "user_version", VERSION + 1).unwrap();

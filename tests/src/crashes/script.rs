@@ -4,7 +4,7 @@
 //! majority was possible without that node.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use wire::codec::Codec;
@@ -20,9 +20,6 @@ use crate::wait_for;
 
 /// Entries between two snapshots, and entries kept. Few entries make few calls.
 const LOG_ENTRIES: &str = "6,6";
-
-/// Data directory of an earlier build, whose state has an older format.
-const OLD: &str = "old/2026-12-20";
 
 /// Most messages that are sent to make nodes purge their logs.
 const FILLING_MAX: usize = 60;
@@ -56,7 +53,7 @@ pub(super) struct Acked {
 /// When a step fails, or a journal does not explain the files of its node.
 pub fn record() -> Vec<Recording> {
     let mut script = Script { cluster: Cluster::empty(), recordings: Vec::new(), texts: Vec::new() };
-    script.migrate();
+    script.start_first();
     // The second node joins by a snapshot, because the first has purged its log.
     script.write_until_purged(0);
     script.join("joined", true);
@@ -75,15 +72,17 @@ struct Script {
 }
 
 impl Script {
-    /// Starts the first node on the directory of an earlier build.
-    fn migrate(&mut self) {
-        let old = Path::new(env!("CARGO_MANIFEST_DIR")).join(OLD);
+    /// Starts the first node on a directory that already holds a message.
+    fn start_first(&mut self) {
+        let earlier = Cluster::start(1);
+        let (mut client, chat) = Client::with_conversation(earlier.nodes[0].address(), Codec::Json, ["ann", "bob"])
+            .expect("a single node serves");
+        client.send(&chat, "ann", "written before the recording").expect("a single node stores a message");
+        earlier.stop();
         let mut node = self.new_node("n1");
-        // A reader changes the files, so it gets a copy of its own.
-        let read = node.dir.with_extension("old");
-        copy_files(&old, &read);
-        self.texts = messages(&read).into_iter().map(|message| message.text).collect();
-        copy_files(&old, &node.dir);
+        copy_files(&earlier.nodes[0].dir, &node.dir);
+        // A reader changes the files, so it comes after the copy.
+        self.texts = messages(&earlier.nodes[0].dir).into_iter().map(|message| message.text).collect();
         self.watch(&mut node, Acked { term: 0, texts: self.texts.clone() });
         let node = self.cluster.start_node(node, None);
         Client::with_conversation(node.address(), Codec::Json, ["scribe", "reader"]).expect("a single node serves");

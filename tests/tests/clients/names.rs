@@ -1,12 +1,13 @@
-//! Names and passwords on real servers: rules for new names, searches by name, and names from older releases.
+//! Names and passwords on real servers: rules for new names, searches by name, and imported names.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use anyhow::bail;
-use rusqlite::Connection;
+use rusqlite::{Connection, params};
 use tests::cluster::{Cluster, Node};
 use tests::legacy_client::{self, password};
 use tests::v2_client::Client;
 use wire::codec::Codec;
+use wire::names::Keys;
 use wire::v2::request::{DeleteAccount, Login, Nickname, Password, Send, Signup, Users};
 use wire::v2::{Code, Reply, Request};
 
@@ -185,31 +186,23 @@ fn password_must_be_a_hex_digest() {
     assert_eq!(logged_in_as(&mut Client::connect(address, Codec::Json2).unwrap(), "ann", &right), "ann");
 }
 
-/// Changes a database to that of an earlier release, in which names have no keys.
-fn make_old(node: &Node) {
-    let state = Connection::open(node.dir.join("state.db")).unwrap();
-    let columns = ["fold", "skeleton", "search", "nickname_search"];
-    let drop: String = columns.map(|column| format!("ALTER TABLE users DROP COLUMN {column};")).concat();
-    let names = "UPDATE users SET name = 'ANN' WHERE name = 'anna'; UPDATE users SET name = '#1' WHERE name = 'one';";
-    let later = "ALTER TABLE progress DROP COLUMN rule_level; ALTER TABLE users DROP COLUMN shown; DROP TABLE authorities; DROP TABLE skipped_numbers; DROP TABLE node_keys; DROP TABLE stored_text; DROP INDEX devices_by_use;
-                 ALTER TABLE devices DROP COLUMN legacy;
-                 ALTER TABLE bound_addresses DROP COLUMN node; ALTER TABLE bound_addresses DROP COLUMN epoch;";
-    state
-        .execute_batch(&format!(
-            "{later} DROP INDEX users_by_fold; DROP INDEX users_by_skeleton; DROP INDEX users_searched; {drop} {names}
-             PRAGMA user_version = 5;"
-        ))
-        .unwrap();
+/// Renames an account in the database of a stopped node, without the checks of a sign-up.
+fn rename(node: &Node, from: &str, to: &str) {
+    let (state, keys) = (Connection::open(node.dir.join("state.db")).unwrap(), Keys::of(to));
+    let update = "UPDATE users SET name = ?2, fold = ?3, skeleton = ?4, search = ?5 WHERE name = ?1";
+    assert_eq!(state.execute(update, params![from, to, keys.fold, keys.skeleton, keys.search]).unwrap(), 1);
 }
 
+/// A pre-release backup may hold names that a sign-up refuses today.
 #[test]
-fn users_log_in_after_the_name_key_migration() {
+fn users_with_colliding_or_invalid_imported_names_log_in() {
     let cluster = Cluster::start(1);
     for name in ["Ann", "anna", "one", "Zoë"] {
         Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, name).unwrap();
     }
     cluster.nodes[0].stop();
-    make_old(&cluster.nodes[0]);
+    rename(&cluster.nodes[0], "anna", "ANN");
+    rename(&cluster.nodes[0], "one", "#1");
     cluster.nodes[0].start(None);
     let address = cluster.nodes[0].address();
     let log_in = |name: &str, of: &str| {

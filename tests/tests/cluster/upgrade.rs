@@ -1,19 +1,13 @@
-//! Upgrades: mixed-version clusters, and data directories from earlier builds.
+//! Upgrades: mixed-version clusters.
 //!
 //! `SAMIRA_TEST_RULE_LEVEL` simulates an earlier release by lowering the highest cluster version that a node supports.
 
-use std::fs;
-use std::path::Path;
-
-use tests::cluster::{Cluster, Node, copy_files};
+use tests::cluster::{Cluster, Node};
 use tests::legacy_client::Client;
 use tests::load::Load;
 use tests::wait_until;
 use wire::codec::Codec;
 use wire::replication::command::CLUSTER_VERSION;
-
-/// SHA-256 of `secret`, the password of both people in the old directories.
-const PASSWORD: &str = "2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b";
 
 /// Environment variable that makes a node act as an earlier release.
 const KNOWN: &str = "SAMIRA_TEST_RULE_LEVEL";
@@ -80,28 +74,4 @@ fn release_below_the_cluster_version_exits_without_changes() {
     cluster.nodes.push(joiner);
     cluster.wait_voters(4);
     cluster.settle();
-}
-
-#[test]
-fn data_directories_of_earlier_builds_still_work() {
-    let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("old");
-    let mut builds = 0;
-    for build in fs::read_dir(old).unwrap() {
-        let mut cluster = Cluster::empty();
-        let node = cluster.new_node("n1");
-        copy_files(&build.unwrap().path(), &node.dir);
-        let node = cluster.start_node(node, None);
-        let mut ann = Client::connect(node.address(), Codec::Json).unwrap();
-        ann.login_with("ann", PASSWORD).unwrap();
-        let chat = ann.start_chat("ann", "bob").unwrap();
-        let texts = |client: &mut Client| -> Vec<String> {
-            client.messages(&chat, "ann").unwrap().into_iter().map(|message| message.content).collect()
-        };
-        assert_eq!(texts(&mut ann), ["written before the upgrade", "I have read it", "https://example.org/ ✓"]);
-        ann.send(&chat, "ann", "written after it").unwrap();
-        assert_eq!(texts(&mut ann).len(), 4);
-        cluster.stop();
-        builds += 1;
-    }
-    assert!(builds > 0);
 }

@@ -237,9 +237,6 @@ fn corrupt_backup_is_detected() {
     let id = whole.windows(before_id.len()).rposition(|part| part == before_id).unwrap() + before_id.len();
     other_id[id] = if whole[id] == b'0' { b'1' } else { b'0' };
     assert!(check(&other_id).unwrap_err().contains("damaged"));
-    let (front, end) = whole.split_at(whole.len() - 32 - 8 - 16);
-    let length = u64::from_be_bytes(end[32..40].try_into().unwrap()) - 32;
-    check(&[front, &length.to_be_bytes(), b"SAMIRA BACKUP 1\n"].concat()).expect("the first form is still read");
     let empty = cluster.nodes[0].dir.with_extension("empty");
     fs::write(&file, &changed).unwrap();
     assert!(node(&["restore", file_name], &[("--data-dir", &empty)]).unwrap_err().contains("has changed"));

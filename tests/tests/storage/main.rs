@@ -9,6 +9,7 @@ mod disk_faults;
 mod forks;
 mod fsync;
 mod full_disks;
+mod pre_release;
 mod rejoin;
 mod rollback_guard;
 mod snapshot_kill;

@@ -20,7 +20,7 @@ use super::state_tx::Progress;
 use crate::env::Clock;
 use crate::storage::free_space::DiskFull;
 use crate::storage::schema::{self, OpenError};
-use crate::storage::sqlite::wal::{beside, wal_path};
+use crate::storage::sqlite::wal::wal_path;
 
 /// Time that an operation on its own connection waits for the apply thread's lock.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
@@ -176,29 +176,6 @@ fn copy_over(source: &Connection, copy: &Path) -> Result<Progress, CopyError> {
     Ok(progress)
 }
 
-/// A copy with pages of the same size as in `live`, because SQLite copies whole pages. That is `copy` itself, or a new
-/// file beside it, which is removed with the returned guard.
-fn with_pages_of(
-    live: &Connection,
-    source: Connection,
-    copy: &Path,
-) -> Result<(Connection, Option<RemoveOnDrop>), CopyError> {
-    let page_bytes = |connection: &Connection| {
-        connection.pragma_query_value(None, "page_size", |row| row.get::<_, u32>(0)).map_err(CopyError::Sqlite)
-    };
-    let wanted = page_bytes(live)?;
-    if page_bytes(&source)? == wanted {
-        return Ok((source, None));
-    }
-    let path = beside(copy, "-pages");
-    let file = RemoveOnDrop(path.clone());
-    schema::make_private(&path).map_err(|source| CopyError::Io { path: path.clone(), source })?;
-    source.pragma_update(None, "page_size", wanted).map_err(CopyError::Sqlite)?;
-    source.execute("VACUUM INTO ?1", [path.to_string_lossy()]).map_err(CopyError::Sqlite)?;
-    let (source, _) = open_copy(&path).map_err(CopyError::Unusable)?;
-    Ok((source, Some(file)))
-}
-
 /// Opens a snapshot and reads its progress, without checking for corruption.
 fn open_copy(copy: &Path) -> Result<(Connection, Progress), OpenError> {
     let connection = schema::open_reader(copy)?;
@@ -209,9 +186,6 @@ fn open_copy(copy: &Path) -> Result<(Connection, Progress), OpenError> {
 /// Reads the progress of the database at `path` over an open connection.
 pub(in crate::storage) fn read_progress(path: &Path, connection: &Connection) -> Result<Progress, OpenError> {
     let damaged = |detail: &str| OpenError::Damaged { path: path.to_owned(), detail: detail.to_owned() };
-    if schema::check_version(path, connection)? == 0 {
-        return Err(damaged("it is empty"));
-    }
     let progress = Progress::load(connection).map_err(|error| OpenError::from_sqlite(path, error))?;
     progress.ok_or_else(|| damaged("its progress row is missing"))
 }
@@ -248,7 +222,6 @@ pub(in crate::storage) fn check_open(copy: &Path, source: &Connection) -> Result
 /// Replaces the content of `live` by that of `copy`, which must have been checked.
 pub(in crate::storage) fn install(live: &mut Connection, path: &Path, copy: &Path) -> Result<(), CopyError> {
     let (source, _) = open_copy(copy).map_err(CopyError::Unusable)?;
-    let (source, _converted) = with_pages_of(live, source, copy)?;
     live.busy_timeout(LOCK_TIMEOUT).map_err(CopyError::Sqlite)?;
     {
         let backup = Backup::new(&source, live).map_err(CopyError::Sqlite)?;

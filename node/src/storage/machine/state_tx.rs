@@ -81,7 +81,7 @@ impl Progress {
     pub(in crate::storage) fn load(connection: &Connection) -> rusqlite::Result<Option<Progress>> {
         connection.find_one(
             "SELECT applied, membership_log_id, membership, state_hash, next_user, next_conversation, next_message,
-                    rule_level
+                    cluster_version
              FROM progress",
             [],
             |row| {
@@ -105,10 +105,10 @@ impl Progress {
         let blob = |id: &LogId| wire::replication::encode(id);
         connection.write(
             "INSERT INTO progress (only, applied, membership_log_id, membership, state_hash, next_user,
-                                   next_conversation, next_message, rule_level)
+                                   next_conversation, next_message, cluster_version)
              VALUES (0, ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)
              ON CONFLICT (only) DO UPDATE SET applied = ?1, membership_log_id = ?2, membership = ?3,
-                state_hash = ?4, next_user = ?5, next_conversation = ?6, next_message = ?7, rule_level = ?8",
+                state_hash = ?4, next_user = ?5, next_conversation = ?6, next_message = ?7, cluster_version = ?8",
             params![
                 self.applied.as_ref().map(blob),
                 self.membership_log_id.as_ref().map(blob),

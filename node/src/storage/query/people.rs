@@ -6,7 +6,6 @@ use wire::limits::NAME_CHARS_MAX;
 use wire::names::{Pattern, found_by, looks_like};
 
 use super::{QueryError, StateReader};
-use crate::storage::tables::name_keys;
 use crate::storage::tables::rows::{self, Prepared as _, sql, u64_at};
 
 /// Somebody who has, or had, an account.
@@ -154,9 +153,7 @@ pub(in crate::storage) const SEARCHED: &str = "SELECT id, name, nickname, 1, sea
 
 /// Whether a row of [`SEARCHED`] matches the pattern.
 fn fits(pattern: &Pattern, row: &Row<'_>) -> rusqlite::Result<bool> {
-    let (name, nickname) = (row.get_ref(1)?.as_str()?, row.get_ref(2)?.as_str()?);
-    let (search, nickname_search) = (row.get_ref(4)?.as_str_or_null()?, row.get_ref(5)?.as_str_or_null()?);
-    Ok(name_keys::fits(pattern, (search, name), (nickname_search, nickname)))
+    Ok(pattern.matches_key(row.get_ref(4)?.as_str()?) || pattern.matches_key(row.get_ref(5)?.as_str()?))
 }
 
 /// Reads id, user name, nickname and existence, from column `at` on.

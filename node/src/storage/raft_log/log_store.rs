@@ -207,11 +207,8 @@ pub struct LogStore {
 
 const FORMAT: i64 = 2;
 
-const ENTRIES: &str = "CREATE TABLE entry (idx INTEGER PRIMARY KEY, crc INTEGER NOT NULL, record BLOB NOT NULL);";
-
-const VALUES: &str =
-    "CREATE TABLE value (key TEXT PRIMARY KEY, crc INTEGER NOT NULL, bytes BLOB NOT NULL) WITHOUT ROWID;
-     PRAGMA user_version = 2;";
+const SCHEMA: &str = "CREATE TABLE entry (idx INTEGER PRIMARY KEY, crc INTEGER NOT NULL, record BLOB NOT NULL);
+     CREATE TABLE value (key TEXT PRIMARY KEY, crc INTEGER NOT NULL, bytes BLOB NOT NULL) WITHOUT ROWID;";
 
 impl LogStore {
     /// Opens or creates `log.db`, and starts its thread. The thread reports failures to `fault_latch`, and stops
@@ -249,12 +246,13 @@ impl LogStore {
         // can be busy.
         writer.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(())).map_err(sqlite)?;
         match writer.query_row("PRAGMA user_version", [], |row| row.get::<_, i64>(0)).map_err(sqlite)? {
-            0 => writer.execute_batch(&format!("BEGIN; {ENTRIES} {VALUES} COMMIT;")).map_err(sqlite)?,
-            1 => add_checksums(&mut writer).map_err(sqlite)?,
+            0 => {
+                let create = format!("BEGIN; {SCHEMA} PRAGMA user_version = {FORMAT}; COMMIT;");
+                writer.execute_batch(&create).map_err(sqlite)?;
+            }
             FORMAT => check_records(path, &writer)?,
             found => return Err(OpenError::Newer { path: path.to_owned(), found, known: FORMAT }),
         }
-        enable_incremental_vacuum(&writer).map_err(sqlite)?;
         let StartupState { incarnation, is_copy, peer_acks, end } = begin(path, &mut writer, entropy)?;
         let (mut mark, was) = EndMarker::open(path);
         match was.filter(|was| end < Some(*was)) {
@@ -477,8 +475,7 @@ impl LogStore {
     }
 }
 
-/// Enables incremental vacuum. A log from an earlier release is rewritten once for this, which is fast because it is
-/// short.
+/// Enables incremental vacuum in a log that has no tables yet.
 fn enable_incremental_vacuum(connection: &Connection) -> rusqlite::Result<()> {
     const INCREMENTAL: i64 = 2;
     if connection.pragma_query_value(None, "auto_vacuum", |row| row.get::<_, i64>(0))? != INCREMENTAL {
@@ -556,21 +553,6 @@ fn begin(path: &Path, connection: &mut Connection, entropy: Entropy) -> Result<S
     }
     transaction.commit().map_err(sqlite)?;
     Ok(StartupState { incarnation, is_copy: known.is_some_and(|known| !known.is_same(&file)), peer_acks, end })
-}
-
-/// Upgrades format 1, whose values had no checksums.
-fn add_checksums(connection: &mut Connection) -> rusqlite::Result<()> {
-    let transaction = connection.transaction()?;
-    let values = transaction
-        .prepare("SELECT key, bytes FROM value")?
-        .query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?
-        .collect::<rusqlite::Result<Vec<(String, Vec<u8>)>>>()?;
-    transaction.execute_batch(&format!("DROP TABLE value; {VALUES}"))?;
-    for (key, bytes) in values {
-        let crc = value_crc(&key, &bytes);
-        transaction.execute("INSERT INTO value (key, crc, bytes) VALUES (?1, ?2, ?3)", params![key, crc, bytes])?;
-    }
-    transaction.commit()
 }
 
 fn checked_value(key: &str, crc: u32, bytes: Vec<u8>) -> io::Result<Vec<u8>> {

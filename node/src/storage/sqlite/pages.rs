@@ -9,7 +9,7 @@ const STATE_FREE_BYTES_MAX: u64 = 16 << 20;
 #[derive(Debug, Clone, Copy)]
 pub(in crate::storage) struct Pages {
     /// Size of one page.
-    pub(in crate::storage) bytes: u32,
+    bytes: u32,
     count: u32,
     free: u32,
 }

@@ -96,7 +96,7 @@ impl SecureErase {
             while pages.next()?.is_some() {}
         }
         let after = free(connection)?;
-        // A database of an earlier release releases no pages.
+        // `state.db` has no incremental vacuum, and releases no pages.
         if (after == 0 || after == before) && truncate(connection)? {
             self.delay = None;
         }

@@ -54,20 +54,15 @@ fn be(bytes: &[u8]) -> u32 {
 
 /// Path of the write-ahead log of a database.
 pub(in crate::storage) fn wal_path(path: &Path) -> PathBuf {
-    beside(path, "-wal")
+    let mut name = path.as_os_str().to_owned();
+    name.push("-wal");
+    PathBuf::from(name)
 }
 
 /// Checkpoints and truncates the whole WAL at start-up. That rewrites and fsyncs whatever an earlier process may have
 /// left only in the page cache, which cannot be trusted after a failed fsync.
 pub(in crate::storage) fn reset(connection: &Connection) -> rusqlite::Result<()> {
     connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()))
-}
-
-/// Path of a file that SQLite keeps beside a database.
-pub(in crate::storage) fn beside(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(suffix);
-    PathBuf::from(name)
 }
 
 /// Describes the corruption in the WAL at `path`, if there is any. A missing file has none.

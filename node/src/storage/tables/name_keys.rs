@@ -1,16 +1,12 @@
 //! Normalized name keys (fold, skeleton and search) in table `users`.
 //!
-//! Commands carry the keys. Older rows get theirs in a schema migration, on each node independently. All nodes of a
-//! cluster run that migration with the same release, whose Unicode tables are pinned
+//! Commands carry the keys, so that replicas need not have the same Unicode tables
 //! (`docs/adr/0023-unicode-name-keys.md`).
 
 use rusqlite::{Connection, params};
-use wire::names::{Keys, Pattern, differ_by_capital_i_and_l, punctuation_variants, search_key};
+use wire::names::{differ_by_capital_i_and_l, punctuation_variants};
 
 use super::rows::{self, Prepared as _};
-
-/// Schema version that introduced the keys.
-pub(in crate::storage) const SINCE_VERSION: u32 = 6;
 
 pub(in crate::storage) fn set(
     connection: &Connection,
@@ -68,36 +64,4 @@ pub(in crate::storage) fn colliding(
     ids.sort_unstable();
     ids.dedup();
     Ok(ids)
-}
-
-/// Whether the user name or the nickname matches the pattern. A name without a key is folded here.
-pub(in crate::storage) fn fits(
-    pattern: &Pattern,
-    (search, name): Keyed<'_>,
-    (nickname_search, nickname): Keyed<'_>,
-) -> bool {
-    let fits = |key: Option<&str>, text: &str| match key {
-        Some(key) => pattern.matches_key(key),
-        None => pattern.matches(text),
-    };
-    fits(search, name) || fits(nickname_search, nickname)
-}
-
-/// The search key of a name, if there is one, and the name.
-type Keyed<'a> = (Option<&'a str>, &'a str);
-
-/// Computes the keys of all rows.
-pub(in crate::storage) fn make_all(connection: &Connection) -> rusqlite::Result<()> {
-    let mut all = connection.prepare("SELECT id, name, nickname FROM users")?;
-    let named = all.query_map([], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
-    // All rows are read before the first is written, because a write may move a row within a running query.
-    let named: Vec<(i64, String, String)> = named.collect::<rusqlite::Result<_>>()?;
-    for (id, name, nickname) in named {
-        let keys = Keys::of(&name);
-        connection.write(
-            "UPDATE users SET fold = ?2, skeleton = ?3, search = ?4, nickname_search = ?5 WHERE id = ?1",
-            params![id, keys.fold, keys.skeleton, keys.search, search_key(&nickname)],
-        )?;
-    }
-    Ok(())
 }

@@ -100,50 +100,23 @@ fn checkpoint_is_durable_despite_a_concurrent_reader() {
     assert!(state_snapshot::passive_checkpoint(&machine.db.connection).unwrap());
 }
 
-/// Creates a database with SQLite's usual page size, as earlier releases did.
-fn with_larger_pages(path: &Path) {
-    Connection::open(path).unwrap().execute_batch("PRAGMA page_size = 4096; PRAGMA journal_mode = WAL").unwrap();
-}
-
 #[test]
 fn snapshot_is_consistent_and_installs_over_another_state() {
-    for (old_source, old_target) in [(false, false), (true, false), (false, true), (true, true)] {
-        check_snapshot_install(old_source, old_target);
-    }
-}
-
-fn check_snapshot_install(old_source: bool, old_target: bool) {
     let (directory, path) = temp_path();
-    if old_source {
-        with_larger_pages(&path);
-    }
     let source = with_messages(&path);
     let copy = directory.path().join("copy.db");
     assert_eq!(copy_to(&path, &copy).unwrap(), source.db.progress);
 
     let other_path = directory.path().join("other.db");
-    if old_target {
-        with_larger_pages(&other_path);
-    }
     let mut other = Machine::on(StateDb::open(&other_path).unwrap());
     other.signup("zoe");
     let reader = StateReader::open(&other_path).unwrap();
     let mut checkpointer = Checkpointer::open(&other_path).unwrap();
     assert!(reader.account("zoe").unwrap().is_some());
 
-    let page_bytes = |path: &Path| {
-        Connection::open(path).unwrap().pragma_query_value(None, "page_size", |row| row.get::<_, u32>(0)).unwrap()
-    };
-    assert_eq!((page_bytes(&path), page_bytes(&other_path)), {
-        let size = |is_old| if is_old { 4096 } else { 1024 };
-        (size(old_source), size(old_target))
-    });
     let copied = std::fs::read(&copy).unwrap();
     other.db.install(&copy).unwrap();
     assert_eq!(std::fs::read(&copy).unwrap(), copied);
-    let left = std::fs::read_dir(directory.path()).unwrap().map(|file| file.unwrap().file_name());
-    let left: Vec<_> = left.filter(|name| name.to_string_lossy().contains("pages")).collect();
-    assert!(left.is_empty(), "{left:?}");
     assert_eq!(other.db.applied(), source.db.applied());
     assert_eq!(other.db.membership(), source.db.membership());
     assert_eq!(other.db.state_hash(), source.db.state_hash());

@@ -20,22 +20,6 @@ fn wait(start: impl FnOnce(Done)) -> io::Result<()> {
 }
 
 #[test]
-fn upgrade_adds_checksums_to_values() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("log.db");
-    let old = "CREATE TABLE value (key TEXT PRIMARY KEY, bytes BLOB NOT NULL) WITHOUT ROWID;
-               INSERT INTO value VALUES ('vote', x'0102'), ('epoch', x'03');
-               PRAGMA user_version = 1;";
-    Connection::open(&path).unwrap().execute_batch(&format!("{ENTRIES} {old}")).unwrap();
-    for _ in 0..2 {
-        let log = LogStore::open(&path, FaultLatch::default()).unwrap();
-        assert_eq!(log.get(Value::Vote).unwrap(), Some(vec![1, 2]));
-        assert_eq!(log.get(Value::Epoch).unwrap(), Some(vec![3]));
-        assert_eq!(log.get(Value::Purged).unwrap(), None);
-    }
-}
-
-#[test]
 fn log_is_reset_if_it_conflicts_with_the_state() {
     let directory = tempfile::tempdir().unwrap();
     let log = LogStore::open(&directory.path().join("log.db"), FaultLatch::default()).unwrap();
@@ -111,20 +95,4 @@ fn purged_entries_are_securely_erased_and_their_space_reclaimed() {
         std::thread::park_timeout(std::time::Duration::from_millis(100));
     }
     assert_eq!(log.last().unwrap().map(|entry| entry.log_id.index), Some(500));
-}
-
-#[test]
-fn upgrade_enables_incremental_vacuum() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("log.db");
-    Connection::open(&path).unwrap().execute_batch(&format!("{ENTRIES} {VALUES}")).unwrap();
-    let log = LogStore::open(&path, FaultLatch::default()).unwrap();
-    wait(|done| log.put(Value::Vote, vec![1, 2], done)).unwrap();
-    let mode = || -> i64 {
-        Connection::open(&path).unwrap().pragma_query_value(None, "auto_vacuum", |row| row.get(0)).unwrap()
-    };
-    assert_eq!(mode(), 2);
-    drop(log);
-    let log = LogStore::open(&path, FaultLatch::default()).unwrap();
-    assert_eq!(log.get(Value::Vote).unwrap(), Some(vec![1, 2]));
 }

@@ -1,0 +1,229 @@
+-- Baseline schema of state.db. Once released it never changes: later changes are migrations (schema.rs).
+--
+-- Ids and counters are u64 in Rust, and stored bit by bit in SQLite's i64. Columns that end in `_ms` are milliseconds
+-- since 1970, UTC. Foreign keys are documentation, and are not enforced.
+--
+-- A column named `changed` holds a change number (docs/adr/0012): the position of the row's last change in one
+-- cluster-wide order, or 0 if there was none. Sync reads the rows whose number is above a device's cursor.
+
+---- Replication ----
+
+-- Position of this state in the Raft log, and the next ids. It has one row.
+CREATE TABLE progress (
+    only               INTEGER PRIMARY KEY CHECK (only = 0),
+    -- Log ids (term, node, index) of the last applied entry and of the membership, postcard; NULL before the first.
+    applied            BLOB,
+    membership_log_id  BLOB,
+    membership         BLOB    NOT NULL,
+    state_hash         BLOB    NOT NULL,
+    next_user          INTEGER NOT NULL,
+    next_conversation  INTEGER NOT NULL,
+    -- Next change number. Message ids are change numbers too.
+    next_message       INTEGER NOT NULL,
+    -- Highest cluster version of any applied entry. Releases that support only lower versions cannot use this state.
+    cluster_version    INTEGER NOT NULL DEFAULT 0
+);
+
+-- Last sequence number of each writer, a client device or a node. It makes writes idempotent (docs/adr/0004).
+CREATE TABLE writers (
+    device    INTEGER PRIMARY KEY,
+    epoch     INTEGER NOT NULL,
+    last_seq  INTEGER NOT NULL
+);
+
+-- Outcomes of each writer's latest commands, from which retries are answered. One row per run, postcard.
+CREATE TABLE kept_runs (
+    device     INTEGER NOT NULL,
+    first_seq  INTEGER NOT NULL,
+    count      INTEGER NOT NULL,
+    outcomes   BLOB    NOT NULL,
+    PRIMARY KEY (device, first_seq)
+) WITHOUT ROWID;
+
+-- Gaps in the change numbers, which a lost history may have used. A cursor in a gap gets `resync` (docs/adr/0045).
+CREATE TABLE skipped_numbers (
+    -- Random id of the gap.
+    life   BLOB    PRIMARY KEY,
+    -- Last number before the gap, and first number after it.
+    after  INTEGER NOT NULL,
+    next   INTEGER NOT NULL
+) WITHOUT ROWID;
+
+---- Accounts ----
+
+-- A deleted account keeps its row, because its messages still refer to it.
+CREATE TABLE users (
+    id               INTEGER PRIMARY KEY,
+    name             TEXT    NOT NULL,
+    nickname         TEXT    NOT NULL,
+    -- Argon2id, PHC text; NULL once deleted.
+    password_hash    TEXT,
+    view_limit       INTEGER NOT NULL,
+    created_ms       INTEGER NOT NULL,
+    -- NULL while the account exists.
+    deleted_ms       INTEGER,
+    changed          INTEGER NOT NULL DEFAULT 0,
+    -- Keys of the name for lookup, look-alike detection and search, and the search key of the nickname
+    -- (docs/adr/0023). They are NULL only inside the transaction that sets them.
+    fold             TEXT,
+    skeleton         TEXT,
+    search           TEXT,
+    nickname_search  TEXT,
+    -- Number of the last change that other users may see, which excludes settings.
+    shown            INTEGER NOT NULL DEFAULT 0
+);
+CREATE UNIQUE INDEX users_by_name ON users (name) WHERE deleted_ms IS NULL;
+-- These two include deleted accounts, whose names stay reserved for a while.
+CREATE INDEX users_by_fold ON users (fold);
+CREATE INDEX users_by_skeleton ON users (skeleton);
+-- Covering index for user search.
+CREATE INDEX users_searched ON users (name, search, nickname_search, nickname, deleted_ms) WHERE deleted_ms IS NULL;
+
+-- Client installations. A logged-out device keeps its row as a tombstone, until it is among a user's oldest.
+CREATE TABLE devices (
+    id          INTEGER PRIMARY KEY,
+    user        INTEGER NOT NULL REFERENCES users (id),
+    name        TEXT    NOT NULL,
+    created_ms  INTEGER NOT NULL,
+    -- Last recorded use.
+    seen_ms     INTEGER NOT NULL,
+    -- NULL while it is logged in.
+    revoked_ms  INTEGER,
+    -- 1 if it represents all legacy clients of the user at the address in `name`.
+    legacy      INTEGER NOT NULL DEFAULT 0
+);
+CREATE INDEX devices_by_user ON devices (user) WHERE revoked_ms IS NULL;
+-- For pruning tombstones.
+CREATE INDEX devices_revoked_by_user ON devices (user, revoked_ms, id) WHERE revoked_ms IS NOT NULL;
+-- For device expiry.
+CREATE INDEX devices_by_use ON devices (seen_ms) WHERE revoked_ms IS NULL;
+
+-- SHA-256 of the tokens of devices that are logged in.
+CREATE TABLE device_tokens (
+    hash    BLOB    PRIMARY KEY,
+    device  INTEGER NOT NULL REFERENCES devices (id),
+    -- A `chat_state::state::TokenRole`.
+    role    INTEGER NOT NULL,
+    -- Increases with each token that takes a role.
+    rank    INTEGER NOT NULL
+) WITHOUT ROWID;
+CREATE INDEX device_tokens_by_device ON device_tokens (device);
+
+-- Addresses from which legacy clients may act for a user without a password.
+CREATE TABLE bound_addresses (
+    user      INTEGER NOT NULL REFERENCES users (id),
+    -- IPv6, 16 bytes; an IPv4 address is mapped.
+    address   BLOB    NOT NULL,
+    until_ms  INTEGER NOT NULL,
+    -- The process that accepted the login. When it is gone, other nodes let clients at the address continue.
+    node      INTEGER NOT NULL DEFAULT 0,
+    epoch     INTEGER NOT NULL DEFAULT 0,
+    PRIMARY KEY (user, address)
+) WITHOUT ROWID;
+CREATE INDEX bound_addresses_by_address ON bound_addresses (address, until_ms);
+CREATE INDEX bound_addresses_by_end ON bound_addresses (until_ms);
+
+-- Rows of all small tables that are synced between the devices of one user (docs/adr/0047).
+CREATE TABLE records (
+    owner    INTEGER NOT NULL REFERENCES users (id),
+    -- Name of the small table.
+    name     TEXT    NOT NULL,
+    key      INTEGER NOT NULL,
+    -- 0 marks a tombstone.
+    value    INTEGER NOT NULL,
+    changed  INTEGER NOT NULL,
+    PRIMARY KEY (owner, name, key)
+) WITHOUT ROWID;
+CREATE INDEX records_by_change ON records (owner, changed);
+
+---- Conversations ----
+
+CREATE TABLE conversations (
+    id           INTEGER PRIMARY KEY,
+    legacy_id    TEXT    NOT NULL UNIQUE,
+    -- The two users of a direct conversation, smaller id first, and equal for notes to self; NULL for a group.
+    low          INTEGER,
+    high         INTEGER,
+    -- Highest message number that was assigned.
+    last_number  INTEGER NOT NULL,
+    created_ms   INTEGER NOT NULL,
+    -- Number of its creation.
+    changed      INTEGER NOT NULL DEFAULT 0
+);
+CREATE UNIQUE INDEX conversations_by_pair ON conversations (low, high) WHERE low IS NOT NULL;
+
+CREATE TABLE members (
+    conversation     INTEGER NOT NULL REFERENCES conversations (id),
+    user             INTEGER NOT NULL REFERENCES users (id),
+    -- Read and delivery receipts, as message numbers, and the number of their last change.
+    read_mark        INTEGER NOT NULL,
+    delivered_mark   INTEGER NOT NULL DEFAULT 0,
+    changed          INTEGER NOT NULL DEFAULT 0,
+    -- Last message that the member has cleared from their own view, and the number of that change.
+    cleared          INTEGER NOT NULL DEFAULT 0,
+    cleared_changed  INTEGER NOT NULL DEFAULT 0,
+    PRIMARY KEY (conversation, user)
+) WITHOUT ROWID;
+CREATE INDEX members_by_user ON members (user);
+
+CREATE TABLE messages (
+    -- Its change number. It increases across the cluster, so every insert is an append.
+    id            INTEGER PRIMARY KEY,
+    conversation  INTEGER NOT NULL REFERENCES conversations (id),
+    number        INTEGER NOT NULL,
+    sender        INTEGER NOT NULL REFERENCES users (id),
+    time_ms       INTEGER NOT NULL,
+    -- 1 marks a tombstone, whose text is empty.
+    deleted       INTEGER NOT NULL DEFAULT 0,
+    -- The write that created it, so that a retry is recognised even days later.
+    device        INTEGER NOT NULL,
+    epoch         INTEGER NOT NULL,
+    seq           INTEGER NOT NULL,
+    -- It may be long, so it follows the columns that are read without it.
+    text          TEXT    NOT NULL,
+    -- Number of its deletion.
+    changed       INTEGER NOT NULL DEFAULT 0
+);
+-- Covers history, the newest message and the unread count.
+CREATE UNIQUE INDEX messages_live ON messages (conversation, number, sender) WHERE deleted = 0;
+CREATE INDEX messages_deleted ON messages (conversation, changed) WHERE deleted = 1;
+
+-- Bytes of text per sender, for quotas. It is derived from `messages`, written lazily, and not in the state hash.
+CREATE TABLE stored_text (
+    user   INTEGER PRIMARY KEY,
+    bytes  INTEGER NOT NULL
+);
+
+---- Cluster membership ----
+
+CREATE TABLE join_codes (
+    -- SHA-256 of the secret.
+    hash        BLOB    PRIMARY KEY,
+    expires_ms  INTEGER NOT NULL,
+    -- Id of the node that has used the code.
+    used_by     INTEGER
+) WITHOUT ROWID;
+
+-- The pinned key of each node. A certificate alone proves too little, because every voter can issue one.
+CREATE TABLE node_keys (
+    node  INTEGER PRIMARY KEY,
+    -- SHA-256 of its public key (SubjectPublicKeyInfo, DER).
+    key   BLOB    NOT NULL
+);
+
+-- Nodes that were removed from the cluster. Their ids are never readmitted.
+CREATE TABLE removed_nodes (
+    node     INTEGER PRIMARY KEY,
+    name     TEXT    NOT NULL,
+    -- Name of the server on which an operator requested the removal.
+    by       TEXT    NOT NULL,
+    time_ms  INTEGER NOT NULL
+);
+
+-- The current CA and, during a rotation, its successor. Their keys are never stored here.
+CREATE TABLE authorities (
+    number       INTEGER PRIMARY KEY,
+    certificate  BLOB    NOT NULL,
+    -- 0 offered, 1 adopted, 2 the only one.
+    stage        INTEGER NOT NULL
+);
