@@ -90,6 +90,11 @@ pub enum EffectKind {
         /// User id of the account.
         user: u64,
     },
+    /// One of a user's [records](crate::records) has changed.
+    Records {
+        /// User id of the owner.
+        user: u64,
+    },
     /// A device was logged out.
     DeviceRevoked {
         /// User id of the owner.
@@ -125,6 +130,7 @@ impl fmt::Debug for EffectKind {
             EffectKind::Conversation { conversation } => write!(f, "Conversation({conversation})"),
             EffectKind::Person { user } => write!(f, "Person({user})"),
             EffectKind::Account { user } => write!(f, "Account({user})"),
+            EffectKind::Records { user } => write!(f, "Records({user})"),
             EffectKind::DeviceRevoked { user, device, why } => write!(f, "DeviceRevoked({user}, {device}, {why:?})"),
             EffectKind::MembersChanged => f.write_str("MembersChanged"),
         }
@@ -231,8 +237,8 @@ impl Effects {
         self.effects
     }
 
-    /// Adds the effect of a change that was just written.
-    pub(crate) fn note<S: Rows>(&mut self, state: &S, change: &Change<'_>) -> Result<(), S::Error> {
+    /// Adds the effect of a change that was just written. Fails only if storage does.
+    pub fn note<S: Rows>(&mut self, state: &S, change: &Change<'_>) -> Result<(), S::Error> {
         if self.present.0.is_empty() {
             return Ok(());
         }
@@ -271,6 +277,7 @@ impl Effects {
                 (self.filter_present(&state.contacts(user)?), EffectKind::Person { user })
             }
             Change::ViewLimitSet { id: user, .. } => (self.filter_present(&[user]), EffectKind::Account { user }),
+            Change::RecordSet { owner: user, .. } => (self.filter_present(&[user]), EffectKind::Records { user }),
             Change::DeviceRevoked { id: device, user, why, .. } => {
                 (self.filter_present(&[user]), EffectKind::DeviceRevoked { user, device, why })
             }

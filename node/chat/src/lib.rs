@@ -13,6 +13,7 @@
 //! * [`apply`]: from an entry to its outcomes, the changed rows and the next hash.
 //! * [`dispatch`]: from a command to its rule, with the authorization of wrapped writes.
 //! * [`features`], [`rule`]: the rules, one file per feature, and what they share.
+//! * [`records`]: small per-user tables, which features use without code of their own for storage or sync.
 //! * [`dedup`], [`retries`]: deduplication by sequence number, which makes writes idempotent.
 //! * [`effect`]: change notifications for live sessions.
 //! * [`resolve`]: the text ids that legacy clients use for conversations.
@@ -36,6 +37,7 @@ pub mod dedup;
 mod dispatch;
 pub mod effect;
 pub mod features;
+pub mod records;
 pub mod resolve;
 mod retries;
 mod rule;

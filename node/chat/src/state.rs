@@ -290,6 +290,9 @@ pub trait Rows: Lookup + Sized {
     /// The active CA and its successor, in this order. Empty until the first CA rotation starts.
     fn known_cas(&self) -> Result<Vec<KnownCa>, Self::Error>;
 
+    /// Value of a user's key in the small table `name`, or 0 if it has none. Rules use [`crate::records::Table`].
+    fn record(&self, owner: u64, name: &str, key: u64) -> Result<u64, Self::Error>;
+
     /// Stores one change.
     fn store(&mut self, change: &Change<'_>) -> Result<(), Self::Error>;
 }
@@ -327,7 +330,7 @@ pub enum Change<'a> {
         /// Time of the sign-up in milliseconds since 1970.
         time_ms: u64,
     },
-    /// An account is deleted. Its password hash is removed, and its name stays reserved for a while.
+    /// An account is deleted. Its password hash and records are removed, and its name stays reserved for a while.
     UserDeleted {
         /// Id of the account.
         id: u64,
@@ -626,6 +629,19 @@ pub enum Change<'a> {
     JoinCodesCleared,
     /// The keys of nodes that are neither members nor removed are deleted.
     OrphanKeysDropped,
+    /// A row of a small synced table is set, see [`crate::records`].
+    RecordSet {
+        /// Id of the user whose devices receive the row.
+        owner: u64,
+        /// Name of the table.
+        name: &'a str,
+        /// Key of the row.
+        key: u64,
+        /// New value; 0 leaves a tombstone.
+        value: u64,
+        /// Number of this change.
+        changed: u64,
+    },
 }
 
 /// Whether a change has no number.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use wire::codec::Codec;
-use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Node, Person, Token};
+use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Node, Person, Record, Token};
 use wire::v2::request::{self, Nothing};
 use wire::v2::{Code, Event, FromClient, FromNode, List, Reply, Request, event, reply};
 
@@ -168,6 +168,7 @@ fn replies() -> Vec<Reply<'static>> {
             marks: list([MARK]),
             people: list([BOB, GONE]),
             account: Some(ACCOUNT),
+            records: list([]),
             cursor: 4713,
             more: true,
             resync: true,
@@ -262,6 +263,8 @@ fn special_cases() {
     let long = "The quick brown fox jumps over the lazy dog. ".repeat(4);
     let send = request::Send { conversation: 100_000, text: &long, seq: 300_000_000, ..Default::default() };
     request("send_long", 300_000_000, Request::Send(send));
+    let records = list([Record { table: "pins", key: 3, value: 1 }, Record { table: "pins", key: 5, value: 0 }]);
+    reply("changes_records", Reply::Changes(reply::Changes { records, cursor: 4716, ..reply::Changes::default() }));
     let refused = reply::Error { code: Code::NameTaken, text: "Somebody has that user name.", retry_ms: 0 };
     reply("error_final", Reply::Error(refused));
     let people: Vec<String> = (1..=16).map(|number| format!("user{number}")).collect();

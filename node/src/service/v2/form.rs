@@ -167,7 +167,7 @@ fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
 #[cfg(test)]
 mod tests {
     use wire::limits::FRAME_BYTES_MIN;
-    use wire::v2::item::{Member, Node};
+    use wire::v2::item::{Member, Node, Record};
     use wire::v2::reply::Changes;
 
     use super::*;
@@ -189,7 +189,10 @@ mod tests {
         };
         let account = Account { user: big, username: name, nickname: name, view_limit: 100_000, stale: false };
         let first = Changes { account: Some(account.clone()), cursor: big, more: true, ..Changes::default() };
+        let table = &*"t".repeat(chat_state::records::NAME_BYTES_MAX);
+        let records = vec![Record { table, key: u64::MAX, value: u64::MAX }];
         let replies = [
+            Reply::Changes(Changes { records, ..first.clone() }),
             Reply::Changes(Changes { conversations: vec![summary.clone()], ..first.clone() }),
             Reply::Changes(Changes { messages: vec![message], ..first }),
             Reply::Opened(summary),

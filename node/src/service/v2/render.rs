@@ -1,6 +1,6 @@
 //! Conversion of rows into messages of the protocol, which borrow their texts from the rows.
 
-use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Person};
+use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Person, Record};
 use wire::v2::reply::{Account, Changes, Conversations, Devices, Messages, Users};
 
 use crate::storage::query::conversations::Summary;
@@ -59,6 +59,7 @@ pub(super) fn changes(chunk: &SyncChunk, device: u64, stale: bool) -> Changes<'_
         people: chunk.people.iter().map(person).collect(),
         // The whole reply has its own `stale` flag.
         account: chunk.account.as_ref().map(|profile| account(profile, false)),
+        records: chunk.records.iter().map(|one| Record { table: &one.table, key: one.key, value: one.value }).collect(),
         cursor: client_cursor(chunk.next.cursor, &chunk.next.withheld),
         more: chunk.more,
         resync: chunk.resync,

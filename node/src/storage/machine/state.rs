@@ -383,4 +383,6 @@ fn apply_one(tx: &mut Tx<'_>, entry: &Entry<'_>, effects: &mut Effects) -> Resul
 }
 
 #[cfg(test)]
+mod record_tests;
+#[cfg(test)]
 mod tests;

@@ -20,7 +20,7 @@ use crate::storage::tables::new_messages::NewMessages;
 use crate::storage::tables::rows::{Prepared as _, sql};
 use crate::storage::tables::usage::Changes;
 use crate::storage::tables::writers::{KeptOutcomes, Writers};
-use crate::storage::tables::{device_rows, name_keys, roster, rows};
+use crate::storage::tables::{device_rows, name_keys, records, roster, rows};
 use crate::tunables::{cluster_version, tunables};
 
 /// Apply progress of a database: the single row of table `progress`.
@@ -389,6 +389,10 @@ impl Rows for Tx<'_> {
         roster::known_cas(self.connection)
     }
 
+    fn record(&self, owner: u64, name: &str, key: u64) -> rusqlite::Result<u64> {
+        records::value(self.connection, owner, name, key)
+    }
+
     fn store(&mut self, change: &Change<'_>) -> rusqlite::Result<()> {
         let db = self.connection;
         match *change {
@@ -441,6 +445,10 @@ impl Rows for Tx<'_> {
                     "UPDATE members SET cleared = ?3, cleared_changed = ?4 WHERE conversation = ?1 AND user = ?2",
                     params![sql(conversation), sql(user), sql(upto), sql(changed)],
                 )?;
+                self.number(changed);
+            }
+            Change::RecordSet { owner, name, key, value, changed } => {
+                records::set(db, (owner, name, key), value, changed)?;
                 self.number(changed);
             }
             Change::CodeAdded { hash, expires_ms } => {
@@ -558,6 +566,7 @@ impl Tx<'_> {
                  WHERE id = ?1",
             params![sql(id), sql(time_ms), sql(changed)],
         )?;
+        records::delete_all(self.connection, id)?;
         self.users.get_mut().remove(&id);
         self.number(changed);
         Ok(())

@@ -5,7 +5,7 @@
 //! is the last change number of this state.
 //!
 //! Rows are sent with their current content, which may be newer than the end of the chunk. Receipts, names and views
-//! only move forward, so receiving one twice is harmless.
+//! only move forward, and a record is simply replaced, so receiving one twice is harmless.
 //!
 //! An initial sync, from cursor 0, sends conversation summaries and the unread messages, not the whole history.
 //! [`SyncFrom::since`] is the last change number at the first chunk. The summaries already contain all changes up to
@@ -24,6 +24,7 @@ use super::conversations::Summary;
 use super::people::{Person, Profile};
 use super::timeline::{COLUMNS, StoredMessage, message_at};
 use super::{QueryError, StateReader};
+use crate::storage::tables::records::{self, Record};
 use crate::storage::tables::rows::{Prepared as _, sql, u64_at};
 
 /// Position of a sync, which a session keeps from one chunk to the next.
@@ -103,6 +104,8 @@ pub struct SyncChunk {
     pub people: Vec<Person>,
     /// The user's own account, if it may have changed.
     pub account: Option<Profile>,
+    /// The user's records that have changed, tombstones included, by ascending change number.
+    pub records: Vec<Record>,
     /// Conversations whose backlog starts in this chunk. Each is also in `conversations`.
     pub behind: Vec<u64>,
     /// Position at which the next chunk begins.
@@ -116,7 +119,7 @@ pub struct SyncChunk {
 }
 
 /// A row that has changed.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug)]
 enum Item {
     Conversation(u64),
     Message { conversation: u64, number: u64, unread: bool },
@@ -124,6 +127,7 @@ enum Item {
     Receipts(ChangedReceipts),
     Person(u64),
     Account,
+    Record(Record),
 }
 
 /// A user's own row in a conversation.
@@ -164,12 +168,13 @@ impl StateReader {
         if first {
             chunk.out.account = self.profile(user)?;
         }
+        // A conversation from a pre-release backup may share its number with its first message.
         for same in items.chunk_by(|(one, _), (other, _)| one == other) {
             if chunk.items >= limit || chunk.content >= REPLY_CONTENT_BYTES_MAX {
                 chunk.out.more = true;
                 return Ok(chunk.out);
             }
-            for &(change, item) in same {
+            for &(change, ref item) in same {
                 chunk.take(self, change, item)?;
                 chunk.out.next.cursor = change;
             }
@@ -226,6 +231,9 @@ impl StateReader {
         }
         items.extend(self.changed_receipts(user, known)?);
         items.extend(self.changed_people(user, known)?);
+        // No summary contains the records, so a first sync needs those up to `since` too.
+        let records = records::changed(&self.connection, user, from.cursor, enough)?;
+        items.extend(records.into_iter().map(|(change, record)| (change, Item::Record(record))));
         Ok(items)
     }
 
@@ -346,6 +354,7 @@ impl SyncChunk {
             marks: Vec::new(),
             people: Vec::new(),
             account: None,
+            records: Vec::new(),
             behind: Vec::new(),
             next,
             more: false,
@@ -370,8 +379,8 @@ struct Chunk {
 const ITEM_BYTES: usize = 64;
 
 impl Chunk {
-    fn take(&mut self, reader: &StateReader, change: u64, item: Item) -> Result<(), QueryError> {
-        match item {
+    fn take(&mut self, reader: &StateReader, change: u64, item: &Item) -> Result<(), QueryError> {
+        match *item {
             Item::Conversation(conversation) => return self.take_conversation(reader, conversation),
             Item::Message { conversation, number, unread } => {
                 if self.out.next.behind.contains(&conversation) {
@@ -404,6 +413,10 @@ impl Chunk {
                 }
             }
             Item::Account => self.out.account = reader.profile(self.user)?,
+            Item::Record(ref record) => {
+                self.content += record.table.len();
+                self.out.records.push(record.clone());
+            }
         }
         self.items += 1;
         self.content += ITEM_BYTES;

@@ -3,6 +3,7 @@
 pub(super) mod device_rows;
 pub(super) mod name_keys;
 pub(super) mod new_messages;
+pub mod records;
 pub mod roster;
 pub(super) mod rows;
 pub mod usage;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use chat_state::effect::{Applied, Audience, Effect, EffectKind, Listener};
+use chat_state::records::Table;
 use proptest::prelude::*;
 use tempfile::TempDir;
 use wire::replication::command::{Chat, Command, Outcome, ReceiptUpdate};
@@ -17,6 +18,7 @@ const USERS: u64 = 4;
 const NAMES: [&str; USERS as usize] = ["ann", "bob", "cat", "dan"];
 /// User id of the device's owner.
 const ME: u64 = 1;
+const TABLES: [Table; 2] = [Table::new("colours"), Table::new("sounds")];
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 struct View {
@@ -32,6 +34,7 @@ struct DeviceData {
     conversations: BTreeMap<u64, View>,
     people: BTreeMap<u64, (String, String, bool)>,
     account: Option<Profile>,
+    records: BTreeMap<(String, u64), u64>,
     behind: BTreeSet<u64>,
     cursor: u64,
 }
@@ -76,6 +79,10 @@ impl DeviceData {
         view.messages.remove(&number);
     }
 
+    fn record(&mut self, record: &Record) {
+        self.records.insert((record.table.clone(), record.key), record.value);
+    }
+
     fn chunk(&mut self, chunk: &SyncChunk) {
         for summary in &chunk.conversations {
             self.summary(summary);
@@ -96,6 +103,7 @@ impl DeviceData {
         if let Some(account) = &chunk.account {
             self.account = Some(account.clone());
         }
+        chunk.records.iter().for_each(|record| self.record(record));
         assert!(chunk.next.cursor >= self.cursor);
         self.cursor = chunk.next.cursor;
         self.behind = chunk.next.behind.clone();
@@ -129,6 +137,11 @@ impl DeviceData {
             }
             EffectKind::Person { user } => self.person(&reader.person(*user).unwrap().unwrap()),
             EffectKind::Account { .. } => self.account = reader.profile(ME).unwrap(),
+            EffectKind::Records { user } => {
+                assert_eq!(*user, ME, "only the user's own records are sent");
+                let changed = records::changed(&reader.connection, ME, effect.id - 1, 1).unwrap();
+                self.record(&changed[0].1);
+            }
             EffectKind::DeviceRevoked { .. } | EffectKind::MembersChanged => {}
         }
     }
@@ -160,6 +173,8 @@ enum Step {
     Nickname(u64, String),
     ViewLimit(u64, u32),
     Open(u64, u64),
+    /// Owner, index in [`TABLES`], key and value.
+    Record(u64, usize, u64, u64),
     DeleteAccount,
 }
 
@@ -174,6 +189,7 @@ fn steps(count: std::ops::Range<usize>) -> impl Strategy<Value = Vec<Step>> {
         1 => (user(), "[a-z]{1,3}").prop_map(|(user, nickname)| Step::Nickname(user, nickname)),
         1 => (user(), 1..9u32).prop_map(|(user, limit)| Step::ViewLimit(user, limit)),
         1 => (user(), user()).prop_map(|(one, other)| Step::Open(one, other)),
+        4 => (user(), 0..2usize, 0..3u64, 0..3u64).prop_map(|(user, at, key, to)| Step::Record(user, at, key, to)),
         1 => Just(Step::DeleteAccount),
     ];
     prop::collection::vec(step, count)
@@ -224,6 +240,9 @@ impl Fixture {
             Step::Nickname(user, ref nickname) => Command::SetNickname { user, nickname },
             Step::ViewLimit(user, limit) => Command::SetViewLimit { user, limit },
             Step::Open(user, other) => Command::OpenConversation { user, other: name(other) },
+            Step::Record(user, table, key, value) => {
+                return self.machine.db.put_record(TABLES[table], user, key, value);
+            }
             Step::DeleteAccount => Command::DeleteAccount { user: USERS },
         };
         self.machine.apply(command);
@@ -295,6 +314,7 @@ proptest! {
         }
         prop_assert_eq!(live.people, in_chunks.people);
         prop_assert_eq!(live.account, in_chunks.account);
+        prop_assert_eq!(live.records, in_chunks.records);
     }
 
     #[test]
@@ -364,6 +384,36 @@ fn settings_of_other_users_are_not_synced() {
     assert_eq!(people(&world), 0);
     world.step(&Step::Nickname(2, "Bobby".into()));
     assert_eq!(people(&world), 1);
+}
+
+#[test]
+fn records_sync_in_change_order_and_count_against_the_limit() {
+    let mut world = Fixture::new();
+    // The fixture has used change number 1. The last step deletes the first record.
+    for step in [
+        Step::Record(ME, 0, 7, 1),
+        Step::Record(ME, 1, 7, 2),
+        Step::Record(2, 0, 7, 3),
+        Step::ViewLimit(ME, 9),
+        Step::Record(ME, 0, 8, 4),
+        Step::Record(ME, 0, 7, 0),
+    ] {
+        world.step(&step);
+    }
+    let record = |table: &str, key, value| Record { table: table.into(), key, value };
+    let all = [record("sounds", 7, 2), record("colours", 8, 4), record("colours", 7, 0)];
+    let sync = |from: &SyncFrom, limit| world.reader.sync(ME, from, limit, false).unwrap();
+
+    let first = sync(&SyncFrom::cursor(1, 9), 2);
+    assert_eq!((&first.records[..], first.next.cursor, first.more), (&all[..1], 5, true));
+    let second = sync(&first.next, 2);
+    assert_eq!((&second.records[..], second.next.cursor, second.more), (&all[1..], 7, false));
+    assert!(sync(&second.next, 2).records.is_empty());
+
+    assert_eq!(sync(&SyncFrom::cursor(0, 9), 100).records, all);
+    let other_history = sync(&SyncFrom::cursor(1000, 9), 100);
+    assert!(other_history.resync);
+    assert_eq!(other_history.records, all);
 }
 
 #[test]
