@@ -64,7 +64,7 @@ CREATE TABLE users (
     deleted_ms       INTEGER,
     changed          INTEGER NOT NULL DEFAULT 0,
     -- Keys of the name for lookup, look-alike detection and search, and the search key of the nickname
-    -- (docs/adr/0023). They are NULL only inside the transaction that sets them.
+    -- (docs/adr/0023). They are never NULL in a committed state.
     fold             TEXT,
     skeleton         TEXT,
     search           TEXT,
