@@ -46,6 +46,12 @@ macro_rules! requests {
                 }
             }
 
+            /// Sets the sequence number of an idempotent write. Any other request stays as it is.
+            pub const fn set_seq(&mut self, seq: u64) {
+                match self {
+                    $(Self::$variant(body) => requests!(set_seq $effect body seq),)+
+                }
+            }
         }
 
         #[cfg(test)]
@@ -64,6 +70,10 @@ macro_rules! requests {
     (seq $effect:ident $body:ident) => {{
         let _ = $body;
         None
+    }};
+    (set_seq IdempotentWrite $body:ident $seq:ident) => { $body.seq = $seq };
+    (set_seq $effect:ident $body:ident $seq:ident) => {{
+        let _ = $body;
     }};
     (numbered IdempotentWrite $body:expr) => {{
         let mut body = $body;
