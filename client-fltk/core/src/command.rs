@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 use wire::v2::item;
 use zeroize::Zeroizing;
 
-use crate::model::{Delta, Message, Model, Person, Refusal, Target, Text};
+use crate::model::{Delta, Message, Model, Person, Refusal, Target, Text, Write};
 
 /// Lowercase hex SHA-256 of a password, as sent on the wire. Redacted in debug output and zeroized on drop.
 #[derive(Clone, PartialEq, Eq)]
@@ -79,20 +79,9 @@ pub enum Command {
         /// Key of the message ([`Outgoing::key`](crate::model::Outgoing::key)).
         key: u64,
     },
-    /// Deletes own messages for everybody. Answered with [`Answer::Count`].
-    Delete {
-        /// Id of the conversation.
-        conversation: u64,
-        /// Numbers of the messages, at most [`wire::limits::ITEMS_PER_REQUEST_MAX`].
-        numbers: Vec<u64>,
-    },
-    /// Clears the user's own view of a conversation. Answered with [`Answer::Done`].
-    Clear {
-        /// Id of the conversation.
-        conversation: u64,
-        /// Number of the last message to clear.
-        upto: u64,
-    },
+    /// Queues any idempotent write in the outbox. Answered once the cluster has applied it: with [`Answer::Count`] if
+    /// the reply is `removed`, and otherwise with [`Answer::Done`].
+    Write(Write),
     /// Marks messages as read. The model changes immediately, and the read receipt is sent soon after. Answered with
     /// [`Answer::Done`] immediately.
     MarkRead {
@@ -154,11 +143,6 @@ pub enum Command {
         /// Id of the device ([`ListedDevice::device`]).
         device: u64,
     },
-    /// Changes the nickname. Answered with [`Answer::Done`].
-    Nickname(String),
-    /// Sets the view limit (unread messages delivered at a time), from 1 to [`wire::limits::VIEW_LIMIT_MAX`]. Answered
-    /// with [`Answer::Done`].
-    ViewLimit(u64),
     /// Changes the password, which logs all devices out. This one then logs in again with the new password, as a new
     /// device. Answered with [`Answer::Done`] after that.
     #[serde(skip)]

@@ -4,7 +4,7 @@
 //! Reading order:
 //!
 //! * [`link`]: client links, which hold a cluster's addresses and the pin of its CA.
-//! * [`command`]: commands from the application, and events for it.
+//! * [`command`]: commands from the application, and events for it. [`writes`] builds the commands for writes.
 //! * [`engine`]: the state machine that turns commands and bytes from a node into changes, events and bytes.
 //! * [`model`]: the user-visible state as plain data, and the rules that update it.
 //! * [`store`]: the trait that the storage of a profile implements.
@@ -21,3 +21,4 @@ pub mod link;
 pub mod model;
 pub mod sanitize;
 pub mod store;
+mod writes;

@@ -1,11 +1,11 @@
 //! Conversion between the model and SQLite rows. SQLite integers are signed, so larger numbers, which no cluster
-//! reaches, saturate.
+//! reaches, saturate. Keys and values of records may use all 64 bits, so they are stored in two's complement.
 
 use std::collections::BTreeMap;
 
 use client_core::model::orphaned::{ORPHANED_ID_MIN, next_range};
 use client_core::model::{
-    Account, Conversation, Message, Model, Outgoing, Person, Receipts, Refusal, Spans, Target, Text, Write, WriteState,
+    Account, Conversation, Message, Model, Outgoing, Person, Receipts, Record, Refusal, Spans, Text, Write, WriteState,
     is_orphaned,
 };
 use client_core::store::Identity;
@@ -20,7 +20,7 @@ pub(super) fn integer(number: u64) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
 }
 
-fn number(row: &Row<'_>, column: usize) -> rusqlite::Result<u64> {
+pub(super) fn number(row: &Row<'_>, column: usize) -> rusqlite::Result<u64> {
     Ok(u64::try_from(row.get::<_, i64>(column)?).unwrap_or(0))
 }
 
@@ -29,7 +29,7 @@ fn number(row: &Row<'_>, column: usize) -> rusqlite::Result<u64> {
 pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> rusqlite::Result<()> {
     if touched.wipe {
         to.execute_batch(
-            "DELETE FROM outbox; DELETE FROM drafts; DELETE FROM people;
+            "DELETE FROM outbox; DELETE FROM drafts; DELETE FROM people; DELETE FROM records;
              DELETE FROM conversations; DELETE FROM members; DELETE FROM messages; DELETE FROM spans;",
         )?;
     }
@@ -63,6 +63,13 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
                 "UPDATE messages SET deleted = 1, text = '' WHERE conversation = ?1 AND number = ?2",
                 [integer(id), integer(number)],
             )?;
+        }
+    }
+    for (table, key) in &touched.records {
+        let (value, key) = (model.records.get(table, *key).cast_signed(), key.cast_signed());
+        match value {
+            0 => execute(to, "DELETE FROM records WHERE name = ?1 AND key = ?2", params![table, key])?,
+            _ => execute(to, "INSERT OR REPLACE INTO records VALUES (?1, ?2, ?3)", params![table, key, value])?,
         }
     }
     for &key in &touched.outbox {
@@ -109,7 +116,7 @@ fn orphan_history(to: &Transaction<'_>, touched: &Touched, model: &Model) -> rus
     execute(to, "DELETE FROM messages WHERE conversation < ?1", [orphaned_min])?;
     to.execute_batch(
         "DELETE FROM people; DELETE FROM conversations; DELETE FROM members; DELETE FROM spans;
-         DELETE FROM outbox WHERE state = 'stored';",
+         DELETE FROM records; DELETE FROM outbox WHERE state = 'stored';",
     )?;
     for person in model.people.values().filter(|person| is_orphaned(person.user)) {
         write_person(to, person)?;
@@ -191,48 +198,33 @@ fn write_message(to: &Transaction<'_>, conversation: u64, message: &Message) -> 
 }
 
 fn write_outgoing(to: &Transaction<'_>, outgoing: &Outgoing) -> rusqlite::Result<()> {
-    // The column for a conversation has the id of the recipient, whether that is a conversation or a user.
-    let (kind, conversation, username, text, number, numbers) = match &outgoing.write {
-        Write::Send { to: Target::Conversation(id), text } => ("send", *id, "", &**text, 0, &[][..]),
-        Write::Send { to: Target::Username(username), text } => ("send_to", 0, &**username, &**text, 0, &[][..]),
-        Write::Send { to: Target::Account { user, username }, text } => {
-            ("send_to_account", *user, &**username, &**text, 0, &[][..])
-        }
-        Write::Delete { conversation, numbers } => ("delete", *conversation, "", "", 0, &numbers[..]),
-        Write::Clear { conversation, upto } => ("clear", *conversation, "", "", *upto, &[][..]),
-        Write::Nickname(nickname) => ("nickname", 0, "", &**nickname, 0, &[][..]),
-        Write::ViewLimit(limit) => ("view_limit", 0, "", "", *limit, &[][..]),
-    };
+    let record = outgoing.write.record();
     let none = Refusal { code: Code::default(), text: String::new() };
     let (state, stored, refusal) = match &outgoing.state {
         WriteState::Queued => ("queued", (0, 0), &none),
         WriteState::Sent => ("sent", (0, 0), &none),
         WriteState::Stored { conversation, number } => ("stored", (*conversation, *number), &none),
+        WriteState::Applied => ("applied", (0, 0), &none),
         WriteState::Refused(refusal) => ("refused", (0, 0), refusal),
     };
     execute(
         to,
-        "INSERT INTO outbox VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13)",
+        "INSERT INTO outbox VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)",
         params![
             integer(outgoing.key),
             integer(outgoing.seq),
-            kind,
-            integer(conversation),
-            username,
-            text,
-            integer(number),
             integer(outgoing.created_ms),
             state,
             integer(stored.0),
             integer(stored.1),
             refusal.code.number(),
             refusal.text,
+            outgoing.write.to_bytes(),
+            record.map(|record| &record.table),
+            record.map(|record| record.key.cast_signed()),
+            record.map(|record| record.value.cast_signed()),
         ],
-    )?;
-    for &number in numbers {
-        execute(to, "INSERT INTO deletions VALUES (?1, ?2)", [integer(outgoing.key), integer(number)])?;
-    }
-    Ok(())
+    )
 }
 
 /// Deletes the writes that the model has dropped because their messages came.
@@ -316,6 +308,10 @@ pub(super) fn model(from: &Connection) -> Result<Model, StoreError> {
             messages.map(|message| message.map(|message| (message.number, message))).collect::<Result<_, _>>()?;
     }
     drop(tail);
+    each(from, "SELECT name, key, value FROM records", |row| {
+        model.records.set(&record(row, 0)?);
+        Ok(())
+    })?;
     outbox(from, &mut model)?;
     each(from, "SELECT conversation, text FROM drafts", |row| {
         model.drafts.insert(number(row, 0)?, Text(row.get(1)?));
@@ -388,47 +384,29 @@ pub(super) fn messages_before(
     rows.collect()
 }
 
+/// Reads a record from three columns, beginning at `column`.
+fn record(row: &Row<'_>, column: usize) -> rusqlite::Result<Record> {
+    let bits = |column: usize| row.get(column).map(i64::cast_unsigned);
+    Ok(Record { table: row.get(column)?, key: bits(column + 1)?, value: bits(column + 2)? })
+}
+
 fn outbox(from: &Connection, model: &mut Model) -> Result<(), StoreError> {
-    let mut numbers: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
-    each(from, "SELECT key, number FROM deletions ORDER BY key, number", |row| {
-        numbers.entry(number(row, 0)?).or_default().push(number(row, 1)?);
-        Ok(())
-    })?;
-    let mut damaged = false;
-    each(from, "SELECT * FROM outbox", |row| {
-        let (key, conversation, upto) = (number(row, 0)?, number(row, 3)?, number(row, 6)?);
-        let text = |column| row.get::<_, String>(column);
-        let write = match &*text(2)? {
-            "send" => Write::Send { to: Target::Conversation(conversation), text: Text(text(5)?) },
-            "send_to_account" => {
-                let to = Target::Account { user: conversation, username: text(4)? };
-                Write::Send { to, text: Text(text(5)?) }
-            }
-            "send_to" => Write::Send { to: Target::Username(text(4)?), text: Text(text(5)?) },
-            "delete" => Write::Delete { conversation, numbers: numbers.remove(&key).unwrap_or_default() },
-            "clear" => Write::Clear { conversation, upto },
-            "nickname" => Write::Nickname(text(5)?),
-            "view_limit" => Write::ViewLimit(upto),
-            _ => {
-                damaged = true;
-                return Ok(());
-            }
-        };
-        let state = match &*text(8)? {
+    let mut query = from.prepare("SELECT * FROM outbox")?;
+    let mut rows = query.query([])?;
+    while let Some(row) = rows.next()? {
+        let state = match &*row.get::<_, String>(3)? {
             "queued" => WriteState::Queued,
             "sent" => WriteState::Sent,
-            "stored" => WriteState::Stored { conversation: number(row, 9)?, number: number(row, 10)? },
-            "refused" => WriteState::Refused(Refusal { code: Code::from_number(row.get(11)?), text: text(12)? }),
-            _ => {
-                damaged = true;
-                return Ok(());
-            }
+            "stored" => WriteState::Stored { conversation: number(row, 4)?, number: number(row, 5)? },
+            "applied" => WriteState::Applied,
+            "refused" => WriteState::Refused(Refusal { code: Code::from_number(row.get(6)?), text: row.get(7)? }),
+            _ => return Err(StoreError::Damaged("unknown state in the outbox")),
         };
-        model.outbox.insert(key, Outgoing { key, seq: number(row, 1)?, write, created_ms: number(row, 7)?, state });
-        Ok(())
-    })?;
-    if damaged {
-        return Err(StoreError::Damaged("unknown entry in the outbox"));
+        let record = row.get::<_, Option<String>>(9)?.map(|_| record(row, 9)).transpose()?;
+        let write = Write::from_bytes(&row.get::<_, Vec<u8>>(8)?, record)
+            .ok_or(StoreError::Damaged("malformed request in the outbox"))?;
+        let key = number(row, 0)?;
+        model.outbox.insert(key, Outgoing { key, seq: number(row, 1)?, write, created_ms: number(row, 2)?, state });
     }
     Ok(())
 }

@@ -1,10 +1,23 @@
 //! The profile's schema and its migrations.
 
-use rusqlite::Connection;
+use client_core::model::Write;
+use rusqlite::{Connection, Transaction, params};
+use wire::v2::{Request, request};
+
+use super::StoreError;
+use super::rows::{integer, number};
+
+type Migration = fn(&Transaction<'_>) -> Result<(), StoreError>;
 
 /// Migrations in order. `user_version` counts those that were applied, so this list is append-only.
-const MIGRATIONS: &[&str] = &[
-    "
+const MIGRATIONS: &[Migration] = &[
+    |to| Ok(to.execute_batch(BASELINE)?),
+    |to| Ok(to.execute_batch("CREATE TABLE former_pins (pin TEXT PRIMARY KEY) STRICT, WITHOUT ROWID")?),
+    add_records_and_encode_outbox,
+];
+
+/// Schema version 1.
+pub(super) const BASELINE: &str = "
     CREATE TABLE identity (
         only INTEGER PRIMARY KEY CHECK (only = 1),
         cluster TEXT NOT NULL, pin TEXT, user INTEGER NOT NULL, username TEXT NOT NULL, nickname TEXT NOT NULL,
@@ -46,21 +59,60 @@ const MIGRATIONS: &[&str] = &[
     ) STRICT, WITHOUT ROWID;
     CREATE TABLE drafts (conversation INTEGER PRIMARY KEY, text TEXT NOT NULL) STRICT;
     CREATE TABLE settings (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-",
-    "
-    CREATE TABLE former_pins (pin TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
-",
-];
+";
+
+/// Adds the records, and replaces the outbox's columns for each kind of write with the encoded request.
+fn add_records_and_encode_outbox(to: &Transaction<'_>) -> Result<(), StoreError> {
+    to.execute_batch(
+        "CREATE TABLE records (
+            name TEXT NOT NULL, key INTEGER NOT NULL, value INTEGER NOT NULL, PRIMARY KEY (name, key)
+        ) STRICT, WITHOUT ROWID;
+        ALTER TABLE outbox RENAME TO old_outbox;
+        CREATE TABLE outbox (
+            key INTEGER PRIMARY KEY, seq INTEGER NOT NULL, created_ms INTEGER NOT NULL, state TEXT NOT NULL,
+            stored_conversation INTEGER NOT NULL, stored_number INTEGER NOT NULL, code INTEGER NOT NULL,
+            reason TEXT NOT NULL, request BLOB NOT NULL, record_table TEXT, record_key INTEGER, record_value INTEGER
+        ) STRICT;",
+    )?;
+    let mut deletions = to.prepare("SELECT number FROM deletions WHERE key = ?1 ORDER BY number")?;
+    let mut insert = to.prepare(
+        "INSERT INTO outbox
+         SELECT key, seq, created_ms, state, stored_conversation, stored_number, code, reason, ?2, NULL, NULL, NULL
+         FROM old_outbox WHERE key = ?1",
+    )?;
+    let mut old = to.prepare("SELECT key, kind, conversation, username, text, number FROM old_outbox")?;
+    let mut rows = old.query([])?;
+    while let Some(row) = rows.next()? {
+        let (key, conversation, value) = (integer(number(row, 0)?), number(row, 2)?, number(row, 5)?);
+        let (username, text): (String, String) = (row.get(3)?, row.get(4)?);
+        let send = request::Send { username: &username, text: &text, ..request::Send::default() };
+        let request = match &*row.get::<_, String>(1)? {
+            "send" => Request::Send(request::Send { conversation, ..send }),
+            "send_to" => Request::Send(send),
+            "send_to_account" => Request::Send(request::Send { user: conversation, ..send }),
+            "delete" => {
+                let numbers = deletions.query_map([key], |row| number(row, 0))?.collect::<Result<_, _>>()?;
+                Request::Delete(request::Delete { conversation, numbers, seq: 0 })
+            }
+            "clear" => Request::Clear(request::Clear { conversation, upto: value, seq: 0 }),
+            "nickname" => Request::Nickname(request::Nickname { nickname: &text, seq: 0 }),
+            "view_limit" => Request::ViewLimit(request::ViewLimit { view_limit: value, seq: 0 }),
+            _ => return Err(StoreError::Damaged("unknown entry in the outbox")),
+        };
+        insert.execute(params![key, Write::new(request, None).to_bytes()])?;
+    }
+    Ok(to.execute_batch("DROP TABLE deletions; DROP TABLE old_outbox")?)
+}
 
 /// Schema version after all migrations.
 pub(super) const VERSION: u32 = MIGRATIONS.len() as u32;
 
 /// Applies the missing migrations, each in its own transaction. Returns the version that was found.
-pub(super) fn migrate(connection: &mut Connection) -> rusqlite::Result<u32> {
+pub(super) fn migrate(connection: &mut Connection) -> Result<u32, StoreError> {
     let found: u32 = connection.pragma_query_value(None, "user_version", |row| row.get(0))?;
     for (step, version) in MIGRATIONS.iter().zip(1..).skip(found as usize) {
         let transaction = connection.transaction()?;
-        transaction.execute_batch(step)?;
+        step(&transaction)?;
         transaction.pragma_update(None, "user_version", version)?;
         transaction.commit()?;
     }

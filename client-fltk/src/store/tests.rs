@@ -3,13 +3,13 @@ use std::path::Path;
 use client_core::link::Pin;
 use client_core::model::timeline::TimelineRow;
 use client_core::model::{
-    Account, MessageSource, Outgoing, Person, Receipts, Refusal, Summary, Target, Text, Write, WriteState,
+    Account, MessageSource, Outgoing, Person, Receipts, Record, Refusal, Summary, Target, Text, Write, WriteState,
 };
 use proptest::prelude::*;
 
 use super::*;
-use wire::v2::Code;
 use wire::v2::item::Token;
+use wire::v2::{Code, Request, request};
 
 const ME: u64 = 1;
 
@@ -40,6 +40,10 @@ fn message(conversation: u64, number: u64, sender: u64, seq: u64) -> Delta {
     Delta::Message { conversation, message, way: MessageSource::Stream }
 }
 
+fn record(table: &str, key: u64, value: u64) -> Record {
+    Record { table: table.to_owned(), key, value }
+}
+
 #[test]
 fn identity_and_token_survive_reopen() {
     let directory = tempfile::tempdir().unwrap();
@@ -65,7 +69,8 @@ fn identity_and_token_survive_reopen() {
     assert_eq!(store.setting("theme").unwrap().as_deref(), Some("dark"));
     assert_eq!(store.setting("size").unwrap(), None);
     // Another account may log in immediately, so the identity is changed by itself.
-    commit(&mut store, &mut model, &[account(), message(3, 1, 2, 0), Delta::Wipe]);
+    commit(&mut store, &mut model, &[account(), Delta::Record(record("t", 3, 1))]);
+    commit(&mut store, &mut model, &[message(3, 1, 2, 0), Delta::Wipe]);
     drop(store);
     let (mut store, model) = open(&path);
     assert_eq!((store.identity(), &model), (&identity, &Model::default()));
@@ -107,28 +112,25 @@ fn failed_commit_rolls_back() {
         .connection
         .execute_batch("CREATE TRIGGER full BEFORE INSERT ON messages BEGIN SELECT RAISE(ABORT, 'full'); END")
         .unwrap();
-    let deltas = [Delta::Cursor { cursor: 50, synced: true }, message(3, 2, 2, 0)];
+    let deltas = [Delta::Cursor { cursor: 50, synced: true }, Delta::Record(record("t", 3, 1)), message(3, 2, 2, 0)];
     model.apply_all(&deltas);
     assert!(store.commit(&deltas, &model).is_err());
     store.connection.execute_batch("DROP TRIGGER full").unwrap();
     drop(store);
     let (_, model) = open(&path);
-    assert_eq!((model.cursor, model.unread(3)), (0, 1));
+    assert_eq!((model.cursor, model.unread(3), model.record("t", 3)), (0, 1, 0));
 }
 
-#[test]
-fn every_kind_of_write_survives() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("p.db");
-    let (mut store, mut model) = open(&path);
+/// Outbox with each kind of write and each state that schema version 2 had.
+fn outbox_of_version_2() -> Vec<Outgoing> {
     let writes = [
         Write::Send { to: Target::Conversation(3), text: "m9".into() },
         Write::Send { to: Target::Username("bo".into()), text: "m2".into() },
         Write::Send { to: Target::Account { user: 9, username: "bo".into() }, text: "a\nb".into() },
-        Write::Delete { conversation: 3, numbers: vec![4, 7, 5] },
-        Write::Clear { conversation: 3, upto: 9 },
-        Write::Nickname("Bö".into()),
-        Write::ViewLimit(12),
+        Write::new(Request::Delete(request::Delete { conversation: 3, numbers: vec![4, 5, 7], seq: 0 }), None),
+        Write::new(Request::Clear(request::Clear { conversation: 3, upto: 9, seq: 0 }), None),
+        Write::new(Request::Nickname(request::Nickname { nickname: "Bö", seq: 0 }), None),
+        Write::new(Request::ViewLimit(request::ViewLimit { view_limit: 12, seq: 0 }), None),
     ];
     let states = [
         WriteState::Queued,
@@ -139,18 +141,54 @@ fn every_kind_of_write_survives() {
         WriteState::Sent,
         WriteState::Queued,
     ];
-    let mut deltas = vec![account()];
-    for (key, (write, state)) in (1..).zip(writes.into_iter().zip(states)) {
-        deltas.push(Delta::Queued(Outgoing { key, seq: 0, write, created_ms: 7, state: WriteState::Queued }));
-        deltas.push(Delta::WriteState { key, seq: 40 + key, state });
-    }
-    deltas.push(Delta::Draft { conversation: 3, text: "begun".into() });
+    let entries = (1..).zip(writes.into_iter().zip(states));
+    entries.map(|(key, (write, state))| Outgoing { key, seq: 40 + key, write, created_ms: 7, state }).collect()
+}
+
+#[test]
+fn migration_keeps_queued_writes() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("p.db");
+    let old = Connection::open(&path).unwrap();
+    old.execute_batch(schema::BASELINE).unwrap();
+    let refused = Code::NotYours.number();
+    old.execute_batch(&format!(
+        "INSERT INTO outbox VALUES
+            (1, 41, 'send', 3, '', 'm9', 0, 7, 'queued', 0, 0, 0, ''),
+            (2, 42, 'send_to', 0, 'bo', 'm2', 0, 7, 'sent', 0, 0, 0, ''),
+            (3, 43, 'send_to_account', 9, 'bo', 'a\nb', 0, 7, 'refused', 0, 0, {refused}, 'no'),
+            (4, 44, 'delete', 3, '', '', 0, 7, 'stored', 3, 8, 0, ''),
+            (5, 45, 'clear', 3, '', '', 9, 7, 'queued', 0, 0, 0, ''),
+            (6, 46, 'nickname', 0, '', 'Bö', 0, 7, 'sent', 0, 0, 0, ''),
+            (7, 47, 'view_limit', 0, '', '', 12, 7, 'queued', 0, 0, 0, '');
+         INSERT INTO deletions VALUES (4, 4), (4, 7), (4, 5);
+         PRAGMA user_version = 1;"
+    ))
+    .unwrap();
+    drop(old);
+    assert_eq!(open(&path).1.outbox.into_values().collect::<Vec<_>>(), outbox_of_version_2());
+}
+
+#[test]
+fn records_and_pending_records_keep_all_their_bits() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("p.db");
+    let (mut store, mut model) = open(&path);
+    let write = Write::new(Request::ViewLimit(Default::default()), Some(record("pending", u64::MAX, 1 << 63)));
+    let applied = Outgoing { key: 1, seq: 1, write, created_ms: 7, state: WriteState::Applied };
+    commit(&mut store, &mut model, &[Delta::Queued(applied), Delta::Record(record("t", 1 << 63, u64::MAX))]);
+    drop(store);
+    assert_eq!(open(&path).1, model);
+}
+
+#[test]
+fn every_kind_of_write_survives() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("p.db");
+    let (mut store, mut model) = open(&path);
+    let mut deltas = vec![account(), Delta::Draft { conversation: 3, text: "begun".into() }];
+    deltas.extend(outbox_of_version_2().into_iter().map(Delta::Queued));
     commit(&mut store, &mut model, &deltas);
-    let Some(Write::Delete { numbers, .. }) = model.outbox.get_mut(&4).map(|outgoing| &mut outgoing.write) else {
-        panic!("another order")
-    };
-    // The order of the numbers is not kept.
-    numbers.sort_unstable();
     drop(store);
     let (mut store, mut found) = open(&path);
     assert_eq!(found, model);
@@ -284,6 +322,7 @@ fn delta() -> impl Strategy<Value = Delta> {
         1 => (1_u64..6).prop_map(|key| Delta::Dropped { key }),
         1 => place.prop_map(|(conversation, cursor)| Delta::Draft { conversation, text: if cursor > 15 { "d".into() } else { Text::default() } }),
         2 => (1_u64..99).prop_map(|cursor| Delta::Cursor { cursor, synced: false }),
+        3 => (0_u64..2, 0_u64..3, 0_u64..3).prop_map(|(table, key, value)| Delta::Record(record(&table.to_string(), key, value))),
         1 => Just(Delta::OrphanHistory),
     ]
 }

@@ -22,6 +22,8 @@ pub(super) struct Touched {
     pub(super) people: BTreeSet<u64>,
     pub(super) conversations: BTreeSet<u64>,
     pub(super) messages: BTreeSet<(u64, u64)>,
+    /// Table and key of each record.
+    pub(super) records: BTreeSet<(String, u64)>,
     pub(super) outbox: BTreeSet<u64>,
     /// Messages have come, or are known to be gone, so outgoing ones may have left the model's outbox.
     pub(super) prune_outbox: bool,
@@ -79,6 +81,7 @@ impl Touched {
             Delta::Mark { conversation, .. }
             | Delta::Next { conversation, .. }
             | Delta::ReadHere { conversation, .. } => _ = self.conversations.insert(*conversation),
+            Delta::Record(record) => _ = self.records.insert((record.table.clone(), record.key)),
             Delta::Cursor { .. } => self.cursor = true,
             Delta::Queued(outgoing) => _ = self.outbox.insert(outgoing.key),
             Delta::WriteState { key, .. } | Delta::Dropped { key } => _ = self.outbox.insert(*key),

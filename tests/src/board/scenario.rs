@@ -65,7 +65,7 @@ pub fn play() {
     let (sensor, cluster) = (built.expect("the firmware builds").join("sensor"), emulated::cluster(3));
     let board = Board::provisioned(&cluster.nodes[0]);
     let mut alice = Device::signed_up(&board.directory.path().join("alice"), &cluster.nodes[0], "alice");
-    alice.ask_retrying(&Command::ViewLimit(VIEW_LIMIT_MAX.into()));
+    alice.ask_retrying(&Command::view_limit(VIEW_LIMIT_MAX.into()));
     let mut scenario = Scenario { alice, board, shown: (0, 0) };
 
     println!("== alice writes, and then the board starts at the leader");

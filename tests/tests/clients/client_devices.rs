@@ -104,10 +104,10 @@ impl Run {
         }
         if kind < 53 {
             self.texts += 1;
-            return Some((Command::Nickname(format!("{name} {}", self.texts)), true));
+            return Some((Command::nickname(&format!("{name} {}", self.texts)), true));
         }
         if kind < 56 {
-            return Some((Command::ViewLimit(1 + self.rng.below(20) as u64), true));
+            return Some((Command::view_limit(1 + self.rng.below(20) as u64), true));
         }
         let conversation = self.conversation(at)?;
         let model = &self.devices[at].1.model;
@@ -121,10 +121,10 @@ impl Run {
                     return None;
                 }
                 let number = numbers[self.rng.below(numbers.len())];
-                (Command::Delete { conversation, numbers: vec![number] }, true)
+                (Command::delete(conversation, vec![number]), true)
             }
             64..78 => (Command::MarkRead { conversation, upto: self.number(readable) }, true),
-            78..80 => (Command::Clear { conversation, upto: self.number(readable) }, true),
+            78..80 => (Command::clear(conversation, self.number(readable)), true),
             80..92 => (Command::Next { conversation }, false),
             _ => {
                 let limit = 1 + self.rng.below(30) as u64;
@@ -277,7 +277,7 @@ struct Backlog {
 impl Backlog {
     fn start(cluster: &Cluster, profiles: &Path) -> Self {
         let mut one = Device::signed_up(&profiles.join("one"), &cluster.nodes[0], "ann");
-        one.ask(Command::ViewLimit(1)).unwrap();
+        one.ask(Command::view_limit(1)).unwrap();
         let mut other = Device::start(&profiles.join("other"), link(&cluster.nodes[1]));
         other.log_in("ann");
         let mut sender = v2_client::Client::logged_in(cluster.nodes[2].address(), Codec::Samira2, "bob").unwrap();
@@ -458,7 +458,7 @@ fn device_receives_a_backlog_of_ten_thousand_messages_exactly_once() {
     let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
     let mut device = Device::signed_up(profiles.path(), &cluster.nodes[1], "bob");
-    device.ask(Command::ViewLimit(VIEW_LIMIT)).unwrap();
+    device.ask(Command::view_limit(VIEW_LIMIT)).unwrap();
     let mut sender = v2_client::Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "ann").unwrap();
     let conversation = sender.open("bob").unwrap();
     let mut number = 0;

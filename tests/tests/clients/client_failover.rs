@@ -59,7 +59,7 @@ fn write(writer: usize, directory: &Path, link: Link, ledger: &Ledger, stop: &At
     let mut device = Device::start(directory, link);
     device.sign_up(&name(writer));
     if writer.is_multiple_of(2) {
-        device.ask(Command::ViewLimit(LARGE_VIEW_LIMIT)).unwrap();
+        device.ask(Command::view_limit(LARGE_VIEW_LIMIT)).unwrap();
     }
     let peers = [name(writer + 1), name(writer + WRITERS - 1)];
     // The peers may not have signed up yet.

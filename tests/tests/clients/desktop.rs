@@ -377,7 +377,7 @@ fn complex_scripts_render_at_any_scale_and_window_width() {
         let mut bob = Device::signed_up(&profiles.path().join("bob"), &cluster.nodes[0], "bob");
         // The nickname has sixty-four letters, each twice as wide as a Latin one.
         let wide = "漢字かな交じり文".repeat(8);
-        bob.ask_retrying(&Command::Nickname(wide.clone()));
+        bob.ask_retrying(&Command::nickname(&wide));
         bob.wait_written();
         let title = format!("{wide} – Samira");
         let profile = profiles.path().join("ann");

@@ -241,7 +241,7 @@ fn the_network_is_partitioned() {
     wait_writable(&cluster.nodes[(alone + 1) % 3], "ann");
     report("the network is partitioned", began);
     // A client of the isolated server can still reach the others, and fails over to them.
-    stranded.ask(Command::ViewLimit(3)).unwrap();
+    stranded.ask(Command::view_limit(3)).unwrap();
     println!("a client of the server that was cut off can write after {:?}", began.elapsed());
     drop(stranded);
     network.heal();

@@ -395,7 +395,7 @@ fn deletes_only_own_messages_after_confirmation() {
     update(&mut app, Msg::DeleteSelected, NOW);
     assert_eq!(app.question, Some(Confirmation::Delete(vec![3])));
     let cmds = update(&mut app, Msg::Confirm, NOW + CONFIRM_DELAY_MS);
-    assert_eq!(commands(&cmds), [&Command::Delete { conversation: CHAT, numbers: vec![3] }]);
+    assert_eq!(commands(&cmds), [&Command::delete(CHAT, vec![3])]);
     assert!(!app.chat.as_ref().unwrap().selecting && app.question.is_none());
     update(&mut app, Msg::DeleteOne(1), NOW);
     assert!(app.question.is_none() && app.notice.is_some(), "somebody else's");
@@ -455,7 +455,7 @@ fn settings_show_the_result_of_a_change() {
         assert!(app.settings.under(Setting::ViewLimit).is_some_and(|(done, _)| !done));
     }
     let cmds = update(&mut app, Msg::ViewLimit(" 12 ".into()), NOW);
-    assert_eq!(commands(&cmds), [&Command::ViewLimit(12)]);
+    assert_eq!(commands(&cmds), [&Command::view_limit(12)]);
     update(&mut app, Msg::Answered(Purpose::Setting(Setting::ViewLimit), Ok(Answer::Done)), NOW);
     assert_eq!(app.settings.under(Setting::ViewLimit), Some((true, "Saved.")));
     let password =

@@ -121,12 +121,12 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             if nickname.is_empty() {
                 app.settings.show_result(Setting::Nickname, false, "Enter a nickname.");
             } else {
-                cmds.push(setting(app, Setting::Nickname, Command::Nickname(nickname)));
+                cmds.push(setting(app, Setting::Nickname, Command::nickname(&nickname)));
             }
         }
         Msg::ViewLimit(text) => match text.trim().parse::<u32>() {
             Ok(limit) if (1..=VIEW_LIMIT_MAX).contains(&limit) => {
-                cmds.push(setting(app, Setting::ViewLimit, Command::ViewLimit(u64::from(limit))));
+                cmds.push(setting(app, Setting::ViewLimit, Command::view_limit(u64::from(limit))));
             }
             _ => app.settings.show_result(
                 Setting::ViewLimit,
@@ -436,9 +436,9 @@ fn confirm(app: &mut App) -> Vec<Cmd> {
     let command = match question {
         Confirmation::Delete(numbers) => {
             app.chat.iter_mut().for_each(Chat::end_selection);
-            Command::Delete { conversation, numbers }
+            Command::delete(conversation, numbers)
         }
-        Confirmation::Clear(upto) => Command::Clear { conversation, upto },
+        Confirmation::Clear(upto) => Command::clear(conversation, upto),
         Confirmation::LogOut { .. } => return vec![Cmd::Ask(Command::LogOut, Purpose::ReportFailure)],
         Confirmation::Parts(_) => return sending::send_parts(app, conversation),
     };

@@ -43,7 +43,7 @@ use crate::command::{Answer, Command, Event, Failure, Password, Ticket};
 use crate::limits::{ADDRESSES_MAX, FIELD_BYTES_MAX};
 use crate::link::{Address, Pin};
 use crate::model::delta::{of_changes, of_event, of_history};
-use crate::model::{self, Account, Delta, Link, LinkState, Model, Refusal, is_orphaned};
+use crate::model::{self, Account, Delta, Link, LinkState, Model, Refusal, Write, is_orphaned};
 use crate::store::{Batch, Identity, Storage};
 
 /// State of one client: its profile, its connection and its open requests.
@@ -151,9 +151,8 @@ impl Engine {
     /// Whether the application can exit cleanly: receipts and writes are acknowledged, and missed echoes have arrived.
     /// One that always exited earlier would request those echoes at every start and never get them.
     pub fn is_idle(&self) -> bool {
-        let is_busy = !self.sync.are_receipts_acked(&self.local.model)
-            || self.outbox.writes.in_flight() > 0
-            || self.requests.awaits_echo();
+        let is_busy =
+            !self.sync.are_receipts_acked(&self.local.model) || self.outbox.is_busy() || self.requests.awaits_echo();
         !self.wire.is_ready() || !is_busy
     }
 
@@ -176,7 +175,8 @@ impl Engine {
 
     /// Deletions wait for the same reason. Messages need not, which keeps a failover short.
     fn may_write(&self) -> bool {
-        !self.login.read_only && (self.sync.is_confirmed || outbox::by_number(&self.local.model).next().is_none())
+        !self.login.read_only
+            && (self.sync.is_confirmed || outbox::history_dependent(&self.local.model).next().is_none())
     }
 
     // ---- a turn ------------------------------------------------------------------------------------------------
@@ -231,6 +231,9 @@ impl Engine {
             && let Some(request) = self.sync.poll_watch()
         {
             self.ask(&request, Purpose::Watch);
+        }
+        if self.wire.has_capacity() && !self.sync.is_open && self.outbox.needs_sync() {
+            self.sync();
         }
         self.requests.pump(&mut self.wire, &self.local.model, now);
         if !self.wire.is_ready() || !self.may_write() {
@@ -611,11 +614,9 @@ impl Engine {
             let text = format!("input too long: at most {FIELD_BYTES_MAX} bytes");
             return self.local.answer(ticket, Err(Failure::NotNow(text)));
         }
-        let command = match outbox::write_of(command) {
-            Ok(write) => return self.outbox.queue(&mut self.local, ticket, write),
-            Err(command) => command,
-        };
         match command {
+            Command::Send { to, text } => return self.outbox.queue(&mut self.local, ticket, Write::Send { to, text }),
+            Command::Write(write) => return self.outbox.queue(&mut self.local, ticket, write),
             Command::Discard { key } => return self.outbox.discard(&mut self.local, ticket, key),
             Command::SignUp { username, nickname, password } => {
                 return self.want_login(ticket, username, password, Some(nickname));
@@ -716,6 +717,9 @@ impl Engine {
     fn sync(&mut self) {
         let sent = self.ask(&sync::request_for(&self.local.model, self.outbox.acknowledged), Purpose::Sync);
         self.sync.is_open = sent;
+        if sent {
+            self.outbox.sync_requested();
+        }
     }
 
     /// Handles the flags of a reply to `sync` or of an update, before its content is taken in.
@@ -730,6 +734,7 @@ impl Engine {
     fn synced(&mut self, changes: &Changes<'_>) {
         self.handle_sync_flags(changes);
         self.local.change_all(of_changes(changes));
+        self.outbox.synced(&mut self.local, changes);
         if changes.more {
             self.sync();
         } else {

@@ -6,6 +6,10 @@
 //! A message that is refused because the servers' disks are full has consumed its sequence number. It is requeued and
 //! retried under a new one, unless a later message may have been stored. In that case it stays refused, to preserve
 //! ordering.
+//!
+//! A write that carries a record stays after its reply, until a `sync` that began later has ended. Dropping it at once
+//! would show the old value until the push arrives. Storing its record could overwrite a newer value from another
+//! device, and waiting for the push would never end if the write changed nothing.
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
@@ -16,21 +20,25 @@ use wire::session::writes::{Disposition, blank, uses_number};
 use wire::text::{self, TextError};
 use wire::time::Millis;
 use wire::v2::code::Remedy;
-use wire::v2::reply::Session;
-use wire::v2::{Code, Reply, Request, request};
+use wire::v2::reply::{Changes, Session};
+use wire::v2::{Code, Reply, Request};
 
 use super::local::Local;
 use super::login::nobody;
 use super::pending::Purpose;
-use crate::command::{Answer, Command, Failure, Ticket};
-use crate::limits::{OUTBOX_MAX, WRITES_MAX};
-use crate::model::{Delta, Model, Outgoing, Refusal, Target, Text, Write, WriteState, is_orphaned};
+use crate::command::{Answer, Failure, Ticket};
+use crate::limits::{FIELD_BYTES_MAX, OUTBOX_MAX, WRITES_MAX};
+use crate::model::{Delta, EncodedRequest, Model, Outgoing, Refusal, Target, Text, Write, WriteState, is_orphaned};
 
 /// Error for writes to an orphaned conversation.
 pub(super) const GONE: &str = "the servers no longer have this conversation: it is kept here read-only";
 
 /// Retry interval for a message while the servers' disks are full. Each attempt costs a log entry.
 const DISK_FULL_RETRY_MS: u64 = 3_000;
+
+/// Bytes of an encoded request. A node closes the connection on a frame that is too long, and the write would block the
+/// outbox for ever.
+const REQUEST_BYTES_MAX: usize = MESSAGE_TEXT_BYTES_MAX + FIELD_BYTES_MAX;
 
 /// Writes without a final answer. Their content and progress are in [`Model::outbox`].
 #[derive(Debug)]
@@ -42,6 +50,10 @@ pub(super) struct Outbox {
     numbers: HashMap<u64, u64>,
     /// Outbox keys of writes without a sequence number, in order.
     queued: BTreeSet<u64>,
+    /// Outbox keys of applied writes for which no `sync` was requested yet.
+    applied: Vec<u64>,
+    /// Outbox keys of applied writes that are dropped when a `sync` ends.
+    syncing: Vec<u64>,
     next_key: u64,
     /// Change number of the last message that was acknowledged in this history; 0 for none since the start.
     pub(super) acknowledged: u64,
@@ -64,6 +76,7 @@ impl Outbox {
     /// Restores the queued and in-flight writes at startup.
     pub(super) fn restored(local: &mut Local) -> Self {
         let (mut numbers, mut queued, mut next_key) = (HashMap::new(), BTreeSet::new(), 1);
+        let mut applied = Vec::new();
         for outgoing in local.model.outbox.values() {
             next_key = next_key.max(outgoing.key + 1);
             match outgoing.state {
@@ -71,6 +84,7 @@ impl Outbox {
                 WriteState::Sent => _ = numbers.insert(outgoing.seq, outgoing.key),
                 // Later writes would be out of order if this sequence number were never consumed.
                 WriteState::Refused(_) if outgoing.seq != 0 => _ = numbers.insert(outgoing.seq, outgoing.key),
+                WriteState::Applied => applied.push(outgoing.key),
                 WriteState::Stored { .. } | WriteState::Refused(_) => {}
             }
         }
@@ -85,6 +99,8 @@ impl Outbox {
             tickets: HashMap::new(),
             numbers,
             queued,
+            applied,
+            syncing: Vec::new(),
             next_key,
             acknowledged: 0,
             sent_key_max,
@@ -116,15 +132,17 @@ impl Outbox {
         }
         self.numbers.clear();
         self.queued.clear();
+        self.applied.clear();
+        self.syncing.clear();
         self.disk_full = None;
         self.writes = Writes::new();
         self.acknowledged = 0;
     }
 
-    /// Refuses the writes that refer to messages by number, because the cluster's history has changed.
+    /// Refuses the writes that refer to ids or message numbers, because the cluster's history has changed.
     pub(super) fn history_changed(&mut self, local: &mut Local) {
         self.acknowledged = 0;
-        let void: Vec<_> = by_number(&local.model).map(|outgoing| (outgoing.key, outgoing.seq)).collect();
+        let void: Vec<_> = history_dependent(&local.model).map(|outgoing| (outgoing.key, outgoing.seq)).collect();
         for (key, seq) in void {
             self.queued.remove(&key);
             self.refused(local, key, seq, Refusal { code: Code::NoSuchConversation, text: GONE.to_owned() });
@@ -176,13 +194,7 @@ impl Outbox {
             return Err(Failure::Busy(text.to_owned()));
         }
         match write {
-            Write::Send { to: Target::Conversation(id), .. }
-            | Write::Delete { conversation: id, .. }
-            | Write::Clear { conversation: id, .. }
-                if is_orphaned(*id) =>
-            {
-                not_now(GONE)
-            }
+            Write::Send { to: Target::Conversation(id), .. } if is_orphaned(*id) => not_now(GONE),
             Write::Send { text, .. } => match text::check(text) {
                 Ok(()) => Ok(()),
                 Err(TextError::Blank) => not_now("there is nothing in the message"),
@@ -192,11 +204,7 @@ impl Outbox {
                 }
                 Err(error @ TextError::Control(_)) => not_now(&error.to_string()),
             },
-            Write::Delete { numbers, .. } if numbers.is_empty() => not_now("no messages specified"),
-            Write::Delete { numbers, .. } if numbers.len() > ITEMS_PER_REQUEST_MAX => {
-                Err(Failure::NotNow(format!("too many at once: at most {ITEMS_PER_REQUEST_MAX}")))
-            }
-            _ => Ok(()),
+            Write::Request { request, .. } => check_request(request).map_err(Failure::NotNow),
         }
     }
 
@@ -286,13 +294,37 @@ impl Outbox {
         }
     }
 
+    /// Whether a reply, or the record of an applied write, is still to come.
+    pub(super) fn is_busy(&self) -> bool {
+        self.writes.in_flight() > 0 || self.needs_sync() || !self.syncing.is_empty()
+    }
+
+    /// Whether a write that carries a record was applied after the last `sync` was requested.
+    pub(super) fn needs_sync(&self) -> bool {
+        !self.applied.is_empty()
+    }
+
+    /// Handles the request of a `sync`, whose result includes every write that was applied until now.
+    pub(super) fn sync_requested(&mut self) {
+        self.syncing.append(&mut self.applied);
+    }
+
+    /// Handles a reply to `sync` that is in the model. Drops the applied writes if their records have arrived with it.
+    pub(super) fn synced(&mut self, local: &mut Local, changes: &Changes<'_>) {
+        if !changes.more && !changes.stale {
+            self.syncing.drain(..).for_each(|key| local.change(Delta::Dropped { key }));
+        }
+    }
+
     /// Returns the next write that is due. The caller must have capacity for the request.
     pub(super) fn poll_send<'m>(&mut self, model: &'m Model, now: Millis) -> Option<(Request<'m>, Purpose)> {
         let due = self.writes.poll_send(now)?;
         let outgoing = self.numbers.get(&due.seq).and_then(|key| model.outbox.get(key));
         let outgoing = outgoing.filter(|outgoing| !due.blank && outgoing.state == WriteState::Sent);
-        let request = outgoing.map_or_else(|| blank(due.seq), |outgoing| request_of(&outgoing.write, due.seq));
-        Some((request, Purpose::Write { seq: due.seq, blank: outgoing.is_none() }))
+        // A request that only a newer release knows is replaced by a blank too, so that later writes can proceed.
+        let request = outgoing.and_then(|outgoing| outgoing.write.request(due.seq));
+        let purpose = Purpose::Write { seq: due.seq, blank: request.is_none() };
+        Some((request.unwrap_or_else(|| blank(due.seq)), purpose))
     }
 
     /// Handles the reply to a write. Returns true if a message was stored, so that its echo is expected.
@@ -351,10 +383,9 @@ impl Outbox {
             }
             (Some(Reply::Removed(removed)), None) => self.done(local, key, seq, Answer::Count(removed.count)),
             (_, None) => {
-                if let Some(&Write::Clear { conversation, upto }) =
-                    local.model.outbox.get(&key).map(|outgoing| &outgoing.write)
-                {
-                    local.change(Delta::Cleared { conversation, upto });
+                let request = local.model.outbox.get(&key).and_then(|outgoing| outgoing.write.request(seq));
+                if let Some(Request::Clear(clear)) = request {
+                    local.change(Delta::Cleared { conversation: clear.conversation, upto: clear.upto });
                 }
                 self.done(local, key, seq, Answer::Done);
             }
@@ -394,7 +425,12 @@ impl Outbox {
 
     fn done(&mut self, local: &mut Local, key: u64, seq: u64, answer: Answer) {
         self.numbers.remove(&seq);
-        local.change(Delta::Dropped { key });
+        if local.model.outbox.get(&key).is_some_and(|outgoing| outgoing.write.record().is_some()) {
+            self.applied.push(key);
+            local.change(Delta::WriteState { key, seq, state: WriteState::Applied });
+        } else {
+            local.change(Delta::Dropped { key });
+        }
         self.answer_write(local, key, Ok(answer));
     }
 
@@ -428,10 +464,31 @@ impl Outbox {
     }
 }
 
-/// Unanswered writes that refer to messages by number. After a history change they would delete the wrong messages.
-pub(super) fn by_number(model: &Model) -> impl Iterator<Item = &Outgoing> {
+/// Checks a write other than a message. The node validates every request, so a new one needs no rule here.
+fn check_request(encoded: &EncodedRequest) -> Result<(), String> {
+    let Some(request) = encoded.decode().filter(|request| request.seq().is_some()) else {
+        return Err("this request is not an idempotent write".to_owned());
+    };
+    match request {
+        _ if encoded.conversation().is_some_and(is_orphaned) => Err(GONE.to_owned()),
+        Request::Delete(delete) if delete.numbers.is_empty() => Err("no messages specified".to_owned()),
+        Request::Delete(delete) if delete.numbers.len() > ITEMS_PER_REQUEST_MAX => {
+            Err(format!("too many at once: at most {ITEMS_PER_REQUEST_MAX}"))
+        }
+        Request::Nickname(nickname) if nickname.nickname.len() > FIELD_BYTES_MAX => {
+            Err(format!("input too long: at most {FIELD_BYTES_MAX} bytes"))
+        }
+        _ if encoded.encoded_len() > REQUEST_BYTES_MAX => {
+            Err(format!("input too long: at most {REQUEST_BYTES_MAX} bytes"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Unanswered writes that refer to ids or message numbers. After a history change they would hit the wrong ones.
+pub(super) fn history_dependent(model: &Model) -> impl Iterator<Item = &Outgoing> {
     model.outbox.values().filter(|outgoing| {
-        matches!(outgoing.write, Write::Delete { .. } | Write::Clear { .. })
+        matches!(&outgoing.write, Write::Request { request, .. } if request.depends_on_history())
             && matches!(outgoing.state, WriteState::Queued | WriteState::Sent)
     })
 }
@@ -439,18 +496,6 @@ pub(super) fn by_number(model: &Model) -> impl Iterator<Item = &Outgoing> {
 /// Whether the write under `key` is a message. Only a message leaves the outbox before it is answered.
 fn is_message(model: &Model, key: u64) -> bool {
     model.outbox.get(&key).is_none_or(|outgoing| outgoing.write.is_send())
-}
-
-/// Converts a command into a write; returns the command if it is none.
-pub(super) fn write_of(command: Command) -> Result<Write, Command> {
-    Ok(match command {
-        Command::Send { to, text } => Write::Send { to, text },
-        Command::Delete { conversation, numbers } => Write::Delete { conversation, numbers },
-        Command::Clear { conversation, upto } => Write::Clear { conversation, upto },
-        Command::Nickname(nickname) => Write::Nickname(nickname),
-        Command::ViewLimit(limit) => Write::ViewLimit(limit),
-        other => return Err(other),
-    })
 }
 
 /// Addresses a message to an account instead of a name, if the name's owner is known. Somebody who gets the name
@@ -480,33 +525,13 @@ fn is_outdated(local: &Local, key: u64) -> bool {
     })
 }
 
-/// Builds the request for a write with sequence number `seq`.
-fn request_of(write: &Write, seq: u64) -> Request<'_> {
-    match write {
-        Write::Send { to, text } => {
-            let send = request::Send { text, seq, ..request::Send::default() };
-            Request::Send(match to {
-                Target::Conversation(conversation) => request::Send { conversation: *conversation, ..send },
-                Target::Username(username) => request::Send { username, ..send },
-                // The name is left out, because a node that does not know ids would use it.
-                Target::Account { user, .. } => request::Send { user: *user, ..send },
-            })
-        }
-        Write::Delete { conversation, numbers } => {
-            Request::Delete(request::Delete { conversation: *conversation, numbers: numbers.clone(), seq })
-        }
-        Write::Clear { conversation, upto } => {
-            Request::Clear(request::Clear { conversation: *conversation, upto: *upto, seq })
-        }
-        Write::Nickname(nickname) => Request::Nickname(request::Nickname { nickname, seq }),
-        Write::ViewLimit(view_limit) => Request::ViewLimit(request::ViewLimit { view_limit: *view_limit, seq }),
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use wire::v2::request;
+
     use super::*;
-    use crate::model::Account;
+    use crate::model::orphaned::ORPHANED_ID_MIN;
+    use crate::model::{Account, Record};
     use crate::store::Identity;
 
     /// Profile of a device that is logged in, with a message in its outbox under the key 1.
@@ -527,6 +552,22 @@ mod tests {
         outbox.queue(&mut local, Ticket(2), Write::Send { to: Target::Conversation(1), text: "later".into() });
         outbox.number(&mut local);
         answer(&mut local, &mut outbox, &disk_full());
+        (local, outbox)
+    }
+
+    fn delete(conversation: u64, numbers: Vec<u64>) -> Write {
+        Write::new(Request::Delete(request::Delete { conversation, numbers, seq: 0 }), None)
+    }
+
+    /// Profile whose only unanswered write sets the record 3 of the table `t` to 5, under the key 2.
+    fn with_record() -> (Local, Outbox) {
+        let (mut local, mut outbox) = queued();
+        outbox.discard(&mut local, Ticket(9), 1);
+        local.take_answers();
+        let request = Request::ViewLimit(request::ViewLimit { view_limit: 4, seq: 99 });
+        outbox.queue(&mut local, Ticket(2), Write::new(request, Some(Record { table: "t".into(), key: 3, value: 5 })));
+        assert_eq!(local.model.record("t", 3), 5);
+        outbox.number(&mut local);
         (local, outbox)
     }
 
@@ -551,7 +592,7 @@ mod tests {
         use WriteState::{Queued, Sent};
         let (mut local, mut outbox) = refused_for_a_full_disk();
         answer(&mut local, &mut outbox, &disk_full());
-        outbox.queue(&mut local, Ticket(3), Write::Delete { conversation: 1, numbers: vec![1] });
+        outbox.queue(&mut local, Ticket(3), delete(1, vec![1]));
         outbox.number(&mut local);
         assert_eq!(states(&local), [Queued, Queued, Sent]);
         outbox.handle_timeout(outbox.retry_at().unwrap());
@@ -583,9 +624,13 @@ mod tests {
     #[test]
     fn history_change_refuses_pending_deletions() {
         let (mut local, mut outbox) = queued();
-        outbox.queue(&mut local, Ticket(2), Write::Delete { conversation: 1, numbers: vec![4] });
+        outbox.queue(&mut local, Ticket(2), delete(1, vec![4]));
         outbox.number(&mut local);
-        outbox.queue(&mut local, Ticket(3), Write::Clear { conversation: 1, upto: 4 });
+        outbox.queue(
+            &mut local,
+            Ticket(3),
+            Write::new(Request::Clear(request::Clear { conversation: 1, upto: 4, seq: 0 }), None),
+        );
         outbox.history_changed(&mut local);
         outbox.number(&mut local);
         let refused = Err(Failure::Refused(Refusal { code: Code::NoSuchConversation, text: GONE.to_owned() }));
@@ -593,6 +638,70 @@ mod tests {
         let sent: Vec<_> =
             std::iter::from_fn(|| outbox.poll_send(&local.model, local.now())).map(|due| due.1).collect();
         assert_eq!(sent, [Purpose::Write { seq: 1, blank: false }, Purpose::Write { seq: 2, blank: true }]);
+    }
+
+    #[test]
+    fn encoded_write_is_sent_with_the_assigned_sequence_number() {
+        let (mut local, mut outbox) = with_record();
+        // This request refers to no id, so it stays valid in any history.
+        outbox.history_changed(&mut local);
+        let (request, _) = outbox.poll_send(&local.model, local.now()).unwrap();
+        assert_eq!(request, Request::ViewLimit(request::ViewLimit { view_limit: 4, seq: 1 }));
+    }
+
+    #[test]
+    fn invalid_requests_are_not_queued() {
+        let long = "x".repeat(REQUEST_BYTES_MAX);
+        for write in [
+            delete(ORPHANED_ID_MIN, vec![1]),
+            delete(1, Vec::new()),
+            delete(1, vec![1; ITEMS_PER_REQUEST_MAX + 1]),
+            Write::new(Request::Nickname(request::Nickname { nickname: &long, seq: 0 }), None),
+            Write::new(Request::Logout(request::Nothing {}), None),
+        ] {
+            let (mut local, mut outbox) = queued();
+            outbox.queue(&mut local, Ticket(2), write.clone());
+            assert!(matches!(local.take_answers()[..], [(2, Err(Failure::NotNow(_)))]), "{write:?}");
+        }
+    }
+
+    #[test]
+    fn request_of_a_newer_release_is_replaced_by_a_blank() {
+        let (mut local, mut outbox) = with_record();
+        // The key `df` is beyond the table of keys, and `90` is an empty dictionary.
+        local.model.outbox.get_mut(&2).unwrap().write = Write::from_bytes(&[0xdf, 0x90], None).unwrap();
+        let sent = outbox.poll_send(&local.model, local.now());
+        assert_eq!(sent, Some((blank(1), Purpose::Write { seq: 1, blank: true })));
+        outbox.answered(&mut local, 1, true, Some(&Reply::Done(Default::default())));
+        assert!(local.model.outbox.is_empty());
+    }
+
+    #[test]
+    fn record_of_an_applied_write_is_shown_until_a_later_sync_ends() {
+        let (mut local, mut outbox) = with_record();
+        outbox.sync_requested();
+        answer(&mut local, &mut outbox, &Reply::Done(Default::default()));
+        assert_eq!(local.take_answers(), [(2, Ok(Answer::Done))]);
+        outbox.synced(&mut local, &Changes::default());
+        assert!(outbox.needs_sync(), "that sync began before the write was applied");
+
+        let mut outbox = Outbox::restored(&mut local);
+        outbox.sync_requested();
+        outbox.synced(&mut local, &Changes { more: true, ..Changes::default() });
+        outbox.synced(&mut local, &Changes { stale: true, ..Changes::default() });
+        // Another device has changed the record again.
+        local.change(Delta::Record(Record { table: "t".into(), key: 3, value: 6 }));
+        assert_eq!(local.model.record("t", 3), 5);
+        outbox.synced(&mut local, &Changes::default());
+        assert_eq!((local.model.record("t", 3), outbox.is_busy()), (6, false));
+    }
+
+    #[test]
+    fn record_of_a_refused_write_is_dropped() {
+        let (mut local, mut outbox) = with_record();
+        answer(&mut local, &mut outbox, &disk_full());
+        assert!(matches!(local.take_answers()[..], [(2, Err(Failure::Refused(_)))]));
+        assert_eq!((local.model.record("t", 3), outbox.needs_sync()), (0, false));
     }
 
     #[test]

@@ -227,7 +227,6 @@ pub(super) fn has_long_field(command: &Command) -> bool {
         Command::LogIn { username, .. } | Command::OpenConversation { username } => [username, ""],
         Command::Send { to: Target::Username(username), .. } => [username, ""],
         Command::Users { pattern, .. } => [pattern, ""],
-        Command::Nickname(nickname) => [nickname, ""],
         _ => return false,
     };
     fields.iter().any(|field| field.len() > FIELD_BYTES_MAX)

@@ -5,7 +5,7 @@ use wire::limits::TYPING_TTL_MS;
 use wire::v2::Event;
 use wire::v2::{item, reply};
 
-use super::{Account, Link, Message, Node, Outgoing, Person, Receipts, Text, WriteState};
+use super::{Account, Link, Message, Node, Outgoing, Person, Receipts, Record, Text, WriteState};
 
 /// How a message reached this device.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -125,6 +125,8 @@ pub enum Delta {
         /// Number of the last message to clear.
         upto: u64,
     },
+    /// Replaces a record, or deletes it if the value is 0.
+    Record(Record),
     /// Raises the cursor, up to which everything is known.
     Cursor {
         /// Change number of the last known change.
@@ -218,6 +220,7 @@ pub fn of_changes(changes: &reply::Changes<'_>) -> Vec<Delta> {
     deltas.extend(changes.deleted.iter().map(Delta::deleted));
     deltas.extend(changes.marks.iter().map(Delta::mark));
     deltas.extend(changes.conversations.iter().map(|summary| Delta::Conversation(summary.into())));
+    deltas.extend(changes.records.iter().map(|record| Delta::Record(record.into())));
     deltas.push(Delta::Cursor { cursor: changes.cursor, synced: !changes.more });
     deltas
 }

@@ -8,10 +8,10 @@ use crate::limits::TAIL_MESSAGES;
 impl Model {
     /// Computes a SHA-256 digest, which is equal on two devices that hold the same messages and have the same cursor.
     ///
-    /// It covers the account. Of each conversation it covers the members with their names and receipts, the newest and
-    /// the cleared number, and the number of unread messages. Of the last [`TAIL_MESSAGES`] numbers it also covers the
-    /// messages that this device holds. The outbox, drafts, presence, the connection and conversations that were
-    /// orphaned are no part of it.
+    /// It covers the account and its records. Of each conversation it covers the members with their names and receipts,
+    /// the newest and the cleared number, and the number of unread messages. Of the last [`TAIL_MESSAGES`] numbers it
+    /// also covers the messages that this device holds. The outbox, drafts, presence, the connection and conversations
+    /// that were orphaned are no part of it.
     ///
     /// A read receipt that the node does not know yet changes the number of unread messages here, and so the digest.
     #[must_use]
@@ -52,6 +52,11 @@ impl Model {
                 hash.number(message.time_ms);
                 hash.text(&message.text);
             }
+        }
+        for (table, key, value) in self.records.iter() {
+            hash.text(table);
+            hash.number(key);
+            hash.number(value);
         }
         hash.0.finalize().into()
     }

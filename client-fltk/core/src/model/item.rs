@@ -1,4 +1,4 @@
-//! People, messages and receipts, as the model holds them.
+//! People, messages, receipts and records, as the model holds them.
 
 use std::fmt;
 use std::ops::Deref;
@@ -33,6 +33,23 @@ impl From<String> for Text {
 impl fmt::Debug for Text {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Text({} bytes)", self.0.len())
+    }
+}
+
+/// Row of a small table that is synced between the devices of the user.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Record {
+    /// Name of the table.
+    pub table: String,
+    /// Key of the row. The table defines its meaning.
+    pub key: u64,
+    /// Value of the row; 0 if there is no such row.
+    pub value: u64,
+}
+
+impl From<&item::Record<'_>> for Record {
+    fn from(record: &item::Record<'_>) -> Self {
+        Self { table: record.table.to_owned(), key: record.key, value: record.value }
     }
 }
 

@@ -6,10 +6,11 @@
 //!
 //! Reading order:
 //!
-//! * [`item`]: people, messages and receipts.
+//! * [`item`]: people, messages, receipts and records.
 //! * [`conversation`]: state of one conversation, with its [`spans`].
 //! * [`orphaned`]: orphaned conversations, which the servers have lost.
 //! * [`outgoing`]: writes of this device on their way to the cluster.
+//! * [`records`]: small synced tables, with the pending writes to them.
 //! * [`link`]: state of the connection.
 //! * [`delta`]: changes, and how they come from the node's frames.
 //! * This file: the model, its changes, and questions to it.
@@ -29,6 +30,7 @@ pub mod link;
 mod name_collisions;
 pub mod orphaned;
 pub mod outgoing;
+pub mod records;
 pub mod spans;
 #[cfg(test)]
 mod tests;
@@ -38,10 +40,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use conversation::{Conversation, Delivery};
 pub use delta::{Delta, MessageSource, Summary};
-pub use item::{Account, Message, Node, Person, Receipts, Text};
+pub use item::{Account, Message, Node, Person, Receipts, Record, Text};
 pub use link::{Link, LinkState, Outage};
 pub use orphaned::is_orphaned;
-pub use outgoing::{Outgoing, Refusal, Target, Write, WriteState};
+pub use outgoing::{EncodedRequest, Outgoing, Refusal, Target, Write, WriteState};
+pub use records::Records;
 pub use spans::Spans;
 
 use serde::{Deserialize, Serialize};
@@ -58,6 +61,8 @@ pub struct Model {
     pub conversations: BTreeMap<u64, Conversation>,
     /// People that this device has met, by user id.
     pub people: BTreeMap<u64, Person>,
+    /// Records that the cluster has reported. Programs read them with [`Model::record`].
+    pub records: Records,
     /// Writes of this device that are not finished, by their key.
     pub outbox: BTreeMap<u64, Outgoing>,
     /// Drafts, by conversation.
@@ -291,6 +296,7 @@ impl Model {
                 self.conversation(*conversation).clear(*upto);
                 self.remove_confirmed(|(id, number)| id == *conversation && number <= *upto);
             }
+            Delta::Record(record) => self.records.set(record),
             Delta::Cursor { cursor, synced } => {
                 self.cursor = self.cursor.max(*cursor);
                 self.synced |= *synced;

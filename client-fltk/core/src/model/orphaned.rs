@@ -6,7 +6,7 @@
 //! Servers may lose their history more than once, and reuse the same ids and numbers each time, so each orphaned
 //! history gets its own id range.
 
-use super::{Conversation, Message, Model, Person, Receipts, Target, Write, WriteState};
+use super::{Conversation, Message, Model, Person, Receipts, Records, Target, Write, WriteState};
 
 /// Lowest id of orphaned conversations and people. A cluster counts from 1 and would need thousands of years to reach
 /// it. Such ids survive any JSON parser without rounding, and fit in the window's lists.
@@ -36,7 +36,7 @@ fn orphan(id: u64, range: u64) -> u64 {
 }
 
 impl Model {
-    /// Orphans all conversations and people. Those that are already orphaned are unchanged.
+    /// Orphans all conversations and people. Those that are already orphaned are unchanged. Records are deleted.
     pub(super) fn orphan_history(&mut self) {
         let me = self.me();
         let last = self.conversations.keys().next_back().max(self.people.keys().next_back());
@@ -53,6 +53,7 @@ impl Model {
             let joined = self.conversations.entry(kept.id).or_insert_with(|| Conversation::new(kept.id));
             joined.join(kept);
         }
+        self.records = Records::default();
         self.cursor = 0;
         self.synced = false;
     }

@@ -1,9 +1,13 @@
 //! Outbox entries: this device's pending writes.
 
-use serde::{Deserialize, Serialize};
-use wire::v2::Code;
+use std::fmt;
 
-use super::{Delivery, Model, Text};
+use serde::{Deserialize, Serialize};
+use wire::codec::Codec;
+use wire::samira2::table;
+use wire::v2::{Code, FromClient, Request, request};
+
+use super::{Delivery, Model, Record, Text};
 
 /// Recipient of a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,37 +26,141 @@ pub enum Target {
     },
 }
 
+impl Target {
+    fn send<'a>(&'a self, text: &'a str) -> request::Send<'a> {
+        let send = request::Send { text, ..request::Send::default() };
+        match self {
+            Self::Conversation(conversation) => request::Send { conversation: *conversation, ..send },
+            Self::Username(username) => request::Send { username, ..send },
+            Self::Account { user, username } => request::Send { user: *user, username, ..send },
+        }
+    }
+}
+
 /// Write that the cluster must apply exactly once.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Write {
-    /// Sends a message to a recipient.
+    /// Sends a message. It is not encoded, because the model shows it and matches it with its echo.
     Send {
         /// Recipient of the message.
         to: Target,
         /// Text of the message.
         text: Text,
     },
-    /// Deletes own messages for everybody.
-    Delete {
-        /// Id of the conversation.
-        conversation: u64,
-        /// Numbers of the messages.
-        numbers: Vec<u64>,
+    /// Any other idempotent write.
+    Request {
+        /// Request to send. The engine sets its sequence number.
+        request: EncodedRequest,
+        /// Expected result, which [`Model::record`] shows until the write is refused or the real record has arrived.
+        record: Option<Record>,
     },
-    /// Clears the user's own view of a conversation.
-    Clear {
-        /// Id of the conversation.
-        conversation: u64,
-        /// Number of the last message to clear.
-        upto: u64,
-    },
-    /// Changes the nickname.
-    Nickname(String),
-    /// Changes how many unread messages the node delivers at a time.
-    ViewLimit(u64),
+}
+
+/// Request as a SAMIRA/2 message, without an id and a sequence number. Debug output shows only its name and length.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EncodedRequest(Vec<u8>);
+
+impl EncodedRequest {
+    fn new(mut request: Request<'_>) -> Self {
+        request.set_seq(0);
+        let (message, mut bytes) = (FromClient { id: 0, request: Some(request) }, Vec::new());
+        Codec::Samira2.encode_to_vec(&message, &mut bytes).expect("every request has a form in SAMIRA/2");
+        Self(bytes)
+    }
+
+    /// Decodes the request; `None` if this build does not know it.
+    #[must_use]
+    pub fn decode(&self) -> Option<Request<'_>> {
+        table::read::<FromClient<'_>>(&self.0).ok()?.request
+    }
+
+    /// Length of the encoded request, in bytes.
+    #[must_use]
+    pub fn encoded_len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Value of the request's key `conversation`, whatever its kind; `None` if it has none.
+    #[must_use]
+    pub fn conversation(&self) -> Option<u64> {
+        let request = self.decode()?;
+        let name = request.name();
+        serde_json::to_value(FromClient { id: 0, request: Some(request) }).ok()?[name]["conversation"].as_u64()
+    }
+
+    /// Whether the request may refer to ids or message numbers, which mean something else after a history change. A
+    /// new request counts as such until it is listed here, because refusing it destroys nothing.
+    #[must_use]
+    pub fn depends_on_history(&self) -> bool {
+        !matches!(self.decode(), Some(Request::Nickname(_) | Request::ViewLimit(_)))
+    }
+}
+
+impl fmt::Debug for EncodedRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = self.decode().map_or("unknown", |request| request.name());
+        write!(f, "EncodedRequest({name}, {} bytes)", self.0.len())
+    }
 }
 
 impl Write {
+    /// Makes a write of a request, whose sequence number is ignored. A message carries no `record`.
+    #[must_use]
+    pub fn new(request: Request<'_>, record: Option<Record>) -> Self {
+        let Request::Send(send) = request else {
+            return Self::Request { request: EncodedRequest::new(request), record };
+        };
+        let to = match (send.conversation, send.user) {
+            (0, 0) => Target::Username(send.username.to_owned()),
+            (0, user) => Target::Account { user, username: send.username.to_owned() },
+            (conversation, _) => Target::Conversation(conversation),
+        };
+        Self::Send { to, text: send.text.into() }
+    }
+
+    /// Reads a write from the result of [`Write::to_bytes`]; `None` if the bytes are malformed. An unknown request is
+    /// kept, because a newer release may have queued it.
+    #[must_use]
+    pub fn from_bytes(bytes: &[u8], record: Option<Record>) -> Option<Self> {
+        Some(match table::read::<FromClient<'_>>(bytes).ok()?.request {
+            Some(send @ Request::Send(_)) => Self::new(send, record),
+            _ => Self::Request { request: EncodedRequest(bytes.to_vec()), record },
+        })
+    }
+
+    /// Encodes the write for a store, as a SAMIRA/2 message. The record is not included.
+    #[must_use]
+    pub fn to_bytes(&self) -> Vec<u8> {
+        match self {
+            Self::Send { to, text } => EncodedRequest::new(Request::Send(to.send(text))).0,
+            Self::Request { request, .. } => request.0.clone(),
+        }
+    }
+
+    /// Request to send with the sequence number `seq`; `None` if this build does not know it.
+    #[must_use]
+    pub fn request(&self, seq: u64) -> Option<Request<'_>> {
+        let mut request = match self {
+            // The name is left out, because a node that does not know ids would use it.
+            Self::Send { to: to @ Target::Account { .. }, text } => {
+                Request::Send(request::Send { username: "", ..to.send(text) })
+            }
+            Self::Send { to, text } => Request::Send(to.send(text)),
+            Self::Request { request, .. } => request.decode()?,
+        };
+        request.set_seq(seq);
+        Some(request)
+    }
+
+    /// Record that the write is expected to produce, if it has one.
+    #[must_use]
+    pub fn record(&self) -> Option<&Record> {
+        match self {
+            Self::Send { .. } => None,
+            Self::Request { record, .. } => record.as_ref(),
+        }
+    }
+
     /// Whether the write is a message. Messages stay visible until they are in their conversation, or were cancelled.
     #[must_use]
     pub fn is_send(&self) -> bool {
@@ -83,6 +191,8 @@ pub enum WriteState {
         /// Number of the message in the conversation.
         number: u64,
     },
+    /// The cluster has applied a write that carries a [`Record`], and no `sync` has fetched the real record since.
+    Applied,
     /// The write was not applied. Only a message refused for lack of disk space may become `Queued` again.
     Refused(Refusal),
 }
@@ -126,5 +236,26 @@ impl Model {
             }
             _ => false,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stored_message_keeps_the_name_that_is_not_sent() {
+        let write = Write::Send { to: Target::Account { user: 9, username: "bo".into() }, text: "x".into() };
+        assert_eq!(Write::from_bytes(&write.to_bytes(), None).as_ref(), Some(&write));
+        let sent = request::Send { user: 9, text: "x", seq: 4, ..request::Send::default() };
+        assert_eq!(write.request(4), Some(Request::Send(sent)));
+    }
+
+    #[test]
+    fn debug_output_hides_the_content_of_a_request() {
+        let write = Write::new(Request::Nickname(request::Nickname { nickname: "secret", seq: 0 }), None);
+        let expected =
+            format!("Request {{ request: EncodedRequest(nickname, {} bytes), record: None }}", write.to_bytes().len());
+        assert_eq!(format!("{write:?}"), expected);
     }
 }

@@ -97,7 +97,7 @@ pub(crate) fn run(
         ChatCommand::Delete { who, numbers } => {
             let mut client = connected()?;
             let conversation = client.conversation(&who)?.id;
-            if let Answer::Count(count) = client.write(Command::Delete { conversation, numbers })? {
+            if let Answer::Count(count) = client.write(Command::delete(conversation, numbers))? {
                 let plural = if count == 1 { "" } else { "s" };
                 out.either(&json::count("deleted", count), &format!("{count} message{plural} deleted"));
             }
@@ -119,7 +119,7 @@ pub(crate) fn run(
         }
         ChatCommand::Nickname { text } => {
             let mut client = connected()?;
-            client.write(Command::Nickname(text))?;
+            client.write(Command::nickname(&text))?;
             out.done("changed");
         }
         ChatCommand::Limit { number } => {
@@ -127,7 +127,7 @@ pub(crate) fn run(
                 return Err(CliError::Usage(format!("the limit must be from 1 to {VIEW_LIMIT_MAX}")));
             }
             let mut client = connected()?;
-            client.write(Command::ViewLimit(number))?;
+            client.write(Command::view_limit(number))?;
             out.done("changed");
         }
         ChatCommand::Passwd => {
@@ -179,7 +179,7 @@ fn outbox(client: &Client, out: &mut Output) {
         let (state, why) = match &outgoing.state {
             WriteState::Queued => ("queued", ""),
             WriteState::Sent => ("sent", "not answered yet"),
-            WriteState::Stored { .. } => ("stored", ""),
+            WriteState::Stored { .. } | WriteState::Applied => ("stored", ""),
             WriteState::Refused(refusal) => ("refused", &*refusal.text),
         };
         if out.json {

@@ -86,6 +86,8 @@ enum ChangeKind {
     Message(u64),
     Deleted(u64),
     Mark(u64),
+    /// User and value of the conversation's record in [`TABLE`].
+    Record(u64, u64),
 }
 
 #[derive(Clone, Copy)]
@@ -114,6 +116,9 @@ pub(crate) struct Node {
 }
 
 pub(crate) const CLUSTER: &str = "c1";
+
+/// Table of the records that [`Node::set_record`] sets.
+pub(crate) const TABLE: &str = "t";
 
 /// Delay of [`ClusterState::slow_history`], which is less than a client waits at its end.
 const HISTORY_DELAY: Duration = Duration::from_millis(50);
@@ -228,6 +233,13 @@ impl Node {
     /// Adds an account that is not connected.
     pub(crate) fn add_user(&self, name: &str) -> u64 {
         self.state().user(name, "")
+    }
+
+    /// Sets the record of a conversation, as another device of the user would.
+    pub(crate) fn set_record(&self, user: u64, conversation: u64, value: u64) {
+        let mut state = self.state();
+        state.change(conversation, ChangeKind::Record(user, value));
+        state.push();
     }
 
     /// Stores a message of a user who is not connected.
@@ -434,6 +446,11 @@ impl ClusterState {
             ChangeKind::Message(number) => vec![Event::Message(self.message(conversation, number, to.device))],
             ChangeKind::Deleted(number) => vec![Event::Deleted(item::Deleted { id, conversation, number })],
             ChangeKind::Mark(user) => vec![Event::Mark(event::Moved { id, mark: self.mark(conversation, user) })],
+            ChangeKind::Record(user, _) if user != to.user => Vec::new(),
+            ChangeKind::Record(_, value) => {
+                let records = vec![item::Record { table: TABLE, key: conversation, value }];
+                vec![Event::Update(reply::Changes { records, cursor: id, ..Default::default() })]
+            }
         }
     }
 
@@ -470,6 +487,10 @@ impl ClusterState {
                     deleted.push(item::Deleted { id: change.id, conversation: change.conversation, number });
                 }
                 ChangeKind::Mark(user) => marks.push(self.mark(change.conversation, user)),
+                ChangeKind::Record(user, _) if user != to.user => {}
+                ChangeKind::Record(_, value) => {
+                    changes.records.push(item::Record { table: TABLE, key: change.conversation, value });
+                }
             }
         }
         changes.messages = messages;
@@ -619,7 +640,7 @@ impl ClusterState {
                 self.devices.remove(&identity.device);
                 Reply::Done(Default::default())
             }
-            _ => Reply::Done(Default::default()),
+            other => other.seq().map_or(Reply::Done(Default::default()), |seq| self.consume(identity, seq)),
         };
         reply_with(stream, reply);
         true
@@ -663,6 +684,19 @@ impl ClusterState {
             stale: self.stale,
             ..Default::default()
         })
+    }
+
+    /// Answers an idempotent write whose effect is not modelled. Its sequence number is checked all the same.
+    fn consume(&mut self, identity: Identity, seq: u64) -> Reply<'static> {
+        let device = self.devices.get_mut(&identity.device).unwrap();
+        if seq == 0 || seq > device.last_seq + 1 {
+            return error(Code::OutOfOrder);
+        }
+        if device.replies.contains_key(&seq) {
+            return error(Code::NumberTaken);
+        }
+        device.last_seq = device.last_seq.max(seq);
+        Reply::Done(Default::default())
     }
 
     fn sent(&mut self, identity: Identity, asked: &wire::v2::request::Send<'_>) -> Option<Reply<'static>> {

@@ -2,6 +2,7 @@
 
 mod mock_contract;
 mod mock_node;
+mod records;
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -145,8 +146,8 @@ fn two_people_talk_in_both_codecs() {
         bo.until("read here", |bo| bo.model.unread_total() == 0);
         al.until("read", |al| al.model.delivery(1, 1) == Delivery::Read);
         assert!(al.model.outbox.is_empty());
-        assert!(bo.ask(Command::Delete { conversation: 1, numbers: vec![] }).is_err());
-        assert_eq!(al.ask(Command::Delete { conversation: 1, numbers: vec![1] }), Ok(Answer::Count(1)));
+        assert!(bo.ask(Command::delete(1, vec![])).is_err());
+        assert_eq!(al.ask(Command::delete(1, vec![1])), Ok(Answer::Count(1)));
         bo.until("deleted", |bo| bo.texts(1).is_empty());
         al.until("the same", |al| al.texts(1).is_empty());
         // Nobody has lost the connection and logged in again.

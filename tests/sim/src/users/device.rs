@@ -13,7 +13,7 @@ use client_fltk::net::driver::{Driver, Settings};
 use fastrand::Rng;
 use sim_os::{Machine, Process};
 use wire::codec::Codec;
-use wire::v2::Code;
+use wire::v2::{Code, Request};
 
 use super::workload::{PEOPLE, is_workload_running, messages, think_time};
 use crate::checks::messages::WriteStatus;
@@ -158,7 +158,7 @@ impl Device {
         };
         let command = match (rng.u8(..16), shown.direct(to)) {
             (0, _) => return (0..rng.u8(2..8)).map(|_| send(rng)).collect(),
-            (1, _) => Command::ViewLimit(rng.u64(1..4)),
+            (1, _) => Command::view_limit(rng.u64(1..4)),
             (2..5, Some(talk)) if talk.has_backlog() => Command::Next { conversation: talk.id },
             (2..6, Some(talk)) => Command::MarkRead { conversation: talk.id, upto: talk.readable() },
             (6, Some(talk)) => Command::History { conversation: talk.id, before: 0, limit: 3 },
@@ -166,7 +166,7 @@ impl Device {
                 let own = talk.messages.values().rfind(|message| message.sender == shown.me() && !message.deleted);
                 let Some(own) = own else { return Vec::new() };
                 messages().set_deletion((talk.id, own.number), WriteStatus::Unknown);
-                Command::Delete { conversation: talk.id, numbers: vec![own.number] }
+                Command::delete(talk.id, vec![own.number])
             }
             _ => send(rng),
         };
@@ -259,9 +259,11 @@ impl Device {
                     _ => messages().seen(self.account, (conversation, number), &text)?,
                 }
             }
-            (Some(Command::Delete { .. }), Ok(Answer::Done)) if has_counted("fault OldProfile") => {}
-            (Some(Command::Delete { conversation, numbers }), Ok(_)) => {
-                messages().set_deletion((conversation, numbers[0]), WriteStatus::Stored)
+            (Some(Command::Write(_)), Ok(Answer::Done)) if has_counted("fault OldProfile") => {}
+            (Some(Command::Write(write)), Ok(_)) => {
+                if let Some(Request::Delete(delete)) = write.request(0) {
+                    messages().set_deletion((delete.conversation, delete.numbers[0]), WriteStatus::Stored);
+                }
             }
             _ => {}
         }
