@@ -2,10 +2,11 @@
 //! actions ([`Cmd`]). Nothing here draws, blocks or reads a clock, so it is tested without a display.
 //!
 //! [`msg`] lists inputs and actions, and [`update()`] is the only function that handles inputs. [`sending`] handles
-//! Enter in the composer, [`chat`] has the open conversation, [`drafts`] the unsent texts, and [`strings`] the UI
-//! strings.
+//! Enter in the composer, [`conversations`] has the order of the list and the menu, [`chat`] the open conversation,
+//! [`drafts`] the unsent texts, and [`strings`] the UI strings.
 
 pub mod chat;
+pub mod conversations;
 mod drafts;
 mod login;
 pub mod msg;
@@ -266,7 +267,7 @@ impl App {
         let mut listed = Vec::new();
         if self.tab != Tab::People {
             let wanted = Pattern::parse(text);
-            let ids = self.model.newest_first().into_iter();
+            let ids = conversations::in_order(&self.model).into_iter();
             let fits = |id: &u64| text.is_empty() || self.model.fits(*id, &wanted);
             listed.extend(ids.filter(fits).map(Listed::Conversation));
             if text.is_empty() {

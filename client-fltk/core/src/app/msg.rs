@@ -92,8 +92,6 @@ pub enum Msg {
     DeleteOne(u64),
     /// The user empties the own view of the conversation.
     Clear,
-    /// The user discards an unsent message, by its key.
-    Discard(u64),
     /// The user edits an unsent message, by its key.
     Rewrite(u64),
     /// The user confirms the open prompt.
@@ -114,6 +112,8 @@ pub enum Msg {
     /// The user has selected a theme.
     Theme(Theme),
 
+    /// The user has chosen an action that is just this command. Only its failure is shown.
+    Command(Command),
     /// The user copies this text.
     Copy(String),
     /// The user opens this URL.

@@ -384,6 +384,16 @@ fn failed_draft_save_is_retried() {
 }
 
 #[test]
+fn actions_apply_only_to_a_conversation_that_is_shown() {
+    let mut app = with_messages(1);
+    assert!(conversations::actions(&app).is_empty());
+    update(&mut app, Msg::Open(CHAT), NOW);
+    assert!(!conversations::actions(&app).is_empty());
+    update(&mut app, Msg::Tab(Tab::Settings), NOW);
+    assert!(conversations::actions(&app).is_empty());
+}
+
+#[test]
 fn deletes_only_own_messages_after_confirmation() {
     let mut app = with_messages(2);
     receive(&mut app, vec![stream(3, ME)]);

@@ -8,7 +8,7 @@ use wire::v2::Code;
 use super::chat::PAGE;
 use super::{
     App, CONFIRM_DELAY_MS, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Setting, TYPING_REPEAT_MS,
-    Tab, Top, sending, strings,
+    Tab, Top, conversations, sending, strings,
 };
 use crate::command::{Answer, Command, Failure, Password};
 use crate::model::{Delta, LinkState, Write, is_orphaned};
@@ -88,7 +88,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         }
         Msg::Open(id) => cmds.extend(open(app, id)),
         Msg::Step(step) => {
-            let ids = app.model.newest_first();
+            let ids = conversations::in_order(&app.model);
             let at = app.chat.as_ref().and_then(|chat| ids.iter().position(|&id| id == chat.id));
             let next = at.map_or(Some(0), |at| at.checked_add_signed(step as isize));
             if let Some(&id) = next.and_then(|next| ids.get(next)) {
@@ -112,6 +112,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             }
             cmds.push(Cmd::FocusSearch);
         }
+        Msg::Command(command) => cmds.push(Cmd::Ask(command, Purpose::ReportFailure)),
         Msg::Reconnect => cmds.push(Cmd::Ask(Command::ConnectNow, Purpose::Nothing)),
         Msg::FailedLoginsSeen => app.model.failed_logins = 0,
         Msg::Copy(text) => cmds.push(Cmd::Copy(text)),
@@ -403,7 +404,6 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             let last = app.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
             app.ask(Confirmation::Clear(last));
         }
-        Msg::Discard(key) => return vec![Cmd::Ask(Command::Discard { key }, Purpose::ReportFailure)],
         Msg::Rewrite(key) => {
             if let Some(Write::Send { text, .. }) = app.model.outbox.get(&key).map(|outgoing| &outgoing.write) {
                 // The text goes after the one that was begun meanwhile.
@@ -460,14 +460,14 @@ fn typed(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
     vec![Cmd::Ask(Command::Typing { conversation, on: true }, Purpose::Nothing)]
 }
 
-/// Sets the users whose presence is needed, which are the members of the newest conversations.
+/// Sets the users whose presence is needed, which are the members of the first conversations in the list.
 fn watch(app: &mut App, cmds: &mut Vec<Cmd>) {
     if app.page() != Page::Main {
         return;
     }
     let me = app.model.me();
-    let newest = app.model.newest_first();
-    let members = newest.iter().filter_map(|id| app.model.conversations.get(id)).flat_map(|one| one.members.keys());
+    let listed = conversations::in_order(&app.model);
+    let members = listed.iter().filter_map(|id| app.model.conversations.get(id)).flat_map(|one| one.members.keys());
     // Somebody in several conversations counts once.
     let mut seen = BTreeSet::new();
     let others = members.copied().filter(|&user| user != me && !is_orphaned(user) && seen.insert(user));

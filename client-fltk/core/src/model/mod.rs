@@ -115,18 +115,6 @@ impl Model {
         }
     }
 
-    /// Ids of all conversations, newest message first. Those without a message come last.
-    #[must_use]
-    pub fn newest_first(&self) -> Vec<u64> {
-        let mut ids: Vec<_> = self
-            .conversations
-            .values()
-            .map(|conversation| (conversation.newest().map_or(0, |message| message.id), conversation.id))
-            .collect();
-        ids.sort_unstable_by(|left, right| right.cmp(left));
-        ids.into_iter().map(|(_, id)| id).collect()
-    }
-
     /// Finds a person by exact user name. Deleted accounts are not found.
     #[must_use]
     pub fn person_named(&self, username: &str) -> Option<&Person> {

@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal, Write as _};
 use std::time::Duration;
 
+use client_core::app::conversations::in_order;
 use client_core::command::{Answer, Command, ListedDevice};
 use client_core::link::Link;
 use client_core::model::{LinkState, Model, Person, Target, Write, WriteState, is_orphaned};
@@ -347,7 +348,7 @@ fn listed(person: &Person) -> String {
 fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
     client.connect_or_use_local()?;
     let model = &client.model;
-    for id in model.newest_first() {
+    for id in in_order(model) {
         let found = &model.conversations[&id];
         if out.json {
             out.object(&json::conversation(model, found));

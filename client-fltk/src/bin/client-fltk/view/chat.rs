@@ -5,6 +5,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use accesskit::Role;
+use client_core::app::conversations::{self, Action};
 use client_core::app::sending::long_draft;
 use client_core::app::{App, Msg, strings};
 use client_core::model::is_orphaned;
@@ -361,13 +362,15 @@ fn notice(app: &App) -> Option<Cow<'_, str>> {
 fn show_menu(ui: &Ui, menu: &MenuButton) {
     let mut menu = menu.clone();
     menu.clear();
-    let mut add = |label: &str, msg: fn() -> Msg| {
-        let ui = ui.clone();
-        super::add_to_menu(&mut menu, label, move || ui.post(msg()));
-    };
-    add("Jump to newest", || Msg::Newest);
-    add("Select messages", || Msg::StartSelection(None));
-    add("Clear conversation…", || Msg::Clear);
+    // The state is not borrowed while the menu is open.
+    let actions = conversations::actions(&ui.app());
+    for Action { label, shortcut, msg } in actions {
+        let hint = shortcut.map_or_else(String::new, |letter| format!("  ·  Ctrl+{}", letter.to_ascii_uppercase()));
+        let (ui, mut msg) = (ui.clone(), Some(msg));
+        super::add_to_menu(&mut menu, &format!("{label}{hint}"), move || {
+            msg.take().into_iter().for_each(|msg| ui.post(msg))
+        });
+    }
     menu.popup();
 }
 

@@ -1,7 +1,7 @@
 //! Key bindings. [`in_window`] has the global ones; the others depend on which widget has focus. Keys that are not
 //! listed here are left to FLTK.
 
-use client_core::app::Tab;
+use client_core::app::{App, Msg, Tab, conversations};
 use fltk::app;
 use fltk::enums::Key;
 
@@ -86,6 +86,13 @@ pub(super) fn in_window() -> Option<InWindow> {
         THREE if ctrl => InWindow::Open(Tab::Settings),
         _ => return None,
     })
+}
+
+/// Message of the action on the open conversation whose shortcut was pressed.
+pub(super) fn in_conversation(state: &App) -> Option<Msg> {
+    let is_pressed = |letter| app::is_event_ctrl() && app::event_key() == Key::from_char(letter);
+    let mut actions = conversations::actions(state).into_iter();
+    actions.find(|action| action.shortcut.is_some_and(is_pressed)).map(|action| action.msg)
 }
 
 pub(super) fn in_search() -> Option<InSearch> {

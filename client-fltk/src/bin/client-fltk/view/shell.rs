@@ -245,6 +245,11 @@ impl Shell {
 /// Handles a key that works in the whole window. Returns whether there was one.
 fn key(ui: &Ui, is_narrow: bool, composer: &mut Composer) -> bool {
     let is_main = ui.app().page() == Page::Main;
+    let action = keys::in_conversation(&ui.app());
+    if let Some(msg) = action.filter(|_| is_main) {
+        ui.post(msg);
+        return true;
+    }
     let Some(key) = keys::in_window() else { return false };
     match key {
         InWindow::Leave => {

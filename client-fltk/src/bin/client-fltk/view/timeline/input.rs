@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use client_core::app::chat::{Line, LineContent};
 use client_core::app::{App, Msg, strings};
+use client_core::command::Command;
 use client_core::model::WriteState;
 use fltk::app;
 use fltk::draw;
@@ -222,7 +223,7 @@ fn context(ui: &Ui, menu: &MenuButton, line: Line, text_selection: Option<String
                 }
                 if let WriteState::Refused(_) | WriteState::Queued = outgoing.state {
                     add("Edit", Msg::Rewrite(outgoing.key));
-                    add("Discard", Msg::Discard(outgoing.key));
+                    add("Discard", Msg::Command(Command::Discard { key: outgoing.key }));
                 }
             }
             _ => return,
