@@ -1,4 +1,4 @@
-//! Small tables that are synced between the devices of the user. The client keeps any table, whether it knows it or not.
+//! Small tables that are synced between the devices of the user. The client keeps unknown tables too.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Model, Record, WriteState};
 
-/// Tables that are kept. The bounds here are far above what a node sends, and limit the memory that a hostile one takes.
+/// Tables that are kept. The bounds here are far above what a node sends, and limit what a hostile one can cost.
 const TABLES_MAX: usize = 32;
 
 /// Bytes of a table's name.
