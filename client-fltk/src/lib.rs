@@ -7,7 +7,7 @@
 //! Reading order:
 //!
 //! * [`net`]: [`net::driver::Driver`], the thread that takes commands and emits events. [`net::tls`] verifies servers.
-//! * [`client_core::engine`]: the sans-IO state machine that the driver runs.
+//! * [`client_core::engine`], [`client_core::dial`]: the sans-IO state machines that the driver runs.
 //! * [`store`], [`profile`]: a profile's SQLite database and its directory. [`options`]: shared command-line options.
 //! * [`limits`], [`mod@env`]: limits and timeouts; time and randomness.
 //!

@@ -24,20 +24,9 @@ pub const ATTACHED_BACKLOG_BYTES_MAX: usize = 16 << 20;
 /// Bytes that one read takes from the socket.
 pub const READ_BYTES: usize = 64 << 10;
 
-/// Timeout for a DNS lookup, and again for each address until the node has answered the hello. A LAN needs 10 ms, a bad
-/// radio link some hundreds. With several addresses, this is the longest wait before the next one is tried.
-pub const CONNECT_MS_MAX: u64 = 5_000;
-
-/// Milliseconds to wait for DNS before the cached addresses of a name are tried. A working resolver is faster, and a
-/// late answer is cached for the next attempt.
-pub const CACHED_LOOKUP_MS_MAX: u64 = 500;
-
 /// Maximum concurrent DNS lookups, including abandoned ones. An unresponsive DNS server blocks each for tens of
 /// seconds, and retries must not add threads without bound.
 pub const LOOKUPS_MAX: usize = 4;
-
-/// Maximum IP addresses per host in a failover probe. A machine has one or two of each family.
-pub const PROBES_PER_HOST_MAX: usize = 4;
 
 /// Time that a driver may spend at shutdown to send pending data.
 pub const SHUTDOWN_MS_MAX: u64 = 500;

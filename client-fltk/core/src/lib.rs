@@ -6,6 +6,7 @@
 //! * [`link`]: client links, which hold a cluster's addresses and the pin of its CA.
 //! * [`command`]: commands from the application, and events for it.
 //! * [`engine`]: the state machine that turns commands and bytes from a node into changes, events and bytes.
+//! * [`dial`]: the state machine that connects the engine to a node and fails over to another.
 //! * [`model`]: the user-visible state as plain data, and the rules that update it.
 //! * [`store`]: the trait that the storage of a profile implements.
 //! * [`app`]: the view model of a graphical client, a pure function from inputs to actions.
@@ -15,6 +16,7 @@
 
 pub mod app;
 pub mod command;
+pub mod dial;
 pub mod engine;
 pub mod limits;
 pub mod link;

@@ -1,41 +1,34 @@
-//! The driver thread: it owns the profile, connects, and fails over between nodes.
+//! The driver thread: it owns the profile and the sockets, and does the I/O of the engine and the dialler.
 //!
 //! The thread sleeps in the poller until a socket, a deadline or a command wakes it. Commands arrive over a bounded
 //! channel; when it is full, the caller gets [`SendError::Busy`] immediately. Events leave over a bounded channel;
 //! while it is full, the thread blocks and TCP applies backpressure to the node. The wake callback runs once per turn
 //! that has events, and before the thread blocks.
 
-use std::collections::VecDeque;
-use std::fmt;
+use std::collections::BTreeMap;
 use std::io;
-use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TryRecvError, TrySendError, sync_channel};
+use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use client_core::command::{Command, Event, Ticket};
+use client_core::dial::{Action, Dialler, Id, LinkPin};
 use client_core::engine::{Engine, Options, Output};
-use client_core::link::{Address, Link, Pin};
+use client_core::link::{Address, Link};
 use client_core::store::{Identity, Storage};
 use mio::{Events, Poll, Token, Waker};
 use wire::codec::Codec;
-use wire::session::candidates::Next;
 use wire::time::Millis;
 
-use super::dns::{self, Found, Lookup, ResolveFn, Resolver};
-use super::failover_probe::FailoverProbe;
+use super::dns::{self, ResolveFn, Resolver};
 use super::sharing::Sharing;
 use super::socket::{Socket, SocketError};
-use super::tls;
 use crate::env::{Clock, random};
-use crate::limits::{
-    CACHED_LOOKUP_MS_MAX, COMMANDS_MAX, CONNECT_MS_MAX, EVENTS_MAX, PROBES_PER_HOST_MAX, READ_BYTES, SHUTDOWN_MS_MAX,
-};
+use crate::limits::{COMMANDS_MAX, EVENTS_MAX, READ_BYTES, SHUTDOWN_MS_MAX};
 use crate::profile::{Profile, ProfileError};
 use crate::store::{Store, StoreError, block_on};
 
@@ -72,12 +65,8 @@ impl Default for Settings {
     }
 }
 
-/// Error for a client link that predates a CA rotation.
-const OLD_LINK: &str = "the link and the server's certificate both predate a CA rotation. If the servers were \
-                        restored from an old backup, run `node ca rotate` there to get a working link";
-
-/// Refusal of a link that leads to another cluster than the profile's.
-const OTHER_CLUSTER: &str = "this profile belongs to another cluster than that link: choose another with --profile";
+/// Name of the profile's setting that holds the dialler's DNS cache.
+const DNS_CACHE_SETTING: &str = "dns_cache";
 
 /// Why a driver does not start.
 #[derive(Debug, thiserror::Error)]
@@ -113,23 +102,14 @@ pub enum SendError {
 }
 
 /// Running client. Dropping it sends what is left, waits for the thread, and unlocks the profile.
+#[derive(Debug)]
 pub struct Driver {
     commands: SyncSender<(Ticket, Command)>,
     events: Mutex<Option<Receiver<Event>>>,
-    shared: Arc<Shared>,
+    waker: Arc<Waker>,
+    stop: Arc<AtomicBool>,
     next_ticket: AtomicU64,
     thread: Option<JoinHandle<()>>,
-}
-
-struct Shared {
-    waker: Waker,
-    stop: AtomicBool,
-}
-
-impl fmt::Debug for Driver {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Driver").finish_non_exhaustive()
-    }
 }
 
 impl Driver {
@@ -157,40 +137,36 @@ impl Driver {
             }
             None => (None, Store::in_memory()?),
         };
-        let from_link = take_link(&mut store, settings.link, settings.plaintext_any)?;
+        let (addresses, link_pin) = take_link(&mut store, settings.link, settings.plaintext_any)?;
         let options = Options {
             codec: settings.codec,
             device_name: settings.device_name,
             plaintext_any: settings.plaintext_any,
-            addresses: from_link.addresses,
+            addresses,
             incarnation: random(),
         };
-        let names = Resolver::new(look_up, &store)?;
+        let dialler = Dialler::new(link_pin, &store.setting(DNS_CACHE_SETTING)?.unwrap_or_default());
         let engine = Engine::new(options, store.identity().clone(), &store.addresses()?, model, clock.now());
         let poll = Poll::new()?;
         let directory = settings.directory.as_deref().filter(|_| settings.shares_profile);
         // Everything else works without this socket. Other programs then wait for the profile.
         let sharing = directory.and_then(|directory| Sharing::open(directory, poll.registry(), SHARING).ok());
-        let shared = Arc::new(Shared { waker: Waker::new(poll.registry(), WAKE)?, stop: AtomicBool::new(false) });
+        let (waker, stop) = (Arc::new(Waker::new(poll.registry(), WAKE)?), Arc::new(AtomicBool::new(false)));
         let (commands, command_queue) = sync_channel(COMMANDS_MAX);
         let (event_queue, events) = sync_channel(EVENTS_MAX);
         let worker = Worker {
             engine,
+            dialler,
             store,
             clock,
             poll,
-            shared: shared.clone(),
+            waker: waker.clone(),
+            stop: stop.clone(),
             commands: command_queue,
             events: Some(event_queue),
             wake: Box::new(wake),
-            names,
-            phase: Phase::Idle,
-            failover_probe: None,
-            retry_at: None,
-            plaintext_any: settings.plaintext_any,
-            link_pin: from_link.pin,
-            is_link_old: from_link.is_old,
-            is_foreign: false,
+            resolver: Resolver::new(look_up, waker.clone()),
+            sockets: BTreeMap::new(),
             buffer: Vec::with_capacity(READ_BYTES),
             sharing,
         };
@@ -199,13 +175,8 @@ impl Driver {
             // The profile is unlocked only after the last write to it.
             drop(profile);
         })?;
-        Ok(Self {
-            commands,
-            events: Mutex::new(Some(events)),
-            shared,
-            next_ticket: AtomicU64::new(1),
-            thread: Some(thread),
-        })
+        let events = Mutex::new(Some(events));
+        Ok(Self { commands, events, waker, stop, next_ticket: AtomicU64::new(1), thread: Some(thread) })
     }
 
     /// Queues a command and returns immediately. An [`Event::Answer`] with the same ticket answers it.
@@ -219,32 +190,27 @@ impl Driver {
             TrySendError::Disconnected(_) => SendError::Ended,
         })?;
         // This fails only if the thread has ended, which the next command reports.
-        let _ = self.shared.waker.wake();
+        let _ = self.waker.wake();
         Ok(ticket)
     }
 
     /// Takes the next event, if there is one. Never waits.
     pub fn try_event(&self) -> Option<Event> {
-        let events = self.events.lock().expect("the lock is not poisoned");
-        events.as_ref().and_then(|events| events.try_recv().ok())
+        self.events.lock().expect("the lock is not poisoned").as_ref()?.try_recv().ok()
     }
 
     /// Waits for the next event; `None` if none comes in time, or if the driver has ended.
     pub fn wait_event(&self, timeout: Duration) -> Option<Event> {
-        let events = self.events.lock().expect("the lock is not poisoned");
-        match events.as_ref().map(|events| events.recv_timeout(timeout)) {
-            Some(Ok(event)) => Some(event),
-            Some(Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected)) | None => None,
-        }
+        self.events.lock().expect("the lock is not poisoned").as_ref()?.recv_timeout(timeout).ok()
     }
 }
 
 impl Drop for Driver {
     fn drop(&mut self) {
-        self.shared.stop.store(true, Relaxed);
+        self.stop.store(true, Relaxed);
         // Dropping the receiver unblocks a thread that is waiting to send an event.
         self.events.lock().expect("the lock is not poisoned").take();
-        let _ = self.shared.waker.wake();
+        let _ = self.waker.wake();
         if let Some(thread) = self.thread.take() {
             // A panic of the thread has been printed already.
             let _ = thread.join();
@@ -252,21 +218,16 @@ impl Drop for Driver {
     }
 }
 
-/// Parts of a client link that the profile does not know yet.
-#[derive(Debug, Default)]
-struct FromLink {
-    addresses: Vec<Address>,
-    /// Pin of the link, if the profile has an account and knows its cluster by another pin.
-    pin: Option<Pin>,
-    /// Whether the link predates a CA rotation.
-    is_old: bool,
-}
-
 /// Compares a client link with the profile, and stores its pin unless that would replace the pin of an account.
-fn take_link(store: &mut Store, link: Option<Link>, plaintext_any: bool) -> Result<FromLink, StartError> {
+/// Returns the addresses of the link, and how its pin relates to the profile's.
+fn take_link(
+    store: &mut Store,
+    link: Option<Link>,
+    plaintext_any: bool,
+) -> Result<(Vec<Address>, LinkPin), StartError> {
     let identity = store.identity().clone();
     let Some(link) = link else {
-        return if store.addresses()?.is_empty() { Err(StartError::NoLink) } else { Ok(FromLink::default()) };
+        return if store.addresses()?.is_empty() { Err(StartError::NoLink) } else { Ok((Vec::new(), LinkPin::Same)) };
     };
     // An old link may linger in a script or a menu. Its key may be compromised, so it never replaces the newer pin.
     let is_old = link.pin.is_some_and(|pin| identity.former_pins.contains(&pin));
@@ -275,7 +236,7 @@ fn take_link(store: &mut Store, link: Option<Link>, plaintext_any: bool) -> Resu
         && !is_old
     {
         if identity.device != 0 && identity.pin.is_some() {
-            return Ok(FromLink { addresses: link.addresses, pin: Some(pin), is_old });
+            return Ok((link.addresses, LinkPin::New(pin)));
         }
         // A profile that was used without TLS may have an account in this cluster, so it keeps the cluster's id.
         let cluster = if identity.device == 0 { String::new() } else { identity.cluster.clone() };
@@ -290,63 +251,33 @@ fn take_link(store: &mut Store, link: Option<Link>, plaintext_any: bool) -> Resu
     {
         return Err(StartError::NoPin(address.clone()));
     }
-    Ok(FromLink { addresses: link.addresses, pin: None, is_old })
+    Ok((link.addresses, if is_old { LinkPin::Former } else { LinkPin::Same }))
 }
 
 const WAKE: Token = Token(0);
-const SOCKET: Token = Token(1);
-const PROBES: Token = Token(2);
+/// Token of all connections to nodes. There is more than one only during a failover probe.
+const SOCKETS: Token = Token(1);
 /// First token of [`Sharing`], which owns all tokens above it too.
-const SHARING: Token = Token(3);
+const SHARING: Token = Token(2);
 
 /// State of the driver's thread.
 struct Worker {
     engine: Engine,
+    dialler: Dialler,
     store: Store,
     clock: Clock,
     poll: Poll,
-    shared: Arc<Shared>,
+    waker: Arc<Waker>,
+    stop: Arc<AtomicBool>,
     commands: Receiver<(Ticket, Command)>,
     /// Channel to the program; `None` once the program has dropped its end.
     events: Option<SyncSender<Event>>,
     wake: Box<dyn Fn() + Send>,
-    names: Resolver,
-    phase: Phase,
-    /// Current round of the failover probe.
-    failover_probe: Option<FailoverProbe>,
-    /// Time at which the next round over all addresses begins.
-    retry_at: Option<Millis>,
-    plaintext_any: bool,
-    /// The link's pin, if it differs from the profile's. It is stored once a server proves to belong to the same
-    /// cluster, which means that the CA was rotated.
-    link_pin: Option<Pin>,
-    is_link_old: bool,
-    /// The link turned out to lead to another cluster, so no address is tried any more.
-    is_foreign: bool,
+    resolver: Resolver,
+    sockets: BTreeMap<Id, Socket>,
     buffer: Vec<u8>,
     /// Socket for other programs that use the same profile.
     sharing: Option<Sharing>,
-}
-
-enum Phase {
-    Idle,
-    /// The host name of an address is being looked up.
-    LookingUp {
-        lookup: Lookup,
-        deadline: Millis,
-    },
-    /// One of the IP addresses of a host is being tried.
-    Dialling {
-        socket: Socket,
-        target: SocketAddr,
-        rest: VecDeque<SocketAddr>,
-        deadline: Millis,
-    },
-    Connected {
-        socket: Socket,
-        /// Time by which the node must have answered the `hello`.
-        deadline: Millis,
-    },
 }
 
 impl Worker {
@@ -364,7 +295,7 @@ impl Worker {
         let mut events = Events::with_capacity(16);
         loop {
             self.turn()?;
-            if self.shared.stop.load(Relaxed) || self.events.is_none() {
+            if self.stop.load(Relaxed) || self.events.is_none() {
                 return self.shut_down();
             }
             self.wait(&mut events, None);
@@ -374,11 +305,12 @@ impl Worker {
 
     fn wait(&mut self, events: &mut Events, at_most: Option<Millis>) {
         let now = self.clock.monotonic();
-        let timeout = self.deadline().into_iter().chain(at_most).min().map(|deadline| {
+        let deadlines = [self.engine.deadline(), self.dialler.poll_timeout(&self.engine), at_most];
+        let timeout = deadlines.into_iter().flatten().min().map(|deadline| {
             // One more millisecond, so that the deadline has passed when the poller returns.
             Duration::from_millis(deadline.since(now)) + Duration::from_millis(1)
         });
-        let timeout = if self.has_more() { Some(Duration::ZERO) } else { timeout };
+        let timeout = if self.sockets.values().any(Socket::may_have_more) { Some(Duration::ZERO) } else { timeout };
         match self.poll.poll(events, timeout) {
             Ok(()) => {}
             Err(error) if error.kind() == io::ErrorKind::Interrupted => return,
@@ -391,36 +323,15 @@ impl Worker {
         for event in events.iter() {
             if event.token() >= SHARING {
                 self.sharing.iter_mut().for_each(|sharing| sharing.ready(self.poll.registry(), event.token()));
-            } else if event.token() == SOCKET
-                && let Phase::Dialling { socket, .. } | Phase::Connected { socket, .. } = &mut self.phase
-            {
-                socket.set_ready(event.is_readable() || event.is_read_closed() || event.is_error());
+            } else if event.token() == SOCKETS && (event.is_readable() || event.is_read_closed() || event.is_error()) {
+                self.sockets.values_mut().for_each(Socket::set_readable);
             }
         }
     }
 
-    fn deadline(&self) -> Option<Millis> {
-        let phase = match &self.phase {
-            Phase::Idle => self.retry_at.filter(|_| self.engine.wants_connection()),
-            Phase::LookingUp { deadline, .. } | Phase::Dialling { deadline, .. } => Some(*deadline),
-            Phase::Connected { deadline, .. } => self.engine.is_greeting().then_some(*deadline),
-        };
-        phase
-            .into_iter()
-            .chain(self.engine.deadline())
-            .chain(self.failover_probe.as_ref().map(|failover_probe| failover_probe.until))
-            .min()
-    }
-
-    fn has_more(&self) -> bool {
-        matches!(&self.phase, Phase::Connected { socket, .. } if socket.may_have_more())
-            || self.failover_probe.as_ref().is_some_and(FailoverProbe::may_have_more)
-    }
-
     fn take_commands(&mut self) -> Result<(), StoreError> {
         if self.sharing.as_ref().is_some_and(Sharing::has_new_program) {
-            self.retry_at = None;
-            self.engine.reset_backoff();
+            self.dialler.reset_backoff(&mut self.engine);
             self.engine.catch_up(self.clock.now());
         }
         for (ticket, command) in self.sharing.iter_mut().flat_map(Sharing::take_commands) {
@@ -428,165 +339,95 @@ impl Worker {
             block_on(self.engine.read_pages(&self.store))?;
         }
         for _ in 0..COMMANDS_MAX {
-            match self.commands.try_recv() {
-                Ok((ticket, command)) => {
-                    if matches!(command, Command::ConnectNow | Command::LogIn { .. } | Command::SignUp { .. }) {
-                        self.retry_at = None;
-                        self.engine.reset_backoff();
-                    }
-                    self.engine.command(ticket, command, self.clock.now());
-                    block_on(self.engine.read_pages(&self.store))?;
-                }
-                Err(TryRecvError::Empty | TryRecvError::Disconnected) => return Ok(()),
-            }
+            let Ok((ticket, command)) = self.commands.try_recv() else { return Ok(()) };
+            self.dialler.handle_command(&mut self.engine, &command);
+            self.engine.command(ticket, command, self.clock.now());
+            block_on(self.engine.read_pages(&self.store))?;
         }
         // More commands may wait, so the poller must return immediately.
-        let _ = self.shared.waker.wake();
+        let _ = self.waker.wake();
         Ok(())
     }
 
     /// Does everything that is possible without waiting.
     fn turn(&mut self) -> Result<(), StoreError> {
         self.engine.tick(self.clock.now());
-        while self.step()? || self.probe_other_nodes() {}
+        self.poll_io()?;
+        self.dialler.handle_timeout(&mut self.engine, self.clock.now());
+        while self.start_actions() {
+            self.poll_io()?;
+        }
         // Commands change the model and are answered without a connection too.
         self.finish()?;
-        if let Phase::Connected { socket, .. } = &mut self.phase {
+        if let Some(socket) = self.connection() {
             // The next read from the connection returns the same error.
             let _ = socket.flush();
-            if !self.engine.is_greeting() {
-                let wake = self.waker();
-                self.names.prefetch(self.engine.candidates().addresses(), wake);
-                self.names.save(&mut self.store)?;
-            }
+        }
+        if let Some(cache) = self.dialler.poll_dns_cache(&mut self.engine) {
+            self.store.set_setting(DNS_CACHE_SETTING, &cache)?;
         }
         Ok(())
     }
 
-    /// Takes one step towards a connection, or moves its bytes. Returns false if there is nothing more to do now.
-    fn step(&mut self) -> Result<bool, StoreError> {
-        match std::mem::replace(&mut self.phase, Phase::Idle) {
-            Phase::Idle => Ok(self.dial()),
-            Phase::LookingUp { lookup, deadline } => {
-                let found = match lookup.poll() {
-                    None if self.clock.monotonic() < deadline => {
-                        self.phase = Phase::LookingUp { lookup, deadline };
-                        return Ok(false);
-                    }
-                    None => Err(dns::DNS_TIMEOUT_ERROR.to_owned()),
-                    Some(found) => found.map_err(|error| error.to_string()),
-                };
-                let cached = self.names.cached(self.engine.candidates().current().unwrap_or_default());
-                let found = match found {
-                    Err(why) if cached.is_empty() => Err(why),
-                    Err(_) => Ok(cached),
-                    Ok(mut found) => {
-                        found.extend(cached.first().filter(|ip| !found.contains(ip)));
-                        Ok(found)
-                    }
-                };
-                match found.and_then(|found| self.usable(found)) {
-                    Ok(targets) => self.try_next(targets, String::new(), false),
-                    Err(why) => self.address_failed(&why, false),
+    /// Passes the results of lookups and sockets to the dialler, and sends the engine's reaction.
+    fn poll_io(&mut self) -> Result<(), StoreError> {
+        for (lookup, found) in self.resolver.answers.try_iter() {
+            self.dialler.handle_resolved(&mut self.engine, &lookup, found, self.clock.now());
+        }
+        let mut failed = Vec::new();
+        for (&id, socket) in &mut self.sockets {
+            let outcome = socket.poll_handshake().and_then(|has_completed| {
+                if has_completed {
+                    let (encrypted, now) = (socket.is_encrypted(), self.clock.now());
+                    self.dialler.handle_connected(&mut self.engine, id, encrypted, socket.cluster(), now);
                 }
-                Ok(true)
-            }
-            Phase::Dialling { mut socket, target, rest, deadline } => {
-                match socket.poll_connected() {
-                    Ok(true) => {
-                        if let Some(pin) = self.link_pin.take() {
-                            self.engine.renew_pin(pin);
-                        }
-                        self.names.worked(self.engine.candidates().current().unwrap_or_default(), target);
-                        self.engine.connected(socket.is_encrypted(), socket.cluster(), self.clock.now());
-                        self.phase = Phase::Connected { socket, deadline };
-                        return Ok(true);
-                    }
-                    Ok(false) if self.clock.monotonic() < deadline => {
-                        self.phase = Phase::Dialling { socket, target, rest, deadline };
-                        return Ok(false);
-                    }
-                    Ok(false) => self.try_next(rest, "no answer before the timeout".to_owned(), false),
-                    Err(error) if self.link_pin.is_some() && error.is_of_another_cluster() => {
-                        self.is_foreign = true;
-                        self.engine.stopped(OTHER_CLUSTER, self.clock.now());
-                    }
-                    Err(error) => {
-                        let is_tls = matches!(error, SocketError::Tls(_));
-                        let why = if is_tls && self.is_link_old { OLD_LINK.to_owned() } else { error.to_string() };
-                        self.try_next(rest, why, is_tls);
-                    }
-                }
-                Ok(true)
-            }
-            Phase::Connected { socket, deadline } => {
-                self.phase = Phase::Connected { socket, deadline };
-                self.pump()
-            }
-        }
-    }
-
-    /// Moves bytes in both directions. Returns true if the connection is over.
-    fn pump(&mut self) -> Result<bool, StoreError> {
-        let Phase::Connected { socket, deadline } = &mut self.phase else { return Ok(false) };
-        let deadline = *deadline;
-        let read = socket.read(&mut self.buffer);
-        let mut io_error = read.err().map(|error| error.to_string());
-        if !self.buffer.is_empty() {
-            self.engine.received(&mut self.buffer, self.clock.now());
-        }
-        self.finish()?;
-        if let Phase::Connected { socket, .. } = &mut self.phase
-            && let Err(error) = socket.flush()
-        {
-            io_error.get_or_insert(error.to_string());
-        }
-        if self.engine.is_greeting() && self.clock.monotonic() >= deadline {
-            io_error.get_or_insert("no welcome from the node: is this a Samira server?".to_owned());
-        }
-        // A reason that the node has sent explains more than the end of the connection.
-        let Some(why) = self.engine.wants_hangup().or(io_error) else { return Ok(false) };
-        self.hang_up(why);
-        Ok(true)
-    }
-
-    fn hang_up(&mut self, why: String) {
-        if let Phase::Connected { mut socket, .. } = std::mem::replace(&mut self.phase, Phase::Idle) {
-            socket.shut_down();
-        }
-        self.engine.lost(why, self.clock.now());
-    }
-
-    /// Probes the other nodes for a leader while the current one is partitioned. Returns true if the client fails over.
-    fn probe_other_nodes(&mut self) -> bool {
-        let now = self.clock.monotonic();
-        self.failover_probe.take_if(|round| now >= round.until);
-        if !self.engine.is_partitioned() {
-            // Keep the round's deadline, so that a better node that refuses the client is not retried immediately.
-            self.failover_probe.iter_mut().for_each(FailoverProbe::cancel);
-            return false;
-        }
-        let mut round = self.failover_probe.take().unwrap_or_else(|| {
-            let known = self.engine.candidates();
-            let others: Vec<_> =
-                known.addresses().filter(|&it| Some(it) != known.current()).map(str::to_owned).collect();
-            let lookups = others.into_iter().filter_map(|it| {
-                // The lookup refreshes the cache for the next round.
-                let (lookup, cached) = (self.look_up(&it).ok()?, self.names.cached(&it));
-                Some((it, if cached.is_empty() { lookup } else { Lookup::ready(Ok(cached)) }))
+                socket.read(&mut self.buffer)
             });
-            FailoverProbe::new(lookups.collect(), now.after(CONNECT_MS_MAX))
-        });
-        let dial = |found: Found| {
-            let targets = self.usable(found.unwrap_or_default()).unwrap_or_default();
-            targets.into_iter().take(PROBES_PER_HOST_MAX).filter_map(|target| self.open(target, PROBES).ok()).collect()
-        };
-        let better = round.poll(&self.engine.identity().cluster, now, dial);
-        self.failover_probe = Some(round);
-        let Some(better) = better else { return false };
-        self.hang_up("the node is partitioned from the others".to_owned());
-        self.engine.candidates().prefer(&better);
-        true
+            if !self.buffer.is_empty() {
+                self.dialler.handle_received(&mut self.engine, id, &mut self.buffer, self.clock.now());
+            }
+            failed.extend(outcome.err().map(|error| (id, error)));
+        }
+        if self.dialler.connection().is_some() {
+            self.finish()?;
+        }
+        failed.extend(self.sockets.iter_mut().filter_map(|(&id, socket)| Some((id, socket.flush().err()?))));
+        failed.into_iter().for_each(|(id, error)| self.handle_error(id, &error));
+        Ok(())
+    }
+
+    /// Starts the I/O that the dialler asks for. Returns false if there is none.
+    fn start_actions(&mut self) -> bool {
+        let mut any = false;
+        while let Some(action) = self.dialler.poll_action(&mut self.engine, self.clock.now(), random) {
+            any = true;
+            match action {
+                Action::Resolve(lookups) => {
+                    let Err(why) = self.resolver.start(lookups.clone()) else { continue };
+                    for lookup in &lookups {
+                        self.dialler.handle_resolved(&mut self.engine, lookup, Err(why.clone()), self.clock.now());
+                    }
+                }
+                Action::Connect { id, target, pin, cluster } => {
+                    match Socket::dial(&target, pin, cluster.as_deref(), self.poll.registry(), SOCKETS) {
+                        Ok(socket) => drop(self.sockets.insert(id, socket)),
+                        Err(error) => self.handle_error(id, &error.into()),
+                    }
+                }
+                Action::Send(id, bytes) => self.sockets.get_mut(&id).into_iter().for_each(|it| it.send(&bytes)),
+                Action::Close(id) => self.sockets.remove(&id).into_iter().for_each(Socket::close),
+            }
+        }
+        any
+    }
+
+    fn handle_error(&mut self, id: Id, error: &SocketError) {
+        self.dialler.handle_error(&mut self.engine, id, error.kind(), &error.to_string(), self.clock.now());
+    }
+
+    /// Socket that carries the engine's bytes.
+    fn connection(&mut self) -> Option<&mut Socket> {
+        self.sockets.get_mut(&self.dialler.connection()?)
     }
 
     /// Writes to disk, hands out the events, and passes bytes to the socket, in this order.
@@ -605,7 +446,7 @@ impl Worker {
         if any {
             (self.wake)();
         }
-        if let Phase::Connected { socket, .. } = &mut self.phase {
+        if let Some(socket) = self.connection() {
             socket.send(&bytes);
         }
         Ok(())
@@ -625,104 +466,6 @@ impl Worker {
         }
     }
 
-    // ---- dialling ----------------------------------------------------------------------------------------------
-
-    /// Starts with the next address, if it is time. Returns false if there is nothing to do now.
-    fn dial(&mut self) -> bool {
-        if !self.engine.wants_connection() || self.is_foreign {
-            return false;
-        }
-        let now = self.clock.monotonic();
-        if self.retry_at.is_some_and(|at| now < at) {
-            return false;
-        }
-        self.retry_at = None;
-        let text = match self.engine.candidates().next(now, random()) {
-            Next::Try(address) => address.to_owned(),
-            Next::WaitUntil(at) => {
-                self.retry_at = Some(at);
-                self.engine.offline(at, self.clock.now());
-                return false;
-            }
-            Next::NoAddresses => {
-                self.engine.stopped("no server is known: specify one with --connect", self.clock.now());
-                return false;
-            }
-        };
-        self.engine.dialling(&text, self.clock.now());
-        match self.look_up(&text) {
-            Ok(lookup) => {
-                let is_cached = !self.names.cached(&text).is_empty();
-                let deadline = now.after(if is_cached { CACHED_LOOKUP_MS_MAX } else { CONNECT_MS_MAX });
-                self.phase = Phase::LookingUp { lookup, deadline };
-            }
-            Err(why) => self.address_failed(&why, false),
-        }
-        true
-    }
-
-    fn look_up(&self, text: &str) -> Result<Lookup, String> {
-        let address: Address = text.parse().map_err(|error: client_core::link::LinkError| error.to_string())?;
-        if !self.engine.may_use(&address) {
-            return Err("a remote server cannot be verified without a pin".to_owned());
-        }
-        Ok(self.names.begin(&address, self.waker()))
-    }
-
-    /// Callback by which a lookup thread wakes the poller.
-    fn waker(&self) -> impl FnOnce() + Send + use<> {
-        let shared = self.shared.clone();
-        // This fails only if the driver has ended, and then the name is not needed.
-        move || drop(shared.waker.wake())
-    }
-
-    /// Selects the IP addresses of a host that may be tried.
-    fn usable(&self, found: Vec<SocketAddr>) -> Result<VecDeque<SocketAddr>, String> {
-        // Without a pin only this machine is trusted, whatever the DNS server answers.
-        let local_only = self.engine.identity().pin.is_none() && !self.plaintext_any;
-        let targets: VecDeque<_> =
-            found.into_iter().filter(|target| !local_only || target.ip().to_canonical().is_loopback()).collect();
-        if targets.is_empty() { Err("the host name has no usable address".to_owned()) } else { Ok(targets) }
-    }
-
-    fn address_failed(&mut self, why: &str, from_server: bool) {
-        let address = self.engine.candidates().current().unwrap_or("the server").to_owned();
-        self.engine.dial_failed(format!("{address}: {why}"), from_server, self.clock.now());
-    }
-
-    /// Connects to the first of `targets` that takes a socket. If none does, the current address has failed because of
-    /// `why`.
-    fn try_next(&mut self, mut targets: VecDeque<SocketAddr>, mut why: String, from_server: bool) {
-        while let Some(target) = targets.pop_front() {
-            match self.open(target, SOCKET) {
-                Ok(socket) => {
-                    let deadline = self.clock.monotonic().after(CONNECT_MS_MAX);
-                    self.phase = Phase::Dialling { socket, target, rest: targets, deadline };
-                    return;
-                }
-                Err(error) => why = error,
-            }
-        }
-        self.address_failed(&why, from_server);
-    }
-
-    fn open(&self, target: SocketAddr, token: Token) -> Result<Socket, String> {
-        let identity = self.engine.identity();
-        let tls = match self.link_pin.or(identity.pin) {
-            None => None,
-            Some(pin) => {
-                // Without an account the profile is not bound to a cluster yet, so any id is accepted.
-                let cluster = (identity.device != 0 && !identity.cluster.is_empty()).then_some(&*identity.cluster);
-                Some(tls::connect(pin, cluster).map_err(|error| error.to_string())?)
-            }
-        };
-        let mut socket = Socket::dial(target, tls).map_err(|error| error.to_string())?;
-        socket.register(self.poll.registry(), token).map_err(|error| error.to_string())?;
-        Ok(socket)
-    }
-
-    // ---- shutdown ----------------------------------------------------------------------------------------------
-
     /// Waits up to [`SHUTDOWN_MS_MAX`] until everything has reached the node, then closes the connection.
     fn shut_down(&mut self) -> Result<(), StoreError> {
         let deadline = self.clock.monotonic().after(SHUTDOWN_MS_MAX);
@@ -730,15 +473,13 @@ impl Worker {
         self.take_commands()?;
         loop {
             self.turn()?;
-            let unsent = matches!(&self.phase, Phase::Connected { socket, .. } if socket.unsent() > 0);
+            let unsent = self.connection().is_some_and(|socket| socket.unsent() > 0);
             if (self.engine.is_idle() && !unsent) || self.clock.monotonic() >= deadline {
                 break;
             }
             self.wait(&mut events, Some(deadline));
         }
-        if let Phase::Connected { socket, .. } = &mut self.phase {
-            socket.shut_down();
-        }
+        std::mem::take(&mut self.sockets).into_values().for_each(Socket::close);
         Ok(())
     }
 }

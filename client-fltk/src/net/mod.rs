@@ -1,10 +1,9 @@
 //! Networking. [`driver`] is the thread that owns everything here: DNS resolution, sockets, server verification
-//! ([`tls`]), access for other programs while the profile is in use ([`sharing`]), and the failover probe that looks
-//! for a node with a majority.
+//! ([`tls`]), and access for other programs while the profile is in use ([`sharing`]). [`client_core::dial`] decides
+//! when to connect, and to which node.
 
 mod dns;
 pub mod driver;
-mod failover_probe;
 pub mod sharing;
 mod socket;
 #[cfg(test)]

@@ -20,6 +20,7 @@ use client_core::model::Model;
 use mio::net::{UnixListener, UnixStream};
 use mio::{Interest, Registry, Token};
 
+use super::socket::nonblocking;
 use crate::env::Clock;
 use crate::limits::{ATTACHED_BACKLOG_BYTES_MAX, ATTACHED_COMMAND_BYTES_MAX, ATTACHED_MAX};
 
@@ -160,13 +161,10 @@ impl Sharing {
     fn read(&mut self, token: usize) -> Option<()> {
         let program = self.programs.get_mut(&token)?;
         let mut buffer = [0; 4096];
-        loop {
-            let count = match program.stream.read(&mut buffer) {
-                Ok(count @ 1..) => count,
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Some(()),
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-                Ok(0) | Err(_) => return None,
-            };
+        while let Some(count) = nonblocking(|| program.stream.read(&mut buffer)).ok()? {
+            if count == 0 {
+                return None;
+            }
             for part in buffer[..count].split_inclusive(|&byte| byte == b'\n') {
                 program.incoming.extend_from_slice(part);
                 if part.ends_with(b"\n") {
@@ -180,6 +178,7 @@ impl Sharing {
                 return None;
             }
         }
+        Some(())
     }
 
     /// Whether a program has attached since the last [`Sharing::flush`].
@@ -231,13 +230,10 @@ impl Program {
     }
 
     fn write(&mut self) -> io::Result<()> {
-        while !self.outgoing.is_empty() {
-            match self.stream.write(&self.outgoing) {
-                Ok(count) => drop(self.outgoing.drain(..count)),
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(error),
-            }
+        while !self.outgoing.is_empty()
+            && let Some(count) = nonblocking(|| self.stream.write(&self.outgoing))?
+        {
+            self.outgoing.drain(..count);
         }
         Ok(())
     }

@@ -1,11 +1,12 @@
 //! One TCP connection, with or without TLS. No call blocks.
 
 use std::io::{self, Read, Write};
-use std::net::SocketAddr;
 
+use client_core::dial::ErrorKind;
+use client_core::link::{Address, Pin};
 use mio::net::TcpStream;
 use mio::{Interest, Registry, Token};
-use rustls::ClientConnection;
+use rustls::{CertificateError, ClientConnection};
 
 use super::tls::{self, CertClusterId};
 use crate::limits::READ_BYTES;
@@ -25,10 +26,12 @@ pub(super) enum SocketError {
 }
 
 impl SocketError {
-    /// Whether the server has the pinned key, but is of another cluster than the remembered one.
-    pub(super) fn is_of_another_cluster(&self) -> bool {
-        let SocketError::Tls(rustls::Error::InvalidCertificate(why)) = self else { return false };
-        matches!(why, rustls::CertificateError::NotValidForName)
+    pub(super) fn kind(&self) -> ErrorKind {
+        match self {
+            Self::Closed | Self::Io(_) => ErrorKind::Network,
+            Self::Tls(rustls::Error::InvalidCertificate(CertificateError::NotValidForName)) => ErrorKind::OtherCluster,
+            Self::Tls(_) => ErrorKind::Tls,
+        }
     }
 }
 
@@ -58,21 +61,32 @@ pub(super) struct Socket {
 }
 
 impl Socket {
-    /// Starts a non-blocking connect.
-    pub(super) fn dial(to: SocketAddr, tls: Option<(ClientConnection, CertClusterId)>) -> Result<Self, SocketError> {
-        let stream = TcpStream::connect(to)?;
+    /// Starts a non-blocking connect to an IP address, with TLS if there is a `pin` (see [`tls::connect`]).
+    pub(super) fn dial(
+        to: &Address,
+        pin: Option<Pin>,
+        cluster: Option<&str>,
+        registry: &Registry,
+        token: Token,
+    ) -> io::Result<Self> {
+        let tls = pin.map(|pin| tls::connect(pin, cluster)).transpose().map_err(io::Error::other)?;
+        let mut stream = TcpStream::connect(to.to_string().parse().map_err(io::Error::other)?)?;
         // Messages are small, and somebody waits for them. Without this option they are slower, but still arrive.
         let _ = stream.set_nodelay(true);
+        registry.register(&mut stream, token, Interest::READABLE | Interest::WRITABLE)?;
         Ok(Self { stream, tls: tls.map(Box::new), connected: false, readable: false, out: Vec::new(), sent: 0 })
     }
 
-    /// Lets the poller report the events of this connection as `token`.
-    pub(super) fn register(&mut self, registry: &Registry, token: Token) -> io::Result<()> {
-        registry.register(&mut self.stream, token, Interest::READABLE | Interest::WRITABLE)
+    /// Whether the TCP and TLS handshakes are complete.
+    fn is_established(&self) -> bool {
+        self.connected && self.tls.as_ref().is_none_or(|tls| !tls.0.is_handshaking())
     }
 
-    /// Advances the TCP and TLS handshakes, and returns whether both are complete.
-    pub(super) fn poll_connected(&mut self) -> Result<bool, SocketError> {
+    /// Advances the handshakes. Returns true once, when they complete.
+    pub(super) fn poll_handshake(&mut self) -> Result<bool, SocketError> {
+        if self.is_established() {
+            return Ok(false);
+        }
         if !self.connected {
             if let Some(error) = self.stream.take_error()? {
                 return Err(error.into());
@@ -84,18 +98,13 @@ impl Socket {
             }
         }
         self.flush()?;
-        Ok(match &mut self.tls {
-            None => true,
-            Some(tls) => {
-                if tls.0.is_handshaking() {
-                    read_tls(&mut self.stream, &mut tls.0, &mut self.readable)?;
-                    write_tls(&mut self.stream, &mut tls.0)?;
-                }
-                // Bytes may have come with the end of the handshake, so the first read does not wait for the poller.
-                self.readable |= !tls.0.is_handshaking();
-                !tls.0.is_handshaking()
-            }
-        })
+        if let Some(tls) = &mut self.tls {
+            read_tls(&mut self.stream, &mut tls.0, &mut self.readable)?;
+            write_tls(&mut self.stream, &mut tls.0)?;
+            // Bytes may have come with the end of the handshake, so the first read does not wait for the poller.
+            self.readable |= !tls.0.is_handshaking();
+        }
+        Ok(self.is_established())
     }
 
     /// Cluster id in the server's certificate; `None` without TLS.
@@ -108,13 +117,13 @@ impl Socket {
     }
 
     /// Records readiness from the poller.
-    pub(super) fn set_ready(&mut self, readable: bool) {
-        self.readable |= readable;
+    pub(super) fn set_readable(&mut self) {
+        self.readable = true;
     }
 
     /// Whether there may be more to read although the poller reports nothing.
     pub(super) fn may_have_more(&self) -> bool {
-        self.connected && self.readable
+        self.readable && self.is_established()
     }
 
     /// Number of bytes that the kernel has not taken yet.
@@ -122,18 +131,21 @@ impl Socket {
         self.out.len() - self.sent
     }
 
-    /// Appends received bytes to `into`, up to about [`READ_BYTES`], and returns their number.
-    pub(super) fn read(&mut self, into: &mut Vec<u8>) -> Result<usize, SocketError> {
+    /// Appends received bytes to `into`, up to about [`READ_BYTES`].
+    pub(super) fn read(&mut self, into: &mut Vec<u8>) -> Result<(), SocketError> {
         if !self.may_have_more() {
-            return Ok(0);
+            return Ok(());
         }
         let before = into.len();
         match &mut self.tls {
             None => {
                 into.resize(before + READ_BYTES, 0);
-                let got = read_some(&mut self.stream, &mut into[before..], &mut self.readable);
-                into.truncate(before + *got.as_ref().unwrap_or(&0));
-                got?;
+                let got = nonblocking(|| self.stream.read(&mut into[before..]));
+                into.truncate(before + got.as_ref().map_or(0, |got| got.unwrap_or(0)));
+                match got? {
+                    Some(0) => return Err(SocketError::Closed),
+                    got => self.readable = got.is_some(),
+                }
             }
             Some(tls) => {
                 let outcome = read_tls(&mut self.stream, &mut tls.0, &mut self.readable);
@@ -154,7 +166,7 @@ impl Socket {
                 write_tls(&mut self.stream, &mut tls.0)?;
             }
         }
-        Ok(into.len() - before)
+        Ok(())
     }
 
     /// Queues bytes. [`Socket::flush`] sends them.
@@ -179,14 +191,10 @@ impl Socket {
             }
             let taken = match &mut self.tls {
                 // rustls takes as many bytes as fit into its buffer.
-                Some(tls) => tls.0.writer().write(rest)?,
-                None => match self.stream.write(rest) {
-                    Ok(taken) => taken,
-                    Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
-                    Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-                    Err(error) => return Err(error.into()),
-                },
+                Some(tls) => Some(tls.0.writer().write(rest)?),
+                None => nonblocking(|| self.stream.write(rest))?,
             };
+            let Some(taken) = taken else { break };
             self.sent += taken;
         }
         if self.sent == self.out.len() {
@@ -199,8 +207,10 @@ impl Socket {
     }
 
     /// Sends TLS `close_notify`, so that the peer knows that nothing was truncated.
-    pub(super) fn shut_down(&mut self) {
-        if let Some(tls) = &mut self.tls {
+    pub(super) fn close(mut self) {
+        if self.is_established()
+            && let Some(tls) = &mut self.tls
+        {
             tls.0.send_close_notify();
         }
         // The connection ends in any case.
@@ -211,11 +221,8 @@ impl Socket {
 /// Sends the records that rustls has ready. Returns false if the kernel takes no more for now.
 fn write_tls(stream: &mut TcpStream, tls: &mut ClientConnection) -> Result<bool, SocketError> {
     while tls.wants_write() {
-        match tls.write_tls(stream) {
-            Ok(_) => {}
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(false),
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error.into()),
+        if nonblocking(|| tls.write_tls(stream))?.is_none() {
+            return Ok(false);
         }
     }
     Ok(true)
@@ -225,10 +232,10 @@ fn write_tls(stream: &mut TcpStream, tls: &mut ClientConnection) -> Result<bool,
 fn read_tls(stream: &mut TcpStream, tls: &mut ClientConnection, readable: &mut bool) -> Result<(), SocketError> {
     let mut plain = 0;
     while *readable && plain < READ_BYTES {
-        match tls.read_tls(stream) {
+        match nonblocking(|| tls.read_tls(stream)) {
             // `readable` stays true, so that the end is found again after the bytes before it were taken.
-            Ok(0) => return Err(SocketError::Closed),
-            Ok(_) => match tls.process_new_packets() {
+            Ok(Some(0)) => return Err(SocketError::Closed),
+            Ok(Some(_)) => match tls.process_new_packets() {
                 Ok(state) => plain = state.plaintext_bytes_to_read(),
                 Err(error) => {
                     // The TLS alert gives the other side the reason.
@@ -236,8 +243,7 @@ fn read_tls(stream: &mut TcpStream, tls: &mut ClientConnection, readable: &mut b
                     return Err(error.into());
                 }
             },
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => *readable = false,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Ok(None) => *readable = false,
             // The buffer of rustls is full until some plain text is taken.
             Err(error) if error.kind() == io::ErrorKind::Other => break,
             Err(error) => return Err(error.into()),
@@ -246,17 +252,13 @@ fn read_tls(stream: &mut TcpStream, tls: &mut ClientConnection, readable: &mut b
     Ok(())
 }
 
-fn read_some(stream: &mut TcpStream, into: &mut [u8], readable: &mut bool) -> Result<usize, SocketError> {
+/// Runs a non-blocking system call, again if a signal interrupts it. `None`: it would block.
+pub(super) fn nonblocking<T>(mut call: impl FnMut() -> io::Result<T>) -> io::Result<Option<T>> {
     loop {
-        match stream.read(into) {
-            Ok(0) => return Err(SocketError::Closed),
-            Ok(got) => return Ok(got),
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                *readable = false;
-                return Ok(0);
-            }
+        match call() {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(None),
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error.into()),
+            outcome => return outcome.map(Some),
         }
     }
 }

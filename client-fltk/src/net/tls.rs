@@ -164,9 +164,7 @@ fn pin_of(certificate: &CertificateDer<'_>) -> Option<Pin> {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
-    use std::time::Duration;
-
+mod tests {
     use rcgen::{
         BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, PublicKeyData,
         date_time_ymd,
@@ -176,19 +174,19 @@ pub(crate) mod tests {
     use super::*;
 
     /// CA of a cluster, with a certificate like those that nodes make.
-    pub(crate) struct Ca {
+    struct Ca {
         ca: CertificateDer<'static>,
         key: KeyPair,
     }
 
     /// Certificate of a server, followed by that of its CA.
-    pub(crate) struct Server {
-        pub(crate) chain: Vec<CertificateDer<'static>>,
-        pub(crate) key: PrivateKeyDer<'static>,
+    struct Server {
+        chain: Vec<CertificateDer<'static>>,
+        key: PrivateKeyDer<'static>,
     }
 
     impl Ca {
-        pub(crate) fn generate(id: &str) -> Self {
+        fn generate(id: &str) -> Self {
             let key = KeyPair::generate().unwrap();
             let mut params = CertificateParams::new(vec![format!("{id}.samira")]).unwrap();
             params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -196,11 +194,11 @@ pub(crate) mod tests {
             Self { ca, key }
         }
 
-        pub(crate) fn pin(&self) -> Pin {
+        fn pin(&self) -> Pin {
             Pin::of_key(&self.key.subject_public_key_info())
         }
 
-        pub(crate) fn server(&self, names: &[&str]) -> Server {
+        fn server(&self, names: &[&str]) -> Server {
             self.server_with(names, |_| {})
         }
 
@@ -217,16 +215,18 @@ pub(crate) mod tests {
         }
     }
 
-    fn now() -> UnixTime {
-        UnixTime::since_unix_epoch(Duration::from_millis(crate::env::Clock::start().unix_ms()))
-    }
-
     /// Runs the verifier, and returns the cluster id that it found.
     fn verify(pin: Pin, cluster: Option<&str>, server: &Server) -> Result<String, rustls::Error> {
         let seen = CertClusterId::default();
         let verifier = Verifier { pin, cluster: cluster.map(str::to_owned), seen: seen.clone(), provider: provider() };
         let name = ServerName::try_from("cluster.samira").unwrap();
-        verifier.verify_server_cert(&server.chain[0], &server.chain[1..], &name, &[], now())?;
+        verifier.verify_server_cert(
+            &server.chain[0],
+            &server.chain[1..],
+            &name,
+            &[],
+            UnixTime::since_unix_epoch(Duration::ZERO),
+        )?;
         Ok(seen.get().unwrap().clone())
     }
 

@@ -8,7 +8,7 @@
 //! 2. [`Engine::poll_batch`] decides what to send, and returns the changes to pass to [`Storage::persist`].
 //! 3. [`Engine::persisted`] releases events and bytes, which therefore never acknowledge anything that is not durable.
 //!
-//! After a storage error, the caller drops the engine.
+//! After a storage error, the caller drops the engine. The connection events come from a [`crate::dial::Dialler`].
 //!
 //! This file dispatches each input to the components, which have their own state and do not depend on the engine:
 //! [`Wire`] (the connection), [`Login`], [`PendingRequests`], [`SyncState`] (sync and receipts), [`Outbox`] (idempotent

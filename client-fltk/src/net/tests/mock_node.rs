@@ -42,8 +42,6 @@ pub(crate) struct ClusterState {
     pub(crate) busy_ms: u64,
     /// Gives out no tokens at login.
     pub(crate) no_tokens: bool,
-    /// Accepts connections and sends nothing.
-    pub(crate) mute: bool,
     /// Answers `history` late, as a node does that asks the others first.
     pub(crate) slow_history: bool,
     /// Mutates each reply before it is sent, to show that the contract tests detect it.
@@ -54,8 +52,6 @@ pub(crate) struct ClusterState {
     pub(crate) applied: Vec<(u64, u64, String)>,
     /// Requests by which people logged in: "signup", "login", "resume".
     pub(crate) logins: Vec<&'static str>,
-    /// Receipts that clients have sent: user, delivered, read.
-    pub(crate) marks: Vec<(u64, u64, u64)>,
 }
 
 /// A mutation of replies that makes the mock more lenient than the real node.
@@ -110,7 +106,6 @@ pub(crate) struct Node {
     pub(crate) address: SocketAddr,
     pub(crate) state: Arc<Mutex<ClusterState>>,
     closed: Arc<AtomicBool>,
-    frozen: Arc<AtomicBool>,
 }
 
 pub(crate) const CLUSTER: &str = "c1";
@@ -134,18 +129,16 @@ impl Node {
         let shared = state.clone();
         let closed = Arc::new(AtomicBool::new(false));
         let ended = closed.clone();
-        let frozen = Arc::new(AtomicBool::new(false));
-        let is_frozen = frozen.clone();
         thread::spawn(move || {
             for stream in listener.incoming() {
                 if ended.load(Relaxed) {
                     return;
                 }
-                let (state, stream, frozen) = (shared.clone(), stream.unwrap(), is_frozen.clone());
-                thread::spawn(move || serve(&state, stream, cluster, &frozen));
+                let (state, stream) = (shared.clone(), stream.unwrap());
+                thread::spawn(move || serve(&state, stream, cluster));
             }
         });
-        Self { address, state, closed, frozen }
+        Self { address, state, closed }
     }
 
     pub(crate) fn state(&self) -> std::sync::MutexGuard<'_, ClusterState> {
@@ -160,11 +153,6 @@ impl Node {
         for connection in self.state().connections.iter().filter(|connection| connection.node == self.address) {
             let _ = connection.stream.shutdown(Shutdown::Both);
         }
-    }
-
-    /// Makes this node accept everything and answer nothing from now on.
-    pub(crate) fn freeze(&self) {
-        self.frozen.store(true, Relaxed);
     }
 
     /// Closes every connection to every node of the cluster.
@@ -246,12 +234,7 @@ fn send(stream: &mut TcpStream, codec: Codec, frame: &FromNode<'_>) {
     let _ = stream.write_all(&bytes);
 }
 
-fn serve(state: &Mutex<ClusterState>, mut stream: TcpStream, cluster: &str, frozen: &AtomicBool) {
-    if state.lock().unwrap().mute || frozen.load(Relaxed) {
-        let mut nothing = [0; 64];
-        while stream.read(&mut nothing).is_ok_and(|got| got > 0) {}
-        return;
-    }
+fn serve(state: &Mutex<ClusterState>, mut stream: TcpStream, cluster: &str) {
     let mut buffer = Vec::new();
     let mut chunk = [0; 4096];
     let mut more = |buffer: &mut Vec<u8>, stream: &mut TcpStream| match stream.read(&mut chunk) {
@@ -309,9 +292,6 @@ fn serve(state: &Mutex<ClusterState>, mut stream: TcpStream, cluster: &str, froz
         }
         if !more(&mut buffer, &mut stream) {
             break;
-        }
-        while frozen.load(Relaxed) && more(&mut buffer, &mut stream) {
-            buffer.clear();
         }
     }
     let _ = stream.shutdown(Shutdown::Both);
@@ -574,7 +554,6 @@ impl ClusterState {
             }
             Request::Mark(marks) => {
                 for mark in marks.marks.iter() {
-                    self.marks.push((identity.user, mark.delivered, mark.read));
                     let members = &mut self.conversations[mark.conversation as usize - 1].members;
                     let member = members.iter_mut().find(|member| member.0 == identity.user).unwrap();
                     member.2 = member.2.max(mark.read);

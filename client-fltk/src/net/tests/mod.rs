@@ -106,6 +106,13 @@ impl Program {
         .collect()
     }
 
+    /// Invalidates this device's token, and waits for the login prompt.
+    fn lose_token(&mut self, node: &Node) {
+        node.forget_tokens();
+        node.cut();
+        self.until("asked", |al| matches!(al.model.link.state, LinkState::LogInNeeded { .. }));
+    }
+
     fn is_online(&self) -> bool {
         self.model.link.state == LinkState::Online && self.model.synced
     }
@@ -126,6 +133,15 @@ fn al_and_bo() -> (Node, u64, Program, u64) {
     let al = Program::signed_up(at(&node), "al");
     let me = al.model.me();
     (node, bo, al, me)
+}
+
+/// Like [`al_and_bo`], but Al is online and has a profile in the returned directory.
+fn al_on_disk_and_bo() -> (Node, u64, Program, tempfile::TempDir) {
+    let (node, directory) = (Node::start(), tempfile::tempdir().unwrap());
+    let bo = node.add_user("bo");
+    let mut al = Program::signed_up(on_disk(&node, directory.path()), "al");
+    al.until("online", Program::is_online);
+    (node, bo, al, directory)
 }
 
 fn stored(number: u64) -> Result<Answer, Failure> {
@@ -222,9 +238,7 @@ fn fails_over_to_another_node() {
 fn invalid_token_requires_login_and_keeps_the_outbox() {
     let (node, _, mut al, _) = al_and_bo();
     al.stores("bo", "hello", 1);
-    node.forget_tokens();
-    node.cut();
-    al.until("asked", |al| matches!(al.model.link.state, LinkState::LogInNeeded { .. }));
+    al.lose_token(&node);
     let later = al.send("bo", "later");
     assert!(matches!(al.ask(Command::Devices), Err(Failure::LogInNeeded(_))));
     let wrong = Command::LogIn { username: "al".into(), password: Password::of("wrong") };
@@ -253,11 +267,7 @@ fn revoked_device_requires_login() {
 
 #[test]
 fn offline_writes_survive_a_restart() {
-    let node = Node::start();
-    node.add_user("bo");
-    let directory = tempfile::tempdir().unwrap();
-    let mut al = Program::signed_up(on_disk(&node, directory.path()), "al");
-    al.until("online", Program::is_online);
+    let (node, _, mut al, directory) = al_on_disk_and_bo();
     node.close();
     al.until("noticed", |al| !matches!(al.model.link.state, LinkState::Online));
     al.send("bo", "one");
@@ -274,11 +284,7 @@ fn offline_writes_survive_a_restart() {
 
 #[test]
 fn shutdown_waits_for_missed_echoes() {
-    let node = Node::start();
-    let bo = node.add_user("bo");
-    let directory = tempfile::tempdir().unwrap();
-    let mut al = Program::signed_up(on_disk(&node, directory.path()), "al");
-    al.until("online", Program::is_online);
+    let (node, bo, al, directory) = al_on_disk_and_bo();
     let (me, mut model) = (al.model.me(), al.model.clone());
     drop(al);
     // A first sync brings the conversation without the user's own message in it. Then the reply to the message comes.
@@ -341,11 +347,7 @@ fn a_message_is_for_the_account_that_had_the_name_when_it_was_written() {
 
 #[test]
 fn queued_message_to_a_name_expires_before_the_name_is_reusable() {
-    let node = Node::start();
-    node.add_user("bo");
-    let directory = tempfile::tempdir().unwrap();
-    let mut al = Program::signed_up(on_disk(&node, directory.path()), "al");
-    al.until("online", Program::is_online);
+    let (node, _, al, directory) = al_on_disk_and_bo();
     let mut model = al.model.clone();
     drop(al);
     let now = Clock::start().unix_ms();
@@ -364,28 +366,6 @@ fn queued_message_to_a_name_expires_before_the_name_is_reusable() {
     let refused = &al.model.outbox[&1].state;
     assert!(matches!(refused, WriteState::Refused(refusal) if refusal.code == Code::NoSuchUser), "{refused:?}");
     assert_eq!(node.state().applied.len(), 1);
-}
-
-#[test]
-fn fails_over_from_a_node_that_never_answers() {
-    let mute = Node::start();
-    mute.state().mute = true;
-    let node = Node::start();
-    let link = format!("{},{}", mute.address, node.address);
-    let al = Program::signed_up(Settings { link: Some(link.parse().unwrap()), ..Settings::default() }, "al");
-    assert_eq!(al.model.link.address, node.address.to_string());
-}
-
-/// A machine that is switched off, or loses its cable, closes no connection.
-#[test]
-fn fails_over_from_a_frozen_node() {
-    let first = Node::start();
-    let second = Node::of(first.state.clone());
-    first.state().nodes = vec![first.address.to_string(), second.address.to_string()];
-    let mut al = Program::signed_up(at(&first), "al");
-    al.until("online", Program::is_online);
-    first.freeze();
-    al.until("there", |al| al.is_online() && al.model.link.address == second.address.to_string());
 }
 
 /// On a laptop away from its network, the DNS server never answers.
@@ -422,26 +402,13 @@ fn dns_hang_blocks_neither_failover_nor_shutdown() {
 }
 
 #[test]
-fn dns_cache_is_used_only_when_dns_fails() {
-    let directory = tempfile::tempdir().unwrap();
-    let first = Node::start();
-    let second = Node::of(first.state.clone());
-    let link = Some("ship.example".parse().unwrap());
-    let settings = Settings { link, plaintext_any: true, ..on_disk(&first, directory.path()) };
+fn dns_cache_survives_a_restart() {
+    let (node, directory) = (Node::start(), tempfile::tempdir().unwrap());
+    let (link, address) = (Some("ship.example".parse().unwrap()), node.address);
+    let settings = Settings { link, plaintext_any: true, ..on_disk(&node, directory.path()) };
     let start = |look_up: ResolveFn| Program::of(Driver::start_with(settings.clone(), look_up, || ()).unwrap());
-    let answering = |address: std::net::SocketAddr| -> ResolveFn { Arc::new(move |_, _| Ok(vec![address])) };
-    let (_never, silence) = std::sync::mpsc::channel::<()>();
-    let silence = std::sync::Mutex::new(silence);
-    let silent: ResolveFn =
-        Arc::new(move |_, _| Err(std::io::Error::other(silence.lock().unwrap().recv().unwrap_err())));
-    first.state().nodes = vec!["ship.example:5555".to_owned()];
-    start(answering(first.address)).sign_up("al");
-    start(silent.clone()).until("online without DNS", Program::is_online);
-    first.close();
-    start(answering(second.address)).until("online at the new address", Program::is_online);
-    // The answer of a captive portal does not displace the address that worked.
-    start(answering(first.address)).until("online despite a wrong answer", Program::is_online);
-    start(silent).until("online at the new address without DNS", Program::is_online);
+    start(Arc::new(move |_, _| Ok(vec![address]))).sign_up("al");
+    start(Arc::new(|_, _| Err(std::io::Error::other("no DNS")))).until("online", Program::is_online);
 }
 
 #[test]
@@ -460,10 +427,7 @@ fn session_is_read_only_until_the_majority_returns() {
 
 #[test]
 fn quorum_loss_does_not_log_out_devices() {
-    let node = Node::start();
-    node.add_user("bo");
-    let directory = tempfile::tempdir().unwrap();
-    let mut al = Program::signed_up(on_disk(&node, directory.path()), "al");
+    let (node, _, mut al, directory) = al_on_disk_and_bo();
     al.stores("bo", "hello", 1);
     node.state().stale = true;
     node.cut();
@@ -533,25 +497,12 @@ fn unverifiable_password_is_not_retried_forever() {
     assert_eq!(node.state().logins, ["login", "login"]);
 }
 
-/// A profile that was made on a server's own machine trusts this server alone.
-#[test]
-fn client_without_a_pin_explains_that_failover_needs_the_link() {
-    let node = Node::start();
-    node.state().nodes = vec![node.address.to_string(), "192.0.2.1:5555".into()];
-    let mut al = Program::signed_up(at(&node), "al");
-    al.until("online", Program::is_online);
-    node.close();
-    al.until("the remedy", |al| al.model.link.why().is_some_and(|why| why.contains("--connect")));
-}
-
 #[test]
 fn rejects_another_account_while_the_profile_has_messages() {
     let (node, bo, mut al, me) = al_and_bo();
     node.say(bo, me, "hello");
     al.until("there", |al| al.texts(1) == ["hello"]);
-    node.forget_tokens();
-    node.cut();
-    al.until("asked", |al| matches!(al.model.link.state, LinkState::LogInNeeded { .. }));
+    al.lose_token(&node);
     node.state().stale = true;
     let other = Command::LogIn { username: "bo".into(), password: Password::of("") };
     node.set_password("bo", Password::of("").wire());
@@ -573,9 +524,7 @@ fn rejects_signup_while_the_profile_has_messages() {
     node.say(bo, me, "hello");
     al.until("there", |al| al.texts(1) == ["hello"]);
     node.state().rename(me, "al-before");
-    node.forget_tokens();
-    node.cut();
-    al.until("asked", |al| matches!(al.model.link.state, LinkState::LogInNeeded { .. }));
+    al.lose_token(&node);
     let again = Command::SignUp { username: "al".into(), nickname: String::new(), password: Password::of("secret") };
     assert!(matches!(al.ask(again), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
     assert_eq!(node.state().logins.iter().filter(|login| **login == "signup").count(), 1);
@@ -584,10 +533,7 @@ fn rejects_signup_while_the_profile_has_messages() {
 /// After a backup was restored, newer messages are on people's devices alone.
 #[test]
 fn orphaned_history_stays_readable_and_is_labelled() {
-    let node = Node::start();
-    let bo = node.add_user("bo");
-    let directory = tempfile::tempdir().unwrap();
-    let mut al = Program::signed_up(on_disk(&node, directory.path()), "al");
+    let (node, bo, mut al, directory) = al_on_disk_and_bo();
     let me = al.model.me();
     for text in ["one", "two", "three"] {
         node.say(bo, me, text);
@@ -636,9 +582,7 @@ fn login_by_a_names_new_owner_keeps_local_messages() {
     node.state().rename(me, "al-before");
     node.add_user("al");
     node.set_password("al", Password::of("new").wire());
-    node.forget_tokens();
-    node.cut();
-    al.until("asked", |al| matches!(al.model.link.state, LinkState::LogInNeeded { .. }));
+    al.lose_token(&node);
     let new = Command::LogIn { username: "al".into(), password: Password::of("new") };
     assert!(matches!(al.ask(new), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
     assert_eq!((al.texts(1), al.model.me()), (vec!["hello".to_owned()], me));
@@ -709,10 +653,7 @@ fn rejects_remote_server_without_a_pin() {
 
 #[test]
 fn logout_erases_local_data() {
-    let node = Node::start();
-    let bo = node.add_user("bo");
-    let directory = tempfile::tempdir().unwrap();
-    let mut al = Program::signed_up(on_disk(&node, directory.path()), "al");
+    let (node, bo, mut al, directory) = al_on_disk_and_bo();
     let me = al.model.me();
     node.say(bo, me, "secret");
     al.until("there", |al| al.texts(1) == ["secret"]);

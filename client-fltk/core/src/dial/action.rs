@@ -1,0 +1,89 @@
+//! The I/O that a [`Dialler`](super::Dialler) asks for, and the errors that it gets back.
+
+use std::collections::VecDeque;
+
+use crate::link::{Address, Pin};
+use crate::store::Identity;
+
+/// Names a connection or a lookup. A dialler never reuses one, and ignores those that it has given up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Id(u64);
+
+/// Request for the IP addresses of a host. A platform that connects by name answers with `address` itself.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Lookup {
+    id: Id,
+    /// Host and port to resolve.
+    pub address: Address,
+}
+
+/// Answer to a [`Lookup`]: IP addresses, or a human-readable error.
+pub type Found = Result<Vec<Address>, String>;
+
+/// I/O for the caller to start. None of it may block.
+#[derive(Debug)]
+pub enum Action {
+    /// Resolve these names, and pass each answer to `handle_resolved`, however late. They may run one after the other.
+    Resolve(Vec<Lookup>),
+    /// Open a connection, and call `handle_connected` or `handle_error`. [`Action::Close`] ends it in either case.
+    Connect {
+        /// Name of the new connection.
+        id: Id,
+        /// Literal IP address, or an answer to [`Action::Resolve`].
+        target: Address,
+        /// Pin that the server's CA must have; `None` for a connection without TLS.
+        pin: Option<Pin>,
+        /// Cluster id that the server's certificate must have; `None` accepts any.
+        cluster: Option<String>,
+    },
+    /// Send the bytes of a failover probe.
+    Send(Id, Vec<u8>),
+    /// Close a connection.
+    Close(Id),
+}
+
+/// Layer at which a connection has failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ErrorKind {
+    /// The server is unreachable, or has closed the connection.
+    Network,
+    /// TLS has failed, for example because the server's CA does not have the pinned key.
+    Tls,
+    /// The server's CA has the pinned key, but its certificate names another cluster.
+    OtherCluster,
+}
+
+/// Actions that the caller has not taken yet. One input adds at most a few for each address of the cluster.
+#[derive(Debug, Default)]
+pub(super) struct Actions {
+    pub(super) queue: VecDeque<Action>,
+    last_id: u64,
+}
+
+impl Actions {
+    fn next_id(&mut self) -> Id {
+        self.last_id += 1;
+        Id(self.last_id)
+    }
+
+    pub(super) fn resolve(&mut self, addresses: impl IntoIterator<Item = Address>) -> Vec<Lookup> {
+        let lookups: Vec<_> = addresses.into_iter().map(|address| Lookup { id: self.next_id(), address }).collect();
+        if !lookups.is_empty() {
+            self.queue.push_back(Action::Resolve(lookups.clone()));
+        }
+        lookups
+    }
+
+    /// Opens a connection that is verified with `link_pin`, or else with the profile's pin.
+    pub(super) fn connect(&mut self, target: Address, link_pin: Option<Pin>, identity: &Identity) -> Id {
+        let id = self.next_id();
+        // Without an account the profile is not bound to a cluster yet, so any id is accepted.
+        let cluster = (identity.device != 0 && !identity.cluster.is_empty()).then(|| identity.cluster.clone());
+        self.queue.push_back(Action::Connect { id, target, pin: link_pin.or(identity.pin), cluster });
+        id
+    }
+
+    pub(super) fn close(&mut self, id: Id) {
+        self.queue.push_back(Action::Close(id));
+    }
+}

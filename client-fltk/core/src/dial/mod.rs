@@ -1,0 +1,355 @@
+//! Sans-IO dialling and failover: connects an [`Engine`] to a node, and decides when to leave it for another.
+//!
+//! ```text
+//! Idle ── next address ──▶ Resolving ──▶ Connecting (each IP address in turn) ──▶ Connected
+//!  ▲                           │               │                                      │
+//!  └───────────────────────────┴───────────────┴──────────────────────────────────────┘
+//!              error, timeout, hang-up by the engine, or a better node
+//! ```
+//!
+//! The order of the addresses and the backoff between rounds are those of [`wire::session::Candidates`].
+//!
+//! In each turn, the caller passes on the results of its I/O (`handle_*`), ends the engine's turn and sends its bytes
+//! on [`Dialler::connection`], calls [`Dialler::handle_timeout`], and drains [`Dialler::poll_action`]. In this order,
+//! an answer that has arrived wins over its timeout, and the last bytes leave before a connection is closed.
+
+mod action;
+mod dns_cache;
+mod probe;
+#[cfg(test)]
+mod tests;
+
+use std::{mem, vec};
+
+use wire::session::candidates::Next;
+use wire::time::Millis;
+
+use self::action::Actions;
+pub use self::action::{Action, ErrorKind, Found, Id, Lookup};
+use self::dns_cache::{DnsCache, is_name};
+use self::probe::FailoverProbe;
+use crate::command::Command;
+use crate::engine::{Engine, Now};
+use crate::link::{Address, Pin};
+
+/// Timeout for a DNS lookup, and again for each address until the node has answered the hello. A LAN needs 10 ms, a bad
+/// radio link some hundreds. With several addresses, this is the longest wait before the next one is tried.
+const CONNECT_MS_MAX: u64 = 5_000;
+
+/// Milliseconds to wait for DNS before the cached addresses of a name are tried. A working resolver is faster, and a
+/// late answer is cached for the next attempt.
+const CACHED_LOOKUP_MS_MAX: u64 = 500;
+
+/// Error text for a DNS server that does not answer in time.
+pub const DNS_TIMEOUT_ERROR: &str = "DNS lookup timed out";
+
+/// Error for a server that accepts the connection and does not answer the `hello` in time.
+const NO_WELCOME: &str = "no welcome from the node: is this a Samira server?";
+
+/// Error for a client link that predates a CA rotation.
+const OLD_LINK: &str = "the link and the server's certificate both predate a CA rotation. If the servers were \
+                        restored from an old backup, run `node ca rotate` there to get a working link";
+
+/// Refusal of a link that leads to another cluster than the profile's.
+const OTHER_CLUSTER: &str = "this profile belongs to another cluster than that link: choose another with --profile";
+
+/// How the pin of the user's client link relates to the profile's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LinkPin {
+    /// It is the profile's pin, or there is none.
+    Same,
+    /// It predates a CA rotation, so it is not used.
+    Former,
+    /// It is unknown to a profile that has an account. It is stored once a server proves to belong to the same cluster,
+    /// which means that the CA was rotated.
+    New(Pin),
+}
+
+/// Connection policy of one engine, which every call must pass.
+#[derive(Debug)]
+pub struct Dialler {
+    phase: Phase,
+    link_pin: LinkPin,
+    cache: DnsCache,
+    probe: FailoverProbe,
+    actions: Actions,
+}
+
+#[derive(Debug)]
+enum Phase {
+    /// The next address is tried as soon as the engine wants a connection.
+    Idle,
+    /// Every address has failed. The next round begins at this time.
+    Backoff(Millis),
+    Resolving {
+        lookup: Lookup,
+        deadline: Millis,
+    },
+    /// `target`, one of the IP addresses of `name`, is being tried.
+    Connecting {
+        id: Id,
+        name: Address,
+        target: Address,
+        rest: vec::IntoIter<Address>,
+        deadline: Millis,
+    },
+    /// The node must answer the `hello` by `deadline`.
+    Connected {
+        id: Id,
+        deadline: Millis,
+    },
+    /// The link turned out to lead to another cluster, so no address is tried any more.
+    Stopped,
+}
+
+impl Dialler {
+    /// Creates a dialler. `dns_cache` is the last output of [`Dialler::poll_dns_cache`] for the profile, or empty.
+    #[must_use]
+    pub fn new(link_pin: LinkPin, dns_cache: &str) -> Self {
+        let cache = DnsCache::load(dns_cache);
+        Self { phase: Phase::Idle, link_pin, cache, probe: FailoverProbe::default(), actions: Actions::default() }
+    }
+
+    /// Established connection that carries the engine's bytes.
+    #[must_use]
+    pub fn connection(&self) -> Option<Id> {
+        if let Phase::Connected { id, .. } = self.phase { Some(id) } else { None }
+    }
+
+    // ---- inputs ------------------------------------------------------------------------------------------------
+
+    /// Resets the backoff, so that the next attempt starts immediately.
+    pub fn reset_backoff(&mut self, engine: &mut Engine) {
+        if let Phase::Backoff(_) = self.phase {
+            self.phase = Phase::Idle;
+        }
+        engine.reset_backoff();
+    }
+
+    /// Resets the backoff if the user waits for a connection. Call it before the engine gets the command.
+    pub fn handle_command(&mut self, engine: &mut Engine, command: &Command) {
+        if matches!(command, Command::ConnectNow | Command::LogIn { .. } | Command::SignUp { .. }) {
+            self.reset_backoff(engine);
+        }
+    }
+
+    /// Handles the answer to a lookup.
+    pub fn handle_resolved(&mut self, engine: &mut Engine, lookup: &Lookup, found: Found, now: Now) {
+        if let Ok(found) = &found {
+            self.cache.handle_answer(&lookup.address, found);
+        }
+        self.probe.handle_answer(engine, &mut self.actions, lookup, found.as_deref().unwrap_or_default());
+        if matches!(&self.phase, Phase::Resolving { lookup: awaited, .. } if awaited == lookup) {
+            self.connect(engine, lookup.address.clone(), found, now);
+        }
+    }
+
+    /// Handles the end of the TCP and TLS handshakes. `certified` is the cluster id in the server's certificate.
+    pub fn handle_connected(
+        &mut self,
+        engine: &mut Engine,
+        id: Id,
+        encrypted: bool,
+        certified: Option<&str>,
+        now: Now,
+    ) {
+        self.probe.handle_connected(&mut self.actions, id, certified, now.monotonic);
+        if let Phase::Connecting { id: awaited, name, target, deadline, .. } = &self.phase
+            && *awaited == id
+        {
+            if let LinkPin::New(pin) = self.link_pin {
+                engine.renew_pin(pin);
+                self.link_pin = LinkPin::Same;
+            }
+            self.cache.handle_connected(name, target);
+            engine.connected(encrypted, certified, now);
+            self.phase = Phase::Connected { id, deadline: *deadline };
+        }
+    }
+
+    /// Takes all bytes out of `bytes`, which have arrived on a connection.
+    pub fn handle_received(&mut self, engine: &mut Engine, id: Id, bytes: &mut Vec<u8>, now: Now) {
+        if self.connection() == Some(id) {
+            return engine.received(bytes, now);
+        }
+        self.probe.handle_received(&mut self.actions, id, bytes, &engine.identity().cluster, now.monotonic);
+        bytes.clear();
+    }
+
+    /// Handles a connection that could not be established, or has ended. `why` is human-readable.
+    pub fn handle_error(&mut self, engine: &mut Engine, id: Id, kind: ErrorKind, why: &str, now: Now) {
+        self.probe.close(&mut self.actions, id);
+        if self.connection() == Some(id) {
+            self.hang_up(engine, Some(why), now);
+        } else if matches!(self.phase, Phase::Connecting { id: awaited, .. } if awaited == id) {
+            match (kind, self.link_pin) {
+                (ErrorKind::Network, _) => self.connect_failed(engine, why, false, now),
+                (ErrorKind::OtherCluster, LinkPin::New(_)) => {
+                    self.actions.close(id);
+                    self.phase = Phase::Stopped;
+                    engine.stopped(OTHER_CLUSTER, now);
+                }
+                (_, LinkPin::Former) => self.connect_failed(engine, OLD_LINK, true, now),
+                (_, LinkPin::Same | LinkPin::New(_)) => self.connect_failed(engine, why, true, now),
+            }
+        }
+    }
+
+    /// Handles the deadlines that have passed. It may be called at any time.
+    pub fn handle_timeout(&mut self, engine: &mut Engine, now: Now) {
+        if self.probe.until.take_if(|until| now.monotonic >= *until).is_some() {
+            self.probe.cancel(&mut self.actions);
+        }
+        if self.deadline(engine).is_none_or(|deadline| now.monotonic < deadline) {
+            return;
+        }
+        match &self.phase {
+            Phase::Idle | Phase::Stopped => {}
+            Phase::Backoff(_) => self.phase = Phase::Idle,
+            Phase::Resolving { lookup, .. } => {
+                self.connect(engine, lookup.address.clone(), Err(DNS_TIMEOUT_ERROR.to_owned()), now);
+            }
+            Phase::Connecting { .. } => self.connect_failed(engine, "no answer before the timeout", false, now),
+            Phase::Connected { .. } => self.hang_up(engine, Some(NO_WELCOME), now),
+        }
+    }
+
+    // ---- outputs -----------------------------------------------------------------------------------------------
+
+    /// Returns the next I/O to start. `random` returns a new number at each call, for the jitter.
+    pub fn poll_action(&mut self, engine: &mut Engine, now: Now, random: impl Fn() -> u64) -> Option<Action> {
+        self.hang_up(engine, None, now);
+        self.fail_over_if_partitioned(engine, now);
+        while matches!(self.phase, Phase::Idle) && engine.wants_connection() && self.dial(engine, now, random()) {}
+        if self.is_welcomed(engine) {
+            // A name that fails here is looked up again when it is dialled.
+            self.actions.resolve(self.cache.poll_prefetch(engine.candidates().addresses()));
+        }
+        self.actions.queue.pop_front()
+    }
+
+    /// Time at which [`Dialler::handle_timeout`] is due.
+    #[must_use]
+    pub fn poll_timeout(&self, engine: &Engine) -> Option<Millis> {
+        self.deadline(engine).into_iter().chain(self.probe.until).min()
+    }
+
+    /// Returns the DNS cache if it has changed, to be stored in the profile. Losing it does no harm.
+    pub fn poll_dns_cache(&mut self, engine: &mut Engine) -> Option<String> {
+        if self.is_welcomed(engine) { self.cache.poll_save(engine.candidates().addresses()) } else { None }
+    }
+
+    // ---- transitions -------------------------------------------------------------------------------------------
+
+    fn deadline(&self, engine: &Engine) -> Option<Millis> {
+        match self.phase {
+            Phase::Idle | Phase::Stopped => None,
+            Phase::Backoff(until) => engine.wants_connection().then_some(until),
+            Phase::Resolving { deadline, .. } | Phase::Connecting { deadline, .. } => Some(deadline),
+            Phase::Connected { deadline, .. } => engine.is_greeting().then_some(deadline),
+        }
+    }
+
+    /// Whether a node has answered the `hello`, and so has listed the cluster's addresses.
+    fn is_welcomed(&self, engine: &Engine) -> bool {
+        self.connection().is_some() && !engine.is_greeting()
+    }
+
+    /// Starts with the next address. Returns false if there is none to try now.
+    fn dial(&mut self, engine: &mut Engine, now: Now, random: u64) -> bool {
+        let text = match engine.candidates().next(now.monotonic, random) {
+            Next::Try(address) => address.to_owned(),
+            Next::WaitUntil(until) => {
+                self.phase = Phase::Backoff(until);
+                engine.offline(until, now);
+                return false;
+            }
+            Next::NoAddresses => {
+                engine.stopped("no server is known: specify one with --connect", now);
+                return false;
+            }
+        };
+        engine.dialling(&text, now);
+        match text.parse::<Address>() {
+            Err(error) => self.address_failed(engine, &error.to_string(), false, now),
+            Ok(address) if !engine.may_use(&address) => {
+                self.address_failed(engine, "a remote server cannot be verified without a pin", false, now);
+            }
+            Ok(name) if is_name(&name) => {
+                let timeout_ms = if self.cache.get(&name).is_empty() { CONNECT_MS_MAX } else { CACHED_LOOKUP_MS_MAX };
+                let lookup = self.actions.resolve([name]).remove(0);
+                self.phase = Phase::Resolving { lookup, deadline: now.monotonic.after(timeout_ms) };
+            }
+            Ok(ip) => self.connect(engine, ip.clone(), Ok(vec![ip]), now),
+        }
+        true
+    }
+
+    /// Starts to try the IP addresses that DNS has `found` for `name` and then the last working one, or all cached ones
+    /// if DNS has failed.
+    fn connect(&mut self, engine: &mut Engine, name: Address, found: Found, now: Now) {
+        let cached = self.cache.get(&name);
+        let mut targets = match found {
+            Err(why) if cached.is_empty() => return self.address_failed(engine, &why, false, now),
+            Err(_) => cached,
+            Ok(mut found) => {
+                found.extend(cached.into_iter().next().filter(|ip| !found.contains(ip)));
+                found
+            }
+        };
+        // Without a pin only this machine is trusted, whatever the DNS server answers.
+        targets.retain(|target| engine.may_use(target));
+        if !self.try_next(engine, name, targets.into_iter(), now) {
+            self.address_failed(engine, "the host name has no usable address", false, now);
+        }
+    }
+
+    /// Connects to the first of `rest`. Returns false if there is none.
+    fn try_next(&mut self, engine: &Engine, name: Address, mut rest: vec::IntoIter<Address>, now: Now) -> bool {
+        let Some(target) = rest.next() else { return false };
+        let link_pin = if let LinkPin::New(pin) = self.link_pin { Some(pin) } else { None };
+        let id = self.actions.connect(target.clone(), link_pin, engine.identity());
+        self.phase = Phase::Connecting { id, name, target, rest, deadline: now.monotonic.after(CONNECT_MS_MAX) };
+        true
+    }
+
+    fn connect_failed(&mut self, engine: &mut Engine, why: &str, from_server: bool, now: Now) {
+        if let Phase::Connecting { id, name, rest, .. } = mem::replace(&mut self.phase, Phase::Idle) {
+            self.actions.close(id);
+            if !self.try_next(engine, name, rest, now) {
+                self.address_failed(engine, why, from_server, now);
+            }
+        }
+    }
+
+    fn address_failed(&mut self, engine: &mut Engine, why: &str, from_server: bool, now: Now) {
+        self.phase = Phase::Idle;
+        let address = engine.candidates().current().unwrap_or("the server").to_owned();
+        engine.dial_failed(format!("{address}: {why}"), from_server, now);
+    }
+
+    /// Closes the connection if the engine or the caller has a reason. The engine's explains more, because it may come
+    /// from the node.
+    fn hang_up(&mut self, engine: &mut Engine, why: Option<&str>, now: Now) {
+        if let Some(id) = self.connection()
+            && let Some(why) = engine.wants_hangup().or(why.map(str::to_owned))
+        {
+            self.actions.close(id);
+            self.phase = Phase::Idle;
+            engine.lost(why, now);
+        }
+    }
+
+    /// Probes the other nodes while the current one is partitioned, and leaves it for one that knows a leader.
+    fn fail_over_if_partitioned(&mut self, engine: &mut Engine, now: Now) {
+        if !engine.is_partitioned() {
+            self.probe.cancel(&mut self.actions);
+        } else if let Some(better) = self.probe.better.take() {
+            self.hang_up(engine, Some("the node is partitioned from the others"), now);
+            self.probe.cancel(&mut self.actions);
+            engine.candidates().prefer(&better);
+        } else if self.probe.until.is_none() {
+            self.probe.start_round(engine, &self.cache, &mut self.actions, now.monotonic.after(CONNECT_MS_MAX));
+        }
+    }
+}

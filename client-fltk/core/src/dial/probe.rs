@@ -1,0 +1,95 @@
+//! Failover probe: looks for a node with a majority while the connected node is partitioned.
+//!
+//! A probe is a second connection that only reads a node's `welcome`. The main connection stays open, so the user can
+//! keep reading if no node is better.
+
+use std::collections::BTreeMap;
+use std::mem;
+
+use wire::codec::Codec;
+use wire::session::client::{Received, State};
+use wire::time::Millis;
+
+use super::action::{Action, Actions, Id, Lookup};
+use super::dns_cache::{DnsCache, is_name};
+use crate::engine::{Engine, Wire};
+use crate::link::Address;
+
+/// Maximum IP addresses per host that are probed. A machine has one or two of each family.
+const PROBES_PER_HOST_MAX: usize = 4;
+
+/// Probes all other nodes in parallel, in rounds. Nodes are named by their text among the engine's candidates.
+#[derive(Debug, Default)]
+pub(super) struct FailoverProbe {
+    /// End of the current round; `None` between rounds.
+    pub(super) until: Option<Millis>,
+    /// Node of the same cluster that knows a leader.
+    pub(super) better: Option<String>,
+    lookups: Vec<(String, Lookup)>,
+    open: BTreeMap<Id, (String, Wire)>,
+}
+
+impl FailoverProbe {
+    pub(super) fn start_round(&mut self, engine: &mut Engine, cache: &DnsCache, actions: &mut Actions, until: Millis) {
+        self.until = Some(until);
+        let known = engine.candidates();
+        let others: Vec<_> = known.addresses().filter(|&it| Some(it) != known.current()).map(str::to_owned).collect();
+        for node in others {
+            let Some(address) = node.parse().ok().filter(|address| engine.may_use(address)) else { continue };
+            let targets = if is_name(&address) { cache.get(&address) } else { vec![address.clone()] };
+            // If the name is cached, the lookup only refreshes the cache for the next round.
+            match actions.resolve(Some(address).filter(is_name)).pop() {
+                Some(lookup) if targets.is_empty() => self.lookups.push((node, lookup)),
+                Some(_) | None => self.connect(engine, actions, &node, &targets),
+            }
+        }
+    }
+
+    /// Closes all connections of this round. It still lasts until its end, so that a better node that refuses the
+    /// client is not retried immediately.
+    pub(super) fn cancel(&mut self, actions: &mut Actions) {
+        let round = mem::replace(self, Self { until: self.until, ..Self::default() });
+        round.open.into_keys().for_each(|id| actions.close(id));
+    }
+
+    fn connect(&mut self, engine: &Engine, actions: &mut Actions, node: &str, targets: &[Address]) {
+        for target in targets.iter().filter(|target| engine.may_use(target)).take(PROBES_PER_HOST_MAX) {
+            let id = actions.connect(target.clone(), None, engine.identity());
+            self.open.insert(id, (node.to_owned(), Wire::new(Codec::Samira2)));
+        }
+    }
+
+    pub(super) fn handle_answer(&mut self, engine: &Engine, actions: &mut Actions, lookup: &Lookup, found: &[Address]) {
+        if let Some(at) = self.lookups.iter().position(|(_, awaited)| awaited == lookup) {
+            let (node, _) = self.lookups.remove(at);
+            self.connect(engine, actions, &node, found);
+        }
+    }
+
+    pub(super) fn handle_connected(&mut self, actions: &mut Actions, id: Id, certified: Option<&str>, now: Millis) {
+        let Some((_, wire)) = self.open.get_mut(&id) else { return };
+        wire.connected(certified, now);
+        wire.pump(now);
+        actions.queue.push_back(Action::Send(id, mem::take(&mut wire.out)));
+    }
+
+    /// Handles bytes from a node. The connection is closed after its first frame.
+    pub(super) fn handle_received(&mut self, actions: &mut Actions, id: Id, bytes: &[u8], cluster: &str, now: Millis) {
+        let Some((node, wire)) = self.open.get_mut(&id) else { return };
+        let mut incoming = wire.receive(&mut bytes.to_vec(), now);
+        match wire.next(&mut incoming, now) {
+            Some(Received::Welcome(it)) if it.cluster == cluster && it.nodes.iter().any(|node| node.leader) => {
+                self.better = Some(node.clone());
+            }
+            None if wire.state() == State::Greeting => return wire.put_back(incoming),
+            Some(_) | None => {}
+        }
+        self.close(actions, id);
+    }
+
+    pub(super) fn close(&mut self, actions: &mut Actions, id: Id) {
+        if self.open.remove(&id).is_some() {
+            actions.close(id);
+        }
+    }
+}

@@ -1,0 +1,186 @@
+//! Runs a dialler and its engine in virtual time. The host name of a node selects its behaviour.
+
+use std::collections::BTreeMap;
+
+use wire::codec::Codec;
+use wire::frame::{self, Splitter};
+use wire::samira2::PREFACE;
+use wire::v2::item::{Node, Token};
+use wire::v2::reply::{Changes, Session, Welcome};
+use wire::v2::{FromClient, FromNode, Reply, Request};
+
+use super::*;
+use crate::command::Event;
+use crate::engine::Options;
+use crate::link::Link;
+use crate::model::Model;
+use crate::store::Identity;
+
+struct World {
+    engine: Engine,
+    dialler: Dialler,
+    now: Now,
+    /// Answers a lookup; `None` never does.
+    dns: fn(&Address) -> Option<&str>,
+    /// Host that accepts connections and answers nothing.
+    frozen: &'static str,
+    /// Address of the one node that every `welcome` lists.
+    listed: String,
+    open: BTreeMap<Id, String>,
+    /// Each connection attempt, as `HOST@MS`.
+    attempts: Vec<String>,
+}
+
+impl World {
+    fn new(link: &str, link_pin: LinkPin, dns_cache: &str) -> Self {
+        let Link { addresses, pin } = link.parse().unwrap();
+        let (now, listed) = (Now { monotonic: Millis::from_ms(0), unix_ms: 0 }, addresses[0].to_string());
+        let (device_name, plaintext_any) = (String::new(), !addresses[0].is_loopback());
+        let options = Options { codec: Codec::Samira2, device_name, plaintext_any, addresses, incarnation: 1 };
+        let token = Some(Token([1; 24]));
+        let identity = Identity { cluster: "c".into(), pin, device: 1, token, ..Identity::default() };
+        let engine = Engine::new(options, identity, &[], Model::default(), now);
+        let (dialler, open, attempts) = (Dialler::new(link_pin, dns_cache), BTreeMap::new(), Vec::new());
+        Self { engine, dialler, now, dns: |name| Some(&name.host), frozen: "frozen", listed, open, attempts }
+    }
+
+    fn of(link: &str) -> Self {
+        Self::new(link, LinkPin::Same, "")
+    }
+
+    /// Runs up to and including `end_ms`, and returns the connection attempts since the last call.
+    fn run(&mut self, end_ms: u64) -> String {
+        while self.now.monotonic.as_ms() <= end_ms {
+            self.engine.tick(self.now);
+            self.dialler.handle_timeout(&mut self.engine, self.now);
+            while self.step() {}
+            let due = Millis::earlier(self.engine.deadline(), self.dialler.poll_timeout(&self.engine));
+            self.now.monotonic = due.unwrap_or(Millis::from_ms(end_ms + 1)).max(self.now.monotonic.after(1));
+        }
+        mem::take(&mut self.attempts).join(" ")
+    }
+
+    fn step(&mut self) -> bool {
+        let (engine, dialler, now) = (&mut self.engine, &mut self.dialler, self.now);
+        engine.poll_batch(now);
+        let bytes = engine.persisted(now).bytes;
+        let send = dialler.connection().filter(|_| !bytes.is_empty()).map(|id| Action::Send(id, bytes));
+        // Every backoff lasts 50 ms.
+        let Some(action) = send.or_else(|| dialler.poll_action(engine, now, || 50)) else { return false };
+        match action {
+            Action::Resolve(lookups) => {
+                for lookup in &lookups {
+                    let Some(hosts) = (self.dns)(&lookup.address) else { continue };
+                    dialler.handle_resolved(engine, lookup, Ok(hosts.parse::<Link>().unwrap().addresses), now);
+                }
+            }
+            Action::Connect { id, target, .. } => {
+                self.attempts.push(format!("{}@{}", target.host, now.monotonic.as_ms()));
+                match &*target.host {
+                    "refusing" => dialler.handle_error(engine, id, ErrorKind::Network, "refused", now),
+                    "foreign" => dialler.handle_error(engine, id, ErrorKind::OtherCluster, "wrong name", now),
+                    "unplugged" => {}
+                    _ => dialler.handle_connected(engine, id, false, None, now),
+                }
+                self.open.insert(id, target.host);
+            }
+            Action::Send(id, _) if self.open[&id] == self.frozen => {}
+            Action::Send(id, bytes) => {
+                let mut replies = serve(&bytes, self.open[&id].starts_with("partitioned"), &self.listed);
+                dialler.handle_received(engine, id, &mut replies, now);
+            }
+            Action::Close(id) => assert!(self.open.remove(&id).is_some()),
+        }
+        true
+    }
+
+    fn why(&self) -> String {
+        let Event::Model(model) = self.engine.first_event() else { unreachable!() };
+        model.link.why().unwrap_or_default().to_owned()
+    }
+}
+
+fn serve(bytes: &[u8], stale: bool, listed: &str) -> Vec<u8> {
+    let mut replies = if bytes.starts_with(&PREFACE) { PREFACE.to_vec() } else { Vec::new() };
+    let (codec, mut rest) = (Codec::Samira2, bytes[replies.len()..].to_vec());
+    while let Some(len) = Splitter::new(codec).push(&rest).unwrap() {
+        let mut whole: Vec<_> = rest.drain(..len).collect();
+        let FromClient { id, request } = codec.decode(frame::body(codec, &mut whole)).unwrap();
+        let nodes = vec![Node { name: "n", address: listed, leader: !stale }];
+        let reply = match request.unwrap() {
+            Request::Hello(_) => Reply::Welcome(Welcome { samira: 2, cluster: "c", nodes, ..Welcome::default() }),
+            Request::Resume(it) => {
+                Reply::Session(Session { user: 7, device: 1, token: it.token, stale, ..Session::default() })
+            }
+            Request::Sync(_) => Reply::Changes(Changes { stale, ..Changes::default() }),
+            _ => Reply::Done(Default::default()),
+        };
+        codec.encode_frame_to_vec(&FromNode::Reply { re: id, reply: Some(reply) }, &mut replies).unwrap();
+    }
+    replies
+}
+
+#[test]
+fn fails_over_from_nodes_that_refuse_or_never_answer() {
+    let mut world = World::of("refusing,unplugged,frozen,a");
+    assert_eq!(world.run(60_000), "refusing@0 unplugged@0 frozen@5000 a@10000");
+    assert!(world.open.values().eq(["a"]));
+}
+
+#[test]
+fn fails_over_from_a_node_that_freezes() {
+    let mut world = World::of("a,b");
+    assert_eq!(world.run(0), "a@0");
+    world.frozen = "a";
+    assert_eq!(world.run(60_000), "b@8000");
+}
+
+#[test]
+fn backs_off_between_rounds() {
+    let mut world = World::of("refusing");
+    assert_eq!(world.run(100), "refusing@0 refusing@50 refusing@100");
+    assert_eq!(world.why(), "refusing:5555: refused");
+}
+
+#[test]
+fn leaves_a_partitioned_node_only_for_one_with_a_leader() {
+    let mut world = World { frozen: "a", ..World::of("partitioned,partitioned2,a") };
+    assert_eq!(world.run(0), "partitioned@0 partitioned2@0 a@0");
+    assert!(world.open.values().eq(["partitioned", "a"]));
+    world.frozen = "";
+    assert_eq!(world.run(60_000), "partitioned2@5000 a@5000 a@5000");
+    assert!(world.open.values().eq(["a"]));
+}
+
+#[test]
+fn dns_cache_is_used_only_when_dns_fails() {
+    let mut cache = String::new();
+    let mut start = |dns| {
+        let mut world = World { dns, ..World::new("ship", LinkPin::Same, &cache) };
+        let attempts = world.run(5_000);
+        cache = world.dialler.poll_dns_cache(&mut world.engine).unwrap_or(cache.clone());
+        attempts
+    };
+    assert_eq!(start(|_| Some("a")), "a@0");
+    assert_eq!(start(|_| None), "a@500");
+    assert_eq!(start(|_| Some("b")), "b@0");
+    // The answer of a captive portal does not displace the address that worked.
+    assert_eq!(start(|_| Some("refusing")), "refusing@0 b@0");
+    assert_eq!(start(|_| None), "b@500");
+}
+
+/// A profile that was made on a server's own machine trusts this machine alone.
+#[test]
+fn client_without_a_pin_explains_that_failover_needs_the_link() {
+    let mut world = World { listed: "remote".into(), dns: |_| Some("remote,localhost"), ..World::of("localhost") };
+    assert_eq!(world.run(0), "localhost@0");
+    world.frozen = "localhost";
+    assert_eq!(world.run(13_000), "localhost@8000");
+    assert!(world.why().contains("--connect"), "{}", world.why());
+}
+
+#[test]
+fn link_of_another_cluster_stops_dialling() {
+    let mut world = World::new("foreign,a", LinkPin::New(Pin([1; 16])), "");
+    assert_eq!((world.run(60_000), world.why()), ("foreign@0".to_owned(), OTHER_CLUSTER.to_owned()));
+}
