@@ -88,7 +88,7 @@ impl Clock {
 
 /// Handle to the system's random source, or to a seeded generator for tests.
 #[derive(Debug, Clone, Copy)]
-pub struct Entropy(Option<&'static AtomicU64>);
+pub struct Entropy(Option<&'static Mutex<fastrand::Rng>>);
 
 impl Entropy {
     /// The system's random source, the only one used in production.
@@ -98,7 +98,7 @@ impl Entropy {
 
     /// Predictable bytes for tests. Copies draw from one sequence, whose state is leaked.
     pub fn seeded(seed: u64) -> Self {
-        Entropy(Some(Box::leak(Box::new(AtomicU64::new(seed)))))
+        Entropy(Some(Box::leak(Box::new(Mutex::new(fastrand::Rng::with_seed(seed))))))
     }
 
     /// Draws random bytes.
@@ -110,24 +110,10 @@ impl Entropy {
         let mut bytes = [0; N];
         match self.0 {
             None => getrandom::fill(&mut bytes)?,
-            Some(state) => {
-                for chunk in bytes.chunks_mut(8) {
-                    chunk.copy_from_slice(&split_mix(state).to_le_bytes()[..chunk.len()]);
-                }
-            }
+            Some(rng) => rng.lock().unwrap_or_else(PoisonError::into_inner).fill(&mut bytes),
         }
         Ok(bytes)
     }
-}
-
-/// The next number of the generator SplitMix64 (Steele, Lea and Flood, "Fast splittable pseudorandom number
-/// generators", 2014).
-fn split_mix(state: &AtomicU64) -> u64 {
-    const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
-    let mixed = state.fetch_add(STEP, Relaxed).wrapping_add(STEP);
-    let mixed = (mixed ^ mixed >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-    mixed ^ mixed >> 31
 }
 
 /// Cluster wall-clock time: this machine's time, unless that is certainly wrong.
@@ -213,8 +199,6 @@ mod tests {
         let draw = |entropy: Entropy| (entropy.bytes::<12>().unwrap(), entropy.bytes::<8>().unwrap());
         assert_eq!(draw(Entropy::seeded(0)), draw(Entropy::seeded(0)));
         assert_ne!(draw(Entropy::seeded(0)), draw(Entropy::seeded(1)));
-        // The first number of the published generator for seed 0.
-        assert_eq!(Entropy::seeded(0).bytes(), Ok(0xe220_a839_7b1d_cdaf_u64.to_le_bytes()));
     }
 
     #[test]

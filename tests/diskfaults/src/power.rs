@@ -89,11 +89,7 @@ impl Power {
     }
 }
 
-/// Decides whether a sector is lost. The answer is true for half of the sectors (SplitMix64).
+/// Decides whether a sector is lost. The answer is true for half of the sectors.
 fn is_lost(seed: u64, number: usize, at: off_t) -> bool {
-    let mut bits =
-        seed.wrapping_add((number as u64) << 32).wrapping_add(at.cast_unsigned()).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    (bits ^ (bits >> 31)) & 1 == 0
+    fastrand::Rng::with_seed(seed.wrapping_add((number as u64) << 32).wrapping_add(at.cast_unsigned())).bool()
 }

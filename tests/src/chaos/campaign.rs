@@ -8,9 +8,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use fastrand::Rng;
+
 use super::devices;
 use super::report::Report;
-use super::rng::Rng;
 use super::schedule::{Cut, Fault, FaultStep, ProcessFault, Schedule, Victims};
 use super::watch::Watch;
 use super::workload::Workload;
@@ -92,8 +93,8 @@ pub fn run(settings: &Settings, progress: &(dyn Fn(&str) + Sync)) -> Outcome {
 
 fn run_on(lan: Option<&Lan>, settings: &Settings, progress: &dyn Fn(&str)) -> Outcome {
     let found = Violations::default();
-    let mut rng = Rng::new(settings.seed);
-    let schedule = Schedule::new(rng.bits(), settings.nodes, settings.length >= LONG, settings.only.as_deref());
+    let mut rng = Rng::with_seed(settings.seed);
+    let schedule = Schedule::new(rng.u64(..), settings.nodes, settings.length >= LONG, settings.only.as_deref());
     let schedule = schedule.unwrap_or_else(|names| panic!("{names}"));
     let mut network = lan.map_or_else(Network::default, |lan| Network::on_machines(lan.machines.clone()));
     network.node_env.push(("SAMIRA_TEST_LOG_ENTRIES".into(), settings.log_entries.clone().into()));
@@ -212,7 +213,7 @@ impl Campaign<'_> {
     }
 
     fn fault(&mut self, step: &FaultStep) {
-        let mut rng = Rng::new(step.choice);
+        let mut rng = Rng::with_seed(step.choice);
         let since = match step.fault {
             Fault::Process(kind, victims) => {
                 let victims = self.choose(victims, &mut rng);
@@ -237,7 +238,7 @@ impl Campaign<'_> {
             Fault::Replacement | Fault::KilledJoining | Fault::LostTwice | Fault::Restored | Fault::Cloned => {
                 // A disk is lost for good here, so all other nodes have to vote already.
                 self.cluster.wait_voters(self.cluster.nodes.len());
-                let victim = rng.below(self.cluster.nodes.len());
+                let victim = rng.usize(..self.cluster.nodes.len());
                 match step.fault {
                     Fault::KilledJoining => self.replace_killed_joining(victim, step, &mut rng),
                     Fault::LostTwice => self.lose_twice(victim, step),

@@ -6,9 +6,9 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use client_core::command::{Answer, Command};
 use client_core::model::{LinkState, Target};
+use fastrand::Rng;
 
 use super::pass;
-use super::rng::Rng;
 use super::workload::{Shared, Workload};
 use crate::cluster::Cluster;
 use crate::device::Device;
@@ -27,7 +27,7 @@ pub(super) fn start(workload: &mut Workload, cluster: &Cluster, rng: &mut Rng) {
     // The profiles lie beside the data directories, and are kept with them as evidence.
     let devices = PEOPLE.map(|name| Device::signed_up(&node.dir.with_file_name(name), node, name));
     for (person, device) in devices.into_iter().enumerate() {
-        let rng = rng.branch();
+        let rng = rng.fork();
         workload.spawn(move |shared| shared.violations.guard(|| write(person, device, rng, &shared)));
     }
 }
@@ -38,7 +38,7 @@ fn write(person: usize, mut device: Device, mut rng: Rng, shared: &Shared) {
     for number in 0.. {
         let is_last = !shared.gate.pass();
         // The first start forgets the password. The last one proves that the token in the profile is still good.
-        if number == 0 || is_last || rng.one_in(MESSAGES_PER_START) {
+        if number == 0 || is_last || rng.usize(..MESSAGES_PER_START) == 0 {
             device.cut();
             device.resume();
         }

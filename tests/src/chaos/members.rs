@@ -3,11 +3,11 @@
 use std::fs;
 use std::time::Duration;
 
+use fastrand::Rng;
 use serde_json::json;
 
 use super::campaign::{Campaign, LONG};
 use super::pass;
-use super::rng::Rng;
 use super::schedule::FaultStep;
 use crate::cluster::{Join, Node, Ready};
 use crate::faults::proxy;
@@ -56,20 +56,20 @@ impl Campaign<'_> {
         for _ in 0..JOINING_KILLS {
             let sent = self.snapshots_sent();
             let ready = self.start_blank(index);
-            if rng.one_in(2) {
+            if rng.bool() {
                 let deadline = now() + Duration::from_millis(2 * JOINING_KILL_MS_MAX);
                 while self.snapshots_sent() == sent && now() < deadline {
                     pass(Duration::from_millis(10));
                 }
-                pass(rng.millis(0..=INSTALLING_KILL_MS_MAX));
+                pass(Duration::from_millis(rng.u64(0..=INSTALLING_KILL_MS_MAX)));
             } else {
-                pass(rng.millis(1..=JOINING_KILL_MS_MAX));
+                pass(Duration::from_millis(rng.u64(1..=JOINING_KILL_MS_MAX)));
             }
             let node = &self.cluster.nodes[index];
             assert!(node.is_running(), "{} ended by itself while it joined: {}", node.name, last_line(node));
             drop(ready);
             self.network.close(node.address());
-            if rng.one_in(2) {
+            if rng.bool() {
                 node.kill();
             } else {
                 node.interrupt();

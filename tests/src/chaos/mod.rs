@@ -1,6 +1,6 @@
 //! Chaos tests: campaigns of random faults against a real cluster under load, and two soak tests.
 //!
-//! * [`schedule`]: the faults with their victims and times, derived from the seed alone ([`rng`]).
+//! * [`schedule`]: the faults with their victims and times, derived from the seed alone.
 //! * [`campaign`]: injects the faults and measures the write gaps. The longer faults have their own files: `absence`,
 //!   `members` (blank nodes that join) and `rollback` (rolled-back data directories).
 //! * [`workload`], [`pace`]: clients that write continuously and record the replies.
@@ -18,7 +18,6 @@ pub mod endurance;
 mod members;
 pub mod pace;
 pub mod report;
-pub mod rng;
 mod rollback;
 pub mod schedule;
 pub mod watch;

@@ -7,7 +7,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::rng::Rng;
+use fastrand::Rng;
 
 /// Nodes that fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -195,7 +195,7 @@ impl Schedule {
             let names: Vec<_> = all.iter().map(Fault::to_string).collect();
             return Err(format!("no fault has that in its name; there are: {}", names.join("; ")));
         }
-        Ok(Self { rng: Rng::new(seed), long, kinds, deck: Vec::new() })
+        Ok(Self { rng: Rng::with_seed(seed), long, kinds, deck: Vec::new() })
     }
 }
 
@@ -259,28 +259,28 @@ impl Iterator for Schedule {
         }
         let fault = self.deck.pop()?;
         let (rng, times) = (&mut self.rng, if self.long { 1 } else { 4 });
-        let hold = match fault {
+        let hold_ms = match fault {
             // Half of these are near the election timeouts, where a wrong decision is likeliest, the others far longer.
-            Fault::Process(ProcessFault::Freeze, _) | Fault::Network(_) | Fault::Unplug(_) if rng.one_in(2) => {
-                rng.millis(200..=900)
+            Fault::Process(ProcessFault::Freeze, _) | Fault::Network(_) | Fault::Unplug(_) if rng.bool() => {
+                rng.u64(200..=900)
             }
             Fault::Process(ProcessFault::Freeze, _) | Fault::Network(_) | Fault::Unplug(_) => {
-                rng.millis(900..=6000 / times)
+                rng.u64(900..=6000 / times)
             }
-            Fault::ConsecutiveLeaders(_) => rng.millis(50..=600),
-            Fault::Hogs => rng.millis(500..=4000 / times),
+            Fault::ConsecutiveLeaders(_) => rng.u64(50..=600),
+            Fault::Hogs => rng.u64(500..=4000 / times),
             // A third of the nodes start again at once, as under a supervisor, the others after a while.
-            _ if rng.one_in(3) => Duration::ZERO,
-            _ => rng.millis(50..=2500 / times),
+            _ if rng.usize(..3) == 0 => 0,
+            _ => rng.u64(50..=2500 / times),
         };
         Some(FaultStep {
             fault,
-            pause: rng.millis(50..=1500 / times),
-            hold,
-            then: rng.millis(10..=1500 / times),
-            recover: !rng.one_in(3) || fault.is_exclusive(),
-            settle: rng.one_in(6),
-            choice: rng.bits(),
+            pause: Duration::from_millis(rng.u64(50..=1500 / times)),
+            hold: Duration::from_millis(hold_ms),
+            then: Duration::from_millis(rng.u64(10..=1500 / times)),
+            recover: rng.usize(..3) != 0 || fault.is_exclusive(),
+            settle: rng.usize(..6) == 0,
+            choice: rng.u64(..),
         })
     }
 }

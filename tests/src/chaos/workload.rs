@@ -16,13 +16,13 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use fastrand::Rng;
 use wire::codec::Codec;
 use wire::legacy::Request;
 use wire::legacy::reply::{ListedMessage, MessagesReply, Outcome};
 
 use super::accounts::Accounts;
 use super::pace::{AckTracker, Gate};
-use super::rng::Rng;
 use super::{Violations, pass};
 use crate::legacy_client::{CallError, Client};
 use crate::now;
@@ -118,16 +118,16 @@ impl Workload {
             let (me, peer) = if is_first { (first(pair), second(pair)) } else { (second(pair), first(pair)) };
             let send_interval = Duration::from_secs(1) * u32::try_from(window * clients).unwrap_or(u32::MAX)
                 / u32::try_from(rate.max(1)).unwrap_or(u32::MAX);
-            let (codec, rng) = (Codec::LEGACY[id % Codec::LEGACY.len()], rng.branch());
+            let (codec, rng) = (Codec::LEGACY[id % Codec::LEGACY.len()], rng.fork());
             workload.spawn(move |shared| {
                 Writer { id, me, peer, pair, is_first, window, send_interval, codec, rng, shared, next: 0 }.run();
             });
         }
         for pair in 0..pairs {
-            let rng = rng.branch();
+            let rng = rng.fork();
             workload.spawn(move |shared| check_unread_counts(pair, rng, &shared));
         }
-        let rng = rng.branch();
+        let rng = rng.fork();
         workload.spawn(move |shared| churn_accounts(rng, &shared));
         workload
     }
@@ -267,14 +267,14 @@ impl Writer {
                 Some(WriterConnection { client, chat, shown: VecDeque::new(), count: 0, asked: now(), unsure: false })
             });
             let Some(mut conn) = conn else { return };
-            for _ in 0..100 + self.rng.below(400) {
+            for _ in 0..self.rng.usize(100..500) {
                 if !shared.gate.pass() {
                     return;
                 }
-                let done = match self.rng.below(20) {
+                let done = match self.rng.usize(..20) {
                     0 if self.is_first => self.read(&mut conn).map(drop),
-                    1 if self.is_first && self.rng.one_in(3) => self.delete(&mut conn),
-                    2 if self.rng.one_in(4) => self.abort_request(&mut conn),
+                    1 if self.is_first && self.rng.usize(..3) == 0 => self.delete(&mut conn),
+                    2 if self.rng.usize(..4) == 0 => self.abort_request(&mut conn),
                     _ => self.send(&mut conn),
                 };
                 if done.is_err() {
@@ -344,8 +344,8 @@ impl Writer {
         let (text, turn) = self.text();
         let bytes = self.frame(conn, &text);
         let began = now();
-        let whole = self.rng.one_in(2);
-        let end = if whole { bytes.len() } else { 1 + self.rng.below(bytes.len() - 1) };
+        let whole = self.rng.bool();
+        let end = if whole { bytes.len() } else { self.rng.usize(1..bytes.len()) };
         if let Some(counts) = self.counts().filter(|_| whole) {
             counts.begun.fetch_add(1, SeqCst);
         }
@@ -428,7 +428,7 @@ impl Writer {
         let messages = self.read(conn)?;
         let mut own: Vec<_> = (0..).zip(&messages).filter(|(_, message)| message.sender == self.me).collect();
         self.rng.shuffle(&mut own);
-        own.truncate(1 + self.rng.below(DELETED_MAX));
+        own.truncate(self.rng.usize(1..=DELETED_MAX));
         if own.is_empty() {
             return Ok(());
         }
@@ -449,11 +449,11 @@ fn check_unread_counts(pair: usize, mut rng: Rng, shared: &Shared) {
     let me = second(pair);
     let mut turn = pair;
     loop {
-        let codec = Codec::LEGACY[rng.below(Codec::LEGACY.len())];
+        let codec = Codec::LEGACY[rng.usize(..Codec::LEGACY.len())];
         let Some(mut client) = shared.connect(&mut turn, |address| Client::logged_in(address, codec, &me).ok()) else {
             return;
         };
-        for _ in 0..10 + rng.below(20) {
+        for _ in 0..rng.usize(10..30) {
             if !shared.gate.pass() {
                 return;
             }
@@ -488,7 +488,7 @@ fn churn_accounts(mut rng: Rng, shared: &Shared) {
         let name = format!("guest{number}");
         let made = client.signup(&name);
         shared.accounts.made(&name, WriteOutcome::by(&made));
-        if made.is_ok() && rng.one_in(2) {
+        if made.is_ok() && rng.bool() {
             let deleted = client.delete_user(&name);
             shared.accounts.deleted(&name, WriteOutcome::by(&deleted));
         }

@@ -16,7 +16,7 @@ use std::path::PathBuf;
 
 use self::journal::DiskCall;
 pub use self::script::{Recording, record};
-use crate::chaos::rng::Rng;
+use fastrand::Rng;
 use simulated_disk::{Loss, SimulatedDisk};
 
 /// Columns of the report.
@@ -61,7 +61,7 @@ pub struct Report {
 /// # Panics
 /// When a directory cannot be written, or a node leaves a state that cannot be read.
 pub fn try_points(recordings: &[Recording], settings: &Settings, progress: &dyn Fn(&str)) -> Report {
-    let (mut report, mut rng) = (Report::default(), Rng::new(settings.seed));
+    let (mut report, mut rng) = (Report::default(), Rng::with_seed(settings.seed));
     let (mut tried, hasher) = (HashSet::new(), RandomState::new());
     for Recording { name, before, calls, acks } in recordings {
         let mut disk = SimulatedDisk::new(before);
@@ -72,14 +72,14 @@ pub fn try_points(recordings: &[Recording], settings: &Settings, progress: &dyn 
             if call.kind() != "fsync" || settings.ignore_fsyncs.as_deref() != Some(call.file()) {
                 disk.apply(call);
             }
-            if ["write", "fsync"].contains(&call.kind()) && !rng.one_in(settings.one_in.into()) {
+            if ["write", "fsync"].contains(&call.kind()) && rng.u16(..settings.one_in) != 0 {
                 continue;
             }
             *report.points.entry((row(call), call.kind())).or_default() += 1;
             // Power is lost just before the next call, when the most has been acknowledged.
             let next = calls.get(number + 1).map_or(u64::MAX, |(offset, _)| *offset);
             let (_, acked) = acks.iter().rfind(|(seen, _)| *seen <= next).expect("the first is seen at 0");
-            for loss in [Loss::All, Loss::Part(rng.bits()), Loss::Nothing] {
+            for loss in [Loss::All, Loss::Part(rng.u64(..)), Loss::Nothing] {
                 let image = disk.image(loss);
                 if !tried.insert(hasher.hash_one((&image, acked))) {
                     continue;

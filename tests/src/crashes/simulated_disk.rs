@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
+use fastrand::Rng;
+
 use super::journal::{Change, DiskCall, is_persistent};
-use crate::chaos::rng::Rng;
 
 /// Bytes that a disk writes completely or not at all.
 const SECTOR_BYTES: usize = 512;
@@ -83,10 +84,10 @@ impl SimulatedDisk {
 
     /// The files after a power failure at this moment.
     pub(super) fn image(&self, loss: Loss) -> Image {
-        let mut rng = Rng::new(if let Loss::Part(seed) = loss { seed } else { 0 });
+        let mut rng = Rng::with_seed(if let Loss::Part(seed) = loss { seed } else { 0 });
         let arrived = |count: usize, rng: &mut Rng| match loss {
             Loss::All => 0,
-            Loss::Part(_) if rng.one_in(2) => rng.below(count + 1),
+            Loss::Part(_) if rng.bool() => rng.usize(..=count),
             _ => count,
         };
         let names = self.former_names.get(arrived(self.former_names.len(), &mut rng)).unwrap_or(&self.names);
@@ -94,8 +95,8 @@ impl SimulatedDisk {
             let inode = &self.inodes[inode];
             let changes = arrived(inode.changes.len(), &mut rng);
             // The chance varies, so that there are files with a single hole and files with many.
-            let rarity = 2 << rng.below(6);
-            (name.clone(), inode.content(changes, || loss != Loss::Nothing && rng.one_in(rarity)))
+            let rarity = 2 << rng.usize(..6);
+            (name.clone(), inode.content(changes, || loss != Loss::Nothing && rng.usize(..rarity) == 0))
         };
         names.iter().map(file).collect()
     }

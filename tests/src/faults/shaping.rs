@@ -200,13 +200,9 @@ fn send(socket: &UdpSocket, to: Option<SocketAddr>, datagram: &[u8]) {
     };
 }
 
-/// Decides by the datagram's number (SplitMix64), so that the losses are spread evenly and are the same in every run.
+/// Decides by the datagram's number, so that the losses are spread evenly and are the same in every run.
 fn is_lost(number: u64, part: f64) -> bool {
-    let mut mixed = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    let drawn = u32::try_from((mixed ^ (mixed >> 31)) >> 32).unwrap_or_default();
-    f64::from(drawn) < part * f64::from(u32::MAX)
+    fastrand::Rng::with_seed(number).f64() < part
 }
 
 #[cfg(test)]

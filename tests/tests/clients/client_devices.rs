@@ -9,7 +9,7 @@ use client_core::command::{Answer, Command, Failure, Password, Ticket};
 use client_core::model::orphaned::ORPHANED_ID_MIN;
 use client_core::model::{Conversation, Delta, LinkState, Model, Target, WriteState};
 use client_fltk::store::Store;
-use tests::chaos::rng::Rng;
+use fastrand::Rng;
 use tests::cluster::Cluster;
 use tests::device::{Device, link};
 use tests::v2_client;
@@ -72,32 +72,32 @@ impl Run {
         });
         let devices: Vec<_> = devices.collect();
         let required = vec![Vec::new(); devices.len()];
-        Self { cluster, devices, required, rng: Rng::new(seed), down: None, texts: 0, cuts: 0, kills: 0 }
+        Self { cluster, devices, required, rng: Rng::with_seed(seed), down: None, texts: 0, cuts: 0, kills: 0 }
     }
 
     /// A random conversation that the device knows.
     fn conversation(&mut self, at: usize) -> Option<u64> {
         let known: Vec<_> = self.devices[at].1.model.conversations.keys().copied().collect();
-        (!known.is_empty()).then(|| known[self.rng.below(known.len())])
+        (!known.is_empty()).then(|| known[self.rng.usize(..known.len())])
     }
 
     /// A random number up to `max`. High numbers are more likely, because people look at the end.
     fn number(&mut self, max: u64) -> u64 {
         let max = usize::try_from(max).unwrap();
-        let (one, other) = (self.rng.below(max + 1), self.rng.below(max + 1));
+        let (one, other) = (self.rng.usize(..=max), self.rng.usize(..=max));
         one.max(other) as u64
     }
 
     /// Next command of a device, and whether it must succeed even while a node is down.
     fn choose(&mut self, at: usize) -> Option<(Command, bool)> {
-        let kind = self.rng.below(100);
+        let kind = self.rng.usize(..100);
         let name = self.devices[at].0;
         if kind < 50 {
             self.texts += 1;
             let others: Vec<_> = PEOPLE.into_iter().filter(|&other| other != name).collect();
-            let peer = others[self.rng.below(others.len())];
+            let peer = others[self.rng.usize(..others.len())];
             let to = match self.devices[at].1.model.direct(peer) {
-                Some(found) if self.rng.one_in(2) => Target::Conversation(found.id),
+                Some(found) if self.rng.bool() => Target::Conversation(found.id),
                 _ => Target::Username(peer.into()),
             };
             return Some((Command::Send { to, text: format!("text {}", self.texts).into() }, true));
@@ -107,7 +107,7 @@ impl Run {
             return Some((Command::Nickname(format!("{name} {}", self.texts)), true));
         }
         if kind < 56 {
-            return Some((Command::ViewLimit(1 + self.rng.below(20) as u64), true));
+            return Some((Command::ViewLimit(self.rng.u64(1..=20)), true));
         }
         let conversation = self.conversation(at)?;
         let model = &self.devices[at].1.model;
@@ -120,14 +120,14 @@ impl Run {
                 if numbers.is_empty() {
                     return None;
                 }
-                let number = numbers[self.rng.below(numbers.len())];
+                let number = numbers[self.rng.usize(..numbers.len())];
                 (Command::Delete { conversation, numbers: vec![number] }, true)
             }
             64..78 => (Command::MarkRead { conversation, upto: self.number(readable) }, true),
             78..80 => (Command::Clear { conversation, upto: self.number(readable) }, true),
             80..92 => (Command::Next { conversation }, false),
             _ => {
-                let limit = 1 + self.rng.below(30) as u64;
+                let limit = self.rng.u64(1..=30);
                 (Command::History { conversation, before: self.number(last), limit }, false)
             }
         })
@@ -149,8 +149,8 @@ impl Run {
     }
 
     fn step(&mut self) {
-        if self.rng.one_in(OPERATIONS_PER_CUT) {
-            let at = self.rng.below(self.devices.len());
+        if self.rng.usize(..OPERATIONS_PER_CUT) == 0 {
+            let at = self.rng.usize(..self.devices.len());
             self.check_answers(at);
             self.required[at].clear();
             self.devices[at].1.cut();
@@ -158,16 +158,16 @@ impl Run {
             self.cuts += 1;
             return;
         }
-        if self.rng.one_in(OPERATIONS_PER_KILL) {
+        if self.rng.usize(..OPERATIONS_PER_KILL) == 0 {
             match self.down.take() {
                 Some(node) => self.start_node(node),
                 None => {
                     // The victim is the node to which one of the devices is connected.
-                    let at = self.rng.below(self.devices.len());
+                    let at = self.rng.usize(..self.devices.len());
                     let address = &self.devices[at].1.model.link.address;
                     let node = self.cluster.nodes.iter().position(|node| node.address().to_string() == *address);
                     // A device that was just started again is not connected yet.
-                    let node = node.unwrap_or_else(|| self.rng.below(self.cluster.nodes.len()));
+                    let node = node.unwrap_or_else(|| self.rng.usize(..self.cluster.nodes.len()));
                     self.cluster.nodes[node].kill();
                     self.down = Some(node);
                     self.kills += 1;
@@ -175,7 +175,7 @@ impl Run {
             }
             return;
         }
-        let at = self.rng.below(self.devices.len());
+        let at = self.rng.usize(..self.devices.len());
         self.devices[at].1.take();
         if let Some((command, required)) = self.choose(at) {
             let ticket = self.devices[at].1.send(command);

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use fastrand::Rng;
 use wire::codec::Codec;
 use wire::frame::{self, Splitter};
 use wire::session::candidates::{Candidates, Next};
@@ -19,20 +20,6 @@ use wire::v2::{Code, Event, FromClient, FromNode, Reply, Request, event};
 pub(crate) const IDLE_TIMEOUT_MS: u64 = 30_000;
 
 const ADDRESSES: [&str; 3] = ["one:1", "two:2", "three:3"];
-
-/// Random numbers that depend on the seed alone.
-pub(crate) struct Random(pub(crate) u64);
-
-impl Random {
-    pub(crate) fn below(&mut self, bound: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % bound
-    }
-
-    pub(crate) fn one_in(&mut self, bound: u64) -> bool {
-        self.below(bound) == 0
-    }
-}
 
 /// Condition of a node's process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,16 +50,16 @@ impl Pipe {
 
     /// Sends bytes in two pieces. A frame is whole only with the second piece. Otherwise JSON/2 would show the end of a
     /// frame one byte early, before its line feed, and the two codecs would behave differently.
-    fn send(&mut self, bytes: &[u8], now: Millis, random: &mut Random) {
-        let cut = 1 + random.below(1 << 30) as usize % (bytes.len() - 2);
+    fn send(&mut self, bytes: &[u8], now: Millis, random: &mut Rng) {
+        let cut = 1 + random.usize(..1 << 30) % (bytes.len() - 2);
         let (first, second) = bytes.split_at(cut);
         for piece in [first, second] {
-            let arrival = self.last_arrival(now).max(now.after(1 + random.below(8)));
+            let arrival = self.last_arrival(now).max(now.after(random.u64(1..=8)));
             self.chunks.push_back((arrival, piece.to_vec()));
         }
     }
 
-    fn send_frame<T: serde::Serialize>(&mut self, frame: &T, now: Millis, random: &mut Random) {
+    fn send_frame<T: serde::Serialize>(&mut self, frame: &T, now: Millis, random: &mut Rng) {
         let mut bytes = Vec::new();
         self.codec.encode_frame_to_vec(frame, &mut bytes).expect("the frame has a form");
         self.send(&bytes, now, random);
@@ -138,7 +125,7 @@ pub(crate) struct Faults {
 
 pub(crate) struct World {
     pub(crate) now: Millis,
-    pub(crate) random: Random,
+    pub(crate) random: Rng,
     pub(crate) faults: Faults,
     pub(crate) secure: bool,
     pub(crate) nodes: [Mode; 3],
@@ -167,7 +154,7 @@ impl World {
         candidates.add(ADDRESSES[0]).expect("there is capacity");
         Self {
             now: Millis::from_ms(1_000),
-            random: Random(seed),
+            random: Rng::with_seed(seed),
             faults: Faults::default(),
             secure: true,
             nodes: [Mode::Up; 3],
@@ -241,9 +228,9 @@ impl World {
 
     /// Lets both sides send what is due, and moves on to the next moment.
     fn step(&mut self) {
-        if self.faults.nodes > 0 && self.random.one_in(self.faults.nodes) {
-            let node = self.random.below(3) as usize;
-            match self.random.below(6) {
+        if self.faults.nodes > 0 && self.random.u64(..self.faults.nodes) == 0 {
+            let node = self.random.usize(..3);
+            match self.random.u64(..6) {
                 0 => self.set_mode(node, Mode::Down),
                 1 => self.set_mode(node, Mode::Frozen),
                 2 => self.stop(node),
@@ -259,7 +246,7 @@ impl World {
 
     fn connect(&mut self) {
         while self.connection.is_none() {
-            let random = self.random.below(1 << 30);
+            let random = self.random.u64(..1 << 30);
             let address = match self.candidates.next(self.now, random) {
                 Next::Try(address) => address,
                 Next::WaitUntil(until) => {
@@ -393,7 +380,7 @@ impl World {
                 let frame = FromNode::Reply { re: id, reply: Some(reply) };
                 self.codec.encode_frame_to_vec(&frame, &mut bytes).expect("the reply has a form");
                 // Writes are answered in any order, and hello and login take time as well.
-                let due = now.after(self.random.below(60));
+                let due = now.after(self.random.u64(..60));
                 connection.answers.push(Answer { due, id, bytes, enters });
             }
             Step::Refuse { id, error } => {
@@ -432,9 +419,9 @@ impl World {
             }
             Request::Login(_) => refused(Code::BadCredentials, 0),
             Request::Send(Send { seq, text, .. }) => {
-                let fault = if self.faults.refusals > 0 { self.random.below(self.faults.refusals) } else { u64::MAX };
+                let fault = if self.faults.refusals > 0 { self.random.u64(..self.faults.refusals) } else { u64::MAX };
                 match fault {
-                    0 => return (refused(Code::Busy, self.random.below(300)), None),
+                    0 => return (refused(Code::Busy, self.random.u64(..300)), None),
                     1 => return (refused(Code::Undecided, 0), None),
                     _ => {}
                 }
@@ -496,7 +483,7 @@ impl World {
                 self.candidates.succeeded(self.now);
                 self.candidates.learn(&welcome.nodes);
                 // Some people mistype their password.
-                let password = if self.random.one_in(4) { "wrong" } else { "right" };
+                let password = if self.random.u64(..4) == 0 { "wrong" } else { "right" };
                 self.enter(password, connection);
             }
             Received::Refused(error) if error.code == Code::BadCredentials => self.enter("right", connection),

@@ -214,13 +214,12 @@ fn invalid_tls_gets_an_alert() {
         }
     }
     // Damaged handshakes cause no other reaction.
-    let mut state = 1_u64;
+    let mut rng = fastrand::Rng::with_seed(1);
     for _ in 0..200 {
         let mut bytes = client_hello();
         for _ in 0..4 {
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            let at = 1 + (state >> 33) as usize % (bytes.len() - 1);
-            bytes[at] = (state >> 24) as u8;
+            let at = rng.usize(1..bytes.len());
+            bytes[at] = rng.u8(..);
         }
         let mut client = server.client();
         client.write_all(&bytes).unwrap();

@@ -272,20 +272,6 @@ impl Cluster {
     }
 }
 
-/// Random numbers that depend on the seed alone.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, bound: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % bound
-    }
-
-    fn one_in(&mut self, bound: u64) -> bool {
-        self.below(bound) == 0
-    }
-}
-
 /// Result of a run, and each of its steps.
 #[derive(Debug, PartialEq)]
 struct Run {
@@ -298,7 +284,7 @@ const WRITES: u64 = 40;
 
 /// Sends [`WRITES`] writes over connections that break, to nodes that refuse. The last steps have no faults.
 fn run(seed: u64) -> Run {
-    let mut random = Random(seed);
+    let mut random = fastrand::Rng::with_seed(seed);
     let mut cluster = Cluster::default();
     let mut writes = Small::new();
     let mut trace = Vec::new();
@@ -313,12 +299,12 @@ fn run(seed: u64) -> Run {
     let mut highest_on_connection = None::<u64>;
     for step in 0..20_000_u64 {
         let faults = step < 2_000;
-        now = now.after(random.below(40));
+        now = now.after(random.u64(..40));
         if !connected {
             writes.handle_session(&session(cluster.last_seq())).expect("one history");
             (connected, highest_on_connection) = (true, None);
         }
-        if answers.len() as u64 + writes.unanswered() < WRITES && random.one_in(3) {
+        if answers.len() as u64 + writes.unanswered() < WRITES && random.u64(..3) == 0 {
             writes.assign().expect("a session");
         }
         while let Some(Due { seq, blank }) = writes.poll_send(now) {
@@ -329,10 +315,10 @@ fn run(seed: u64) -> Run {
             trace.push(std::format!("{now} send {seq} {blank}"));
             to_node.push_back((seq, (!blank).then_some(seq)));
         }
-        if random.one_in(2)
+        if random.bool()
             && let Some((seq, content)) = to_node.pop_front()
         {
-            let outcome = match if faults { random.below(12) } else { 12 } {
+            let outcome = match if faults { random.u64(..12) } else { 12 } {
                 0 => Err(Code::Busy),
                 // No answer and no decision: the write may be applied later, or never.
                 1 => {
@@ -349,26 +335,26 @@ fn run(seed: u64) -> Run {
             };
             to_client.push_back((seq, outcome));
         }
-        if random.one_in(2)
+        if random.bool()
             && let Some((seq, outcome)) = to_client.pop_front()
         {
-            let error = outcome.err().map(|code| refusal(code, random.below(200)));
+            let error = outcome.err().map(|code| refusal(code, random.u64(..200)));
             let disposition = writes.handle_answer(seq, error.as_ref().map_or(Ok(()), Err), now);
             trace.push(std::format!("{now} answer {seq} {outcome:?} {disposition:?}"));
             if disposition == Disposition::Final {
                 answers.push((seq, outcome.err().map(Code::number)));
             }
         }
-        if !late.is_empty() && random.one_in(10) {
-            let (seq, content) = late.swap_remove(random.below(late.len() as u64) as usize);
+        if !late.is_empty() && random.u64(..10) == 0 {
+            let (seq, content) = late.swap_remove(random.usize(..late.len()));
             let _nobody_waits = cluster.take(seq, content);
             // A log may hold the write more than once.
             let _nobody_waits = cluster.take(seq, content);
         }
-        if faults && random.one_in(40) {
+        if faults && random.u64(..40) == 0 {
             trace.push(std::format!("{now} lost"));
             // Requests on their way to the node may still arrive, in any order. Answers do not.
-            late.extend(to_node.drain(..).filter(|_| random.one_in(2)));
+            late.extend(to_node.drain(..).filter(|_| random.bool()));
             to_client.clear();
             writes.handle_lost();
             connected = false;
