@@ -8,6 +8,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use chrono::{DateTime, Utc};
+
 /// Milliseconds from 1970 to the beginning of 2026, when this program was written. A clock that shows less is wrong.
 const WRITTEN_MS: u64 = 1_767_225_600_000;
 
@@ -160,25 +162,13 @@ impl ClusterTime {
 
 /// Formats milliseconds since 1970, like `2026-01-01 00:01 UTC`.
 pub(crate) fn day(ms: u64) -> String {
-    let (year, month, day) = civil(ms / 86_400_000);
-    let minutes = ms / 60_000 % (24 * 60);
-    format!("{year:04}-{month:02}-{day:02} {:02}:{:02} UTC", minutes / 60, minutes % 60)
+    utc(ms).format("%F %R UTC").to_string()
 }
 
-/// Year, month and day of a day since 1970-01-01. Days are counted in eras of 400 years that begin on a 1 March, so
-/// that the leap day is the last of its year.
-///
-/// Source: Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms".
-pub(crate) fn civil(days: u64) -> (u64, u64, u64) {
-    let days = days + 719_468;
-    let (era, of_era) = (days / 146_097, days % 146_097);
-    let year_of_era = (of_era - of_era / 1460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month_from_march = (5 * of_year + 2) / 153;
-    let day = of_year - (153 * month_from_march + 2) / 5 + 1;
-    let month = if month_from_march < 10 { month_from_march + 3 } else { month_from_march - 9 };
-    let year = year_of_era + era * 400 + u64::from(month <= 2);
-    (year, month, day)
+/// Converts milliseconds since 1970. Times after the year 9999 become its last moment, so a year has four digits.
+pub(crate) fn utc(ms: u64) -> DateTime<Utc> {
+    const LAST_MS: u64 = 253_402_300_799_999;
+    DateTime::UNIX_EPOCH + Duration::from_millis(ms.min(LAST_MS))
 }
 
 #[cfg(test)]

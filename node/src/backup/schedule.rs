@@ -18,7 +18,7 @@ use super::destination::{self, Temporary};
 use super::{BackupError, sealed};
 use crate::causes::causes;
 use crate::config::resolved::BackupPlan;
-use crate::env::{Clock, civil};
+use crate::env::{Clock, utc};
 use crate::storage::lower_thread_priority;
 
 /// Maximum delay before a failed backup is retried.
@@ -258,8 +258,7 @@ fn sleep(clock: Clock, length: Duration) {
 
 /// A time in milliseconds since 1970 as `20261220T093000`, UTC.
 fn stamp(ms: u64) -> String {
-    let ((year, month, day), of_day) = (civil(ms / 86_400_000), ms / 1000 % 86_400);
-    format!("{year:04}{month:02}{day:02}T{:02}{:02}{:02}", of_day / 3600, of_day / 60 % 60, of_day % 60)
+    utc(ms).format("%Y%m%dT%H%M%S").to_string()
 }
 
 #[cfg(test)]

@@ -476,13 +476,6 @@ fn a_follower_that_differs_from_the_only_other_replica_stops() {
     });
 }
 
-/// Checksum of a value in `log.db`.
-fn crc32(bytes: &[u8]) -> u32 {
-    !bytes.iter().fold(!0_u32, |crc, &byte| {
-        (0..8).fold(crc ^ u32::from(byte), |crc, _| if crc & 1 == 1 { crc >> 1 ^ 0xedb8_8320 } else { crc >> 1 })
-    })
-}
-
 #[test]
 fn an_old_outcome_never_answers_a_new_write() {
     let cluster = Cluster::start(1);
@@ -492,7 +485,7 @@ fn an_old_outcome_never_answers_a_new_write() {
     // This is the epoch of the node's writes before its first start.
     let db = Connection::open(node.dir.join("log.db")).unwrap();
     let bytes = [1, 0];
-    let crc = crc32(&[b"epoch".as_slice(), &bytes].concat());
+    let crc = crc32fast::hash(&[b"epoch".as_slice(), &bytes].concat());
     db.execute("UPDATE value SET crc = ?1, bytes = ?2 WHERE key = 'epoch'", params![crc, bytes]).unwrap();
     drop(db);
     node.start(None);

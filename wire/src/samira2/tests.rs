@@ -50,10 +50,7 @@ fn message(value: &[u8]) -> Vec<u8> {
 
 fn unhex(text: &str) -> Vec<u8> {
     let digits: Vec<u8> = text.bytes().filter(u8::is_ascii_hexdigit).collect();
-    digits
-        .chunks(2)
-        .map(|pair| u8::from_str_radix(core::str::from_utf8(pair).expect("ASCII"), 16).expect("digits"))
-        .collect()
+    data_encoding::HEXLOWER_PERMISSIVE.decode(&digits).expect("pairs of digits")
 }
 
 #[test]

@@ -2,24 +2,16 @@
 
 use std::fmt;
 
-use crate::env::civil;
+use crate::env::utc;
 
 /// Milliseconds since 1970, displayed as ISO 8601 in UTC, with microseconds and without a zone:
 /// `2026-11-22T12:07:55.726000`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Timestamp(pub(crate) u64);
 
-/// Last moment of the year 9999. Later years would have more digits.
-const LAST_MS: u64 = 253_402_300_799_999;
-
 impl fmt::Display for Timestamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let ms = self.0.min(LAST_MS);
-        let (days, of_day) = (ms / 86_400_000, ms % 86_400_000);
-        let (year, month, day) = civil(days);
-        let (hour, minute, second) = (of_day / 3_600_000, of_day / 60_000 % 60, of_day / 1000 % 60);
-        let micros = of_day % 1000 * 1000;
-        write!(f, "{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{micros:06}")
+        utc(self.0).naive_utc().format("%FT%T%.6f").write_to(f)
     }
 }
 
