@@ -45,9 +45,6 @@ pub enum AdminCommand {
         /// Query a remote server instead, which reports only public information
         #[arg(long, value_name = "HOST:PORT")]
         connect: Option<String>,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
     /// Check a server, its machine and its connectivity to the other servers; exits with code 1 if there is a problem
     Doctor {
@@ -57,9 +54,6 @@ pub enum AdminCommand {
         /// Write a JSON support bundle to this new file. It contains no secrets and no messages
         #[arg(long, value_name = "FILE")]
         bundle: Option<PathBuf>,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
     /// Change the log filter until the next restart: a level with per-module levels, like info,node::quic=debug, or
     /// `default`
@@ -70,9 +64,6 @@ pub enum AdminCommand {
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
     /// Reload the configuration file, and show what has changed and what needs a restart
     Reload {
@@ -82,9 +73,6 @@ pub enum AdminCommand {
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
     /// Create a one-time code that lets one more server join, valid for 15 minutes
     JoinCode {
@@ -94,9 +82,6 @@ pub enum AdminCommand {
         /// Lifetime of the code: 90s, 15m or 2h, at most 24h
         #[arg(long, value_name = "TIME", value_parser = lifetime)]
         valid: Option<Duration>,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
     /// Show or remove the servers of the cluster
     Members {
@@ -137,9 +122,6 @@ pub enum AdminCommand {
         /// Has no effect, because every backup is checked. Existing scripts give it.
         #[arg(long, hide = true)]
         verify: bool,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
     /// Restore a backup as a new server that others can join. All servers of the old cluster must be permanently gone
     Restore {
@@ -167,9 +149,6 @@ pub enum AdminCommand {
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
     /// Turn a stopped server into a single-server cluster after a majority of the servers is permanently lost
     Recover {
@@ -185,9 +164,6 @@ pub enum AdminCommand {
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
     /// Write man pages, completions for shells and an example configuration into a directory
     Manual {
@@ -217,9 +193,6 @@ pub enum MembersCommand {
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
     /// Permanently remove a server: the others refuse its requests, and it can only rejoin as a new member
     Remove {
@@ -232,9 +205,6 @@ pub enum MembersCommand {
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
 }
 
@@ -249,9 +219,6 @@ pub enum AccountCommand {
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
     /// Permanently delete an account. Its messages stay in the conversations of others
     Delete {
@@ -264,9 +231,6 @@ pub enum AccountCommand {
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
     /// Log out every device of every account, for example after a server was stolen
     LogoutAll {
@@ -276,9 +240,6 @@ pub enum AccountCommand {
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
 }
 
@@ -296,18 +257,12 @@ pub enum CaCommand {
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
     /// Print the CA certificate as PEM, and the server name to expect, for clients that cannot use a pin
     Export {
         /// Data directory to read. No node needs to run there.
         #[command(flatten)]
         node: RunningNode,
-        /// Print one JSON object
-        #[arg(long)]
-        json: bool,
     },
 }
 
@@ -325,20 +280,29 @@ fn lifetime(text: &str) -> Result<Duration, String> {
     }
 }
 
-/// Choice of the running node that a command asks. Whoever may use its data directory may administer the node.
+/// Position in `--help` after all options of a command, and before `--help` itself.
+const LAST_OPTION: usize = 100;
+
+/// Options of every command that asks a running node. Whoever may use its data directory may administer the node.
 #[derive(Debug, Args)]
 pub struct RunningNode {
     /// Data directory of the running node [default: ./samira-data]
     #[arg(long, env = "SAMIRA_DATA_DIR", value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
+    /// Print one JSON object
+    #[arg(long, display_order = LAST_OPTION)]
+    pub json: bool,
 }
 
-/// Choice of a server that does not run.
+/// Options of every command for a server that does not run.
 #[derive(Debug, Args)]
 pub struct StoppedNode {
     /// Data directory of the server, which must not run [default: ./samira-data]
     #[arg(long, env = "SAMIRA_DATA_DIR", value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
+    /// Print one JSON object
+    #[arg(long, display_order = LAST_OPTION)]
+    pub json: bool,
 }
 
 /// Settings of the server, each from a flag or its environment variable.

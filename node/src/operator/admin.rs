@@ -411,35 +411,10 @@ struct Problem {
     error: String,
 }
 
-/// Operations that a running node offers over the socket. The error of each is a sentence for the operator.
+/// The running node behind the socket.
 pub trait Administration: Send + Sync + 'static {
-    /// State of the node and its cluster.
-    fn status(&self) -> impl Future<Output = Result<Status, String>> + Send;
-    /// Commits a new join code. `valid` is its lifetime, if it shall not be the usual one.
-    fn new_code(&self, valid: Option<Duration>) -> impl Future<Output = Result<NewCode, String>> + Send;
-    /// Members of the cluster, and those that were removed.
-    fn members(&self) -> impl Future<Output = Result<Members, String>> + Send;
-    /// Commits a test write, and waits for the members to apply it.
-    fn check_write(&self) -> impl Future<Output = Result<WriteChecked, String>> + Send;
-    /// Activates a new CA, or retires the old one. The arguments are those of [`Request::RotateCa`].
-    fn rotate_ca(&self, finish: bool, replaces: Option<String>)
-    -> impl Future<Output = Result<Rotated, String>> + Send;
-    /// Changes what is logged.
-    fn log(&self, filter: &str) -> Result<Logged, String>;
-    /// Reloads the configuration, and applies what can change in a running node.
-    fn reload(&self, confirmed_days: Option<u32>) -> impl Future<Output = Result<Reloaded, String>> + Send;
-    /// Waits until `state.db` has everything that was acknowledged. Returns false if no majority confirms that.
-    fn is_current(&self) -> impl Future<Output = bool> + Send;
-    /// Gives an account a new password, and logs out its devices.
-    fn reset_password(&self, account: &str) -> impl Future<Output = Result<PasswordReset, String>> + Send;
-    /// Finds the account that [`Administration::delete_account`] would delete.
-    fn find_account(&self, account: &str) -> impl Future<Output = Result<AccountFound, String>> + Send;
-    /// Deletes an account.
-    fn delete_account(&self, account: &str) -> impl Future<Output = Result<AccountDeleted, String>> + Send;
-    /// Counts the devices of all accounts, and logs them out if `confirm` is set.
-    fn log_out_all(&self, confirm: bool) -> impl Future<Output = Result<LoggedOut, String>> + Send;
-    /// Removes a member for good. `member` is its name or its id.
-    fn remove(&self, member: &str) -> impl Future<Output = Result<MemberRemoved, String>> + Send;
+    /// Carries out a request, and returns its answer as [`to_line`] encodes it.
+    fn handle(&self, request: Request) -> impl Future<Output = String> + Send;
 }
 
 /// A socket that is being served.
@@ -507,21 +482,7 @@ async fn answer<A: Administration>(stream: UnixStream, administration: &A) -> io
         let too_long = !line.ends_with(b"\n") && lines.get_ref().limit() == 0;
         let reply = match serde_json::from_slice(&line) {
             _ if too_long => to_line::<()>(Err(format!("a request has at most {ADMIN_REQUEST_BYTES_MAX} bytes"))),
-            Ok(Request::Status) => to_line(administration.status().await),
-            Ok(Request::JoinCode { valid_s }) => {
-                to_line(administration.new_code(valid_s.map(Duration::from_secs)).await)
-            }
-            Ok(Request::Members) => to_line(administration.members().await),
-            Ok(Request::CheckWrite) => to_line(administration.check_write().await),
-            Ok(Request::RotateCa { finish, replaces }) => to_line(administration.rotate_ca(finish, replaces).await),
-            Ok(Request::Log { filter }) => to_line(administration.log(&filter)),
-            Ok(Request::Reload { confirmed_days }) => to_line(administration.reload(confirmed_days).await),
-            Ok(Request::Barrier) => to_line(Ok(Barrier { is_current: administration.is_current().await })),
-            Ok(Request::ResetPassword { account }) => to_line(administration.reset_password(&account).await),
-            Ok(Request::FindAccount { account }) => to_line(administration.find_account(&account).await),
-            Ok(Request::DeleteAccount { account }) => to_line(administration.delete_account(&account).await),
-            Ok(Request::LogoutAll { confirm }) => to_line(administration.log_out_all(confirm).await),
-            Ok(Request::RemoveMember { member }) => to_line(administration.remove(&member).await),
+            Ok(request) => administration.handle(request).await,
             Err(error) => to_line::<()>(Err(format!("not a request: {error}"))),
         };
         tokio::time::timeout(ADMIN_IDLE_TIMEOUT, write.write_all(reply.as_bytes())).await??;
@@ -534,7 +495,8 @@ async fn answer<A: Administration>(stream: UnixStream, administration: &A) -> io
     }
 }
 
-fn to_line<T: Serialize>(reply: Result<T, String>) -> String {
+/// Encodes an answer, or an error that is a sentence for the operator.
+pub(super) fn to_line<T: Serialize>(reply: Result<T, String>) -> String {
     let text = match reply {
         Ok(reply) => serde_json::to_string(&reply),
         Err(error) => serde_json::to_string(&Problem { error }),

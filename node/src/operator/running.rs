@@ -10,8 +10,9 @@ use std::time::Duration;
 use wire::replication::command::{CaStage, Command, Outcome};
 
 use super::admin::{
-    AccountDeleted, AccountFound, Administration, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved,
-    MemberStatus, Members, NewCode, PasswordReset, Reloaded, Rotated, Status, Unconfirmed, WriteChecked,
+    AccountDeleted, AccountFound, Administration, Barrier, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved,
+    MemberStatus, Members, NewCode, PasswordReset, Reloaded, Request, Rotated, Status, Unconfirmed, WriteChecked,
+    to_line,
 };
 use super::greeting::{Greeting, client_link};
 use super::metrics::{self, Measured};
@@ -67,6 +68,42 @@ pub struct RunningNode {
 }
 
 impl Administration for RunningNode {
+    async fn handle(&self, request: Request) -> String {
+        let accounts = &self.managed.0;
+        match request {
+            Request::Status => to_line(self.status().await),
+            Request::JoinCode { valid_s } => to_line(self.new_code(valid_s.map(Duration::from_secs)).await),
+            Request::Members => to_line(Ok(self.members())),
+            Request::CheckWrite => to_line(self.check_write().await),
+            Request::RotateCa { finish, replaces } => to_line(self.rotate_ca(finish, replaces).await),
+            Request::Log { filter } => to_line(set_log_filter(filter)),
+            Request::Reload { confirmed_days } => to_line(self.reload(confirmed_days).await),
+            Request::Barrier => to_line(Ok(Barrier { is_current: self.consensus.is_current().await })),
+            Request::ResetPassword { account } => {
+                let reset = accounts.reset_password(&account).await;
+                to_line(reset.map(|(account, password)| PasswordReset { account, password: password.to_string() }))
+            }
+            Request::FindAccount { account } => {
+                to_line(accounts.find_account(&account).await.map(|(_, account)| AccountFound { account }))
+            }
+            Request::DeleteAccount { account } => {
+                to_line(accounts.delete_account_of(&account).await.map(|account| AccountDeleted { account }))
+            }
+            Request::LogoutAll { confirm } => {
+                to_line(accounts.log_out_all(confirm).await.map(|devices| LoggedOut { devices }))
+            }
+            Request::RemoveMember { member } => to_line(self.remove(&member).await),
+        }
+    }
+}
+
+fn set_log_filter(filter: String) -> Result<Logged, String> {
+    telemetry::choose(&filter)?;
+    tracing::warn!(filter, "log filter changed until the next restart");
+    Ok(Logged { filter })
+}
+
+impl RunningNode {
     async fn status(&self) -> Result<Status, String> {
         let leadership = &self.consensus.leadership;
         let (role, term) = leadership.role();
@@ -134,6 +171,7 @@ impl Administration for RunningNode {
         })
     }
 
+    /// Commits a new join code. `valid` is its lifetime, if that is not the default.
     async fn new_code(&self, valid: Option<Duration>) -> Result<NewCode, String> {
         let valid = valid.unwrap_or(JOIN_CODE_LIFETIME);
         if !(Duration::from_secs(1)..=JOIN_CODE_LIFETIME_MAX).contains(&valid) {
@@ -156,10 +194,10 @@ impl Administration for RunningNode {
         }
     }
 
-    async fn members(&self) -> Result<Members, String> {
+    fn members(&self) -> Members {
         let roster = self.consensus.roster();
         let former = roster.removed.iter().filter(|(id, _)| roster.completed_removal(**id).is_some());
-        Ok(Members {
+        Members {
             leader: self.consensus.leadership.leader().map(|leader| format!("{leader:016x}")),
             members: self.member_list(),
             removed: former
@@ -171,7 +209,7 @@ impl Administration for RunningNode {
                 })
                 .collect(),
             quorum: self.consensus.leadership.quorum().into(),
-        })
+        }
     }
 
     async fn check_write(&self) -> Result<WriteChecked, String> {
@@ -191,16 +229,6 @@ impl Administration for RunningNode {
         };
         let client_link = client_link(&self.consensus.address(), &pin.to_string());
         Ok(Rotated { pin: pin.to_string(), client_link, finished: finish, waits_for })
-    }
-
-    fn log(&self, filter: &str) -> Result<Logged, String> {
-        telemetry::choose(filter)?;
-        tracing::warn!(filter, "log filter changed until the next restart");
-        Ok(Logged { filter: filter.to_owned() })
-    }
-
-    async fn is_current(&self) -> bool {
-        self.consensus.is_current().await
     }
 
     async fn reload(&self, confirmed_days: Option<u32>) -> Result<Reloaded, String> {
@@ -231,24 +259,6 @@ impl Administration for RunningNode {
         *config = taken;
         tracing::info!(settings = reloaded.taken_over.len(), "the configuration was read again");
         Ok(reloaded)
-    }
-
-    async fn reset_password(&self, account: &str) -> Result<PasswordReset, String> {
-        let (account, password) = self.managed.0.reset_password(account).await?;
-        Ok(PasswordReset { account, password: password.to_string() })
-    }
-
-    async fn find_account(&self, account: &str) -> Result<AccountFound, String> {
-        let (_, account) = self.managed.0.find_account(account).await?;
-        Ok(AccountFound { account })
-    }
-
-    async fn delete_account(&self, account: &str) -> Result<AccountDeleted, String> {
-        Ok(AccountDeleted { account: self.managed.0.delete_account_of(account).await? })
-    }
-
-    async fn log_out_all(&self, confirm: bool) -> Result<LoggedOut, String> {
-        Ok(LoggedOut { devices: self.managed.0.log_out_all(confirm).await? })
     }
 
     async fn remove(&self, member: &str) -> Result<MemberRemoved, String> {
