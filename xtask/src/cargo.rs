@@ -103,15 +103,10 @@ pub(crate) fn run_tool<A: AsRef<OsStr>>(program: &str, release: bool, args: impl
     run(program, Command::new(build_binary(program, release)?).args(args))
 }
 
-/// Path of a program in cargo's messages.
+/// Path of a program in cargo's messages, which are one JSON object per line.
 fn executable(messages: &str, binary: &str) -> Option<PathBuf> {
-    executables(messages).into_iter().find(|path| path.ends_with(binary))
-}
-
-/// Paths of all programs in cargo's messages, which are one JSON object per line.
-fn executables(messages: &str) -> Vec<PathBuf> {
     let messages = messages.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
-    messages.filter_map(|message| Some(PathBuf::from(message["executable"].as_str()?))).collect()
+    messages.filter_map(|message| message["executable"].as_str().map(PathBuf::from)).find(|path| path.ends_with(binary))
 }
 
 #[cfg(test)]
@@ -126,6 +121,5 @@ not json
 {"reason":"compiler-artifact","target":{"name":"node"},"executable":"/x/node"}"#;
         assert_eq!(executable(messages, "node"), Some("/x/node".into()));
         assert_eq!(executable(messages, "missing"), None);
-        assert_eq!(executables(messages), [PathBuf::from("/x/other"), "/x/node".into()]);
     }
 }

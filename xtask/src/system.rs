@@ -1,6 +1,7 @@
 //! System packages that some commands need in addition to Rust and a C compiler. On Debian they are installed if the
 //! user is root. Elsewhere the command lists them, with the command line that installs them.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -143,15 +144,12 @@ impl Sign {
 }
 
 impl Needs {
-    /// Names of the missing parts, and the packages that contain them, each once. `None` if nothing is missing.
+    /// Names of the missing parts, and the packages that contain them. `None` if nothing is missing.
     fn missing(&self) -> Option<(Vec<&'static str>, Vec<&'static str>)> {
-        let missing = || self.things.iter().filter(|(sign, _)| !sign.is_there());
-        let once = |mut list: Vec<&'static str>| {
-            list.dedup();
-            list
-        };
-        let names = once(missing().map(|(sign, _)| sign.name()).collect());
-        (!names.is_empty()).then(|| (names, once(missing().map(|(_, package)| *package).collect())))
+        let missing = self.things.iter().filter(|(sign, _)| !sign.is_there());
+        let (names, packages): (BTreeSet<_>, BTreeSet<_>) =
+            missing.map(|(sign, package)| (sign.name(), *package)).unzip();
+        (!names.is_empty()).then(|| (Vec::from_iter(names), Vec::from_iter(packages)))
     }
 
     /// Whether all parts are installed.
@@ -228,24 +226,9 @@ mod tests {
                 (Sign::Library("no-such-library-either"), "two"),
             ],
         };
-        let names = vec!["no-such-program", "no-such-library", "no-such-library-either"];
+        let names = vec!["no-such-library", "no-such-library-either", "no-such-program"];
         assert_eq!(needs.missing(), Some((names, vec!["one", "two"])));
         assert!(!needs.are_there());
         assert!(Needs { who: "the test needs", things: &[(Sign::Program("sh"), "dash")] }.are_there());
-    }
-
-    #[test]
-    fn each_package_stands_in_one_place() {
-        // The method `dedup` removes only neighbours.
-        for needs in
-            [&DESKTOP, &SCREEN, &ACCESSIBILITY, &MACHINES, &BOARDS, &PYTHON, &FOR_X86_64, &FOR_AARCH64, &EMULATORS]
-        {
-            let mut packages: Vec<_> = needs.things.iter().map(|(_, package)| *package).collect();
-            packages.dedup();
-            let count = packages.len();
-            packages.sort_unstable();
-            packages.dedup();
-            assert_eq!(packages.len(), count, "{}", needs.who);
-        }
     }
 }

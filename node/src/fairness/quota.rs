@@ -4,11 +4,11 @@
 //! free. One greedy subnet is therefore capped at half, and capacity remains for others.
 
 use std::collections::HashMap;
-use std::fmt;
 use std::hash::Hash;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// A fixed number of units that groups share. Clones share the same units.
+#[derive(Debug, Clone)]
 pub struct FairQuota<G: Copy + Eq + Hash>(Arc<Mutex<QuotaCounts<G>>>);
 
 /// The accounting of a [`FairQuota`], for an owner that has its own lock.
@@ -43,6 +43,7 @@ impl<G: Copy + Eq + Hash> QuotaCounts<G> {
 }
 
 /// Units of one group, returned when this value is dropped.
+#[derive(Debug)]
 pub struct QuotaPermit<G: Copy + Eq + Hash> {
     of: FairQuota<G>,
     group: G,
@@ -80,24 +81,6 @@ impl<G: Copy + Eq + Hash> QuotaPermit<G> {
 impl<G: Copy + Eq + Hash> Drop for QuotaPermit<G> {
     fn drop(&mut self) {
         self.resize(0);
-    }
-}
-
-impl<G: Copy + Eq + Hash> Clone for FairQuota<G> {
-    fn clone(&self) -> Self {
-        FairQuota(Arc::clone(&self.0))
-    }
-}
-
-impl<G: Copy + Eq + Hash> fmt::Debug for FairQuota<G> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("FairQuota").field("count", &self.lock().count).finish_non_exhaustive()
-    }
-}
-
-impl<G: Copy + Eq + Hash> fmt::Debug for QuotaPermit<G> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("QuotaPermit").field("count", &self.count).finish_non_exhaustive()
     }
 }
 

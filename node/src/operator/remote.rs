@@ -103,9 +103,9 @@ pub fn ask(address: &str) -> Result<PublicStatus, RemoteError> {
     });
     let socket = socket.ok_or_else(|| unreached(refused))?;
     let unknown = |error: io::Error| RemoteError::Unknown { address: address.to_owned(), reason: error.to_string() };
-    let mut stream = UnverifiedTls::new(socket, REMOTE_TIMEOUT)?;
-    let status = greet(&mut stream).map_err(unknown)?;
-    let pin = stream.pin().ok_or_else(|| unknown(io::Error::other("its certificate comes without a CA")))?;
+    let mut tls = UnverifiedTls::new(socket, REMOTE_TIMEOUT)?;
+    let status = greet(tls.stream()).map_err(unknown)?;
+    let pin = tls.pin().ok_or_else(|| unknown(io::Error::other("its certificate comes without a CA")))?;
     Ok(PublicStatus { pin: pin.to_string(), ..status })
 }
 

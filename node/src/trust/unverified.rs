@@ -66,28 +66,17 @@ impl UnverifiedTls {
         Ok(UnverifiedTls(StreamOwned::new(ClientConnection::new(setup::unverified_client()?, name)?, socket)))
     }
 
+    /// The decrypted stream.
+    pub fn stream(&mut self) -> impl Read + Write {
+        &mut self.0
+    }
+
     /// Pin of the CA that has issued the server's certificate; `None` before the handshake.
     pub fn pin(&self) -> Option<Pin> {
         match self.0.conn.peer_certificates()? {
             [own, .., ca] if is_issued_by(own, ca) => Pin::of_certificate(ca),
             _ => None,
         }
-    }
-}
-
-impl Read for UnverifiedTls {
-    fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
-        self.0.read(buf)
-    }
-}
-
-impl Write for UnverifiedTls {
-    fn write(&mut self, buf: &[u8]) -> io::Result<usize> {
-        self.0.write(buf)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.0.flush()
     }
 }
 
