@@ -1,28 +1,28 @@
-//! `cargo xtask dist`: Debian packages of a server and of the desktop client, and an archive of the server.
+//! `cargo xtask dist`: Debian packages of the server and the desktop client, an archive of the server, and its SBOM.
 //!
-//! Beside the programs of a server are man pages, completions, an example configuration, a systemd unit, and a list of all
-//! libraries in them.
+//! cargo-deb makes the packages from `[package.metadata.deb]` in the manifests of `node` and `client-fltk`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result, bail};
-use serde_json::{Value, json};
+use anyhow::{Context, Result, ensure};
 
-use crate::cargo::{cargo, empty_directory, root};
+use crate::cargo::{cargo, empty_directory, files_in, in_workspace, root};
 use crate::processor::Processor;
-use crate::steps::{heading, run, step};
-use crate::system::DESKTOP;
+use crate::set_up::tool;
+use crate::steps::{heading, output, run, step};
+use crate::system::{DESKTOP, PACKAGING};
 
-/// Each program of a server with its name on a machine. Another `node` may be there already.
-const SERVER: [(&str, &str); 2] = [("node", "samira-node"), ("chat", "samira-chat")];
+const CARGO_DEB: &str = "3.8.0";
+const CARGO_CYCLONEDX: &str = "0.5.10";
 
-/// The desktop client with its name on a machine.
-const WINDOW: (&str, &str) = ("client-fltk", "samira-desktop");
-
-/// Packages with the libraries that the desktop client is linked with, beside the C library.
-const WINDOW_NEEDS: &str = "libgcc-s1, libpangocairo-1.0-0, libx11-6, libxcursor1, libxfixes3, libxinerama1";
+const SERVER_FILES: [&str; 3] = ["usr/bin/samira-node", "usr/bin/samira-chat", "usr/share/man/man1/samira-node.1.gz"];
+const DESKTOP_FILES: [&str; 3] = [
+    "usr/bin/samira-desktop",
+    "usr/share/applications/samira.desktop",
+    "usr/share/icons/hicolor/scalable/apps/samira.svg",
+];
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -38,83 +38,48 @@ pub(crate) struct Args {
     arch: Option<Processor>,
 }
 
-/// A Debian package.
-struct Package {
-    name: &'static str,
-    needs: String,
-    /// First line of the description, and the text below it.
-    description: [&'static str; 2],
-    /// Files that belong to the operator once the package is installed.
-    settings: &'static str,
-}
-
 pub(crate) fn run_dist(args: &Args) -> Result<()> {
     let here = Processor::here()?;
     let processor = args.arch.unwrap_or(here);
     let out = args.out.clone().unwrap_or_else(|| root().join("target/dist").join(processor.name()));
+    let (out, stage) = (std::path::absolute(out)?, root().join("target/dist/stage"));
+    PACKAGING.require()?;
     empty_directory(&out)?;
-    let has_window = processor == here;
-    let (servers, window) = match &args.programs {
-        Some(directory) => (directory.clone(), has_window.then(|| directory.clone())),
-        None => (processor.build_server()?, has_window.then(build_window).transpose()?),
-    };
-    let version = env!("CARGO_PKG_VERSION");
-    let name = format!("samira-{version}-linux-{}", processor.name());
-    heading("files");
-    let tree = out.join(&name);
-    lay_out_server(&servers, &tree, processor)?;
-    let (archive, libraries) = (format!("{name}.tar.gz"), format!("{name}.cdx.json"));
-    run("tar", Command::new("tar").current_dir(&out).args(["--owner=0", "--group=0", "-czf", &archive, &name]))?;
-    let server = Package {
-        name: "samira",
-        needs: String::new(),
-        description: [
-            "fault-tolerant chat",
-            "Servers that keep conversations going when any one of them dies, without the internet.",
-        ],
-        settings: "/etc/samira/server.toml\n",
-    };
-    let mut files = vec![archive, server.make(&tree, &out, processor)?, libraries];
-    fs::write(out.join(&files[2]), serde_json::to_string_pretty(&libraries_of_node()?)?)?;
-    if let Some(window) = window {
-        lay_out_window(&window, &tree, processor)?;
-        let window = Package {
-            name: "samira-desktop",
-            needs: format!("Depends: {}, {WINDOW_NEEDS}\n", c_library()?),
-            description: ["window for fault-tolerant chat", "The desktop client of Samira."],
-            settings: "",
-        };
-        files.push(window.make(&tree, &out, processor)?);
+    empty_directory(&stage)?;
+
+    let programs = args.programs.clone().map_or_else(|| processor.build_server(), Ok)?;
+    for program in ["node", "chat"] {
+        processor.strip(&programs.join(program), &stage.join(program))?;
     }
-    let sums = Command::new("sha256sum").current_dir(&out).args(&files).output();
-    let sums = sums.context("cannot run sha256sum")?.stdout;
+    run("node manual", processor.command(&stage.join("node")).arg("manual").arg(&stage))?;
+    let server = package("node", processor, &out)?;
+    check_installation(&server, &SERVER_FILES, processor)?;
+    if processor == here {
+        let programs = args.programs.clone().map_or_else(build_desktop, Ok)?;
+        processor.strip(&programs.join("client-fltk"), &stage.join("client-fltk"))?;
+        let desktop = package("client-fltk", processor, &out)?;
+        check_installation(&desktop, &DESKTOP_FILES, processor)?;
+        // cargo-deb only warns if it cannot list the libraries.
+        let depends = output(Command::new("dpkg-deb").arg("--field").arg(&desktop).arg("Depends"))?;
+        ensure!(depends.contains("libx11-6"), "dpkg-shlibdeps has not found the desktop client's libraries");
+    }
+
+    let name = format!("samira-{}-linux-{}", env!("CARGO_PKG_VERSION"), processor.name());
+    write_sbom(processor, &out.join(format!("{name}.cdx.json")))?;
+    run("dpkg-deb", Command::new("dpkg-deb").arg("--extract").arg(&server).arg(stage.join(&name)))?;
+    let mut tar = Command::new("tar");
+    tar.current_dir(&stage).args(["--owner=0", "--group=0", "-czf"]).arg(out.join(format!("{name}.tar.gz")));
+    step("archive", tar.arg(&name))?;
+    let files = files_in(&out)?;
+    let names = files.iter().filter_map(|file| file.file_name());
+    let sums = output(Command::new("sha256sum").current_dir(&out).args(names))?;
     fs::write(out.join("SHA256SUMS"), &sums)?;
-    println!("{}in {}", String::from_utf8_lossy(&sums), out.display());
+    println!("{sums}in {}", out.display());
     Ok(())
 }
 
-impl Package {
-    /// Packs a tree of files, removes the tree, and returns the name of the package's file.
-    fn make(&self, tree: &Path, out: &Path, processor: Processor) -> Result<String> {
-        let Package { name, needs, description: [title, text], settings } = self;
-        let (version, architecture) = (env!("CARGO_PKG_VERSION"), processor.debian_name());
-        let control = format!(
-            "Package: {name}\nVersion: {version}\nArchitecture: {architecture}\nMaintainer: The Samira developers \
-             <samira@localhost>\n{needs}Section: net\nPriority: optional\nDescription: {title}\n {text}\n"
-        );
-        fs::create_dir(tree.join("DEBIAN"))?;
-        fs::write(tree.join("DEBIAN/control"), control)?;
-        fs::write(tree.join("DEBIAN/conffiles"), settings)?;
-        let file = format!("{name}_{version}_{architecture}.deb");
-        let mut pack = Command::new("dpkg-deb");
-        run("dpkg-deb", pack.args(["--root-owner-group", "--build"]).args([tree, &out.join(&file)]))?;
-        fs::remove_dir_all(tree)?;
-        Ok(file)
-    }
-}
-
 /// Builds the desktop client, and returns its directory. The client uses the system's libraries for text and windows.
-fn build_window() -> Result<PathBuf> {
+fn build_desktop() -> Result<PathBuf> {
     DESKTOP.require()?;
     let mut command = cargo();
     command.args(["build", "--release", "--locked", "--package", "client-fltk", "--bin", "client-fltk"]);
@@ -122,109 +87,52 @@ fn build_window() -> Result<PathBuf> {
     Ok(root().join("target/release"))
 }
 
-/// The package with the C library, in the version of this machine, because an older one may lack functions.
-fn c_library() -> Result<String> {
-    let output = Command::new("getconf").arg("GNU_LIBC_VERSION").output().context("cannot run getconf")?;
-    let text = String::from_utf8(output.stdout)?;
-    let version = text.trim().strip_prefix("glibc ").context("the desktop client needs a machine with glibc")?;
-    Ok(format!("libc6 (>= {version})"))
+/// Makes the Debian package of a crate in the directory `out`, and returns its path.
+fn package(name: &str, processor: Processor, out: &Path) -> Result<PathBuf> {
+    let mut deb = in_workspace(Command::new(tool("cargo-deb", CARGO_DEB, &["--version"])?));
+    heading(&format!("package of {name}"));
+    // The tool is built without optimisation, and so is its own xz. It warns about every file that is below `target`.
+    deb.args(["--package", name, "--locked", "--no-build", "--no-strip", "--compress-system", "--quiet"]);
+    deb.arg("--target").arg(format!("{}-unknown-linux-gnu", processor.name())).arg("--output").arg(out.join(""));
+    Ok(output(&mut deb)?.trim().into())
 }
 
-/// Copies a program into the tree, without the information for debuggers.
-fn install(directory: &Path, (program, name): (&str, &str), tree: &Path, processor: Processor) -> Result<()> {
-    let to = tree.join("usr/bin").join(name);
-    fs::copy(directory.join(program), &to).with_context(|| format!("no {program} in {}", directory.display()))?;
-    processor.strip(&to)
-}
-
-fn make_directories(tree: &Path, directories: &[&str]) -> Result<()> {
-    for directory in directories {
-        fs::create_dir_all(tree.join(directory)).with_context(|| format!("cannot make {directory}"))?;
-    }
-    Ok(())
-}
-
-/// Makes the files of the desktop client as they are on a machine.
-fn lay_out_window(programs: &Path, tree: &Path, processor: Processor) -> Result<()> {
-    const PICTURES: &str = "usr/share/icons/hicolor/scalable/apps";
-    make_directories(tree, &["usr/bin", "usr/share/applications", PICTURES])?;
-    install(programs, WINDOW, tree, processor)?;
-    let ours = root().join("xtask/dist");
-    fs::copy(ours.join("samira.desktop"), tree.join("usr/share/applications/samira.desktop"))?;
-    fs::copy(ours.join("samira.svg"), tree.join(PICTURES).join("samira.svg"))?;
-    Ok(())
-}
-
-/// Makes the files of a server as they are on a machine.
-fn lay_out_server(programs: &Path, tree: &Path, processor: Processor) -> Result<()> {
-    let directories = [
-        "etc/samira",
-        "usr/bin",
-        "usr/lib/systemd/system",
-        "usr/share/bash-completion/completions",
-        "usr/share/doc/samira",
-        "usr/share/fish/vendor_completions.d",
-        "usr/share/man/man1",
-        "usr/share/zsh/vendor-completions",
-    ];
-    make_directories(tree, &directories)?;
-    for program in SERVER {
-        install(programs, program, tree, processor)?;
-    }
-    let manual = tree.join("manual");
-    run("samira-node manual", processor.command(&tree.join("usr/bin/samira-node")).arg("manual").arg(&manual))?;
-    for entry in fs::read_dir(&manual)? {
-        let from = entry?.path();
-        let name = from.file_name().and_then(|name| name.to_str()).context("a name is text")?;
-        let to = match name.rsplit('.').next() {
-            Some("1") => format!("usr/share/man/man1/{name}"),
-            Some("toml") => "etc/samira/server.toml".to_owned(),
-            Some("bash") => "usr/share/bash-completion/completions/samira-node".to_owned(),
-            Some("fish") => format!("usr/share/fish/vendor_completions.d/{name}"),
-            _ => format!("usr/share/zsh/vendor-completions/{name}"),
-        };
-        fs::rename(&from, tree.join(to))?;
-    }
-    fs::remove_dir(&manual)?;
-    fs::copy(root().join("xtask/dist/samira.service"), tree.join("usr/lib/systemd/system/samira.service"))?;
-    // The whole docs directory is installed, so that the links between its pages work.
-    let documents = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE-APACHE", "LICENSE-MIT", "docs"];
-    let sources = documents.map(|name| root().join(name));
-    run("cp", Command::new("cp").arg("-R").args(sources).arg(tree.join("usr/share/doc/samira")))
-}
-
-/// The server's SBOM in CycloneDX format: all its libraries, with versions and licences.
-fn libraries_of_node() -> Result<Value> {
-    let mut tree = cargo();
-    tree.args([
-        "tree",
-        "--package",
-        "node",
-        "--edges",
-        "normal",
-        "--prefix",
-        "none",
-        "--format",
-        "{p}|{l}",
-        "--no-dedupe",
-    ]);
-    let output = tree.output().context("cannot run cargo tree")?;
-    if !output.status.success() {
-        bail!("cargo tree failed: {}", String::from_utf8_lossy(&output.stderr));
-    }
-    let text = String::from_utf8(output.stdout)?;
-    let mut lines: Vec<&str> = text.lines().filter(|line| !line.is_empty()).collect();
-    lines.sort_unstable();
-    lines.dedup();
-    let component = |line: &str| {
-        let (package, licence) = line.split_once('|')?;
-        let mut words = package.split(' ');
-        let (name, version) = (words.next()?, words.next()?.trim_start_matches('v'));
-        Some(json!({
-            "type": "library", "name": name, "version": version, "purl": format!("pkg:cargo/{name}@{version}"),
-            "licenses": [{ "expression": licence }],
-        }))
+/// Installs a package in an empty root directory. Checks that it has the `expected` files, that the server accepts its
+/// configuration file, and that a purge leaves no file behind.
+fn check_installation(package: &Path, expected: &[&str], processor: Processor) -> Result<()> {
+    let machine = root().join("target/dist/stage/machine");
+    let dpkg = || {
+        let mut dpkg = Command::new("dpkg");
+        dpkg.arg("--root").arg(&machine);
+        dpkg.args(["--log=/dev/null", "--force-not-root,bad-path,depends,architecture"]);
+        dpkg
     };
-    let components: Vec<Value> = lines.into_iter().filter_map(component).collect();
-    Ok(json!({ "bomFormat": "CycloneDX", "specVersion": "1.5", "version": 1, "components": components }))
+    empty_directory(&machine)?;
+    fs::create_dir_all(machine.join("var/lib/dpkg"))?;
+    output(dpkg().arg("--install").arg(package))?;
+    for file in expected {
+        ensure!(machine.join(file).is_file(), "{file} is not in {}", package.display());
+    }
+    let node = machine.join(SERVER_FILES[0]);
+    if node.exists() {
+        output(processor.command(&node).args(["check", "--config"]).arg(machine.join("etc/samira/server.toml")))?;
+    }
+    let name = output(Command::new("dpkg-deb").arg("--field").arg(package).arg("Package"))?;
+    output(dpkg().args(["--purge", name.trim()]))?;
+    let left = output(Command::new("find").arg(&machine).args(["-type", "f", "-not", "-path", "*/var/lib/dpkg/*"]))?;
+    ensure!(left.is_empty(), "a purge leaves these files behind:\n{left}");
+    Ok(())
+}
+
+/// Writes the server's SBOM in CycloneDX format. It also lists a few crates that only the workspace's other features
+/// enable.
+fn write_sbom(processor: Processor, to: &Path) -> Result<()> {
+    let program = tool("cargo-cyclonedx", CARGO_CYCLONEDX, &["cyclonedx", "--version"])?;
+    let mut sbom = in_workspace(Command::new(program));
+    sbom.args(["cyclonedx", "--format=json", "--spec-version=1.5", "--no-build-deps", "--override-filename=dist-sbom"]);
+    step("SBOM", sbom.arg(format!("--target={}-unknown-linux-musl", processor.name())))?;
+    fs::copy(root().join("node/dist-sbom.json"), to).context("cargo-cyclonedx has written no SBOM for node")?;
+    // The tool writes a file beside the manifest of every crate in the workspace.
+    let remove = [".", "-name", "target", "-prune", "-o", "-name", "dist-sbom.json", "-exec", "rm", "{}", "+"];
+    run("find", Command::new("find").current_dir(root()).args(remove))
 }

@@ -73,7 +73,7 @@ fn build() -> Result<PathBuf> {
 fn copy_sources(from: &Path, to: &Path) -> Result<()> {
     let mut git = Command::new("git");
     git.current_dir(root()).args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
-    for name in String::from_utf8(git.output().context("cannot run git")?.stdout)?.split_terminator('\0') {
+    for name in steps::output(&mut git)?.split_terminator('\0') {
         let (Ok(content), to) = (fs::read(from.join(name)), to.join(name)) else { continue };
         if fs::read(&to).ok().as_ref() != Some(&content) {
             fs::create_dir_all(to.parent().expect("a file is in a directory"))?;

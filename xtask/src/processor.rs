@@ -45,7 +45,7 @@ impl Processor {
     }
 
     /// Name as Debian uses it.
-    pub(crate) fn debian_name(self) -> &'static str {
+    fn debian_name(self) -> &'static str {
         match self {
             Processor::X86_64 => "amd64",
             Processor::Aarch64 => "arm64",
@@ -106,12 +106,12 @@ impl Processor {
         emulator
     }
 
-    /// Strips debug information from a program.
+    /// Copies a program without its debug information.
     ///
     /// # Errors
     /// When the tool is missing, or the file is no such program.
-    pub(crate) fn strip(self, program: &Path) -> Result<()> {
+    pub(crate) fn strip(self, program: &Path, to: &Path) -> Result<()> {
         let tool = if self.is_here() { "strip".to_owned() } else { format!("{}-linux-gnu-strip", self.name()) };
-        run(&tool, Command::new(&tool).arg(program))
+        run(&tool, Command::new(&tool).arg(program).arg("-o").arg(to))
     }
 }

@@ -15,6 +15,7 @@ use wire::limits::DEPTH_MAX;
 
 use crate::cargo::root;
 use crate::set_up::{BARE_METAL, boards};
+use crate::steps::output;
 
 /// Growth in percent that needs no new table. Another compiler changes about as much.
 const GROWTH_PERCENT_MAX: u64 = 5;
@@ -61,7 +62,7 @@ pub(crate) struct Memory {
 
 impl Memory {
     pub(crate) fn of(program: &Path) -> Result<Memory> {
-        let sections = output("llvm-size", &["-A"], program)?;
+        let sections = output(llvm_tool("llvm-size")?.arg("-A").arg(program))?;
         let sum = |names: &[&str]| {
             let rows =
                 sections.lines().filter_map(|line| line.split_once(' ')).filter(|(name, _)| names.contains(name));
@@ -150,14 +151,8 @@ fn can_panic(program: &Path) -> Result<bool> {
 }
 
 fn symbols(program: &Path) -> Result<String> {
-    output("llvm-nm", &["--demangle", "--print-size", "--size-sort", "--reverse-sort", "--radix=d"], program)
-}
-
-fn output(name: &str, arguments: &[&str], program: &Path) -> Result<String> {
-    let output =
-        llvm_tool(name)?.args(arguments).arg(program).output().with_context(|| format!("cannot run {name}"))?;
-    ensure!(output.status.success(), "{name} failed on {}", program.display());
-    Ok(String::from_utf8(output.stdout)?)
+    let options = ["--demangle", "--print-size", "--size-sort", "--reverse-sort", "--radix=d"];
+    output(llvm_tool("llvm-nm")?.args(options).arg(program))
 }
 
 /// Runs a probe on the script, and returns the bytes of painted stack that it has overwritten.
@@ -196,8 +191,8 @@ fn script() -> Result<Vec<u8>> {
 
 /// A command for one of the LLVM tools that rustup installs beside the compiler.
 fn llvm_tool(name: &str) -> Result<Command> {
-    let output = Command::new("rustc").args(["--print", "target-libdir"]).output().context("cannot run rustc")?;
-    Ok(Command::new(Path::new(str::from_utf8(&output.stdout)?.trim()).with_file_name("bin").join(name)))
+    let libraries = output(Command::new("rustc").args(["--print", "target-libdir"]))?;
+    Ok(Command::new(Path::new(libraries.trim()).with_file_name("bin").join(name)))
 }
 
 #[cfg(test)]

@@ -92,6 +92,12 @@ pub(crate) const PYTHON: Needs = Needs {
     things: &[(Sign::Program("python3"), "python3"), (Sign::Module("ensurepip"), "python3-venv")],
 };
 
+/// The tools with which cargo-deb compresses a package and finds its dependencies.
+pub(crate) const PACKAGING: Needs = Needs {
+    who: "Debian packages need",
+    things: &[(Sign::Program("dpkg-shlibdeps"), "dpkg-dev"), (Sign::Program("xz"), "xz-utils")],
+};
+
 /// Compilers for programs that need no library of the system.
 pub(crate) const FOR_X86_64: Needs = Needs {
     who: "static programs for x86_64 need",

@@ -1,74 +1,18 @@
-//! The Debian packages, and the node as a systemd service.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
+//! The node as a systemd service. `cargo xtask dist` checks the packages themselves, by installing and purging them.
 
 use std::fs;
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
-use std::process::Command;
 
 use tests::WAIT_TIMEOUT;
-use tests::cluster::{Cluster, Node, built, program, run_to_end, run_within};
-
-fn succeeds(command: &mut Command) -> String {
-    let output = run_to_end(command);
-    assert!(output.status.success(), "{command:?}: {output:?}");
-    String::from_utf8(output.stdout).unwrap()
-}
-
-/// All files below a directory.
-fn files(directory: &Path) -> Vec<String> {
-    let listed = succeeds(Command::new("find").arg(directory).args(["-type", "f", "-printf", "%P\n"]));
-    listed.lines().map(ToOwned::to_owned).collect()
-}
+use tests::cluster::{Cluster, Node, program, run_to_end};
 
 #[test]
-fn packages_install_and_purge_cleanly() {
+fn the_packaged_configuration_file_is_valid() {
     let place = tempfile::tempdir().unwrap();
-    let (programs, out, machine) =
-        (place.path().join("programs"), place.path().join("out"), place.path().join("machine"));
-    fs::create_dir(&programs).unwrap();
-    for name in ["node", "chat", "client-fltk"] {
-        fs::copy(built(name), programs.join(name)).unwrap();
-    }
-    let mut dist = program("xtask");
-    dist.arg("dist").arg("--programs").arg(&programs).arg("--out").arg(&out);
-    // To compress the programs takes longer than anything else that a test waits for.
-    let packed = run_within(4 * WAIT_TIMEOUT, &mut dist);
-    assert!(packed.status.success(), "{packed:?}");
-    let sums = succeeds(Command::new("sha256sum").current_dir(&out).args(["--check", "SHA256SUMS"]));
-    let packages = sums.lines().filter_map(|line| line.strip_suffix(": OK")).filter(|file| file.ends_with(".deb"));
-
-    let database = machine.join("var/lib/dpkg");
-    for directory in ["info", "updates"] {
-        fs::create_dir_all(database.join(directory)).unwrap();
-    }
-    for file in ["available", "status"] {
-        fs::write(database.join(file), "").unwrap();
-    }
-    let dpkg = || {
-        let mut dpkg = Command::new("dpkg");
-        dpkg.arg("--root").arg(&machine).args(["--force-not-root", "--force-script-chrootless", "--force-depends"]);
-        dpkg
-    };
-    succeeds(dpkg().arg("--install").args(packages.map(|package| out.join(package))));
-    let installed = files(&machine);
-    let expected = [
-        "usr/bin/samira-node",
-        "usr/bin/samira-chat",
-        "usr/share/man/man1/samira-node.1",
-        "usr/bin/samira-desktop",
-        "usr/share/applications/samira.desktop",
-        "usr/share/icons/hicolor/scalable/apps/samira.svg",
-    ];
-    for file in expected {
-        assert!(installed.iter().any(|found| found == file), "{file} is not in {installed:#?}");
-    }
-    let config = machine.join("etc/samira/server.toml");
-    let check = succeeds(Command::new(machine.join("usr/bin/samira-node")).args(["check", "--config"]).arg(config));
-    assert!(check.starts_with("The configuration is fine"), "{check}");
-    succeeds(dpkg().args(["--purge", "samira", "samira-desktop"]));
-    let left: Vec<_> = files(&machine).into_iter().filter(|file| !file.starts_with("var/lib/dpkg")).collect();
-    assert_eq!(left, Vec::<String>::new());
+    assert!(run_to_end(program("node").arg("manual").arg(place.path())).status.success());
+    let check = run_to_end(program("node").args(["check", "--config"]).arg(place.path().join("server.example.toml")));
+    assert!(check.stdout.starts_with(b"The configuration is fine"), "{check:?}");
 }
 
 #[test]

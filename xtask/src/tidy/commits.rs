@@ -2,10 +2,11 @@
 
 use std::process::Command;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 
 use super::report;
 use crate::cargo::root;
+use crate::steps::output;
 
 /// Most characters of a subject. Lists of commits cut longer ones.
 const SUBJECT_CHARS_MAX: usize = 72;
@@ -14,11 +15,7 @@ const SUBJECT_CHARS_MAX: usize = 72;
 pub(super) fn check(base: &str) -> Result<()> {
     let mut log = Command::new("git");
     log.args(["log", "--reverse", "--no-merges", "--format=%h %B%x00"]).arg(format!("{base}..HEAD"));
-    let output = log.current_dir(root()).output().context("cannot run git")?;
-    if !output.status.success() {
-        bail!("git lists no commits after {base}: {}", String::from_utf8_lossy(&output.stderr).trim());
-    }
-    let log = String::from_utf8_lossy(&output.stdout);
+    let log = output(log.current_dir(root()))?;
     let (mut count, mut findings) = (0, Vec::new());
     for (commit, message) in log.split('\0').filter_map(|entry| entry.trim_start().split_once(' ')) {
         count += 1;
