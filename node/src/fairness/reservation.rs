@@ -38,6 +38,7 @@ const FIRST_SHARE: usize = 3;
 pub struct Busy;
 
 /// Memory that groups of keys share. A group is a network, and a key one of its connections. Clones share the memory.
+#[derive(Clone)]
 pub struct Reservations<G: Copy + Ord, K: Copy + Ord>(Arc<Mutex<Ledger<G, K>>>);
 
 struct Ledger<G: Copy + Ord, K: Copy + Ord> {
@@ -148,12 +149,6 @@ impl<G: Copy + Ord, K: Copy + Ord> Reservations<G, K> {
 
     fn lock(&self) -> MutexGuard<'_, Ledger<G, K>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl<G: Copy + Ord, K: Copy + Ord> Clone for Reservations<G, K> {
-    fn clone(&self) -> Self {
-        Reservations(Arc::clone(&self.0))
     }
 }
 

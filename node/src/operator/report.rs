@@ -15,6 +15,7 @@ use crate::cluster::export::Exported;
 use crate::config::listed::{Setting, settings, unknown_variables};
 use crate::config::resolved::Config;
 use crate::config::time::Time;
+use crate::env::utc;
 use crate::operator::admin::{
     AccountDeleted, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus, Members, NewCode, PasswordReset,
     QuorumStatus, Reloaded, Rotated, Status, Unconfirmed,
@@ -22,7 +23,6 @@ use crate::operator::admin::{
 use crate::operator::remote::{PublicMember, PublicStatus};
 use crate::raft::election::leader::TWO_VOTERS;
 use crate::service::LoginFailureCounts;
-use crate::service::legacy::timestamp::Timestamp;
 use crate::storage::fault;
 
 /// Text for a failed command or node: the error, its causes, and the remedy if a disk is the cause.
@@ -184,9 +184,7 @@ fn warn(text: &mut String, quorum: &QuorumStatus) {
 
 /// A time in milliseconds since 1970 as text, to the second, UTC.
 pub(super) fn moment(ms: u64) -> String {
-    let shown = Timestamp(ms).to_string();
-    let to_the_second = shown.split('.').next().unwrap_or_default();
-    format!("{} UTC", to_the_second.replace('T', " "))
+    utc(ms).format("%F %T UTC").to_string()
 }
 
 /// Adds one line per member. `mark` gives the end of the line.
