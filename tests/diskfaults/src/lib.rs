@@ -22,7 +22,8 @@ mod power;
 mod rules;
 mod sys;
 
-use std::ffi::{CStr, c_char, c_int, c_void};
+use std::ffi::{CStr, OsStr, c_char, c_int, c_void};
+use std::os::unix::ffi::OsStrExt;
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -83,7 +84,7 @@ fn intercept(call: &Call<'_>, real: impl FnOnce() -> ssize_t) -> ssize_t {
         return real();
     };
     let mut disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(text) = sys::read_file(&settings.rules) {
+    if let Ok(text) = std::fs::read(OsStr::from_bytes(&settings.rules)) {
         disk.rules.read(&text);
     }
     let grows = call.range.is_some_and(|(offset, count)| {

@@ -1,6 +1,10 @@
-//! System calls that bypass the C library's functions, because this library replaces those.
+//! System calls that bypass the C library's functions, because this library replaces those. Files are opened and
+//! closed through [`std::fs`], which calls no replaced function for that.
 
-use std::ffi::{CStr, c_char, c_int, c_void};
+use std::ffi::{CStr, OsStr, c_char, c_int, c_void};
+use std::fs::{self, File};
+use std::os::fd::AsRawFd;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
 
 use libc::{iovec, off_t, size_t, ssize_t};
 
@@ -9,7 +13,7 @@ use libc::{iovec, off_t, size_t, ssize_t};
 pub(crate) struct Watched {
     /// Name of the file without its directory.
     pub(crate) name: Vec<u8>,
-    /// Full path, ending in a zero byte.
+    /// Full path.
     pub(crate) path: Vec<u8>,
     pub(crate) inode: libc::ino_t,
     pub(crate) length: off_t,
@@ -41,61 +45,34 @@ pub(crate) fn position(fd: c_int) -> Option<off_t> {
 /// The file that `fd` refers to, if it is an existing regular file in `directory`.
 pub(crate) fn watched(fd: c_int, directory: &[u8]) -> Option<Watched> {
     let status = status(fd).filter(|status| status.st_mode & libc::S_IFMT == libc::S_IFREG)?;
-    let mut path = vec![0_u8; 4096];
-    let link = format!("/proc/self/fd/{fd}\0");
-    // SAFETY: the name ends with a zero byte, and the length passed is that of the buffer.
-    let length = unsafe { libc::readlink(link.as_ptr().cast(), path.as_mut_ptr().cast(), path.len() - 1) };
-    path.truncate(usize::try_from(length).ok()?);
+    let path = fs::read_link(format!("/proc/self/fd/{fd}")).ok()?.into_os_string().into_vec();
     let name = path.strip_prefix(directory)?.strip_prefix(b"/")?.to_vec();
     let ours = status.st_nlink > 0 && name != LOG_FILE && !name.contains(&b'/');
-    path.push(0);
     ours.then_some(Watched { name, path, inode: status.st_ino, length: status.st_size })
 }
 
-/// Value of an environment variable.
+/// Value of an environment variable. [`mod@std::env`] would take a lock that the interrupted code may hold.
 pub(crate) fn environment(name: &CStr) -> Option<Vec<u8>> {
-    let value = getenv(name);
+    // SAFETY: the name ends with a zero byte.
+    let value = unsafe { libc::getenv(name.as_ptr()) };
     // SAFETY: a pointer that is not null leads to a string that ends with a zero byte. Nothing changes the environment
     // of a node.
     (!value.is_null()).then(|| unsafe { CStr::from_ptr(value) }.to_bytes().to_vec())
 }
 
-fn open(path: &[u8], flags: c_int) -> Option<c_int> {
-    let mut path = path.to_vec();
-    path.push(0);
-    // SAFETY: the path ends with a zero byte.
-    let fd = unsafe { libc::syscall(libc::SYS_openat, libc::AT_FDCWD, path.as_ptr(), flags | libc::O_CLOEXEC, 0o600) };
-    c_int::try_from(fd).ok().filter(|fd| *fd >= 0)
-}
-
-fn close(fd: c_int) {
-    // SAFETY: the descriptor comes from `open` and is closed only here.
-    unsafe { libc::syscall(libc::SYS_close, fd) };
-}
-
-/// Content of a small file, at most 4096 bytes; `None` if the file does not exist.
-pub(crate) fn read_file(path: &[u8]) -> Option<Vec<u8>> {
-    let fd = open(path, libc::O_RDONLY)?;
-    let mut content = vec![0; 4096];
-    let count = pread(fd, content.as_mut_ptr().cast(), content.len(), 0);
-    close(fd);
-    content.truncate(usize::try_from(count).ok()?);
-    Some(content)
-}
-
 /// Appends a line to a file.
 pub(crate) fn append(path: &[u8], line: &[u8]) {
-    if let Some(fd) = open(path, libc::O_WRONLY | libc::O_APPEND | libc::O_CREAT) {
+    if let Ok(file) = File::options().append(true).create(true).open(OsStr::from_bytes(path)) {
         let line = [line, b"\n"].concat();
-        write(fd, line.as_ptr().cast(), line.len());
-        close(fd);
+        write(file.as_raw_fd(), line.as_ptr().cast(), line.len());
     }
 }
 
 /// Puts old bytes back into a file, and restores its length if that is given. Does nothing if another file has taken
 /// the name.
 pub(crate) fn restore(path: &[u8], inode: libc::ino_t, pieces: &[(off_t, &[u8])], length: Option<off_t>) {
-    let Some(fd) = open(path.strip_suffix(&[0]).unwrap_or(path), libc::O_WRONLY) else { return };
+    let Ok(file) = File::options().write(true).open(OsStr::from_bytes(path)) else { return };
+    let fd = file.as_raw_fd();
     if status(fd).is_some_and(|status| status.st_ino == inode) {
         for (offset, bytes) in pieces {
             pwrite(fd, bytes.as_ptr().cast(), bytes.len(), *offset);
@@ -104,7 +81,6 @@ pub(crate) fn restore(path: &[u8], inode: libc::ino_t, pieces: &[(off_t, &[u8])]
             ftruncate(fd, length);
         }
     }
-    close(fd);
 }
 
 /// At most `count` bytes at `offset` of a file; `None` if the file was not opened for reading.
@@ -180,11 +156,4 @@ pub(crate) fn fsync(fd: c_int) -> ssize_t {
 pub(crate) fn fdatasync(fd: c_int) -> ssize_t {
     // SAFETY: the kernel checks the arguments, see `pwrite`.
     result(unsafe { libc::syscall(libc::SYS_fdatasync, fd) })
-}
-
-/// Reads an environment variable with the C library. [`mod@std::env`] would take a lock that the interrupted code may
-/// hold.
-fn getenv(name: &CStr) -> *const c_char {
-    // SAFETY: the name ends with a zero byte.
-    unsafe { libc::getenv(name.as_ptr()) }
 }
