@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::fs;
-use std::net::SocketAddr;
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Output, Stdio};
 use std::sync::{Mutex, PoisonError};
-use std::thread;
 use std::time::Duration;
+use std::{fs, thread};
 
 use anyhow::Result;
 use rig::child::{die_with_parent, spawn};
@@ -140,6 +140,17 @@ pub fn run_within(timeout: Duration, command: &mut Command) -> Output {
         panic!("{command:?} did not exit: {}", String::from_utf8_lossy(&printed));
     }
     child.wait_with_output().expect("it has ended")
+}
+
+/// JSON answer of a command that has succeeded.
+///
+/// # Errors
+/// The standard error of a command that has failed.
+pub fn json_answer(output: &Output) -> Result<Value, String> {
+    if !output.status.success() {
+        return Err(String::from_utf8_lossy(&output.stderr).into_owned());
+    }
+    Ok(serde_json::from_slice(&output.stdout).expect("the answer is JSON"))
 }
 
 impl Node {
@@ -293,6 +304,21 @@ impl Node {
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
+    /// Waits until the node has printed `text`, for at most [`WAIT_TIMEOUT`].
+    pub fn wait_printed(&self, text: &str) {
+        wait_until(&format!("{} to print {text:?}", self.name), || self.printed().contains(text));
+    }
+
+    /// Runs the subcommand `words` of `node` on this node's data directory.
+    pub fn cli(&self, words: &[&str]) -> Output {
+        run_to_end(bare_command().args(words).arg("--data-dir").arg(&self.dir))
+    }
+
+    /// Standard output of [`Node::cli`], whatever the exit code.
+    pub fn cli_stdout(&self, words: &[&str]) -> String {
+        String::from_utf8_lossy(&self.cli(words).stdout).into_owned()
+    }
+
     /// Whether the node has a process.
     pub fn is_running(&self) -> bool {
         self.process.try_exit();
@@ -312,7 +338,7 @@ impl Node {
     /// # Panics
     /// When the node still runs after [`WAIT_TIMEOUT`], or a signal ended it.
     pub fn wait_end(&self) -> i32 {
-        let status = wait_for(&format!("{} to end by itself", self.name), || self.process.try_exit());
+        let status = self.wait_exit();
         status.code().unwrap_or_else(|| panic!("{} was ended by {status}", self.name))
     }
 
@@ -328,11 +354,6 @@ impl Node {
     /// When the node does not run.
     pub fn kill(&self) {
         self.end(Signal::KILL);
-    }
-
-    /// Sends SIGKILL without waiting for the process to exit.
-    fn send_sigkill(&self) {
-        self.signal(Signal::KILL);
     }
 
     /// Waits until the process has ended, and returns its status.
@@ -415,6 +436,35 @@ impl Node {
         self.status().is_some_and(|status| status.role == "leader")
     }
 
+    /// Warnings in the node's status, as JSON text. Panics if the node does not answer.
+    pub fn warnings(&self) -> String {
+        self.admin("status").expect("a serving node answers")["warnings"].to_string()
+    }
+
+    /// The node's list of members. Panics if the node does not answer.
+    pub fn members(&self) -> Vec<Value> {
+        self.admin("members").expect("a serving node answers")["members"].as_array().expect("a list").clone()
+    }
+
+    /// Asks the node to remove the member with this name or id.
+    ///
+    /// # Errors
+    /// When the node does not answer, or refuses.
+    pub fn remove_member(&self, member: &str) -> Result<Value> {
+        self.ask(&json!({ "command": "remove-member", "member": member }))
+    }
+
+    /// Status code and text of a page of `--admin-http`. Panics if the node does not serve it.
+    pub fn http_get(&self, page: &str) -> (u16, String) {
+        let status = self.admin("status").expect("a serving node answers");
+        let address = status["admin_http"].as_str().expect("the node serves HTTP");
+        let (mut connection, mut answer) = (TcpStream::connect(address).expect("it listens"), String::new());
+        write!(connection, "GET {page} HTTP/1.1\r\nHost: {address}\r\n\r\n").expect("it reads");
+        connection.read_to_string(&mut answer).expect("it answers");
+        let (head, text) = answer.split_once("\r\n\r\n").expect("an answer has a head");
+        (head.split(' ').nth(1).and_then(|code| code.parse().ok()).expect("a status line"), text.to_owned())
+    }
+
     /// Id of the node, as its status shows it.
     ///
     /// # Panics
@@ -493,6 +543,11 @@ impl Cluster {
         cluster
     }
 
+    /// Starts a cluster like [`Cluster::start`], with further arguments for every node.
+    pub fn start_with_args(count: usize, args: &[&str]) -> Self {
+        Self::start_prepared(count, |node| node.args.extend(args.iter().map(|&arg| arg.into())))
+    }
+
     /// A cluster without nodes.
     ///
     /// # Panics
@@ -505,6 +560,21 @@ impl Cluster {
     pub fn keep(&mut self) -> &Path {
         self.dir.disable_cleanup(true);
         self.dir.path()
+    }
+
+    /// Path for a client's profile, which is removed or kept together with the nodes' directories.
+    pub fn profile(&self, name: &str) -> PathBuf {
+        self.dir.path().join(name)
+    }
+
+    /// Addresses of all nodes, in their order.
+    pub fn addresses(&self) -> Vec<SocketAddr> {
+        self.nodes.iter().map(Node::address).collect()
+    }
+
+    /// Highest term of the nodes that answer; 0 if none does.
+    pub fn term(&self) -> u64 {
+        self.running().filter_map(Node::status).map(|status| status.term).max().unwrap_or(0)
     }
 
     /// A node with a directory in this cluster, neither started nor listed in `nodes`.
@@ -626,7 +696,7 @@ impl Cluster {
     /// # Panics
     /// When one of the nodes does not run.
     pub fn kill_together(&self, indices: &[usize]) {
-        indices.iter().for_each(|&i| self.nodes[i].send_sigkill());
+        indices.iter().for_each(|&i| self.nodes[i].signal(Signal::KILL));
         for &i in indices {
             self.nodes[i].wait_exit();
         }
@@ -641,6 +711,18 @@ impl Cluster {
         for (node, ready) in &starting {
             node.wait_ready(ready);
         }
+    }
+
+    /// Starts stopped nodes like [`Cluster::start_together`], and waits until all nodes are voters.
+    pub fn restart(&self, indices: &[usize]) {
+        self.start_together(indices);
+        self.wait_voters(self.nodes.len());
+    }
+
+    /// Ends a test: checks that the replicas become equal ([`Cluster::settle`]), and stops them ([`Cluster::stop`]).
+    pub fn finish(&self) {
+        self.settle();
+        self.stop();
     }
 
     /// Stops all nodes cleanly, the leader last, so that no election is needed on the way.

@@ -88,6 +88,11 @@ impl Device {
         device
     }
 
+    /// Signs up like [`Device::signed_up`], with the profile [`crate::cluster::Cluster::profile`] of the user's name.
+    pub fn new_user(node: &Node, name: &str) -> Self {
+        Self::signed_up(&node.dir.with_file_name(name), node, name)
+    }
+
     /// Stops the driver abruptly. Pending commands are never answered.
     pub fn cut(&mut self) {
         self.driver = None;
@@ -121,7 +126,6 @@ impl Device {
     }
 
     /// Number of commands without an answer.
-    #[must_use]
     pub fn open(&self) -> usize {
         self.open
     }

@@ -1,8 +1,6 @@
 //! Fills a cluster's log until its first entries are purged, so that a node without them needs a snapshot.
 
 use wire::codec::Codec;
-use wire::legacy::Request;
-use wire::legacy::reply::Outcome;
 
 use crate::cluster::Cluster;
 use crate::legacy_client::Client;
@@ -33,19 +31,13 @@ pub fn writer_client(cluster: &Cluster) -> Client {
 /// When a message is not stored.
 pub fn fill(client: &mut Client, messages: usize) {
     let chat = client.start_chat("scribe", "reader").expect("both have accounts");
-    let text = "x".repeat(100);
-    let request = client.encode(&Request::SendChatMessage {
-        chat_id: chat.as_str().into(),
-        sender: "scribe".into(),
-        content: text.as_str().into(),
-    });
+    let request = client.encode_send(&chat, "scribe", &"x".repeat(100));
     let mut left = messages;
     while left > 0 {
         let window = left.min(WINDOW);
         client.send_bytes(&request.repeat(window)).expect("the node serves");
         for _ in 0..window {
-            let outcome: Outcome<String> = client.receive().expect("the node answers");
-            assert!(outcome.success, "{}", outcome.error_message);
+            client.receive_outcome().expect("the message is stored");
         }
         left -= window;
     }

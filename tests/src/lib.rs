@@ -56,12 +56,17 @@ pub mod terminal;
 
 pub use contract::client as v2_client;
 pub use contract::client::read_some;
-pub use contract::legacy_client;
+pub use contract::{expect_reply, legacy_client};
 pub use rig::wait::now;
 
-use std::io::Write;
-use std::process::Child;
-use std::time::Duration;
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Child, Command, ExitStatus};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, channel};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
 
 /// Timeout of every wait. It is far longer than a loaded machine needs, so reaching it indicates a bug.
 pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -69,6 +74,39 @@ pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Process that is killed when this value is dropped.
 #[derive(Debug)]
 pub struct Running(pub Child);
+
+impl Running {
+    /// Exit status, if the process has ended.
+    pub fn exited(&mut self) -> Option<ExitStatus> {
+        self.0.try_wait().expect("it is our child")
+    }
+
+    /// Waits until the process has ended, for at most [`WAIT_TIMEOUT`].
+    pub fn wait_exit(&mut self) -> ExitStatus {
+        wait_for("a process to exit", || self.exited())
+    }
+
+    /// Sends a signal. Panics if the process was already waited for.
+    pub fn signal(&self, signal: Signal) {
+        kill_process(Pid::from_child(&self.0), signal).expect("it is our child");
+    }
+
+    /// Sends `signal`, and checks that the process then exits with success.
+    pub fn stop(&mut self, signal: Signal) {
+        self.signal(signal);
+        let status = self.wait_exit();
+        assert!(status.success(), "{status}");
+    }
+
+    /// Takes the piped standard output, and returns its lines as they are printed.
+    pub fn lines(&mut self) -> Receiver<String> {
+        let (output, (sender, lines)) = (self.0.stdout.take().expect("stdout is a pipe"), channel());
+        thread::spawn(move || {
+            BufReader::new(output).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+        });
+        lines
+    }
+}
 
 impl Drop for Running {
     fn drop(&mut self) {
@@ -78,10 +116,67 @@ impl Drop for Running {
     }
 }
 
-/// Reports a skipped test and the reason. Bypasses the test runner's capture, which hides the output of passing tests.
-pub fn not_run(name: &str, why: &str) {
+/// Sets a flag when it is dropped, so that scoped threads end even after a panic.
+pub struct SetOnDrop<'a>(pub &'a AtomicBool);
+
+impl Drop for SetOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+/// Full name of the running test, with its module. The test harness gives it to the test's thread.
+fn test_name() -> String {
+    thread::current().name().filter(|name| *name != "main").expect("this is the thread of a test").to_owned()
+}
+
+/// Reports that the running test is skipped, and why. Bypasses the test runner's capture, which hides the output of
+/// passing tests.
+pub fn not_run(why: &str) {
     // Standard error may be closed; the test passes regardless.
-    let _ = writeln!(std::io::stderr(), "\n{name}: NOT RUN, because {why}\n");
+    let _ = writeln!(std::io::stderr(), "\n{}: NOT RUN, because {why}\n", test_name());
+}
+
+/// Runs the current test again under `unshare` with these flags and with the variable `marker` set.
+fn rerun_unshared(flags: &[&str], marker: &str) {
+    let mut again = Command::new("unshare");
+    again.args(flags).arg("--").arg(std::env::current_exe().expect("a program has a path"));
+    let status = again.args([&test_name(), "--exact", "--nocapture"]).env(marker, "1").status().expect("unshare runs");
+    assert!(status.success(), "the test failed under `unshare {flags:?}`: {status}");
+}
+
+/// Whether a command can be run and exits with success.
+pub fn succeeds(command: &mut Command) -> bool {
+    command.output().is_ok_and(|output| output.status.success())
+}
+
+/// Raises the limit on open files to its maximum, for this process and its future children.
+pub fn raise_file_limit() {
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }).expect("a soft limit may be raised");
+}
+
+/// Median of `values`; of an even number, the higher one in the middle. The default value if there are none.
+pub fn median<T: Copy + Default + PartialOrd>(values: impl IntoIterator<Item = T>) -> T {
+    let mut sorted = Vec::from_iter(values);
+    sorted.sort_by(|one, other| one.partial_cmp(other).expect("no measurement is NaN"));
+    sorted.get(sorted.len() / 2).copied().unwrap_or_default()
+}
+
+/// Longest interval between two consecutive `times` that ends at or after `since`.
+pub fn longest_gap(times: impl IntoIterator<Item = Instant>, since: Instant) -> Option<Duration> {
+    let mut sorted = Vec::from_iter(times);
+    sorted.sort_unstable();
+    sorted.windows(2).filter(|pair| pair[1] >= since).map(|pair| pair[1] - pair[0]).max()
+}
+
+/// Blocks for `time`. This is for schedules and measurements, which have no condition to wait for.
+pub fn pass(time: Duration) {
+    let end = now() + time;
+    // The thread may be woken early once, if it has waited for scoped threads before.
+    while now() < end {
+        thread::park_timeout(end.saturating_duration_since(now()));
+    }
 }
 
 /// A single-threaded Tokio runtime.

@@ -9,7 +9,7 @@ use std::thread::{self, JoinHandle};
 use wire::codec::Codec;
 
 use crate::cluster::Cluster;
-use crate::legacy_client::{CallError, Client};
+use crate::legacy_client::Client;
 use crate::oracle::{Ledger, WriteOutcome};
 use crate::{wait_for, wait_until};
 
@@ -28,7 +28,7 @@ impl Load {
     /// # Panics
     /// When the cluster does not serve clients.
     pub fn start(cluster: &Cluster, clients: usize) -> Self {
-        let addresses: Arc<[SocketAddr]> = cluster.nodes.iter().map(|node| node.address()).collect();
+        let addresses: Arc<[SocketAddr]> = cluster.addresses().into();
         let mut setup = Client::connect(addresses[0], Codec::Json).expect("a started cluster serves");
         for client in 0..clients {
             setup.signup(&name(client)).expect("a started cluster makes accounts");
@@ -63,17 +63,14 @@ impl Load {
             client.join().expect("a client does not panic");
         }
     }
-}
 
-impl Load {
     /// Ends a test: stops the clients, waits until the replicas are equal, stops the nodes and checks their databases.
     ///
     /// # Panics
     /// When an acknowledged message is lost, doubled or out of order, or when the nodes do not settle.
     pub fn end(mut self, cluster: &Cluster) {
         self.stop();
-        cluster.settle();
-        cluster.stop();
+        cluster.finish();
         self.ledger.check(&cluster.nodes);
     }
 }
@@ -111,8 +108,7 @@ fn send_loop(client: usize, addresses: &[SocketAddr], ledger: &Ledger, stop: &At
         }
         // Every attempt has a text of its own, because the outcome of one attempt says nothing about another.
         let text = format!("{me} says {number}");
-        let sent = ledger.record(&text, || at.0.send(&at.1, &me, &text));
-        if let Err(CallError::Io(_) | CallError::Refused(_)) = sent {
+        if ledger.record(&text, || at.0.send(&at.1, &me, &text)).is_err() {
             match connect() {
                 Some(next) => at = next,
                 None => return,

@@ -64,13 +64,7 @@ pub fn cluster_on(lan: &Lan, count: usize) -> Cluster {
 /// # Panics
 /// When the node does not answer.
 pub fn addresses(node: &Node) -> Vec<String> {
-    let list = node.admin("members").expect("a serving node answers");
-    let mut members: Vec<(String, String)> = list["members"]
-        .as_array()
-        .expect("a list")
-        .iter()
-        .map(|member| (member["name"].to_string(), member["address"].as_str().expect("text").to_owned()))
-        .collect();
-    members.sort();
-    members.into_iter().map(|(_, address)| address).collect()
+    let mut members = node.members();
+    members.sort_by_key(|member| member["name"].to_string());
+    members.iter().map(|member| member["address"].as_str().expect("text").to_owned()).collect()
 }

@@ -15,7 +15,7 @@ use std::thread;
 use rig::child::enter_namespace;
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
-use crate::{Running, not_run};
+use crate::{Running, not_run, rerun_unshared, succeeds};
 
 /// Environment variable that marks the run of a test inside a user namespace.
 const INSIDE: &str = "SAMIRA_TEST_INSIDE";
@@ -26,37 +26,9 @@ const NETWORK: [u8; 3] = [10, 77, 0];
 /// First group of the IPv6 addresses on a [`Lan`]. Machine `n` is fd77::n.
 const NETWORK6: u16 = 0xfd77;
 
-/// Runs `body` as the test `name` where network namespaces can be created. Skips the test with a message if that is not
-/// permitted.
-///
-/// # Panics
-/// When the inner run of the test fails.
-pub fn on_separate_machines(name: &str, body: impl FnOnce()) {
-    let missing = if !made(Command::new("ip").arg("-V")) {
-        "the program `ip` is missing (Debian: apt-get install iproute2)"
-    } else if can_make_machines() {
-        return body();
-    } else if std::env::var_os(INSIDE).is_none()
-        && made(Command::new("unshare").args(["--map-root-user", "--net", "true"]))
-    {
-        let mut again = Command::new("unshare");
-        again.args(["--map-root-user", "--net", "--"]).arg(std::env::current_exe().expect("a program has a path"));
-        let status = again.args([name, "--exact", "--nocapture"]).env(INSIDE, "1").status().expect("unshare runs");
-        assert!(status.success(), "{name} failed inside a user namespace: {status}");
-        return;
-    } else {
-        "network namespaces can be made neither as this user nor in a user namespace"
-    };
-    not_run(name, missing);
-}
-
 /// Whether this process can make a [`Lan`] as it is, without a user namespace.
 pub fn can_make_machines() -> bool {
-    made(Command::new("unshare").args(["--net", "ip", "link", "add", "type", "veth"]))
-}
-
-fn made(command: &mut Command) -> bool {
-    command.output().is_ok_and(|output| output.status.success())
+    succeeds(Command::new("unshare").args(["--net", "ip", "link", "add", "type", "veth"]))
 }
 
 /// A namespace, and the process that holds it.
@@ -246,10 +218,29 @@ pub struct Lan {
 }
 
 impl Lan {
+    /// Makes a LAN for the current test, which must return at once on `None`. The test has then either passed inside a
+    /// user namespace, or is reported as skipped because namespaces are not permitted.
+    ///
+    /// # Panics
+    /// When the inner run of the test fails.
+    pub fn for_test(machines: u8) -> Option<Self> {
+        const AS_ROOT: [&str; 2] = ["--map-root-user", "--net"];
+        if !succeeds(Command::new("ip").arg("-V")) {
+            not_run("the program `ip` is missing (Debian: apt-get install iproute2)");
+        } else if can_make_machines() {
+            return Some(Self::new(machines));
+        } else if std::env::var_os(INSIDE).is_none() && succeeds(Command::new("unshare").args(AS_ROOT).arg("true")) {
+            rerun_unshared(&AS_ROOT, INSIDE);
+        } else {
+            not_run("network namespaces can be made neither as this user nor in a user namespace");
+        }
+        None
+    }
+
     /// Makes `machines` machines that reach each other.
     ///
     /// # Panics
-    /// When the system refuses; [`on_separate_machines`] checks that first.
+    /// When the system refuses; [`Lan::for_test`] checks that first.
     pub fn new(machines: u8) -> Self {
         let switch = Namespace::new();
         for bridge in ["main", "island"] {

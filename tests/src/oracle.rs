@@ -22,7 +22,7 @@ use rusqlite::{Connection, OpenFlags};
 
 use crate::cluster::Node;
 use crate::legacy_client::{Call, CallError};
-use crate::now;
+use crate::{longest_gap, now};
 
 /// Texts of a conversation that are not deleted, oldest first. The node may run, and shows its answered
 /// writes to other processes after [`Node::status`].
@@ -187,11 +187,7 @@ impl Ledger {
     pub fn interruption(&self, fault: Instant) -> Duration {
         let attempts = self.attempts.lock().unwrap_or_else(PoisonError::into_inner);
         let stored = attempts.values().filter(|attempt| attempt.outcome == WriteOutcome::Stored);
-        let mut times: Vec<_> = stored.map(|attempt| attempt.ended).collect();
-        times.sort();
-        let after = times.partition_point(|&time| time < fault);
-        let window = &times[after.saturating_sub(1)..];
-        window.windows(2).map(|pair| pair[1] - pair[0]).max().expect("messages were acknowledged after the fault")
+        longest_gap(stored.map(|attempt| attempt.ended), fault).expect("messages were acknowledged after the fault")
     }
 
     /// Compares every node's database with this ledger, and with those of the other nodes.

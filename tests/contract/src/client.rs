@@ -10,16 +10,52 @@ use anyhow::{Context, Result, bail};
 use wire::codec::Codec;
 use wire::frame::{self, Splitter};
 use wire::samira2;
-use wire::v2::item::Node;
-use wire::v2::request::{Hello, Login, Open, Signup};
+use wire::v2::item::{Node, Token};
+use wire::v2::request::{Hello, Login, Open, Send, Signup};
 use wire::v2::{Code, Event, FromClient, FromNode, List, Reply, Request};
 
 /// Password of the account `name` as clients send it: 64 hexadecimal digits.
-#[must_use]
 pub fn password(name: &str) -> String {
     let mut digits: String = name.bytes().map(|byte| format!("{byte:02x}")).collect();
     digits.truncate(64);
     format!("{digits:0<64}")
+}
+
+/// Request that creates an account. `password` is a digest, see [`password`].
+pub fn signup<'a>(username: &'a str, password: &'a str) -> Request<'a> {
+    Request::Signup(Signup { username, password, ..Signup::default() })
+}
+
+/// Request that logs in as a new device. `password` is a digest, see [`password`].
+pub fn login<'a>(username: &'a str, password: &'a str) -> Request<'a> {
+    Request::Login(Login { username, password, ..Login::default() })
+}
+
+/// Closure for [`Client::ask`] that maps one kind of reply to a value, and every other kind to an error:
+/// `expect_reply!(Sent(sent) => sent.number)`.
+#[macro_export]
+macro_rules! expect_reply {
+    ($kind:ident($fields:pat) => $value:expr) => {
+        |reply: ::wire::v2::Reply<'_>| match reply {
+            ::wire::v2::Reply::$kind($fields) => Ok($value),
+            other => ::anyhow::bail!("expected {}, but the reply is {other:?}", stringify!($kind)),
+        }
+    };
+}
+
+/// The reply to a successful signup, login or resume, without its texts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Session {
+    /// Id of the user.
+    pub user: u64,
+    /// Id of the device; 0 for a new one without a quorum.
+    pub device: u64,
+    /// Token for the next resume; absent without a quorum.
+    pub token: Option<Token>,
+    /// Sequence number of the device's last write.
+    pub last_seq: u64,
+    /// Whether the node answered without a quorum.
+    pub stale: bool,
 }
 
 /// Reads the available bytes, at most a buffer full; 0 at the end of the stream. Retries on `EINTR`, which a read with
@@ -82,10 +118,7 @@ impl Client {
         }
         let hello =
             Request::Hello(Hello { samira: wire::limits::PROTOCOL_VERSION, client: "tests", ..Default::default() });
-        client.leader = client.ask(hello, |reply| match reply {
-            Reply::Welcome(welcome) => Ok(leader_of(&welcome.nodes)),
-            other => bail!("unexpected reply to hello: {}", other.name()),
-        })?;
+        client.leader = client.ask(hello, expect_reply!(Welcome(welcome) => leader_of(&welcome.nodes)))?;
         Ok(client)
     }
 
@@ -94,11 +127,32 @@ impl Client {
     /// # Errors
     /// When the connection fails, or the node refuses the account.
     pub fn logged_in(address: SocketAddr, codec: Codec, name: &str) -> Result<Self> {
-        let mut client = Self::connect(address, codec)?;
-        if !client.sign_up(name)? {
-            client.log_in(name)?;
+        Self::connect(address, codec)?.into_user(name)
+    }
+
+    /// Logs in on this connection. Creates the account if it is missing.
+    ///
+    /// # Errors
+    /// When the connection fails, or the node refuses the account.
+    pub fn into_user(mut self, name: &str) -> Result<Self> {
+        if !self.sign_up(name)? {
+            self.log_in(name)?;
         }
-        Ok(client)
+        Ok(self)
+    }
+
+    /// Sends a signup, login or resume. Returns the session, or the code of the refusal.
+    ///
+    /// # Errors
+    /// When the connection fails, or the reply is of another kind.
+    pub fn authenticate(&mut self, request: Request<'_>) -> Result<Result<Session, Code>> {
+        self.ask(request, |reply| match reply {
+            Reply::Session(wire::v2::reply::Session { user, device, token, last_seq, stale, .. }) => {
+                Ok(Ok(Session { user, device, token, last_seq, stale }))
+            }
+            Reply::Error(error) => Ok(Err(error.code)),
+            other => bail!("expected a session, but the reply is {other:?}"),
+        })
     }
 
     /// Creates an account and logs in. Returns false if the name is taken.
@@ -106,13 +160,11 @@ impl Client {
     /// # Errors
     /// When the connection fails, or the node refuses for another reason.
     pub fn sign_up(&mut self, name: &str) -> Result<bool> {
-        let password = password(name);
-        let signup = Request::Signup(Signup { username: name, password: &password, ..Signup::default() });
-        self.ask(signup, |reply| match reply {
-            Reply::Session(_) => Ok(true),
-            Reply::Error(error) if error.code == Code::NameTaken => Ok(false),
-            other => bail!("unexpected reply to signup: {other:?}"),
-        })
+        match self.authenticate(signup(name, &password(name)))? {
+            Ok(_) => Ok(true),
+            Err(Code::NameTaken) => Ok(false),
+            Err(code) => bail!("the signup was refused: {code:?}"),
+        }
     }
 
     /// Logs in to an existing account.
@@ -120,12 +172,7 @@ impl Client {
     /// # Errors
     /// When the connection fails, or the node refuses.
     pub fn log_in(&mut self, name: &str) -> Result<()> {
-        let password = password(name);
-        let login = Request::Login(Login { username: name, password: &password, ..Login::default() });
-        self.ask(login, |reply| match reply {
-            Reply::Session(_) => Ok(()),
-            other => bail!("unexpected reply to login: {other:?}"),
-        })
+        self.ask(login(name, &password(name)), expect_reply!(Session(_) => ()))
     }
 
     /// Id of the direct conversation with a user, which is created if it is missing.
@@ -133,10 +180,36 @@ impl Client {
     /// # Errors
     /// When the connection fails, or the node does not open the conversation.
     pub fn open(&mut self, username: &str) -> Result<u64> {
-        self.ask(Request::Open(Open { username }), |reply| match reply {
-            Reply::Opened(conversation) => Ok(conversation.conversation),
-            other => bail!("unexpected reply to open: {other:?}"),
-        })
+        self.ask(Request::Open(Open { username }), expect_reply!(Opened(opened) => opened.conversation))
+    }
+
+    /// Sends a message with the next sequence number, waits until it is stored, and returns its number.
+    ///
+    /// # Errors
+    /// When the connection fails, or the node refuses the message.
+    pub fn send_text(&mut self, conversation: u64, text: &str) -> Result<u64> {
+        let send = Send { conversation, text, seq: self.take_seq(), ..Send::default() };
+        self.ask(Request::Send(send), expect_reply!(Sent(sent) => sent.number))
+    }
+
+    /// Skips events until the `bye` that ends the session, and returns its code and text.
+    ///
+    /// # Errors
+    /// When the connection ends without one.
+    pub fn wait_bye(&mut self) -> Result<(Code, String)> {
+        self.wait_event(|event| if let Event::Bye(bye) = event { Some((bye.code, bye.text.to_owned())) } else { None })
+    }
+
+    /// Skips events until `find` returns a value for one.
+    ///
+    /// # Errors
+    /// When the connection fails first.
+    pub fn wait_event<T>(&mut self, find: impl Fn(Event<'_>) -> Option<T>) -> Result<T> {
+        loop {
+            if let Some(found) = self.event(|event| Ok(find(event)))? {
+                return Ok(found);
+            }
+        }
     }
 
     /// Takes the sequence number for this device's next write.
@@ -145,19 +218,19 @@ impl Client {
         self.next_seq - 1
     }
 
-    /// Sends a request and passes its reply to `look`. Events that arrive before the reply are kept.
+    /// Sends a request and passes its reply to `inspect`. Events that arrive before the reply are kept.
     ///
     /// # Errors
-    /// When the connection fails, or `look` returns an error.
+    /// When the connection fails, or `inspect` returns an error.
     pub fn ask<T>(&mut self, request: Request<'_>, inspect: impl FnOnce(Reply<'_>) -> Result<T>) -> Result<T> {
         let id = self.send(request)?;
         self.answer(id, inspect)
     }
 
-    /// Waits for the reply to a request and passes it to `look`. Events that arrive before the reply are kept.
+    /// Waits for the reply to a request and passes it to `inspect`. Events that arrive before the reply are kept.
     ///
     /// # Errors
-    /// When the connection fails, or `look` returns an error.
+    /// When the connection fails, or `inspect` returns an error.
     pub fn answer<T>(&mut self, id: u64, inspect: impl FnOnce(Reply<'_>) -> Result<T>) -> Result<T> {
         loop {
             let mut frame = self.frame()?;
@@ -200,15 +273,14 @@ impl Client {
     }
 
     /// Whether an event has arrived during the wait for a reply, so that [`Client::event`] returns at once.
-    #[must_use]
     pub fn has_event(&self) -> bool {
         !self.events.is_empty()
     }
 
-    /// Waits for the next event and passes it to `look`.
+    /// Waits for the next event and passes it to `inspect`.
     ///
     /// # Errors
-    /// When the connection fails, or `look` returns an error.
+    /// When the connection fails, or `inspect` returns an error.
     pub fn event<T>(&mut self, inspect: impl FnOnce(Event<'_>) -> Result<T>) -> Result<T> {
         loop {
             let mut frame = match self.events.pop_front() {
@@ -236,14 +308,12 @@ impl Client {
     }
 
     /// Returns the socket, with the next free request id and write sequence number.
-    #[must_use]
     pub fn into_stream(self) -> (TcpStream, u64, u64) {
         (self.stream, self.next_id, self.next_seq)
     }
 }
 
 /// Name of the leader in a list of nodes.
-#[must_use]
 pub fn leader_of(nodes: &List<'_, Node<'_>>) -> Option<String> {
     nodes.iter().find(|node| node.leader).map(|node| node.name.to_owned())
 }

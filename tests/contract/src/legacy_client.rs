@@ -1,7 +1,7 @@
 //! A small blocking client of the legacy dialect, in both codecs.
 
 use std::fmt;
-use std::io::{self, Write};
+use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::time::Duration;
 
@@ -50,9 +50,12 @@ impl From<io::Error> for CallError {
 /// Result of a request; the errors of all requests are those of [`CallError`].
 pub type Call<T> = Result<T, CallError>;
 
+/// Reply to `get_messages`.
+pub type Messages = MessagesReply<Vec<ListedMessage<String>>, String>;
+
 /// A connection in one codec.
-pub struct Client {
-    stream: TcpStream,
+pub struct Client<S = TcpStream> {
+    stream: S,
     codec: Codec,
     splitter: Splitter,
     input: Vec<u8>,
@@ -80,13 +83,9 @@ impl Client {
     /// # Errors
     /// When the connection fails, or the server refuses the client.
     pub fn greet(stream: TcpStream, codec: Codec, timeout: Duration) -> Call<Self> {
-        let mut client = Self::on(stream, codec)?;
+        let client = Self::on(stream, codec)?;
         client.stream.set_read_timeout(Some(timeout))?;
-        let reply: HelloReply<String> = client.call_raw(&Hello::new("e2e"))?;
-        match reply.status {
-            Status::Connected => Ok(client),
-            Status::Error => Err(CallError::Refused(reply.message)),
-        }
+        client.greeted()
     }
 
     /// Connects without the greeting.
@@ -101,8 +100,7 @@ impl Client {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(REPLY_TIMEOUT))?;
         stream.set_write_timeout(Some(REPLY_TIMEOUT))?;
-        // A reply may be as large as a request here; the server's own bound is tighter.
-        Ok(Self { stream, codec, splitter: Splitter::new(codec), input: Vec::new() })
+        Ok(Self::over(stream, codec))
     }
 
     /// Connects and logs in.
@@ -139,9 +137,43 @@ impl Client {
         Ok((client, chat))
     }
 
+    /// Makes an account, and returns its client with the id of the user's conversation with themselves.
+    ///
+    /// # Errors
+    /// When the node cannot be reached, or refuses the account.
+    pub fn with_notes(address: SocketAddr, codec: Codec, name: &str) -> Call<(Self, String)> {
+        let mut client = Self::signed_up(address, codec, name)?;
+        let chat = client.start_chat(name, name)?;
+        Ok((client, chat))
+    }
+
+    /// Closes the sending direction of the connection.
+    ///
+    /// # Errors
+    /// When the connection fails.
+    pub fn finish(&mut self) -> io::Result<()> {
+        self.stream.shutdown(Shutdown::Write)
+    }
+}
+
+impl<S: Read + Write> Client<S> {
+    /// A client on any stream, such as TLS, that has carried nothing yet.
+    pub fn over(stream: S, codec: Codec) -> Self {
+        // A reply may be as large as a request here; the server's own bound is tighter.
+        Self { stream, codec, splitter: Splitter::new(codec), input: Vec::new() }
+    }
+
+    /// Exchanges the greeting.
+    ///
+    /// # Errors
+    /// When the connection fails, or the server refuses the client.
+    pub fn greeted(mut self) -> Call<Self> {
+        let reply: HelloReply<String> = self.call_raw(&Hello::new("e2e"))?;
+        into_result(reply.status == Status::Connected, reply.message, self)
+    }
+
     /// The socket. Bytes received and not yet read by the caller are lost.
-    #[must_use]
-    pub fn into_stream(self) -> TcpStream {
+    pub fn into_stream(self) -> S {
         self.stream
     }
 
@@ -153,14 +185,6 @@ impl Client {
         self.stream.write_all(bytes)
     }
 
-    /// Closes the sending direction of the connection.
-    ///
-    /// # Errors
-    /// When the connection fails.
-    pub fn finish(&mut self) -> io::Result<()> {
-        self.stream.shutdown(Shutdown::Write)
-    }
-
     /// Encodes a message in the codec of this connection.
     ///
     /// # Panics
@@ -169,6 +193,11 @@ impl Client {
         let mut bytes = Vec::new();
         self.codec.encode_to_vec(message, &mut bytes).expect("test messages have a form in every codec");
         bytes
+    }
+
+    /// Encodes a request that sends a message, for callers that pipeline requests.
+    pub fn encode_send(&self, chat: &str, me: &str, text: &str) -> Vec<u8> {
+        self.encode(&Request::SendChatMessage { chat_id: chat.into(), sender: me.into(), content: text.into() })
     }
 
     /// Receives the next reply without decoding it; `None` at the end of the connection.
@@ -210,9 +239,18 @@ impl Client {
         self.receive()
     }
 
-    fn outcome(&mut self, request: &Request<'_>) -> Call<()> {
-        let outcome: Outcome<String> = self.call_raw(request)?;
+    /// Receives the reply to a pipelined write.
+    ///
+    /// # Errors
+    /// The request fails or is refused, see [`CallError`].
+    pub fn receive_outcome(&mut self) -> Call<()> {
+        let outcome: Outcome<String> = self.receive()?;
         into_result(outcome.success, outcome.error_message, ())
+    }
+
+    fn outcome(&mut self, request: &Request<'_>) -> Call<()> {
+        self.send_bytes(&self.encode(request))?;
+        self.receive_outcome()
     }
 
     /// Creates an account. The nickname is the name in capitals.
@@ -269,9 +307,16 @@ impl Client {
     /// # Errors
     /// The request fails or is refused, see [`CallError`].
     pub fn messages(&mut self, chat: &str, me: &str) -> Call<Vec<ListedMessage<String>>> {
-        let reply: MessagesReply<Vec<ListedMessage<String>>, String> =
-            self.call_raw(&Request::GetMessages { chat_id: chat.into(), current_user: me.into() })?;
+        let reply = self.messages_reply(chat, me)?;
         into_result(reply.success == Some(true), reply.error_message, reply.messages)
+    }
+
+    /// Whole reply to the question for a conversation's messages, which also says whether it is stale.
+    ///
+    /// # Errors
+    /// When the connection fails.
+    pub fn messages_reply(&mut self, chat: &str, me: &str) -> io::Result<Messages> {
+        self.call_raw(&Request::GetMessages { chat_id: chat.into(), current_user: me.into() })
     }
 
     /// Lists the conversations of a user.

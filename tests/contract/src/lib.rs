@@ -13,9 +13,9 @@ use anyhow::{Context, Result, ensure};
 use wire::codec::Codec;
 use wire::v2::code::{Code, Remedy};
 use wire::v2::item::Token;
-use wire::v2::{Event, Reply, Request, reply, request};
+use wire::v2::{Event, Reply, Request, request};
 
-use crate::client::{Client, password};
+use crate::client::{Client, Session, password, signup};
 
 /// Id that belongs to no conversation of these checks.
 const UNKNOWN_CONVERSATION: u64 = 99;
@@ -40,23 +40,6 @@ pub struct Connector {
     pub codec: Codec,
 }
 
-/// Fields of the reply to a login that the checks compare.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Session {
-    user: u64,
-    device: u64,
-    token: Option<Token>,
-    last_seq: u64,
-    stale: bool,
-}
-
-impl From<&reply::Session<'_>> for Session {
-    fn from(from: &reply::Session<'_>) -> Self {
-        let reply::Session { user, device, token, last_seq, stale, .. } = *from;
-        Self { user, device, token, last_seq, stale }
-    }
-}
-
 /// Ways to log in. [`password`] derives the password from the name.
 #[derive(Debug, Clone, Copy)]
 enum Credentials<'a> {
@@ -73,7 +56,7 @@ impl Connector {
         let request = match credentials {
             Credentials::SignUp(username) => {
                 secret = password(username);
-                Request::Signup(request::Signup { username, password: &secret, ..Default::default() })
+                signup(username, &secret)
             }
             Credentials::LogIn { name, password_of, device } => {
                 secret = password(password_of);
@@ -83,11 +66,7 @@ impl Connector {
                 Request::Resume(request::Resume { device, token: Some(token), ..Default::default() })
             }
         };
-        let session = client.ask(request, |reply| match reply {
-            Reply::Session(session) => Ok(Ok(Session::from(&session))),
-            Reply::Error(error) => Ok(Err(error.code)),
-            other => anyhow::bail!("unexpected reply to {credentials:?}: {}", other.name()),
-        })?;
+        let session = client.authenticate(request)?;
         Ok((client, session))
     }
 
@@ -116,8 +95,7 @@ pub fn with_a_majority(connector: Connector) -> Result<KnownAccount> {
     let conversation = writes_are_idempotent(&mut ann)?;
     ensure!(reads_are_stale(&mut ann, conversation)? == [false; 2], "nothing is stale with a majority");
     ensure!(sync(&mut bob, 0)?.texts == ["one", "two"], "a first sync hands over what is unread, in order");
-    let what_happens = pushes(&mut ann, &mut bob);
-    what_happens.context("what happens is pushed")?;
+    pushes(&mut ann, &mut bob).context("what happens is pushed")?;
     let caught_up = sync(&mut ann, 0)?;
     ensure!(!caught_up.resync && !caught_up.stale && caught_up.cursor > 0, "{caught_up:?}");
     let again = sync(&mut ann, caught_up.cursor + 1_000)?;
@@ -167,7 +145,7 @@ fn tokens(connector: Connector) -> Result<()> {
     let resume = Credentials::Resume { device, token: token.context("no token")? };
     connector.session(resume)?;
     let (mut client, again) = connector.session(resume).context("a token is good until its successor is used")?;
-    done(&mut client, Request::Logout(Default::default()))?;
+    client.ask(Request::Logout(Default::default()), expect_reply!(Done(_) => ()))?;
     let code = connector.refusal(Credentials::Resume { device, token: again.token.context("no token")? })?;
     ensure!(code.remedy() == Remedy::LogIn, "after a logout: {code:?}");
     Ok(())
@@ -192,7 +170,7 @@ fn pushes(ann: &mut Client, bob: &mut Client) -> Result<()> {
     let (conversation, number) = send(ann, "bob", "three", 4)?.map_err(refused)?;
     // The message carries the write number for the device that wrote it, and 0 for all others.
     for (client, expected) in [(&mut *ann, 4), (&mut *bob, 0)] {
-        let seq = until(client, |event| match event {
+        let seq = client.wait_event(|event| match event {
             Event::Message(message) => (message.text == "three").then_some(message.seq),
             Event::Update(changes) => changes.messages.iter().find(|one| one.text == "three").map(|one| one.seq),
             _ => None,
@@ -200,8 +178,8 @@ fn pushes(ann: &mut Client, bob: &mut Client) -> Result<()> {
         ensure!(seq == expected, "the message came with the write number {seq}");
     }
     let marks = vec![wire::v2::item::Mark { conversation, user: 0, delivered: number, read: number }];
-    done(bob, Request::Mark(request::Marks { marks }))?;
-    let read = until(ann, |event| match event {
+    bob.ask(Request::Mark(request::Marks { marks }), expect_reply!(Done(_) => ()))?;
+    let read = ann.wait_event(|event| match event {
         Event::Mark(moved) if moved.mark.read > 0 => Some((moved.mark.conversation, moved.mark.read)),
         Event::Update(changes) => {
             changes.marks.iter().find(|mark| mark.read > 0).map(|mark| (mark.conversation, mark.read))
@@ -210,10 +188,10 @@ fn pushes(ann: &mut Client, bob: &mut Client) -> Result<()> {
     })?;
     ensure!(read == (conversation, number), "{read:?}");
     let history = Request::History(request::History { conversation, after: 0, before: number, limit: 1, offset: 0 });
-    let texts = bob.ask(history, |reply| match reply {
-        Reply::Messages(found) => Ok((found.messages.iter().map(|one| one.text.to_owned()).collect(), found.more)),
-        other => anyhow::bail!("unexpected reply to history: {}", other.name()),
-    })?;
+    let texts = bob.ask(
+        history,
+        expect_reply!(Messages(found) => (found.messages.iter().map(|one| one.text.to_owned()).collect(), found.more)),
+    )?;
     ensure!(texts == (vec!["two".to_owned()], true), "newest first, below the number: {texts:?}");
     Ok(())
 }
@@ -281,10 +259,7 @@ fn reads_are_stale(client: &mut Client, conversation: u64) -> Result<[bool; 2]> 
 /// Reason why the node refuses to send the history of a conversation.
 fn history_refusal(client: &mut Client, conversation: u64) -> Result<Code> {
     let request = request::History { conversation, ..Default::default() };
-    client.ask(Request::History(request), |reply| match reply {
-        Reply::Error(error) => Ok(error.code),
-        other => anyhow::bail!("unexpected reply to the history of conversation {conversation}: {}", other.name()),
-    })
+    client.ask(Request::History(request), expect_reply!(Error(error) => error.code))
 }
 
 /// Sends a message. Returns its conversation and number, or the reason of the refusal.
@@ -293,13 +268,6 @@ fn send(client: &mut Client, username: &str, text: &str, seq: u64) -> Result<Res
         Reply::Sent(sent) => Ok(Ok((sent.conversation, sent.number))),
         Reply::Error(error) => Ok(Err(error.code)),
         other => anyhow::bail!("unexpected reply to a message: {}", other.name()),
-    })
-}
-
-fn done(client: &mut Client, request: Request<'_>) -> Result<()> {
-    client.ask(request, |reply| match reply {
-        Reply::Done(_) => Ok(()),
-        other => anyhow::bail!("it is not done: {other:?}"),
     })
 }
 
@@ -330,15 +298,6 @@ fn sync(client: &mut Client, cursor: u64) -> Result<Synced> {
         })?;
         if !more {
             return Ok(synced);
-        }
-    }
-}
-
-/// Waits for an event in which `look` finds something, and returns that.
-fn until<T>(client: &mut Client, inspect: impl Fn(&Event<'_>) -> Option<T>) -> Result<T> {
-    loop {
-        if let Some(found) = client.event(|event| Ok(inspect(&event)))? {
-            return Ok(found);
         }
     }
 }

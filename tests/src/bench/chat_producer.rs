@@ -5,7 +5,6 @@ use std::net::{SocketAddr, TcpStream};
 use anyhow::{Context, Result, anyhow, bail};
 use wire::codec::Codec;
 use wire::frame::{self, Splitter};
-use wire::legacy;
 use wire::legacy::reply::Outcome;
 use wire::v2::request::Send;
 use wire::v2::{FromClient, FromNode, Reply};
@@ -33,11 +32,11 @@ enum Dialect {
 pub(super) fn accounts(target: SocketAddr, protocol: Protocol, connections: usize) -> Result<()> {
     let names = (0..CONVERSATIONS).map(receiver).chain((0..connections).map(sender));
     if protocol.is_legacy() {
-        let mut setup = Client::connect(target, protocol.codec()).map_err(failed("connecting"))?;
+        let mut setup = Client::connect(target, protocol.codec()).context("connecting")?;
         for name in names {
             match setup.signup(&name) {
                 Err(CallError::Refused(text)) if text.contains("taken") => {}
-                other => other.map_err(failed("making an account"))?,
+                other => other.context("making an account")?,
             }
         }
     } else {
@@ -48,13 +47,8 @@ pub(super) fn accounts(target: SocketAddr, protocol: Protocol, connections: usiz
     Ok(())
 }
 
-/// Adds the failed step to a client's error.
-fn failed(doing: &'static str) -> impl Fn(CallError) -> anyhow::Error {
-    move |error| anyhow!("{doing}: {error}")
-}
-
 impl ChatProducer {
-    /// Logs in as the user of connection `place`, and opens the conversations.
+    /// Logs in as the user of connection `index`, and opens the conversations.
     pub(super) fn open(target: SocketAddr, protocol: Protocol, index: usize) -> Result<(Self, TcpStream)> {
         let (me, text, codec) = (sender(index), "x".repeat(TEXT_BYTES), protocol.codec());
         // Each connection begins with another conversation.
@@ -66,16 +60,11 @@ impl ChatProducer {
             let dialect = Dialect::V2 { codec, conversations, text, next_id, next_seq };
             return Ok((Self { turn: 0, splitter: Splitter::of_node(codec), dialect }, stream));
         }
-        let mut client = Client::logged_in(target, codec, &me).map_err(failed("logging in"))?;
+        let mut client = Client::logged_in(target, codec, &me).context("logging in")?;
         let mut requests = Vec::with_capacity(CONVERSATIONS);
         for name in receivers {
-            let chat = client.start_chat(&me, &name).map_err(failed("opening a conversation"))?;
-            let request = legacy::Request::SendChatMessage {
-                chat_id: chat.as_str().into(),
-                sender: me.as_str().into(),
-                content: text.as_str().into(),
-            };
-            requests.push(client.encode(&request));
+            let chat = client.start_chat(&me, &name).context("opening a conversation")?;
+            requests.push(client.encode_send(&chat, &me, &text));
         }
         let stored = client.encode(&Outcome { success: true, error_message: "" });
         let dialect = Dialect::Legacy { requests, stored };

@@ -4,11 +4,10 @@
 //! have their final value. Pixels are polled every 0.5 ms. Key presses need another program, which adds a few
 //! milliseconds. The client measures individual frame times itself.
 
-use std::fs;
 use std::path::Path;
 use std::process::Command as Process;
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 
 use anyhow::{Context, Result, bail};
 use client_core::command::{Answer, Command};
@@ -16,12 +15,12 @@ use client_core::model::{Target, Text};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::usage::{process_ticks, resident_bytes, round};
+use super::usage::{process_ticks, resident_bytes, round, status_bytes};
 use crate::cluster::{Cluster, built};
 use crate::device::{Device, link};
 use crate::gui::desktop::{Area, Picture, Screen, Starting, Window, command};
 use crate::gui::long_conversation::{self, SCREEN, TIMELINE, open_first, shifted, wait_screen_idle, words};
-use crate::{WAIT_TIMEOUT, now};
+use crate::{WAIT_TIMEOUT, median, now, pass};
 
 /// Conversations in the profile of the measured starts, and messages in each.
 const CONVERSATIONS: usize = 10;
@@ -96,7 +95,8 @@ pub fn run(idle: Duration) -> Result<Measured> {
     let window = Window::open(&screen, &profile, &[]);
     open_first(&window);
     wait_screen_idle(&screen)?;
-    let (rss_mb, rss_anonymous_mb) = (megabytes(resident_bytes(window.pid())), anonymous_mb(window.pid())?);
+    let (rss_mb, rss_anonymous_mb) =
+        (megabytes(resident_bytes(window.pid())), megabytes(status_bytes(window.pid(), "RssAnon:")));
     let idle_cpu_percent = idle_percent(window.pid(), idle);
     window.quit();
 
@@ -125,13 +125,13 @@ pub fn run(idle: Duration) -> Result<Measured> {
     };
     let (longest_frame_ms, frame_p99_ms) = (frame_ms("longest_us")?, frame_ms("p99_us")?);
     Ok(Measured {
-        start_ms: median(&starts_ms),
+        start_ms: median(starts_ms.iter().copied()),
         starts_ms,
         rss_mb,
         rss_anonymous_mb,
         idle_cpu_percent,
         binary_mb,
-        open_ms: median(&opens_ms),
+        open_ms: median(opens_ms.iter().copied()),
         opens_ms,
         longest_frame_ms,
         frame_p99_ms,
@@ -146,9 +146,9 @@ fn make_profile(cluster: &Cluster, directory: &Path, profile: &Path) -> Result<(
     let address = || link(&cluster.nodes[0]);
     let mut ann = Device::start(profile, address());
     ann.sign_up("ann");
-    for area in 0..CONVERSATIONS {
-        let mut peer = Device::start(&directory.join(format!("peer{area}")), address());
-        peer.sign_up(&format!("peer{area}"));
+    for number in 0..CONVERSATIONS {
+        let mut peer = Device::start(&directory.join(format!("peer{number}")), address());
+        peer.sign_up(&format!("peer{number}"));
         let opened = peer.ask_retrying(&Command::OpenConversation { username: "ann".into() });
         let Answer::Opened(conversation) = opened else { bail!("unexpected reply to the opening: {opened:?}") };
         for number in 0..MESSAGES {
@@ -199,13 +199,10 @@ fn until(began: Instant, screen: &Screen, area: Area, expected: &Picture) -> Res
 }
 
 /// Use of one core, in percent, by a process that has nothing to do.
-#[expect(clippy::cast_precision_loss, reason = "tick counts of one measurement are small")]
 fn idle_percent(pid: u32, idle: Duration) -> f64 {
     let pid = pid.to_string();
     let (before, began) = (process_ticks(&pid), now());
-    while began.elapsed() < idle {
-        thread::park_timeout(idle.saturating_sub(began.elapsed()));
-    }
+    pass(idle);
     let ticks = (process_ticks(&pid) - before) as f64 / rustix::param::clock_ticks_per_second() as f64;
     round(ticks / began.elapsed().as_secs_f64() * 100.0, 2)
 }
@@ -220,21 +217,6 @@ fn stripped_mb(directory: &Path) -> Result<f64> {
     Ok(megabytes(fs::metadata(copy)?.len()))
 }
 
-/// Resident memory of a process that belongs to no file, in megabytes.
-fn anonymous_mb(pid: u32) -> Result<f64> {
-    let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
-    let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:"));
-    let kibibytes = line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok());
-    Ok(megabytes(kibibytes.context("the kernel counts no anonymous memory")? << 10))
-}
-
-#[expect(clippy::cast_precision_loss, reason = "sizes of programs are small")]
 fn megabytes(bytes: u64) -> f64 {
     round(bytes as f64 / 1e6, 1)
-}
-
-fn median(values: &[f64]) -> f64 {
-    let mut sorted = values.to_vec();
-    sorted.sort_by(f64::total_cmp);
-    sorted.get(sorted.len() / 2).copied().unwrap_or_default()
 }

@@ -65,9 +65,9 @@ pub struct LoadRow {
 /// When a message is refused or a connection fails, because such a figure could not be compared with others.
 pub fn run(protocol: Protocol, target: SocketAddr, nodes: &[Node], plan: Plan) -> Result<LoadRow> {
     chat_producer::accounts(target, protocol, plan.connections)?;
-    let speakers =
+    let producers =
         (0..plan.connections).map(|index| ChatProducer::open(target, protocol, index)).collect::<Result<_>>()?;
-    drive(speakers, || meter(nodes), plan)
+    drive(producers, || meter(nodes), plan)
 }
 
 /// Measures over connections that are logged in. `meter` is called when the time for warming up is over.
@@ -149,7 +149,6 @@ impl Recorder {
         }
     }
 
-    #[expect(clippy::cast_precision_loss, reason = "counts of one measurement, nanoseconds below minutes")]
     pub(super) fn row(&self, plan: Plan, usage: Usage) -> LoadRow {
         let milliseconds = |nanoseconds: u64| round(nanoseconds as f64 / 1e6, 3);
         let quantile = |q| milliseconds(self.histogram.value_at_quantile(q));

@@ -30,7 +30,6 @@ pub enum System {
 
 impl System {
     /// Name in tables and plots.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Samira(_) => "Samira",
@@ -40,7 +39,6 @@ impl System {
     }
 
     /// Debian's package with this system, if it is not installed.
-    #[must_use]
     pub fn missing_package(self) -> Option<&'static str> {
         match self {
             Self::Samira(_) => None,
@@ -83,11 +81,8 @@ pub struct Runs {
 
 impl Runs {
     /// Median of a figure over the runs; of an even number, the higher one in the middle.
-    #[must_use]
     pub fn median(&self, figure: impl Fn(&LoadRow) -> f64) -> f64 {
-        let mut figures: Vec<f64> = self.runs.iter().map(figure).collect();
-        figures.sort_by(f64::total_cmp);
-        figures[figures.len() / 2]
+        crate::median(self.runs.iter().map(figure))
     }
 }
 
@@ -123,7 +118,6 @@ pub fn run(
 }
 
 /// Draws the medians as an SVG file, with one panel for each load. The first system stands out.
-#[must_use]
 pub fn svg(results: &[Compared]) -> String {
     let panel = |Compared { load, systems }: &Compared| {
         let bars = systems.iter().enumerate().map(|(index, runs)| {

@@ -3,14 +3,13 @@
 use std::net::{Ipv4Addr, TcpStream};
 
 use anyhow::{Context, Result};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde::Serialize;
 
 use super::Protocol;
 use super::usage::resident_bytes;
 use crate::cluster::Cluster;
 use crate::origin::{dial, greet};
-use crate::{WAIT_TIMEOUT, legacy_client, wait_until};
+use crate::{WAIT_TIMEOUT, legacy_client, raise_file_limit, wait_until};
 
 /// Number of source addresses. A node gives one address only a share of its connection slots.
 const ADDRESSES: u8 = 50;
@@ -31,16 +30,14 @@ pub struct Idle {
 /// # Errors
 /// When a connection fails, for example because this process may not open as many files.
 pub fn run(protocol: Protocol, idle: usize) -> Result<Idle> {
-    let limit = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum })?;
+    raise_file_limit();
     let cluster = Cluster::start_prepared(1, |node| node.args = vec!["--max-clients".into(), (idle + 1).to_string()]);
     let node = &cluster.nodes[0];
     let codec = protocol.codec();
     let connect = |index: usize| -> Result<TcpStream> {
         let from = Ipv4Addr::new(127, 0, 0, 1 + u8::try_from(index % usize::from(ADDRESSES))?);
         if protocol.is_legacy() {
-            let client = legacy_client::Client::greet(dial(from, node.address())?, codec, WAIT_TIMEOUT);
-            return Ok(client.map_err(|error| anyhow::anyhow!("{error}"))?.into_stream());
+            return Ok(legacy_client::Client::greet(dial(from, node.address())?, codec, WAIT_TIMEOUT)?.into_stream());
         }
         Ok(greet(from, node.address(), codec)?.into_stream().0)
     };

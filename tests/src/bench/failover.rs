@@ -9,20 +9,19 @@
 //! the cluster.
 
 use std::net::SocketAddr;
-use std::sync::Mutex;
-use std::sync::PoisonError;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, anyhow};
+use anyhow::Result;
 
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender};
 use crate::cluster::Cluster;
 use crate::faults::disk::BadDisk;
 use crate::legacy_client::{Call, Client};
-use crate::{now, wait_until};
+use crate::{SetOnDrop, longest_gap, now, wait_until};
 
 /// Number of workers, each with one message in flight.
 pub const WORKERS: usize = 64;
@@ -64,7 +63,7 @@ pub fn run(
     // A worker that times out before the fsyncs can finish would never see an acknowledgement.
     let attempt = ATTEMPT_TIMEOUT + 8 * fsync;
     let addresses: Vec<_> = cluster.nodes.iter().map(|node| node.address()).collect();
-    let mut setup = Client::connect(addresses[0], protocol.codec()).map_err(|error| anyhow!("{error}"))?;
+    let mut setup = Client::connect(addresses[0], protocol.codec())?;
     for name in (0..WORKERS).map(sender).chain((0..CONVERSATIONS).map(receiver)) {
         // After the first run the names are taken, which is no fault.
         let _ = setup.signup(&name);
@@ -77,7 +76,7 @@ pub fn run(
             scope.spawn(move || Worker::new(protocol, index, addresses, attempt).work(load));
         }
         // The workers end whenever this scope is left, even by a panic.
-        let _stop = Stop(&load.stop);
+        let _stop = SetOnDrop(&load.stop);
         (0..trials)
             .map(|_| {
                 load.run_for(AROUND);
@@ -94,7 +93,7 @@ pub fn run(
                 }
                 load.wait_for_more(began);
                 load.run_for(AROUND);
-                let gap = load.longest_gap(began);
+                let gap = longest_gap(load.stored().clone(), began).unwrap_or_default();
                 disks.iter().for_each(BadDisk::clear_faults);
                 match fault {
                     Fault::Kill | Fault::Stop => drop(leader.start(None)),
@@ -115,14 +114,6 @@ struct Load {
     stored: Mutex<Vec<Instant>>,
 }
 
-struct Stop<'a>(&'a AtomicBool);
-
-impl Drop for Stop<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Relaxed);
-    }
-}
-
 impl Load {
     fn stored(&self) -> std::sync::MutexGuard<'_, Vec<Instant>> {
         self.stored.lock().unwrap_or_else(PoisonError::into_inner)
@@ -130,21 +121,12 @@ impl Load {
 
     /// Lets the load run for `time`, and until a write is acknowledged after that.
     fn run_for(&self, time: Duration) {
-        let from = now() + time;
-        self.wait_for_more(from);
+        self.wait_for_more(now() + time);
     }
 
     /// Waits until a write is acknowledged after `from`.
     fn wait_for_more(&self, from: Instant) {
         wait_until("writes to be acknowledged", || self.stored().last().is_some_and(|&last| last > from));
-    }
-
-    /// Longest time without an acknowledged write that ended after `fault`.
-    fn longest_gap(&self, fault: Instant) -> Duration {
-        let mut stored = self.stored();
-        stored.sort_unstable();
-        let first = stored.partition_point(|&time| time < fault).saturating_sub(1);
-        stored[first..].windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or_default()
     }
 }
 

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use serde::Serialize;
-use serde_json::json;
 use wire::codec::Codec;
 use wire::v2::item::Mark;
-use wire::v2::request::{History, Marks, Page, Send, Sync, Users};
+use wire::v2::request::{History, Marks, Page, Sync, Users};
 use wire::v2::{Reply, Request};
 
 use super::closed_loop::{self, Plan};
@@ -138,7 +137,7 @@ fn join(leader: &Node, blank: &Node) -> Result<Joined> {
         let send_p99_ms = send_p99_ms(leader, |_| joining.is_finished())?;
         anyhow::Ok(Joined { seconds: joining.join().expect("the new server joins in time"), send_p99_ms })
     })?;
-    leader.ask(&json!({ "command": "remove-member", "member": blank.name }))?;
+    leader.remove_member(&blank.name)?;
     blank.wait_end();
     std::fs::remove_dir_all(&blank.dir)?;
     Ok(joined)
@@ -148,10 +147,7 @@ fn join(leader: &Node, blank: &Node) -> Result<Joined> {
 fn send_p99_ms(node: &Node, is_enough: impl Fn(usize) -> bool) -> Result<f64> {
     let mut client = log_in(node, &sender(0))?;
     let (conversation, text) = (client.open(&receiver(3))?, "x".repeat(TEXT_BYTES));
-    percentile_ms(99, is_enough, || {
-        let send = Send { conversation, text: &text, seq: client.take_seq(), ..Send::default() };
-        ask(&mut client, Request::Send(send))
-    })
+    percentile_ms(99, is_enough, || client.send_text(conversation, &text).map(drop))
 }
 
 fn median_ms(work: impl FnMut() -> Result<()>) -> Result<f64> {

@@ -12,13 +12,13 @@ use hdrhistogram::Histogram;
 use serde::Serialize;
 use wire::codec::Codec;
 use wire::v2::request::{Send, Sync};
-use wire::v2::{Event, FromClient, Reply, Request};
+use wire::v2::{Event, FromClient, Request};
 
 use super::TEXT_BYTES;
 use super::usage::round;
 use crate::cluster::Cluster;
-use crate::now;
 use crate::v2_client::Client;
+use crate::{expect_reply, now};
 
 /// Number of pairs in the measurement of throughput.
 const PAIRS: usize = 16;
@@ -83,10 +83,7 @@ fn pair(codec: Codec, (from, to): (SocketAddr, SocketAddr), name: &str) -> Resul
     let mut cursor = 0;
     loop {
         let sync = Request::Sync(Sync { cursor, ..Sync::default() });
-        let (next, more) = listening.ask(sync, |reply| match reply {
-            Reply::Changes(changes) => Ok((changes.cursor, changes.more)),
-            other => bail!("unexpected reply to the sync: {other:?}"),
-        })?;
+        let (next, more) = listening.ask(sync, expect_reply!(Changes(changes) => (changes.cursor, changes.more)))?;
         cursor = next;
         if !more {
             return Ok((sending, listening, conversation));
@@ -94,13 +91,10 @@ fn pair(codec: Codec, (from, to): (SocketAddr, SocketAddr), name: &str) -> Resul
     }
 }
 
-/// Waits until a message is pushed.
-fn receive(client: &mut Client) -> Result<()> {
-    while !client.event(|event| Ok(matches!(event, Event::Message(_))))? {}
-    Ok(())
+fn is_message(event: Event<'_>) -> Option<()> {
+    matches!(event, Event::Message(_)).then_some(())
 }
 
-#[expect(clippy::cast_precision_loss, reason = "nanoseconds below minutes")]
 fn one_way(path: &'static str, codec: Codec, at: (SocketAddr, SocketAddr), measure: Duration) -> Result<LatencyRow> {
     let (mut sending, mut listening, conversation) = pair(codec, at, path)?;
     let text = "x".repeat(TEXT_BYTES);
@@ -110,14 +104,11 @@ fn one_way(path: &'static str, codec: Codec, at: (SocketAddr, SocketAddr), measu
         let seq = sending.take_seq();
         let sent = now();
         let id = sending.send(Request::Send(Send { conversation, text: &text, seq, ..Send::default() }))?;
-        receive(&mut listening)?;
+        listening.wait_event(is_message)?;
         if begun.elapsed() >= warm {
             histogram.saturating_record(u64::try_from(sent.elapsed().as_nanos()).unwrap_or(u64::MAX));
         }
-        sending.answer(id, |reply| match reply {
-            Reply::Sent(_) => Ok(()),
-            other => bail!("instead of an acknowledgement: {other:?}"),
-        })?;
+        sending.answer(id, expect_reply!(Sent(_) => ()))?;
     }
     let us = |nanoseconds: u64| round(nanoseconds as f64 / 1e3, 0);
     Ok(LatencyRow {
@@ -150,7 +141,6 @@ fn idle(codec: Codec, at: (SocketAddr, SocketAddr)) -> Result<usize> {
 }
 
 /// Delivered messages per second of all pairs.
-#[expect(clippy::cast_precision_loss, reason = "a count of one measurement")]
 fn pairs(codec: Codec, at: (SocketAddr, SocketAddr), measure: Duration) -> Result<f64> {
     let warm = measure / 4;
     let begun = now();
@@ -189,7 +179,7 @@ fn listen(
 ) -> Result<u64> {
     let mut count = 0;
     while !over() {
-        receive(client)?;
+        client.wait_event(is_message)?;
         count += u64::from(counts());
         // The sender has failed, and its thread returns the reason.
         if received.send(()).is_err() {

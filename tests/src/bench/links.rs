@@ -1,19 +1,19 @@
 //! Measures throughput and latency over slow, narrow and lossy links between nodes ([`crate::faults::shaping`]).
 
-use std::time::{Duration, Instant};
+use std::collections::VecDeque;
+use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use serde::Serialize;
 use wire::codec::Codec;
+use wire::v2::Request;
 use wire::v2::request::Send;
-use wire::v2::{Reply, Request};
 
 use super::TEXT_BYTES;
-use crate::cluster::Cluster;
 use crate::faults::proxy;
 use crate::faults::shaping::Shape;
-use crate::now;
 use crate::v2_client::Client;
+use crate::{expect_reply, median, now};
 
 /// Length of the longest message that is allowed.
 const LONG_BYTES: usize = wire::limits::MESSAGE_TEXT_BYTES_MAX;
@@ -80,46 +80,22 @@ impl Case {
     }
 }
 
-struct Sender {
-    client: Client,
-    conversation: u64,
-    text: String,
-}
-
-impl Sender {
-    fn send(&mut self) -> Result<u64> {
-        let seq = self.client.take_seq();
-        let send = Send { conversation: self.conversation, text: &self.text, seq, ..Send::default() };
-        self.client.send(Request::Send(send))
-    }
-
-    fn stored(&mut self, id: u64) -> Result<()> {
-        self.client.answer(id, |reply| match reply {
-            Reply::Sent(_) => Ok(()),
-            other => bail!("unexpected reply to a message: {other:?}"),
-        })
-    }
-
-    /// Keeps `in_flight` messages in flight for `time`, and returns the number of stored messages per second.
-    fn throughput(&mut self, in_flight: usize, time: Duration) -> Result<f64> {
-        let begin = now();
-        let mut asked = std::collections::VecDeque::new();
-        let mut stored: u32 = 0;
-        while begin.elapsed() < time {
-            while asked.len() < in_flight {
-                asked.push_back(self.send()?);
-            }
-            if let Some(id) = asked.pop_front() {
-                self.stored(id)?;
-                stored += 1;
-            }
+/// Keeps `in_flight` messages in flight for `time`, and returns the number of stored messages per second.
+fn throughput(client: &mut Client, message: Send<'_>, in_flight: usize, time: Duration) -> Result<f64> {
+    let (begin, mut pending, mut stored) = (now(), VecDeque::new(), 0);
+    while begin.elapsed() < time {
+        while pending.len() < in_flight {
+            let seq = client.take_seq();
+            pending.push_back(client.send(Request::Send(Send { seq, ..message }))?);
         }
-        let took = begin.elapsed();
-        for id in asked {
-            self.stored(id)?;
-        }
-        Ok(f64::from(stored) / took.as_secs_f64())
+        client.answer(pending.pop_front().context("nothing is in flight")?, expect_reply!(Sent(_) => ()))?;
+        stored += 1;
     }
+    let took = begin.elapsed();
+    for id in pending {
+        client.answer(id, expect_reply!(Sent(_) => ()))?;
+    }
+    Ok(f64::from(stored) / took.as_secs_f64())
 }
 
 /// Measures one case on a fresh cluster of three nodes. `time` is the length of the throughput measurement.
@@ -133,52 +109,35 @@ pub fn run(case: Case, time: Duration) -> Result<LinkRow> {
     let mut client = Client::logged_in(address, Codec::Samira2, "ann")?;
     Client::logged_in(address, Codec::Samira2, "bob")?;
     let conversation = client.open("bob")?;
-    let mut sender = Sender { client, conversation, text: "x".repeat(LONG_BYTES) };
-    let before = term(&cluster)?;
+    let before = cluster.term();
 
     // The follower misses its messages before the links are shaped.
     let away = cluster.follower();
     network.close(cluster.nodes[away].address());
     cluster.nodes[away].kill();
     for _ in 0..MISSED {
-        let id = sender.send()?;
-        sender.stored(id)?;
+        client.send_text(conversation, &"x".repeat(LONG_BYTES))?;
     }
     network.shape(case.shape());
     network.open(cluster.nodes[away].address());
     let back = now();
     cluster.nodes[away].start(None);
-    let catch_up_s = catches_up(&cluster, away, leader, back)?.as_secs_f64();
+    let applied = |node: usize| cluster.nodes[node].status().and_then(|status| status.applied);
+    let goal = applied(leader).context("the leader does not answer")?;
+    let caught_up = rig::wait::wait_for(CATCH_UP_TIMEOUT, || (applied(away) >= Some(goal)).then(|| back.elapsed()));
+    let catch_up_s = caught_up.context("the follower does not catch up")?.as_secs_f64();
 
-    sender.text = "x".repeat(case.message_bytes);
+    let text = "x".repeat(case.message_bytes);
     let mut singles = Vec::new();
     for _ in 0..SINGLES {
         let begin = now();
-        let id = sender.send()?;
-        sender.stored(id)?;
+        client.send_text(conversation, &text)?;
         singles.push(begin.elapsed());
     }
-    singles.sort_unstable();
     let in_flight = if case.message_bytes == LONG_BYTES { LONG_IN_FLIGHT } else { SHORT_IN_FLIGHT };
-    let writes_per_s = sender.throughput(in_flight, time)?;
-    let elections = term(&cluster)?.saturating_sub(before);
+    let writes_per_s = throughput(&mut client, Send { conversation, text: &text, ..Send::default() }, in_flight, time)?;
+    let elections = cluster.term().saturating_sub(before);
     network.shape(Shape::default());
     cluster.stop();
-    Ok(LinkRow { case, writes_per_s, p50_ms: singles[SINGLES / 2].as_secs_f64() * 1000.0, catch_up_s, elections })
-}
-
-fn term(cluster: &Cluster) -> Result<u64> {
-    cluster.running().filter_map(|node| node.status()).map(|status| status.term).max().context("no node answers")
-}
-
-fn catches_up(cluster: &Cluster, behind: usize, ahead: usize, begin: Instant) -> Result<Duration> {
-    let applied = |node: usize| cluster.nodes[node].status().and_then(|status| status.applied);
-    let goal = applied(ahead).context("the leader answers")?;
-    while applied(behind) < Some(goal) {
-        if begin.elapsed() > CATCH_UP_TIMEOUT {
-            bail!("the follower does not catch up");
-        }
-        std::thread::park_timeout(Duration::from_millis(20));
-    }
-    Ok(begin.elapsed())
+    Ok(LinkRow { case, writes_per_s, p50_ms: median(singles).as_secs_f64() * 1000.0, catch_up_s, elections })
 }

@@ -43,7 +43,7 @@ pub const TEXT_BYTES: usize = 128;
 pub const CONVERSATIONS: usize = 16;
 
 /// Protocol of the measuring client.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Protocol {
     /// The legacy dialect in JSON.
     Json1,
@@ -58,11 +58,7 @@ pub enum Protocol {
 }
 
 impl Protocol {
-    /// All protocols, in the order of the command line's help.
-    pub const ALL: [Self; 5] = [Self::Json1, Self::Samira1, Self::Json2, Self::Samira2, Self::Grpc];
-
     /// Name on the command line and in results.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Json1 => "json1",
@@ -74,7 +70,6 @@ impl Protocol {
     }
 
     /// Codec of the protocol. For gRPC it is a codec of the same dialect, with which accounts are made.
-    #[must_use]
     pub const fn codec(self) -> Codec {
         match self {
             Self::Json1 | Self::Grpc => Codec::Json,
@@ -85,7 +80,6 @@ impl Protocol {
     }
 
     /// Whether the protocol belongs to the legacy dialect.
-    #[must_use]
     pub const fn is_legacy(self) -> bool {
         matches!(self, Self::Json1 | Self::Samira1 | Self::Grpc)
     }

@@ -2,13 +2,12 @@
 //!
 //! The users run the desktop client's library, so the delays are those seen in the window.
 
-use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::Result;
 use client_core::command::{Answer, Command};
 use client_core::model::Target;
 use serde::Serialize;
@@ -16,7 +15,7 @@ use serde::Serialize;
 use super::usage::round;
 use crate::cluster::Cluster;
 use crate::device::Device;
-use crate::{now, wait_until};
+use crate::{SetOnDrop, longest_gap, now, wait_until};
 
 /// Number of people, each with one message in flight. They are spread over all nodes.
 const PEOPLE: usize = 8;
@@ -42,38 +41,32 @@ pub struct Rolled {
 }
 
 #[derive(Default)]
-struct Talk {
+struct Load {
     over: AtomicBool,
     /// For each stored message the instants at which it was sent and stored.
     stored: Mutex<Vec<(Instant, Instant)>>,
-    failed: Mutex<usize>,
+    failed: AtomicUsize,
 }
 
 /// Restarts every node `rounds` times. A node is back and votes before the next one stops.
-///
-/// # Errors
-/// When there is no directory for the profiles.
-pub fn run(cluster: &Cluster, rounds: usize) -> Result<Rolled> {
-    let profiles = tempfile::tempdir()?;
+pub fn run(cluster: &Cluster, rounds: usize) -> Rolled {
     let name = |person: usize| format!("person{person}");
-    let people: Vec<Device> = (0..PEOPLE)
-        .map(|person| {
-            let node = &cluster.nodes[person % cluster.nodes.len()];
-            Device::signed_up(&profiles.path().join(name(person)), node, &name(person))
-        })
+    let people: Vec<_> = (0..PEOPLE)
+        .map(|person| Device::new_user(&cluster.nodes[person % cluster.nodes.len()], &name(person)))
         .collect();
-    let talk = Talk::default();
+    let start = now();
+    let load = Load::default();
     let mut longest_stop = Duration::ZERO;
     thread::scope(|scope| {
         for (person, device) in people.into_iter().enumerate() {
-            let (talk, peer) = (&talk, name(person ^ 1));
-            scope.spawn(move || talk.converse(device, &peer));
+            let (load, peer) = (&load, name(person ^ 1));
+            scope.spawn(move || load.send_loop(device, &peer));
         }
         // The people stop whenever this scope is left, even by a panic.
-        let _over = Over(&talk.over);
+        let _over = SetOnDrop(&load.over);
         for _ in 0..rounds {
             for node in &cluster.nodes {
-                talk.wait_until(now() + AROUND);
+                load.wait_until(now() + AROUND);
                 let began = now();
                 node.stop();
                 longest_stop = longest_stop.max(began.elapsed());
@@ -81,38 +74,28 @@ pub fn run(cluster: &Cluster, rounds: usize) -> Result<Rolled> {
                 cluster.wait_voters(cluster.nodes.len());
             }
         }
-        talk.wait_until(now() + AROUND);
+        load.wait_until(now() + AROUND);
     });
-    let stored = talk.stored().clone();
+    let stored = load.stored().clone();
     let ms = |time: Duration| round(time.as_secs_f64() * 1e3, 0);
-    let mut ends: Vec<Instant> = stored.iter().map(|(_, end)| *end).collect();
-    ends.sort_unstable();
-    Ok(Rolled {
+    Rolled {
         restarts: rounds * cluster.nodes.len(),
         messages: stored.len(),
-        failed: *talk.failed.lock().unwrap_or_else(PoisonError::into_inner),
+        failed: load.failed.load(Relaxed),
         longest_wait_ms: ms(stored.iter().map(|(sent, stored)| *stored - *sent).max().unwrap_or_default()),
-        longest_gap_ms: ms(ends.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or_default()),
+        longest_gap_ms: ms(longest_gap(stored.iter().map(|(_, end)| *end), start).unwrap_or_default()),
         longest_stop_ms: ms(longest_stop),
-    })
-}
-
-struct Over<'a>(&'a AtomicBool);
-
-impl Drop for Over<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Relaxed);
     }
 }
 
-impl Talk {
-    fn converse(&self, mut device: Device, peer: &str) {
+impl Load {
+    fn send_loop(&self, mut device: Device, peer: &str) {
         while !self.over.load(Relaxed) {
             let sent = now();
             let send = Command::Send { to: Target::Username(peer.into()), text: "are you still there?".into() };
             match device.ask(send) {
                 Ok(Answer::Stored { .. }) => self.stored().push((sent, now())),
-                _ => *self.failed.lock().unwrap_or_else(PoisonError::into_inner) += 1,
+                _ => _ = self.failed.fetch_add(1, Relaxed),
             }
         }
     }

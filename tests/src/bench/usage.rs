@@ -51,8 +51,6 @@ impl Meter {
     }
 
     /// Use since the beginning of the measurement.
-    #[must_use]
-    #[expect(clippy::cast_precision_loss, reason = "tick counts of one measurement are small")]
     pub fn read(&self) -> Usage {
         let seconds = self.began.elapsed().as_secs_f64();
         let end = Counters::read(&self.servers, &self.disk);
@@ -86,7 +84,7 @@ impl Counters {
 }
 
 /// User and system time of a process in clock ticks; 0 after the process has ended.
-pub(super) fn process_ticks(pid: &str) -> u64 {
+pub fn process_ticks(pid: &str) -> u64 {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     // The second field is the name in brackets and may contain spaces, so the fields are counted from the third.
     let Some((_, fields)) = stat.rsplit_once(") ") else { return 0 };
@@ -95,10 +93,14 @@ pub(super) fn process_ticks(pid: &str) -> u64 {
 }
 
 /// Resident memory of a process in bytes; 0 after the process has ended.
-#[must_use]
 pub fn resident_bytes(pid: u32) -> u64 {
+    status_bytes(pid, "VmRSS:")
+}
+
+/// Size in the line of `/proc/PID/status` that begins with `key`, in bytes; 0 if there is none.
+pub(super) fn status_bytes(pid: u32, key: &str) -> u64 {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
+    let line = status.lines().find_map(|line| line.strip_prefix(key));
     line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok()).map_or(0, |kibibytes| kibibytes << 10)
 }
 
@@ -121,7 +123,6 @@ fn disk_flushes(dir: &Path) -> Option<u64> {
 }
 
 /// Rounds to this many decimal digits.
-#[must_use]
 pub fn round(value: f64, digits: i32) -> f64 {
     let scale = 10_f64.powi(digits);
     (value * scale).round() / scale

@@ -1,7 +1,5 @@
 //! `cargo xtask dos`: runs DoS attacks against a local cluster, and prints their effects on other users.
 
-use std::fs::File;
-use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -9,10 +7,9 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use clap::Parser;
 use clap::builder::PossibleValuesParser;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use serde::Serialize;
-use tests::dos::attacks::{ALL, Attack};
+use tests::dos::attacks::ALL;
 use tests::dos::row::AttackRow;
+use tests::raise_file_limit;
 
 #[derive(Parser)]
 #[command(
@@ -38,37 +35,18 @@ fn attacks() -> String {
     format!("Attacks:{}", lines.collect::<String>())
 }
 
-/// Content of the file of `--json`. Scripts rely on the names of the fields.
-#[derive(Serialize)]
-struct Report {
-    bench: &'static str,
-    seconds: u64,
-    rows: Vec<AttackRow>,
-}
-
-fn main() -> ExitCode {
-    match run(&Cli::parse()) {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
-        Err(error) => {
-            eprintln!("error: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
-}
-
-/// Runs the chosen attacks, and returns whether all bounds held.
-fn run(cli: &Cli) -> Result<bool> {
+fn main() -> Result<ExitCode> {
+    let cli = Cli::parse();
     // Attackers hold thousands of connections. The nodes inherit this limit, because they need as many.
-    let limit = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum })?;
+    raise_file_limit();
     println!(
         "3 nodes; others log in, send and read meanwhile, from another address and from the attacker's own (beside)"
     );
     println!("times in ms, p50/p99; memory in MB above idle; back: s until everything was as before");
     println!("{}", AttackRow::heading());
     let mut rows = Vec::new();
-    for attack in ALL.iter().filter(|attack| is_wanted(cli, attack)) {
+    let is_wanted = |name: &str| cli.attack.is_empty() || cli.attack.iter().any(|wanted| wanted == name);
+    for attack in ALL.iter().filter(|attack| is_wanted(attack.name)) {
         let row = tests::dos::run(attack, Duration::from_secs(cli.seconds)).context(attack.name)?;
         println!("{row}");
         println!("    {}", row.did);
@@ -79,13 +57,8 @@ fn run(cli: &Cli) -> Result<bool> {
     }
     let all_held = rows.iter().all(|row| row.broken.is_empty());
     if let Some(path) = &cli.json {
-        let mut file = File::create(path).with_context(|| format!("cannot write {}", path.display()))?;
-        serde_json::to_writer(&mut file, &Report { bench: "siege", seconds: cli.seconds, rows })?;
-        writeln!(file)?;
+        let report = serde_json::json!({ "bench": "dos", "seconds": cli.seconds, "rows": rows });
+        std::fs::write(path, format!("{report}\n")).with_context(|| format!("cannot write {}", path.display()))?;
     }
-    Ok(all_held)
-}
-
-fn is_wanted(cli: &Cli, attack: &Attack) -> bool {
-    cli.attack.is_empty() || cli.attack.iter().any(|name| name == attack.name)
+    Ok(if all_held { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -1,11 +1,10 @@
 //! An emulated board in QEMU, connected to nodes over a serial link.
 
 use std::fs::{self, File};
-use std::io;
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
-use std::thread;
+use std::{io, thread};
 
 use tempfile::TempDir;
 
@@ -14,13 +13,11 @@ use crate::device::link;
 use crate::{Running, read_some, wait_for, wait_until};
 
 /// Starts nodes that accept serial links over TCP.
-#[must_use]
 pub fn cluster(count: usize) -> Cluster {
-    Cluster::start_prepared(count, |node| node.args.extend(["--serial".into(), "tcp:127.0.0.1:0".into()]))
+    Cluster::start_with_args(count, &["--serial", "tcp:127.0.0.1:0"])
 }
 
 /// Address on which the node accepts serial links, parsed from its log.
-#[must_use]
 pub fn serial_address(node: &Node) -> SocketAddr {
     wait_for("the serial address", || {
         node.printed().rsplit_once("boards are served at tcp:")?.1.split(['\n', '"']).next()?.parse().ok()
@@ -40,7 +37,6 @@ pub fn chat(node: &Node, directory: &Path, arguments: &[&str]) -> String {
 }
 
 /// Makes the account `sensor`, and returns the key of a board for it.
-#[must_use]
 pub fn provision(node: &Node, directory: &Path) -> String {
     chat(node, directory, &["signup", "sensor"]);
     chat(node, directory, &["devices", "add", "sensor"])
@@ -55,7 +51,6 @@ pub struct Board {
 
 impl Board {
     /// Makes a board for the new account `sensor`.
-    #[must_use]
     pub fn provisioned(node: &Node) -> Self {
         let directory = tempfile::tempdir().expect("a directory");
         fs::write(directory.path().join("key.txt"), provision(node, directory.path()))
@@ -82,7 +77,6 @@ impl Board {
     }
 
     /// Everything that the board has printed since it was made.
-    #[must_use]
     pub fn printed(&self) -> String {
         fs::read_to_string(self.console()).unwrap_or_default()
     }

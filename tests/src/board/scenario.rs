@@ -115,8 +115,7 @@ pub fn play() {
 
     scenario.board.switch_off();
     leader.start(None);
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
     for node in &cluster.nodes {
         let messages = oracle::messages(&node.dir);
         let after = |beginning| messages.iter().filter_map(move |message| message.text.strip_prefix(beginning));

@@ -11,6 +11,7 @@ use super::campaign::{Campaign, RECOVERY_ACKS};
 use super::pass;
 use super::schedule::{Away, FaultStep};
 use crate::cluster::Node;
+use crate::faults::proxy::Direction;
 use crate::oracle::log_ends;
 use crate::{now, wait_until};
 
@@ -36,7 +37,7 @@ impl Campaign<'_> {
         match away {
             Away::Dead => self.end(&[node], Node::kill),
             Away::Frozen => node.freeze(),
-            Away::Cut => self.isolate(victim),
+            Away::Cut => self.network.isolate(&self.cluster, victim, Direction::Both),
         }
         if away == Away::Cut {
             pass(CLIENTS_STAY);
@@ -83,15 +84,6 @@ impl Campaign<'_> {
         }
         self.end(&[node], Node::kill);
         self.event(&if received.exists() { "  killed while installing" } else { "  killed, but not while installing" });
-    }
-
-    /// Partitions a node from all other nodes, but not from its clients.
-    fn isolate(&self, victim: usize) {
-        let nodes = &self.cluster.nodes;
-        for (_, other) in nodes.iter().enumerate().filter(|&(index, _)| index != victim) {
-            self.network.cut(nodes[victim].address(), other.address());
-            self.network.cut(other.address(), nodes[victim].address());
-        }
     }
 
     /// Unthrottles the writers until all nodes but `victim` have purged the entry after `has`. Returns false if that

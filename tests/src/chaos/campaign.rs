@@ -2,27 +2,28 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::fmt;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering::Relaxed;
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fmt, thread};
 
-use super::devices;
+use clap::builder::RangedU64ValueParser;
+
 use super::report::Report;
 use super::rng::Rng;
 use super::schedule::{Cut, Fault, FaultStep, ProcessFault, Schedule, Victims};
 use super::watch::Watch;
 use super::workload::Workload;
-use super::{Hogs, Violations, pass};
-use crate::cluster::{Cluster, Node, built};
+use super::{Hogs, Violations, devices, pass};
+use crate::cluster::{Cluster, Node};
+use crate::faults::clock::true_time;
 use crate::faults::proxy::{self, Network};
 use crate::netns::{Lan, can_make_machines};
 use crate::oracle::WriteOutcome;
 use crate::{now, wait_until};
 
-/// Campaigns at least this long include faults of half a minute and more.
-pub(super) const LONG: Duration = Duration::from_secs(120);
+/// Campaigns of at least this many seconds include faults of half a minute and more.
+pub(super) const LONG_S: u64 = 120;
 
 /// Acknowledgements per client after a fault that prove that the cluster has recovered.
 pub(super) const RECOVERY_ACKS: usize = 3;
@@ -45,23 +46,34 @@ const EVENTS_SHOWN: usize = 30;
 pub const LOG_ENTRIES: &str = "512,1024";
 
 /// Parameters of a campaign.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, clap::Args)]
 pub struct Settings {
-    /// Seed of the schedule and of all other choices.
+    /// Determines the schedule of faults; the default comes from the clock
+    #[arg(long, default_value_t = seed_from_clock(), hide_default_value = true)]
     pub seed: u64,
-    /// Time during which faults happen.
-    pub length: Duration,
-    /// Number of nodes in the cluster.
+    /// Duration, with --check faults or elections
+    #[arg(long, default_value_t = 60)]
+    pub seconds: u64,
+    /// Nodes of the cluster
+    #[arg(long, default_value_t = 3, value_parser = RangedU64ValueParser::<usize>::new().range(3..=9))]
     pub nodes: usize,
-    /// Number of connections that write.
+    /// Connections that write, with --check faults
+    #[arg(long, default_value_t = 12, value_parser = RangedU64ValueParser::<usize>::new().range(1..=200))]
     pub clients: usize,
-    /// Messages per second that all writers send together, if the cluster allows it.
+    /// Messages per second that they send together, with --check faults
+    #[arg(long, default_value_t = 800, value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
     pub rate: usize,
-    /// Text that the name of a fault must contain for the fault to happen. All faults happen without it.
+    /// Only faults that have this in their names, with --check faults; any other text lists them
+    #[arg(long, value_name = "TEXT")]
     pub only: Option<String>,
-    /// Number of entries between two checkpoints, a comma, and number of entries kept. [`LOG_ENTRIES`] is the usual
-    /// choice.
+    /// Entries between two checkpoints, and entries kept, with --check faults; real nodes have 4096,8192
+    #[arg(long, value_name = "N,N", default_value = LOG_ENTRIES)]
     pub log_entries: String,
+}
+
+/// A seed with at most six digits, so that a person can type it.
+fn seed_from_clock() -> u64 {
+    true_time().as_millis() as u64 % 1_000_000
 }
 
 /// Result of a campaign. If something is wrong, it also has the evidence.
@@ -84,8 +96,6 @@ pub fn run(settings: &Settings, progress: &(dyn Fn(&str) + Sync)) -> Outcome {
         progress("NOT RUN: the faults `unplug`, because network namespaces need root and the program `ip`");
         return run_on(None, settings, progress);
     }
-    // A build may need the real network.
-    built("node");
     let lan = Lan::new(u8::try_from(settings.nodes + 1).expect("a cluster has few nodes"));
     lan.machines[0].run(|| run_on(Some(&lan), settings, progress))
 }
@@ -93,7 +103,7 @@ pub fn run(settings: &Settings, progress: &(dyn Fn(&str) + Sync)) -> Outcome {
 fn run_on(lan: Option<&Lan>, settings: &Settings, progress: &dyn Fn(&str)) -> Outcome {
     let found = Violations::default();
     let mut rng = Rng::new(settings.seed);
-    let schedule = Schedule::new(rng.bits(), settings.nodes, settings.length >= LONG, settings.only.as_deref());
+    let schedule = Schedule::new(rng.bits(), settings.nodes, settings.seconds >= LONG_S, settings.only.as_deref());
     let schedule = schedule.unwrap_or_else(|names| panic!("{names}"));
     let mut network = lan.map_or_else(Network::default, |lan| Network::on_machines(lan.machines.clone()));
     network.node_env.push(("SAMIRA_TEST_LOG_ENTRIES".into(), settings.log_entries.clone().into()));
@@ -156,7 +166,7 @@ impl Campaign<'_> {
     fn faults(&mut self, schedule: Schedule) {
         self.wait_recovered();
         for step in schedule {
-            if self.began.elapsed() >= self.settings.length || !self.found.is_empty() {
+            if self.began.elapsed().as_secs() >= self.settings.seconds || !self.found.is_empty() {
                 return;
             }
             pass(step.pause);
@@ -300,33 +310,21 @@ impl Campaign<'_> {
     fn fail_processes(&self, kind: ProcessFault, victims: &[usize], step: &FaultStep) {
         let nodes: Vec<_> = victims.iter().map(|&victim| &self.cluster.nodes[victim]).collect();
         match kind {
-            ProcessFault::Kill => {
-                self.end(&nodes, Node::kill);
-                pass(step.hold);
-                self.start(&nodes);
-            }
-            ProcessFault::Stop => {
-                self.end(&nodes, Node::stop);
-                pass(step.hold);
-                self.start(&nodes);
-            }
-            ProcessFault::Interrupt => {
-                self.end(&nodes, Node::interrupt);
-                pass(step.hold);
-                self.start(&nodes);
-            }
-            ProcessFault::Freeze => {
-                nodes.iter().for_each(|node| node.freeze());
-                pass(step.hold);
-                nodes.iter().for_each(|node| node.thaw());
-            }
+            ProcessFault::Kill => self.end(&nodes, Node::kill),
+            ProcessFault::Stop => self.end(&nodes, Node::stop),
+            ProcessFault::Interrupt => self.end(&nodes, Node::interrupt),
+            ProcessFault::Freeze => nodes.iter().for_each(|node| node.freeze()),
             ProcessFault::FreezeThenKill => {
                 nodes.iter().for_each(|node| node.freeze());
                 pass(step.then);
                 self.end(&nodes, Node::kill);
-                pass(step.hold);
-                self.start(&nodes);
             }
+        }
+        pass(step.hold);
+        if kind == ProcessFault::Freeze {
+            nodes.iter().for_each(|node| node.thaw());
+        } else {
+            self.start(&nodes);
         }
     }
 

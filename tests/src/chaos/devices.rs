@@ -24,8 +24,7 @@ const MESSAGES_PER_START: usize = 10;
 /// Signs the people up, and adds their devices to the workload.
 pub(super) fn start(workload: &mut Workload, cluster: &Cluster, rng: &mut Rng) {
     let node = &cluster.nodes[0];
-    // The profiles lie beside the data directories, and are kept with them as evidence.
-    let devices = PEOPLE.map(|name| Device::signed_up(&node.dir.with_file_name(name), node, name));
+    let devices = PEOPLE.map(|name| Device::new_user(node, name));
     for (person, device) in devices.into_iter().enumerate() {
         let rng = rng.branch();
         workload.spawn(move |shared| shared.violations.guard(|| write(person, device, rng, &shared)));

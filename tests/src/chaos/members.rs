@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::campaign::{Campaign, LONG};
+use super::campaign::{Campaign, LONG_S};
 use super::pass;
 use super::rng::Rng;
 use super::schedule::FaultStep;
@@ -30,6 +30,11 @@ impl Campaign<'_> {
     pub(super) fn replace(&mut self, victim: usize, step: &FaultStep) {
         self.event(&format_args!("{}: {}", step.fault, self.names(&[victim])));
         self.end(&[&self.cluster.nodes[victim]], Node::kill);
+        self.replace_ended(victim);
+    }
+
+    /// Removes a node that no longer runs, and adds a blank one.
+    pub(super) fn replace_ended(&mut self, victim: usize) {
         self.remove(victim);
         let name = self.new_name();
         proxy::add_node(&mut self.cluster, &mut self.network, &name);
@@ -42,7 +47,7 @@ impl Campaign<'_> {
         self.event(&format_args!("{}: {}", step.fault, self.names(&[victim])));
         self.end(&[&self.cluster.nodes[victim]], Node::kill);
         self.remove(victim);
-        if self.settings.length >= LONG {
+        if self.settings.seconds >= LONG_S {
             // Without the first entries of the log the blank node needs a snapshot. They stay purged for the rest of
             // the campaign.
             self.until_purged(None, 0);
@@ -118,7 +123,7 @@ impl Campaign<'_> {
     }
 
     /// Lets the other nodes remove a dead one.
-    pub(super) fn remove(&mut self, victim: usize) {
+    fn remove(&mut self, victim: usize) {
         let gone = self.cluster.nodes.remove(victim);
         self.watch.remove(&gone);
         self.workload.set_addresses(self.cluster.nodes.iter().map(Node::address).collect());
@@ -132,13 +137,13 @@ impl Campaign<'_> {
     }
 
     /// A name that no node has had before.
-    pub(super) fn new_name(&mut self) -> String {
+    fn new_name(&mut self) -> String {
         self.newest += 1;
         format!("n{}", self.newest)
     }
 
     /// Watches the newest node, and lets clients use it.
-    pub(super) fn watch_newest(&mut self) {
+    fn watch_newest(&mut self) {
         if let Some(new) = self.cluster.nodes.last() {
             self.watch.add(new);
         }

@@ -30,9 +30,8 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
 
-use crate::now;
+use crate::pass;
 
 /// Violations found so far. Clones share one list.
 #[derive(Debug, Clone, Default)]
@@ -74,19 +73,6 @@ fn panic_text(panic: &(dyn Any + Send)) -> String {
         (Some(text), _) => text.clone(),
         (_, Some(text)) => (*text).into(),
         _ => "a panic without a message".into(),
-    }
-}
-
-/// Sleeps for `time`. A campaign's schedule consists of durations, so there is no condition to wait for.
-pub fn pass(time: Duration) {
-    let end = now() + time;
-    loop {
-        let left = end.saturating_duration_since(now());
-        if left.is_zero() {
-            return;
-        }
-        // The thread may be woken early once, if it has waited for scoped threads before.
-        thread::park_timeout(left);
     }
 }
 

@@ -71,15 +71,13 @@ impl Report {
             "terms_with_two_leaders": self.elections.shared_terms,
             "term": self.elections.term,
             "violations": self.violations,
+            "holds": self.violations.is_empty(),
         })
     }
 }
 
 fn median_and_longest(gaps: &[Duration]) -> (Duration, Duration) {
-    let mut sorted = gaps.to_vec();
-    sorted.sort();
-    let median = sorted.get(sorted.len() / 2).copied().unwrap_or_default();
-    (median, sorted.last().copied().unwrap_or_default())
+    (crate::median(gaps.iter().copied()), gaps.iter().copied().max().unwrap_or_default())
 }
 
 impl fmt::Display for Report {

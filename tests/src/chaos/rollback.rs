@@ -9,8 +9,7 @@ use std::path::{Path, PathBuf};
 use super::campaign::Campaign;
 use super::pass;
 use super::schedule::FaultStep;
-use crate::cluster::Node;
-use crate::faults::proxy;
+use crate::cluster::{Node, copy_files};
 use crate::wait_until;
 
 /// Size of a data directory, in bytes, above which it is not copied.
@@ -67,13 +66,6 @@ impl Campaign<'_> {
         }
     }
 
-    fn replace_ended(&mut self, victim: usize) {
-        self.remove(victim);
-        let name = self.new_name();
-        proxy::add_node(&mut self.cluster, &mut self.network, &name);
-        self.watch_newest();
-    }
-
     /// Copies the directory of a frozen node, and waits until the node has acknowledged more entries. `None` if it is
     /// too large.
     fn copied(&self, victim: usize, step: &FaultStep) -> Option<PathBuf> {
@@ -86,7 +78,7 @@ impl Campaign<'_> {
         }
         let copy = node.dir.with_extension("copy");
         node.freeze();
-        copy_directory(&node.dir, &copy);
+        copy_files(&node.dir, &copy);
         node.thaw();
         let newest = || node.status().and_then(|status| status.last_log).unwrap_or(0);
         let at_copy = newest();
@@ -106,17 +98,4 @@ fn assert_fenced(node: &Node, from: usize) {
 fn bytes_below(dir: &Path) -> u64 {
     let files = fs::read_dir(dir).into_iter().flatten().filter_map(Result::ok);
     files.filter_map(|file| file.metadata().ok()).map(|found| found.len()).sum()
-}
-
-/// Copies directories and plain files. Sockets belong to a process and are left out.
-fn copy_directory(from: &Path, to: &Path) {
-    fs::create_dir_all(to).expect("the test's directory can be written");
-    for entry in fs::read_dir(from).expect("a node has a directory").filter_map(Result::ok) {
-        let kind = entry.file_type().expect("it is there");
-        if kind.is_dir() {
-            copy_directory(&entry.path(), &to.join(entry.file_name()));
-        } else if kind.is_file() {
-            fs::copy(entry.path(), to.join(entry.file_name())).expect("a frozen node leaves its files alone");
-        }
-    }
 }

@@ -132,8 +132,8 @@ impl fmt::Display for Fault {
         match *self {
             Self::Process(how, victims) => write!(f, "{} {}", verb(how), name(victims)),
             Self::Network(Cut::Off(victims)) => write!(f, "cut off {}", name(victims)),
-            Self::Network(Cut::DropInbound(victims)) => write!(f, "deafen {}", name(victims)),
-            Self::Network(Cut::DropOutbound(victims)) => write!(f, "mute {}", name(victims)),
+            Self::Network(Cut::DropInbound(victims)) => write!(f, "drop traffic to {}", name(victims)),
+            Self::Network(Cut::DropOutbound(victims)) => write!(f, "drop traffic from {}", name(victims)),
             Self::Network(Cut::Pair) => f.write_str("cut a follower from the leader"),
             Self::Unplug(victims) => write!(f, "unplug {}", name(victims)),
             Self::ConsecutiveLeaders(how) => write!(f, "{} leaders in a row", verb(how)),

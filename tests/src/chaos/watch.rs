@@ -11,9 +11,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::SeqCst;
+use std::sync::mpsc::RecvTimeoutError::Timeout;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::thread::{self, JoinHandle};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use serde::Deserialize;
@@ -137,9 +138,9 @@ pub struct Watch {
 struct Poller {
     /// Number of starts and ends of the process: even while the process lives.
     incarnation: Arc<AtomicU64>,
-    /// The thread ends when this sender is dropped.
+    /// The thread ends when this sender is dropped. It is not joined, because a request to a frozen node lasts until
+    /// the node continues or is killed.
     _stop: Sender<()>,
-    thread: Option<JoinHandle<()>>,
 }
 
 impl Watch {
@@ -156,20 +157,16 @@ impl Watch {
         let (name, dir, incarnation) = (node.name.clone(), node.dir.clone(), Arc::new(AtomicU64::new(0)));
         let (record, violations) = (self.record.clone(), self.violations.clone());
         let (stop, stopped) = channel::<()>();
-        let thread = {
-            let incarnation = incarnation.clone();
-            thread::spawn(move || {
-                use std::sync::mpsc::RecvTimeoutError::Timeout;
-                while stopped.recv_timeout(POLL_INTERVAL) == Err(Timeout) {
-                    let Some(poll) = poll(&label, &dir, &incarnation) else { continue };
-                    let taken = record.lock().unwrap_or_else(PoisonError::into_inner).take(poll);
-                    if let Err(what) = taken {
-                        violations.report(what);
-                    }
+        self.pollers.insert(name, Poller { incarnation: incarnation.clone(), _stop: stop });
+        thread::spawn(move || {
+            while stopped.recv_timeout(POLL_INTERVAL) == Err(Timeout) {
+                let Some(poll) = poll(&label, &dir, &incarnation) else { continue };
+                let taken = record.lock().unwrap_or_else(PoisonError::into_inner).take(poll);
+                if let Err(what) = taken {
+                    violations.report(what);
                 }
-            })
-        };
-        self.pollers.insert(name, Poller { incarnation, _stop: stop, thread: Some(thread) });
+            }
+        });
     }
 
     /// Records that the process of `node` is about to end, or to begin. The two calls must alternate.
@@ -196,14 +193,6 @@ impl Watch {
             shared_terms: per_term.values().filter(|leaders| **leaders > 1).count(),
             term: record.last.values().map(|poll| poll.status.term).max().unwrap_or(0),
         }
-    }
-}
-
-impl Drop for Poller {
-    fn drop(&mut self) {
-        // The thread is not joined. A request to a frozen node lasts until the node continues or is killed, and the
-        // thread ends then.
-        drop(self.thread.take());
     }
 }
 

@@ -17,8 +17,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use wire::codec::Codec;
-use wire::legacy::Request;
-use wire::legacy::reply::{ListedMessage, MessagesReply, Outcome};
+use wire::legacy::reply::ListedMessage;
 
 use super::accounts::Accounts;
 use super::pace::{AckTracker, Gate};
@@ -296,18 +295,11 @@ impl Writer {
         self.is_first.then(|| &self.shared.conversations[self.pair])
     }
 
-    fn frame(&self, conn: &WriterConnection, text: &str) -> Vec<u8> {
-        conn.client.encode(&Request::SendChatMessage {
-            chat_id: conn.chat.as_str().into(),
-            sender: self.me.as_str().into(),
-            content: text.into(),
-        })
-    }
-
     /// Sends a whole window of messages before the first answer is read.
     fn send(&mut self, conn: &mut WriterConnection) -> Result<(), Lost> {
         let texts: Vec<_> = (0..self.window).map(|_| self.text()).collect();
-        let bytes: Vec<_> = texts.iter().flat_map(|(text, _)| self.frame(conn, text)).collect();
+        let bytes: Vec<_> =
+            texts.iter().flat_map(|(text, _)| conn.client.encode_send(&conn.chat, &self.me, text)).collect();
         if let Some(counts) = self.counts() {
             counts.begun.fetch_add(texts.len() as u64, SeqCst);
         }
@@ -316,11 +308,7 @@ impl Writer {
         let mut refused = false;
         for (text, turn) in &texts {
             let answer = match &fine {
-                Ok(()) => match conn.client.receive::<Outcome<String>>() {
-                    Ok(outcome) if outcome.success => Ok(()),
-                    Ok(outcome) => Err(CallError::Refused(outcome.error_message)),
-                    Err(error) => Err(CallError::Io(error)),
-                },
+                Ok(()) => conn.client.receive_outcome(),
                 Err(_) => Err(CallError::Io(std::io::ErrorKind::BrokenPipe.into())),
             };
             let outcome = WriteOutcome::by(&answer);
@@ -342,7 +330,7 @@ impl Writer {
     /// Closes the connection in the middle of a request, or directly after it.
     fn abort_request(&mut self, conn: &mut WriterConnection) -> Result<(), Lost> {
         let (text, turn) = self.text();
-        let bytes = self.frame(conn, &text);
+        let bytes = conn.client.encode_send(&conn.chat, &self.me, &text);
         let began = now();
         let whole = self.rng.one_in(2);
         let end = if whole { bytes.len() } else { 1 + self.rng.below(bytes.len() - 1) };
@@ -362,14 +350,10 @@ impl Writer {
     /// list, and the next list contains the same messages again (ADR 7).
     fn read(&mut self, conn: &mut WriterConnection) -> Result<Vec<ListedMessage<String>>, Lost> {
         let asked = now();
-        let request =
-            Request::GetMessages { chat_id: conn.chat.as_str().into(), current_user: self.me.as_str().into() };
-        let reply: MessagesReply<Vec<ListedMessage<String>>, String> =
-            conn.client.call_raw(&request).map_err(|_| Lost)?;
+        let reply = conn.client.messages_reply(&conn.chat, &self.me).map_err(|_| Lost)?;
         if reply.success != Some(true) {
             return Err(Lost);
         }
-        drop(request);
         let messages = reply.messages;
         // The node measures the silence itself, and may have received either request late. Its result is between these
         // two instants.

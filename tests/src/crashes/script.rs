@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use wire::codec::Codec;
-use wire::legacy::Request;
 
 use super::journal::{self, DiskCall};
 use super::simulated_disk::{Image, Loss, SimulatedDisk, read_image};
@@ -125,11 +124,7 @@ impl Script {
         self.cluster.settle();
         let newest = || log_ends(&nodes[0].dir).map(|(_, newest)| newest);
         let before = newest();
-        let frame = client.encode(&Request::SendChatMessage {
-            chat_id: chat.as_str().into(),
-            sender: "scribe".into(),
-            content: "never committed".into(),
-        });
+        let frame = client.encode_send(&chat, "scribe", "never committed");
         nodes[1..].iter().for_each(Node::freeze);
         client.send_bytes(&frame).expect("the node serves");
         if rig::wait::wait_for(APPEND_TIMEOUT, || (newest() > before).then_some(())).is_some() {
@@ -216,8 +211,7 @@ impl Script {
     }
 
     fn finish(mut self) -> Vec<Recording> {
-        self.cluster.settle();
-        self.cluster.stop();
+        self.cluster.finish();
         for (node, recording) in self.cluster.nodes.iter().zip(&mut self.recordings) {
             recording.calls = journal::parse(&fs::read(journal_path(node)).expect("the node has written"));
             let mut disk = SimulatedDisk::new(&recording.before);

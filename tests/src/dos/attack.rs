@@ -31,7 +31,6 @@ impl<'c> AttackContext<'c> {
     }
 
     /// Address of the node that all clients use. It is the leader, which has the most to do.
-    #[must_use]
     pub fn target(&self) -> SocketAddr {
         self.nodes[0]
     }

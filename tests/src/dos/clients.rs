@@ -53,15 +53,11 @@ impl AttackContext<'_> {
         self.attacker_at(0, codec, name)
     }
 
-    /// A connection of the attacker to node number `place`, modulo the number of nodes.
+    /// A connection of the attacker to node number `index`, modulo the number of nodes.
     ///
     /// # Errors
     /// When the connection fails, or the node refuses the account.
     pub fn attacker_at(&self, index: usize, codec: Codec, name: &str) -> Result<Client> {
-        let mut client = greet(ATTACKER, self.nodes[index % self.nodes.len()], codec)?;
-        if !client.sign_up(name)? {
-            client.log_in(name)?;
-        }
-        Ok(client)
+        greet(ATTACKER, self.nodes[index % self.nodes.len()], codec)?.into_user(name)
     }
 }

@@ -4,17 +4,17 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::thread::{self, Scope};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Result, bail};
 use wire::codec::Codec;
-use wire::v2::request::{History, Login, Send};
+use wire::v2::request::{History, Send};
 use wire::v2::{Reply, Request};
 
 use super::clients::{ATTACKER, NEIGHBOUR, greet};
 use super::record::{Action, End, LOGIN_INTERVAL, Record, SEND_INTERVAL};
-use crate::now;
-use crate::v2_client::{Client, password};
+use crate::v2_client::{Client, login, password};
+use crate::{now, pass};
 
 /// Messages that a control client reads at a time, somewhat more than a screen holds.
 const PAGE: u64 = 50;
@@ -49,7 +49,7 @@ pub fn start<'s, 'e>(
                 if !served && !person.reconnect(from, node, name, left) {
                     return;
                 }
-                rest(turn, SEND_INTERVAL);
+                pass(SEND_INTERVAL.saturating_sub(turn.elapsed()));
             }
         });
     }
@@ -58,26 +58,21 @@ pub fn start<'s, 'e>(
         while !left.load(Relaxed) {
             let turn = now();
             record.note(Action::LogIn, turn, log_in_once(node));
-            rest(turn, LOGIN_INTERVAL);
+            pass(LOGIN_INTERVAL.saturating_sub(turn.elapsed()));
         }
     });
     Ok(())
 }
 
-/// Waits until `interval` has passed since `turn`.
-fn rest(turn: Instant, interval: Duration) {
-    while let Some(left) = interval.checked_sub(turn.elapsed()).filter(|left| !left.is_zero()) {
-        thread::park_timeout(left);
-    }
-}
-
 /// Connects and logs in with a password, like a program that was just started.
 fn log_in_once(node: SocketAddr) -> End {
-    let password = password(LOGIN_USER);
-    let login = Request::Login(Login { username: LOGIN_USER, password: &password, ..Login::default() });
     let answer = greet(NEIGHBOUR, node, Codec::Samira2)
-        .and_then(|mut client| client.ask(login, |reply| expect(reply, |it| matches!(it, Reply::Session(_)))));
-    answer.unwrap_or_else(|error| End::CutOff(format!("{error:#}")))
+        .and_then(|mut client| client.authenticate(login(LOGIN_USER, &password(LOGIN_USER))));
+    match answer {
+        Ok(Ok(_)) => End::Done,
+        Ok(Err(code)) => End::Refused(format!("{code:?}")),
+        Err(error) => End::CutOff(format!("{error:#}")),
+    }
 }
 
 /// Outcome of a reply.

@@ -1,10 +1,9 @@
 //! A connection that keeps many requests in flight.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
-use std::thread;
+use std::{fmt, thread};
 
 use anyhow::Result;
 use wire::codec::Codec;
@@ -15,6 +14,9 @@ use wire::v2::{FromClient, FromNode, Reply, Request};
 use super::attack::AttackContext;
 use super::bounds::POLL_INTERVAL;
 use crate::v2_client::Client;
+
+/// Codec of every flood.
+pub const CODEC: Codec = Codec::Samira2;
 
 /// Bytes read at a time.
 const READ_BYTES: usize = 256 << 10;
@@ -35,7 +37,6 @@ pub struct Answers {
 
 impl Answers {
     /// Adds the answers on another connection.
-    #[must_use]
     pub fn and(mut self, other: Self) -> Self {
         self.done += other.done;
         self.ended += other.ended;
@@ -64,8 +65,8 @@ pub type Make<'m> = dyn FnMut(u64, &mut dyn FnMut(Request<'_>)) + 'm;
 ///
 /// # Panics
 /// When a request cannot be encoded.
-pub fn flood(ctx: &AttackContext<'_>, client: Client, codec: Codec, window: u64, make: &mut Make<'_>) -> Answers {
-    Flood::new(client, codec, window, false).run(ctx, make)
+pub fn flood(ctx: &AttackContext<'_>, client: Client, window: u64, make: &mut Make<'_>) -> Answers {
+    Flood::new(client, window, false).run(ctx, make)
 }
 
 /// Sends requests like [`flood`], with the numbers that writes of a new device need. They begin at 1, and a refused
@@ -73,14 +74,8 @@ pub fn flood(ctx: &AttackContext<'_>, client: Client, codec: Codec, window: u64,
 ///
 /// # Panics
 /// When a request cannot be encoded.
-pub fn flood_writes(
-    ctx: &AttackContext<'_>,
-    client: Client,
-    codec: Codec,
-    window: u64,
-    make: &mut Make<'_>,
-) -> Answers {
-    Flood::new(client, codec, window, true).run(ctx, make)
+pub fn flood_writes(ctx: &AttackContext<'_>, client: Client, window: u64, make: &mut Make<'_>) -> Answers {
+    Flood::new(client, window, true).run(ctx, make)
 }
 
 /// Runs a flood for each client at the same time, and adds up their answers.
@@ -98,7 +93,6 @@ pub fn together<C: Send>(clients: Vec<C>, run: impl Fn(C) -> Answers + Sync) -> 
 
 struct Flood {
     stream: TcpStream,
-    codec: Codec,
     window: u64,
     next_id: u64,
     next: u64,
@@ -113,11 +107,10 @@ struct Flood {
 }
 
 impl Flood {
-    fn new(client: Client, codec: Codec, window: u64, are_writes: bool) -> Self {
+    fn new(client: Client, window: u64, are_writes: bool) -> Self {
         let (stream, next_id, _) = client.into_stream();
         Self {
             stream,
-            codec,
             window,
             next_id,
             next: u64::from(are_writes),
@@ -140,7 +133,7 @@ impl Flood {
     fn go_on(&mut self, ctx: &AttackContext<'_>, make: &mut Make<'_>) -> Result<()> {
         self.stream.set_read_timeout(Some(POLL_INTERVAL))?;
         self.stream.set_write_timeout(Some(POLL_INTERVAL))?;
-        let mut splitter = Splitter::of_node(self.codec);
+        let mut splitter = Splitter::of_node(CODEC);
         let mut chunk = vec![0; READ_BYTES];
         while !ctx.is_over() {
             self.fill(make);
@@ -170,7 +163,7 @@ impl Flood {
             let (id, number) = (self.next_id, self.next);
             make(number, &mut |request| {
                 let request = FromClient { id, request: Some(request) };
-                let encoded = self.codec.encode_frame_to_vec(&request, &mut self.output);
+                let encoded = CODEC.encode_frame_to_vec(&request, &mut self.output);
                 encoded.expect("requests have a form in every codec");
             });
             self.open.insert(id, number);
@@ -180,7 +173,7 @@ impl Flood {
 
     fn handle_reply(&mut self, from: usize, to: usize) -> Result<()> {
         let frame = &mut self.input[from..to];
-        let FromNode::Reply { re, reply } = self.codec.decode(frame::body(self.codec, frame))? else { return Ok(()) };
+        let FromNode::Reply { re, reply } = CODEC.decode(frame::body(CODEC, frame))? else { return Ok(()) };
         let number = self.open.remove(&re);
         let Some(Reply::Error(error)) = reply else {
             self.answers.done += 1;

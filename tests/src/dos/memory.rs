@@ -6,8 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Instant;
 
-use super::bounds::POLL_INTERVAL;
-use super::bounds::RSS_BYTES_MAX;
+use super::bounds::{POLL_INTERVAL, RSS_BYTES_MAX};
 use crate::bench::usage::resident_bytes;
 use crate::cluster::{Cluster, Node};
 use crate::now;
@@ -35,7 +34,6 @@ struct Seen {
 
 impl<'c> Memory<'c> {
     /// Observes a cluster whose nodes all run.
-    #[must_use]
     pub fn new(cluster: &'c Cluster) -> Self {
         Self { nodes: &cluster.nodes, seen: Mutex::default() }
     }
@@ -70,20 +68,17 @@ impl<'c> Memory<'c> {
     }
 
     /// Highest growth of a node above its idle memory, in bytes.
-    #[must_use]
     pub fn peak(&self) -> u64 {
         self.seen().peak
     }
 
     /// Instant since which all nodes are within the bound, if they are, but not before `from`.
-    #[must_use]
     pub fn healthy_since(&self, from: Instant) -> Option<Instant> {
         let seen = self.seen();
         (seen.above <= RSS_BYTES_MAX).then(|| seen.late.unwrap_or(from).max(from))
     }
 
     /// Names of the nodes that have ended.
-    #[must_use]
     pub fn victims(&self) -> Vec<&'c str> {
         self.nodes.iter().filter(|node| !node.is_running()).map(|node| node.name.as_str()).collect()
     }

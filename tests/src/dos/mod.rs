@@ -30,7 +30,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 
 use crate::cluster::Cluster;
-use crate::now;
+use crate::{SetOnDrop, now};
 use attack::AttackContext;
 use attacks::Attack;
 use bounds::POLL_INTERVAL;
@@ -86,13 +86,4 @@ fn recovery(ended: Instant, record: &Record, memory: &Memory<'_>) -> Option<Dura
         }
     }
     None
-}
-
-/// Sets the flag when it is dropped.
-struct SetOnDrop<'a>(&'a AtomicBool);
-
-impl Drop for SetOnDrop<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Relaxed);
-    }
 }

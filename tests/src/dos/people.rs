@@ -15,7 +15,6 @@ use crate::v2_client::Client;
 pub const MODEL: &str = "model";
 
 /// Name of an added account. Its last four letters are spread over the alphabet.
-#[must_use]
 pub fn name(number: usize) -> String {
     // The step has no factor in common with 26^4, so no name occurs twice.
     let mut rest = number * 100_003 % 26_usize.pow(4);
@@ -36,34 +35,16 @@ pub fn name(number: usize) -> String {
 /// When the cluster does not stop or start.
 pub fn add(cluster: &Cluster, count: usize) -> Result<()> {
     Client::connect(cluster.nodes[0].address(), Codec::Samira2)?.sign_up(MODEL)?;
-    cluster.settle();
-    cluster.stop();
-    let people: Vec<_> = (0..count).map(AccountRow::new).collect();
+    cluster.finish();
     for node in &cluster.nodes {
         let path = node.dir.join("state.db");
-        write(&path, &people).with_context(|| format!("writing people into {}", path.display()))?;
+        write(&path, count).with_context(|| format!("writing people into {}", path.display()))?;
     }
-    cluster.start_together(&(0..cluster.nodes.len()).collect::<Vec<_>>());
-    cluster.wait_voters(cluster.nodes.len());
+    cluster.restart(&(0..cluster.nodes.len()).collect::<Vec<_>>());
     Ok(())
 }
 
-/// Columns of an added account.
-struct AccountRow {
-    name: String,
-    nickname: String,
-    keys: Keys,
-    nickname_search: String,
-}
-
-impl AccountRow {
-    fn new(number: usize) -> Self {
-        let (name, nickname) = (name(number), format!("Pupil {number}"));
-        Self { keys: Keys::of(&name), nickname_search: search_key(&nickname), name, nickname }
-    }
-}
-
-fn write(path: &Path, people: &[AccountRow]) -> rusqlite::Result<()> {
+fn write(path: &Path, count: usize) -> rusqlite::Result<()> {
     let mut database = Connection::open(path)?;
     let transaction = database.transaction()?;
     let mut id: i64 = transaction.query_row("SELECT next_user FROM progress", [], |row| row.get(0))?;
@@ -73,7 +54,9 @@ fn write(path: &Path, people: &[AccountRow]) -> rusqlite::Result<()> {
         "INSERT INTO users (id, name, nickname, password_hash, view_limit, created_ms, fold, skeleton, search, nickname_search)
          SELECT ?1, ?2, ?3, password_hash, view_limit, created_ms, ?4, ?5, ?6, ?7 FROM users WHERE id = ?8",
     )?;
-    for AccountRow { name, nickname, keys, nickname_search } in people {
+    for number in 0..count {
+        let (name, nickname) = (name(number), format!("Pupil {number}"));
+        let (keys, nickname_search) = (Keys::of(&name), search_key(&nickname));
         insert.execute(params![id, name, nickname, keys.fold, keys.skeleton, keys.search, nickname_search, model])?;
         id += 1;
     }

@@ -38,7 +38,7 @@ impl Action {
     const ALL: [Self; 5] = [Self::Send, Self::Read, Self::LogIn, Self::SendBeside, Self::ReadBeside];
 
     /// Maximum p99 latency of the action.
-    const fn bound(self) -> Duration {
+    pub(super) const fn bound(self) -> Duration {
         match self {
             Self::Send | Self::SendBeside => SEND_MAX,
             Self::Read | Self::ReadBeside => READ_MAX,
@@ -90,8 +90,7 @@ impl Record {
     }
 
     /// Median and 99th percentile of the successful actions that began within a time; `None` if there were none.
-    #[must_use]
-    pub fn times(&self, action: Action, within: &Range<Instant>) -> Option<Times> {
+    pub fn times(&self, action: Action, within: &Range<Instant>) -> Option<[Duration; 2]> {
         // The range is from a microsecond to two minutes, with three significant digits.
         let mut histogram = Histogram::<u64>::new_with_bounds(1, 120_000_000, 3).expect("fitting bounds");
         let micros = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX).clamp(1, 120_000_000);
@@ -101,11 +100,10 @@ impl Record {
             }
         }
         let quantile = |q| Duration::from_micros(histogram.value_at_quantile(q));
-        (!histogram.is_empty()).then(|| Times { p50: quantile(0.5), p99: quantile(0.99) })
+        (!histogram.is_empty()).then(|| [0.5, 0.99].map(quantile))
     }
 
     /// Descriptions of all failures since `from`: first refusals, then failed connections.
-    #[must_use]
     pub fn failures(&self, from: Instant) -> (Vec<String>, Vec<String>) {
         let (mut refused, mut cut) = (Vec::new(), Vec::new());
         for seen in self.0.lock().unwrap_or_else(PoisonError::into_inner).iter().filter(|seen| seen.began >= from) {
@@ -120,7 +118,6 @@ impl Record {
 
     /// Instant since which all actions have succeeded in time, but not before `from`. `None` if that is less than
     /// [`RECOVERED_AFTER`] ago.
-    #[must_use]
     pub fn healthy_since(&self, from: Instant) -> Option<Instant> {
         let seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let late = seen.iter().rev().take_while(|seen| seen.began + seen.took >= from);
@@ -128,13 +125,4 @@ impl Record {
         let has_done = |action| seen.iter().any(|seen| seen.action == action && seen.began >= calm && seen.is_good());
         (now() - calm >= RECOVERED_AFTER && Action::ALL.into_iter().all(has_done)).then_some(calm)
     }
-}
-
-/// Times of an action.
-#[derive(Debug, Clone, Copy)]
-pub struct Times {
-    /// Median of the times.
-    pub p50: Duration,
-    /// 99th percentile of the times.
-    pub p99: Duration,
 }

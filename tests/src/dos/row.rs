@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
-use super::bounds::{BACK_MAX, LOGIN_MAX, READ_MAX, RSS_BYTES_MAX, SEND_MAX};
+use super::bounds::{BACK_MAX, RSS_BYTES_MAX};
 use super::memory::Memory;
 use super::record::{Action, Record};
 use crate::bench::usage::round;
@@ -54,7 +54,6 @@ pub struct Quantiles {
 
 impl AttackRow {
     /// Summary of an attack during `lasted`.
-    #[expect(clippy::cast_precision_loss, reason = "bytes of one machine")]
     pub(super) fn new(
         attack: &'static str,
         did: String,
@@ -67,17 +66,17 @@ impl AttackRow {
         let mut broken = Vec::new();
         let mut expect = |name, holds: bool| broken.extend((!holds).then_some(name));
         expect("memory", memory.peak() <= RSS_BYTES_MAX);
-        let mut quantiles = |name, action, bound| {
+        let mut quantiles = |name, action: Action| {
             let times = record.times(action, lasted);
-            expect(name, times.is_some_and(|times| times.p99 <= bound));
+            expect(name, times.is_some_and(|[_, p99]| p99 <= action.bound()));
             let ms = |time: Duration| round(time.as_secs_f64() * 1e3, 1);
-            Quantiles { p50_ms: times.map(|it| ms(it.p50)), p99_ms: times.map(|it| ms(it.p99)) }
+            Quantiles { p50_ms: times.map(|[p50, _]| ms(p50)), p99_ms: times.map(|[_, p99]| ms(p99)) }
         };
-        let send = quantiles("send", Action::Send, SEND_MAX);
-        let read = quantiles("read", Action::Read, READ_MAX);
-        let login = quantiles("login", Action::LogIn, LOGIN_MAX);
-        let send_beside = quantiles("send beside", Action::SendBeside, SEND_MAX);
-        let read_beside = quantiles("read beside", Action::ReadBeside, READ_MAX);
+        let send = quantiles("send", Action::Send);
+        let read = quantiles("read", Action::Read);
+        let login = quantiles("login", Action::LogIn);
+        let send_beside = quantiles("send beside", Action::SendBeside);
+        let read_beside = quantiles("read beside", Action::ReadBeside);
         let (refused, mut cut_off) = record.failures(lasted.start);
         cut_off.extend(harm);
         let victims: Vec<_> = memory.victims().into_iter().map(str::to_owned).collect();
@@ -105,7 +104,6 @@ impl AttackRow {
     }
 
     /// Heading of the columns.
-    #[must_use]
     pub fn heading() -> String {
         let columns = ["send", "read", "login", "send beside", "read beside"].map(|name| format!("  {name:>12}"));
         format!(
@@ -120,7 +118,6 @@ impl AttackRow {
     }
 
     /// Descriptions of all harm to others, each with its number of occurrences.
-    #[must_use]
     pub fn failures(&self) -> Vec<String> {
         let mut kinds = BTreeMap::<_, u64>::new();
         let ended = self.victims.iter().map(|name| format!("{name} has ended"));

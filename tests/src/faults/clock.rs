@@ -5,7 +5,14 @@ use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::cluster::{Node, built_library};
+use crate::cluster::{Cluster, Node, built_library};
+
+/// Starts a cluster like [`Cluster::start`], with a movable clock for each node, in the order of the nodes.
+pub fn cluster_with_clocks(count: usize) -> (Cluster, Vec<WrongClock>) {
+    let mut clocks = Vec::new();
+    let cluster = Cluster::start_prepared(count, |node| clocks.push(WrongClock::under(node)));
+    (cluster, clocks)
+}
 
 /// A node's wall clock. It takes effect at the node's next start, and can be moved while the node runs.
 #[derive(Debug)]

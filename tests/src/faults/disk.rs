@@ -10,7 +10,7 @@ use rustix::fs::FallocateFlags;
 use tempfile::{NamedTempFile, TempDir};
 
 use crate::cluster::{Cluster, Node, built_library};
-use crate::not_run;
+use crate::{not_run, rerun_unshared, succeeds};
 
 /// Rule that never fires, but makes the library track unsynced writes from the start. A later power loss needs them.
 const TRACK_UNSYNCED: &str = "* flush 1000000000 cut-before";
@@ -85,28 +85,22 @@ impl BadDisk {
 /// Environment variable that marks the inner run of a test, which may mount file systems.
 const INSIDE: &str = "SAMIRA_TEST_MOUNTS";
 
-/// Runs `body` as the test `name` in its own mount namespace, where [`SmallDisk`]s can be created. Skips the test with
+/// Runs `body` of the current test in its own mount namespace, where [`SmallDisk`]s can be created. Skips the test with
 /// a message if that is not permitted.
 ///
 /// # Panics
 /// When the inner run of the test fails.
-pub fn on_small_disks(name: &str, body: impl FnOnce()) {
+pub fn on_small_disks(body: impl FnOnce()) {
     if std::env::var_os(INSIDE).is_some() {
         return body();
     }
     let ways: [&[&str]; 2] = [&["--mount"], &["--map-root-user", "--mount"]];
-    let mounts = |way: &&&[&str]| {
-        let mut mount = Command::new("unshare");
-        mount.args(**way).args(["mount", "-t", "tmpfs", "none", "/mnt"]);
-        mount.output().is_ok_and(|output| output.status.success())
-    };
-    let Some(way) = ways.iter().find(mounts) else {
-        return not_run(name, "small disks can be mounted neither as this user nor in a user namespace");
-    };
-    let mut again = Command::new("unshare");
-    again.args(*way).arg("--").arg(std::env::current_exe().expect("a program has a path"));
-    let status = again.args([name, "--exact", "--nocapture"]).env(INSIDE, "1").status().expect("unshare runs");
-    assert!(status.success(), "{name} failed in its view of the file system: {status}");
+    let mounts =
+        |flags: &&[&str]| succeeds(Command::new("unshare").args(*flags).args(["mount", "-t", "tmpfs", "none", "/mnt"]));
+    match ways.into_iter().find(mounts) {
+        Some(flags) => rerun_unshared(flags, INSIDE),
+        None => not_run("small disks can be mounted neither as this user nor in a user namespace"),
+    }
 }
 
 /// A file system in memory for one node.

@@ -14,13 +14,12 @@
 
 use std::collections::{HashMap, HashSet};
 use std::ffi::OsString;
-use std::io;
 use std::net::{IpAddr, Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
 use crate::cluster::{Cluster, Join, Node};
 use crate::faults::shaping::{Shape, Switch};
@@ -35,6 +34,17 @@ const ACCEPT_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Size of the largest datagram in bytes.
 const DATAGRAM_BYTES: usize = 64 << 10;
+
+/// Traffic of an isolated node that is dropped.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Direction {
+    /// The node receives nothing.
+    Inbound,
+    /// The others receive nothing from the node.
+    Outbound,
+    /// The partition is symmetric.
+    Both,
+}
 
 /// The network. Its threads end when it is dropped.
 #[derive(Debug, Default)]
@@ -95,6 +105,19 @@ impl Network {
     /// Drops all datagrams from one node to the other, until [`Network::heal`].
     pub fn cut(&self, from: SocketAddr, to: SocketAddr) {
         self.routes.cut.write().unwrap_or_else(PoisonError::into_inner).insert((from, to));
+    }
+
+    /// Partitions one node from all others, but not from its clients, until [`Network::heal`].
+    pub fn isolate(&self, cluster: &Cluster, node: usize, direction: Direction) {
+        let node = cluster.nodes[node].address();
+        for other in cluster.addresses().into_iter().filter(|&other| other != node) {
+            if direction != Direction::Outbound {
+                self.cut(other, node);
+            }
+            if direction != Direction::Inbound {
+                self.cut(node, other);
+            }
+        }
     }
 
     /// Heals all partitions.
@@ -199,11 +222,7 @@ pub fn add_node<'a>(cluster: &'a mut Cluster, network: &mut Network, name: &str)
         let invited = member.invite();
         Join { peer: peer.unwrap_or(invited.peer), ..invited }
     });
-    // The node is listed before its start, so that its log is shown if the start fails.
-    cluster.nodes.push(node);
-    let node = cluster.nodes.last().expect("just pushed");
-    node.start(join.as_ref());
-    node
+    cluster.start_node(node, join.as_ref())
 }
 
 /// A node with a proxy port, neither started nor listed in the cluster.

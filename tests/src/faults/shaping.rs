@@ -4,8 +4,7 @@
 //! after the queue. [`crate::faults::proxy::Network`] sends its datagrams through this switch. Without a [`Shape`] they are
 //! forwarded at once, on the caller's thread.
 
-use std::cmp::Reverse;
-use std::collections::{BinaryHeap, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
@@ -17,7 +16,7 @@ use crate::now;
 const HEADER_BYTES: usize = 28;
 
 /// Latency, bandwidth and loss of every link.
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct Shape {
     /// One-way delay: half a round trip.
     pub delay: Duration,
@@ -29,22 +28,14 @@ pub struct Shape {
     pub loss: f64,
 }
 
-impl Default for Shape {
-    fn default() -> Self {
-        Self { delay: Duration::ZERO, bytes_per_s: None, queue_bytes: 0, loss: 0.0 }
-    }
-}
-
 impl Shape {
     /// Links with this round-trip time, unlimited bandwidth and no loss.
-    #[must_use]
     pub fn round_trip(time: Duration) -> Self {
         Self { delay: time / 2, ..Self::default() }
     }
 
     /// Adds a limit of so many megabits per second. The queue is that of an ordinary router: a quarter of a second, and
     /// at least 64 KiB.
-    #[must_use]
     pub fn with_rate(self, megabits: u64) -> Self {
         let bytes_per_s = megabits * 1_000_000 / 8;
         let queue_bytes = usize::try_from(bytes_per_s / 4).unwrap_or(usize::MAX).max(64 << 10);
@@ -53,7 +44,7 @@ impl Shape {
 }
 
 /// The switch. A thread of its own delivers the datagrams that had to wait.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Switch {
     state: Mutex<SwitchState>,
     changed: Condvar,
@@ -64,7 +55,8 @@ struct SwitchState {
     shape: Shape,
     /// Instant at which each sender's link is idle again.
     free_at: HashMap<SocketAddr, Instant>,
-    waiting: BinaryHeap<Reverse<QueuedDatagram>>,
+    /// Datagrams by the instant at which they are due, and by their number.
+    waiting: BTreeMap<(Instant, u64), QueuedDatagram>,
     /// Datagrams carried so far. The number keeps those due at the same instant in order, and decides which are lost.
     carried: u64,
     ended: bool,
@@ -72,43 +64,14 @@ struct SwitchState {
 
 #[derive(Debug)]
 struct QueuedDatagram {
-    due: Instant,
-    number: u64,
     socket: Arc<UdpSocket>,
     /// Destination; absent if the socket is connected.
     to: Option<SocketAddr>,
     datagram: Vec<u8>,
 }
 
-impl PartialEq for QueuedDatagram {
-    fn eq(&self, other: &Self) -> bool {
-        self.number == other.number
-    }
-}
-
-impl Eq for QueuedDatagram {}
-
-impl PartialOrd for QueuedDatagram {
-    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Ord for QueuedDatagram {
-    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        (self.due, self.number).cmp(&(other.due, other.number))
-    }
-}
-
-impl Default for Switch {
-    fn default() -> Self {
-        Self { state: Mutex::default(), changed: Condvar::new() }
-    }
-}
-
 impl Switch {
     /// Starts a switch without any shaping.
-    #[must_use]
     pub fn start() -> Arc<Self> {
         let switch = Arc::new(Self::default());
         let delivering = switch.clone();
@@ -148,22 +111,19 @@ impl Switch {
         let free = state.free_at.get(&from).copied().unwrap_or(present).max(present);
         let mut due = free;
         if let Some(rate) = shape.bytes_per_s {
-            #[expect(clippy::cast_precision_loss, reason = "a fraction of a second at a rate is not exact anyway")]
             let (queued, takes) = (
                 (free - present).as_secs_f64() * rate as f64,
                 Duration::from_secs_f64((datagram.len() + HEADER_BYTES) as f64 / rate as f64),
             );
-            #[expect(clippy::cast_precision_loss, reason = "see above")]
             if queued > shape.queue_bytes as f64 {
                 return;
             }
             due += takes;
             state.free_at.insert(from, due);
         }
-        let entry =
-            QueuedDatagram { due: due + shape.delay, number, socket: socket.clone(), to, datagram: datagram.to_vec() };
-        let first = state.waiting.peek().is_none_or(|Reverse(first)| entry.due < first.due);
-        state.waiting.push(Reverse(entry));
+        let key = (due + shape.delay, number);
+        let first = state.waiting.keys().next().is_none_or(|first| key < *first);
+        state.waiting.insert(key, QueuedDatagram { socket: socket.clone(), to, datagram: datagram.to_vec() });
         drop(state);
         if first {
             self.changed.notify_all();
@@ -174,10 +134,10 @@ impl Switch {
         let mut state = self.state();
         while !state.ended {
             let present = now();
-            match state.waiting.peek().map(|Reverse(first)| first.due.saturating_duration_since(present)) {
+            match state.waiting.keys().next().map(|(due, _)| due.saturating_duration_since(present)) {
                 None => state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner),
                 Some(Duration::ZERO) => {
-                    if let Some(Reverse(entry)) = state.waiting.pop() {
+                    if let Some((_, entry)) = state.waiting.pop_first() {
                         drop(state);
                         send(&entry.socket, entry.to, &entry.datagram);
                         state = self.state();

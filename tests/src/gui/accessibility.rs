@@ -17,22 +17,6 @@ use crate::{Running, not_run};
 /// Bit of AT-SPI's states that means keyboard focus.
 const FOCUSED: u32 = 12;
 
-/// Runs `body` as the test `name` with a screen reader. Skips the test with a message if the accessibility bus is not
-/// installed.
-///
-/// # Panics
-/// When the test fails.
-pub fn with_screen_reader(name: &str, body: impl FnOnce(&Reader)) {
-    let launcher = std::path::Path::new("/usr/share/dbus-1/services/org.a11y.Bus.service");
-    if Command::new("dbus-daemon").arg("--version").output().is_err() {
-        not_run(name, "the program `dbus-daemon` is missing (Debian: apt-get install dbus-daemon)");
-    } else if !launcher.exists() {
-        not_run(name, "the accessibility bus is missing (Debian: apt-get install at-spi2-core)");
-    } else {
-        body(&Reader::start());
-    }
-}
-
 /// A screen reader that collects everything and speaks nothing.
 pub struct Reader {
     _bus: Running,
@@ -46,7 +30,7 @@ pub struct Reader {
 
 /// An element of a window.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Received {
+pub struct Element {
     /// Role of the element, in AT-SPI's words.
     pub role: &'static str,
     /// Accessible name of the element.
@@ -75,6 +59,18 @@ fn role_name(role: u32) -> &'static str {
 type Object = (String, OwnedObjectPath);
 
 impl Reader {
+    /// Starts a screen reader for the current test. Reports the test as skipped if the accessibility bus is missing.
+    pub fn for_test() -> Option<Self> {
+        if Command::new("dbus-daemon").arg("--version").output().is_err() {
+            not_run("the program `dbus-daemon` is missing (Debian: apt-get install dbus-daemon)");
+        } else if !std::path::Path::new("/usr/share/dbus-1/services/org.a11y.Bus.service").exists() {
+            not_run("the accessibility bus is missing (Debian: apt-get install at-spi2-core)");
+        } else {
+            return Some(Self::start());
+        }
+        None
+    }
+
     fn start() -> Self {
         let mut command = Command::new("dbus-daemon");
         command.args(["--session", "--nofork", "--print-address"]);
@@ -106,21 +102,24 @@ impl Reader {
     }
 
     /// All elements of all windows, in reading order. An element that disappears meanwhile is left out.
-    #[must_use]
-    pub fn elements(&self) -> Vec<Received> {
+    pub fn elements(&self) -> Vec<Element> {
+        self.tree().into_iter().map(|(_, element)| element).collect()
+    }
+
+    fn tree(&self) -> Vec<(Object, Element)> {
         let path = OwnedObjectPath::try_from("/org/a11y/atspi/accessible/root").expect("it is a path");
         let mut found = Vec::new();
         let _ = self.descend(&("org.a11y.atspi.Registry".to_owned(), path), &mut found);
         found
     }
 
-    fn descend(&self, object: &Object, found: &mut Vec<Received>) -> zbus::Result<()> {
+    fn descend(&self, object: &Object, found: &mut Vec<(Object, Element)>) -> zbus::Result<()> {
         let accessible = self.proxy(object, "org.a11y.atspi.Accessible")?;
         let name: String = accessible.get_property("Name").unwrap_or_default();
         let role = role_name(accessible.call("GetRole", &())?);
         let state: Vec<u32> = accessible.call("GetState", &()).unwrap_or_default();
         let has_focus = state.first().is_some_and(|bits| bits & 1 << FOCUSED != 0);
-        found.push(Received { role, name, has_focus });
+        found.push((object.clone(), Element { role, name, has_focus }));
         let children: Vec<Object> = accessible.call("GetChildren", &())?;
         for child in &children {
             let _ = self.descend(child, found);
@@ -131,18 +130,11 @@ impl Reader {
     /// Presses the button `name` through AT-SPI, as a person without a mouse does. Returns false if no such button
     /// exists.
     pub fn press(&self, name: &str) -> bool {
-        let path = OwnedObjectPath::try_from("/org/a11y/atspi/accessible/root").expect("it is a path");
-        self.press_below(&("org.a11y.atspi.Registry".to_owned(), path), name).unwrap_or(false)
-    }
-
-    fn press_below(&self, object: &Object, name: &str) -> zbus::Result<bool> {
-        let accessible = self.proxy(object, "org.a11y.atspi.Accessible")?;
-        let role = role_name(accessible.call("GetRole", &())?);
-        if role == "push button" && accessible.get_property::<String>("Name")? == name {
-            return self.proxy(object, "org.a11y.atspi.Action")?.call("DoAction", &(0_i32));
-        }
-        let children: Vec<Object> = accessible.call("GetChildren", &())?;
-        Ok(children.iter().any(|child| self.press_below(child, name).unwrap_or(false)))
+        let act = |button: &Object| -> zbus::Result<bool> {
+            self.proxy(button, "org.a11y.atspi.Action")?.call("DoAction", &(0_i32))
+        };
+        let is_button = |element: &Element| element.role == "push button" && element.name == name;
+        self.tree().iter().any(|(object, element)| is_button(element) && act(object).unwrap_or(false))
     }
 
     /// Texts that the screen reader would speak without being asked, from now on.

@@ -8,12 +8,12 @@ use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 
 use client_core::model::Model;
 use client_fltk::store::Store;
 use rig::child::{die_with_parent, spawn};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use tempfile::TempDir;
 
 use crate::cluster::{program, run_to_end};
@@ -24,23 +24,6 @@ const KEY_MS: &str = "2";
 
 /// Milliseconds between repeats of a held key. X repeats 25 times a second, some desktops 40 times.
 const REPEAT_MS: &str = "25";
-
-/// Runs `body` as the test `name` on a virtual display of this size. Skips the test with a message if a required
-/// program is missing.
-///
-/// # Panics
-/// When the test fails.
-pub fn on_a_screen(name: &str, size: (u32, u32), body: impl FnOnce(&Screen)) {
-    let missing = [("Xvfb", "-help", "xvfb"), ("xdotool", "version", "xdotool")]
-        .into_iter()
-        .find(|(program, argument, _)| Command::new(program).arg(argument).output().is_err());
-    match missing {
-        None => body(&Screen::start(size)),
-        Some((program, _, package)) => {
-            not_run(name, &format!("the program `{program}` is missing (Debian: apt-get install {package})"));
-        }
-    }
-}
 
 /// A virtual display, provided by Xvfb.
 pub struct Screen {
@@ -60,11 +43,21 @@ pub struct Picture {
 pub type Area = (usize, usize, usize, usize);
 
 impl Screen {
+    /// Starts a screen for the current test. Reports the test as skipped if a required program is missing.
+    pub fn for_test(size: (u32, u32)) -> Option<Self> {
+        for (program, argument, package) in [("Xvfb", "-help", "xvfb"), ("xdotool", "version", "xdotool")] {
+            if Command::new(program).arg(argument).output().is_err() {
+                not_run(&format!("the program `{program}` is missing (Debian: apt-get install {package})"));
+                return None;
+            }
+        }
+        Some(Self::start(size))
+    }
+
     /// Starts a screen, which ends with the test.
     ///
     /// # Panics
     /// When Xvfb does not start.
-    #[must_use]
     pub fn start((width, height): (u32, u32)) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let log = File::create(directory.path().join("log")).expect("the directory can be written");
@@ -93,7 +86,6 @@ impl Screen {
     ///
     /// # Panics
     /// When the rectangle is not within the screen.
-    #[must_use]
     pub fn picture(&self, (x, y, width, height): Area) -> Picture {
         // The file is an X window dump: a header of big-endian numbers, the colour map, and rows of pixels.
         let file = File::open(self.frame()).expect("the screen is a file");
@@ -132,13 +124,11 @@ impl Screen {
 
 impl Picture {
     /// Colour of one pixel, as 0xRRGGBB.
-    #[must_use]
     pub fn at(&self, x: usize, y: usize) -> u32 {
         self.pixels[y * self.width + x]
     }
 
     /// Number of distinct colours. Anti-aliased text alone yields dozens.
-    #[must_use]
     pub fn colours(&self) -> usize {
         let mut colours = self.pixels.clone();
         colours.sort_unstable();
@@ -152,7 +142,6 @@ impl Picture {
 ///
 /// # Panics
 /// When the client does not build.
-#[must_use]
 pub fn command(screen: &Screen, profile: &Path, args: &[&str]) -> Command {
     let mut command = program("client-fltk");
     command.arg("--data-dir").arg(profile).args(args).env("DISPLAY", &screen.display);
@@ -170,9 +159,8 @@ impl<'s> Starting<'s> {
     ///
     /// # Panics
     /// When the client cannot be started.
-    #[must_use]
     pub fn new(screen: &'s Screen, profile: &Path, command: &mut Command) -> Self {
-        let process = RefCell::new(spawn(command).expect("the client runs"));
+        let process = RefCell::new(Running(spawn(command).expect("the client runs")));
         Self(Window { screen, process, id: String::new(), profile: profile.to_owned() })
     }
 
@@ -180,7 +168,6 @@ impl<'s> Starting<'s> {
     ///
     /// # Panics
     /// When no window appears in time.
-    #[must_use]
     pub fn window(self) -> Window<'s> {
         let Self(mut window) = self;
         let pid = window.pid().to_string();
@@ -196,7 +183,7 @@ impl<'s> Starting<'s> {
 /// The window of a running desktop client.
 pub struct Window<'s> {
     screen: &'s Screen,
-    process: RefCell<Child>,
+    process: RefCell<Running>,
     id: String,
     profile: PathBuf,
 }
@@ -206,7 +193,6 @@ impl<'s> Window<'s> {
     ///
     /// # Panics
     /// When no window appears in time.
-    #[must_use]
     pub fn open(screen: &'s Screen, profile: &Path, args: &[&str]) -> Self {
         Starting::new(screen, profile, &mut command(screen, profile, args)).window()
     }
@@ -215,13 +201,12 @@ impl<'s> Window<'s> {
     pub const ORIGIN: (usize, usize) = (1, 20);
 
     /// Process id of the client.
-    #[must_use]
     pub fn pid(&self) -> u32 {
-        self.process.borrow().id()
+        self.process.borrow().0.id()
     }
 
     fn exited(&self) -> Option<ExitStatus> {
-        self.process.borrow_mut().try_wait().expect("it is our child")
+        self.process.borrow_mut().exited()
     }
 
     /// Checks that the client still runs.
@@ -293,18 +278,12 @@ impl<'s> Window<'s> {
     /// Stops the process with SIGSTOP, as if the machine were overloaded. Keys and clicks sent meanwhile arrive
     /// together after [`Window::thaw`].
     pub fn freeze(&self) {
-        self.signal(Signal::STOP);
+        self.process.borrow().signal(Signal::STOP);
     }
 
     /// Lets the process continue after [`Window::freeze`].
     pub fn thaw(&self) {
-        self.signal(Signal::CONT);
-    }
-
-    fn signal(&self, signal: Signal) {
-        let pid = Pid::from_child(&self.process.borrow());
-        // An error means that the client has ended already. The next step that needs the client notices that.
-        let _ = kill_process(pid, signal);
+        self.process.borrow().signal(Signal::CONT);
     }
 
     /// Moves the mouse to a position in the window.
@@ -325,23 +304,11 @@ impl<'s> Window<'s> {
 
     /// Double-clicks at a position in the window.
     pub fn double_click(&self, x: i32, y: i32) {
-        self.xdotool(&[
-            "mousemove",
-            "--window",
-            &self.id,
-            &x.to_string(),
-            &y.to_string(),
-            "click",
-            "--repeat",
-            "2",
-            "--delay",
-            "20",
-            "1",
-        ]);
+        let (x, y) = (x.to_string(), y.to_string());
+        self.xdotool(&["mousemove", "--window", &self.id, &x, &y, "click", "--repeat", "2", "--delay", "20", "1"]);
     }
 
     /// Text of the window's title bar.
-    #[must_use]
     pub fn title(&self) -> String {
         self.xdotool(&["getwindowname", &self.id])
     }
@@ -367,7 +334,6 @@ impl<'s> Window<'s> {
     ///
     /// # Panics
     /// When `xdotool` reports none.
-    #[must_use]
     pub fn geometry(&self) -> Area {
         let printed = self.xdotool(&["getwindowgeometry", "--shell", &self.id]);
         let field = |name: &str| {
@@ -378,15 +344,30 @@ impl<'s> Window<'s> {
     }
 
     /// Pixels of the window. No other window may cover it.
-    #[must_use]
     pub fn picture(&self) -> Picture {
         self.screen.picture(self.geometry())
     }
 
     /// Directory of the client's profile.
-    #[must_use]
     pub fn profile(&self) -> &Path {
         &self.profile
+    }
+
+    /// Pastes the clipboard into the empty text field, waits until the draft on disk is `text`, and empties the field.
+    pub fn assert_on_clipboard(&self, text: &str) {
+        self.press("Escape");
+        self.press("ctrl+v");
+        let mut found = String::new();
+        wait_until(&format!("{text:?} on the clipboard"), || {
+            let draft = draft(&self.profile);
+            if draft != found {
+                eprintln!("in the text field: {draft:?}");
+                found = draft;
+            }
+            found == text
+        });
+        self.press("ctrl+a");
+        self.press("BackSpace");
     }
 
     /// Closes the window with the keyboard, and waits until the client has ended with success.
@@ -423,10 +404,6 @@ impl Drop for Window<'_> {
         if std::thread::panicking() {
             self.screen.keep();
         }
-        let process = self.process.get_mut();
-        // An error means that the client has ended already.
-        let _ = process.kill();
-        let _ = process.wait();
     }
 }
 
@@ -434,7 +411,11 @@ impl Drop for Window<'_> {
 ///
 /// # Panics
 /// When the profile cannot be read.
-#[must_use]
 pub fn held(profile: &Path) -> Model {
     Store::open(&profile.join("profile.db")).expect("a profile can be read").1
+}
+
+/// Draft on disk in the only conversation of a profile.
+pub fn draft(profile: &Path) -> String {
+    held(profile).drafts.into_values().next().map(|draft| draft.0).unwrap_or_default()
 }

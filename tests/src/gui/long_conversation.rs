@@ -39,7 +39,6 @@ pub const TIMELINE: Area = (320, 80, 740, 500);
 const IDLE_AFTER: Duration = Duration::from_millis(700);
 
 /// Text of a message: short or long, in several scripts.
-#[must_use]
 pub fn words(number: u64) -> String {
     const WORDS: [&str; 8] = [
         "ok",
@@ -140,7 +139,6 @@ fn moved(screen: &Screen, before: &Picture) -> Result<Picture> {
 }
 
 /// Converts a rectangle of the window to one of the screen.
-#[must_use]
 pub fn shifted((x, y, w, h): Area) -> Area {
     let (left, top) = Window::ORIGIN;
     (x + left, y + top, w, h)

@@ -1,15 +1,13 @@
 //! Black-box tests of the `chat` command line, over TLS against real clusters.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read};
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
-use std::sync::mpsc::{Receiver, channel};
+use std::sync::mpsc::Receiver;
 use std::thread;
 
 use serde_json::Value;
-use tempfile::TempDir;
 use tests::cluster::{Cluster, Node, copy_files, program, run_to_end};
 use tests::device::link;
 use tests::{Running, oracle, wait_for, wait_until};
@@ -70,8 +68,13 @@ impl Ran {
 }
 
 impl Terminal {
-    fn new(profiles: &TempDir, name: &'static str, link: &str) -> Self {
-        Self { name, profile: profiles.path().join(name), link: link.to_owned() }
+    fn new(cluster: &Cluster, name: &'static str, node: usize) -> Self {
+        Self { name, profile: cluster.profile(name), link: link(&cluster.nodes[node]).to_string() }
+    }
+
+    /// The same person with another profile.
+    fn with_profile(&self, profile: &str) -> Self {
+        Self { name: self.name, profile: self.profile.with_file_name(profile), link: self.link.clone() }
     }
 
     fn command(&self, words: &[&str]) -> Command {
@@ -110,13 +113,8 @@ struct Tail {
 
 impl Tail {
     fn start(person: &Terminal, words: &[&str]) -> Self {
-        let mut process = person.command(words).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-        let output = process.stdout.take().unwrap();
-        let (found, lines) = channel();
-        thread::spawn(move || {
-            BufReader::new(output).lines().map_while(Result::ok).try_for_each(|line| found.send(line))
-        });
-        Self { _process: Running(process), lines }
+        let mut process = Running(person.command(words).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+        Self { lines: process.lines(), _process: process }
     }
 
     /// Reads lines until one is a message with this text.
@@ -130,13 +128,11 @@ impl Tail {
 }
 
 /// Starts a cluster with an account for each of these people, who use its first node.
-fn signed_up<const N: usize>(nodes: usize, names: [&'static str; N]) -> (TempDir, Cluster, [Terminal; N]) {
-    let profiles = tempfile::tempdir().unwrap();
+fn signed_up<const N: usize>(nodes: usize, names: [&'static str; N]) -> (Cluster, [Terminal; N]) {
     let cluster = Cluster::start(nodes);
-    let link = link(&cluster.nodes[0]).to_string();
-    let people = names.map(|name| Terminal::new(&profiles, name, &link));
+    let people = names.map(|name| Terminal::new(&cluster, name, 0));
     people.iter().for_each(|person| drop(person.chat(&["signup", person.name]).done()));
-    (profiles, cluster, people)
+    (cluster, people)
 }
 
 /// Rolls a server back to a copy taken before the last message that Ann received from Bob.
@@ -155,11 +151,9 @@ fn lose_a_message(server: &Node, ann: &Terminal, bob: &Terminal) {
 
 #[test]
 fn signup_send_tail_and_history_work_end_to_end() {
-    let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
-    let links: Vec<_> = cluster.nodes.iter().map(|node| link(node).to_string()).collect();
-    let ann = Terminal::new(&profiles, "ann", &links[0]);
-    let bob = Terminal::new(&profiles, "bob", &links[1]);
+    let ann = Terminal::new(&cluster, "ann", 0);
+    let bob = Terminal::new(&cluster, "bob", 1);
 
     // No account exists yet.
     ann.chat(&["send", "bob", "hello"]).failed(NOT_LOGGED_IN, "log in");
@@ -167,9 +161,7 @@ fn signup_send_tail_and_history_work_end_to_end() {
     ann.chat(&["login", "ann"]).failed(REFUSED, "");
     let welcome = ann.chat(&["signup", "ann", "--nickname", "Ann of the North"]).done();
     assert!(welcome.contains("logged in as ann") && welcome.contains("(encrypted)"), "{welcome}");
-    Terminal { name: "ann", profile: profiles.path().join("second"), link: links[2].clone() }
-        .chat(&["signup", "ann"])
-        .failed(REFUSED, "");
+    Terminal::new(&cluster, "ann", 2).with_profile("second").chat(&["signup", "ann"]).failed(REFUSED, "");
     bob.chat(&["signup", "bob"]).done();
     ann.chat(&["send", "nobody", "hello"]).failed(REFUSED, "nobody");
     ann.chat(&["limit", "0"]).failed(USAGE, "limit");
@@ -219,13 +211,12 @@ fn signup_send_tail_and_history_work_end_to_end() {
 
 #[test]
 fn rejects_server_with_wrong_pin() {
-    let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(1);
     let link = link(&cluster.nodes[0]).to_string();
     let (address, pin) = link.split_once('#').unwrap();
     let first = if pin.starts_with('a') { "b" } else { "a" };
     let wrong = format!("{address}#{first}{}", &pin[1..]);
-    let ann = Terminal::new(&profiles, "ann", &wrong);
+    let ann = Terminal { link: wrong, ..Terminal::new(&cluster, "ann", 0) };
     ann.chat(&["--timeout", "2s", "signup", "ann"]).failed(UNREACHABLE, "does not belong to the cluster");
     // A person who has pasted a wrong link can try again with the same profile.
     Terminal { link, ..ann }.chat(&["signup", "ann"]).done();
@@ -234,11 +225,7 @@ fn rejects_server_with_wrong_pin() {
 
 #[test]
 fn quorum_loss_does_not_log_out_devices() {
-    let profiles = tempfile::tempdir().unwrap();
-    let cluster = Cluster::start(3);
-    let links: Vec<_> = cluster.nodes.iter().map(|node| link(node).to_string()).collect();
-    let ann = Terminal::new(&profiles, "ann", &links[0]);
-    ann.chat(&["signup", "ann"]).done();
+    let (cluster, [ann]) = signed_up(3, ["ann"]);
     ann.chat(&["send", "ann", "before"]).done();
     // With two of three nodes gone, Ann can still read from the third. She stays logged in afterwards.
     cluster.kill_together(&[1, 2]);
@@ -247,14 +234,13 @@ fn quorum_loss_does_not_log_out_devices() {
     let sent = ann.chat(&["send", "ann", "now", "--timeout", "2s"]);
     assert!(sent.err.contains("is reachable"), "{}", sent.err);
     sent.failed(UNREACHABLE, "no majority");
-    let second = Terminal { profile: profiles.path().join("second"), link: links[0].clone(), ..ann };
+    let second = ann.with_profile("second");
     let welcome = second.chat(&["login", "ann"]).done();
     let reading_only = "no majority answers: reading only, and not remembered: log in again once it does";
     assert!(welcome.contains("logged in as ann") && welcome.contains(reading_only), "{welcome}");
     assert_eq!(ann.texts("ann"), ["before"]);
     assert!(ann.chat(&["history", "ann"]).err.contains("newer messages may be missing"));
-    cluster.start_together(&[1, 2]);
-    cluster.wait_voters(3);
+    cluster.restart(&[1, 2]);
     ann.chat(&["send", "ann", "after"]).done();
 
     // A server that was down knows only old tokens.
@@ -264,13 +250,12 @@ fn quorum_loss_does_not_log_out_devices() {
     }
     cluster.kill_together(&[0, 1]);
     cluster.start_together(&[2]);
-    let lagging = Terminal { link: links[2].clone(), ..Terminal::new(&profiles, "ann", &links[2]) };
+    let lagging = Terminal::new(&cluster, "ann", 2);
     let ran = lagging.chat(&["status", "--timeout", "3s"]);
     assert_eq!(ran.code, UNREACHABLE, "{}{}", ran.out, ran.err);
     assert!(ran.err.contains("without a majority"), "{}", ran.err);
     assert_eq!(lagging.chat(&["history", "ann", "--json", "--timeout", "1s"]).texts(), ["before", "after"]);
-    cluster.start_together(&[0, 1]);
-    cluster.wait_voters(3);
+    cluster.restart(&[0, 1]);
     ann.chat(&["send", "ann", "again"]).done();
     assert_eq!(ann.texts("ann"), ["before", "after", "again"]);
     cluster.stop();
@@ -279,16 +264,15 @@ fn quorum_loss_does_not_log_out_devices() {
 /// Without a quorum a login creates no device. Messages written then are still queued for the account.
 #[test]
 fn message_queued_after_a_read_only_login_is_sent_after_the_next_login() {
-    let (profiles, cluster, [ann, bob]) = signed_up(3, ["ann", "bob"]);
-    let phone = Terminal { name: "bob", profile: profiles.path().join("phone"), link: bob.link.clone() };
+    let (cluster, [ann, bob]) = signed_up(3, ["ann", "bob"]);
+    let phone = bob.with_profile("phone");
     cluster.kill_together(&[1, 2]);
     assert!(phone.chat(&["login", "bob"]).done().contains("reading only"));
     phone.chat(&["send", "ann", "from the dark"]).failed(NOT_LOGGED_IN, "waits in the outbox");
     assert!(phone.chat(&["outbox"]).done().contains("from the dark"));
     phone.chat(&["logout"]).failed(REFUSED, "not sent yet");
     ann.chat(&["--timeout", "3s", "nickname", "Nobody"]).failed(UNREACHABLE, "not sent");
-    cluster.start_together(&[1, 2]);
-    cluster.wait_voters(3);
+    cluster.restart(&[1, 2]);
     phone.chat(&["login", "bob"]).done();
     wait_until("the message to arrive", || ann.texts("bob") == ["from the dark"]);
     wait_until("the outbox to empty", || phone.chat(&["status", "--json"]).json()[0]["outbox"] == 0);
@@ -297,12 +281,8 @@ fn message_queued_after_a_read_only_login_is_sent_after_the_next_login() {
 
 #[test]
 fn empty_profile_can_switch_accounts() {
-    let (profiles, _cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
-    let [first, second] = [&ann, &bob].map(|person| Terminal {
-        name: person.name,
-        profile: profiles.path().join("shared"),
-        link: person.link.clone(),
-    });
+    let (_cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    let [first, second] = [&ann, &bob].map(|person| person.with_profile("shared"));
     first.chat(&["login", "ann"]).done();
     second.chat(&["login", "bob"]).done();
     let status = second.chat(&["status"]).done();
@@ -313,7 +293,7 @@ fn empty_profile_can_switch_accounts() {
 
 #[test]
 fn message_queued_offline_is_sent_exactly_once() {
-    let (_profiles, cluster, [ann, bob]) = signed_up(3, ["ann", "bob"]);
+    let (cluster, [ann, bob]) = signed_up(3, ["ann", "bob"]);
     ann.chat(&["send", "bob", "while all is well"]).done();
     // The outbox becomes empty only when the stored message has come back from the cluster.
     wait_until("the message to come back", || ann.chat(&["status", "--json"]).json()[0]["outbox"] == 0);
@@ -331,8 +311,7 @@ fn message_queued_offline_is_sent_exactly_once() {
     let here = ann.chat(&["history", "bob", "--json", "--timeout", "1s"]).json();
     assert_eq!(here.last().unwrap()["text"], "while all is well");
 
-    cluster.start_together(&[0, 1, 2]);
-    cluster.wait_voters(3);
+    cluster.restart(&[0, 1, 2]);
     wait_until("the outbox to empty", || ann.chat(&["status", "--json"]).json()[0]["outbox"] == 0);
     assert_eq!(bob.texts("ann"), ["while all is well", "kept for later"]);
     assert_eq!(ann.texts("bob"), ["while all is well", "kept for later"]);
@@ -353,10 +332,9 @@ fn message_queued_offline_is_sent_exactly_once() {
     }
 }
 
-/// A script can send a message while a person follows the same profile with `tail`.
 #[test]
 fn a_message_refused_for_a_full_disk_stays_in_the_outbox_and_is_sent_later() {
-    let (_profiles, mut cluster, [ann]) = signed_up(1, ["ann"]);
+    let (mut cluster, [ann]) = signed_up(1, ["ann"]);
     let mut restart_with_reserve = |reserve: &str| {
         let node = &mut cluster.nodes[0];
         node.stop();
@@ -371,9 +349,10 @@ fn a_message_refused_for_a_full_disk_stays_in_the_outbox_and_is_sent_later() {
     assert_eq!(ann.texts("ann"), ["first", "second"]);
 }
 
+/// A script can send a message while a person follows the same profile with `tail`.
 #[test]
 fn send_is_forwarded_to_the_tail_that_holds_the_profile() {
-    let (_profiles, cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     bob.chat(&["send", "ann", "are you there?"]).done();
     let tail = Tail::start(&ann, &["tail", "--json"]);
     tail.until("are you there?");
@@ -400,7 +379,7 @@ fn send_is_forwarded_to_the_tail_that_holds_the_profile() {
 
 #[test]
 fn commands_run_concurrently_on_one_profile() {
-    let (_profiles, _cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    let (_cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     bob.chat(&["send", "ann", "one"]).done();
     let all_at_once = || {
         thread::scope(|scope| {
@@ -427,7 +406,7 @@ fn commands_run_concurrently_on_one_profile() {
 
 #[test]
 fn unwritable_output_is_an_error_and_a_closed_pipe_is_not() {
-    let (_profiles, _cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    let (_cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     bob.chat(&["send", "ann", "hello"]).done();
     let full = || File::options().write(true).open("/dev/full").unwrap();
     for words in [&["--json", "history", "bob"][..], &["users"], &["tail"], &["--help"]] {
@@ -441,12 +420,12 @@ fn unwritable_output_is_an_error_and_a_closed_pipe_is_not() {
     let mut tail = Running(ann.command(&["tail", "--json"]).stdout(Stdio::piped()).spawn().unwrap());
     let lines = BufReader::new(tail.0.stdout.take().unwrap()).lines();
     assert!(lines.map_while(Result::ok).any(|line| line.contains("hello")));
-    assert!(wait_for("the end of the tail", || tail.0.try_wait().unwrap()).success());
+    assert!(tail.wait_exit().success());
 }
 
 #[test]
 fn a_slow_reader_does_not_keep_the_profile_locked() {
-    let (_profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
+    let (_cluster, [ann]) = signed_up(1, ["ann"]);
     // More than a pipe holds.
     for _ in 0..2 {
         ann.chat(&["send", "ann", &"x".repeat(MESSAGE_TEXT_BYTES_MAX)]).done();
@@ -458,8 +437,8 @@ fn a_slow_reader_does_not_keep_the_profile_locked() {
 
 #[test]
 fn send_reads_stdin_and_can_strip_control_characters() {
-    let (profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
-    let file = profiles.path().join("log");
+    let (cluster, [ann]) = signed_up(1, ["ann"]);
+    let file = cluster.profile("log");
     fs::write(&file, "50%\r100%\r\n\x1b[31mfailed\x1b[0m\n").unwrap();
     let send = |words: &[&str]| Ran::of(ann.command(words).stdin(File::open(&file).unwrap()));
     send(&["send", "ann", "-"]).failed(REFUSED, "U+000D (carriage return) at position 4; use --strip-controls");
@@ -469,7 +448,7 @@ fn send_reads_stdin_and_can_strip_control_characters() {
 
 #[test]
 fn no_color_turns_escape_sequences_off() {
-    let (_profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
+    let (_cluster, [ann]) = signed_up(1, ["ann"]);
     ann.chat(&["send", "ann", "a note"]).done();
     for (no_color, term, is_styled) in [("", "xterm", true), ("1", "xterm", false), ("", "dumb", false)] {
         let (screen, terminal) = tests::terminal::open();
@@ -482,7 +461,7 @@ fn no_color_turns_escape_sequences_off() {
 
 #[test]
 fn tail_prints_new_messages_whose_numbers_a_lost_history_has_used() {
-    let (_profiles, cluster, [ann]) = signed_up(1, ["ann"]);
+    let (cluster, [ann]) = signed_up(1, ["ann"]);
     let (node, copy) = (&cluster.nodes[0], tempfile::tempdir().unwrap());
     let connect = || tests::v2_client::Client::logged_in(node.address(), wire::codec::Codec::Json2, "bob").unwrap();
     let send = |text| {
@@ -507,12 +486,8 @@ fn tail_prints_new_messages_whose_numbers_a_lost_history_has_used() {
 /// A sender waits for a profile that another program uses without accepting messages.
 #[test]
 fn send_waits_for_a_locked_profile() {
-    let profiles = tempfile::tempdir().unwrap();
-    let cluster = Cluster::start(1);
-    let link = link(&cluster.nodes[0]);
-    let ann = Terminal::new(&profiles, "ann", &link.to_string());
-    ann.chat(&["signup", "ann"]).done();
-    let holder = tests::device::Device::start(&ann.profile, link);
+    let (cluster, [ann]) = signed_up(1, ["ann"]);
+    let holder = tests::device::Device::start(&ann.profile, link(&cluster.nodes[0]));
     ann.chat(&["send", "ann", "a note", "--timeout", "300ms"]).failed(REFUSED, "another program uses this profile");
     let mut sender = ann.command(&["send", "ann", "a note", "--timeout", "60s"]);
     let mut sender = sender.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -526,10 +501,10 @@ fn send_waits_for_a_locked_profile() {
 /// The messages on a device stay readable, even after the servers have logged the device out.
 #[test]
 fn history_is_readable_when_nobody_is_logged_in() {
-    let (profiles, cluster, [ann]) = signed_up(1, ["ann"]);
+    let (cluster, [ann]) = signed_up(1, ["ann"]);
     ann.chat(&["send", "ann", "a note to keep"]).done();
     ann.chat(&["history", "ann"]).done();
-    let elsewhere = Terminal { name: "ann", profile: profiles.path().join("elsewhere"), link: ann.link.clone() };
+    let elsewhere = ann.with_profile("elsewhere");
     elsewhere.chat(&["login", "ann"]).done();
     elsewhere.log_out_others();
     ann.chat(&["status"]).failed(NOT_LOGGED_IN, "");
@@ -547,7 +522,7 @@ fn history_is_readable_when_nobody_is_logged_in() {
 /// The only server is restored from an old copy, so later messages exist only on the devices.
 #[test]
 fn messages_lost_in_a_server_rollback_stay_readable_locally() {
-    let (_profiles, cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     let server = &cluster.nodes[0];
     lose_a_message(server, &ann, &bob);
 
@@ -575,11 +550,11 @@ fn messages_lost_in_a_server_rollback_stay_readable_locally() {
 /// histories.
 #[test]
 fn rollback_is_detected_after_the_new_history_outgrows_the_lost_one() {
-    let (profiles, cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
+    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     let server = &cluster.nodes[0];
     lose_a_message(server, &ann, &bob);
 
-    let elsewhere = Terminal { name: "bob", profile: profiles.path().join("elsewhere"), link: bob.link.clone() };
+    let elsewhere = bob.with_profile("elsewhere");
     elsewhere.chat(&["login", "bob"]).done();
     let new = ["one", "two", "three", "four", "five", "six", "seven", "eight"];
     for text in new {
@@ -595,9 +570,8 @@ fn rollback_is_detected_after_the_new_history_outgrows_the_lost_one() {
 /// A letter can have several forms in Unicode, and the system decides which one a keyboard sends.
 #[test]
 fn passwords_are_unicode_normalized() {
-    let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(1);
-    let ann = Terminal::new(&profiles, "ann", &link(&cluster.nodes[0]).to_string());
+    let ann = Terminal::new(&cluster, "ann", 0);
     Ran::of(ann.command(&["signup", "ann"]).env("SAMIRA_PASSWORD", "Zo\u{eb}")).done();
     ann.chat(&["logout"]).done();
     Ran::of(ann.command(&["login", "ann"]).env("SAMIRA_PASSWORD", "Zoe\u{308}")).done();
@@ -606,7 +580,7 @@ fn passwords_are_unicode_normalized() {
 /// A URL wrapped at 80 columns cannot be followed, and a script would take the rest for another message.
 #[test]
 fn piped_output_is_not_wrapped() {
-    let (_profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
+    let (_cluster, [ann]) = signed_up(1, ["ann"]);
     let text = format!("look at https://example.org/{} and tell me what you think", "a-long-path/".repeat(10));
     ann.chat(&["send", "ann", &text]).done();
     let shown = ann.chat(&["history", "ann"]).done();
@@ -616,7 +590,7 @@ fn piped_output_is_not_wrapped() {
 /// Servers accept characters that change the direction of a line or end it, because some scripts need them.
 #[test]
 fn bidi_controls_and_line_separators_are_sanitized_in_text_and_json() {
-    let (_profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
+    let (_cluster, [ann]) = signed_up(1, ["ann"]);
     let text = "a\u{61c}b\u{2028}c\u{2029}d";
     ann.chat(&["send", "ann", text]).done();
     let odd = ['\u{61c}', '\u{2028}', '\u{2029}'];
@@ -630,8 +604,8 @@ fn bidi_controls_and_line_separators_are_sanitized_in_text_and_json() {
 /// The two texts differ by one byte, so that the limit falls on a boundary between letters in one of them only.
 #[test]
 fn oversized_message_is_reported_as_too_long() {
-    let (profiles, _cluster, [ann]) = signed_up(1, ["ann"]);
-    let file = profiles.path().join("text");
+    let (cluster, [ann]) = signed_up(1, ["ann"]);
+    let file = cluster.profile("text");
     for begin in ["", "x"] {
         fs::write(&file, format!("{begin}{}", "é".repeat(MESSAGE_TEXT_BYTES_MAX))).unwrap();
         Ran::of(ann.command(&["send", "ann", "-"]).stdin(File::open(&file).unwrap())).failed(REFUSED, "too long");
@@ -640,10 +614,8 @@ fn oversized_message_is_reported_as_too_long() {
 
 #[test]
 fn signup_outlasts_the_timeout_while_the_server_answers_busy() {
-    let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start_prepared(1, |node| node.env.push(("SAMIRA_SIGNUP_RATE".into(), "1,12/m".into())));
-    let link = link(&cluster.nodes[0]).to_string();
-    Terminal::new(&profiles, "ann", &link).chat(&["signup", "ann"]).done();
-    Terminal::new(&profiles, "bob", &link).chat(&["--timeout", "3s", "signup", "bob"]).done();
+    Terminal::new(&cluster, "ann", 0).chat(&["signup", "ann"]).done();
+    Terminal::new(&cluster, "bob", 0).chat(&["--timeout", "3s", "signup", "bob"]).done();
     cluster.stop();
 }

@@ -1,9 +1,7 @@
 //! Multi-device sync: two devices of one account converge despite client and node crashes, and a device that was
 //! offline for long receives exactly the messages it missed.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::path::Path;
-use std::thread;
 
 use client_core::command::{Answer, Command, Failure, Password, Ticket};
 use client_core::model::orphaned::ORPHANED_ID_MIN;
@@ -12,11 +10,10 @@ use client_fltk::store::Store;
 use tests::chaos::rng::Rng;
 use tests::cluster::Cluster;
 use tests::device::{Device, link};
-use tests::v2_client;
-use tests::{now, wait_until};
+use tests::{now, v2_client, wait_until};
 use wire::codec::Codec;
+use wire::v2::Request;
 use wire::v2::request::Send;
-use wire::v2::{Reply, Request};
 
 /// Number of operations in the random run, unless `SAMIRA_TEST_OPERATIONS` is set.
 const OPERATIONS: usize = 1_500;
@@ -252,15 +249,8 @@ fn two_devices_of_one_account_converge() {
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
     let operations = number("SAMIRA_TEST_OPERATIONS").map_or(OPERATIONS, |count| usize::try_from(count).unwrap());
     let seed = number("SAMIRA_TEST_SEED").unwrap_or(SEED);
-    struct Seed(u64);
-    impl Drop for Seed {
-        fn drop(&mut self) {
-            if thread::panicking() {
-                eprintln!("again with SAMIRA_TEST_SEED={}", self.0);
-            }
-        }
-    }
-    let _printed_on_failure = Seed(seed);
+    // The test runner shows this line when the test fails.
+    eprintln!("to repeat this run: SAMIRA_TEST_SEED={seed}");
     two_devices(seed, operations);
 }
 
@@ -275,10 +265,10 @@ struct Backlog {
 }
 
 impl Backlog {
-    fn start(cluster: &Cluster, profiles: &Path) -> Self {
-        let mut one = Device::signed_up(&profiles.join("one"), &cluster.nodes[0], "ann");
+    fn start(cluster: &Cluster) -> Self {
+        let mut one = Device::signed_up(&cluster.profile("one"), &cluster.nodes[0], "ann");
         one.ask(Command::ViewLimit(1)).unwrap();
-        let mut other = Device::start(&profiles.join("other"), link(&cluster.nodes[1]));
+        let mut other = Device::start(&cluster.profile("other"), link(&cluster.nodes[1]));
         other.log_in("ann");
         let mut sender = v2_client::Client::logged_in(cluster.nodes[2].address(), Codec::Samira2, "bob").unwrap();
         let conversation = sender.open("ann").unwrap();
@@ -300,12 +290,7 @@ impl Backlog {
     }
 
     fn say(&mut self, text: &str) -> u64 {
-        let send = Send { conversation: self.conversation, text, seq: self.sender.take_seq(), ..Send::default() };
-        let sent = self.sender.ask(Request::Send(send), |reply| match reply {
-            Reply::Sent(sent) => Ok(sent.number),
-            other => anyhow::bail!("unexpected: {other:?}"),
-        });
-        sent.unwrap()
+        self.sender.send_text(self.conversation, text).unwrap()
     }
 
     /// Whether a device has received all messages up to a number.
@@ -322,9 +307,8 @@ impl Backlog {
 
 #[test]
 fn own_message_behind_a_backlog_is_shown_after_reading_elsewhere() {
-    let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
-    let mut backlog = Backlog::start(&cluster, profiles.path());
+    let mut backlog = Backlog::start(&cluster);
     let conversation = backlog.conversation;
 
     // The node holds back all messages after unread ones, even those of the device itself.
@@ -345,9 +329,8 @@ fn own_message_behind_a_backlog_is_shown_after_reading_elsewhere() {
 
 #[test]
 fn reading_on_another_device_clears_the_backlog() {
-    let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
-    let mut backlog = Backlog::start(&cluster, profiles.path());
+    let mut backlog = Backlog::start(&cluster);
     let (conversation, last) = (backlog.conversation, backlog.last);
 
     backlog.other.ask(Command::MarkRead { conversation, upto: last }).unwrap();
@@ -364,15 +347,14 @@ fn reading_on_another_device_clears_the_backlog() {
 /// The profile's cursor is ahead of the servers', as after a restore from a backup.
 #[test]
 fn orphaned_history_stays_readable() {
-    let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
-    let mut device = Device::signed_up(profiles.path(), &cluster.nodes[0], "ann");
+    let mut device = Device::new_user(&cluster.nodes[0], "ann");
     let note = Command::Send { to: Target::Username("ann".into()), text: "a note".to_owned().into() };
     let Ok(Answer::Stored { conversation, .. }) = device.ask(note) else { panic!("it is stored") };
     device.wait_outbox_empty();
     device.cut();
     let ahead = Delta::Cursor { cursor: device.model.cursor + 1_000, synced: false };
-    let (mut store, mut model) = Store::open(&profiles.path().join("profile.db")).unwrap();
+    let (mut store, mut model) = Store::open(&cluster.profile("ann").join("profile.db")).unwrap();
     model.apply(&ahead);
     store.commit(&[ahead], &model).unwrap();
     drop(store);
@@ -386,9 +368,8 @@ fn orphaned_history_stays_readable() {
 
 #[test]
 fn idle_client_is_notified_of_quorum_loss() {
-    let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
-    let mut device = Device::signed_up(profiles.path(), &cluster.nodes[0], "ann");
+    let mut device = Device::new_user(&cluster.nodes[0], "ann");
     device.wait_synced();
     let reading =
         cluster.nodes.iter().position(|node| node.address().to_string() == device.model.link.address).unwrap();
@@ -403,9 +384,8 @@ fn idle_client_is_notified_of_quorum_loss() {
 /// Regression test: two clients lost their servers, and the last server issued no token for a session without a quorum.
 #[test]
 fn a_device_that_changes_servers_during_an_outage_stays_logged_in() {
-    let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
-    let mut device = Device::signed_up(profiles.path(), &cluster.nodes[0], "ann");
+    let mut device = Device::new_user(&cluster.nodes[0], "ann");
     cluster.kill_together(&[0, 1]);
     let last = cluster.nodes[2].address().to_string();
     device.wait("to read on the last server", |model| model.link.address == last && model.synced && model.link.stale);
@@ -421,16 +401,15 @@ fn a_device_that_changes_servers_during_an_outage_stays_logged_in() {
 /// sequence number must not be mistaken for the new one.
 #[test]
 fn old_message_is_not_matched_to_a_new_device_with_the_same_seq() {
-    let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(1);
     let server = &cluster.nodes[0];
-    let mut device = Device::signed_up(&profiles.path().join("one"), server, "ann");
+    let mut device = Device::signed_up(&cluster.profile("one"), server, "ann");
     let note = |text: &str| Command::Send { to: Target::Username("ann".into()), text: text.into() };
     let Ok(Answer::Stored { conversation, .. }) = device.ask(note("by the first device")) else {
         panic!("it is stored")
     };
     device.wait_outbox_empty();
-    let mut other = Device::start(&profiles.path().join("other"), link(server));
+    let mut other = Device::start(&cluster.profile("other"), link(server));
     other.log_in("ann");
     let Ok(Answer::Devices(devices)) = other.ask(Command::Devices) else { panic!("devices are listed") };
     let first = devices.iter().find(|device| !device.own).unwrap().device;
@@ -455,9 +434,8 @@ fn old_message_is_not_matched_to_a_new_device_with_the_same_seq() {
 
 #[test]
 fn device_receives_a_backlog_of_ten_thousand_messages_exactly_once() {
-    let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
-    let mut device = Device::signed_up(profiles.path(), &cluster.nodes[1], "bob");
+    let mut device = Device::new_user(&cluster.nodes[1], "bob");
     device.ask(Command::ViewLimit(VIEW_LIMIT)).unwrap();
     let mut sender = v2_client::Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "ann").unwrap();
     let conversation = sender.open("bob").unwrap();
@@ -472,16 +450,12 @@ fn device_receives_a_backlog_of_ten_thousand_messages_exactly_once() {
             for at in 1..=batch {
                 number += 1;
                 let text = format!("text {number}");
-                let send = Send { conversation, text: &text, seq: sender.take_seq(), ..Send::default() };
                 if at < batch {
+                    let send = Send { conversation, text: &text, seq: sender.take_seq(), ..Send::default() };
                     sender.send(Request::Send(send)).unwrap();
-                    continue;
+                } else {
+                    assert_eq!(sender.send_text(conversation, &text).unwrap(), number, "all before it are stored");
                 }
-                let stored = sender.ask(Request::Send(send), |reply| match reply {
-                    Reply::Sent(sent) => Ok(sent.number),
-                    other => anyhow::bail!("unexpected: {other:?}"),
-                });
-                assert_eq!(stored.unwrap(), number, "all before it are stored");
             }
         }
     };
@@ -533,8 +507,8 @@ fn device_receives_a_backlog_of_ten_thousand_messages_exactly_once() {
 #[test]
 fn a_password_change_logs_out_a_copy_of_the_profile_but_not_its_owner() {
     let cluster = Cluster::start(1);
-    let (node, profiles) = (&cluster.nodes[0], tempfile::tempdir().unwrap());
-    let [original, copy] = ["ann", "copy"].map(|name| profiles.path().join(name));
+    let node = &cluster.nodes[0];
+    let [original, copy] = ["ann", "copy"].map(|name| cluster.profile(name));
     let mut ann = Device::signed_up(&original, node, "ann");
     ann.cut();
     std::fs::create_dir(&copy).unwrap();

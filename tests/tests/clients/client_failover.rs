@@ -1,9 +1,8 @@
 //! Client failover: eight users write continuously through the client library while the leader is killed repeatedly.
 //! Their acknowledgements, the messages they show and the cluster's content must agree.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::collections::{BTreeMap, HashMap};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
@@ -134,12 +133,12 @@ struct Writers {
 }
 
 impl Writers {
-    fn start(cluster: &Cluster, profiles: &Path) -> Self {
+    fn start(cluster: &Cluster) -> Self {
         let (ledger, stop) = (Arc::new(Ledger::default()), Arc::new(AtomicBool::new(false)));
         let threads = (0..WRITERS).map(|writer| {
             // The device knows only one address, and receives the others from the cluster.
             let link = link(&cluster.nodes[writer % cluster.nodes.len()]);
-            let directory: PathBuf = profiles.join(name(writer));
+            let directory = cluster.profile(&name(writer));
             let (ledger, stop) = (ledger.clone(), stop.clone());
             thread::spawn(move || write(writer, &directory, link, &ledger, &stop))
         });
@@ -171,9 +170,8 @@ impl Drop for Writers {
 #[test]
 fn acked_messages_survive_repeated_leader_failover() {
     let kills = std::env::var("SAMIRA_TEST_KILLS").map_or(KILLS, |kills| kills.parse().unwrap());
-    let profiles = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(3);
-    let mut writers = Writers::start(&cluster, profiles.path());
+    let mut writers = Writers::start(&cluster);
     let mut gaps = Vec::new();
     for _ in 0..kills {
         writers.wait_for_more(50);
@@ -182,12 +180,10 @@ fn acked_messages_survive_repeated_leader_failover() {
         cluster.nodes[leader].kill();
         writers.wait_for_more(50);
         gaps.push(writers.ledger.interruption(killed));
-        cluster.nodes[leader].start(None);
-        cluster.wait_voters(3);
+        cluster.restart(&[leader]);
     }
     let accounts = writers.finish();
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
     // Every acknowledged message is stored once, in its sender's order, and all nodes hold the same.
     writers.ledger.check(&cluster.nodes);
 

@@ -13,8 +13,7 @@ fn node_meets_the_client_contract_with_and_without_quorum() {
         let known = contract::with_a_majority(connector).unwrap();
         cluster.kill_together(&[1, 2]);
         contract::without_a_majority(connector, &known).unwrap();
-        cluster.start_together(&[1, 2]);
-        cluster.wait_voters(3);
+        cluster.restart(&[1, 2]);
         contract::again_with_a_majority(connector, &known).unwrap();
         cluster.stop();
     }

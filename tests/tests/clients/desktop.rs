@@ -1,6 +1,5 @@
 //! Drives the real desktop client by keyboard on a virtual screen, against real clusters with failures. The tests read
 //! the window title, the profile on disk and the nodes' databases.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::path::Path;
 
@@ -9,7 +8,7 @@ use client_core::model::{Model, Target, WriteState};
 use sha2::{Digest, Sha256};
 use tests::cluster::Cluster;
 use tests::device::{Device, link};
-use tests::gui::desktop::{Window, held, on_a_screen};
+use tests::gui::desktop::{Screen, Window, draft, held};
 use tests::gui::long_conversation;
 use tests::{grpc, oracle, wait_until};
 
@@ -25,6 +24,14 @@ const SIDEBAR: (usize, usize) = (2, 700);
 /// Client link that a node prints, as a person pastes it.
 fn printed_link(cluster: &Cluster, node: usize) -> String {
     link(&cluster.nodes[node]).to_string()
+}
+
+/// Opens a window on a new profile with the link of a node, and waits for its login page.
+fn open_login_page<'s>(screen: &'s Screen, profile: &Path, cluster: &Cluster, node: usize) -> Window<'s> {
+    let window = Window::open(screen, profile, &["--connect", &printed_link(cluster, node)]);
+    window.focus();
+    wait_until("the login page", || window.picture().colours() > 16);
+    window
 }
 
 /// Fills in the form of the login page. The password is the name, as on the devices of other tests.
@@ -83,8 +90,7 @@ fn texts(model: &Model) -> Vec<String> {
 
 /// Stops the cluster, and checks that every node holds exactly these texts.
 fn assert_held(cluster: &Cluster, expected: &[String]) {
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
     for node in &cluster.nodes {
         let texts: Vec<_> = oracle::messages(&node.dir).into_iter().map(|message| message.text).collect();
         assert_eq!(texts, expected, "{}", node.name);
@@ -99,253 +105,218 @@ fn queued(profile: &Path) -> usize {
 
 #[test]
 fn two_users_chat_through_leader_failovers() {
-    on_a_screen("two_users_chat_through_leader_failovers", TWO, |screen| {
-        let profiles = tempfile::tempdir().unwrap();
-        let cluster = Cluster::start(3);
-        let first = cluster.leader();
+    let Some(screen) = &Screen::for_test(TWO) else { return };
+    let cluster = Cluster::start(3);
+    let first = cluster.leader();
 
-        // Ann pastes the link into the first page. Bob's client gets it as an argument.
-        let ann = Window::open(screen, &profiles.path().join("ann"), &[]);
-        ann.place(0, 0);
-        ann.focus();
-        wait_until("the first page", || ann.picture().colours() > 16);
-        let blank = ann.picture();
-        ann.write(&printed_link(&cluster, first));
-        ann.press("Return");
-        wait_until("the login page", || ann.picture() != blank && held(ann.profile()).account.is_none());
-        sign_up(&ann, "ann", "Ann of the first window");
-        let bob = Window::open(screen, &profiles.path().join("bob"), &["--connect", &printed_link(&cluster, first)]);
-        bob.place(1120, 0);
-        bob.focus();
-        wait_until("the login page", || bob.picture().colours() > 16);
-        sign_up(&bob, "bob", "");
+    // Ann pastes the link into the first page. Bob's client gets it as an argument.
+    let ann = Window::open(screen, &cluster.profile("ann"), &[]);
+    ann.place(0, 0);
+    ann.focus();
+    wait_until("the first page", || ann.picture().colours() > 16);
+    let blank = ann.picture();
+    ann.write(&printed_link(&cluster, first));
+    ann.press("Return");
+    wait_until("the login page", || ann.picture() != blank && held(ann.profile()).account.is_none());
+    sign_up(&ann, "ann", "Ann of the first window");
+    let bob = Window::open(screen, &cluster.profile("bob"), &["--connect", &printed_link(&cluster, first)]);
+    bob.place(1120, 0);
+    bob.focus();
+    wait_until("the login page", || bob.picture().colours() > 16);
+    sign_up(&bob, "bob", "");
 
-        ann.focus();
-        find(&ann, "bob", "bob – Samira");
-        let mut sent = vec!["Hello Bob, are you there?".to_owned(), "I am on node one.".to_owned()];
-        sent.iter().for_each(|text| say(&ann, text));
-        // The title of Bob's window counts unread messages. They count as read when he opens the conversation.
-        bob.wait_title("(2) Samira");
-        bob.focus();
-        bob.press("alt+Down");
-        bob.wait_title("Ann of the first window – Samira");
+    ann.focus();
+    find(&ann, "bob", "bob – Samira");
+    let mut sent = vec!["Hello Bob, are you there?".to_owned(), "I am on node one.".to_owned()];
+    sent.iter().for_each(|text| say(&ann, text));
+    // The title of Bob's window counts unread messages. They count as read when he opens the conversation.
+    bob.wait_title("(2) Samira");
+    bob.focus();
+    bob.press("alt+Down");
+    bob.wait_title("Ann of the first window – Samira");
 
-        for (round, writer, reader, reads) in
-            [(1, &bob, &ann, "bob – Samira"), (2, &ann, &bob, "Ann of the first window – Samira")]
-        {
-            // Both clients were connected to the first leader, and find another node without help.
-            let leader = cluster.leader();
-            writer.focus();
-            for number in 1..=6 {
-                let text =
-                    format!("Round {round}, message {number}: {}", "typed while nobody leads. ".repeat(number % 3));
-                say(writer, &text);
-                sent.push(text.trim().to_owned());
-                if number == 2 {
-                    cluster.nodes[leader].kill();
-                }
+    for (round, writer, reader, reads) in
+        [(1, &bob, &ann, "bob – Samira"), (2, &ann, &bob, "Ann of the first window – Samira")]
+    {
+        // Both clients were connected to the first leader, and find another node without help.
+        let leader = cluster.leader();
+        writer.focus();
+        for number in 1..=6 {
+            let text = format!("Round {round}, message {number}: {}", "typed while nobody leads. ".repeat(number % 3));
+            say(writer, &text);
+            sent.push(text.trim().to_owned());
+            if number == 2 {
+                cluster.nodes[leader].kill();
             }
-            reader.wait_title(&format!("(6) {reads}"));
-            reader.focus();
-            reader.wait_title(reads);
-            cluster.nodes[leader].start(None);
-            cluster.wait_voters(3);
         }
+        reader.wait_title(&format!("(6) {reads}"));
+        reader.focus();
+        reader.wait_title(reads);
+        cluster.restart(&[leader]);
+    }
 
-        let (ann_profile, bob_profile) = (ann.profile().to_owned(), bob.profile().to_owned());
-        for window in [&ann, &bob] {
-            wait_until("the outbox to empty", || held(window.profile()).outbox.is_empty());
-        }
-        ann.quit();
-        bob.quit();
-        assert_eq!(texts(&held(&ann_profile)), sent, "at the first window");
-        assert_eq!(texts(&held(&bob_profile)), sent, "at the second window");
-        assert_held(&cluster, &sent);
-    });
+    let (ann_profile, bob_profile) = (ann.profile().to_owned(), bob.profile().to_owned());
+    for window in [&ann, &bob] {
+        wait_until("the outbox to empty", || held(window.profile()).outbox.is_empty());
+    }
+    ann.quit();
+    bob.quit();
+    assert_eq!(texts(&held(&ann_profile)), sent, "at the first window");
+    assert_eq!(texts(&held(&bob_profile)), sent, "at the second window");
+    assert_held(&cluster, &sent);
 }
 
 #[test]
 fn grpc_account_logs_in_to_the_desktop_client() {
-    on_a_screen("grpc_account_logs_in_to_the_desktop_client", ONE, |screen| {
-        let profiles = tempfile::tempdir().unwrap();
-        let cluster = Cluster::start(1);
-        let address = cluster.nodes[0].address();
-        grpc::run(async {
-            let mut original = grpc::legacy(address).await;
-            for name in ["ann", "bob"] {
-                grpc::sign_up(&mut original, name, data_encoding::HEXLOWER.encode(&Sha256::digest(name))).await;
-            }
-        });
-        let ann = Window::open(screen, &profiles.path().join("ann"), &["--connect", &printed_link(&cluster, 0)]);
-        ann.focus();
-        wait_until("the login page", || ann.picture().colours() > 16);
-        log_in(&ann, "ann");
-        find(&ann, "bob", "bob – Samira");
-        say(&ann, "from the window");
-        wait_until("it to be stored", || {
-            let ann = held(ann.profile());
-            ann.outbox.is_empty() && ann.conversations.values().any(|one| one.last_number == 1)
-        });
-        ann.quit();
-        assert_held(&cluster, &["from the window".to_owned()]);
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let cluster = Cluster::start(1);
+    let address = cluster.nodes[0].address();
+    grpc::run(async {
+        let mut original = grpc::legacy(address).await;
+        for name in ["ann", "bob"] {
+            grpc::sign_up(&mut original, name, data_encoding::HEXLOWER.encode(&Sha256::digest(name))).await;
+        }
     });
+    let ann = open_login_page(screen, &cluster.profile("ann"), &cluster, 0);
+    log_in(&ann, "ann");
+    find(&ann, "bob", "bob – Samira");
+    say(&ann, "from the window");
+    wait_until("it to be stored", || {
+        let ann = held(ann.profile());
+        ann.outbox.is_empty() && ann.conversations.values().any(|one| one.last_number == 1)
+    });
+    ann.quit();
+    assert_held(&cluster, &["from the window".to_owned()]);
 }
 
 #[test]
 fn queued_messages_survive_sigkill_and_are_sent_once() {
-    on_a_screen("queued_messages_survive_sigkill_and_are_sent_once", ONE, |screen| {
-        let profiles = tempfile::tempdir().unwrap();
-        let cluster = Cluster::start(3);
-        let everybody = [0, 1, 2];
-        let mut bob = Device::signed_up(&profiles.path().join("bob"), &cluster.nodes[0], "bob");
-        let profile = profiles.path().join("ann");
-        let mut sent = vec!["before".to_owned()];
-        {
-            let ann = Window::open(screen, &profile, &["--connect", &printed_link(&cluster, 0)]);
-            ann.focus();
-            wait_until("the login page", || ann.picture().colours() > 16);
-            sign_up(&ann, "ann", "");
-            find(&ann, "bob", "bob – Samira");
-            say(&ann, &sent[0]);
-            bob.wait("the first message", |model| model.conversations.values().any(|one| one.last_number == 1));
-            cluster.kill_together(&everybody);
-            for number in 1..=3 {
-                sent.push(format!("queued {number}"));
-                say(&ann, &sent[number]);
-            }
-            wait_until("the messages to be on disk", || queued(&profile) == 3);
-            ann.kill();
-        }
-        {
-            // The client shows its messages, accepts one more, and is killed again.
-            let ann = Window::open(screen, &profile, &[]);
-            ann.focus();
-            ann.press("alt+Down");
-            ann.wait_title("bob – Samira");
-            sent.push("queued after the first death".to_owned());
-            say(&ann, &sent[4]);
-            wait_until("one more message to be on disk", || queued(&profile) == 4);
-            ann.kill();
-        }
-        let ann = Window::open(screen, &profile, &[]);
-        cluster.start_together(&everybody);
-        cluster.wait_voters(3);
-        bob.wait("all messages", |model| model.conversations.values().any(|one| one.last_number >= 5));
-        wait_until("the outbox to empty", || held(&profile).outbox.is_empty());
-        bob.catch_up();
-        assert_eq!(texts(&bob.model), sent, "at the other side");
-        ann.quit();
-        assert_eq!(texts(&held(&profile)), sent, "at the sender");
-        drop(bob);
-        assert_held(&cluster, &sent);
-    });
-}
-
-#[test]
-fn keystrokes_during_a_client_stall_are_not_lost() {
-    on_a_screen("keystrokes_during_a_client_stall_are_not_lost", ONE, |screen| {
-        let profiles = tempfile::tempdir().unwrap();
-        let cluster = Cluster::start(1);
-        let mut bob = Device::signed_up(&profiles.path().join("bob"), &cluster.nodes[0], "bob");
-        let profile = profiles.path().join("ann");
-        let ann = Window::open(screen, &profile, &["--connect", &printed_link(&cluster, 0)]);
-        ann.focus();
-        wait_until("the login page", || ann.picture().colours() > 16);
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let cluster = Cluster::start(3);
+    let everybody = [0, 1, 2];
+    let mut bob = Device::new_user(&cluster.nodes[0], "bob");
+    let profile = cluster.profile("ann");
+    let mut sent = vec!["before".to_owned()];
+    {
+        let ann = open_login_page(screen, &profile, &cluster, 0);
         sign_up(&ann, "ann", "");
         find(&ann, "bob", "bob – Samira");
-        let draft = || held(&profile).drafts.into_values().next().map(|draft| draft.0).unwrap_or_default();
-
-        // Several messages and the beginning of another one reach the window in the same instant.
-        let mut sent: Vec<_> = (1..=20).map(|number| format!("message {number}")).collect();
-        for half in sent.chunks(10) {
-            ann.freeze();
-            ann.write_lines(&[half, &["begun".to_owned()]].concat());
-            ann.thaw();
-            wait_until("what was begun to be on disk", || draft() == "begun");
-            ann.press("ctrl+a");
-            ann.press("BackSpace");
-            wait_until("nothing to be left of it", || draft().is_empty());
+        say(&ann, &sent[0]);
+        bob.wait("the first message", |model| model.conversations.values().any(|one| one.last_number == 1));
+        cluster.kill_together(&everybody);
+        for number in 1..=3 {
+            sent.push(format!("queued {number}"));
+            say(&ann, &sent[number]);
         }
-        // The remaining messages are typed as fast as the window accepts them.
-        sent.extend((21..=40).map(|number| format!("message {number}")));
-        ann.write_lines(&[&sent[20..], &[String::new()]].concat());
-        bob.wait("all messages", |model| model.conversations.values().any(|one| one.last_number >= 40));
-
-        // A draft is saved while the text field still has focus, so it survives a kill and is restored with the window.
-        ann.write("half a sen");
-        wait_until("what was begun to be on disk", || draft() == "half a sen");
+        wait_until("the messages to be on disk", || queued(&profile) == 3);
         ann.kill();
+    }
+    {
+        // The client shows its messages, accepts one more, and is killed again.
         let ann = Window::open(screen, &profile, &[]);
         ann.focus();
         ann.press("alt+Down");
         ann.wait_title("bob – Samira");
-        ann.write("tence");
-        // The draft is kept when the focus moves to another field.
-        ann.press("ctrl+k");
-        wait_until("all of it to be on disk", || draft() == "half a sentence");
-        ann.press("Escape");
-        ann.press("Return");
-        wait_until("nothing to be left of it", || draft().is_empty());
-        sent.push("half a sentence".to_owned());
-        bob.wait("the sentence", |model| model.conversations.values().any(|one| one.last_number >= 41));
-
-        // The last keys before the window closes are not lost either.
-        wait_until("the outbox to empty", || held(&profile).outbox.is_empty());
-        ann.freeze();
-        ann.write_lines(&["goodbye", "and so on"]);
-        ann.press("ctrl+q");
-        ann.thaw();
-        ann.wait_end();
-        assert_eq!(draft(), "and so on");
-        sent.push("goodbye".to_owned());
-        bob.wait("the last message", |model| model.conversations.values().any(|one| one.last_number >= 42));
-        bob.catch_up();
-        assert_eq!(texts(&bob.model), sent);
-        drop(bob);
-        assert_held(&cluster, &sent);
-    });
+        sent.push("queued after the first death".to_owned());
+        say(&ann, &sent[4]);
+        wait_until("one more message to be on disk", || queued(&profile) == 4);
+        ann.kill();
+    }
+    let ann = Window::open(screen, &profile, &[]);
+    cluster.restart(&everybody);
+    bob.wait("all messages", |model| model.conversations.values().any(|one| one.last_number >= 5));
+    wait_until("the outbox to empty", || held(&profile).outbox.is_empty());
+    bob.catch_up();
+    assert_eq!(texts(&bob.model), sent, "at the other side");
+    ann.quit();
+    assert_eq!(texts(&held(&profile)), sent, "at the sender");
+    drop(bob);
+    assert_held(&cluster, &sent);
 }
 
-/// Copies the selected message into the empty text field, and waits until it is the draft on disk.
-fn assert_copied(window: &Window<'_>, text: &str) {
-    window.press("ctrl+c");
-    window.press("Escape");
-    window.press("ctrl+v");
-    let mut found = String::new();
-    wait_until(&format!("a copy of {text:?}"), || {
-        let draft = held(window.profile()).drafts.into_values().next().map(|draft| draft.0).unwrap_or_default();
-        if draft != found {
-            eprintln!("in the writing field: {draft}");
-            found = draft;
-        }
-        found == text
-    });
-    window.press("ctrl+a");
-    window.press("BackSpace");
+#[test]
+fn keystrokes_during_a_client_stall_are_not_lost() {
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let cluster = Cluster::start(1);
+    let mut bob = Device::new_user(&cluster.nodes[0], "bob");
+    let profile = cluster.profile("ann");
+    let ann = open_login_page(screen, &profile, &cluster, 0);
+    sign_up(&ann, "ann", "");
+    find(&ann, "bob", "bob – Samira");
+    let draft = || draft(&profile);
+
+    // Several messages and the beginning of another one reach the window in the same instant.
+    let mut sent: Vec<_> = (1..=20).map(|number| format!("message {number}")).collect();
+    for half in sent.chunks(10) {
+        ann.freeze();
+        ann.write_lines(&[half, &["begun".to_owned()]].concat());
+        ann.thaw();
+        wait_until("what was begun to be on disk", || draft() == "begun");
+        ann.press("ctrl+a");
+        ann.press("BackSpace");
+        wait_until("nothing to be left of it", || draft().is_empty());
+    }
+    // The remaining messages are typed as fast as the window accepts them.
+    sent.extend((21..=40).map(|number| format!("message {number}")));
+    ann.write_lines(&[&sent[20..], &[String::new()]].concat());
+    bob.wait("all messages", |model| model.conversations.values().any(|one| one.last_number >= 40));
+
+    // A draft is saved while the text field still has focus, so it survives a kill and is restored with the window.
+    ann.write("half a sen");
+    wait_until("what was begun to be on disk", || draft() == "half a sen");
+    ann.kill();
+    let ann = Window::open(screen, &profile, &[]);
+    ann.focus();
+    ann.press("alt+Down");
+    ann.wait_title("bob – Samira");
+    ann.write("tence");
+    // The draft is kept when the focus moves to another field.
+    ann.press("ctrl+k");
+    wait_until("all of it to be on disk", || draft() == "half a sentence");
+    ann.press("Escape");
+    ann.press("Return");
+    wait_until("nothing to be left of it", || draft().is_empty());
+    sent.push("half a sentence".to_owned());
+    bob.wait("the sentence", |model| model.conversations.values().any(|one| one.last_number >= 41));
+
+    // The last keys before the window closes are not lost either.
+    wait_until("the outbox to empty", || held(&profile).outbox.is_empty());
+    ann.freeze();
+    ann.write_lines(&["goodbye", "and so on"]);
+    ann.press("ctrl+q");
+    ann.thaw();
+    ann.wait_end();
+    assert_eq!(draft(), "and so on");
+    sent.push("goodbye".to_owned());
+    bob.wait("the last message", |model| model.conversations.values().any(|one| one.last_number >= 42));
+    bob.catch_up();
+    assert_eq!(texts(&bob.model), sent);
+    drop(bob);
+    assert_held(&cluster, &sent);
 }
 
 #[test]
 fn scrolls_through_a_million_messages() {
-    on_a_screen("scrolls_through_a_million_messages", long_conversation::SCREEN, |screen| {
-        let profiles = tempfile::tempdir().unwrap();
-        let cluster = Cluster::start(1);
-        Device::start(&profiles.path().join("bob"), link(&cluster.nodes[0])).sign_up("bob");
-        let profile = profiles.path().join("historian");
-        long_conversation::make(&cluster, &profile, "bob").unwrap();
-        let window = Window::open(screen, &profile, &[]);
-        long_conversation::scroll_through(&window, screen, 40).unwrap();
-        // The view is now at the newest message, which is the lowest one visible.
-        window.press("Up");
-        assert_copied(&window, &long_conversation::words(long_conversation::MESSAGES));
-        // These keys leave the empty field, go to the beginning, and move up from the lowest visible message to the
-        // first one.
-        window.press("Up");
-        window.press("Home");
-        long_conversation::wait_screen_idle(screen).unwrap();
-        window.press_often("Up", 40);
-        assert_copied(&window, &long_conversation::words(1));
-        window.quit();
-    });
+    let Some(screen) = &Screen::for_test(long_conversation::SCREEN) else { return };
+    let cluster = Cluster::start(1);
+    Device::start(&cluster.profile("bob"), link(&cluster.nodes[0])).sign_up("bob");
+    let profile = cluster.profile("historian");
+    long_conversation::make(&cluster, &profile, "bob").unwrap();
+    let window = Window::open(screen, &profile, &[]);
+    long_conversation::scroll_through(&window, screen, 40).unwrap();
+    // The view is now at the newest message, which is the lowest one visible.
+    window.press("Up");
+    window.press("ctrl+c");
+    window.assert_on_clipboard(&long_conversation::words(long_conversation::MESSAGES));
+    // These keys leave the empty field, go to the beginning, and move up from the lowest visible message to the
+    // first one.
+    window.press("Up");
+    window.press("Home");
+    long_conversation::wait_screen_idle(screen).unwrap();
+    window.press_often("Up", 40);
+    window.press("ctrl+c");
+    window.assert_on_clipboard(&long_conversation::words(1));
+    window.quit();
 }
 
 /// Texts that are hard to draw. The last one is long, and half of it has no spaces, as in many languages.
@@ -371,67 +342,62 @@ fn send_draft(window: &Window<'_>, title: &str) {
 
 #[test]
 fn complex_scripts_render_at_any_scale_and_window_width() {
-    on_a_screen("complex_scripts_render_at_any_scale_and_window_width", TWO, |screen| {
-        let profiles = tempfile::tempdir().unwrap();
-        let cluster = Cluster::start(3);
-        let mut bob = Device::signed_up(&profiles.path().join("bob"), &cluster.nodes[0], "bob");
-        // The nickname has sixty-four letters, each twice as wide as a Latin one.
-        let wide = "漢字かな交じり文".repeat(8);
-        bob.ask_retrying(&Command::Nickname(wide.clone()));
-        bob.wait_written();
-        let title = format!("{wide} – Samira");
-        let profile = profiles.path().join("ann");
+    let Some(screen) = &Screen::for_test(TWO) else { return };
+    let cluster = Cluster::start(3);
+    let mut bob = Device::new_user(&cluster.nodes[0], "bob");
+    // The nickname has sixty-four letters, each twice as wide as a Latin one.
+    let wide = "漢字かな交じり文".repeat(8);
+    bob.ask_retrying(&Command::Nickname(wide.clone()));
+    bob.wait_written();
+    let title = format!("{wide} – Samira");
+    let profile = cluster.profile("ann");
 
-        let ann = Window::open(screen, &profile, &["--connect", &printed_link(&cluster, 1)]);
-        ann.focus();
-        wait_until("the login page", || ann.picture().colours() > 16);
-        sign_up(&ann, "ann", &"W".repeat(64));
-        find(&ann, "bob", &title);
-        say(&ann, "hello");
-        bob.wait("the first message", |model| model.conversations.values().any(|one| one.last_number == 1));
-        assert_eq!(bob.model.name(bob.model.person_named("ann").unwrap().user), "W".repeat(64));
-        ann.quit();
+    let ann = open_login_page(screen, &profile, &cluster, 1);
+    sign_up(&ann, "ann", &"W".repeat(64));
+    find(&ann, "bob", &title);
+    say(&ann, "hello");
+    bob.wait("the first message", |model| model.conversations.values().any(|one| one.last_number == 1));
+    assert_eq!(bob.model.name(bob.model.person_named("ann").unwrap().user), "W".repeat(64));
+    ann.quit();
 
-        // The test's keyboard lacks these letters, so they come from a draft in the same profile.
-        let windows = [
-            (["--scale", "2.0"], (2_200, 780)),
-            (["--scale", "1.0"], (400, 720)),
-            (["--scale", "0.5"], (1_100, 720)),
-            // This window is narrower than the client asks for.
-            (["--scale", "2.0"], (400, 720)),
-        ];
-        let (mut sent, mut last) = (vec!["hello".to_owned()], 1);
-        for (text, (arguments, size)) in hard_texts().into_iter().zip(windows) {
-            let mut device = Device::start(&profile, link(&cluster.nodes[1]));
-            let conversation = *device.model.conversations.keys().next().unwrap();
-            device.ask(Command::Draft { conversation, text: text.as_str().into() }).unwrap();
-            // Bob sends the same text, so that it is drawn for both people.
-            bob.ask(Command::Send { to: Target::Conversation(conversation), text: text.as_str().into() }).unwrap();
-            last += 1;
-            device.wait("the other's message", |model| model.conversations[&conversation].last_number == last);
-            drop(device);
+    // The test's keyboard lacks these letters, so they come from a draft in the same profile.
+    let windows = [
+        (["--scale", "2.0"], (2_200, 780)),
+        (["--scale", "1.0"], (400, 720)),
+        (["--scale", "0.5"], (1_100, 720)),
+        // This window is narrower than the client asks for.
+        (["--scale", "2.0"], (400, 720)),
+    ];
+    let (mut sent, mut last) = (vec!["hello".to_owned()], 1);
+    for (text, (arguments, size)) in hard_texts().into_iter().zip(windows) {
+        let mut device = Device::start(&profile, link(&cluster.nodes[1]));
+        let conversation = *device.model.conversations.keys().next().unwrap();
+        device.ask(Command::Draft { conversation, text: text.as_str().into() }).unwrap();
+        // Bob sends the same text, so that it is drawn for both people.
+        bob.ask(Command::Send { to: Target::Conversation(conversation), text: text.as_str().into() }).unwrap();
+        last += 1;
+        device.wait("the other's message", |model| model.conversations[&conversation].last_number == last);
+        drop(device);
 
-            let ann = Window::open(screen, &profile, &arguments);
-            ann.resize(size.0, size.1);
-            send_draft(&ann, &title);
-            last += 1;
-            bob.wait("the message", |model| model.conversations[&conversation].last_number == last);
-            sent.extend([text.clone(), text]);
-            // These keys show all parts of the window. A narrow window shows either the list or the messages, so the
-            // conversation is opened again at the end.
-            let around =
-                ["Page_Up", "Page_Up", "Page_Down", "Escape", "Up", "Home", "End", "ctrl+1", "ctrl+3", "Escape"];
-            for key in around.into_iter().chain(["ctrl+k", "Escape", "alt+Down"]) {
-                ann.press(key);
-            }
-            wait_until("the conversation", || ann.title().ends_with(&title));
-            wait_until("the window to be drawn", || ann.picture().colours() > 16);
-            ann.quit();
+        let ann = Window::open(screen, &profile, &arguments);
+        ann.resize(size.0, size.1);
+        send_draft(&ann, &title);
+        last += 1;
+        bob.wait("the message", |model| model.conversations[&conversation].last_number == last);
+        sent.extend([text.clone(), text]);
+        // These keys show all parts of the window. A narrow window shows either the list or the messages, so the
+        // conversation is opened again at the end.
+        let around = ["Page_Up", "Page_Up", "Page_Down", "Escape", "Up", "Home", "End", "ctrl+1", "ctrl+3", "Escape"];
+        for key in around.into_iter().chain(["ctrl+k", "Escape", "alt+Down"]) {
+            ann.press(key);
         }
-        bob.catch_up();
-        assert_eq!(texts(&bob.model), sent);
-        drop(bob);
-        assert_eq!(texts(&held(&profile)), sent);
-        assert_held(&cluster, &sent);
-    });
+        wait_until("the conversation", || ann.title().ends_with(&title));
+        wait_until("the window to be drawn", || ann.picture().colours() > 16);
+        ann.quit();
+    }
+    bob.catch_up();
+    assert_eq!(texts(&bob.model), sent);
+    drop(bob);
+    assert_eq!(texts(&held(&profile)), sent);
+    assert_held(&cluster, &sent);
 }

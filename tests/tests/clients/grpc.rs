@@ -1,6 +1,5 @@
 //! The v2 dialect over gRPC (`samira.v2`), with a client that is generated from the schemas. The tests cover every
 //! call, compare the stream of events with that of SAMIRA/2, and connect people who use different dialects.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -19,12 +18,12 @@ use tests::faults::clock::true_time;
 use tests::grpc::{self, channel, run};
 use tests::legacy_client::password;
 use tests::v2_client::Client;
-use tests::{WAIT_TIMEOUT, wait_until};
+use tests::{WAIT_TIMEOUT, expect_reply, wait_until};
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status, Streaming};
 use wire::codec::Codec;
+use wire::v2::Event;
 use wire::v2::request::{Delete, Send, Sync};
-use wire::v2::{Event, Reply};
 
 /// A person who is logged in.
 struct Caller {
@@ -153,12 +152,10 @@ fn every_call_takes_effect_across_nodes() {
         let history = pb::GetHistoryRequest { conversation, before: 3, limit: 1, ..Default::default() };
         let history = alice.calls.get_history(alice.with(history)).await.unwrap().into_inner();
         assert_eq!((history.messages[0].text.as_str(), history.more), ("two", true));
-        let seq = alice.seq();
-        let delete = pb::DeleteMessagesRequest { conversation, numbers: vec![2], seq };
+        let delete = pb::DeleteMessagesRequest { conversation, numbers: vec![2], seq: alice.seq() };
         let deleted = alice.calls.delete_messages(alice.with(delete)).await.unwrap().into_inner();
         assert_eq!(deleted.count, 1);
-        let seq = bob.seq();
-        let theirs = pb::DeleteMessagesRequest { conversation, numbers: vec![1], seq };
+        let theirs = pb::DeleteMessagesRequest { conversation, numbers: vec![1], seq: bob.seq() };
         assert_eq!(code(bob.calls.delete_messages(bob.with(theirs)).await), Code::PermissionDenied);
         let seq = bob.seq();
         bob.calls.clear_view(bob.with(pb::ClearViewRequest { conversation, upto: 3, seq })).await.unwrap();
@@ -203,15 +200,13 @@ fn every_call_takes_effect_across_nodes() {
         assert_eq!(bob.calls.delete_account(bob.with(ask)).await.unwrap().into_inner().count, 0);
         let delete = pb::DeleteAccountRequest { password: password("bob"), confirm: true };
         bob.calls.delete_account(bob.with(delete)).await.unwrap();
-        let seq = alice.seq();
-        let gone = pb::SendRequest { conversation, text: "still there?".into(), seq, ..Default::default() };
+        let gone = pb::SendRequest { conversation, text: "there?".into(), seq: alice.seq(), ..Default::default() };
         let gone = status(alice.calls.send(alice.with(gone)).await);
         assert_eq!(gone.code(), Code::FailedPrecondition, "{gone}");
         alice.calls.log_out(alice.with(pb::LogOutRequest {})).await.unwrap();
         assert_eq!(code(alice.calls.get_account(alice.with(pb::GetAccountRequest {})).await), Code::Unauthenticated);
     });
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }
 
 #[test]
@@ -283,10 +278,7 @@ fn event_stream_matches_samira2_pushes_in_order() {
     let mut bob = Client::logged_in(other, Codec::Samira2, "bob").unwrap();
     let conversation = alice.open("bob").unwrap();
     // Both of Bob's devices start from the same cursor.
-    let cursor = bob.ask(wire::v2::Request::Sync(Sync::default()), |reply| match reply {
-        Reply::Changes(changes) => Ok(changes.cursor),
-        other => anyhow::bail!("{}", other.name()),
-    });
+    let cursor = bob.ask(wire::v2::Request::Sync(Sync::default()), expect_reply!(Changes(changes) => changes.cursor));
     let cursor = cursor.unwrap();
 
     let mut by_grpc = Vec::new();
@@ -465,13 +457,11 @@ fn grpc_account_works_in_every_dialect() {
     });
     // A client in SAMIRA/2, and the client library that the desktop client uses.
     let mut alice = Client::logged_in(address, Codec::Samira2, "alice").unwrap();
-    let directory = tempfile::tempdir().unwrap();
-    let mut bob = Device::start(directory.path(), device::link(node));
+    let mut bob = Device::start(&cluster.profile("bob"), device::link(node));
     bob.log_in("bob");
     bob.wait_synced();
     let conversation = alice.open("bob").unwrap();
-    let send = Send { conversation, text: "over samira", seq: alice.take_seq(), ..Send::default() };
-    alice.ask(wire::v2::Request::Send(send), |_| Ok(())).unwrap();
+    alice.send_text(conversation, "over samira").unwrap();
     run(async {
         let mut bob = Caller::log_in_with(address, "bob", typed("bob")).await;
         let unread = pb::NextUnreadRequest { conversation, after: 0 };
@@ -499,7 +489,7 @@ fn legacy_grpc_mode_controls_tokenless_authentication() {
         ("connection", Code::Ok, Code::Unauthenticated),
         ("off", Code::Unauthenticated, Code::Unauthenticated),
     ] {
-        let cluster = Cluster::start_prepared(1, |node| node.args = vec!["--legacy-grpc".into(), mode.into()]);
+        let cluster = Cluster::start_with_args(1, &["--legacy-grpc", mode]);
         let address = cluster.nodes[0].address();
         run(async {
             let mut here = grpc::legacy(address).await;
@@ -572,7 +562,7 @@ fn tokenless_login_survives_node_shutdown_but_not_client_disconnect() {
 
 #[test]
 fn forbidden_plaintext_gets_an_explanatory_status() {
-    let cluster = Cluster::start_prepared(1, |node| node.args = vec!["--plaintext".into(), "off".into()]);
+    let cluster = Cluster::start_with_args(1, &["--plaintext", "off"]);
     let address = cluster.nodes[0].address();
     run(async {
         let mut original = grpc::legacy(address).await;

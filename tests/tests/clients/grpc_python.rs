@@ -4,14 +4,13 @@
 //! The programs are tests/python/grpc_*.py. `cargo xtask test` installs gRPC for Python in a directory of its own. The
 //! Python modules for the messages are generated from proto/ here.
 
-use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{ChildStdin, Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, channel};
-use std::thread;
+use std::{fs, thread};
 
 use rustix::process::Signal;
 use serde_json::Value;
@@ -19,7 +18,7 @@ use tempfile::TempDir;
 use tests::cluster::{Cluster, run_to_end};
 use tests::legacy_client::Client;
 use tests::python::{self, ROOT};
-use tests::{Running, WAIT_TIMEOUT, not_run, wait_until};
+use tests::{Running, WAIT_TIMEOUT, not_run, succeeds, wait_until};
 use wire::codec::Codec;
 
 /// Number of times that the leader is killed, unless `SAMIRA_KILLS` is set.
@@ -35,7 +34,7 @@ const BETWEEN_KILLS: usize = 10;
 const LATE_MAX: usize = 20;
 
 /// Number of clients that call at the same time.
-const CROWD: usize = 200;
+const CONNECTIONS: usize = 200;
 
 /// A Python interpreter with gRPC, and the modules generated from proto/.
 struct Python {
@@ -43,23 +42,22 @@ struct Python {
     modules: TempDir,
 }
 
-/// Runs a test that needs gRPC for Python. If that is missing, prints that the test is skipped.
-fn with_python(test: &str, body: impl FnOnce(&Python)) {
-    // A test lies in <target>/<profile>/deps/.
-    let program = std::env::current_exe().expect("a running program has a path");
-    let target = program.ancestors().nth(3).expect("cargo puts tests into <target>/<profile>/deps");
-    let interpreter = target.join("python").join("bin").join("python");
-    let modules = ["-c", "import grpc, grpc_tools, grpc_health, grpc_reflection"];
-    if !Command::new(&interpreter).args(modules).output().is_ok_and(|output| output.status.success()) {
-        let place = target.join("python");
-        return not_run(test, &format!("{} has no gRPC: `cargo xtask test` sets it up", place.display()));
-    }
-    let python = Python { interpreter, modules: tempfile::tempdir().expect("a temporary directory") };
-    python.generate();
-    body(&python);
-}
-
 impl Python {
+    /// Finds the interpreter and generates the modules. Reports the current test as skipped if gRPC is missing.
+    fn for_test() -> Option<Self> {
+        // A test lies in <target>/<profile>/deps/.
+        let program = std::env::current_exe().expect("a running program has a path");
+        let target = program.ancestors().nth(3).expect("cargo puts tests into <target>/<profile>/deps");
+        let interpreter = target.join("python/bin/python");
+        if !succeeds(Command::new(&interpreter).args(["-c", "import grpc, grpc_tools, grpc_health, grpc_reflection"])) {
+            not_run(&format!("{} has no gRPC: `cargo xtask test` sets it up", interpreter.display()));
+            return None;
+        }
+        let python = Python { interpreter, modules: tempfile::tempdir().expect("a temporary directory") };
+        python.generate();
+        Some(python)
+    }
+
     fn generate(&self) {
         let proto = Path::new(ROOT).join("proto");
         let mut command = Command::new(&self.interpreter);
@@ -140,19 +138,15 @@ impl Program {
     /// Closes the program's input, and waits until it has ended with success.
     fn finish(mut self) {
         self.stdin = None;
-        let mut status = None;
-        wait_until("a program in Python to end", || {
-            status = self.child.0.try_wait().expect("it is our child");
-            status.is_some()
-        });
-        assert!(status.is_some_and(|status| status.success()), "{} ended with {status:?}", self.name);
+        let status = self.child.wait_exit();
+        assert!(status.success(), "{} ended with {status}", self.name);
     }
 }
 
 /// Starts a cluster on which a login is valid for an address. These programs log in once and call over several
 /// channels, as the legacy client does.
 fn trusting(count: usize) -> Cluster {
-    Cluster::start_prepared(count, |node| node.args = vec!["--legacy-grpc".into(), "address".into()])
+    Cluster::start_with_args(count, &["--legacy-grpc", "address"])
 }
 
 /// Waits until each sender has stored this many messages more than now.
@@ -160,7 +154,7 @@ fn wait_for_more(senders: &mut [Program], messages: usize) {
     let goals: Vec<_> = senders.iter().map(|sender| sender.stored.load(Relaxed) + messages).collect();
     wait_until("all clients to get messages through", || {
         senders.iter_mut().zip(&goals).all(|(sender, &goal)| {
-            let status = sender.child.0.try_wait().expect("it is our child");
+            let status = sender.child.exited();
             assert!(status.is_none(), "a client has given up: {status:?}");
             sender.stored.load(Relaxed) >= goal
         })
@@ -176,174 +170,154 @@ fn leader_first(cluster: &Cluster) -> Vec<String> {
 
 #[test]
 fn legacy_methods_match_the_original_on_leader_and_follower() {
-    with_python("legacy_methods_match_the_original_on_leader_and_follower", |python| {
-        let cluster = trusting(3);
-        // A login on a socket is valid only for that socket, so this user is unknown to gRPC.
-        let mut socket_client =
-            Client::connect(cluster.nodes[0].address(), Codec::Json).expect("a started cluster serves");
-        socket_client.signup("stranger").expect("a started cluster makes accounts");
-        socket_client.login("stranger").expect("its account is there");
-        let addresses = leader_first(&cluster);
-        python.run("grpc_methods.py", &[&addresses[0], &addresses[1], "stranger"]);
-        cluster.settle();
-        cluster.stop();
-    });
+    let Some(python) = Python::for_test() else { return };
+    let cluster = trusting(3);
+    // A login on a socket is valid only for that socket, so this user is unknown to gRPC.
+    let _socket_client = Client::signed_up(cluster.nodes[0].address(), Codec::Json, "outsider").unwrap();
+    let addresses = leader_first(&cluster);
+    python.run("grpc_methods.py", &[&addresses[0], &addresses[1], "outsider"]);
+    cluster.finish();
 }
 
 #[test]
 fn legacy_election_and_replication_calls_are_refused() {
-    with_python("legacy_election_and_replication_calls_are_refused", |python| {
-        let cluster = Cluster::start(3);
-        let mut setup = Client::connect(cluster.nodes[0].address(), Codec::Json).expect("a started cluster serves");
-        setup.signup("ann").expect("a started cluster makes accounts");
-        cluster.settle();
-        let state = || -> Vec<_> {
-            let statuses = cluster.nodes.iter().map(|node| node.status().expect("it serves"));
-            statuses
-                .map(|status| (status.role, status.term, status.leader, status.applied, status.state_hash))
-                .collect()
-        };
-        let before = state();
-        let addresses = leader_first(&cluster);
-        python.run("grpc_forged.py", &addresses.iter().map(String::as_str).collect::<Vec<_>>());
-        assert_eq!(state(), before);
-        cluster.stop();
-    });
+    let Some(python) = Python::for_test() else { return };
+    let cluster = Cluster::start(3);
+    let mut setup = Client::connect(cluster.nodes[0].address(), Codec::Json).expect("a started cluster serves");
+    setup.signup("ann").expect("a started cluster makes accounts");
+    cluster.settle();
+    let state = || -> Vec<_> {
+        let statuses = cluster.nodes.iter().map(|node| node.status().expect("it serves"));
+        statuses.map(|status| (status.role, status.term, status.leader, status.applied, status.state_hash)).collect()
+    };
+    let before = state();
+    let addresses = leader_first(&cluster);
+    python.run("grpc_forged.py", &addresses.iter().map(String::as_str).collect::<Vec<_>>());
+    assert_eq!(state(), before);
+    cluster.stop();
 }
 
 /// Replays a recording with a cluster of `count` nodes.
-fn replay(test: &str, transcript: &str, count: usize) {
-    with_python(test, |python| {
-        let cluster = trusting(count);
-        let mut nodes: Vec<_> = cluster.nodes.iter().map(|node| format!("{}={}", node.name, node.address())).collect();
-        nodes.swap(0, cluster.leader());
-        let (transcript, table) =
-            (format!("tests/python/transcripts/{transcript}"), "tests/python/grpc_differences.md");
-        let mut args = vec![transcript.as_str(), table];
-        args.extend(nodes.iter().map(String::as_str));
-        python.run("grpc_replay.py", &args);
-        cluster.settle();
-        cluster.stop();
-    });
+fn replay(transcript: &str, count: usize) {
+    let Some(python) = Python::for_test() else { return };
+    let cluster = trusting(count);
+    let mut nodes: Vec<_> = cluster.nodes.iter().map(|node| format!("{}={}", node.name, node.address())).collect();
+    nodes.swap(0, cluster.leader());
+    let (transcript, table) = (format!("tests/python/transcripts/{transcript}"), "tests/python/grpc_differences.md");
+    let mut args = vec![transcript.as_str(), table];
+    args.extend(nodes.iter().map(String::as_str));
+    python.run("grpc_replay.py", &args);
+    cluster.finish();
 }
 
 #[test]
 fn single_node_transcript_replays_with_documented_differences() {
-    replay("single_node_transcript_replays_with_documented_differences", "grpc-single.jsonl", 1);
+    replay("grpc-single.jsonl", 1);
 }
 
 #[test]
 fn three_node_transcript_replays_with_documented_differences() {
-    replay("three_node_transcript_replays_with_documented_differences", "grpc-three-nodes.jsonl", 3);
+    replay("grpc-three-nodes.jsonl", 3);
 }
 
 #[test]
 fn legacy_clients_lose_and_reorder_nothing_through_failovers() {
-    with_python("legacy_clients_lose_and_reorder_nothing_through_failovers", |python| {
-        let kills = std::env::var("SAMIRA_KILLS").ok().and_then(|kills| kills.parse().ok()).unwrap_or(KILLS);
-        let cluster = trusting(3);
-        let mut senders: Vec<_> = (0..SENDERS)
-            .map(|i| {
-                let address = cluster.nodes[i % cluster.nodes.len()].address().to_string();
-                python.start("grpc_sender.py", &[&address, &format!("sender{i}")])
-            })
-            .collect();
-        senders.iter().for_each(|sender| sender.expect("ready"));
-        for _ in 0..kills {
-            wait_for_more(&mut senders, BETWEEN_KILLS);
-            let leader = cluster.leader();
-            let killed = format!("killed {}", cluster.nodes[leader].address());
-            for sender in &mut senders {
-                sender.tell(&killed);
-                sender.expect("noted");
-            }
-            cluster.nodes[leader].kill();
-            wait_for_more(&mut senders, BETWEEN_KILLS);
-            cluster.nodes[leader].start(None);
-            cluster.wait_voters(3);
+    let Some(python) = Python::for_test() else { return };
+    let kills = std::env::var("SAMIRA_KILLS").ok().and_then(|kills| kills.parse().ok()).unwrap_or(KILLS);
+    let cluster = trusting(3);
+    let mut senders: Vec<_> = (0..SENDERS)
+        .map(|i| {
+            let address = cluster.nodes[i % cluster.nodes.len()].address().to_string();
+            python.start("grpc_sender.py", &[&address, &format!("sender{i}")])
+        })
+        .collect();
+    senders.iter().for_each(|sender| sender.expect("ready"));
+    for _ in 0..kills {
+        wait_for_more(&mut senders, BETWEEN_KILLS);
+        let leader = cluster.leader();
+        let killed = format!("killed {}", cluster.nodes[leader].address());
+        for sender in &mut senders {
+            sender.tell(&killed);
+            sender.expect("noted");
         }
-        // The programs compare the answers they received with the messages on each node.
-        senders.iter_mut().for_each(|sender| sender.tell("stop"));
-        let found: Vec<Value> = senders
-            .into_iter()
-            .map(|sender| {
-                let line = sender.line();
-                sender.finish();
-                serde_json::from_str(&line).expect("what it found is an object")
-            })
-            .collect();
-        let sum = |key: &str| -> u64 { found.iter().filter_map(|one| one[key].as_u64()).sum() };
-        eprintln!(
-            "{kills} kills of the leader: {} messages stored, {} attempts failed, {} messages doubled by the client's own \
+        cluster.nodes[leader].kill();
+        wait_for_more(&mut senders, BETWEEN_KILLS);
+        cluster.restart(&[leader]);
+    }
+    // The programs compare the answers they received with the messages on each node.
+    senders.iter_mut().for_each(|sender| sender.tell("stop"));
+    let found: Vec<Value> = senders
+        .into_iter()
+        .map(|sender| {
+            let line = sender.line();
+            sender.finish();
+            serde_json::from_str(&line).expect("what it found is an object")
+        })
+        .collect();
+    let sum = |key: &str| -> u64 { found.iter().filter_map(|one| one[key].as_u64()).sum() };
+    eprintln!(
+        "{kills} kills of the leader: {} messages stored, {} attempts failed, {} messages doubled by the client's own \
              second attempt, {} times a client was stuck",
-            sum("stored"),
-            sum("failed"),
-            sum("doubled"),
-            sum("stuck")
-        );
-        cluster.settle();
-        cluster.stop();
-    });
+        sum("stored"),
+        sum("failed"),
+        sum("doubled"),
+        sum("stuck")
+    );
+    cluster.finish();
 }
 
 #[test]
 fn calls_during_an_election_are_held_and_succeed() {
-    with_python("calls_during_an_election_are_held_and_succeed", |python| {
-        let cluster = trusting(3);
-        for round in 0..=LATE_MAX {
-            let addresses = leader_first(&cluster);
-            let mut calls = python.start("grpc_election.py", &[&round.to_string(), &addresses[1], &addresses[2]]);
-            calls.expect("ready");
-            let leader = &cluster.nodes[cluster.leader()];
-            // The calls begin while the process still ends.
-            leader.signal(Signal::KILL);
-            calls.tell(&leader.name);
-            let line = calls.line();
-            calls.finish();
-            eprintln!("calls during an election (time, count, longest in ms): {line}");
-            leader.wait_exit();
-            leader.start(None);
-            cluster.wait_voters(3);
-            if line.starts_with("early") {
-                cluster.settle();
-                cluster.stop();
-                return;
-            }
+    let Some(python) = Python::for_test() else { return };
+    let cluster = trusting(3);
+    for round in 0..=LATE_MAX {
+        let addresses = leader_first(&cluster);
+        let mut calls = python.start("grpc_election.py", &[&round.to_string(), &addresses[1], &addresses[2]]);
+        calls.expect("ready");
+        let leader = &cluster.nodes[cluster.leader()];
+        // The calls begin while the process still ends.
+        leader.signal(Signal::KILL);
+        calls.tell(&leader.name);
+        let line = calls.line();
+        calls.finish();
+        eprintln!("calls during an election (time, count, longest in ms): {line}");
+        leader.wait_exit();
+        leader.start(None);
+        cluster.wait_voters(3);
+        if line.starts_with("early") {
+            cluster.finish();
+            return;
         }
-        panic!("every time there was a new leader before the calls came");
-    });
+    }
+    panic!("every time there was a new leader before the calls came");
 }
 
 #[test]
 fn longest_list_fits_the_client_message_limit() {
-    with_python("longest_list_fits_the_client_message_limit", |python| {
-        let cluster = trusting(1);
-        python.run("grpc_long_list.py", &[&cluster.nodes[0].address().to_string()]);
-        cluster.stop();
-    });
+    let Some(python) = Python::for_test() else { return };
+    let cluster = trusting(1);
+    python.run("grpc_long_list.py", &[&cluster.nodes[0].address().to_string()]);
+    cluster.stop();
 }
 
 #[test]
 fn two_hundred_connections_call_at_once() {
-    with_python("two_hundred_connections_call_at_once", |python| {
-        let cluster = trusting(3);
-        let node = &cluster.nodes[cluster.follower()];
-        let clients = || node.status().map(|status| status.clients);
-        let crowd = python.start("grpc_crowd.py", &[&node.address().to_string(), &CROWD.to_string()]);
-        crowd.expect("connected");
-        assert!(clients() >= Some(CROWD as u64), "{:?} connections are open", clients());
-        crowd.finish();
-        wait_until("all connections to be closed", || clients() == Some(0));
-        cluster.settle();
-        cluster.stop();
-    });
+    let Some(python) = Python::for_test() else { return };
+    let cluster = trusting(3);
+    let node = &cluster.nodes[cluster.follower()];
+    let clients = || node.status().map(|status| status.clients);
+    let callers = python.start("grpc_crowd.py", &[&node.address().to_string(), &CONNECTIONS.to_string()]);
+    callers.expect("connected");
+    assert!(clients() >= Some(CONNECTIONS as u64), "{:?} connections are open", clients());
+    callers.finish();
+    wait_until("all connections to be closed", || clients() == Some(0));
+    cluster.finish();
 }
 
 #[test]
 fn serves_grpc_health_and_reflection() {
-    with_python("serves_grpc_health_and_reflection", |python| {
-        let cluster = Cluster::start(1);
-        python.run("grpc_discovery.py", &[&cluster.nodes[0].address().to_string()]);
-        cluster.stop();
-    });
+    let Some(python) = Python::for_test() else { return };
+    let cluster = Cluster::start(1);
+    python.run("grpc_discovery.py", &[&cluster.nodes[0].address().to_string()]);
+    cluster.stop();
 }

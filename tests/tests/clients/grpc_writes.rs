@@ -1,5 +1,4 @@
 //! Guarantees of the `samira.v2` gRPC API: streams of idempotent writes, error codes, and limits.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -10,6 +9,7 @@ use proto::v2::event::Event;
 use proto::v2::write_reply::Outcome;
 use proto::v2::write_request::Write;
 use tests::cluster::Cluster;
+use tests::expect_reply;
 use tests::grpc::{channel, run, with};
 use tests::legacy_client::password;
 use tests::v2_client::Client;
@@ -18,8 +18,8 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
 use wire::codec::Codec;
+use wire::v2::Request;
 use wire::v2::request::{DeleteAccount, History, Nothing};
-use wire::v2::{Reply, Request as Asked};
 
 async fn calls(address: SocketAddr) -> ChatClient<Channel> {
     ChatClient::new(channel(address).await)
@@ -92,14 +92,9 @@ fn pipelined_writes_keep_their_order() {
         assert!(matches!(outcomes[&(WRITES + 2)], Outcome::Done(_)));
     });
     let mut bob = Client::logged_in(leader, Codec::Samira2, "bob").unwrap();
-    let last =
-        bob.ask(Asked::History(History { conversation: 1, limit: 1, ..Default::default() }), |reply| match reply {
-            Reply::Messages(found) => {
-                Ok(found.messages.iter().map(|message| message.text.to_owned()).collect::<Vec<_>>())
-            }
-            other => anyhow::bail!("unexpected: {other:?}"),
-        });
-    assert_eq!(last.unwrap(), ["message 2000"]);
+    let last = Request::History(History { conversation: 1, limit: 1, ..Default::default() });
+    let texts = expect_reply!(Messages(page) => Vec::from_iter(page.messages.iter().map(|one| one.text.to_owned())));
+    assert_eq!(bob.ask(last, texts).unwrap(), ["message 2000"]);
 }
 
 #[test]
@@ -170,10 +165,7 @@ fn event_stream_starts_with_nodes_and_sync_and_ends_on_account_deletion() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     let mut bob = Client::logged_in(address, Codec::Json2, "bob").unwrap();
-    let user = bob.ask(Asked::Account(Nothing {}), |reply| match reply {
-        Reply::Profile(account) => Ok(account.user),
-        other => anyhow::bail!("unexpected: {other:?}"),
-    });
+    let user = bob.ask(Request::Account(Nothing {}), expect_reply!(Profile(account) => account.user));
     let watch = vec![user.unwrap()];
     run(async {
         let mut alice = calls(address).await;
@@ -207,11 +199,7 @@ fn event_stream_starts_with_nodes_and_sync_and_ends_on_account_deletion() {
     });
     let password = password("bob");
     let gone = DeleteAccount { password: &password, confirm: true };
-    bob.ask(Asked::DeleteAccount(gone), |reply| match reply {
-        Reply::Lost(_) => Ok(()),
-        other => anyhow::bail!("unexpected: {other:?}"),
-    })
-    .unwrap();
+    bob.ask(Request::DeleteAccount(gone), expect_reply!(Lost(_) => ())).unwrap();
     let bye = bob.event(|event| match event {
         wire::v2::Event::Bye(bye) => Ok((bye.code, bye.text.to_owned())),
         other => anyhow::bail!("unexpected: {other:?}"),

@@ -1,5 +1,4 @@
 //! Legacy dialect: conversations between two users on any two nodes, with any two codecs.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::SocketAddr;
 
@@ -142,14 +141,13 @@ fn legacy_chat_works_across_nodes_and_codecs() {
             chat_scenario(&format!("{tag}{codecs}"), here, Connector { address: there, codec: other });
         }
     }
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }
 
 #[test]
 fn acked_write_is_visible_on_every_node() {
     let cluster = Cluster::start(3);
-    let addresses: Vec<_> = cluster.nodes.iter().map(|node| node.address()).collect();
+    let addresses = cluster.addresses();
     let mut setup = Client::connect(addresses[0], Codec::Json).unwrap();
     setup.signup("writer").unwrap();
     setup.signup("reader").unwrap();

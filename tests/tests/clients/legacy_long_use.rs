@@ -1,6 +1,5 @@
 //! The legacy client in long use, with conversations far larger than the 2048 bytes it reads at once. The guarantees
 //! and their limits are in docs/adr/0007-legacy-message-polling.md.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::cell::Cell;
 use std::collections::BTreeSet;

@@ -1,5 +1,7 @@
 //! Every client and protocol against real nodes.
 
+#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
+
 mod accessibility;
 mod chat_binary;
 mod client_devices;

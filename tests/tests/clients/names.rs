@@ -1,13 +1,13 @@
 //! Names and passwords on real servers: rules for new names, searches by name, and names from older releases.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use anyhow::bail;
 use rusqlite::Connection;
 use tests::cluster::{Cluster, Node};
+use tests::expect_reply;
 use tests::legacy_client::{self, password};
-use tests::v2_client::Client;
+use tests::v2_client::{Client, login, signup};
 use wire::codec::Codec;
-use wire::v2::request::{DeleteAccount, Login, Nickname, Password, Send, Signup, Users};
+use wire::v2::request::{DeleteAccount, Nickname, Password, Send, Signup, Users};
 use wire::v2::{Code, Reply, Request};
 
 const CODECS: [Codec; 2] = [Codec::Samira2, Codec::Json2];
@@ -15,38 +15,19 @@ const CODECS: [Codec; 2] = [Codec::Samira2, Codec::Json2];
 /// Code of a refusal, with its text.
 #[track_caller]
 fn refused(client: &mut Client, request: Request<'_>) -> (Code, String) {
-    let answer = client.ask(request, |reply| match reply {
-        Reply::Error(error) => Ok((error.code, error.text.to_owned())),
-        other => bail!("not refused: {other:?}"),
-    });
-    answer.unwrap()
-}
-
-fn login<'a>(username: &'a str, password: &'a str) -> Request<'a> {
-    Request::Login(Login { username, password, ..Login::default() })
-}
-
-fn signup<'a>(username: &'a str, password: &'a str) -> Request<'a> {
-    Request::Signup(Signup { username, password, ..Signup::default() })
+    client.ask(request, expect_reply!(Error(error) => (error.code, error.text.to_owned()))).unwrap()
 }
 
 /// Logs in and returns the name as the server stores it.
 #[track_caller]
 fn logged_in_as(client: &mut Client, name: &str, password: &str) -> String {
-    let name = client.ask(login(name, password), |reply| match reply {
-        Reply::Session(session) => Ok(session.username.to_owned()),
-        other => bail!("to the login: {other:?}"),
-    });
-    name.unwrap()
+    client.ask(login(name, password), expect_reply!(Session(session) => session.username.to_owned())).unwrap()
 }
 
 fn found(client: &mut Client, pattern: &str) -> Vec<String> {
     let users = Request::Users(Users { pattern, ..Users::default() });
-    let found = client.ask(users, |reply| match reply {
-        Reply::Users(users) => Ok(users.people.iter().map(|person| person.username.to_owned()).collect()),
-        other => bail!("to the search: {other:?}"),
-    });
-    found.unwrap()
+    let names = expect_reply!(Users(users) => users.people.iter().map(|person| person.username.to_owned()).collect());
+    client.ask(users, names).unwrap()
 }
 
 fn send_to<'a>(user: u64, username: &'a str, seq: u64) -> Request<'a> {
@@ -71,7 +52,7 @@ fn usernames_are_unique_and_matched_after_normalization() {
     let mut bob = Client::logged_in(address, Codec::Json2, "bob").unwrap();
     let seq = ann.take_seq();
     let nickname = Request::Nickname(Nickname { nickname: "Łukasz Müller", seq });
-    ann.ask(nickname, |reply| if matches!(reply, Reply::Done(_)) { Ok(()) } else { bail!("{reply:?}") }).unwrap();
+    ann.ask(nickname, expect_reply!(Done(_) => ())).unwrap();
     for pattern in ["ANN", "lukasz", "MULLER", "l*müller", "łukasz"] {
         assert_eq!(found(&mut bob, pattern), ["Ann"], "{pattern}");
     }
@@ -80,10 +61,7 @@ fn usernames_are_unique_and_matched_after_normalization() {
     let open = ["Ann", "ANN", "ann"].map(|name| bob.open(name).unwrap());
     assert_eq!(open, [open[0]; 3]);
     let seq = bob.take_seq();
-    let sent = bob.ask(send_to(0, "aNN", seq), |reply| match reply {
-        Reply::Sent(sent) => Ok(sent.conversation),
-        other => bail!("{other:?}"),
-    });
+    let sent = bob.ask(send_to(0, "aNN", seq), expect_reply!(Sent(sent) => sent.conversation));
     assert_eq!(sent.unwrap(), open[0]);
     // The same rule applies to legacy clients, with the text of their dialect.
     let mut legacy = legacy_client::Client::connect(address, Codec::Json).unwrap();
@@ -105,10 +83,7 @@ fn confusable_name_resolves_to_its_owner_in_both_dialects() {
         assert_eq!(refused(&mut connect(), signup(typed, &password(typed))).0, Code::NameTaken);
         assert_eq!(found(&mut bob, typed), [name]);
         let seq = bob.take_seq();
-        let sent = bob.ask(send_to(0, typed, seq), |reply| match reply {
-            Reply::Sent(sent) => Ok(sent.conversation),
-            other => bail!("{other:?}"),
-        });
+        let sent = bob.ask(send_to(0, typed, seq), expect_reply!(Sent(sent) => sent.conversation));
         assert_eq!([sent.unwrap(), bob.open(typed).unwrap()], [bob.open(name).unwrap(); 2]);
         assert_eq!(legacy.start_chat("bob", typed).unwrap(), legacy.start_chat("bob", name).unwrap());
         let mut other = legacy_client::Client::connect(address, Codec::Json).unwrap();

@@ -7,16 +7,16 @@ use tests::cluster::Cluster;
 use tests::{not_run, python};
 
 /// Runs a program in tests/python, which must succeed. If Python is missing, prints that the test is skipped.
-fn run(test: &str, program: &str, args: &[&str]) {
-    if !Command::new("python3").arg("--version").output().is_ok_and(|output| output.status.success()) {
-        return not_run(test, "the program `python3` is missing");
+fn run(program: &str, args: &[&str]) {
+    if !tests::succeeds(Command::new("python3").arg("--version")) {
+        return not_run("the program `python3` is missing");
     }
     python::run(program, &mut python::program("python3", program, args));
 }
 
 #[test]
 fn codec_built_from_the_wire_spec_round_trips_every_golden() {
-    run("codec_built_from_the_wire_spec_round_trips_every_golden", "goldens.py", &["docs/wire.md", "snapshots/wire"]);
+    run("goldens.py", &["docs/wire.md", "snapshots/wire"]);
 }
 
 #[test]
@@ -25,11 +25,6 @@ fn client_built_from_the_wire_spec_chats_across_two_nodes() {
     let addresses: Vec<_> = cluster.nodes.iter().map(|node| node.address().to_string()).collect();
     let leader = cluster.leader();
     let other = (leader + 1) % addresses.len();
-    run(
-        "client_built_from_the_wire_spec_chats_across_two_nodes",
-        "check.py",
-        &[&addresses[leader], &addresses[other], "docs/wire.md"],
-    );
-    cluster.settle();
-    cluster.stop();
+    run("check.py", &[&addresses[leader], &addresses[other], "docs/wire.md"]);
+    cluster.finish();
 }

@@ -111,13 +111,13 @@ fn hotplugged_serial_port_is_served_until_the_key_is_revoked() {
     let (mut ours, theirs) = terminal::open();
     std::os::unix::fs::symlink(std::fs::read_link(format!("/proc/self/fd/{}", theirs.as_raw_fd())).unwrap(), &path)
         .unwrap();
-    wait_until("the port", || node.printed().contains("ttyUSB0:57600"));
+    node.wait_printed("ttyUSB0:57600");
     ours.write_all(b"boot ROM 1.0\r\n\x03\x13").unwrap();
     let mut board = Plugged::new(sealed(&key), ours);
     assert_eq!(board.next(), Event::Online);
 
     let text = &*(0..1000).map(|number| format!("{number}é")).collect::<String>();
-    let mut other_client = Client::logged_in(node.address(), Codec::Samira2, "stranger").unwrap();
+    let mut other_client = Client::logged_in(node.address(), Codec::Samira2, "outsider").unwrap();
     other_client.send(Request::Send(request::Send { username: "sensor", text, seq: 1, ..Default::default() })).unwrap();
     assert_eq!(board.next(), Event::Message);
     let message = board.endpoint.message();

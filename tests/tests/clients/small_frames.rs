@@ -156,7 +156,7 @@ fn forty_concurrent_senders_fit_small_frames_and_lists_are_paged() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     let _board = person(address, "board");
-    let mut senders: Vec<_> = (0..40).map(|number| person(address, &format!("stranger number {number}"))).collect();
+    let mut senders: Vec<_> = (0..40).map(|number| person(address, &format!("sender number {number}"))).collect();
     let mut live = Codec::V2.map(|codec| Small::logged_in(address, codec, "board", true));
     live.iter_mut().for_each(|small| assert_eq!(small.sync(), []));
     let text = "x".repeat(100);
@@ -169,7 +169,7 @@ fn forty_concurrent_senders_fit_small_frames_and_lists_are_paged() {
     }
     for small in &mut live {
         assert_eq!(small.count(|skip| Request::Conversations(request::Page { skip, limit: 0 })), 40);
-        assert_eq!(small.count(|skip| Request::Users(request::Users { pattern: "stranger", skip, limit: 0 })), 40);
+        assert_eq!(small.count(|skip| Request::Users(request::Users { pattern: "sender", skip, limit: 0 })), 40);
         assert_eq!(small.count(|skip| Request::Devices(request::Skip { skip })), 7);
     }
     let (_, refused) = Small::connect(address, Codec::Samira2, FRAME_BYTES_MIN - 1, false);

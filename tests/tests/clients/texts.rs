@@ -11,8 +11,7 @@ use tests::legacy_client::password;
 #[test]
 fn line_endings_are_normalized_and_control_characters_rejected() {
     let cluster = Cluster::start(1);
-    let directory = tempfile::tempdir().unwrap();
-    let mut alice = Device::signed_up(directory.path(), &cluster.nodes[0], "alice");
+    let mut alice = Device::new_user(&cluster.nodes[0], "alice");
     let to = || Target::Username("alice".into());
     let sent = alice.ask(Command::Send { to: to(), text: "one\r\n\ttwo\nthree".into() });
     assert!(matches!(sent, Ok(Answer::Stored { .. })), "{sent:?}");

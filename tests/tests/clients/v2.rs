@@ -1,12 +1,12 @@
 //! The v2 dialect on a real cluster: replies and events, in both codecs and over all nodes.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::SocketAddr;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use tests::cluster::Cluster;
+use tests::expect_reply;
 use tests::legacy_client::{self, password};
-use tests::v2_client::Client;
+use tests::v2_client::{self, Client};
 use wire::codec::Codec;
 use wire::v2::item::{Mark, Token};
 use wire::v2::request::{
@@ -15,36 +15,22 @@ use wire::v2::request::{
 };
 use wire::v2::{Code, Event, Reply, Request};
 
-/// Error for a reply of another kind than expected.
-fn unexpected<T>(reply: &Reply<'_>) -> Result<T> {
-    bail!("unexpected: {reply:?}")
-}
-
 /// Sends a request that must be answered with `done`.
 #[track_caller]
 fn done(client: &mut Client, request: Request<'_>) {
-    client.ask(request, |reply| if matches!(reply, Reply::Done(_)) { Ok(()) } else { unexpected(&reply) }).unwrap();
+    client.ask(request, expect_reply!(Done(_) => ())).unwrap();
 }
 
 /// Sends a request that must be refused, and returns the code.
 #[track_caller]
 fn refusal(client: &mut Client, request: Request<'_>) -> Code {
-    let code = client.ask(request, |reply| match reply {
-        Reply::Error(error) => Ok(error.code),
-        other => unexpected(&other),
-    });
-    code.unwrap()
+    client.ask(request, expect_reply!(Error(error) => error.code)).unwrap()
 }
 
 /// Sends a message and returns its number.
 #[track_caller]
 fn send(client: &mut Client, conversation: u64, text: &str) -> u64 {
-    let seq = client.take_seq();
-    let sent = client.ask(Request::Send(Send { conversation, text, seq, ..Send::default() }), |reply| match reply {
-        Reply::Sent(sent) => Ok(sent.number),
-        other => unexpected(&other),
-    });
-    sent.unwrap()
+    client.send_text(conversation, text).unwrap()
 }
 
 /// Changes after a cursor, with the new cursor. Each conversation is its id, its unread count, and whether it has a
@@ -59,16 +45,13 @@ struct Synced {
 
 #[track_caller]
 fn sync(client: &mut Client, cursor: u64) -> Synced {
-    let synced = client.ask(Request::Sync(Sync { cursor, ..Sync::default() }), |reply| match reply {
-        Reply::Changes(changes) => Ok(Synced {
-            texts: changes.messages.iter().map(|message| message.text.to_owned()).collect(),
-            conversations: changes.conversations.iter().map(|one| (one.conversation, one.unread, one.behind)).collect(),
-            cursor: changes.cursor,
-            more: changes.more,
-        }),
-        other => unexpected(&other),
+    let synced = expect_reply!(Changes(changes) => Synced {
+        texts: changes.messages.iter().map(|message| message.text.to_owned()).collect(),
+        conversations: changes.conversations.iter().map(|one| (one.conversation, one.unread, one.behind)).collect(),
+        cursor: changes.cursor,
+        more: changes.more,
     });
-    synced.unwrap()
+    client.ask(Request::Sync(Sync { cursor, ..Sync::default() }), synced).unwrap()
 }
 
 /// Waits for the next event, and returns a short description.
@@ -115,7 +98,7 @@ fn chat_scenario(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec
     // A retried write is idempotent: it gets the same reply and has no effect.
     let seq = 1;
     let again = Request::Send(Send { conversation: chat, text: "one", seq, ..Send::default() });
-    let number = a.ask(again, |reply| if let Reply::Sent(sent) = reply { Ok(sent.number) } else { unexpected(&reply) });
+    let number = a.ask(again, expect_reply!(Sent(sent) => sent.number));
     assert_eq!(number.unwrap(), 1);
     let gap = Request::Send(Send { conversation: chat, text: "x", seq: seq + 9, ..Send::default() });
     assert_eq!(refusal(&mut a, gap), Code::OutOfOrder);
@@ -127,10 +110,7 @@ fn chat_scenario(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec
     let not_ones_own = Delete { conversation: chat, numbers: vec![1], seq: b.take_seq() };
     assert_eq!(refusal(&mut b, Request::Delete(not_ones_own)), Code::NotYours);
     let own = Delete { conversation: chat, numbers: vec![2], seq: b.take_seq() };
-    let removed = b.ask(Request::Delete(own), |reply| match reply {
-        Reply::Removed(count) => Ok(count.count),
-        other => unexpected(&other),
-    });
+    let removed = b.ask(Request::Delete(own), expect_reply!(Removed(count) => count.count));
     assert_eq!(removed.unwrap(), 1);
     assert_eq!((pushed(&mut a), pushed(&mut b)), ("deleted 2".into(), "deleted 2".into()));
     let seq = b.take_seq();
@@ -144,11 +124,7 @@ fn chat_scenario(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec
     done(&mut b, Request::Typing(Typing { conversation: chat, on: true }));
     assert_eq!(pushed(&mut a), "typing true");
     let user_of = |client: &mut Client| {
-        let user = client.ask(Request::Account(Nothing {}), |reply| match reply {
-            Reply::Profile(account) => Ok(account.user),
-            other => unexpected(&other),
-        });
-        user.unwrap()
+        client.ask(Request::Account(Nothing {}), expect_reply!(Profile(account) => account.user)).unwrap()
     };
     let bob_id = user_of(&mut b);
     done(&mut a, Request::Watch(Watch { users: vec![bob_id] }));
@@ -170,30 +146,20 @@ fn chat_scenario(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec
     assert_eq!(synced.conversations, [(chat, 3, true)]);
     send(&mut a, chat, "six");
     assert_eq!(pushed(&mut b), "update behind=4", "a backlog is only counted");
-    let next = |client: &mut Client, after| {
-        let handed = client.ask(Request::Next(Next { conversation: chat, after }), |reply| match reply {
-            Reply::Messages(messages) => Ok((
-                messages.messages.iter().map(|message| message.text.to_owned()).collect::<Vec<_>>(),
-                messages.more,
-                messages.unread,
-            )),
-            other => unexpected(&other),
-        });
-        handed.unwrap()
-    };
-    assert_eq!(next(&mut b, 4), (vec!["five".into(), "six".into()], false, 0));
+    let next = expect_reply!(Messages(page) => {
+        (Vec::from_iter(page.messages.iter().map(|one| one.text.to_owned())), page.more, page.unread)
+    });
+    assert_eq!(
+        b.ask(Request::Next(Next { conversation: chat, after: 4 }), next).unwrap(),
+        (vec!["five".into(), "six".into()], false, 0)
+    );
     assert_eq!(pushed(&mut b), "update", "the cursor moves past the backlog");
     send(&mut a, chat, "seven");
     assert_eq!(pushed(&mut b), "message 7 seven");
     let history = |client: &mut Client, after, before| {
         let page = History { conversation: chat, after, before, limit: 3, offset: 0 };
-        let page = client.ask(Request::History(page), |reply| match reply {
-            Reply::Messages(messages) => {
-                Ok((messages.messages.iter().map(|message| message.number).collect::<Vec<_>>(), messages.more))
-            }
-            other => unexpected(&other),
-        });
-        page.unwrap()
+        let numbers = expect_reply!(Messages(it) => (Vec::from_iter(it.messages.iter().map(|m| m.number)), it.more));
+        client.ask(Request::History(page), numbers).unwrap()
     };
     assert_eq!(history(&mut a, 0, 0), (vec![7, 6, 5], true));
     assert_eq!(history(&mut a, 0, 5), (vec![4, 3, 1], false));
@@ -206,26 +172,14 @@ fn chat_scenario(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec
     assert_eq!(history(&mut a, 0, 0).0, [7, 6, 5]);
 
     // Search, the list of conversations, and the deletion of an account.
-    let people =
-        a.ask(Request::Users(Users { pattern: &format!("*-{tag}"), skip: 0, limit: 1 }), |reply| match reply {
-            Reply::Users(users) => {
-                Ok((users.people.iter().map(|one| one.username.to_owned()).collect::<Vec<_>>(), users.total))
-            }
-            other => unexpected(&other),
-        });
-    assert_eq!(people.unwrap(), (vec![ann], 2));
-    let list = a.ask(Request::Conversations(Page::default()), |reply| match reply {
-        Reply::Conversations(list) => Ok(list.conversations.iter().map(|one| one.conversation).collect::<Vec<_>>()),
-        other => unexpected(&other),
-    });
-    assert_eq!(list.unwrap(), [chat]);
+    let users = Request::Users(Users { pattern: &format!("*-{tag}"), skip: 0, limit: 1 });
+    let names = expect_reply!(Users(it) => (Vec::from_iter(it.people.iter().map(|p| p.username.to_owned())), it.total));
+    assert_eq!(a.ask(users, names).unwrap(), (vec![ann], 2));
+    let ids = expect_reply!(Conversations(it) => Vec::from_iter(it.conversations.iter().map(|one| one.conversation)));
+    assert_eq!(a.ask(Request::Conversations(Page::default()), ids).unwrap(), [chat]);
     let secret = password(&bob);
     let delete = |confirm| Request::DeleteAccount(DeleteAccount { password: &secret, confirm });
-    let lost = |client: &mut Client, request| {
-        let lost = client
-            .ask(request, |reply| if let Reply::Lost(count) = reply { Ok(count.count) } else { unexpected(&reply) });
-        lost.unwrap()
-    };
+    let lost = |client: &mut Client, request| client.ask(request, expect_reply!(Lost(count) => count.count)).unwrap();
     let wrong = DeleteAccount { password: &password("somebody else"), confirm: true };
     assert_eq!(refusal(&mut b, Request::DeleteAccount(wrong)), Code::WrongPassword);
     assert_eq!(lost(&mut b, delete(false)), 1, "seven is unread");
@@ -242,8 +196,7 @@ fn v2_chat_works_across_nodes_and_codecs() {
     let (leader, follower) = (cluster.leader(), cluster.follower());
     chat_scenario("sj", (address(leader), Codec::Samira2), (address(follower), Codec::Json2));
     chat_scenario("js", (address(follower), Codec::Json2), (address(leader), Codec::Samira2));
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }
 
 #[test]
@@ -278,10 +231,7 @@ fn accounts_and_messages_cross_the_dialects() {
 
 /// Logs in, and returns the device id, its next token and its last sequence number.
 fn enter(client: &mut Client, request: Request<'_>) -> Result<(u64, Option<Token>, u64)> {
-    client.ask(request, |reply| match reply {
-        Reply::Session(session) => Ok((session.device, session.token, session.last_seq)),
-        other => unexpected(&other),
-    })
+    client.ask(request, expect_reply!(Session(session) => (session.device, session.token, session.last_seq)))
 }
 
 #[test]
@@ -362,16 +312,11 @@ fn devices_are_listed_and_logged_out_from_elsewhere() {
     let mut phone = Client::connect(address(1), Codec::Samira2).unwrap();
     let (device, ..) = enter(&mut phone, login.clone()).unwrap();
     sync(&mut phone, 0);
-    let devices = |client: &mut Client| {
-        let devices = client.ask(Request::Devices(Default::default()), |reply| match reply {
-            Reply::Devices(devices) => {
-                Ok(devices.devices.iter().map(|one| (one.device_name.to_owned(), one.own)).collect::<Vec<_>>())
-            }
-            other => unexpected(&other),
-        });
-        devices.unwrap()
-    };
-    assert_eq!(devices(&mut first), [(String::new(), true), ("phone".into(), false)]);
+    let devices = expect_reply!(Devices(list) => {
+        Vec::from_iter(list.devices.iter().map(|one| (one.device_name.to_owned(), one.own)))
+    });
+    let devices = first.ask(Request::Devices(Default::default()), devices).unwrap();
+    assert_eq!(devices, [(String::new(), true), ("phone".into(), false)]);
     assert_eq!(refusal(&mut first, Request::Revoke(Revoke { device: 1 })), Code::NoSuchDevice);
     done(&mut first, Request::Revoke(Revoke { device }));
     assert_eq!(pushed(&mut phone), "bye Revoked");
@@ -386,7 +331,7 @@ fn devices_are_listed_and_logged_out_from_elsewhere() {
     let mut phone = Client::connect(address(1), Codec::Samira2).unwrap();
     assert_eq!(refusal(&mut phone, login), Code::BadCredentials);
     let mut first = Client::connect(address(0), Codec::Samira2).unwrap();
-    let login = Request::Login(Login { username: "ann", password: &new, ..Login::default() });
+    let login = v2_client::login("ann", &new);
     enter(&mut first, login.clone()).unwrap();
     // After a logout another login is possible on the same connection.
     done(&mut first, Request::Logout(Nothing {}));
@@ -410,11 +355,7 @@ fn invalid_requests_are_refused_without_side_effects() {
     let send_text = |text, seq| Request::Send(Send { conversation: chat, text, seq, ..Send::default() });
     assert_eq!(refusal(&mut ann, send_text(&long, seq)), Code::Malformed);
     let seq = ann.take_seq();
-    let sent =
-        ann.ask(
-            send_text(text, seq),
-            |reply| if let Reply::Sent(sent) = reply { Ok(sent.number) } else { unexpected(&reply) },
-        );
+    let sent = ann.ask(send_text(text, seq), expect_reply!(Sent(sent) => sent.number));
     assert_eq!(sent.unwrap(), 1, "the number of the refused one was used up, and the longest text fits");
     let seq = ann.take_seq();
     assert_eq!(refusal(&mut ann, send_text("", seq)), Code::Malformed);

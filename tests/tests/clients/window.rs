@@ -1,15 +1,13 @@
 //! Texts in the window of the real desktop client: viewing, selecting, copying and pasting.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use client_core::command::Command;
 use client_core::model::{Delta, Message, MessageSource, Target};
 use client_fltk::store::Store;
-use tempfile::TempDir;
 use tests::cluster::Cluster;
 use tests::device::Device;
-use tests::gui::desktop::{Screen, Window, held, on_a_screen};
+use tests::gui::desktop::{Screen, Window, draft, held};
 use tests::wait_until;
 
 /// Screen size that fits one window.
@@ -23,18 +21,16 @@ struct Two {
     profile: PathBuf,
     bob: Device,
     conversation: u64,
-    _profiles: TempDir,
     cluster: Cluster,
 }
 
 impl Two {
     /// Makes both accounts, and lets Bob send these texts to Ann.
     fn with(texts: &[&str]) -> Self {
-        let profiles = tempfile::tempdir().unwrap();
         let cluster = Cluster::start(1);
-        let profile = profiles.path().join("ann");
+        let profile = cluster.profile("ann");
         let mut ann = Device::signed_up(&profile, &cluster.nodes[0], "ann");
-        let mut bob = Device::signed_up(&profiles.path().join("bob"), &cluster.nodes[0], "bob");
+        let mut bob = Device::new_user(&cluster.nodes[0], "bob");
         for text in texts {
             bob.ask(Command::Send { to: Target::Username("ann".into()), text: (*text).into() }).unwrap();
         }
@@ -42,7 +38,7 @@ impl Two {
         ann.wait("all messages", |model| model.conversations.values().any(|one| one.last_number == last));
         let conversation = *ann.model.conversations.keys().next().unwrap();
         drop(ann);
-        Self { profile, bob, conversation, _profiles: profiles, cluster }
+        Self { profile, bob, conversation, cluster }
     }
 
     /// Opens Ann's window with the conversation.
@@ -60,51 +56,28 @@ fn wait_draft(window: &Window<'_>, what: &str, holds: impl Fn(&str) -> bool) {
     wait_until(what, || holds(&draft(window.profile())));
 }
 
-/// Draft in the only conversation of a profile.
-fn draft(profile: &Path) -> String {
-    held(profile).drafts.into_values().next().map(|draft| draft.0).unwrap_or_default()
-}
-
-/// Pastes the clipboard into the empty text field, and waits until the draft on disk is `text`.
-fn assert_on_clipboard(window: &Window<'_>, text: &str) {
-    window.press("Escape");
-    window.press("ctrl+v");
-    let mut found = String::new();
-    wait_until(&format!("{text:?} on the clipboard"), || {
-        let draft = draft(window.profile());
-        if draft != found {
-            eprintln!("in the writing field: {draft:?}");
-            found = draft;
-        }
-        found == text
-    });
-    window.press("ctrl+a");
-    window.press("BackSpace");
-}
-
 /// Servers refuse control characters now, but a profile may hold older messages with them. Such a message is shown and
 /// copied without them. Before that, the clipboard got the bytes up to the NUL, followed by other memory of the client.
 #[test]
 fn an_old_message_with_a_nul_is_copied_as_it_is_shown() {
-    on_a_screen("an_old_message_with_a_nul_is_copied_as_it_is_shown", ONE, |screen| {
-        let two = Two::with(&["hello"]);
-        let (mut store, mut model) = Store::open(&two.profile.join("profile.db")).unwrap();
-        let sender = two.bob.model.me();
-        let text = format!("before\0{}", "behind \u{1b}[31m\u{9b}".repeat(50));
-        let message = Message { number: 1, sender, text: text.as_str().into(), time_ms: 1, ..Message::default() };
-        let delta = Delta::Message { conversation: two.conversation, message, way: MessageSource::History };
-        model.apply(&delta);
-        store.commit(&[delta], &model).unwrap();
-        drop(store);
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let two = Two::with(&["hello"]);
+    let (mut store, mut model) = Store::open(&two.profile.join("profile.db")).unwrap();
+    let sender = two.bob.model.me();
+    let text = format!("before\0{}", "behind \u{1b}[31m\u{9b}".repeat(50));
+    let message = Message { number: 1, sender, text: text.as_str().into(), time_ms: 1, ..Message::default() };
+    let delta = Delta::Message { conversation: two.conversation, message, way: MessageSource::History };
+    model.apply(&delta);
+    store.commit(&[delta], &model).unwrap();
+    drop(store);
 
-        let window = two.open(screen, &[]);
-        // These keys move to the newest message.
-        window.press_often("Up", 2);
-        window.press("ctrl+c");
-        assert_on_clipboard(&window, &text.replace(['\0', '\u{1b}', '\u{9b}'], "\u{fffd}"));
-        window.quit();
-        two.cluster.stop();
-    });
+    let window = two.open(screen, &[]);
+    // These keys move to the newest message.
+    window.press_often("Up", 2);
+    window.press("ctrl+c");
+    window.assert_on_clipboard(&text.replace(['\0', '\u{1b}', '\u{9b}'], "\u{fffd}"));
+    window.quit();
+    two.cluster.stop();
 }
 
 /// Left edge and middle of the first line of a conversation's only message. The message is one line high and lies at
@@ -118,104 +91,101 @@ fn only_message(window: &Window<'_>) -> (i32, i32) {
 
 #[test]
 fn part_of_a_message_can_be_selected_and_copied() {
-    on_a_screen("part_of_a_message_can_be_selected_and_copied", ONE, |screen| {
-        let two = Two::with(&["marvellous weather at the harbour"]);
-        let window = two.open(screen, &[]);
-        let (x, y) = only_message(&window);
-        // The mouse moves from the first letter far beyond the last one, and then back beyond the first.
-        window.drag([(x, y), (x + 40, y), (x + 500, y)]);
-        window.press("ctrl+c");
-        assert_on_clipboard(&window, "marvellous weather at the harbour");
-        window.drag([(x + 500, y), (x + 100, y), (x - 50, y)]);
-        window.press("ctrl+c");
-        assert_on_clipboard(&window, "marvellous weather at the harbour");
-        // A double click selects one word.
-        window.double_click(x + 20, y);
-        window.press("ctrl+c");
-        assert_on_clipboard(&window, "marvellous");
-        // This selects a part that begins within the first word and ends before the last one.
-        window.drag([(x + 30, y), (x + 60, y), (x + 140, y)]);
-        window.press("ctrl+c");
-        window.press("Escape");
-        window.press("ctrl+v");
-        wait_draft(&window, "a part of the message", |draft| {
-            "marvellous weather at the harbour".contains(draft) && (5..30).contains(&draft.len())
-        });
-        window.quit();
-        two.cluster.stop();
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let two = Two::with(&["marvellous weather at the harbour"]);
+    let window = two.open(screen, &[]);
+    let (x, y) = only_message(&window);
+    // The mouse moves from the first letter far beyond the last one, and then back beyond the first.
+    window.drag([(x, y), (x + 40, y), (x + 500, y)]);
+    window.press("ctrl+c");
+    window.assert_on_clipboard("marvellous weather at the harbour");
+    window.drag([(x + 500, y), (x + 100, y), (x - 50, y)]);
+    window.press("ctrl+c");
+    window.assert_on_clipboard("marvellous weather at the harbour");
+    // A double click selects one word.
+    window.double_click(x + 20, y);
+    window.press("ctrl+c");
+    window.assert_on_clipboard("marvellous");
+    // This selects a part that begins within the first word and ends before the last one.
+    window.drag([(x + 30, y), (x + 60, y), (x + 140, y)]);
+    window.press("ctrl+c");
+    window.press("Escape");
+    window.press("ctrl+v");
+    wait_draft(&window, "a part of the message", |draft| {
+        "marvellous weather at the harbour".contains(draft) && (5..30).contains(&draft.len())
     });
+    window.quit();
+    two.cluster.stop();
 }
 
 /// The clipboard may hold more than fits into a message. Nothing of it is lost, and it can be sent in parts.
 #[test]
 fn a_text_that_is_longer_than_a_message_is_kept_and_sent_in_parts() {
-    on_a_screen("a_text_that_is_longer_than_a_message_is_kept_and_sent_in_parts", ONE, |screen| {
-        let mut two = Two::with(&["hello"]);
-        let line = format!("{}\n", "a long line of a log ".repeat(20).trim_end());
-        // The clipboard gets an old long message. Pasted twice, it is longer than a message may be.
-        let text = line.repeat(100);
-        let text = text.trim_end();
-        two.bob.ask(Command::Send { to: Target::Conversation(two.conversation), text: text.into() }).unwrap();
-        let window = two.open(screen, &[]);
-        window.press_often("Up", 2);
-        window.press("ctrl+c");
-        window.press("Escape");
-        window.press("ctrl+v");
-        wait_draft(&window, "one of them", |draft| draft == text);
-        window.press("ctrl+v");
-        wait_draft(&window, "two of them", |draft| draft.len() == 2 * text.len());
-        let twice = draft(&two.profile);
-        assert!(twice.len() > wire::limits::MESSAGE_TEXT_BYTES_MAX);
-        let field = window.picture().at(FIELD.0, FIELD.1);
-        let asked = || wait_until("the question", || window.picture().at(FIELD.0, FIELD.1) != field);
-        // Enter opens the dialog, and Escape keeps the text. The keys typed next are not lost, even if the window lags.
-        for is_seen in [true, false] {
-            if is_seen {
-                window.press("Return");
-                asked();
-                window.freeze();
-            } else {
-                window.freeze();
-                window.press("Return");
-            }
-            window.press("Escape");
-            window.write("x");
-            window.thaw();
-            wait_draft(&window, "all of it and a letter", |draft| draft == format!("{twice}x"));
-            window.press("BackSpace");
-            wait_draft(&window, "all of it", |draft| draft == twice);
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let mut two = Two::with(&["hello"]);
+    let line = format!("{}\n", "a long line of a log ".repeat(20).trim_end());
+    // The clipboard gets an old long message. Pasted twice, it is longer than a message may be.
+    let text = line.repeat(100);
+    let text = text.trim_end();
+    two.bob.ask(Command::Send { to: Target::Conversation(two.conversation), text: text.into() }).unwrap();
+    let window = two.open(screen, &[]);
+    window.press_often("Up", 2);
+    window.press("ctrl+c");
+    window.press("Escape");
+    window.press("ctrl+v");
+    wait_draft(&window, "one of them", |draft| draft == text);
+    window.press("ctrl+v");
+    wait_draft(&window, "two of them", |draft| draft.len() == 2 * text.len());
+    let twice = draft(&two.profile);
+    assert!(twice.len() > wire::limits::MESSAGE_TEXT_BYTES_MAX);
+    let field = window.picture().at(FIELD.0, FIELD.1);
+    let asked = || wait_until("the question", || window.picture().at(FIELD.0, FIELD.1) != field);
+    // Enter opens the dialog, and Escape keeps the text. The keys typed next are not lost, even if the window lags.
+    for is_seen in [true, false] {
+        if is_seen {
+            window.press("Return");
+            asked();
+            window.freeze();
+        } else {
+            window.freeze();
+            window.press("Return");
         }
-        window.press("Return");
-        asked();
-        window.press("Return");
-        let conversation = two.conversation;
-        two.bob.wait("both parts", |model| model.conversations[&conversation].last_number >= 4);
-        two.bob.wait_synced();
-        two.bob.catch_up();
-        let found = &two.bob.model.conversations[&conversation].messages;
-        let parts = [&*found[&3].text, &*found[&4].text];
-        assert_eq!(parts.concat().replace(char::is_whitespace, ""), twice.replace(char::is_whitespace, ""));
-        wait_draft(&window, "an empty field", str::is_empty);
-        window.quit();
-        two.cluster.stop();
-    });
+        window.press("Escape");
+        window.write("x");
+        window.thaw();
+        wait_draft(&window, "all of it and a letter", |draft| draft == format!("{twice}x"));
+        window.press("BackSpace");
+        wait_draft(&window, "all of it", |draft| draft == twice);
+    }
+    window.press("Return");
+    asked();
+    window.press("Return");
+    let conversation = two.conversation;
+    two.bob.wait("both parts", |model| model.conversations[&conversation].last_number >= 4);
+    two.bob.wait_synced();
+    two.bob.catch_up();
+    let found = &two.bob.model.conversations[&conversation].messages;
+    let parts = [&*found[&3].text, &*found[&4].text];
+    assert_eq!(parts.concat().replace(char::is_whitespace, ""), twice.replace(char::is_whitespace, ""));
+    wait_draft(&window, "an empty field", str::is_empty);
+    window.quit();
+    two.cluster.stop();
 }
 
 /// Some machines are sold with a screen of 800x480 pixels.
 #[test]
 fn window_fits_a_small_screen() {
-    on_a_screen("window_fits_a_small_screen", (800, 480), |screen| {
-        let two = Two::with(&["hello"]);
-        let window = two.open(screen, &[]);
-        let (.., width, height) = window.geometry();
-        assert!(width <= 800 && height <= 440, "{width}x{height}");
-        window.resize(360, 400);
-        let (.., width, height) = window.geometry();
-        assert_eq!((width, height), (360, 400));
-        window.write("there is room to write");
-        window.press("Return");
-        wait_until("it to be stored", || held(&two.profile).conversations.values().any(|one| one.last_number == 2));
-        window.quit();
-        two.cluster.stop();
-    });
+    let Some(screen) = &Screen::for_test((800, 480)) else { return };
+    let two = Two::with(&["hello"]);
+    let window = two.open(screen, &[]);
+    let (.., width, height) = window.geometry();
+    assert!(width <= 800 && height <= 440, "{width}x{height}");
+    window.resize(360, 400);
+    let (.., width, height) = window.geometry();
+    assert_eq!((width, height), (360, 400));
+    window.write("there is room to write");
+    window.press("Return");
+    wait_until("it to be stored", || held(&two.profile).conversations.values().any(|one| one.last_number == 2));
+    window.quit();
+    two.cluster.stop();
 }

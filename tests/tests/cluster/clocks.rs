@@ -1,20 +1,13 @@
 //! Wrong wall clocks: a board without a battery starts in 1970, and a clock jumps while the node runs.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use tests::cluster::{Cluster, Node};
-use tests::faults::clock::{WrongClock, true_time};
+use tests::faults::clock::{WrongClock, cluster_with_clocks, true_time};
 use tests::legacy_client::Client;
 use tests::wait_until;
 use wire::codec::Codec;
 
 /// Seconds of a day.
 const DAY: i64 = 24 * 60 * 60;
-
-fn with_clocks(count: usize) -> (Cluster, Vec<WrongClock>) {
-    let mut clocks = Vec::new();
-    let cluster = Cluster::start_prepared(count, |node| clocks.push(WrongClock::under(node)));
-    (cluster, clocks)
-}
 
 fn client(node: &Node, name: &str) -> Client {
     let mut client = Client::connect(node.address(), Codec::Json).unwrap();
@@ -35,15 +28,14 @@ fn all_serve(cluster: &Cluster, name: &str) {
 
 #[test]
 fn cluster_restarts_with_all_clocks_in_1970_and_warns() {
-    let (cluster, clocks) = with_clocks(3);
+    let (cluster, clocks) = cluster_with_clocks(3);
     all_serve(&cluster, "before");
     let mut ann = client(&cluster.nodes[0], "ann");
     let chat = ann.start_chat("ann", "ann").unwrap();
     ann.send(&chat, "ann", "in its time").unwrap();
     cluster.stop();
     clocks.iter().for_each(WrongClock::begin_in_1970);
-    cluster.start_together(&[0, 1, 2]);
-    cluster.wait_voters(3);
+    cluster.restart(&[0, 1, 2]);
     all_serve(&cluster, "since");
     // The new leader's clock is in 1970, so it continues from the newest time in the log.
     let mut ann = Client::logged_in(cluster.nodes[0].address(), Codec::Json, "ann").unwrap();
@@ -59,7 +51,7 @@ fn cluster_restarts_with_all_clocks_in_1970_and_warns() {
     // The clocks are corrected while the nodes run.
     clocks.iter().for_each(|clock| clock.move_by(0));
     all_serve(&cluster, "after");
-    assert!(!cluster.nodes[0].admin("status").unwrap()["warnings"].to_string().contains("clock says"));
+    assert!(!cluster.nodes[0].warnings().contains("clock says"));
     cluster.stop();
 }
 
@@ -81,12 +73,11 @@ fn cluster_bootstraps_and_grows_in_1970() {
 
 #[test]
 fn node_with_its_clock_in_1970_participates() {
-    let (cluster, clocks) = with_clocks(3);
+    let (cluster, clocks) = cluster_with_clocks(3);
     for index in [cluster.follower(), cluster.leader()] {
         cluster.nodes[index].stop();
         clocks[index].begin_in_1970();
-        cluster.nodes[index].start(None);
-        cluster.wait_voters(3);
+        cluster.restart(&[index]);
         all_serve(&cluster, &format!("with{index}"));
     }
     cluster.stop();
@@ -94,7 +85,7 @@ fn node_with_its_clock_in_1970_participates() {
 
 #[test]
 fn clock_jumps_cause_no_outage_or_election() {
-    let (cluster, clocks) = with_clocks(3);
+    let (cluster, clocks) = cluster_with_clocks(3);
     all_serve(&cluster, "first");
     let term = cluster.nodes[0].status().unwrap().term;
     let century = 36_525 * DAY;

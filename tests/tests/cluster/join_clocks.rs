@@ -1,11 +1,10 @@
 //! Clock skew between servers: its effect on join codes, and how it is reported to the operator.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::time::Duration;
 
 use serde_json::json;
-use tests::cluster::{Cluster, Join, Node, bare_command, run_to_end};
-use tests::faults::clock::WrongClock;
+use tests::cluster::{Join, Node};
+use tests::faults::clock::cluster_with_clocks;
 use tests::wait_until;
 
 const HOUR: i64 = 60 * 60;
@@ -18,8 +17,7 @@ fn code(on: &Node, valid_s: u64) -> Join {
 
 #[test]
 fn join_code_expiry_ignores_clock_skew() {
-    let mut clocks = Vec::new();
-    let mut cluster = Cluster::start_prepared(2, |node| clocks.push(WrongClock::under(node)));
+    let (mut cluster, clocks) = cluster_with_clocks(2);
     let follower = cluster.follower();
     for (i, ahead) in [HOUR, -HOUR].into_iter().enumerate() {
         clocks[follower].move_by(ahead);
@@ -38,14 +36,10 @@ fn join_code_expiry_ignores_clock_skew() {
 
 #[test]
 fn clock_skew_is_shown_in_status_and_logged_once() {
-    let mut clocks = Vec::new();
-    let cluster = Cluster::start_prepared(2, |node| clocks.push(WrongClock::under(node)));
+    let (cluster, clocks) = cluster_with_clocks(2);
     let (leader, follower) = (cluster.leader(), cluster.follower());
     clocks[follower].move_by(-HOUR);
-    let status = || {
-        let output = run_to_end(bare_command().args(["status", "--data-dir"]).arg(&cluster.nodes[leader].dir));
-        String::from_utf8_lossy(&output.stdout).into_owned()
-    };
+    let status = || cluster.nodes[leader].cli_stdout(&["status"]);
     wait_until("the status to name the clock", || {
         let text = status();
         let seconds = text.split_once("its clock is ").and_then(|(_, rest)| rest.split_once(" s behind"));

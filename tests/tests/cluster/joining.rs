@@ -1,5 +1,4 @@
 //! Joining: replacing lost nodes, unreachable nodes, and guards against bootstrapping a second cluster by mistake.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
@@ -8,7 +7,7 @@ use std::process::Stdio;
 use serde_json::{Value, json};
 use tests::cluster::{Cluster, Join, Node, bare_command, run_to_end};
 use tests::legacy_client::Client;
-use tests::netns::{Lan, on_separate_machines};
+use tests::netns::Lan;
 use tests::wait_until;
 use wire::codec::Codec;
 
@@ -20,8 +19,7 @@ const FAILED: i32 = 1;
 
 /// Ids of the voters, as the node `on` lists them.
 fn voters(on: &Node) -> Vec<String> {
-    let list = on.admin("members").unwrap();
-    let voters = list["members"].as_array().unwrap().iter().filter(|member| member["voter"] == true);
+    let voters = on.members().into_iter().filter(|member| member["voter"] == true);
     voters.map(|member| member["id"].as_str().unwrap().to_owned()).collect()
 }
 
@@ -64,10 +62,8 @@ fn a_disk_lost_three_times_leaves_three_voters_that_survive_one_more_failure() {
     cluster.nodes[victim].kill();
     let leader = cluster.leader();
     Client::connect(cluster.nodes[leader].address(), Codec::Json).unwrap().signup("ann").unwrap();
-    cluster.nodes[victim].start(None);
-    cluster.wait_voters(3);
-    cluster.settle();
-    cluster.stop();
+    cluster.restart(&[victim]);
+    cluster.finish();
 }
 
 #[test]
@@ -101,8 +97,7 @@ fn replaced_node_exits_when_it_returns() {
     back.set_address(([127, 0, 0, 1], 0).into());
     let printed = back.fails(None, 3);
     assert!(printed.contains("was removed from cluster"), "{printed}");
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }
 
 /// An address without a node, with a TCP listener or without.
@@ -207,16 +202,15 @@ fn expect_cluster_prevents_bootstrap_and_joining_another_cluster() {
 
     // A node that is a member checks the id before it contacts the others.
     cluster.nodes[0].args = ["--expect-cluster".into(), other.clone()].into();
-    let output = cluster.nodes[0].run_to_end(None);
-    let printed = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(FAILED) && printed.contains(&own) && printed.contains(&other), "{printed}");
+    let printed = cluster.nodes[0].fails(None, FAILED);
+    assert!(printed.contains(&own) && printed.contains(&other), "{printed}");
 }
 
 #[test]
 fn bootstrap_is_announced_with_the_expect_cluster_flag() {
     let mut cluster = Cluster::empty();
     let first = cluster.add_node();
-    wait_until("the start-up text", || first.printed().contains("prints the line to run"));
+    first.wait_printed("prints the line to run");
     let id = first.admin("status").unwrap()["cluster_id"].as_str().unwrap().to_owned();
     let printed = first.printed();
     assert!(printed.contains("BOOTSTRAPPED A NEW CLUSTER"), "{printed}");
@@ -233,8 +227,7 @@ fn bootstrap_is_announced_with_the_expect_cluster_flag() {
 
 #[test]
 fn join_code_without_peers_is_an_error_and_does_not_bootstrap() {
-    let mut cluster = Cluster::empty();
-    cluster.add_node();
+    let cluster = Cluster::start(1);
     let code = cluster.nodes[0].invite().code;
     let mut lonely = cluster.new_node("lonely");
     let file = lonely.dir.with_extension("code");
@@ -274,8 +267,7 @@ fn interrupted_join_does_not_bootstrap() {
 #[test]
 fn member_rejects_a_join_code_of_another_cluster() {
     let cluster = Cluster::start(1);
-    let mut other = Cluster::empty();
-    other.add_node();
+    let other = Cluster::start(1);
     other.nodes[0].stop();
     let printed = other.nodes[0].fails(Some(&cluster.nodes[0].invite()), 1);
     assert!(
@@ -354,18 +346,14 @@ fn with_json_logs_everything_on_standard_output_is_json() {
 #[test]
 fn status_and_members_show_the_quorum_and_warn_at_its_edge() {
     let mut cluster = Cluster::start(4);
-    let printed = |node: &Node, words: &[&str]| {
-        let output = run_to_end(bare_command().args(words).arg("--data-dir").arg(&node.dir));
-        String::from_utf8_lossy(&output.stdout).into_owned()
-    };
     let leader = cluster.leader();
-    let fine = printed(&cluster.nodes[leader], &["status"]);
+    let fine = cluster.nodes[leader].cli_stdout(&["status"]);
     assert!(fine.contains("needs 3 of 4") && !fine.contains("WARNING"), "{fine}");
     let dead = cluster.follower();
     cluster.nodes[dead].kill();
     for words in [&["status"][..], &["members", "list"]] {
         wait_until("the warning", || {
-            let text = printed(&cluster.nodes[leader], words);
+            let text = cluster.nodes[leader].cli_stdout(words);
             text.contains("needs 3 of 4") && text.contains("WARNING") && text.contains(&cluster.nodes[dead].name)
         });
     }
@@ -376,8 +364,8 @@ fn status_and_members_show_the_quorum_and_warn_at_its_edge() {
     }
     // The list shows the date of a removal.
     let name = cluster.nodes[dead].name.clone();
-    cluster.nodes[leader].ask(&json!({ "command": "remove-member", "member": name })).unwrap();
-    let text = printed(&cluster.nodes[leader], &["members", "list"]);
+    cluster.nodes[leader].remove_member(&name).unwrap();
+    let text = cluster.nodes[leader].cli_stdout(&["members", "list"]);
     let line = text.lines().find(|line| line.contains("was removed")).unwrap();
     assert!(line.contains(" at 20") && line.ends_with(" UTC"), "{line}");
     cluster.nodes.remove(dead);
@@ -386,35 +374,32 @@ fn status_and_members_show_the_quorum_and_warn_at_its_edge() {
 
 #[test]
 fn nodes_sharing_a_hostname_are_distinguished_by_id() {
-    on_separate_machines("nodes_sharing_a_hostname_are_distinguished_by_id", || {
-        let lan = Lan::new(4);
-        let mut cluster = Cluster::empty();
-        let start = |cluster: &mut Cluster, i: usize| {
-            let machine = &lan.machines[i];
-            let mut node = cluster.new_node(&format!("m{i}"));
-            (node.machine, node.name) = (Some(machine.clone()), String::new());
-            node.typed = Some(vec!["--listen".into(), format!("{}:5555", machine.ip())]);
-            let join = cluster.nodes.first().map(|first: &Node| first.invite());
-            cluster.start_node(node, join.as_ref());
-        };
-        (0..3).for_each(|i| start(&mut cluster, i));
-        cluster.wait_voters(3);
-        let ids: Vec<_> = cluster.nodes.iter().map(Node::id).collect();
-        let status = run_to_end(bare_command().args(["status", "--data-dir"]).arg(&cluster.nodes[0].dir));
-        let status = String::from_utf8_lossy(&status.stdout).into_owned();
-        assert!(ids.iter().all(|id| status.contains(&format!("voter, id {id}"))), "{status}");
+    let Some(lan) = Lan::for_test(4) else { return };
+    let mut cluster = Cluster::empty();
+    let start = |cluster: &mut Cluster, i: usize| {
+        let machine = &lan.machines[i];
+        let mut node = cluster.new_node(&format!("m{i}"));
+        (node.machine, node.name) = (Some(machine.clone()), String::new());
+        node.typed = Some(vec!["--listen".into(), format!("{}:5555", machine.ip())]);
+        let join = cluster.nodes.first().map(|first: &Node| first.invite());
+        cluster.start_node(node, join.as_ref());
+    };
+    (0..3).for_each(|i| start(&mut cluster, i));
+    cluster.wait_voters(3);
+    let ids: Vec<_> = cluster.nodes.iter().map(Node::id).collect();
+    let status = cluster.nodes[0].cli_stdout(&["status"]);
+    assert!(ids.iter().all(|id| status.contains(&format!("voter, id {id}"))), "{status}");
 
-        // One node is gone. A fourth one with the same name at another address is a different node.
-        cluster.nodes[2].kill();
-        start(&mut cluster, 3);
-        wait_until("four voters", || voters(&cluster.nodes[0]).len() == 4);
-        assert!(voters(&cluster.nodes[0]).contains(&ids[2]));
-        let name = cluster.nodes[0].admin("status").unwrap()["name"].as_str().unwrap().to_owned();
-        let remove = |who: &str| cluster.nodes[0].ask(&json!({ "command": "remove-member", "member": who }));
-        let error = remove(&name).unwrap_err().to_string();
-        assert!(error.contains("4 servers are called") && error.contains(&ids[2]), "{error}");
-        assert_eq!(remove(&ids[2]).unwrap()["voters"], 3);
-        cluster.nodes.remove(2);
-        cluster.stop();
-    });
+    // One node is gone. A fourth one with the same name at another address is a different node.
+    cluster.nodes[2].kill();
+    start(&mut cluster, 3);
+    wait_until("four voters", || voters(&cluster.nodes[0]).len() == 4);
+    assert!(voters(&cluster.nodes[0]).contains(&ids[2]));
+    let name = cluster.nodes[0].admin("status").unwrap()["name"].as_str().unwrap().to_owned();
+    let remove = |who: &str| cluster.nodes[0].remove_member(who);
+    let error = remove(&name).unwrap_err().to_string();
+    assert!(error.contains("4 servers are called") && error.contains(&ids[2]), "{error}");
+    assert_eq!(remove(&ids[2]).unwrap()["voters"], 3);
+    cluster.nodes.remove(2);
+    cluster.stop();
 }

@@ -3,12 +3,11 @@
 use std::time::Duration;
 
 use tests::cluster::Cluster;
-use tests::legacy_client::Client;
+use tests::legacy_client::{Client, Messages};
 use tests::load::Load;
 use tests::{now, wait_until};
 use wire::codec::Codec;
 use wire::legacy::Request;
-use wire::legacy::reply::{ListedMessage, MessagesReply};
 
 /// Longest permitted time without an acknowledgement. The aim is less than one second, but a busy machine with an
 /// unoptimised build needs more.
@@ -40,8 +39,7 @@ fn leader_crash_loses_duplicates_and_reorders_nothing() {
         cluster.nodes[leader].kill();
         load.wait_for_more(50);
         gaps.push(load.ledger.interruption(killed));
-        cluster.nodes[leader].start(None);
-        cluster.wait_voters(3);
+        cluster.restart(&[leader]);
     }
     load.end(&cluster);
     report("kill -9 of the leader", &mut gaps);
@@ -78,7 +76,7 @@ fn stalled_leader_is_replaced_and_serves_no_unmarked_stale_reads() {
 
     cluster.nodes[old].thaw();
     for client in &mut waiting {
-        let reply: MessagesReply<Vec<ListedMessage<String>>, String> = client.receive().unwrap();
+        let reply: Messages = client.receive().unwrap();
         let texts: Vec<_> = reply.messages.iter().map(|message| message.content.as_str()).collect();
         assert!(
             reply.stale || texts == ["before", "while it hangs"],
@@ -106,8 +104,7 @@ fn a_killed_follower_catches_up_under_load() {
     let follower = cluster.follower();
     cluster.nodes[follower].kill();
     load.wait_for_more(500);
-    cluster.nodes[follower].start(None);
-    cluster.wait_voters(3);
+    cluster.restart(&[follower]);
     load.wait_for_more(100);
     load.end(&cluster);
 }

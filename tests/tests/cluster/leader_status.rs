@@ -1,11 +1,9 @@
 //! Leadership and reachability as reported to clients and operators, which must be correct even in an idle cluster.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use proto::v2::chat_server::SERVICE_NAME;
-use serde_json::json;
 use tests::cluster::{Cluster, Node};
 use tests::grpc::channel;
 use tests::v2_client::{Client, leader_of};
@@ -34,13 +32,9 @@ fn welcome(node: &Node) -> Option<String> {
 /// Reads events until the list of nodes names this leader.
 #[track_caller]
 fn expect_pushed(client: &mut Client, leader: Option<&str>) {
-    loop {
-        let pushed = client
-            .event(|event| Ok(if let Event::Nodes(nodes) = event { Some(leader_of(&nodes.nodes)) } else { None }));
-        if pushed.unwrap().is_some_and(|pushed| pushed.as_deref() == leader) {
-            return;
-        }
-    }
+    let names_it =
+        |event: Event<'_>| matches!(event, Event::Nodes(nodes) if leader_of(&nodes.nodes).as_deref() == leader);
+    client.wait_event(|event| names_it(event).then_some(())).unwrap();
 }
 
 #[test]
@@ -111,7 +105,7 @@ fn killed_node_is_promptly_shown_as_unreachable() {
         status["reached"] == 1 && status["waiting_for"].to_string().contains("1 of 3 servers can be reached")
     });
     assert!(died.elapsed() < SHOWN_WITHIN, "after {:?}", died.elapsed());
-    let removal = cluster.nodes[other].ask(&json!({ "command": "remove-member", "member": name }));
+    let removal = cluster.nodes[other].remove_member(name);
     let answer = removal.unwrap_err().to_string();
     assert!(
         answer.contains("Start them")
@@ -119,8 +113,6 @@ fn killed_node_is_promptly_shown_as_unreachable() {
             && answer.contains("node recover --plan"),
         "{answer}"
     );
-    cluster.start_together(&[dead, leader]);
-    cluster.wait_voters(3);
-    cluster.settle();
-    cluster.stop();
+    cluster.restart(&[dead, leader]);
+    cluster.finish();
 }

@@ -79,11 +79,10 @@ fn joining_through_a_non_member_is_explained() {
     let peer = format!("{member},{}", joiner.address());
     let ready = joiner.spawn(Some(&Join { peer, code: join.code }));
     cluster.nodes.push(joiner);
-    let says = |words: &str| {
-        wait_until(&format!("the joining node to print `{words}`"), || cluster.nodes[1].printed().contains(words));
-    };
-    says("the server there is no member of a cluster itself yet, and only a member can let others in");
-    says("no answer over UDP; see whether a server runs there, and whether a firewall lets UDP through");
+    cluster.nodes[1]
+        .wait_printed("the server there is no member of a cluster itself yet, and only a member can let others in");
+    cluster.nodes[1]
+        .wait_printed("no answer over UDP; see whether a server runs there, and whether a firewall lets UDP through");
     cluster.nodes[0].start(None);
     cluster.nodes[1].wait_ready(&ready);
     cluster.wait_voters(2);

@@ -1,31 +1,17 @@
 //! One-way and two-way network partitions between nodes, while all processes and their clients keep running.
 
-use tests::cluster::Cluster;
-use tests::faults::proxy::{self, Network};
+use tests::faults::proxy::{self, Direction};
 use tests::legacy_client::Client;
 use tests::load::Load;
 use wire::codec::Codec;
 
-/// Drops the traffic to one node (`deaf`) and from it (`mute`).
-fn cut(cluster: &Cluster, network: &Network, node: usize, deaf: bool, mute: bool) {
-    let address = |node: usize| cluster.nodes[node].address();
-    for other in (0..cluster.nodes.len()).filter(|other| *other != node) {
-        if deaf {
-            network.cut(address(other), address(node));
-        }
-        if mute {
-            network.cut(address(node), address(other));
-        }
-    }
-}
-
 /// Partitions the leader under load. Another node must take over, and all nodes must agree once the partition ends.
-fn replaced(deaf: bool, mute: bool) {
+fn replaced(direction: Direction) {
     let (cluster, network) = proxy::start(3);
     let load = Load::start(&cluster, 6);
     load.wait_for_more(100);
     let old = cluster.leader();
-    cut(&cluster, &network, old, deaf, mute);
+    network.isolate(&cluster, old, direction);
     cluster.wait_new_leader(old);
     load.wait_for_more(100);
     network.heal();
@@ -36,17 +22,17 @@ fn replaced(deaf: bool, mute: bool) {
 
 #[test]
 fn isolated_leader_is_replaced() {
-    replaced(true, true);
+    replaced(Direction::Both);
 }
 
 #[test]
 fn leader_with_outbound_partition_is_replaced() {
-    replaced(false, true);
+    replaced(Direction::Outbound);
 }
 
 #[test]
 fn leader_with_inbound_partition_is_replaced() {
-    replaced(true, false);
+    replaced(Direction::Inbound);
 }
 
 #[test]
@@ -57,7 +43,7 @@ fn isolated_leader_acks_no_writes_and_marks_reads_stale() {
         Client::with_conversation(cluster.nodes[old].address(), Codec::Json, ["ann", "bob"]).unwrap();
     client.send(&chat, "ann", "before").unwrap();
     let mut bob = Client::logged_in(cluster.nodes[old].address(), Codec::Samira1, "bob").unwrap();
-    cut(&cluster, &network, old, true, true);
+    network.isolate(&cluster, old, Direction::Both);
     let reply = bob.chats_reply("bob").unwrap();
     assert!(reply.stale && reply.chats[0].unread_count == 1, "{reply:?}");
     client.send(&chat, "ann", "into the void").expect_err("nobody else can have stored it");
@@ -70,8 +56,7 @@ fn isolated_leader_acks_no_writes_and_marks_reads_stale() {
     let shown = bob.messages(&chat, "bob").unwrap();
     let texts: Vec<_> = shown.iter().map(|message| message.content.as_str()).collect();
     assert!(texts.starts_with(&["before", "meanwhile"]), "{texts:?}");
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }
 
 #[test]
@@ -83,7 +68,7 @@ fn follower_with_inbound_partition_returns_without_an_election() {
     let term = || cluster.nodes[leader].status().map(|status| status.term);
     let before = term();
     let mut client = Client::logged_in(cluster.nodes[follower].address(), Codec::Json, "client0").unwrap();
-    cut(&cluster, &network, follower, true, false);
+    network.isolate(&cluster, follower, Direction::Inbound);
     // The node reports stale data only after some seconds without a quorum, much later than an election would begin.
     let reply = client.chats_reply("client0").unwrap();
     assert!(reply.stale, "{reply:?}");

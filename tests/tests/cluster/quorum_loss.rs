@@ -1,6 +1,5 @@
 //! Quorum loss: two of three nodes die. The third serves stale reads, stores nothing and reports the missing nodes. It
 //! recovers automatically when one of them returns.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::time::Duration;
 
@@ -10,7 +9,7 @@ use tests::oracle::{Ledger, WriteOutcome};
 use tests::{now, wait_until};
 use wire::codec::Codec;
 use wire::legacy::Request;
-use wire::legacy::reply::{LimitReply, ListedMessage, MessagesReply, Outcome, UsersReply};
+use wire::legacy::reply::{LimitReply, UsersReply};
 
 /// Shortest time for which a write is held. The node holds it for ten seconds, because a new leader may appear.
 const HELD_MIN: Duration = Duration::from_secs(9);
@@ -40,13 +39,17 @@ impl People {
         People { codec, chat, ann, bob, names }
     }
 
+    /// Sends Ann's message `text`, followed by the codec's name, and does not wait for the reply.
+    fn begin_send(&mut self, text: &str) {
+        let send = self.ann.encode_send(&self.chat, &self.names[0], &format!("{text} {:?}", self.codec));
+        self.ann.send_bytes(&send).unwrap();
+    }
+
     /// Checks that all replies are marked stale, and that reading does not mark messages as read.
     fn read_stale(&mut self, client: &mut Client) {
         let bob = self.names[1].as_str();
         for _ in 0..2 {
-            let messages: MessagesReply<Vec<ListedMessage<String>>, String> = client
-                .call_raw(&Request::GetMessages { chat_id: (&*self.chat).into(), current_user: bob.into() })
-                .unwrap();
+            let messages = client.messages_reply(&self.chat, bob).unwrap();
             assert!(messages.stale && messages.success == Some(true));
             assert_eq!(messages.messages.len(), 1);
             let chats = client.chats_reply(bob).unwrap();
@@ -93,16 +96,7 @@ fn minority_serves_stale_reads_holds_then_refuses_writes_and_recovers() {
 
     // All writes are held at the same time and then refused. Reads on other connections do not wait for them.
     let began = now();
-    for one in &mut people {
-        let (text, ann) = (format!("into the void {:?}", one.codec), one.names[0].as_str());
-        let send = Request::SendChatMessage {
-            chat_id: (&*one.chat).into(),
-            sender: ann.into(),
-            content: text.as_str().into(),
-        };
-        let send = one.ann.encode(&send);
-        one.ann.send_bytes(&send).unwrap();
-    }
+    people.iter_mut().for_each(|one| one.begin_send("into the void"));
     for one in &mut people {
         let mut bob = std::mem::replace(&mut one.bob, Client::connect(survivor.address(), one.codec).unwrap());
         one.read_stale(&mut bob);
@@ -111,10 +105,7 @@ fn minority_serves_stale_reads_holds_then_refuses_writes_and_recovers() {
     assert!(now() - began < HELD_MIN, "reads waited behind held writes");
     for one in &mut people {
         let text = format!("into the void {:?}", one.codec);
-        let answer = refusal(ledger.record(&text, || {
-            let outcome: Outcome<String> = one.ann.receive()?;
-            if outcome.success { Ok(()) } else { Err(CallError::Refused(outcome.error_message)) }
-        }));
+        let answer = refusal(ledger.record(&text, || one.ann.receive_outcome()));
         assert!(
             answer.contains("stored") && answer.contains("1 of 3 servers can be reached, 2 are needed"),
             "{answer}"
@@ -128,41 +119,23 @@ fn minority_serves_stale_reads_holds_then_refuses_writes_and_recovers() {
     assert!((HELD_MIN..HELD_MAX).contains(&held), "held for {held:?}");
 
     // One node returns while further writes are held. They are stored, and everything works again by itself.
-    for one in &mut people {
-        let (text, ann) = (format!("held {:?}", one.codec), one.names[0].as_str());
-        let send = Request::SendChatMessage {
-            chat_id: (&*one.chat).into(),
-            sender: ann.into(),
-            content: text.as_str().into(),
-        };
-        let send = one.ann.encode(&send);
-        one.ann.send_bytes(&send).unwrap();
-    }
+    people.iter_mut().for_each(|one| one.begin_send("held"));
     let ready = cluster.nodes[dead[1]].spawn(None);
     for one in &mut people {
         let text = format!("held {:?}", one.codec);
-        let stored = ledger.record(&text, || {
-            let outcome: Outcome<String> = one.ann.receive()?;
-            if outcome.success { Ok(()) } else { Err(CallError::Refused(outcome.error_message)) }
-        });
+        let stored = ledger.record(&text, || one.ann.receive_outcome());
         assert!(stored.is_ok(), "held, and then not stored: {stored:?}");
     }
     cluster.nodes[dead[1]].wait_ready(&ready);
     for one in &mut people {
         let (chat, bob) = (one.chat.as_str(), one.names[1].as_str());
-        wait_until("reads to be fresh again", || {
-            let reply: MessagesReply<Vec<ListedMessage<String>>, String> =
-                one.bob.call_raw(&Request::GetMessages { chat_id: chat.into(), current_user: bob.into() }).unwrap();
-            !reply.stale
-        });
+        wait_until("reads to be fresh again", || !one.bob.messages_reply(chat, bob).unwrap().stale);
         assert_eq!(one.bob.chats(bob).unwrap()[0].unread_count, 0, "a fresh read marks as before");
         let text = format!("as if nothing had been {:?}", one.codec);
         ledger.record(&text, || one.bob.send(chat, bob, &text)).unwrap();
     }
-    cluster.nodes[dead[0]].start(None);
-    cluster.wait_voters(3);
-    cluster.settle();
-    cluster.stop();
+    cluster.restart(&[dead[0]]);
+    cluster.finish();
     assert_eq!(ledger.count(WriteOutcome::Stored), 2 * people.len());
     ledger.check(&cluster.nodes);
 }

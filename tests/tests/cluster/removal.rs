@@ -1,6 +1,5 @@
 //! Member removal: a removed node learns of it, stops permanently, and does not disturb the others.
 
-use serde_json::json;
 use tests::cluster::{Cluster, Node};
 use tests::legacy_client::Client;
 use tests::load::Load;
@@ -12,8 +11,7 @@ const REMOVED: i32 = 3;
 
 /// Asks the node `on` to remove the member `who`. Returns the new number of voters, or the reason of the refusal.
 fn remove(on: &Node, who: &str) -> Result<u64, String> {
-    let answer = on.ask(&json!({ "command": "remove-member", "member": who }));
-    answer.map(|answer| answer["voters"].as_u64().expect("a number")).map_err(|error| error.to_string())
+    on.remove_member(who).map(|answer| answer["voters"].as_u64().expect("a number")).map_err(|error| error.to_string())
 }
 
 /// Checks the final output of a removed node, and that it has deleted its copy of the CA key.
@@ -62,12 +60,9 @@ fn removed_node_exits_and_cannot_restart() {
     );
 
     // The removed node remembers its removal.
-    let again = removed.run_to_end(None);
-    assert_eq!(again.status.code(), Some(REMOVED));
-    check_removal_notice(&String::from_utf8_lossy(&again.stderr), &removed);
+    check_removal_notice(&removed.fails(None, REMOVED), &removed);
     // A join code for a new server does not help it either.
-    let again = removed.run_to_end(Some(&cluster.nodes[0].invite()));
-    assert_eq!(again.status.code(), Some(REMOVED));
+    removed.fails(Some(&cluster.nodes[0].invite()), REMOVED);
 
     let list = cluster.nodes[0].admin("members").unwrap();
     assert_eq!(list["members"].as_array().unwrap().len(), 2);
@@ -81,8 +76,7 @@ fn removed_node_exits_and_cannot_restart() {
 fn node_removed_while_down_exits_even_after_a_cluster_restart() {
     let mut cluster = Cluster::start(4);
     let leader = cluster.leader();
-    let away: Vec<usize> = (0..4).filter(|&i| i != leader).take(1).collect();
-    let away = away[0];
+    let away = cluster.follower();
     cluster.nodes[away].kill();
     let name = cluster.nodes[away].name.clone();
     assert_eq!(remove(&cluster.nodes[leader], &name), Ok(3));
@@ -91,25 +85,18 @@ fn node_removed_while_down_exits_even_after_a_cluster_restart() {
 
     // After this restart the nodes know only what is on disk.
     cluster.stop();
-    let starting: Vec<_> = cluster.nodes.iter().map(|node| node.spawn(None)).collect();
-    for (node, ready) in cluster.nodes.iter().zip(&starting) {
-        node.wait_ready(ready);
-    }
-    cluster.wait_voters(3);
+    cluster.restart(&[0, 1, 2]);
     cluster.settle();
     let term = cluster.nodes[0].status().unwrap().term;
 
-    let output = absent.run_to_end(None);
-    assert_eq!(output.status.code(), Some(REMOVED), "{}", String::from_utf8_lossy(&output.stdout));
-    check_removal_notice(&String::from_utf8_lossy(&output.stderr), &absent);
+    check_removal_notice(&absent.fails(None, REMOVED), &absent);
     assert_eq!(cluster.nodes[0].status().unwrap().term, term, "it disturbed the others");
 
     // The machine joins as a new server with its old name.
     std::fs::remove_dir_all(&absent.dir).unwrap();
     cluster.start_node(absent, Some(&cluster.nodes[0].invite()));
     cluster.wait_voters(4);
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }
 
 #[test]
@@ -154,8 +141,7 @@ fn removal_that_would_lose_quorum_is_refused() {
     cluster.nodes[dead].kill();
     let (dead_name, alive_name) = (cluster.nodes[dead].name.clone(), cluster.nodes[alive].name.clone());
     wait_until("the leader to miss the dead one", || {
-        let list = cluster.nodes[leader].admin("members").unwrap();
-        let members = list["members"].as_array().unwrap();
+        let members = cluster.nodes[leader].members();
         members.iter().any(|member| member["name"] == dead_name.as_str() && member["connected"] == false)
     });
     let error = remove(&cluster.nodes[leader], &alive_name).unwrap_err();

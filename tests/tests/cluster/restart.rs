@@ -9,12 +9,6 @@ use tests::load::Load;
 use tests::{now, wait_until};
 use wire::codec::Codec;
 
-/// Starts all nodes at once, as after a power failure.
-fn start_all(cluster: &Cluster) {
-    cluster.start_together(&(0..cluster.nodes.len()).collect::<Vec<_>>());
-    cluster.wait_voters(cluster.nodes.len());
-}
-
 #[test]
 fn whole_cluster_crash_under_load_keeps_acked_writes() {
     let cluster = Cluster::start(3);
@@ -22,7 +16,7 @@ fn whole_cluster_crash_under_load_keeps_acked_writes() {
     for _ in 0..2 {
         load.wait_for_more(200);
         cluster.kill_together(&[0, 1, 2]);
-        start_all(&cluster);
+        cluster.restart(&[0, 1, 2]);
     }
     load.wait_for_more(200);
     load.end(&cluster);
@@ -32,7 +26,7 @@ fn whole_cluster_crash_under_load_keeps_acked_writes() {
 fn a_server_keeps_the_locks_on_its_databases() {
     // Without them another program that looks at a database deletes its write-ahead log when it closes the file. A
     // server whose disk is nearly full measures it every 100 ms, and also looks into its database.
-    let cluster = Cluster::start_prepared(1, |node| node.args.extend(["--disk-reserve".into(), "1000000G".into()]));
+    let cluster = Cluster::start_with_args(1, &["--disk-reserve", "1000000G"]);
     let node = &cluster.nodes[0];
     let inode = |name: &str| format!(":{} ", std::fs::metadata(node.dir.join(name)).unwrap().ino());
     let (state, log, process) = (inode("state.db"), inode("log.db"), format!(" {} ", node.pid()));
@@ -55,7 +49,7 @@ fn a_clean_restart_changes_nothing() {
         Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     client.send(&chat, "ann", "still there?").unwrap();
     cluster.stop();
-    start_all(&cluster);
+    cluster.restart(&[0, 1, 2]);
     for node in &cluster.nodes {
         let mut client = Client::logged_in(node.address(), Codec::Samira1, "bob").unwrap();
         assert_eq!(client.chats("bob").unwrap()[0].unread_count, 1);
@@ -86,8 +80,7 @@ fn minority_serves_stale_reads_refuses_writes_and_lists_missing_nodes() {
     let (mut client, chat) =
         Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     client.send(&chat, "ann", "before").unwrap();
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 
     let alone = &cluster.nodes[1];
     alone.start(None);
@@ -114,10 +107,8 @@ fn minority_serves_stale_reads_refuses_writes_and_lists_missing_nodes() {
     cluster.nodes[2].start(None);
     wait_until("a leader", || alone.status().is_some_and(|status| status.leader.is_some()));
     wait_until("writes to be taken again", || client.send(&chat, "bob", "hello again").is_ok());
-    cluster.nodes[0].start(None);
-    cluster.wait_voters(3);
-    cluster.settle();
-    cluster.stop();
+    cluster.restart(&[0]);
+    cluster.finish();
 }
 
 #[test]
@@ -125,8 +116,7 @@ fn writes_are_held_while_the_leader_changes() {
     let cluster = Cluster::start(3);
     let leader = cluster.leader();
     let follower = cluster.follower();
-    let mut client = Client::signed_up(cluster.nodes[follower].address(), Codec::Samira1, "ann").unwrap();
-    let chat = client.start_chat("ann", "ann").unwrap();
+    let (mut client, chat) = Client::with_notes(cluster.nodes[follower].address(), Codec::Samira1, "ann").unwrap();
     cluster.nodes[leader].kill();
     client.send(&chat, "ann", "held, then stored").unwrap();
     assert_eq!(client.messages(&chat, "ann").unwrap().len(), 1);

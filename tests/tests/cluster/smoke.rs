@@ -1,10 +1,7 @@
 //! A single node that starts, serves both codecs, idles and stops. If it cannot start, it reports the reason.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
-use std::fs;
-use std::process::ExitStatus;
-
-use tests::cluster::{Cluster, Node};
+use tests::bench::usage::process_ticks;
+use tests::cluster::Cluster;
 use tests::legacy_client::{CallError, Client};
 use tests::{now, wait_until};
 use wire::codec::Codec;
@@ -48,8 +45,7 @@ fn pipelined_requests_are_answered_in_order() {
     let mut cluster = Cluster::empty();
     let address = cluster.add_node().address();
     for (codec, name) in [(Codec::Json, "json"), (Codec::Samira1, "samira")] {
-        let mut client = Client::signed_up(address, codec, name).unwrap();
-        let chat = client.start_chat(name, name).unwrap();
+        let (mut client, chat) = Client::with_notes(address, codec, name).unwrap();
         let ask = client.encode(&Request::GetUserMessageLimit { username: name.into() });
         let mut burst = Vec::new();
         for i in 0..PIPELINED {
@@ -63,11 +59,7 @@ fn pipelined_requests_are_answered_in_order() {
                     }));
                 }
                 9 => burst.extend(&ask),
-                _ => burst.extend(client.encode(&Request::SendChatMessage {
-                    chat_id: chat.as_str().into(),
-                    sender: name.into(),
-                    content: "note to self".into(),
-                })),
+                _ => burst.extend(client.encode_send(&chat, name, "note to self")),
             }
         }
         client.send_bytes(&burst).unwrap();
@@ -76,8 +68,7 @@ fn pipelined_requests_are_answered_in_order() {
                 let reply: LimitReply<String, String> = client.receive().unwrap();
                 assert_eq!(reply.message_limit, (i / 10 + 1).to_string(), "request {i}");
             } else {
-                let reply: wire::legacy::reply::Outcome<String> = client.receive().unwrap();
-                assert!(reply.success, "request {i}: {}", reply.error_message);
+                client.receive_outcome().unwrap_or_else(|error| panic!("request {i}: {error}"));
             }
         }
     }
@@ -89,8 +80,7 @@ fn fragmented_request_and_half_closed_client_are_served() {
     let address = cluster.add_node().address();
     for codec in Codec::LEGACY {
         let mut client = Client::open(address, codec).unwrap();
-        let mut hello = client.encode(&wire::legacy::Hello::new("c1"));
-        for byte in std::mem::take(&mut hello) {
+        for byte in client.encode(&wire::legacy::Hello::new("c1")) {
             client.send_bytes(&[byte]).unwrap();
         }
         let reply: HelloReply<String> = client.receive().unwrap();
@@ -151,13 +141,12 @@ fn idle_node_uses_no_cpu() {
     let node = cluster.add_node();
     let _idle: Vec<_> = (0..50).map(|_| Client::connect(node.address(), Codec::Json).unwrap()).collect();
     // Startup must be over, because it uses CPU time.
-    wait_until("the greeting", || node.printed().contains("prints the line to run"));
-    let pid = fs::read_link("/proc/self").is_ok().then(|| node.pid());
-    let pid = pid.expect("Linux");
-    let (began, before) = (now(), ticks(pid));
+    node.wait_printed("prints the line to run");
+    let pid = &node.pid().to_string();
+    let (began, before) = (now(), process_ticks(pid));
     let mut used = 0;
     wait_until("two seconds to pass", || {
-        used = ticks(pid) - before;
+        used = process_ticks(pid) - before;
         began.elapsed().as_secs() >= 2
     });
     // A tick is 10 ms, so this is 3% of one CPU, with an unoptimised build.
@@ -165,40 +154,24 @@ fn idle_node_uses_no_cpu() {
     cluster.nodes[0].stop();
 }
 
-/// User and system time of a process in ticks.
-fn ticks(pid: u32) -> u64 {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
-    let fields: Vec<_> = stat.rsplit(')').next().unwrap().split_whitespace().collect();
-    fields[11].parse::<u64>().unwrap() + fields[12].parse::<u64>().unwrap()
-}
-
 #[test]
 fn startup_failure_reports_cause_and_remedy() {
     let mut cluster = Cluster::empty();
     let first = cluster.add_node();
     let port = first.address();
-    let end = |node: &Node| {
-        let output = node.run_to_end(None);
-        let printed = String::from_utf8_lossy(&output.stderr).into_owned();
-        (output.status, printed)
-    };
     let check = |args: &[&str], code: i32, words: &str| {
         let mut node = cluster.new_node("other");
         node.args = args.iter().map(|arg| (*arg).into()).collect();
-        let (status, printed): (ExitStatus, String) = end(&node);
-        assert_eq!(status.code(), Some(code), "{args:?}: {printed}");
+        let printed = node.fails(None, code);
         assert!(printed.contains(words), "{args:?}: {printed}");
     };
     check(&["--frobnicate"], 2, "--frobnicate");
     check(&["--join-code", "not a code"], 2, "not a join code");
     let mut twin = cluster.new_node("twin");
     twin.set_address(port);
-    let (status, printed) = end(&twin);
-    assert_eq!(status.code(), Some(1), "{printed}");
+    let printed = twin.fails(None, 1);
     assert!(printed.contains("in use") && printed.contains("--listen"), "{printed}");
-    let mut same_dir = cluster.new_node("n1");
-    same_dir.args.clear();
-    let (status, printed) = end(&same_dir);
-    assert_eq!(status.code(), Some(1), "{printed}");
+    let same_dir = cluster.new_node("n1");
+    let printed = same_dir.fails(None, 1);
     assert!(printed.contains(same_dir.dir.to_str().unwrap()), "it names the directory: {printed}");
 }

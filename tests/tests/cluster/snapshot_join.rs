@@ -53,7 +53,6 @@ fn empty_node_joins_by_snapshot_under_load() {
     assert_eq!(usize::try_from(unread[0].unread_count).unwrap(), history);
     cluster.nodes[old].start(None);
     wait_until("all four to be back", || cluster.running().filter_map(|node| node.status()).count() == 4);
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
     load.ledger.check(&cluster.nodes);
 }

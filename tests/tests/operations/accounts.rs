@@ -1,37 +1,23 @@
 //! Account administration: password reset, account deletion and `logout-all`.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use data_encoding::HEXLOWER;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
-use tests::cluster::{Cluster, Node, program, run_to_end};
+use tests::cluster::{Cluster, Node, json_answer};
 use tests::legacy_client;
-use tests::v2_client::{self, Client};
+use tests::v2_client::{self, Client, login};
 use wire::codec::Codec;
-use wire::v2::request::Login;
-use wire::v2::{Code, Event, Reply, Request};
+use wire::v2::{Code, Event};
 
 /// Runs `node account`, and returns its answer or its error.
 fn account(node: &Node, words: &[&str]) -> Result<Value, String> {
-    let yes = (words[0] == "delete").then_some("--yes");
-    let output =
-        run_to_end(program("node").arg("account").args(words).args(yes).args(["--json", "--data-dir"]).arg(&node.dir));
-    match output.status.success() {
-        true => Ok(serde_json::from_slice(&output.stdout).unwrap()),
-        false => Err(String::from_utf8(output.stderr).unwrap()),
-    }
+    let yes: &[&str] = if words[0] == "delete" { &["--yes"] } else { &[] };
+    json_answer(&node.cli(&[&["account"], words, yes, &["--json"]].concat()))
 }
 
 /// Logs in with a password as clients send it, and returns the code of the refusal, if there is one.
 fn log_in(node: &Node, username: &str, password: &str) -> Option<Code> {
-    let mut client = Client::connect(node.address(), Codec::Samira2).unwrap();
-    let login = Request::Login(Login { username, password, ..Login::default() });
-    let answered = client.ask(login, |reply| match reply {
-        Reply::Session(_) => Ok(None),
-        Reply::Error(error) => Ok(Some(error.code)),
-        other => panic!("{other:?}"),
-    });
-    answered.unwrap()
+    Client::connect(node.address(), Codec::Samira2).unwrap().authenticate(login(username, password)).unwrap().err()
 }
 
 #[test]
@@ -76,8 +62,7 @@ fn logout_all_ends_every_session_after_confirmation() {
 
     assert_eq!(account(there, &["logout-all", "--yes"]).unwrap()["devices"], 3);
     for client in &mut clients {
-        let bye = |event: Event<'_>| Ok(if let Event::Bye(bye) = event { Some(bye.text.to_owned()) } else { None });
-        let reason = std::iter::repeat_with(|| client.event(bye).unwrap()).flatten().next().unwrap();
+        let (_, reason) = client.wait_bye().unwrap();
         assert!(reason.contains("administrator"), "{reason}");
     }
     assert!(legacy.chats("ann").is_err());

@@ -1,6 +1,5 @@
 //! Startup failures. Each must report the cause and a remedy, and exit with the right code, without a panic or a
 //! partial start.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
@@ -220,8 +219,7 @@ impl Served {
         copy_files(&node.dir, &original);
         for database in ["log.db", "state.db"] {
             // This moves everything into the one file that is damaged.
-            let connection = Connection::open(original.join(database)).unwrap();
-            connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(())).unwrap();
+            tests::oracle::checkpoint(&original.join(database));
         }
         Self { dir, original, copies: 0, wrong: Wrong::default() }
     }
@@ -352,9 +350,7 @@ fn corrupt_database_is_reported_with_a_remedy() {
     let mut cluster = Cluster::empty();
     let node = cluster.new_node("n1");
     copy_files(&served.original, &node.dir);
-    cluster.nodes.push(node);
-    let node = &cluster.nodes[0];
-    node.start(None);
+    let node = cluster.start_node(node, None);
     let mut client = Client::logged_in(node.address(), Codec::Json, "bob").unwrap();
     assert_eq!(client.chats("bob").unwrap().len(), 1);
 }

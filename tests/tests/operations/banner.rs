@@ -1,6 +1,5 @@
 //! Compares a node's startup banner with the golden files `snapshots/start-up/*.txt`. Addresses, names and codes are
 //! replaced by placeholders. `UPDATE_GOLDENS=1` rewrites the files.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
 use std::path::Path;

@@ -1,21 +1,20 @@
 //! Runs the commands in the migration table of docs/user/original-clients.md. Only the ports, the listen address and
 //! the benchmark duration are changed.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
 use std::io::{BufRead, BufReader};
-use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use tests::bench::Protocol;
 use tests::bench::comparison::{self, System};
 use tests::cluster::built;
 use tests::legacy_client::Client;
 use tests::legacy_page::Original;
-use tests::{Running, terminal, wait_for};
+use tests::{Running, terminal};
 use wire::codec::Codec;
 
 /// Header row of the migration table.
@@ -49,11 +48,7 @@ struct Place {
 
 impl Place {
     fn new() -> Self {
-        let port = || {
-            let tcp = TcpListener::bind("127.0.0.1:0").unwrap();
-            let udp = UdpSocket::bind(tcp.local_addr().unwrap());
-            udp.unwrap().local_addr().unwrap().port()
-        };
+        let port = || tests::faults::proxy::free_address().port();
         Self { dir: tempfile::tempdir().unwrap(), ports: [port(), port()], code: String::new() }
     }
 
@@ -81,10 +76,10 @@ impl Place {
     }
 
     /// Starts a server and waits until it has printed how to add another one.
-    fn serve(&mut self, line: &str) -> Server {
+    fn serve(&mut self, line: &str) -> Running {
         // The join code is printed only to a terminal.
         let (screen, program) = terminal::open();
-        let server = Server(Running(self.command(line).stdout(program).spawn().unwrap()));
+        let server = Running(self.command(line).stdout(program).spawn().unwrap());
         let mut output = BufReader::new(screen);
         loop {
             let mut line = String::new();
@@ -100,20 +95,11 @@ impl Place {
     }
 }
 
-struct Server(Running);
-
-impl Server {
-    fn stop(mut self) {
-        kill_process(Pid::from_child(&self.0.0), Signal::TERM).unwrap();
-        assert!(wait_for("a server to stop", || self.0.0.try_wait().unwrap()).success());
-    }
-}
-
 #[test]
 fn every_server_command_in_the_migration_table_works() {
     let mut place = Place::new();
-    let first = place.serve(&row("start the first server")[0]);
-    let second = place.serve(&row("add a replica")[0]);
+    let mut first = place.serve(&row("start the first server")[0]);
+    let mut second = place.serve(&row("add a replica")[0]);
 
     let status = row("show addresses");
     let shown = place.command(&status[0]).output().unwrap();
@@ -139,8 +125,8 @@ fn every_server_command_in_the_migration_table_works() {
         }
     }
     // Two servers need each other even to stop cleanly, so the leader stops last.
-    second.stop();
-    first.stop();
+    second.stop(Signal::TERM);
+    first.stop(Signal::TERM);
 }
 
 #[test]

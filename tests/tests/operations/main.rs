@@ -1,5 +1,7 @@
 //! The commands, packages and documented procedures that operators use.
 
+#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
+
 mod accounts;
 mod bad_start;
 mod banner;

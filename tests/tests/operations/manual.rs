@@ -1,6 +1,5 @@
 //! Runs every command in the indented code blocks of `docs/operations/`. Only directories, addresses, names and codes
 //! are substituted.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

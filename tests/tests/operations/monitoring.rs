@@ -1,9 +1,8 @@
 //! Health and metrics endpoints, `node doctor`, and the files in `docs/monitoring` that use the metrics.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{Read, Write};
+use std::io::Write;
 use std::net::TcpStream;
 use std::path::Path;
 
@@ -13,22 +12,6 @@ use tests::faults::disk::cluster_on_bad_disks;
 use tests::legacy_client::Client;
 use tests::{wait_for, wait_until};
 use wire::codec::Codec;
-
-fn watched() -> impl FnMut(&mut Node) {
-    |node| node.args.extend(["--admin-http".into(), "127.0.0.1:0".into()])
-}
-
-/// Status and text of a page.
-fn get(node: &Node, page: &str) -> (u16, String) {
-    let status = node.admin("status").unwrap();
-    let address = status["admin_http"].as_str().unwrap();
-    let mut connection = TcpStream::connect(address).unwrap();
-    write!(connection, "GET {page} HTTP/1.1\r\nHost: {address}\r\n\r\n").unwrap();
-    let mut answer = String::new();
-    connection.read_to_string(&mut answer).unwrap();
-    let (head, text) = answer.split_once("\r\n\r\n").unwrap();
-    (head.split(' ').nth(1).unwrap().parse().unwrap(), text.to_owned())
-}
 
 /// Runs a command about a node. Returns its exit code and its JSON answer.
 fn ask(words: &[&str], about: &[&str]) -> (i32, Value) {
@@ -61,14 +44,14 @@ fn names(text: &str) -> BTreeSet<&str> {
 
 #[test]
 fn serves_liveness_readiness_and_metrics() {
-    let cluster = Cluster::start_prepared(3, watched());
+    let cluster = Cluster::start_with_args(3, &["--admin-http", "127.0.0.1:0"]);
     Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     for node in &cluster.nodes {
-        assert_eq!(get(node, "/livez"), (200, "ok\n".into()));
-        assert_eq!(get(node, "/readyz"), (200, "ok\n".into()));
-        assert_eq!(get(node, "/elsewhere").0, 404);
+        assert_eq!(node.http_get("/livez"), (200, "ok\n".into()));
+        assert_eq!(node.http_get("/readyz"), (200, "ok\n".into()));
+        assert_eq!(node.http_get("/elsewhere").0, 404);
     }
-    let (code, metrics) = get(&cluster.nodes[0], "/metrics");
+    let (code, metrics) = cluster.nodes[0].http_get("/metrics");
     assert_eq!(code, 200);
     assert_eq!(value(&metrics, "samira_voters_reached"), 3.0);
     assert!(value(&metrics, "samira_write_seconds_count") >= 2.0, "two accounts were made here");
@@ -78,22 +61,19 @@ fn serves_liveness_readiness_and_metrics() {
     cluster.nodes[1].kill();
     cluster.nodes[2].kill();
     wait_until("the survivor to notice", || {
-        let (code, why) = get(&cluster.nodes[0], "/readyz?verbose");
+        let (code, why) = cluster.nodes[0].http_get("/readyz?verbose");
         code == 503 && why.contains("majority failed: 1 of 3 servers can be reached") && why.contains("disk ok")
     });
-    assert_eq!(get(&cluster.nodes[0], "/livez").0, 200, "a restart would not help");
+    assert_eq!(cluster.nodes[0].http_get("/livez").0, 200, "a restart would not help");
 }
 
 #[test]
 fn docs_alerts_and_dashboard_match_the_exported_metrics() {
     let backups = tempfile::tempdir().unwrap();
-    let mut watch = watched();
-    let cluster = Cluster::start_prepared(2, |node| {
-        watch(node);
-        node.args.extend(["--backup-dir".into(), backups.path().to_str().unwrap().into()]);
-    });
+    let args = ["--admin-http", "127.0.0.1:0", "--backup-dir", backups.path().to_str().unwrap()];
+    let cluster = Cluster::start_with_args(2, &args);
     let metrics = wait_for("a comparison of the clocks", || {
-        let (_, metrics) = get(&cluster.nodes[0], "/metrics");
+        let (_, metrics) = cluster.nodes[0].http_get("/metrics");
         metrics.contains("samira_member_clock_ahead_seconds{").then_some(metrics)
     });
     let there: BTreeSet<&str> =
@@ -158,7 +138,7 @@ fn doctor_reports_voters_on_one_host_and_a_last_voter() {
         "{found}"
     );
 
-    cluster.nodes[0].ask(&serde_json::json!({ "command": "remove-member", "member": "n2" })).unwrap();
+    cluster.nodes[0].remove_member("n2").unwrap();
     wait_until("the last voter to be reported", || {
         problems(&cluster.nodes[0], "redundancy").concat().contains("only one voter is left")
     });

@@ -1,10 +1,9 @@
 //! `node reload`, and retention settings that delete data.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
 
 use serde_json::{Value, json};
-use tests::cluster::{Cluster, Node, program, run_to_end};
+use tests::cluster::{Cluster, Node, json_answer};
 use tests::faults::clock::WrongClock;
 use tests::legacy_client::Client;
 use tests::wait_until;
@@ -16,11 +15,7 @@ const DAY: i64 = 24 * 60 * 60;
 /// Writes the configuration of a node, lets the node read it, and returns the answer.
 fn reload(node: &Node, content: &str, flags: &[&str]) -> Result<Value, String> {
     fs::write(node.dir.join("samira.toml"), content).unwrap();
-    let output = run_to_end(program("node").args(["reload", "--json", "--data-dir"]).arg(&node.dir).args(flags));
-    match output.status.success() {
-        true => Ok(serde_json::from_slice(&output.stdout).unwrap()),
-        false => Err(String::from_utf8(output.stderr).unwrap()),
-    }
+    json_answer(&node.cli(&[&["reload", "--json"], flags].concat()))
 }
 
 /// Starts a cluster that keeps messages for 365 days, with messages that are 400, 10 and 0 days old. Returns it with
@@ -33,10 +28,7 @@ fn cluster_with_old_messages(count: usize) -> (Cluster, String) {
         fs::write(&config, "message_days = 365").unwrap();
         node.args.extend(["--config".into(), config.to_str().unwrap().into()]);
     });
-    let mut ann = Client::connect(cluster.nodes[0].address(), Codec::Json).unwrap();
-    ann.signup("ann").unwrap();
-    ann.login("ann").unwrap();
-    let chat = ann.start_chat("ann", "ann").unwrap();
+    let (mut ann, chat) = Client::with_notes(cluster.nodes[0].address(), Codec::Json, "ann").unwrap();
     for (day, text) in [(0, "last year"), (390, "last week"), (400, "today")] {
         clocks.iter().for_each(|clock| clock.move_by(day * DAY));
         ann.send(&chat, "ann", text).unwrap();
@@ -54,10 +46,6 @@ fn kept(node: &Node, chat: &str) -> Vec<String> {
     })
 }
 
-fn warnings(node: &Node) -> String {
-    node.admin("status").unwrap()["warnings"].to_string()
-}
-
 #[test]
 fn reload_applies_settings_and_warns_while_they_differ_between_nodes() {
     let (cluster, _) = cluster_with_old_messages(2);
@@ -68,7 +56,7 @@ fn reload_applies_settings_and_warns_while_they_differ_between_nodes() {
     assert_eq!(answer["taken_over"], setting("signup", "closed"));
     assert_eq!(answer["needs_restart"], setting("max-clients", "50"));
     let differs = "signup differs between servers: closed on n2; open on n1";
-    wait_until("both nodes to warn", || [first, second].iter().all(|node| warnings(node).contains(differs)));
+    wait_until("both nodes to warn", || [first, second].iter().all(|node| node.warnings().contains(differs)));
     let mut bob = Client::connect(second.address(), Codec::Json).unwrap();
     assert!(bob.signup("bob").is_err());
 
@@ -78,7 +66,7 @@ fn reload_applies_settings_and_warns_while_they_differ_between_nodes() {
     assert!(bob.signup("bob").is_err());
     reload(second, "message_days = 365", &[]).unwrap();
     bob.signup("bob").unwrap();
-    wait_until("the warning to end", || !warnings(first).contains("differs"));
+    wait_until("the warning to end", || !first.warnings().contains("differs"));
 }
 
 #[test]
@@ -98,11 +86,11 @@ fn one_node_with_a_short_retention_deletes_nothing_that_the_others_keep() {
     let down = cluster.nodes.iter().find(|node| ![&leader.name, &follower.name].contains(&&node.name)).unwrap();
     down.stop();
     reload(leader, "message_days = 3", &["--yes"]).unwrap();
-    wait_until("retention to pause", || follower.printed().contains("retention is paused"));
+    follower.wait_printed("retention is paused");
     assert_eq!(kept(follower, &chat).len(), 2);
     down.start(None);
-    wait_until("the difference to be reported", || warnings(down).contains("message-days differs"));
-    let removal = run_to_end(program("node").args(["members", "remove", &down.name, "--data-dir"]).arg(&down.dir));
+    wait_until("the difference to be reported", || down.warnings().contains("message-days differs"));
+    let removal = down.cli(&["members", "remove", &down.name]);
     assert!(String::from_utf8_lossy(&removal.stderr).contains("DELETES OLDER MESSAGES"), "{removal:?}");
     reload(down, "message_days = 3", &["--yes"]).unwrap();
     wait_until("the shorter retention to apply", || kept(follower, &chat) == ["today"]);
@@ -115,7 +103,7 @@ fn a_restart_with_a_shorter_retention_deletes_nothing_until_it_is_confirmed() {
     node.stop();
     fs::write(node.dir.join("samira.toml"), "message_days = 3").unwrap();
     node.start(None);
-    assert!(warnings(node).contains("message-days 3 is not confirmed"), "{}", warnings(node));
+    assert!(node.warnings().contains("message-days 3 is not confirmed"), "{}", node.warnings());
     assert!(reload(node, "message_days = 3", &[]).unwrap_err().contains("2 of 3 messages"));
     reload(node, "message_days = 3", &["--yes"]).unwrap();
     assert_eq!(kept(node, &chat), ["today"]);
@@ -123,7 +111,7 @@ fn a_restart_with_a_shorter_retention_deletes_nothing_until_it_is_confirmed() {
     // The confirmation survives a restart, but not a longer retention in between.
     node.stop();
     node.start(None);
-    assert!(!warnings(node).contains("not confirmed"));
+    assert!(!node.warnings().contains("not confirmed"));
     reload(node, "message_days = 30", &[]).unwrap();
     assert!(reload(node, "message_days = 3", &[]).unwrap_err().contains("--yes"));
 }

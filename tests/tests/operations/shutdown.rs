@@ -1,5 +1,4 @@
 //! Shutdown: signals stop a node, and unwritable output does not.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs::{File, OpenOptions};
 use std::io::{PipeReader, PipeWriter, Write};
@@ -14,7 +13,7 @@ use tests::load::Load;
 use tests::v2_client::Client;
 use tests::{Running, WAIT_TIMEOUT, legacy_client, wait_for, wait_until};
 use wire::codec::Codec;
-use wire::v2::{Code, Event};
+use wire::v2::Code;
 
 /// A file to which every write fails, as on a full disk.
 fn full() -> File {
@@ -28,11 +27,6 @@ fn blocked_pipe() -> (PipeReader, PipeWriter) {
     while writer.write(&[b'\n'; 4096]).is_ok() {}
     fcntl_setfl(&writer, OFlags::empty()).unwrap();
     (reader, writer)
-}
-
-/// Whether a process has ended.
-fn has_ended(process: &mut Running) -> bool {
-    process.0.try_wait().unwrap().is_some()
 }
 
 #[test]
@@ -67,17 +61,6 @@ fn outlives_its_terminal() -> bool {
     u64::from_str_radix(ignored.trim(), 16).is_ok_and(|ignored| ignored & 1 == 1)
 }
 
-/// Waits for the event that ends the session, and returns its code.
-#[track_caller]
-fn bye(client: &mut Client) -> Code {
-    loop {
-        let code = client.event(|event| Ok(if let Event::Bye(bye) = event { Some(bye.code) } else { None }));
-        if let Some(code) = code.unwrap() {
-            return code;
-        }
-    }
-}
-
 #[test]
 fn clients_are_notified_of_shutdown() {
     let cluster = Cluster::start(1);
@@ -85,8 +68,8 @@ fn clients_are_notified_of_shutdown() {
     let mut clients = [Codec::Samira2, Codec::Json2].map(|codec| Client::connect(node.address(), codec).unwrap());
     let mut known = Client::logged_in(node.address(), Codec::Samira2, "ann").unwrap();
     node.stop();
-    clients.iter_mut().for_each(|client| assert_eq!(bye(client), Code::Stopping));
-    assert_eq!(bye(&mut known), Code::Stopping);
+    clients.iter_mut().for_each(|client| assert_eq!(client.wait_bye().unwrap().0, Code::Stopping));
+    assert_eq!(known.wait_bye().unwrap().0, Code::Stopping);
     let printed = node.printed();
     assert!(printed.contains("stopping") && printed.contains("SIGTERM") && printed.contains("stopped"), "{printed}");
 }
@@ -116,8 +99,8 @@ fn clients_of_a_removed_node_are_told_to_go_to_another() {
     let gone = &cluster.nodes[cluster.follower()];
     let mut client = Client::connect(gone.address(), Codec::Samira2).unwrap();
     let asked = &cluster.nodes[cluster.leader()];
-    asked.ask(&serde_json::json!({ "command": "remove-member", "member": gone.name })).unwrap();
-    assert_eq!(bye(&mut client), Code::Stopping);
+    asked.remove_member(&gone.name).unwrap();
+    assert_eq!(client.wait_bye().unwrap().0, Code::Stopping);
     assert_eq!(gone.wait_end(), 3);
 }
 
@@ -127,8 +110,8 @@ fn first_signal_does_not_abort_a_shutdown_in_progress() {
     let (gone, asked) = (&cluster.nodes[cluster.follower()], &cluster.nodes[cluster.leader()]);
     // A removed node waits for the commands that are under way.
     let command = std::os::unix::net::UnixStream::connect(gone.dir.join("admin.sock")).unwrap();
-    asked.ask(&serde_json::json!({ "command": "remove-member", "member": gone.name })).unwrap();
-    wait_until("it to begin to stop", || gone.printed().contains("stopping: removed"));
+    asked.remove_member(&gone.name).unwrap();
+    gone.wait_printed("stopping: removed");
     gone.signal(Signal::TERM);
     drop(command);
     assert_eq!(gone.wait_end(), 3, "a supervisor would start it again");
@@ -146,7 +129,7 @@ fn second_signal_aborts_a_graceful_shutdown() {
         scope.spawn(move || client.signup("bob").unwrap_err());
         wait_until("the node to miss the other", || node.status().is_some_and(|status| status.leader.is_none()));
         node.signal(Signal::TERM);
-        wait_until("it to begin to stop", || node.printed().contains("stopping"));
+        node.wait_printed("stopping");
         node.signal(Signal::INT);
         assert_eq!(node.wait_end(), 1);
     });
@@ -167,7 +150,7 @@ fn unwritable_output_does_not_stop_a_joining_node() {
     let first = peer.recv_from(&mut [0; 2048]).unwrap().1;
     // Each attempt uses another socket. Between two attempts the node prints what it waits for.
     wait_until("a second attempt", || {
-        assert!(!has_ended(&mut joiner), "it has ended");
+        assert!(joiner.exited().is_none(), "it has ended");
         peer.recv_from(&mut [0; 2048]).unwrap().1 != first
     });
 }
@@ -179,15 +162,12 @@ fn unwritable_output_does_not_stop_a_serving_node() {
     let mut process = Running(node.command(None).stdout(full()).stderr(full()).spawn().unwrap());
     let serves = |node: &Node| node.status().is_some_and(|status| status.leader.is_some());
     wait_until("it to serve", || {
-        assert!(!has_ended(&mut process), "it has ended");
+        assert!(process.exited().is_none(), "it has ended");
         serves(&node)
     });
     // The next requests take longer than the banner, which is the last output at startup.
-    wait_until("the greeting", || node.admin("members").is_ok() && serves(&node));
-    let pid = rustix::process::Pid::from_child(&process.0);
-    rustix::process::kill_process(pid, Signal::TERM).unwrap();
-    let status = wait_for("its end", || process.0.try_wait().unwrap());
-    assert!(status.success(), "{status}");
+    wait_until("the banner", || node.admin("members").is_ok() && serves(&node));
+    process.stop(Signal::TERM);
 }
 
 #[test]
@@ -206,9 +186,7 @@ fn blocked_output_does_not_stall_a_node_or_its_shutdown() {
         node.admin("status").unwrap()["log_lines_dropped"].as_u64() > Some(0)
     });
     legacy_client::Client::with_conversation(address, Codec::Json, ["ann", "bob"]).unwrap();
-    rustix::process::kill_process(rustix::process::Pid::from_child(&process.0), Signal::TERM).unwrap();
-    let status = wait_for("the node to exit", || process.0.try_wait().unwrap());
-    assert!(status.success(), "{status}");
+    process.stop(Signal::TERM);
 }
 
 #[test]

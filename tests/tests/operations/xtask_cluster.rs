@@ -1,15 +1,14 @@
 //! `cargo xtask cluster` without a terminal, controlled by lines of text.
 
 use std::collections::HashSet;
-use std::io::{BufRead, BufReader, Write};
+use std::io::Write;
 use std::net::{TcpListener, TcpStream};
-use std::process::{Child, ChildStdin, Command, Stdio};
-use std::sync::mpsc::{Receiver, channel};
-use std::thread;
+use std::process::{ChildStdin, Command, Stdio};
+use std::sync::mpsc::Receiver;
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use tests::cluster::built;
-use tests::{WAIT_TIMEOUT, now, wait_for, wait_until};
+use tests::{Running, WAIT_TIMEOUT, now, wait_until};
 
 const NODES: u16 = 3;
 
@@ -22,7 +21,7 @@ fn xtask_cluster() -> Command {
 
 /// A running `cargo xtask cluster`, with the lines it has printed.
 struct Xtask {
-    child: Child,
+    child: Running,
     input: ChildStdin,
     lines: Receiver<String>,
     base_port: u16,
@@ -34,16 +33,8 @@ impl Xtask {
         let mut command = xtask_cluster();
         command.args(["--nodes", &NODES.to_string(), "--base-port", &base_port.to_string(), "--data-dir"]);
         command.arg(data_dir).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
-        let mut child = command.spawn().expect("xtask runs");
-        let input = child.stdin.take().expect("stdin was asked for");
-        let output = child.stdout.take().expect("stdout was asked for");
-        let (sender, lines) = channel();
-        thread::spawn(move || {
-            for line in BufReader::new(output).lines().map_while(Result::ok) {
-                // The receiver is gone once the test is over.
-                let _ = sender.send(line);
-            }
-        });
+        let mut child = Running(command.spawn().expect("xtask runs"));
+        let (input, lines) = (child.0.stdin.take().expect("stdin was asked for"), child.lines());
         Self { child, input, lines, base_port, seen: Vec::new() }
     }
 
@@ -64,22 +55,10 @@ impl Xtask {
         writeln!(self.input, "{line}").expect("it reads what is typed");
     }
 
-    fn signal(&self, signal: Signal) {
-        kill_process(Pid::from_child(&self.child), signal).expect("it is our child");
-    }
-
     fn wait_until_nobody_listens(&self) {
         for port in self.base_port..self.base_port + NODES {
             wait_until("the nodes to be gone", || TcpStream::connect(("127.0.0.1", port)).is_err());
         }
-    }
-}
-
-impl Drop for Xtask {
-    fn drop(&mut self) {
-        // The nodes end with this process. An error means that it has ended already.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 
@@ -126,8 +105,8 @@ fn a_local_cluster_survives_a_kill_and_stops_as_a_whole() {
     xtask.expect(&[" leader term="]);
     xtask.say("restart 1");
     xtask.expect(&["node1", " follower term="]);
-    xtask.signal(Signal::INT);
-    let status = wait_for("it to stop", || xtask.child.try_wait().expect("it is our child"));
+    xtask.child.signal(Signal::INT);
+    let status = xtask.child.wait_exit();
     assert!(status.success(), "{status}: {}", xtask.seen.join("\n"));
     xtask.wait_until_nobody_listens();
 
@@ -135,8 +114,8 @@ fn a_local_cluster_survives_a_kill_and_stops_as_a_whole() {
     let mut again = Xtask::start(dir.path(), xtask.base_port);
     again.expect(&["node3", "serves"]);
     again.expect(&["node1", "leader="]);
-    again.signal(Signal::TERM);
-    wait_until("it to stop", || again.child.try_wait().expect("it is our child").is_some());
+    again.child.signal(Signal::TERM);
+    again.child.wait_exit();
     again.wait_until_nobody_listens();
 }
 
@@ -145,7 +124,7 @@ fn killing_the_command_leaves_no_node_behind() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let mut xtask = Xtask::start(dir.path(), free_ports(24_000));
     xtask.expect(&["node3", "serves"]);
-    xtask.signal(Signal::KILL);
+    xtask.child.signal(Signal::KILL);
     xtask.wait_until_nobody_listens();
 }
 

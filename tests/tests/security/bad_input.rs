@@ -1,6 +1,5 @@
 //! Malformed input on every port of a running node. The node replies with an error where the dialect has one, and
 //! closes the connection. Other clients are unaffected, memory stays bounded, and nothing panics.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream, UdpSocket};
@@ -105,7 +104,7 @@ fn encode(codec: Codec, message: &impl serde::Serialize) -> Vec<u8> {
 }
 
 fn hello(codec: Codec) -> Vec<u8> {
-    encode(codec, &Hello::new("stranger"))
+    encode(codec, &Hello::new("unauthenticated"))
 }
 
 /// All replies as text. Each must be a complete message of the codec.

@@ -1,7 +1,6 @@
 //! CA rotation under load, and forged node identities. No client or server is cut off, and the old key ends up useless.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
-use std::process::{Command as Program, Output};
+use std::process::Output;
 use std::sync::Arc;
 
 use client_core::command::Command;
@@ -10,7 +9,7 @@ use client_fltk::net::tls;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use serde_json::{Value, json};
-use tests::cluster::{Cluster, Node, built, run_to_end};
+use tests::cluster::{Cluster, Node};
 use tests::device::{Device, link};
 use tests::impostor::{Impostor, PeerLink, StolenKeys, server_config};
 use tests::load::Load;
@@ -25,7 +24,7 @@ fn rotate(node: &Node, finish: bool) -> Result<Value, String> {
 
 /// Runs the command `node ca rotate`.
 fn rotate_by_command(node: &Node, more: &[&str]) -> Output {
-    run_to_end(Program::new(built("node")).args(["ca", "rotate", "--data-dir"]).arg(&node.dir).args(more))
+    node.cli(&[&["ca", "rotate"], more].concat())
 }
 
 fn pin(node: &Node) -> String {
@@ -37,6 +36,20 @@ fn send_note(device: &mut Device, name: &str, text: &str) {
     let to = Target::Username(name.into());
     device.ask_retrying(&Command::Send { to, text: text.to_owned().into() });
     device.wait_written();
+}
+
+/// Restarts the nodes in turn, and then the devices. Each device connects with the pin that it received from the
+/// cluster, and sends `text`.
+fn restart_everything(cluster: &Cluster, devices: &mut [(&str, Device)], text: &str) {
+    for (index, node) in cluster.nodes.iter().enumerate() {
+        node.stop();
+        cluster.restart(&[index]);
+    }
+    for (name, device) in devices {
+        device.cut();
+        device.resume();
+        send_note(device, name, text);
+    }
 }
 
 /// Whether a client with this pin accepts a server with this certificate.
@@ -64,13 +77,12 @@ fn is_trusted(pin: &str, server: &Impostor) -> bool {
 #[test]
 fn ca_rotation_under_load_keeps_clients_and_nodes_connected() {
     let mut cluster = Cluster::start(4);
-    let profiles = tempfile::tempdir().unwrap();
     let load = Load::start(&cluster, 4);
     let old = pin(&cluster.nodes[0]);
     let mut devices: Vec<_> = ["ann", "bob"]
         .into_iter()
         .enumerate()
-        .map(|(at, name)| (name, Device::signed_up(&profiles.path().join(name), &cluster.nodes[at], name)))
+        .map(|(at, name)| (name, Device::new_user(&cluster.nodes[at], name)))
         .collect();
     for (name, device) in &mut devices {
         send_note(device, name, "before");
@@ -80,7 +92,7 @@ fn ca_rotation_under_load_keeps_clients_and_nodes_connected() {
     let gone = cluster.follower();
     let thief = StolenKeys::copying(&cluster.nodes[gone]);
     let leader = cluster.leader();
-    cluster.nodes[leader].ask(&json!({ "command": "remove-member", "member": cluster.nodes[gone].name })).unwrap();
+    cluster.nodes[leader].remove_member(&cluster.nodes[gone].name).unwrap();
     assert_eq!(cluster.nodes[gone].wait_end(), 3);
     cluster.nodes.remove(gone);
     cluster.wait_voters(3);
@@ -93,10 +105,7 @@ fn ca_rotation_under_load_keeps_clients_and_nodes_connected() {
     std::thread::scope(|scope| {
         let nodes = &cluster.nodes;
         let rotation = scope.spawn(move || rotate_by_command(&nodes[asked], &[]));
-        wait_until("a new CA to be offered", || {
-            let status = nodes[asked].admin("status").unwrap();
-            status["warnings"].to_string().contains(" CA is ")
-        });
+        wait_until("a new CA to be offered", || nodes[asked].warnings().contains(" CA is "));
         nodes[leader].kill();
         nodes[frozen].thaw();
         // The next leader continues the change.
@@ -111,7 +120,7 @@ fn ca_rotation_under_load_keeps_clients_and_nodes_connected() {
     load.wait_for_more(50);
 
     // While both CAs are valid, a client with the old link signs up, a server joins, and all servers restart in turn.
-    let mut late = Device::start(&profiles.path().join("cyd"), first_link);
+    let mut late = Device::start(&cluster.profile("cyd"), first_link);
     late.sign_up("cyd");
     devices.push(("cyd", late));
     assert!(rotate(&cluster.nodes[asked], false).unwrap_err().contains("--finish"));
@@ -120,17 +129,7 @@ fn ca_rotation_under_load_keeps_clients_and_nodes_connected() {
     for (name, device) in &mut devices {
         send_note(device, name, "between");
     }
-    for place in 0..cluster.nodes.len() {
-        cluster.nodes[place].stop();
-        cluster.nodes[place].start(None);
-        cluster.wait_voters(4);
-    }
-    for (name, device) in &mut devices {
-        // The device makes a new connection with the pin that it received from the cluster.
-        device.cut();
-        device.resume();
-        send_note(device, name, "by the new pin");
-    }
+    restart_everything(&cluster, &mut devices, "by the new pin");
 
     // The second step retires the old CA.
     assert_eq!(rotate(&cluster.nodes[0], true).unwrap()["pin"], new.as_str());
@@ -142,16 +141,7 @@ fn ca_rotation_under_load_keeps_clients_and_nodes_connected() {
                 && CertificateDer::from_pem_slice(here.as_bytes()).unwrap() != thief.ca
         })
     });
-    for place in 0..cluster.nodes.len() {
-        cluster.nodes[place].stop();
-        cluster.nodes[place].start(None);
-        cluster.wait_voters(4);
-    }
-    for (name, device) in &mut devices {
-        device.cut();
-        device.resume();
-        send_note(device, name, "after");
-    }
+    restart_everything(&cluster, &mut devices, "after");
     cluster.join("n6", &cluster.nodes[0].invite());
     cluster.wait_voters(5);
     load.wait_for_more(50);
@@ -167,7 +157,7 @@ fn ca_rotation_under_load_keeps_clients_and_nodes_connected() {
         }
     }
     let stored = |place: &str| {
-        let (store, _) = client_fltk::store::Store::open(&profiles.path().join(place).join("profile.db")).unwrap();
+        let (store, _) = client_fltk::store::Store::open(&cluster.profile(place).join("profile.db")).unwrap();
         store.identity().pin.unwrap().to_string()
     };
     for (name, mut device) in devices {
@@ -186,9 +176,7 @@ fn node_joins_while_a_stalled_voter_delays_ca_rotation() {
     let (joiner, done) = std::thread::scope(|scope| {
         let nodes = &cluster.nodes;
         let rotation = scope.spawn(move || rotate_by_command(&nodes[asked], &[]));
-        wait_until("a new CA to be offered", || {
-            nodes[asked].admin("status").unwrap()["warnings"].to_string().contains(" CA is ")
-        });
+        wait_until("a new CA to be offered", || nodes[asked].warnings().contains(" CA is "));
         let joiner = cluster.new_node("n4");
         joiner.start(Some(&code));
         (joiner, rotation.join().unwrap())
@@ -209,8 +197,7 @@ fn node_joins_while_a_stalled_voter_delays_ca_rotation() {
 #[test]
 fn node_and_client_offline_for_a_whole_ca_rotation_recover() {
     let cluster = Cluster::start(3);
-    let profiles = tempfile::tempdir().unwrap();
-    let mut ann = Device::signed_up(&profiles.path().join("ann"), &cluster.nodes[0], "ann");
+    let mut ann = Device::new_user(&cluster.nodes[0], "ann");
     send_note(&mut ann, "ann", "before");
     ann.cut();
     let (old, code) = (pin(&cluster.nodes[0]), cluster.nodes[0].invite());
@@ -232,8 +219,7 @@ fn node_and_client_offline_for_a_whole_ca_rotation_recover() {
     let printed = cluster.new_node("late").refused(&code);
     assert!(printed.contains("node join-code"), "{printed}");
 
-    cluster.nodes[2].start(None);
-    cluster.wait_voters(3);
+    cluster.restart(&[2]);
     wait_until("the server that was away to follow", || pin(&cluster.nodes[2]) == new);
 
     // The client reports what it needs, and works as before after it gets the new link.
@@ -243,7 +229,7 @@ fn node_and_client_offline_for_a_whole_ca_rotation_recover() {
         ann.model.link.outage.as_ref().is_some_and(|outage| outage.why.contains("`node status`"))
     });
     ann.cut();
-    let mut ann = Device::start(&profiles.path().join("ann"), link(&cluster.nodes[2]));
+    let mut ann = Device::start(&cluster.profile("ann"), link(&cluster.nodes[2]));
     send_note(&mut ann, "ann", "after");
     ann.cut();
     ann.resume();
@@ -268,7 +254,7 @@ fn forged_node_id_cannot_write_and_is_dropped_with_its_cross_signer() {
         assert!(matches!(link.ask(&request), Some(PeerReply::NotLeader { .. })), "{request:?}");
     }
 
-    leader.ask(&json!({ "command": "remove-member", "member": stolen.name })).unwrap();
+    leader.remove_member(&stolen.name).unwrap();
     wait_until("the open link to be closed", || link.ask(&PeerRequest::Clock).is_none());
     for node in cluster.running() {
         wait_until("new links to be refused", || PeerLink::open(node.address(), &invented, INVENTED).is_none());

@@ -1,14 +1,13 @@
 //! Connection limit: unauthenticated connections may fill a node's slots, but are evicted to make space for others.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::time::Duration;
 
-use tests::cluster::{Cluster, Node};
+use tests::cluster::Cluster;
 use tests::dos::clients::{NEIGHBOUR, dial};
 use tests::legacy_client::Client;
-use tests::netns::{Lan, on_separate_machines};
+use tests::netns::Lan;
 use tests::{WAIT_TIMEOUT, now, wait_until};
 use wire::codec::Codec;
 use wire::v2::request::Hello;
@@ -19,17 +18,9 @@ const SLOTS: usize = 100;
 /// Source address of the flood.
 const HERE: Ipv4Addr = Ipv4Addr::LOCALHOST;
 
-/// Starts a node that accepts [`SLOTS`] connections.
-fn small_node(cluster: &Cluster) -> Node {
-    let mut node = cluster.new_node("n1");
-    node.args = vec!["--max-clients".into(), SLOTS.to_string()];
-    node.start(None);
-    node
-}
-
 /// First bytes of a client in JSON/2.
 fn greeting() -> Vec<u8> {
-    let hello = Request::Hello(Hello { samira: wire::limits::PROTOCOL_VERSION, client: "crowd", ..Default::default() });
+    let hello = Request::Hello(Hello { samira: wire::limits::PROTOCOL_VERSION, client: "flood", ..Default::default() });
     let mut bytes = Vec::new();
     Codec::Json2.encode_frame_to_vec(&FromClient { id: 1, request: Some(hello) }, &mut bytes).unwrap();
     bytes
@@ -40,14 +31,14 @@ fn unauthenticated_connections_are_evicted_for_new_clients() {
     let channel = [b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".as_slice(), &[0, 0, 0, 4, 0, 0, 0, 0, 0]].concat();
     let beginnings: [(&str, &[u8]); 5] = [
         ("silence", b""),
-        ("the original's handshake", br#"{"client_id":"crowd","message":"connection_request"}"#),
+        ("the original's handshake", br#"{"client_id":"flood","message":"connection_request"}"#),
         ("a greeting of JSON/2", &greeting()),
         ("the first letters of HTTP/2", b"PRI "),
         ("a gRPC channel without a call", &channel),
     ];
     for (what, beginning) in beginnings {
-        let cluster = Cluster::empty();
-        let node = small_node(&cluster);
+        let cluster = Cluster::start_with_args(1, &["--max-clients", &SLOTS.to_string()]);
+        let node = &cluster.nodes[0];
         let mut resident = Client::connect(node.address(), Codec::Json).unwrap();
         resident.signup("resident").unwrap();
 
@@ -57,13 +48,13 @@ fn unauthenticated_connections_are_evicted_for_new_clients() {
             let _ = stream.write_all(beginning);
             stream
         };
-        let mut crowd: Vec<TcpStream> = (0..2 * SLOTS).map(join).collect();
-        for (name, source) in [("stranger", NEIGHBOUR), ("neighbour", HERE)] {
+        let mut flood: Vec<TcpStream> = (0..2 * SLOTS).map(join).collect();
+        for (name, source) in [("remote", NEIGHBOUR), ("neighbour", HERE)] {
             let stream = dial(source, node.address()).unwrap();
             let mut client = Client::greet(stream, Codec::Json, WAIT_TIMEOUT)
                 .unwrap_or_else(|error| panic!("{what}: {name} {error}"));
             client.signup(name).unwrap_or_else(|error| panic!("{what}: {name} {error}"));
-            crowd.extend((0..SLOTS).map(join));
+            flood.extend((0..SLOTS).map(join));
             client.limit(name).unwrap_or_else(|error| panic!("{what}: {name}, logged in, {error}"));
         }
         resident.limit("resident").unwrap_or_else(|error| panic!("{what}: {error}"));
@@ -81,30 +72,28 @@ const VANISHED_AFTER: Duration = Duration::from_secs(90);
 
 #[test]
 fn connection_slots_of_a_vanished_machine_are_freed() {
-    on_separate_machines("connection_slots_of_a_vanished_machine_are_freed", || {
-        let lan = Lan::new(2);
-        let cluster = Cluster::empty();
-        let mut node = cluster.new_node("n1");
-        node.machine = Some(lan.machines[0].clone());
-        node.args = vec!["--plaintext".into(), "any".into()];
-        let address = SocketAddr::from((lan.machines[0].ip(), 5555));
-        node.set_address(address);
-        node.start(None);
-        let (mut idle, silent) = lan.machines[1].run(|| {
-            let connect = || Client::connect(address, Codec::Json).unwrap();
-            (connect(), connect())
-        });
-        idle.signup("idle").unwrap();
-        assert_eq!(node.status().unwrap().clients, 2);
-        lan.cut_off(&[1]);
-        let cut = now();
-        let left = || node.status().is_some_and(|status| status.clients == 0);
-        while cut.elapsed() < VANISHED_AFTER - WAIT_TIMEOUT && !left() {
-            std::thread::park_timeout(Duration::from_millis(100));
-        }
-        wait_until("the connection slots of the vanished machine to be freed", left);
-        println!("free after {:?}", cut.elapsed());
-        drop((idle, silent));
-        node.stop();
+    let Some(lan) = Lan::for_test(2) else { return };
+    let cluster = Cluster::empty();
+    let mut node = cluster.new_node("n1");
+    node.machine = Some(lan.machines[0].clone());
+    node.args = vec!["--plaintext".into(), "any".into()];
+    let address = SocketAddr::from((lan.machines[0].ip(), 5555));
+    node.set_address(address);
+    node.start(None);
+    let (mut idle, silent) = lan.machines[1].run(|| {
+        let connect = || Client::connect(address, Codec::Json).unwrap();
+        (connect(), connect())
     });
+    idle.signup("idle").unwrap();
+    assert_eq!(node.status().unwrap().clients, 2);
+    lan.cut_off(&[1]);
+    let cut = now();
+    let left = || node.status().is_some_and(|status| status.clients == 0);
+    while cut.elapsed() < VANISHED_AFTER - WAIT_TIMEOUT && !left() {
+        std::thread::park_timeout(Duration::from_millis(100));
+    }
+    wait_until("the connection slots of the vanished machine to be freed", left);
+    println!("free after {:?}", cut.elapsed());
+    drop((idle, silent));
+    node.stop();
 }

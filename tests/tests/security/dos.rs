@@ -1,7 +1,6 @@
 //! Short DoS tests. `cargo xtask dos` runs longer ones and measures them.
 //!
 //! These tests do not check times, because the machine runs other tests as well.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::time::Duration;
 
@@ -101,12 +100,13 @@ fn wrong_join_code_writes_no_log_entry() {
     let node = &cluster.nodes[0];
     cluster.settle();
     let before = node.status().unwrap();
-    let door = JoinFlooder::of(&cluster).unwrap();
+    let flooder = JoinFlooder::of(&cluster).unwrap();
     let runtime = tests::runtime();
     let began = now();
     let request = wrong_request().unwrap();
-    let tried = runtime
-        .block_on(door.flood(&[node.address()], Some(&request), |begun| begun > 100 || began.elapsed() > WAIT_TIMEOUT));
+    let tried = runtime.block_on(
+        flooder.flood(&[node.address()], Some(&request), |begun| begun > 100 || began.elapsed() > WAIT_TIMEOUT),
+    );
     assert!(tried > 100, "the node answers");
     let after = node.status().unwrap();
     assert_eq!((after.last_log, after.state_hash), (before.last_log, before.state_hash));

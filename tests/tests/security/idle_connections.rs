@@ -1,19 +1,17 @@
 //! Thousands of idle connections use little memory, do not delay other clients, and time out.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::io::ErrorKind;
 use std::net::TcpStream;
 use std::time::Duration;
 
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tests::bench::usage::resident_bytes;
 use tests::bench::{Protocol, connections};
 use tests::cluster::Cluster;
 use tests::legacy_client::Client;
-use tests::{WAIT_TIMEOUT, now, wait_until};
+use tests::{WAIT_TIMEOUT, now, raise_file_limit, wait_until};
 use wire::codec::Codec;
 
-const CROWD: usize = 5_000;
+const CONNECTIONS: usize = 5_000;
 
 /// Number of requests whose times are compared.
 const PROBES: usize = 200;
@@ -26,40 +24,35 @@ const SLOWER_MAX: Duration = Duration::from_millis(50);
 
 /// Median time of a request that reads from the database.
 fn median(client: &mut Client) -> Duration {
-    let mut times: Vec<Duration> = (0..PROBES)
-        .map(|_| {
-            let asked = now();
-            client.limit("alice").unwrap();
-            asked.elapsed()
-        })
-        .collect();
-    times.sort_unstable();
-    times[PROBES / 2]
+    tests::median((0..PROBES).map(|_| {
+        let asked = now();
+        client.limit("alice").unwrap();
+        asked.elapsed()
+    }))
 }
 
 #[test]
 fn five_thousand_idle_connections_do_not_delay_other_clients() {
-    let limit = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum }).unwrap();
+    raise_file_limit();
     let mut cluster = Cluster::empty();
     let node = cluster.add_node();
     let mut client = Client::signed_up(node.address(), Codec::Json, "alice").unwrap();
     let alone = median(&mut client);
     let rss_before = resident_bytes(node.pid());
 
-    let crowd: Vec<TcpStream> =
-        (0..CROWD).map(|_| TcpStream::connect(node.address()).expect("every one of them is let in")).collect();
-    let crowded = median(&mut client);
+    let idle: Vec<TcpStream> =
+        (0..CONNECTIONS).map(|_| TcpStream::connect(node.address()).expect("every one of them is let in")).collect();
+    let beside_idle = median(&mut client);
     // The node may have closed the first connections by now, so the count is that of the remaining ones.
     let held = node.status().unwrap().clients.saturating_sub(1);
     let rss = resident_bytes(node.pid()).saturating_sub(rss_before);
-    println!("{CROWD} silent connections, {held} held at once: {} bytes for each", rss / held.max(1));
-    println!("a request takes {alone:?} alone and {crowded:?} beside them (median of {PROBES})");
-    assert!(crowded < alone * 5 + SLOWER_MAX, "{alone:?} became {crowded:?}");
-    assert!(rss < CROWD as u64 * BYTES_PER_CONNECTION_MAX, "{rss} bytes for {CROWD} connections");
+    println!("{CONNECTIONS} silent connections, {held} held at once: {} bytes for each", rss / held.max(1));
+    println!("a request takes {alone:?} alone and {beside_idle:?} beside them (median of {PROBES})");
+    assert!(beside_idle < alone * 5 + SLOWER_MAX, "{alone:?} became {beside_idle:?}");
+    assert!(rss < CONNECTIONS as u64 * BYTES_PER_CONNECTION_MAX, "{rss} bytes for {CONNECTIONS} connections");
 
     wait_until("the idle connections to time out", || node.status().is_some_and(|status| status.clients == 1));
-    for mut stream in crowd {
+    for mut stream in idle {
         stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         match tests::read_some(&mut stream, &mut [0]) {
             Ok(0) => {}

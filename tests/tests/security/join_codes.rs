@@ -38,11 +38,7 @@ fn expired_join_code_is_refused() {
         assert!(error.to_string().contains("24h"), "{error}");
     }
     // The command line checks the value itself and prints the same.
-    let output = std::process::Command::new(tests::cluster::built("node"))
-        .args(["join-code", "--valid", "25h", "--data-dir"])
-        .arg(&cluster.nodes[0].dir)
-        .output()
-        .unwrap();
+    let output = cluster.nodes[0].cli(&["join-code", "--valid", "25h"]);
     let printed = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(2) && printed.contains("24h"), "{printed}");
 
@@ -62,12 +58,11 @@ fn nodes_join_after_the_bootstrap_node_died_and_was_removed() {
     // Every voter has the CA key, which signs the certificates of joining nodes.
     cluster.join("n4", &cluster.nodes[1].invite());
     cluster.wait_voters(4);
-    cluster.nodes[2].ask(&json!({ "command": "remove-member", "member": first.name })).unwrap();
+    cluster.nodes[2].remove_member(&first.name).unwrap();
     cluster.wait_voters(3);
     cluster.join("n5", &cluster.nodes[2].invite());
     cluster.wait_voters(4);
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }
 
 /// A fake server on loopback with the certificates `chain`. It records every connection and all bytes it receives.
@@ -157,9 +152,7 @@ fn disk_of_a_removed_node_grants_no_access() {
     let removed = id(&cluster.nodes[gone]);
     // The disk is copied before the removal.
     let thief = StolenKeys::copying(&cluster.nodes[gone]);
-    cluster.nodes[(gone + 1) % 3]
-        .ask(&json!({ "command": "remove-member", "member": cluster.nodes[gone].name }))
-        .unwrap();
+    cluster.nodes[(gone + 1) % 3].remove_member(&cluster.nodes[gone].name).unwrap();
     assert_eq!(cluster.nodes[gone].wait_end(), 3);
     cluster.nodes.remove(gone);
     cluster.wait_voters(2);
@@ -200,8 +193,7 @@ fn upgraded_cluster_records_its_node_keys() {
     }
     cluster.wait_voters(3);
     wait_until("the keys to be noted", || cluster.nodes.iter().all(|node| recorded_keys(node) == 3));
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }
 
 #[test]
@@ -225,8 +217,7 @@ fn returning_node_accepts_members_added_in_its_absence() {
     assert!(added.is_ok(), "nothing is written: {added:?}");
     cluster.start_together(&[0, 1]);
     cluster.wait_voters(5);
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }
 
 #[test]
@@ -259,7 +250,7 @@ fn a_removed_node_that_replays_its_join_code_writes_no_log_entry() {
     let id = u64::from_str_radix(&cluster.nodes[1].id(), 16).unwrap();
     let key = KeyPair::from_pem(&std::fs::read_to_string(cluster.nodes[1].dir.join("node.key")).unwrap()).unwrap();
     let member = Member { id, address: cluster.nodes[1].address().to_string(), name: "n2".into() };
-    cluster.nodes[0].ask(&json!({ "command": "remove-member", "member": "n2" })).unwrap();
+    cluster.nodes[0].remove_member("n2").unwrap();
     cluster.nodes.remove(1).wait_end();
     cluster.wait_voters(1);
     cluster.settle();
@@ -283,7 +274,7 @@ fn impostor_peer_gets_no_data_and_changes_nothing() {
     let (cluster_id, node_id) = (status["cluster_id"].as_str().unwrap(), status["node_id"].as_str().unwrap());
     // After bootstrap a node records only its own key. The test needs the state after that.
     wait_until("its own key to be noted", || recorded_keys(node) == 1);
-    wait_until("the greeting", || node.printed().contains("prints the line to run"));
+    node.wait_printed("prints the line to run");
     cluster.settle();
     let before = node.status().unwrap();
     // These are the names in the cluster's own certificates, once for an unknown node and once for this node.

@@ -1,5 +1,4 @@
 //! Login throttling: password guessing and login floods delay only their source, and everyone else can log in.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -50,17 +49,10 @@ impl Attack {
 
     /// Runs `attack`, and `others` beside it once the attack runs at full speed.
     fn beside(attack: impl FnOnce(&Attack) + Send, others: impl FnOnce()) {
-        /// Ends the attack when it is dropped, even after a panic of the others.
-        struct End<'a>(&'a Attack);
-        impl Drop for End<'_> {
-            fn drop(&mut self) {
-                self.0.is_over.store(true, Ordering::Relaxed);
-            }
-        }
         let state = Attack::default();
         thread::scope(|scope| {
             scope.spawn(|| attack(&state));
-            let _end = End(&state);
+            let _end = tests::SetOnDrop(&state.is_over);
             wait_until("the attack to reach full speed", || state.answers.load(Ordering::Relaxed) >= WARMUP_ANSWERS);
             others();
         });
@@ -88,16 +80,10 @@ fn all_log_in(node: &Node, people: &[(Ipv4Addr, &str)]) {
     assert!(kept_out.is_empty(), "{} of {} were kept out: {kept_out:#?}", kept_out.len(), people.len());
 }
 
-fn one_node() -> Cluster {
-    let mut cluster = Cluster::empty();
-    cluster.add_node();
-    cluster
-}
-
 #[test]
 fn password_check_flood_on_one_connection_does_not_block_logins() {
     const OPEN: usize = 400;
-    let cluster = one_node();
+    let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     sign_up(node, &["alice", "bob", "carol", "dave"]);
     let attack = |attack: &Attack| {
@@ -121,13 +107,11 @@ fn password_check_flood_on_one_connection_does_not_block_logins() {
 
 #[test]
 fn grpc_login_flood_does_not_block_logins() {
-    let cluster = one_node();
+    let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     sign_up(node, &["alice", "bob", "carol", "dave"]);
     Attack::beside(
-        |attack| {
-            tests::runtime().block_on(call(attack, node.address()));
-        },
+        |attack| tests::runtime().block_on(call(attack, node.address())),
         || all_log_in(node, &[(NEIGHBOUR, "alice"), (NEIGHBOUR, "bob"), (ATTACKER, "carol"), (ATTACKER, "dave")]),
     );
     node.stop();
@@ -163,7 +147,7 @@ async fn call(attack: &Attack, address: SocketAddr) {
 fn password_guessing_on_300_connections_does_not_block_logins() {
     const CONNECTIONS: usize = 300;
     const NAMES: [&str; 4] = ["alice", "bob", "carol", "dave"];
-    let cluster = one_node();
+    let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     sign_up(node, &NAMES);
     sign_up(node, &["erin"]);
@@ -190,7 +174,7 @@ fn password_guessing_on_300_connections_does_not_block_logins() {
             assert!(why.to_string().contains(text::BUSY) && begun.elapsed() < BESIDE_ATTACKERS_MAX, "{why}");
             thread::park_timeout(Duration::from_millis(100));
         }
-        wait_until("a line in the log", || node.printed().contains("somebody may be guessing"));
+        node.wait_printed("somebody may be guessing");
     });
     node.stop();
 }
@@ -242,6 +226,6 @@ fn invented_tokens_are_logged_and_write_no_entry() {
     let refused = client.ask(resume, |reply| Ok(matches!(reply, Reply::Error(error) if error.code == Code::BadToken)));
     assert!(refused.unwrap());
     assert_eq!(node.status().unwrap().last_log, before);
-    wait_until("a line in the log", || node.printed().contains("invalid tokens were refused"));
+    node.wait_printed("invalid tokens were refused");
     cluster.stop();
 }

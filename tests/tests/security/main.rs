@@ -1,5 +1,7 @@
 //! Authentication, TLS, malformed input and denial of service against real nodes.
 
+#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
+
 mod bad_input;
 mod ca_rotation;
 mod connection_limit;

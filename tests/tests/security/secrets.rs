@@ -1,16 +1,15 @@
 //! Secrets that other users of the same machine must not see: in the list of processes, in logs and in core dumps.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::FileExt;
-use std::process::{Child, Stdio};
+use std::process::Stdio;
 
-use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
+use rustix::process::{Resource, Rlimit, Signal, getrlimit, setrlimit};
 use serde_json::json;
 use tests::cluster::{Cluster, Join, bare_command, program};
-use tests::{wait_for, wait_until};
+use tests::{Running, wait_until};
 
 #[test]
 fn the_list_of_processes_does_not_show_a_join_code() {
@@ -36,10 +35,10 @@ fn the_list_of_processes_does_not_show_a_join_code() {
 }
 
 /// Starts a node that reads its join code from standard input, which stays open.
-fn asks_for_code(peer: &str, data: &std::path::Path) -> Child {
+fn asks_for_code(peer: &str, data: &std::path::Path) -> Running {
     let mut command = bare_command();
     command.args(["--listen", "127.0.0.1:0", "--name", "n2", "--peers", peer, "--join-code-file", "-", "--data-dir"]);
-    command.arg(data).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap()
+    Running(command.arg(data).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap())
 }
 
 #[test]
@@ -51,17 +50,15 @@ fn join_code_is_read_from_stdin_and_the_wait_can_be_interrupted() {
     let data = dir.path().join("waits");
     let mut waits = asks_for_code(&peer, &data);
     wait_until("it to have begun", || data.join("lock").exists());
-    kill_process(Pid::from_child(&waits), Signal::TERM).unwrap();
-    assert!(wait_for("it to stop", || waits.try_wait().unwrap()).success());
+    waits.stop(Signal::TERM);
 
     let mut joins = asks_for_code(&peer, &dir.path().join("joins"));
-    writeln!(joins.stdin.as_ref().unwrap(), "{code}").unwrap();
-    let mut printed = BufReader::new(joins.stdout.take().unwrap()).lines();
+    writeln!(joins.0.stdin.as_ref().unwrap(), "{code}").unwrap();
+    let mut printed = BufReader::new(joins.0.stdout.take().unwrap()).lines();
     assert!(printed.any(|line| line.unwrap().starts_with("ready ")));
     cluster.wait_voters(2);
     // Two servers need each other even to stop cleanly, so both are killed.
-    joins.kill().unwrap();
-    joins.wait().unwrap();
+    drop(joins);
     cluster.nodes[0].kill();
 }
 
@@ -121,10 +118,8 @@ fn no_program_that_holds_passwords_leaves_core_dumps() {
     let profile = tempfile::tempdir().unwrap();
     let mut chat = program("chat");
     chat.args(["--data-dir"]).arg(profile.path()).args(["--password-stdin", "login", "ann"]);
-    let mut chat = chat.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-    wait_until("the client to dump nothing", || core_bytes(chat.id()) == none);
-    assert!(chat.try_wait().unwrap().is_none(), "it waits for the password");
-    chat.kill().unwrap();
-    chat.wait().unwrap();
+    let mut chat = Running(chat.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
+    wait_until("the client to dump nothing", || core_bytes(chat.0.id()) == none);
+    assert!(chat.exited().is_none(), "it waits for the password");
     cluster.stop();
 }

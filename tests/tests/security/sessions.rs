@@ -1,6 +1,5 @@
 //! Sessions in every dialect and on every node. A new password ends all of them. In the legacy gRPC package, sharing a
 //! machine with a user gives no access to the account.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::SocketAddr;
 
@@ -10,8 +9,8 @@ use proto::v2::chat_client::ChatClient;
 use tests::cluster::Cluster;
 use tests::grpc::{self, Legacy, channel, legacy, log_in, run, sign_up};
 use tests::legacy_client::{self, CallError, password};
-use tests::v2_client::Client;
-use tests::wait_until;
+use tests::v2_client::{Client, login, signup};
+use tests::{expect_reply, wait_until};
 use tonic::{Code, Status};
 use wire::codec::Codec;
 use wire::v2::request::{self, Password};
@@ -27,23 +26,19 @@ async fn chats(client: &mut Legacy, name: &str) -> Result<String, Status> {
 fn change_password(client: &mut Client, name: &str) {
     let (old, new) = (password(name), password("another"));
     let request = v2::Request::Password(Password { password: &old, new_password: &new });
-    let is_done = client.ask(request, |reply| Ok(matches!(reply, Reply::Done(_))));
-    assert!(is_done.unwrap());
+    client.ask(request, expect_reply!(Done(_) => ())).unwrap();
 }
 
 fn devices(client: &mut Client) -> Vec<String> {
-    client
-        .ask(v2::Request::Devices(Default::default()), |reply| match reply {
-            Reply::Devices(list) => Ok(list.devices.iter().map(|device| device.device_name.to_owned()).collect()),
-            other => panic!("{other:?}"),
-        })
-        .unwrap()
+    let names =
+        expect_reply!(Devices(list) => list.devices.iter().map(|device| device.device_name.to_owned()).collect());
+    client.ask(v2::Request::Devices(Default::default()), names).unwrap()
 }
 
 #[test]
 fn a_new_password_ends_the_sessions_of_every_dialect_on_every_node() {
     let cluster = Cluster::start(3);
-    let addresses: Vec<_> = cluster.nodes.iter().map(|node| node.address()).collect();
+    let addresses = cluster.addresses();
     let mut owner = Client::logged_in(addresses[0], Codec::Samira2, "alice").unwrap();
     let mut sockets: Vec<_> = addresses
         .iter()
@@ -76,13 +71,10 @@ fn a_new_password_ends_the_sessions_of_every_dialect_on_every_node() {
         }
     });
     // The account still exists, and only the new password opens it.
-    assert_eq!(bye(&mut owner), v2::Code::Revoked);
-    let (mut owner, new) = (Client::connect(addresses[0], Codec::Samira2).unwrap(), password("another"));
-    let login = request::Login { username: "alice", password: &new, ..Default::default() };
-    owner.ask(v2::Request::Login(login), |reply| Ok(entered(&reply))).unwrap();
+    assert_eq!(owner.wait_bye().unwrap().0, v2::Code::Revoked);
+    let (mut owner, ..) = enter(addresses[0], login("alice", &password("another"))).unwrap();
     assert_eq!(devices(&mut owner).len(), 1);
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }
 
 #[test]
@@ -114,7 +106,7 @@ fn legacy_grpc_login_is_not_shared_with_other_local_connections() {
 
 #[test]
 fn account_deletion_needs_more_than_address_authentication() {
-    let cluster = Cluster::start_prepared(2, |node| node.args = vec!["--legacy-grpc".into(), "address".into()]);
+    let cluster = Cluster::start_with_args(2, &["--legacy-grpc", "address"]);
     let (here, there) = (cluster.nodes[0].address(), cluster.nodes[1].address());
     run(async {
         let mut alice = legacy(here).await;
@@ -165,7 +157,7 @@ fn legacy_grpc_login_fails_over_when_its_node_dies() {
 fn token_reuse_is_detected_over_grpc() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
-    let (_owner, device, first) = sign_up_alice(address);
+    let (_owner, device, first) = enter(address, signup("alice", &password("alice"))).unwrap();
     // The first token becomes invalid only when its successor has been used.
     let mut newest = first;
     for _ in 0..2 {
@@ -189,7 +181,7 @@ fn token_reuse_is_detected_over_grpc() {
 fn a_copied_token_and_its_open_connection_end_with_a_password_change() {
     let cluster = Cluster::start(2);
     let (here, there) = (cluster.nodes[0].address(), cluster.nodes[1].address());
-    let (mut owner, device, copied) = sign_up_alice(here);
+    let (mut owner, device, copied) = enter(here, signup("alice", &password("alice"))).unwrap();
     let (mut thief, newest) = resume(there, device, copied).unwrap();
 
     change_password(&mut owner, "alice");
@@ -206,14 +198,8 @@ fn token_reuse_is_detected_after_any_number_of_resumes() {
     let cluster = Cluster::start(1);
     let address = cluster.nodes[0].address();
     for over_grpc in [false, true] {
-        let (device, copied) = if over_grpc {
-            let (mut owner, secret) = (Client::connect(address, Codec::Samira2).unwrap(), password("alice"));
-            let login = request::Login { username: "alice", password: &secret, ..Default::default() };
-            owner.ask(v2::Request::Login(login), |reply| Ok(entered(&reply))).unwrap()
-        } else {
-            let (_, device, token) = sign_up_alice(address);
-            (device, token)
-        };
+        let authenticate = if over_grpc { login } else { signup };
+        let (_, device, copied) = enter(address, authenticate("alice", &password("alice"))).unwrap();
         let (mut thief, mut newest) = resume(address, device, copied).unwrap();
         for _ in 0..20 {
             (thief, newest) = resume(address, device, newest).unwrap();
@@ -231,42 +217,20 @@ fn token_reuse_is_detected_after_any_number_of_resumes() {
         } else {
             assert_eq!(resume(address, device, copied).err(), Some(v2::Code::TokenReused));
         }
-        assert_eq!(bye(&mut thief), v2::Code::Revoked);
+        assert_eq!(thief.wait_bye().unwrap().0, v2::Code::Revoked);
     }
     cluster.stop();
 }
 
-fn sign_up_alice(address: SocketAddr) -> (Client, u64, v2::item::Token) {
-    let (mut client, secret) = (Client::connect(address, Codec::Samira2).unwrap(), password("alice"));
-    let signup = request::Signup { username: "alice", password: &secret, ..Default::default() };
-    let (device, token) = client.ask(v2::Request::Signup(signup), |reply| Ok(entered(&reply))).unwrap();
-    (client, device, token)
+/// Authenticates on a new connection. Returns it with the device and its next token, or the code of the refusal.
+fn enter(address: SocketAddr, request: v2::Request<'_>) -> Result<(Client, u64, v2::item::Token), v2::Code> {
+    let mut client = Client::connect(address, Codec::Samira2).unwrap();
+    let session = client.authenticate(request).unwrap()?;
+    Ok((client, session.device, session.token.unwrap()))
 }
 
 /// Resumes on a new connection. Returns it with the next token, or the code of the refusal.
 fn resume(address: SocketAddr, device: u64, token: v2::item::Token) -> Result<(Client, v2::item::Token), v2::Code> {
-    let mut client = Client::connect(address, Codec::Samira2).unwrap();
     let resume = v2::Request::Resume(request::Resume { device, token: Some(token), life: 0 });
-    let next = client.ask(resume, |reply| match reply {
-        Reply::Error(error) => Ok(Err(error.code)),
-        session => Ok(Ok(entered(&session).1)),
-    });
-    next.unwrap().map(|token| (client, token))
-}
-
-/// Waits for the event that ends the connection, and returns its code.
-fn bye(client: &mut Client) -> v2::Code {
-    loop {
-        let code = client.event(|event| Ok(if let v2::Event::Bye(bye) = event { Some(bye.code) } else { None }));
-        if let Some(code) = code.unwrap() {
-            return code;
-        }
-    }
-}
-
-fn entered(reply: &Reply<'_>) -> (u64, v2::item::Token) {
-    match reply {
-        Reply::Session(session) => (session.device, session.token.unwrap()),
-        other => panic!("{other:?}"),
-    }
+    enter(address, resume).map(|(client, _, token)| (client, token))
 }

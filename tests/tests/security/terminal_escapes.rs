@@ -1,5 +1,4 @@
 //! Terminal escape sequences in names and addresses are refused as input, and sanitized wherever they are shown.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::net::UnixListener;

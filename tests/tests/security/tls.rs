@@ -1,5 +1,4 @@
 //! TLS clients that know only the client link of a cluster: an address and a CA pin.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -10,18 +9,16 @@ use proto::v2::{GetAccountRequest, SignUpRequest};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
-use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use tests::bench::usage::resident_bytes;
 use tests::cluster::{Cluster, Node};
 use tests::impostor::{Verifier, provider, trusting};
-use tests::legacy_client::{CallError, Client, password};
-use tests::netns::{Lan, on_separate_machines};
+use tests::legacy_client::{Call, CallError, Client, password};
+use tests::netns::Lan;
 use tests::{WAIT_TIMEOUT, wait_until};
 use tonic::transport::{Channel, Endpoint};
 use webpki::{EndEntityCert, KeyUsage, anchor_from_trusted_cert};
 use wire::codec::Codec;
-use wire::frame::Splitter;
 
 /// The pin of a CA: the first half of the SHA-256 hash of its public key, in base32.
 fn pin_of(certificate: &CertificateDer<'_>) -> String {
@@ -73,7 +70,7 @@ async fn grpc(address: SocketAddr, pin: &str, alpn: &[&[u8]]) -> Result<Channel,
 #[test]
 fn grpc_over_tls_requires_alpn_and_accepts_tokens() {
     // This node accepts no connection without TLS.
-    let cluster = Cluster::start_prepared(1, |node| node.args = vec!["--plaintext".into(), "off".into()]);
+    let cluster = Cluster::start_with_args(1, &["--plaintext", "off"]);
     let node = &cluster.nodes[0];
     let (address, pin) = (node.address(), pin(node));
     tests::runtime().block_on(async {
@@ -96,66 +93,26 @@ fn grpc_over_tls_requires_alpn_and_accepts_tokens() {
 }
 
 /// A legacy client in JSON within TLS.
-struct Tls {
-    stream: StreamOwned<ClientConnection, TcpStream>,
-    splitter: Splitter,
-    input: Vec<u8>,
+type Tls = Client<StreamOwned<ClientConnection, TcpStream>>;
+
+/// Connects with TLS to the server `name`, and exchanges the greeting.
+fn connect(address: SocketAddr, config: &Arc<ClientConfig>, name: &str) -> Call<Tls> {
+    let socket = TcpStream::connect(address)?;
+    socket.set_nodelay(true)?;
+    socket.set_read_timeout(Some(WAIT_TIMEOUT))?;
+    socket.set_write_timeout(Some(WAIT_TIMEOUT))?;
+    let session = ClientConnection::new(config.clone(), ServerName::try_from(name.to_owned()).unwrap()).unwrap();
+    Client::over(StreamOwned::new(session, socket), Codec::Json).greeted()
 }
 
-impl Tls {
-    /// Connects with TLS and exchanges the greeting.
-    fn connect(address: SocketAddr, config: &Arc<ClientConfig>, name: &str) -> io::Result<Self> {
-        let socket = TcpStream::connect(address)?;
-        socket.set_nodelay(true)?;
-        socket.set_read_timeout(Some(WAIT_TIMEOUT))?;
-        socket.set_write_timeout(Some(WAIT_TIMEOUT))?;
-        let name = ServerName::try_from(name.to_owned()).unwrap();
-        let stream = StreamOwned::new(ClientConnection::new(config.clone(), name).unwrap(), socket);
-        let mut client = Self { stream, splitter: Splitter::new(Codec::Json), input: Vec::new() };
-        let welcome = client.call(&json!({"client_id": "e2e", "message": "connection_request"}))?;
-        assert_eq!(welcome["status"], "connected", "{welcome}");
-        Ok(client)
-    }
-
-    fn call(&mut self, request: &Value) -> io::Result<Value> {
-        self.stream.write_all(request.to_string().as_bytes())?;
-        loop {
-            if let Some(end) = self.splitter.push(&self.input).map_err(io::Error::other)? {
-                let rest = self.input.split_off(end);
-                let reply = std::mem::replace(&mut self.input, rest);
-                return serde_json::from_slice(&reply).map_err(io::Error::other);
-            }
-            let mut chunk = [0; 4096];
-            match tests::read_some(&mut self.stream, &mut chunk)? {
-                0 => return Err(io::ErrorKind::UnexpectedEof.into()),
-                count => self.input.extend_from_slice(&chunk[..count]),
-            }
-        }
-    }
-
-    fn granted(&mut self, request: &Value) -> Value {
-        let reply = self.call(request).unwrap();
-        assert_eq!(reply["success"], true, "{request}: {reply}");
-        reply
-    }
-
-    /// Checks that the logged-in user gets an answer from the database.
-    fn is_served(&mut self) {
-        let reply = self.call(&json!({"action": "get_user_message_limit", "username": "ann"})).unwrap();
-        assert_eq!(reply["message_limit"], "6", "{reply}");
-    }
-
-    fn sign_up(&mut self, name: &str) {
-        let password = password(name);
-        self.granted(&json!({"action": "signup", "username": name, "nickname": name, "password": password}));
-        self.granted(&json!({"action": "login", "username": name, "password": password}));
-    }
+fn sign_up(client: &mut Tls, name: &str) {
+    client.signup(name).unwrap();
+    client.login(name).unwrap();
 }
 
 /// Pin in the client link of a node.
 fn pin(node: &Node) -> String {
-    let status = node.admin("status").unwrap();
-    status["client_link"].as_str().unwrap().rsplit_once('#').unwrap().1.to_owned()
+    tests::device::link(node).pin.unwrap().to_string()
 }
 
 #[test]
@@ -165,25 +122,21 @@ fn client_link_is_enough_to_connect_over_tls() {
     assert_eq!(pin, self::pin(&cluster.nodes[1]), "one pin for the whole cluster");
     let config = pinning(&pin);
     let mut clients: Vec<Tls> =
-        cluster.nodes.iter().map(|node| Tls::connect(node.address(), &config, "localhost").unwrap()).collect();
-    clients[0].sign_up("ann");
-    clients[1].sign_up("bob");
-    let chat = clients[0].granted(&json!({"action": "start_chat", "current_user": "ann", "other_user": "bob"}));
-    let text = "x".repeat(wire::limits::MESSAGE_TEXT_BYTES_MAX);
-    let send = json!({"action": "send_chat_message", "chat_id": chat["chat_id"], "sender": "ann", "content": text});
-    clients[0].granted(&send);
-    let get = json!({"action": "get_messages", "chat_id": chat["chat_id"], "current_user": "bob"});
-    let got = clients[1].granted(&get);
-    let shown = got["messages"][0]["content"].as_str().unwrap();
-    assert!(shown.starts_with("xxxx"), "{got}");
+        cluster.nodes.iter().map(|node| connect(node.address(), &config, "localhost").unwrap()).collect();
+    sign_up(&mut clients[0], "ann");
+    sign_up(&mut clients[1], "bob");
+    let chat = clients[0].start_chat("ann", "bob").unwrap();
+    clients[0].send(&chat, "ann", &"x".repeat(wire::limits::MESSAGE_TEXT_BYTES_MAX)).unwrap();
+    let shown = clients[1].messages(&chat, "bob").unwrap();
+    assert!(shown[0].content.starts_with("xxxx"), "{shown:?}");
 
     // The same port still serves clients without TLS.
     let mut plain = Client::connect(cluster.nodes[0].address(), Codec::Samira1).unwrap();
     plain.login("bob").unwrap();
     cluster.stop();
-    for mut client in clients {
+    for client in clients {
         let mut rest = Vec::new();
-        client.stream.read_to_end(&mut rest).expect("a stopping node says goodbye");
+        client.into_stream().read_to_end(&mut rest).expect("a stopping node says goodbye");
         assert_eq!(rest, b"");
     }
 }
@@ -194,7 +147,7 @@ fn wrong_pin_fails_the_handshake() {
     let node = cluster.add_node();
     let mut wrong = pin(node);
     wrong.replace_range(..1, if wrong.starts_with('a') { "b" } else { "a" });
-    let error = Tls::connect(node.address(), &pinning(&wrong), "localhost").err().expect("it is refused");
+    let error = connect(node.address(), &pinning(&wrong), "localhost").err().expect("it is refused");
     assert!(error.to_string().contains("not the pinned cluster"), "{error}");
     wait_until("it has left", || node.status().is_some_and(|status| status.clients == 0));
     assert!(!node.printed().contains("panicked at"));
@@ -225,44 +178,42 @@ fn the_certificate_carries_the_name_of_the_cluster() {
     roots.add(CertificateDer::from_pem_file(node.dir.join("ca.crt")).unwrap()).unwrap();
     let config = ClientConfig::builder_with_provider(provider()).with_protocol_versions(&[&rustls::version::TLS13]);
     let config = Arc::new(config.unwrap().with_root_certificates(roots).with_no_client_auth());
-    Tls::connect(node.address(), &config, &format!("{id}.samira")).unwrap();
-    let error = Tls::connect(node.address(), &config, "0123456789abcdef.samira").err().expect("another name");
+    connect(node.address(), &config, &format!("{id}.samira")).unwrap();
+    let error = connect(node.address(), &config, "0123456789abcdef.samira").err().expect("another name");
     assert!(error.to_string().contains("certificate"), "{error}");
     node.stop();
 }
 
 #[test]
 fn remote_tls_is_accepted_under_every_plaintext_policy() {
-    on_separate_machines("remote_tls_is_accepted_under_every_plaintext_policy", || {
-        let lan = Lan::new(2);
-        let mut cluster = Cluster::empty();
-        for (number, policy) in ["loopback", "off"].into_iter().enumerate() {
-            let mut node = cluster.new_node(&format!("n{number}"));
-            let port = 5555 + u16::try_from(number).unwrap();
-            let at = SocketAddr::from((lan.machines[0].ip(), port));
-            node.machine = Some(lan.machines[0].clone());
-            node.typed = Some(vec!["--listen".into(), format!("0.0.0.0:{port}"), "--plaintext".into(), policy.into()]);
-            cluster.nodes.push(node);
-            let node = &cluster.nodes[number];
-            node.start(None);
-            let config = pinning(&pin(node));
-            let mut remote = lan.machines[1].run(|| Tls::connect(at, &config, "localhost")).unwrap();
-            remote.sign_up("ann");
-            let refused = lan.machines[1].run(|| Client::connect(at, Codec::Json));
-            assert!(matches!(refused, Err(CallError::Refused(_))), "{policy}: plaintext from another machine");
-            // This is the address that other machines use.
-            for local in [SocketAddr::from(([127, 0, 0, 1], port)), at] {
-                let plain = lan.machines[0].run(|| Client::connect(local, Codec::Json));
-                assert_eq!(plain.is_ok(), policy == "loopback", "{policy}: plaintext from this machine to {local}");
-            }
-            remote.is_served();
-            node.stop();
+    let Some(lan) = Lan::for_test(2) else { return };
+    let mut cluster = Cluster::empty();
+    for (number, policy) in ["loopback", "off"].into_iter().enumerate() {
+        let mut node = cluster.new_node(&format!("n{number}"));
+        let port = 5555 + u16::try_from(number).unwrap();
+        let at = SocketAddr::from((lan.machines[0].ip(), port));
+        node.machine = Some(lan.machines[0].clone());
+        node.typed = Some(vec!["--listen".into(), format!("0.0.0.0:{port}"), "--plaintext".into(), policy.into()]);
+        cluster.nodes.push(node);
+        let node = &cluster.nodes[number];
+        node.start(None);
+        let config = pinning(&pin(node));
+        let mut remote = lan.machines[1].run(|| connect(at, &config, "localhost")).unwrap();
+        sign_up(&mut remote, "ann");
+        let refused = lan.machines[1].run(|| Client::connect(at, Codec::Json));
+        assert!(matches!(refused, Err(CallError::Refused(_))), "{policy}: plaintext from another machine");
+        // This is the address that other machines use.
+        for local in [SocketAddr::from(([127, 0, 0, 1], port)), at] {
+            let plain = lan.machines[0].run(|| Client::connect(local, Codec::Json));
+            assert_eq!(plain.is_ok(), policy == "loopback", "{policy}: plaintext from this machine to {local}");
         }
-    });
+        assert_eq!(remote.limit("ann").unwrap(), "6");
+        node.stop();
+    }
 }
 
 /// Number of connections of each kind whose memory is compared.
-const CROWD: usize = 1_000;
+const CONNECTIONS: usize = 1_000;
 
 /// Resident bytes of the node for an idle connection within TLS. They cover its keys, the tables of both ciphers and
 /// the connection.
@@ -274,18 +225,18 @@ fn idle_tls_connections_use_little_memory() {
     let node = cluster.add_node();
     let config = pinning(&pin(node));
     // The first connection of each kind allocates memory that all others share.
-    drop((Tls::connect(node.address(), &config, "localhost"), Client::connect(node.address(), Codec::Json)));
+    drop((connect(node.address(), &config, "localhost"), Client::connect(node.address(), Codec::Json)));
     let empty = resident_bytes(node.pid());
-    let plain: Vec<_> = (0..CROWD).map(|_| Client::connect(node.address(), Codec::Json).unwrap()).collect();
+    let plain: Vec<_> = (0..CONNECTIONS).map(|_| Client::connect(node.address(), Codec::Json).unwrap()).collect();
     let with_plain = resident_bytes(node.pid());
-    let mut inside: Vec<_> = (0..CROWD).map(|_| Tls::connect(node.address(), &config, "localhost").unwrap()).collect();
+    let mut inside: Vec<_> = (0..CONNECTIONS).map(|_| connect(node.address(), &config, "localhost").unwrap()).collect();
     let with_both = resident_bytes(node.pid());
-    let each = |more: u64, less: u64| more.saturating_sub(less) / CROWD as u64;
+    let each = |more: u64, less: u64| more.saturating_sub(less) / CONNECTIONS as u64;
     let (plain_bytes, tls_bytes) = (each(with_plain, empty), each(with_both, with_plain));
     println!("an idle connection takes {plain_bytes} bytes without TLS, {tls_bytes} within");
     assert!(tls_bytes < BYTES_PER_TLS_CONNECTION_MAX, "{tls_bytes} bytes for each");
-    inside[CROWD / 2].sign_up("ann");
-    assert_eq!(node.status().unwrap().clients, 2 * CROWD as u64);
+    sign_up(&mut inside[CONNECTIONS / 2], "ann");
+    assert_eq!(node.status().unwrap().clients, 2 * CONNECTIONS as u64);
     drop((plain, inside));
     wait_until("they have left", || node.status().is_some_and(|status| status.clients == 0));
     assert!(!node.printed().contains("panicked at"));
@@ -297,8 +248,8 @@ fn stalled_handshakes_time_out_while_others_are_served() {
     let mut cluster = Cluster::empty();
     let node = cluster.add_node();
     let config = pinning(&pin(node));
-    let mut client = Tls::connect(node.address(), &config, "localhost").unwrap();
-    client.sign_up("ann");
+    let mut client = connect(node.address(), &config, "localhost").unwrap();
+    sign_up(&mut client, "ann");
     let mut hello = Vec::new();
     let name = ServerName::try_from("localhost").unwrap();
     ClientConnection::new(config.clone(), name).unwrap().write_tls(&mut hello).unwrap();
@@ -310,14 +261,14 @@ fn stalled_handshakes_time_out_while_others_are_served() {
             stream
         })
         .collect();
-    client.is_served();
-    drop(Tls::connect(node.address(), &config, "localhost").unwrap());
+    assert_eq!(client.limit("ann").unwrap(), "6");
+    drop(connect(node.address(), &config, "localhost").unwrap());
     for mut stream in silent {
         // The server may have sent part of its handshake before.
         let end = stream.read_to_end(&mut Vec::new());
         assert!(end.is_ok() || end.is_err_and(|error| error.kind() == io::ErrorKind::ConnectionReset));
     }
-    client.is_served();
+    assert_eq!(client.limit("ann").unwrap(), "6");
     wait_until("one is left", || node.status().is_some_and(|status| status.clients == 1));
     assert!(!node.printed().contains("panicked at"));
     node.stop();

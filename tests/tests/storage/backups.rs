@@ -1,16 +1,14 @@
 //! Backups never overwrite a good backup, and are reported as healthy only when they are. Restores are tested in
 //! `disaster_recovery.rs`.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
-use std::fs;
 use std::io::Write as _;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
-use std::thread;
+use std::process::{Command, Stdio};
+use std::{fs, thread};
 
 use serde_json::Value;
-use tests::cluster::{Cluster, Node, bare_command, copy_files, run_to_end};
+use tests::cluster::{Cluster, Node, bare_command, copy_files, json_answer, run_to_end};
 use tests::faults::clock::WrongClock;
 use tests::faults::disk::on_small_disks;
 use tests::legacy_client::Client;
@@ -19,27 +17,19 @@ use wire::codec::Codec;
 
 /// Runs `node backup FILE` on a data directory. Returns the manifest, or the error message.
 fn backup(directory: &Path, file: &Path, flags: &[&str]) -> Result<Value, String> {
-    json(&run_to_end(bare_command().arg("backup").arg(file).arg("--json").arg("--data-dir").arg(directory).args(flags)))
+    json_answer(&run_to_end(
+        bare_command().arg("backup").arg(file).arg("--json").arg("--data-dir").arg(directory).args(flags),
+    ))
 }
 
 /// Runs `node restore FILE --check`. Returns the manifest, or the error message.
 fn check(file: &Path) -> Result<Value, String> {
-    json(&run_to_end(bare_command().arg("restore").arg(file).args(["--check", "--json"])))
-}
-
-fn json(output: &Output) -> Result<Value, String> {
-    match output.status.success() {
-        true => Ok(serde_json::from_slice(&output.stdout).unwrap()),
-        false => Err(String::from_utf8_lossy(&output.stderr).into_owned()),
-    }
+    json_answer(&run_to_end(bare_command().arg("restore").arg(file).args(["--check", "--json"])))
 }
 
 /// Signs up `name`, who then writes `count` notes.
 fn write_messages(node: &Node, name: &str, count: usize) {
-    let mut client = Client::connect(node.address(), Codec::Json).unwrap();
-    client.signup(name).unwrap();
-    client.login(name).unwrap();
-    let chat = client.start_chat(name, name).unwrap();
+    let (mut client, chat) = Client::with_notes(node.address(), Codec::Json, name).unwrap();
     for _ in 0..count {
         client.send(&chat, name, "a note").unwrap();
     }
@@ -69,8 +59,7 @@ fn wait_for_failure(node: &Node, text: &str) {
 
 /// Whether `node doctor` finds the backups fine, and what it says about them.
 fn doctor(node: &Node) -> (bool, String) {
-    let output = run_to_end(bare_command().args(["doctor", "--json", "--data-dir"]).arg(&node.dir));
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let report: Value = serde_json::from_slice(&node.cli(&["doctor", "--json"]).stdout).unwrap();
     let finding = report["findings"].as_array().unwrap().iter().find(|finding| finding["what"] == "backup").unwrap();
     (finding["fine"] == true, finding["text"].as_str().unwrap().to_owned())
 }
@@ -143,7 +132,7 @@ fn a_backup_with_the_key_of_another_ca_is_replaced_only_with_force() {
 
     let restored = cluster.new_node("restored");
     let flags = ["--new-ca", "--yes", "--json", "--data-dir"];
-    json(&run_to_end(bare_command().arg("restore").arg(&file).args(flags).arg(&restored.dir))).unwrap();
+    json_answer(&run_to_end(bare_command().arg("restore").arg(&file).args(flags).arg(&restored.dir))).unwrap();
     let restored = cluster.start_node(restored, None);
     let refused = backup(&restored.dir, &file, &with_keys).unwrap_err();
     assert!(refused.contains("another CA") && refused.contains("--force"), "{refused}");
@@ -156,8 +145,7 @@ fn a_backup_is_not_replaced_after_most_messages_were_deleted() {
     let file = node.dir.with_extension("backup");
     write_messages(node, "ann", 3);
     let good = backup(&node.dir, &file, &[]).unwrap();
-    let mut client = Client::connect(node.address(), Codec::Json).unwrap();
-    client.login("ann").unwrap();
+    let mut client = Client::logged_in(node.address(), Codec::Json, "ann").unwrap();
     let chat = client.start_chat("ann", "ann").unwrap();
     client.messages(&chat, "ann").unwrap();
     client.delete_messages(&chat, "ann", &[0, 1]).unwrap();
@@ -212,7 +200,7 @@ fn a_node_without_a_majority_makes_no_scheduled_backup() {
 
 #[test]
 fn no_backup_is_written_below_an_unmounted_disk() {
-    on_small_disks("no_backup_is_written_below_an_unmounted_disk", || {
+    on_small_disks(|| {
         let place = tempfile::tempdir().unwrap();
         let usb = place.path();
         let run =
@@ -261,7 +249,7 @@ fn a_backup_during_a_ca_rotation_restores_both_cas() {
     let mut cluster = Cluster::start(1);
     let directory = cluster.nodes[0].dir.clone();
     let admin = |words: &[&str], directory: &Path| {
-        json(&run_to_end(bare_command().args(words).args(["--json", "--data-dir"]).arg(directory))).unwrap()
+        json_answer(&run_to_end(bare_command().args(words).args(["--json", "--data-dir"]).arg(directory))).unwrap()
     };
     let pin = admin(&["ca", "rotate"], &directory)["pin"].clone();
     let both = wait_for("the second CA", || {
@@ -323,15 +311,11 @@ fn backup_and_restore_work_through_pipes() {
     let restored = cluster.new_node("restored");
     let from_stdin = |words: &[&str], bytes: &[u8]| {
         let mut command = bare_command();
-        command
-            .args(["restore", "--yes", "--json"])
-            .args(words)
-            .arg("--data-dir")
-            .arg(&restored.dir)
-            .env("TMPDIR", place.path());
+        command.args(["restore", "--yes", "--json"]).args(words);
+        command.arg("--data-dir").arg(&restored.dir).env("TMPDIR", place.path());
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         child.stdin.take().unwrap().write_all(bytes).unwrap();
-        json(&child.wait_with_output().unwrap())
+        json_answer(&child.wait_with_output().unwrap())
     };
     assert!(from_stdin(&["-"], &made.stdout[..made.stdout.len() - 1]).unwrap_err().contains("its end is missing"));
     assert_eq!(from_stdin(&["/dev/stdin", "--check"], &made.stdout).unwrap()["messages"], 3);

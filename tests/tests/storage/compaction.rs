@@ -1,17 +1,16 @@
 //! Compaction: servers return the space of deleted messages to the file system, one at a time, while the cluster
 //! serves.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
 
-use tests::cluster::{Cluster, Node};
-use tests::faults::clock::{WrongClock, true_time};
+use tests::cluster::Node;
+use tests::faults::clock::{cluster_with_clocks, true_time};
 use tests::v2_client::Client;
 use tests::wait_until;
 use wire::codec::Codec;
 use wire::limits::ITEMS_PER_REQUEST_MAX;
 use wire::v2::Request;
-use wire::v2::request::{Delete, Send};
+use wire::v2::request::Delete;
 
 /// Number of long messages, 24 MB in all.
 const MESSAGES: u64 = 400;
@@ -24,15 +23,12 @@ fn megabytes(node: &Node) -> u64 {
 
 #[test]
 fn each_node_compacts_its_database_in_its_own_hour() {
-    let mut clocks = Vec::new();
-    let cluster = Cluster::start_prepared(3, |node| clocks.push(WrongClock::under(node)));
-    let mut ann = Client::connect(cluster.nodes[0].address(), Codec::Samira2).unwrap();
-    ann.sign_up("ann").unwrap();
+    let (cluster, clocks) = cluster_with_clocks(3);
+    let mut ann = Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "ann").unwrap();
     let conversation = ann.open("ann").unwrap();
     let text = "x".repeat(60_000);
     for _ in 0..MESSAGES {
-        let send = Send { conversation, text: &text, seq: ann.take_seq(), ..Send::default() };
-        ann.ask(Request::Send(send), |_| Ok(())).unwrap();
+        ann.send_text(conversation, &text).unwrap();
     }
     let all: Vec<u64> = (1..=MESSAGES).collect();
     for numbers in all.chunks(ITEMS_PER_REQUEST_MAX) {
@@ -52,6 +48,5 @@ fn each_node_compacts_its_database_in_its_own_hour() {
     }
     // The processes and their stored state are unchanged.
     assert!(cluster.nodes.iter().all(|node| node.is_running() && node.printed().contains("starting again")));
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }

@@ -1,5 +1,4 @@
 //! Disaster recovery: restoring a backup after all servers are lost, and `node recover` on a single survivor.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,7 +6,7 @@ use std::path::{Path, PathBuf};
 use client_core::command::{Answer, Command};
 use client_core::model::Target;
 use serde_json::Value;
-use tests::cluster::{Cluster, Node, bare_command, run_to_end};
+use tests::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
 use tests::device::Device;
 use tests::faults::proxy::free_address;
 use tests::machines::addresses;
@@ -26,25 +25,19 @@ fn node(words: &[&str], paths: &[(&str, &Path)]) -> Result<Value, String> {
     for (flag, path) in paths {
         command.arg(flag).arg(path);
     }
-    let output = run_to_end(&mut command);
-    match output.status.code() {
-        Some(0) => Ok(serde_json::from_slice(&output.stdout).unwrap()),
-        _ => Err(String::from_utf8(output.stderr).unwrap()),
-    }
+    json_answer(&run_to_end(&mut command))
 }
 
 /// Two people who write to each other over the first server of a cluster.
 struct People {
     ann: Device,
     bo: Device,
-    _profiles: tempfile::TempDir,
 }
 
 impl People {
     fn create(cluster: &Cluster) -> People {
-        let profiles = tempfile::tempdir().unwrap();
-        let device = |name| Device::signed_up(&profiles.path().join(name), &cluster.nodes[0], name);
-        People { ann: device("ann"), bo: device("bo"), _profiles: profiles }
+        let device = |name| Device::new_user(&cluster.nodes[0], name);
+        People { ann: device("ann"), bo: device("bo") }
     }
 
     /// Sends a message from Ann to Bo, and waits until he has it.
@@ -177,7 +170,7 @@ fn the_server_that_made_the_backup_is_removed_by_the_restored_one() {
     let restored = &mut cluster.nodes[0];
     restored.args = vec!["--peers".into(), restored.address().to_string()];
     restored.start(None);
-    wait_until("it to meet itself", || restored.printed().contains("this server itself answers there"));
+    restored.wait_printed("this server itself answers there");
     restored.stop();
 }
 
@@ -254,9 +247,7 @@ fn a_backup_of_a_server_that_may_be_behind_comes_with_a_warning() {
     let cluster = Cluster::start(2);
     let [first, second] = &cluster.nodes[..] else { unreachable!() };
     let warning = || {
-        let mut command = bare_command();
-        command.arg("backup").arg(first.dir.with_extension("backup")).arg("--data-dir").arg(&first.dir);
-        let output = run_to_end(&mut command);
+        let output = first.cli(&["backup", first.dir.with_extension("backup").to_str().unwrap()]);
         let warning = String::from_utf8(output.stderr).unwrap();
         (output.status.code(), warning.contains("so the backup may lack newer messages"))
     };
@@ -345,9 +336,7 @@ fn scheduled_backups_keep_only_the_newest() {
         node.args.extend(["--backup-passphrase-file".into(), secret.to_str().unwrap().into()]);
     });
     let server = &cluster.nodes[0];
-    wait_until("a warning that there is no such directory", || {
-        server.admin("status").unwrap()["warnings"].to_string().contains(backups.to_str().unwrap())
-    });
+    wait_until("a warning that there is no such directory", || server.warnings().contains(backups.to_str().unwrap()));
     fs::create_dir(&backups).unwrap();
     let mut people = People::create(&cluster);
     people.say("kept for ever");

@@ -9,9 +9,10 @@ use client_core::command::Command;
 use serde_json::json;
 use tests::cluster::{Cluster, Node, bare_command, run_to_end};
 use tests::device::{Device, link};
-use tests::faults::clock::WrongClock;
+use tests::faults::clock::cluster_with_clocks;
 use tests::faults::disk::cluster_on_bad_disks;
 use tests::faults::proxy;
+use tests::faults::proxy::Direction;
 use tests::legacy_client::Client;
 use tests::load::Load;
 use tests::{now, wait_until};
@@ -77,8 +78,7 @@ fn a_server_dies() {
     let began = now();
     wait_writable(&cluster.nodes[(leader + 1) % 3], "ann");
     report("a server dies", began);
-    cluster.nodes[leader].start(None);
-    cluster.wait_voters(3);
+    cluster.restart(&[leader]);
     load.end(&cluster);
 }
 
@@ -125,8 +125,7 @@ fn a_disk_is_full() {
     wait_writable(&cluster.nodes[(full + 1) % 3], "ann");
     report("a disk is full", began);
     disks[full].clear_faults();
-    cluster.nodes[full].start(None);
-    cluster.wait_voters(3);
+    cluster.restart(&[full]);
     load.end(&cluster);
 }
 
@@ -143,8 +142,7 @@ fn a_disk_is_slow() {
     cluster.nodes[slow].stop();
     load.wait_for_more(100);
     disks[slow].clear_faults();
-    cluster.nodes[slow].start(None);
-    cluster.wait_voters(3);
+    cluster.restart(&[slow]);
     load.end(&cluster);
 }
 
@@ -164,8 +162,7 @@ fn two_of_three_servers_are_permanently_lost() {
     cluster.add_node();
     cluster.add_node();
     cluster.wait_voters(3);
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }
 
 #[test]
@@ -196,18 +193,15 @@ fn all_servers_get_other_addresses() {
     cluster.nodes[0].start(None);
     let first = cluster.nodes[0].address().to_string();
     cluster.nodes[1..].iter_mut().for_each(|node| node.args.extend(["--peers".into(), first.clone()]));
-    cluster.start_together(&[1, 2]);
-    cluster.wait_voters(3);
+    cluster.restart(&[1, 2]);
     wait_writable(&cluster.nodes[0], "ann");
     report("all servers change address", began);
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }
 
 #[test]
 fn a_clock_is_wrong() {
-    let mut clocks = Vec::new();
-    let cluster = Cluster::start_prepared(3, |node| clocks.push(WrongClock::under(node)));
+    let (cluster, clocks) = cluster_with_clocks(3);
     let load = Load::start(&cluster, 4);
     let (wrong, other) = (cluster.follower(), cluster.leader());
     clocks[wrong].move_by(3600);
@@ -230,13 +224,9 @@ fn a_clock_is_wrong() {
 fn the_network_is_partitioned() {
     let (cluster, network) = proxy::start(3);
     let load = Load::start(&cluster, 6);
-    let (alone, profile) = (cluster.leader(), tempfile::tempdir().unwrap());
-    let mut stranded = Device::signed_up(profile.path(), &cluster.nodes[alone], "cyd");
-    for other in (0..3).filter(|&other| other != alone) {
-        let [here, there] = [alone, other].map(|place| cluster.nodes[place].address());
-        network.cut(here, there);
-        network.cut(there, here);
-    }
+    let alone = cluster.leader();
+    let mut stranded = Device::new_user(&cluster.nodes[alone], "cyd");
+    network.isolate(&cluster, alone, Direction::Both);
     let began = now();
     wait_writable(&cluster.nodes[(alone + 1) % 3], "ann");
     report("the network is partitioned", began);

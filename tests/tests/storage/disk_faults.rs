@@ -1,6 +1,5 @@
 //! Disks that are full, fail, or return other data than was written. The node stops and reports a remedy, and the
 //! others continue.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
 use std::path::Path;
@@ -13,18 +12,14 @@ use tests::wait_until;
 
 /// Waits until a node has stopped because of its disk, while the others still accept writes. Returns its last log line.
 fn wait_disk_failure(node: &Node, load: &Load) -> String {
-    let status = node.wait_exit();
-    assert_eq!(status.code(), Some(1), "{status}: {}", node.printed());
+    assert_eq!(node.wait_end(), 1, "{}", node.printed());
     load.wait_for_more(50);
     node.printed().lines().last().unwrap_or_default().to_owned()
 }
 
 /// Starts a node that must refuse to start, and returns its last log line.
 fn refuses(node: &Node) -> String {
-    let output = node.run_to_end(None);
-    let printed = String::from_utf8_lossy(&output.stderr).lines().last().unwrap_or_default().to_owned();
-    assert_eq!(output.status.code(), Some(1), "{printed}");
-    printed
+    node.fails(None, 1).lines().last().unwrap_or_default().to_owned()
 }
 
 #[test]
@@ -59,7 +54,7 @@ fn node_stops_when_its_data_directory_is_moved() {
     for index in [cluster.follower(), cluster.leader()] {
         load.wait_for_more(50);
         let node = &cluster.nodes[index];
-        let moved = node.dir.with_extension("aside");
+        let moved = node.dir.with_extension("moved");
         fs::rename(&node.dir, &moved).unwrap();
         let status = node.wait_exit();
         let printed = fs::read_to_string(moved.join("node.log")).unwrap();
@@ -117,8 +112,7 @@ fn a_write_that_fails_is_not_acknowledged() {
             let printed = wait_disk_failure(&cluster.nodes[index], &load);
             assert!(printed.contains("the disk has failed"), "{printed}");
             disks[index].clear_faults();
-            cluster.nodes[index].start(None);
-            cluster.wait_voters(3);
+            cluster.restart(&[index]);
         }
     }
     load.end(&cluster);
@@ -136,9 +130,7 @@ fn slow_fsyncs_are_reported_and_do_not_prevent_an_election() {
     cluster.wait_new_leader(leader);
     load.wait_for_more(5);
     let warning = format!("the disk of {} is slow: fsync takes", cluster.nodes[slow].name);
-    wait_until("the other server to name the slow disk", || {
-        cluster.nodes[other].admin("status").unwrap()["warnings"].to_string().contains(&warning)
-    });
+    wait_until("the other server to name the slow disk", || cluster.nodes[other].warnings().contains(&warning));
     disks[slow].clear_faults();
     cluster.nodes[leader].start(None);
     load.end(&cluster);

@@ -1,11 +1,7 @@
 //! Misuse of the recovery tools: beside a live cluster, twice, or without confirmation.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
-use std::io::{Read, Write};
-use std::net::TcpStream;
-use std::path::Path;
-use std::process::Output;
+use std::io::Write;
 
 use tests::cluster::{Cluster, Node, bare_command, copy_files, run_to_end};
 use tests::faults::proxy;
@@ -14,20 +10,16 @@ use tests::oracle::stored_texts;
 use tests::{terminal, wait_until};
 use wire::codec::Codec;
 
-fn run(words: &[&str], directory: &Path) -> Output {
-    run_to_end(bare_command().args(words).arg("--data-dir").arg(directory))
-}
-
 #[track_caller]
-fn succeeds(words: &[&str], directory: &Path) {
-    let output = run(words, directory);
+fn succeeds(words: &[&str], node: &Node) {
+    let output = node.cli(words);
     assert!(output.status.success(), "{output:?}");
 }
 
 /// Runs a command that must fail, and returns its standard error.
 #[track_caller]
-fn refused(words: &[&str], directory: &Path) -> String {
-    let output = run(words, directory);
+fn refused(words: &[&str], node: &Node) -> String {
+    let output = node.cli(words);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     String::from_utf8(output.stderr).unwrap()
 }
@@ -36,7 +28,7 @@ fn refused(words: &[&str], directory: &Path) -> String {
 fn back_up(node: &Node) -> [String; 2] {
     let [file, secret] = ["backup", "secret"].map(|end| node.dir.with_extension(end).to_str().unwrap().to_owned());
     fs::write(&secret, "correct horse").unwrap();
-    succeeds(&["backup", &file, "--with-ca", "--passphrase-file", &secret], &node.dir);
+    succeeds(&["backup", &file, "--with-ca", "--passphrase-file", &secret], node);
     [file, secret]
 }
 
@@ -48,11 +40,11 @@ fn wait_for_fork_reports(nodes: &[&Node]) {
     });
     for node in nodes {
         for command in ["status", "doctor"] {
-            let output = run(&[command], &node.dir);
+            let output = node.cli(&[command]);
             assert!(String::from_utf8_lossy(&output.stdout).contains("FORK: "), "{output:?}");
             assert!(command == "status" || output.status.code() == Some(1), "{output:?}");
         }
-        wait_until("the fork to be logged", || node.printed().contains("FORK: "));
+        node.wait_printed("FORK: ");
         assert!(node.dir.join("ca.key").exists());
     }
 }
@@ -64,10 +56,10 @@ fn recover_and_restore_are_refused_while_a_majority_answers() {
     let [file, secret] = back_up(&cluster.nodes[0]);
     let stopped = &cluster.nodes[2];
     stopped.stop();
-    assert!(refused(&["recover", "--yes"], &stopped.dir).contains("still has a majority"));
+    assert!(refused(&["recover", "--yes"], stopped).contains("still has a majority"));
     let elsewhere = cluster.new_node("elsewhere");
     for keys in [&["--passphrase-file", secret.as_str()][..], &["--new-ca"]] {
-        let error = refused(&[&["restore", file.as_str(), "--yes"][..], keys].concat(), &elsewhere.dir);
+        let error = refused(&[&["restore", file.as_str(), "--yes"][..], keys].concat(), &elsewhere);
         assert!(error.contains("still has a majority") && error.contains("--drill"), "{error}");
     }
     stopped.start(None);
@@ -85,7 +77,7 @@ fn a_live_majority_outlasts_the_recovery_of_a_server_that_was_cut_off() {
     let send = |text| Client::logged_in(a.address(), Codec::Json, "ann").unwrap().send(&chat, "ann", text).unwrap();
     send("without c");
     [a, b].iter().for_each(|node| network.close(node.address()));
-    succeeds(&["recover", "--yes"], &c.dir);
+    succeeds(&["recover", "--yes"], c);
     [a, b].iter().for_each(|node| network.open(node.address()));
     c.start(None);
     wait_for_fork_reports(&[a, b, c]);
@@ -103,9 +95,8 @@ fn a_live_majority_outlasts_a_restore_at_the_address_of_a_member() {
     let [file, secret] = back_up(a);
     cluster.kill_together(&[0, 1, 2]);
     let mut restored = cluster.new_node("restored");
-    succeeds(&["restore", &file, "--passphrase-file", &secret, "--yes"], &restored.dir);
-    cluster.start_together(&[1, 2]);
-    cluster.wait_voters(3);
+    succeeds(&["restore", &file, "--passphrase-file", &secret, "--yes"], &restored);
+    cluster.restart(&[1, 2]);
     restored.set_address(a.address());
     restored.start(None);
     wait_for_fork_reports(&[b, c, &restored]);
@@ -122,7 +113,7 @@ fn a_drill_at_the_address_of_a_member_is_a_separate_cluster() {
     Client::signed_up(a.address(), Codec::Json, "ann").unwrap();
     let [file, secret] = back_up(a);
     let mut drill = cluster.new_node("drill");
-    succeeds(&["restore", &file, "--passphrase-file", &secret, "--drill"], &drill.dir);
+    succeeds(&["restore", &file, "--passphrase-file", &secret, "--drill"], &drill);
     a.stop();
     drill.set_address(a.address());
     drill.start(None);
@@ -130,7 +121,7 @@ fn a_drill_at_the_address_of_a_member_is_a_separate_cluster() {
     let [drilled, real] = [&drill, b].map(|node| node.admin("status").unwrap());
     assert_ne!(drilled["cluster_id"], real["cluster_id"]);
     assert_ne!(fs::read(drill.dir.join("ca.crt")).unwrap(), fs::read(b.dir.join("ca.crt")).unwrap());
-    wait_until("the others to reject it", || b.printed().contains("another server answers there"));
+    b.wait_printed("another server answers there");
     drill.stop();
     a.start(None);
     cluster.wait_voters(3);
@@ -139,22 +130,18 @@ fn a_drill_at_the_address_of_a_member_is_a_separate_cluster() {
 
 #[test]
 fn two_recovered_survivors_and_their_new_members_report_the_fork() {
-    let mut cluster =
-        Cluster::start_prepared(3, |node| node.args.extend(["--admin-http".into(), "127.0.0.1:0".into()]));
+    let mut cluster = Cluster::start_with_args(3, &["--admin-http", "127.0.0.1:0"]);
     cluster.settle();
     cluster.kill_together(&[0, 1, 2]);
     cluster.nodes.truncate(2);
-    cluster.nodes.iter().for_each(|node| succeeds(&["recover", "--yes"], &node.dir));
+    cluster.nodes.iter().for_each(|node| succeeds(&["recover", "--yes"], node));
     cluster.start_together(&[0, 1]);
     let invitation = cluster.nodes[0].invite();
     cluster.join("new", &invitation);
     let [a, b, new] = &cluster.nodes[..] else { unreachable!() };
     wait_until("the new member to get the CA key", || new.dir.join("ca.key").exists());
     wait_for_fork_reports(&[a, b, new]);
-    let mut http = TcpStream::connect(a.admin("status").unwrap()["admin_http"].as_str().unwrap()).unwrap();
-    http.write_all(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").unwrap();
-    let mut metrics = String::new();
-    http.read_to_string(&mut metrics).unwrap();
+    let (_, metrics) = a.http_get("/metrics");
     assert!(metrics.lines().any(|line| line == "samira_forks 1.0"), "{metrics}");
     assert_eq!(a.status().unwrap().forks[0]["name"], b.name.as_str());
 }
@@ -162,13 +149,12 @@ fn two_recovered_survivors_and_their_new_members_report_the_fork() {
 #[test]
 fn two_recoveries_of_the_same_files_have_different_state_hashes() {
     let cluster = Cluster::start(1);
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
     let copy = cluster.new_node("copy");
     copy_files(&cluster.nodes[0].dir, &copy.dir);
-    let [one, other] = [&cluster.nodes[0].dir, &copy.dir].map(|directory| {
-        succeeds(&["recover", "--yes"], directory);
-        serde_json::from_slice::<serde_json::Value>(&run(&["recover", "--plan", "--json"], directory).stdout).unwrap()
+    let [one, other] = [&cluster.nodes[0], &copy].map(|node| {
+        succeeds(&["recover", "--yes"], node);
+        serde_json::from_slice::<serde_json::Value>(&node.cli(&["recover", "--plan", "--json"]).stdout).unwrap()
     });
     assert_eq!(one["applied"], other["applied"]);
     assert_ne!(one["state_hash"], other["state_hash"]);
@@ -180,20 +166,20 @@ fn destructive_commands_show_their_consequences_and_need_confirmation() {
     let [a, b] = &cluster.nodes[..] else { unreachable!() };
     Client::signed_up(a.address(), Codec::Json, "ann").unwrap();
     let [file, secret] = back_up(a);
-    let asks = |words: &[&str], directory: &Path, consequence: &str| {
-        let error = refused(words, directory);
+    let asks = |words: &[&str], node: &Node, consequence: &str| {
+        let error = refused(words, node);
         assert!(error.contains(consequence) && error.contains("Add --yes"), "{error}");
         let (mut keyboard, stdin) = terminal::open();
         keyboard.write_all(b"\n").unwrap();
-        let output = run_to_end(bare_command().args(words).arg("--data-dir").arg(directory).stdin(stdin));
+        let output = run_to_end(bare_command().args(words).arg("--data-dir").arg(&node.dir).stdin(stdin));
         assert!(String::from_utf8_lossy(&output.stderr).contains("not confirmed"), "{output:?}");
     };
-    asks(&["members", "remove", &b.name], &a.dir, "Voters left: n1.");
-    asks(&["account", "delete", "ann"], &a.dir, "unread messages");
-    asks(&["ca", "rotate", "--finish"], &a.dir, "new client link");
+    asks(&["members", "remove", &b.name], a, "Voters left: n1.");
+    asks(&["account", "delete", "ann"], a, "unread messages");
+    asks(&["ca", "rotate", "--finish"], a, "new client link");
     cluster.kill_together(&[0, 1]);
-    asks(&["recover"], &a.dir, "No answer from: n2");
-    asks(&["restore", &file, "--passphrase-file", &secret], &cluster.new_node("empty").dir, "messages after");
+    asks(&["recover"], a, "No answer from: n2");
+    asks(&["restore", &file, "--passphrase-file", &secret], &cluster.new_node("empty"), "messages after");
     cluster.start_together(&[0, 1]);
     cluster.wait_voters(2);
     Client::logged_in(b.address(), Codec::Json, "ann").unwrap();

@@ -43,15 +43,14 @@ fn finish(cluster: &Cluster, load: Load) {
 fn crash_at_any_fsync_keeps_acked_entries() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 4);
-    for death in CRASH_RULES {
+    for rule in CRASH_RULES {
         for number in ["1", "2"] {
             for of_leader in [true, false] {
                 load.wait_for_more(20);
                 let index = if of_leader { cluster.leader() } else { cluster.follower() };
-                die(&cluster, &disks[index], index, &death.replace('N', number));
+                die(&cluster, &disks[index], index, &rule.replace('N', number));
                 load.wait_for_more(20);
-                cluster.nodes[index].start(None);
-                cluster.wait_voters(3);
+                cluster.restart(&[index]);
             }
         }
     }
@@ -66,17 +65,17 @@ fn crash_at_any_startup_fsync_is_recoverable() {
     let index = cluster.follower();
     let node = &cluster.nodes[index];
     node.kill();
-    let mut deaths = 0;
+    let mut crashes = 0;
     for number in 1..=START_FSYNCS_MAX {
         let cut = ["cut-before", "cut-after:7"][number % 2];
         disks[index].set(&format!("* flush {number} {cut}"));
         let ready = node.spawn(None);
         // Under load the node fsyncs constantly, so it always dies. With the first numbers it dies during startup.
-        wait_until("its death", || !node.is_running());
+        wait_until("it to crash", || !node.is_running());
         drop(ready);
-        deaths += disks[index].fired().len();
+        crashes += disks[index].fired().len();
     }
-    assert_eq!(deaths, START_FSYNCS_MAX, "it died of something else");
+    assert_eq!(crashes, START_FSYNCS_MAX, "it died of something else");
     disks[index].clear_faults();
     node.start(None);
     cluster.wait_voters(3);
@@ -99,8 +98,7 @@ fn whole_cluster_power_loss_keeps_acked_writes() {
         cluster.running().for_each(Node::kill);
         assert!(disks.iter().map(|disk| disk.fired().len()).sum::<usize>() >= 2);
         disks.iter().for_each(BadDisk::clear_faults);
-        cluster.start_together(&[0, 1, 2]);
-        cluster.wait_voters(3);
+        cluster.restart(&[0, 1, 2]);
     }
     finish(&cluster, load);
 }

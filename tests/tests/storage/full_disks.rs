@@ -1,20 +1,17 @@
 //! Full disks: a client floods three servers that have small disks.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::ScopedJoinHandle;
 
-use anyhow::bail;
 use tests::cluster::{Cluster, Node};
 use tests::faults::disk::{SmallDisk, on_small_disks};
 use tests::legacy_client::{Call, CallError, Client};
-use tests::v2_client;
-use tests::wait_until;
+use tests::{expect_reply, v2_client, wait_until};
 use wire::codec::Codec;
 use wire::legacy::text;
+use wire::v2::Request;
 use wire::v2::request::{Delete, History};
-use wire::v2::{Reply, Request};
 
 const DISK_MIB: u32 = 192;
 
@@ -27,7 +24,7 @@ const FLOODERS: usize = 8;
 
 /// Whether the status of a node warns of any nearly full disk.
 fn warned(node: &Node) -> bool {
-    node.admin("status").unwrap()["warnings"].to_string().contains("nearly full")
+    node.warnings().contains("nearly full")
 }
 
 /// Sends long messages until the disk counts as full or `stop` is set, and returns the number of accepted ones.
@@ -54,35 +51,26 @@ fn delete_everything(node: &Node) {
     loop {
         // This is the newest page of the remaining messages.
         let history = History { conversation, limit: 4, ..History::default() };
-        let numbers: Vec<u64> = client
-            .ask(Request::History(history), |reply| match reply {
-                Reply::Messages(found) => Ok(found.messages.iter().map(|message| message.number).collect()),
-                other => bail!("{other:?}"),
-            })
-            .unwrap();
+        let numbers = expect_reply!(Messages(page) => Vec::from_iter(page.messages.iter().map(|one| one.number)));
+        let numbers = client.ask(Request::History(history), numbers).unwrap();
         if numbers.is_empty() {
             return;
         }
         let delete = Delete { conversation, numbers, seq: client.take_seq() };
-        client
-            .ask(Request::Delete(delete), |reply| match reply {
-                Reply::Removed(_) => Ok(()),
-                other => bail!("{other:?}"),
-            })
-            .unwrap();
+        client.ask(Request::Delete(delete), expect_reply!(Removed(_) => ())).unwrap();
     }
 }
 
 #[test]
 fn client_filling_the_disks_stops_no_node_and_only_blocks_sends() {
-    on_small_disks("client_filling_the_disks_stops_no_node_and_only_blocks_sends", || {
+    on_small_disks(|| {
         let disks: Vec<_> = (0..3).map(|_| SmallDisk::of_mib(DISK_MIB)).collect();
         let mut places = disks.iter();
         let cluster = Cluster::start_prepared(3, |node| {
             places.next().unwrap().put_under(node);
             node.args.extend(["--disk-reserve".into(), RESERVE.into()]);
         });
-        let addresses: Vec<SocketAddr> = cluster.nodes.iter().map(|node| node.address()).collect();
+        let addresses = cluster.addresses();
         let mut first = Client::connect(addresses[0], Codec::Json).unwrap();
         for name in ["flooder", "ann", "bob"] {
             first.signup(name).unwrap();
@@ -142,8 +130,7 @@ fn client_filling_the_disks_stops_no_node_and_only_blocks_sends() {
         drop(ballast);
         wait_until("sending to go on", || ann.send(&chat, "ann", "again").is_ok());
         wait_until("the warnings to end", || !cluster.nodes.iter().any(warned));
-        cluster.settle();
-        cluster.stop();
+        cluster.finish();
     });
 }
 
@@ -151,8 +138,7 @@ fn client_filling_the_disks_stops_no_node_and_only_blocks_sends() {
 fn a_follower_with_a_low_disk_stops_no_writes_and_catches_up_later() {
     let mut cluster = Cluster::start(3);
     let (leader, low) = (cluster.leader(), cluster.follower());
-    let mut ann = Client::signed_up(cluster.nodes[leader].address(), Codec::Json, "ann").unwrap();
-    let chat = ann.start_chat("ann", "ann").unwrap();
+    let (mut ann, chat) = Client::with_notes(cluster.nodes[leader].address(), Codec::Json, "ann").unwrap();
     cluster.settle();
     let restart_with_reserve = |node: &mut Node, reserve: &str| {
         node.kill();
@@ -165,7 +151,7 @@ fn a_follower_with_a_low_disk_stops_no_writes_and_catches_up_later() {
     let before = last_log(low);
     (0..20).for_each(|_| ann.send(&chat, "ann", "hello").unwrap());
     assert_eq!(last_log(low), before);
-    wait_until("the server to say that it is paused", || cluster.nodes[low].printed().contains("takes no new entries"));
+    cluster.nodes[low].wait_printed("takes no new entries");
 
     // Without the third server no majority has space. The low one catches up, so that everything else still works.
     let third = 3 - leader - low;
@@ -180,6 +166,5 @@ fn a_follower_with_a_low_disk_stops_no_writes_and_catches_up_later() {
     restart_with_reserve(&mut cluster.nodes[low], "1M");
     wait_until("sending to go on", || ann.send(&chat, "ann", "again").is_ok());
     cluster.nodes[third].start(None);
-    cluster.settle();
-    cluster.stop();
+    cluster.finish();
 }

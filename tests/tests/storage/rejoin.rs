@@ -1,13 +1,12 @@
 //! Automatic rejoin: a server that has lost its databases rejoins under a new id, and no other node can do so in its
 //! name.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use rusqlite::Connection;
-use tests::cluster::{Cluster, bare_command, copy_files, run_to_end};
+use tests::cluster::{Cluster, copy_files};
 use tests::legacy_client::Client;
 use tests::load::Load;
 use tests::{WAIT_TIMEOUT, wait_until};
@@ -47,7 +46,7 @@ fn node_with_lost_databases_rejoins_automatically_under_load() {
         cluster.wait_voters(3);
         assert_ne!(node.id(), before, "it has lost acknowledged entries, so it needs a new id");
         assert!(node.printed().contains("THE DATA OF THIS SERVER IS LOST"));
-        wait_until("its greeting", || {
+        wait_until("its banner", || {
             node.printed().rsplit("REJOINED").take(1).any(|end| end.contains("To add a server"))
         });
         assert!(!node.printed().contains("needs 3 of 4"), "it does not count its former self");
@@ -102,8 +101,7 @@ fn rejoin_waits_for_a_quorum_and_reports_it() {
     lose(&node.dir);
     let ready = node.spawn(None);
     wait_until("its state to be told", || {
-        let output = run_to_end(bare_command().args(["status", "--data-dir"]).arg(&node.dir));
-        String::from_utf8_lossy(&output.stderr).contains("waits to be let into its cluster")
+        String::from_utf8_lossy(&node.cli(&["status"]).stderr).contains("waits to be let into its cluster")
     });
     cluster.start_together(&[1, 2]);
     node.wait_ready(&ready);
@@ -149,9 +147,9 @@ fn rejoin_is_refused_for_a_live_or_removed_identity() {
     assert!(copy.dir.join("node.json").exists() && lost_directories(&copy.dir).is_empty());
 
     let gone = cluster.nodes.pop().unwrap();
-    let remove = serde_json::json!({ "command": "remove-member", "member": gone.id() });
+    let id = gone.id();
     gone.stop();
-    cluster.nodes[0].ask(&remove).unwrap();
+    cluster.nodes[0].remove_member(&id).unwrap();
     lose(&gone.dir);
     let printed = gone.fails(None, 3);
     assert!(printed.contains("does not know this server any more"), "{printed}");

@@ -1,13 +1,12 @@
 //! Rollback guard: data directories that changed while their node was down (old copies, swapped files, clones and
 //! modified rows). Either all acknowledged messages are there, or a server reports the problem and does not serve.
-#![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::fs;
 use std::path::Path;
 
 use client_core::model::{Conversation, LinkState};
 use rusqlite::{Connection, params};
-use tests::cluster::{Cluster, Node, bare_command, copy_files, run_to_end};
+use tests::cluster::{Cluster, Node, copy_files};
 use tests::device::Device;
 use tests::legacy_client::Client;
 use tests::oracle::stored_texts;
@@ -47,9 +46,8 @@ struct Fixture {
 impl Fixture {
     fn new() -> Self {
         // Otherwise a server with corrupt data would rejoin automatically, which would hide the cause.
-        let cluster = Cluster::start_prepared(3, |node| node.args.extend(["--heal".into(), "false".into()]));
-        let mut client = Client::signed_up(cluster.nodes[0].address(), Codec::Json, "ann").unwrap();
-        let chat = client.start_chat("ann", "ann").unwrap();
+        let cluster = Cluster::start_with_args(3, &["--heal", "false"]);
+        let (_, chat) = Client::with_notes(cluster.nodes[0].address(), Codec::Json, "ann").unwrap();
         cluster.settle();
         Fixture { cluster, chat, sent: Vec::new() }
     }
@@ -75,6 +73,13 @@ impl Fixture {
         copy_files(&self.node(index).dir, copied.path());
         self.node(index).thaw();
         copied
+    }
+
+    /// Sends ten messages through the leader, waits until all nodes have them, and copies a node's directory.
+    fn settled_copy_of(&mut self, leader: usize, index: usize) -> tempfile::TempDir {
+        self.say(leader, 10);
+        self.cluster.settle();
+        self.copy_of(index)
     }
 
     /// Indices of the leader and of the two followers.
@@ -131,9 +136,7 @@ impl Fixture {
     /// Sends fifty messages that the third node never gets. Returns the roles, and a copy of one follower from before.
     fn fifty_more_without_one(&mut self, between: impl FnOnce(&Node)) -> ([usize; 3], tempfile::TempDir) {
         let [leader, kept, _] = self.roles();
-        self.say(leader, 10);
-        self.cluster.settle();
-        let copied = self.copy_of(kept);
+        let copied = self.settled_copy_of(leader, kept);
         between(self.node(kept));
         self.cluster.wait_voters(3);
         let leader = self.cluster.leader();
@@ -172,9 +175,7 @@ fn peer_error(node: &Node, with: &str) -> Option<String> {
 fn rolled_back_follower_is_fenced() {
     let mut fixture = Fixture::new();
     let [leader, other, restored] = fixture.roles();
-    fixture.say(leader, 10);
-    fixture.cluster.settle();
-    let copied = fixture.copy_of(restored);
+    let copied = fixture.settled_copy_of(leader, restored);
     fixture.say(leader, 50);
     fixture.cluster.settle();
     fixture.node(restored).kill();
@@ -206,9 +207,7 @@ fn rolled_back_follower_is_fenced() {
 fn trust_data_accepts_a_rolled_back_directory() {
     let mut fixture = Fixture::new();
     let [leader, other, restored] = fixture.roles();
-    fixture.say(leader, 10);
-    fixture.cluster.settle();
-    let copied = fixture.copy_of(restored);
+    let copied = fixture.settled_copy_of(leader, restored);
     // The lost start and this one have the same incarnation number.
     fixture.node(restored).kill();
     fixture.node(restored).start(None);
@@ -236,9 +235,7 @@ fn trust_data_accepts_a_rolled_back_directory() {
 fn rolled_back_leader_is_fenced() {
     let mut fixture = Fixture::new();
     let [leader, other, third] = fixture.roles();
-    fixture.say(leader, 10);
-    fixture.cluster.settle();
-    let copied = fixture.copy_of(leader);
+    let copied = fixture.settled_copy_of(leader, leader);
     fixture.say(leader, 50);
     fixture.cluster.settle();
     fixture.node(leader).kill();
@@ -325,7 +322,7 @@ fn an_old_copy_stays_fenced_when_the_only_server_that_noticed_is_down() {
     let unit = include_str!("../../../xtask/dist/samira.service");
     let not_restarted = unit.lines().find_map(|line| line.strip_prefix("RestartPreventExitStatus=")).unwrap();
     assert!(not_restarted.split(' ').any(|listed| listed == code.to_string()), "{code}");
-    let recover = run_to_end(bare_command().args(["recover", "--yes", "--data-dir"]).arg(&fixture.node(restored).dir));
+    let recover = fixture.node(restored).cli(&["recover", "--yes"]);
     assert!(String::from_utf8_lossy(&recover.stderr).contains("is marked as a stale copy"), "{recover:?}");
     // The newest directory ends the fencing.
     roll_back_files(fixture.node(restored), newest.path());
@@ -510,14 +507,12 @@ fn leader_keeps_the_cluster_version_that_all_voters_support() {
     for index in (0..3).filter(|&index| index != old) {
         cluster.nodes[index].stop();
         cluster.nodes[index].env.clear();
-        cluster.nodes[index].start(None);
-        cluster.wait_voters(3);
+        cluster.restart(&[index]);
     }
     if cluster.leader() == old {
         cluster.nodes[old].stop();
         let _ = cluster.leader();
-        cluster.nodes[old].start(None);
-        cluster.wait_voters(3);
+        cluster.restart(&[old]);
     }
     let leader = cluster.leader();
     assert_ne!(leader, old);

@@ -83,8 +83,7 @@ impl<'a> Sampler<'a> {
     }
 
     fn median_ns(&mut self) -> f64 {
-        self.samples_ns.sort_by(f64::total_cmp);
-        round(self.samples_ns[self.samples_ns.len() / 2], 1)
+        round(crate::median(self.samples_ns.drain(..)), 1)
     }
 }
 
@@ -230,7 +229,6 @@ macro_rules! bench_message {
 }
 
 /// Measures every codec on every message.
-#[must_use]
 pub fn run(effort: Effort) -> Vec<CodecRow> {
     let mut rows = Vec::new();
     bench_message!(rows, effort, "small_messages_response", messages::small(), Messages);

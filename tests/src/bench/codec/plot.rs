@@ -4,7 +4,6 @@ use super::{CodecRow, MEDIUM};
 use crate::bench::plot::{self, Bar, Panel};
 
 /// Draws three panels of bars for `medium_messages_response` as an SVG file: size, time to write, time to read.
-#[must_use]
 pub fn svg(rows: &[CodecRow]) -> String {
     let panel = |title: &str, unit: &str, figure: fn(&CodecRow) -> f64| {
         let bars = rows.iter().filter(|row| row.message == MEDIUM).map(|row| Bar {

@@ -1,6 +1,6 @@
 //! `cargo xtask bench all`: every benchmark, one after the other.
 
-use std::path::PathBuf;
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
@@ -9,9 +9,6 @@ use rig::wait::now;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Write the results of each benchmark to NAME.json in this directory, and plots to NAME.svg
-    #[arg(long, value_name = "DIR")]
-    json: Option<PathBuf>,
     /// Measure briefly, with a small state: enough to see that everything works, too little to compare figures
     #[arg(long)]
     quick: bool,
@@ -43,8 +40,8 @@ const PARTS: [Part; 10] = [
 ];
 
 /// Runs each benchmark in a process of its own, so that the others go on when one fails.
-pub(crate) fn run(args: &Args) -> Result<()> {
-    if let Some(dir) = &args.json {
+pub(crate) fn run(args: &Args, json: Option<&Path>) -> Result<()> {
+    if let Some(dir) = json {
         std::fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
     }
     let chosen: Vec<&Part> = PARTS.iter().filter(|part| !args.skip.iter().any(|name| name == part.name)).collect();
@@ -52,7 +49,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     for (number, part) in (1..).zip(&chosen) {
         println!("\n== {} ({number} of {}, after {} min)", part.name, chosen.len(), began.elapsed().as_secs() / 60);
         let mut command = Command::new(std::env::current_exe()?);
-        die_with_parent(command.args(part.arguments(args)));
+        die_with_parent(command.args(part.arguments(args.quick, json)));
         if !command.status().context("cannot run this program again")?.success() {
             failed.push(part.name);
         }
@@ -62,12 +59,12 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 }
 
 impl Part {
-    fn arguments(&self, args: &Args) -> Vec<std::ffi::OsString> {
+    fn arguments(&self, quick: bool, json: Option<&Path>) -> Vec<std::ffi::OsString> {
         let mut arguments = vec![self.name.into()];
-        if args.quick {
+        if quick {
             arguments.extend(self.quick.split_whitespace().map(Into::into));
         }
-        if let Some(file) = args.json.as_ref().map(|dir| dir.join(self.name)) {
+        if let Some(file) = json.map(|dir| dir.join(self.name)) {
             arguments.extend(["--json".into(), file.with_extension("json").into()]);
             if self.has_plot {
                 arguments.extend(["--svg".into(), file.with_extension("svg").into()]);
@@ -86,9 +83,8 @@ mod tests {
 
     #[test]
     fn all_covers_every_benchmark_with_valid_arguments() {
-        let args = Args { json: Some("results".into()), quick: true, skip: Vec::new() };
         for part in &PARTS {
-            let line = ["bench".into()].into_iter().chain(part.arguments(&args));
+            let line = ["bench".into()].into_iter().chain(part.arguments(true, Some(Path::new("results"))));
             assert!(Cli::try_parse_from(line).is_ok(), "{}", part.name);
         }
         let command = Cli::command();

@@ -4,32 +4,30 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use serde_json::{Value, json};
 use tests::bench::comparison::{self, Compared, System};
 use tests::bench::{Protocol, TEXT_BYTES};
 
-use crate::{ProtocolArg, write, write_text};
+use crate::write_text;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Protocol of Samira's clients
-    #[arg(long, value_enum, default_value_t = ProtocolArg(Protocol::Samira2))]
-    protocol: ProtocolArg,
+    #[arg(long, value_enum, default_value_t = Protocol::Samira2)]
+    protocol: Protocol,
     /// How often each system is started and measured; the medians count
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u8).range(1..))]
     runs: u8,
     /// Length of each measurement in seconds
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..))]
     seconds: u64,
-    /// Write the results of all runs to this file as well
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
     /// Draw the medians to this file
     #[arg(long, value_name = "FILE")]
     svg: Option<PathBuf>,
 }
 
-pub(crate) fn run(args: &Args) -> Result<()> {
-    let ProtocolArg(protocol) = args.protocol;
+pub(crate) fn run(args: &Args) -> Result<Value> {
+    let protocol = args.protocol;
     ensure!(protocol != Protocol::Grpc, "`bench cluster --protocol grpc` measures gRPC: choose another protocol here");
     println!("3 servers, {TEXT_BYTES}-byte messages on disk at a majority; Samira with {}", protocol.name());
     let mut systems = vec![System::Samira(protocol)];
@@ -50,9 +48,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     if let Some(path) = &args.svg {
         write_text(path, &comparison::svg(&results))?;
     }
-    let Some(path) = &args.json else { return Ok(()) };
-    let report = serde_json::json!({ "bench": "compare", "protocol": protocol.name(), "loads": results });
-    write(path, &report)
+    Ok(json!({ "protocol": protocol.name(), "loads": results }))
 }
 
 fn print(Compared { load, systems }: &Compared) {

@@ -6,24 +6,16 @@ mod compare;
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use clap::{Args, Parser, Subcommand, ValueEnum};
-use serde::Serialize;
-use tests::bench::backup;
-use tests::bench::client;
-use tests::bench::closed_loop::{self, LoadRow, Plan};
+use clap::{Args, Parser, Subcommand};
+use serde_json::{Value, json};
+use tests::bench::closed_loop::{self, Plan};
 use tests::bench::codec::{self, Effort};
-use tests::bench::connections;
 use tests::bench::failover::{self, Fault};
 use tests::bench::growth::{self, GrowthRow};
-use tests::bench::grpc_loop;
-use tests::bench::latency;
-use tests::bench::links;
-use tests::bench::rolling;
-use tests::bench::{Protocol, TEXT_BYTES};
+use tests::bench::{Protocol, TEXT_BYTES, backup, client, connections, grpc_loop, latency, links, rolling};
 use tests::cluster::Cluster;
 use tests::dos::people;
 use tests::faults::disk::cluster_on_bad_disks;
@@ -37,6 +29,9 @@ use tests::faults::disk::cluster_on_bad_disks;
 struct Cli {
     #[command(subcommand)]
     bench: Bench,
+    /// Write the results to this file as well. With `all`, a directory that receives NAME.json and NAME.svg
+    #[arg(long, global = true, value_name = "FILE")]
+    json: Option<PathBuf>,
 }
 
 #[derive(Subcommand)]
@@ -46,117 +41,78 @@ enum Bench {
     /// Samira beside etcd and RabbitMQ, where they are installed
     Compare(compare::Args),
     /// Encoded size, encode time and decode time of the benchmark messages in every codec
-    Codec(CodecArgs),
+    Codec {
+        /// Plot the results for one message to this file
+        #[arg(long, value_name = "FILE")]
+        svg: Option<PathBuf>,
+    },
     /// Write throughput and latency, then write gaps when the leader dies or hangs
     Cluster(ClusterArgs),
     /// Only the write gaps
-    Failover(FailoverArgs),
+    Failover {
+        #[command(flatten)]
+        common: Common,
+        /// How often the leader is killed, and how often it is frozen
+        #[arg(long, default_value_t = 20)]
+        trials: usize,
+        /// Delay every fsync on all nodes by this many milliseconds
+        #[arg(long, value_name = "MS", default_value_t = 0)]
+        fsync_ms: u64,
+    },
     /// Delivery latency from one v2 client to another
-    Latency(LatencyArgs),
+    Latency {
+        /// Protocol of the clients
+        #[arg(long, value_enum, default_value_t = Protocol::Samira2)]
+        protocol: Protocol,
+        /// Length of each measurement in seconds
+        #[arg(long, default_value_t = 8)]
+        seconds: u64,
+    },
     /// Memory of a node per idle connection
-    Connections(ConnectionsArgs),
+    Connections {
+        /// Protocol of the clients
+        #[arg(long, value_enum, default_value_t = Protocol::Samira2)]
+        protocol: Protocol,
+        /// Number of clients
+        #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..))]
+        idle: u32,
+    },
     /// Write latency during a rolling restart
-    Rolling(RollingArgs),
+    Rolling {
+        /// How often every node is restarted
+        #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..))]
+        rounds: u16,
+    },
     /// Writes while a backup of a large state is made, and the time to restore it
-    Backup(BackupArgs),
+    Backup {
+        /// Messages in the state
+        #[arg(long, default_value_t = 1_000_000)]
+        messages: u64,
+        /// Length of each measurement in seconds
+        #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
+        seconds: u64,
+    },
     /// Request latency, startup time and join time as the state grows
-    Growth(GrowthArgs),
+    Growth {
+        /// Sizes of the state in rising order; a million messages need 1 GB of disk for the three nodes
+        #[arg(long, value_delimiter = ',', default_values_t = [10_000, 1_000_000, 10_000_000])]
+        messages: Vec<u64>,
+        /// Further accounts, which exist from the second size on
+        #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(..=400_000))]
+        accounts: u32,
+    },
     /// Writes and follower catch-up over slow, narrow and lossy links between the nodes
-    Links(LinksArgs),
+    Links {
+        /// Length of each measurement in seconds
+        #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..))]
+        seconds: u64,
+    },
     /// Startup time, memory and scrolling performance of the desktop client
-    Client(ClientArgs),
-}
-
-#[derive(Args)]
-struct ClientArgs {
-    /// Length of the idle measurement in seconds
-    #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..))]
-    idle: u64,
-    /// Write the results to this file as well
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
-}
-
-#[derive(Args)]
-struct ConnectionsArgs {
-    /// Protocol of the clients
-    #[arg(long, value_enum, default_value_t = ProtocolArg(Protocol::Samira2))]
-    protocol: ProtocolArg,
-    /// Number of clients
-    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..))]
-    idle: u32,
-    /// Write the results to this file as well
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
-}
-
-#[derive(Args)]
-struct RollingArgs {
-    /// How often every node is restarted
-    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..))]
-    rounds: u16,
-    /// Write the results to this file as well
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
-}
-
-#[derive(Args)]
-struct BackupArgs {
-    /// Messages in the state
-    #[arg(long, default_value_t = 1_000_000)]
-    messages: u64,
-    /// Length of each measurement in seconds
-    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
-    seconds: u64,
-    /// Write the results to this file as well
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
-}
-
-#[derive(Args)]
-struct GrowthArgs {
-    /// Sizes of the state in rising order; a million messages need 1 GB of disk for the three nodes
-    #[arg(long, value_delimiter = ',', default_values_t = [10_000, 1_000_000, 10_000_000])]
-    messages: Vec<u64>,
-    /// Further accounts, which exist from the second size on
-    #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(..=400_000))]
-    accounts: u32,
-    /// Write the results to this file as well
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
-}
-
-#[derive(Args)]
-struct LinksArgs {
-    /// Length of each measurement in seconds
-    #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..))]
-    seconds: u64,
-    /// Write the results to this file as well
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
-}
-
-#[derive(Args)]
-struct LatencyArgs {
-    /// Protocol of the clients
-    #[arg(long, value_enum, default_value_t = ProtocolArg(Protocol::Samira2))]
-    protocol: ProtocolArg,
-    /// Length of each measurement in seconds
-    #[arg(long, default_value_t = 8)]
-    seconds: u64,
-    /// Write the results to this file as well
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
-}
-
-#[derive(Args)]
-struct CodecArgs {
-    /// Write the results to this file as well
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
-    /// Plot the results for one message to this file
-    #[arg(long, value_name = "FILE")]
-    svg: Option<PathBuf>,
+    Client {
+        /// Length of the idle measurement in seconds
+        #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..))]
+        idle: u64,
+    },
 }
 
 #[derive(Args)]
@@ -165,11 +121,8 @@ struct Common {
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=9))]
     nodes: u8,
     /// Protocol of the clients
-    #[arg(long, value_enum, default_value_t = ProtocolArg(Protocol::Json1))]
-    protocol: ProtocolArg,
-    /// Write the results to this file as well
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
+    #[arg(long, value_enum, default_value_t = Protocol::Json1)]
+    protocol: Protocol,
 }
 
 #[derive(Args)]
@@ -193,98 +146,42 @@ struct ClusterArgs {
     trials: usize,
 }
 
-#[derive(Args)]
-struct FailoverArgs {
-    #[command(flatten)]
-    common: Common,
-    /// How often the leader is killed, and how often it is frozen
-    #[arg(long, default_value_t = 20)]
-    trials: usize,
-    /// Delay every fsync on all nodes by this many milliseconds
-    #[arg(long, value_name = "MS", default_value_t = 0)]
-    fsync_ms: u64,
-}
-
-#[derive(Clone, Copy)]
-struct ProtocolArg(Protocol);
-
-impl ValueEnum for ProtocolArg {
-    fn value_variants<'a>() -> &'a [Self] {
-        const {
-            &[
-                Self(Protocol::Json1),
-                Self(Protocol::Samira1),
-                Self(Protocol::Json2),
-                Self(Protocol::Samira2),
-                Self(Protocol::Grpc),
-            ]
+/// Runs a benchmark. Each prints a table and returns its results as a JSON object, on whose keys scripts rely.
+fn main() -> Result<()> {
+    let Cli { bench, json } = Cli::parse();
+    let secs = Duration::from_secs;
+    let (name, mut results) = match bench {
+        Bench::All(args) => return all::run(&args, json.as_deref()),
+        Bench::Compare(args) => ("compare", compare::run(&args)?),
+        Bench::Codec { svg } => ("codec", codec(svg.as_deref())?),
+        Bench::Cluster(args) => ("cluster", cluster(&args)?),
+        Bench::Failover { common, trials, fsync_ms } => {
+            ("failover", failover(&common, trials, Duration::from_millis(fsync_ms))?)
         }
-    }
-
-    fn to_possible_value(&self) -> Option<clap::builder::PossibleValue> {
-        Some(clap::builder::PossibleValue::new(self.0.name()))
-    }
-}
-
-/// Content of the file of `--json`. Scripts rely on the names of the fields.
-#[derive(Serialize)]
-struct Report {
-    bench: &'static str,
-    nodes: u8,
-    protocol: &'static str,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    rows: Vec<LoadRow>,
-    failover: Gaps,
-}
-
-/// Longest times without an acknowledged write, one for each trial.
-#[derive(Default, Serialize)]
-struct Gaps {
-    kill_gap_ms: Vec<f64>,
-    freeze_gap_ms: Vec<f64>,
-    stop_gap_ms: Vec<f64>,
-}
-
-/// Content of the file of `codec --json`. Scripts rely on the names of the fields.
-#[derive(Serialize)]
-struct CodecReport<'a> {
-    bench: &'static str,
-    rows: &'a [codec::CodecRow],
-}
-
-fn main() -> ExitCode {
-    let result = match Cli::parse().bench {
-        Bench::All(args) => all::run(&args),
-        Bench::Compare(args) => compare::run(&args),
-        Bench::Codec(args) => codec(&args),
-        Bench::Cluster(args) => cluster(&args),
-        Bench::Failover(args) => failover(&args.common, args.trials, Duration::from_millis(args.fsync_ms))
-            .and_then(|failover| report("failover", &args.common, Vec::new(), failover)),
-        Bench::Latency(args) => latency(&args),
-        Bench::Connections(args) => connections(&args),
-        Bench::Rolling(args) => rolling(&args),
-        Bench::Backup(args) => backup(&args),
-        Bench::Growth(args) => growth(&args),
-        Bench::Links(args) => links(&args),
-        Bench::Client(args) => client(&args),
+        Bench::Latency { protocol, seconds } => ("latency", latency(protocol, secs(seconds))?),
+        Bench::Connections { protocol, idle } => ("connections", connections(protocol, idle as usize)?),
+        Bench::Rolling { rounds } => ("rolling", rolling(rounds.into())),
+        Bench::Backup { messages, seconds } => ("backup", backup(messages, secs(seconds))?),
+        Bench::Growth { messages, accounts } => ("growth", growth(&messages, accounts as usize)?),
+        Bench::Links { seconds } => ("links", links(secs(seconds))?),
+        Bench::Client { idle } => ("client", client(secs(idle))?),
     };
-    match result {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("error: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
+    results["bench"] = name.into();
+    json.map_or(Ok(()), |path| write_text(&path, &format!("{results}\n")))
 }
 
-fn latency(args: &LatencyArgs) -> Result<()> {
-    let ProtocolArg(protocol) = args.protocol;
+fn with_protocol(mut results: Value, protocol: Protocol) -> Value {
+    results["protocol"] = protocol.name().into();
+    results
+}
+
+fn latency(protocol: Protocol, measure: Duration) -> Result<Value> {
     if protocol.is_legacy() {
         bail!("the legacy dialect pushes nothing: choose samira2 or json2");
     }
     println!("3 nodes, {}, {TEXT_BYTES}-byte messages, stored at a majority and then pushed", protocol.name());
     let cluster = Cluster::start(3);
-    let found = latency::run(&cluster, protocol.codec(), Duration::from_secs(args.seconds))?;
+    let found = latency::run(&cluster, protocol.codec(), measure)?;
     println!("path          p50 µs    p99 µs    max µs  messages");
     for row in &found.rows {
         println!(
@@ -295,44 +192,21 @@ fn latency(args: &LatencyArgs) -> Result<()> {
     println!("16 pairs with 32 messages in flight each: {:.0} messages/s delivered", found.pairs16_msgs_per_s);
     println!("an idle pair was sent {} bytes", found.idle_bytes);
     cluster.stop();
-    let Some(path) = &args.json else { return Ok(()) };
-    let report = LatencyReport { bench: "latency", protocol: protocol.name(), found };
-    write(path, &report)
+    Ok(with_protocol(json!(found), protocol))
 }
 
-/// Content of the file of `latency --json`. Scripts rely on the names of the fields.
-#[derive(Serialize)]
-struct LatencyReport {
-    bench: &'static str,
-    protocol: &'static str,
-    #[serde(flatten)]
-    found: latency::Latency,
-}
-
-fn connections(args: &ConnectionsArgs) -> Result<()> {
-    let ProtocolArg(protocol) = args.protocol;
+fn connections(protocol: Protocol, idle: usize) -> Result<Value> {
     if protocol == Protocol::Grpc {
         bail!("a gRPC client opens no connection before its first call: choose another protocol");
     }
-    let found = connections::run(protocol, args.idle as usize)?;
+    let found = connections::run(protocol, idle)?;
     println!("{} idle connections, {}: {} bytes each", found.idle, protocol.name(), found.rss_bytes_per_connection);
-    let Some(path) = &args.json else { return Ok(()) };
-    let report = ConnectionsReport { bench: "connections", protocol: protocol.name(), found };
-    write(path, &report)
+    Ok(with_protocol(json!(found), protocol))
 }
 
-/// Content of the file of `connections --json`. Scripts rely on the names of the fields.
-#[derive(Serialize)]
-struct ConnectionsReport {
-    bench: &'static str,
-    protocol: &'static str,
-    #[serde(flatten)]
-    found: connections::Idle,
-}
-
-fn rolling(args: &RollingArgs) -> Result<()> {
+fn rolling(rounds: usize) -> Value {
     let cluster = Cluster::start(3);
-    let found = rolling::run(&cluster, usize::from(args.rounds))?;
+    let found = rolling::run(&cluster, rounds);
     cluster.stop();
     println!(
         "{} restarts: {} messages stored, {} failed; longest wait for one {} ms, longest time without any {} ms, longest \
@@ -344,20 +218,11 @@ fn rolling(args: &RollingArgs) -> Result<()> {
         found.longest_gap_ms,
         found.longest_stop_ms
     );
-    let Some(path) = &args.json else { return Ok(()) };
-    write(path, &RollingReport { bench: "rolling", found })
+    json!(found)
 }
 
-/// Content of the file of `rolling --json`. Scripts rely on the names of the fields.
-#[derive(Serialize)]
-struct RollingReport {
-    bench: &'static str,
-    #[serde(flatten)]
-    found: rolling::Rolled,
-}
-
-fn backup(args: &BackupArgs) -> Result<()> {
-    let found = backup::run(args.messages, Duration::from_secs(args.seconds))?;
+fn backup(messages: u64, measure: Duration) -> Result<Value> {
+    let found = backup::run(messages, measure)?;
     println!("{} messages, a backup has {} MB; 64 messages in flight", found.messages, found.backup_mb);
     for (what, row) in [("without a backup", &found.before), ("while backups are made", &found.during)] {
         println!(
@@ -366,19 +231,10 @@ fn backup(args: &BackupArgs) -> Result<()> {
         );
     }
     println!("a backup takes {} s, a restore {} s", found.backup_s, found.restore_s);
-    let Some(path) = &args.json else { return Ok(()) };
-    write(path, &BackupReport { bench: "backup", found })
+    Ok(json!(found))
 }
 
-/// Content of the file of `backup --json`. Scripts rely on the names of the fields.
-#[derive(Serialize)]
-struct BackupReport {
-    bench: &'static str,
-    #[serde(flatten)]
-    found: backup::BackedUp,
-}
-
-fn growth(args: &GrowthArgs) -> Result<()> {
+fn growth(sizes: &[u64], accounts: usize) -> Result<Value> {
     println!("3 nodes, {TEXT_BYTES}-byte messages; milliseconds unless noted, medians but for sending");
     println!(
         "messages  send p99  history     list  (unread)    login   search     sync    start  RSS MB  state MB  new server"
@@ -386,10 +242,10 @@ fn growth(args: &GrowthArgs) -> Result<()> {
     // One account sends everything, and the usual quota ends at eight million messages.
     let cluster = Cluster::start_prepared(3, |node| node.env.push(("SAMIRA_ACCOUNT_QUOTA".into(), "1000G".into())));
     let mut rows = Vec::new();
-    for &wanted in &args.messages {
+    for &wanted in sizes {
         if rows.len() == 1 {
-            people::add(&cluster, args.accounts as usize)?;
-            println!("with {} further accounts:", args.accounts);
+            people::add(&cluster, accounts)?;
+            println!("with {accounts} further accounts:");
         }
         let row = growth::run(&cluster, wanted, |stored| {
             if std::io::stderr().is_terminal() {
@@ -406,17 +262,15 @@ fn growth(args: &GrowthArgs) -> Result<()> {
         rows.push(row);
     }
     cluster.stop();
-    let Some(path) = &args.json else { return Ok(()) };
-    let report = serde_json::json!({ "bench": "growth", "accounts_from_second_row": args.accounts, "rows": rows });
-    write(path, &report)
+    Ok(json!({ "accounts_from_second_row": accounts, "rows": rows }))
 }
 
-fn links(args: &LinksArgs) -> Result<()> {
+fn links(measure: Duration) -> Result<Value> {
     println!("3 nodes, links as given between all of them; a message is acknowledged when it is on disk at a majority");
     println!("round trip ms  Mbit/s  loss %  message B  writes/s    p50 ms  4 MiB caught up s  elections");
     let mut rows = Vec::new();
     for case in links::CASES {
-        let row = links::run(case, Duration::from_secs(args.seconds))?;
+        let row = links::run(case, measure)?;
         println!(
             "{:>13}  {:>6}  {:>6}  {:>9}  {:>8.1}  {:>8.1}  {:>17.1}  {:>9}",
             case.round_trip_ms,
@@ -430,20 +284,12 @@ fn links(args: &LinksArgs) -> Result<()> {
         );
         rows.push(row);
     }
-    let Some(path) = &args.json else { return Ok(()) };
-    write(path, &LinksReport { bench: "links", rows })
+    Ok(json!({ "rows": rows }))
 }
 
-/// Content of the file of `links --json`. Scripts rely on the names of the fields.
-#[derive(Serialize)]
-struct LinksReport {
-    bench: &'static str,
-    rows: Vec<links::LinkRow>,
-}
-
-fn client(args: &ClientArgs) -> Result<()> {
+fn client(idle: Duration) -> Result<Value> {
     println!("on a virtual display, one window, against a cluster of three on the same machine");
-    let found = client::run(Duration::from_secs(args.idle))?;
+    let found = client::run(idle)?;
     let row = |what: &str, value: String, goal: &str| println!("{what:<58} {value:>10}   goal {goal}");
     row("from launch to a drawn list, 10 x 1 000 messages", format!("{:.0} ms", found.start_ms), "200 ms");
     row("resident with a conversation open", format!("{:.1} MB", found.rss_mb), "45 MB");
@@ -456,19 +302,10 @@ fn client(args: &ClientArgs) -> Result<()> {
     row("resident afterwards", format!("{:.1} MB", found.long_rss_mb), "-");
     println!("starts {:.0?} ms, openings {:.0?} ms", found.starts_ms, found.opens_ms);
     println!("frames {}", found.frames);
-    let Some(path) = &args.json else { return Ok(()) };
-    write(path, &ClientReport { bench: "client", found })
+    Ok(json!(found))
 }
 
-/// Content of the file of `client --json`. Scripts rely on the names of the fields.
-#[derive(Serialize)]
-struct ClientReport {
-    bench: &'static str,
-    #[serde(flatten)]
-    found: client::Measured,
-}
-
-fn codec(args: &CodecArgs) -> Result<()> {
+fn codec(svg: Option<&Path>) -> Result<Value> {
     println!(
         "Encoded into a buffer that is used again; decoded into structs whose texts borrow from the bytes, except"
     );
@@ -487,7 +324,6 @@ fn codec(args: &CodecArgs) -> Result<()> {
             );
         }
         let prost = rows.iter().find(|other| other.message == message && other.codec == "prost").unwrap_or(row);
-        #[expect(clippy::cast_precision_loss, reason = "sizes of messages are small")]
         let size = row.bytes as f64 / prost.bytes as f64;
         println!(
             "  {:<24} {:>6}  {:>4.2}x  {:>9.0}  {:>5.2}x  {:>9.0}  {:>5.2}x",
@@ -500,19 +336,18 @@ fn codec(args: &CodecArgs) -> Result<()> {
             row.decode_ns / prost.decode_ns,
         );
     }
-    if let Some(path) = &args.svg {
+    if let Some(path) = svg {
         write_text(path, &codec::svg(&rows))?;
     }
-    let Some(path) = &args.json else { return Ok(()) };
-    write(path, &CodecReport { bench: "codec", rows: &rows })
+    Ok(json!({ "rows": rows }))
 }
 
-fn cluster(args: &ClusterArgs) -> Result<()> {
+fn cluster(args: &ClusterArgs) -> Result<Value> {
     let common = &args.common;
     println!(
         "{} nodes, {}, {TEXT_BYTES}-byte messages; each acknowledged when it is on disk at a majority; --write-rate off",
         common.nodes,
-        common.protocol.0.name()
+        common.protocol.name()
     );
     println!("in flight  conns   msgs/s    p50 ms    p99 ms  p99.9 ms  server cores  client  other  flushes/s");
     let mut shapes: Vec<_> = args.in_flight.iter().map(|&window| (1, usize::from(window))).collect();
@@ -532,7 +367,7 @@ fn cluster(args: &ClusterArgs) -> Result<()> {
         // The client is connected to the leader, as with the systems it is compared with. That is the best case for all
         // of them.
         let target = cluster.nodes[cluster.leader()].address();
-        let row = match common.protocol.0 {
+        let row = match common.protocol {
             Protocol::Grpc => grpc_loop::run(target, &cluster.nodes, plan)?,
             protocol => closed_loop::run(protocol, target, &cluster.nodes, plan)?,
         };
@@ -552,48 +387,41 @@ fn cluster(args: &ClusterArgs) -> Result<()> {
         rows.push(row);
         cluster.stop();
     }
-    let gaps = if args.trials > 0 { failover(common, args.trials, Duration::ZERO)? } else { Gaps::default() };
-    report("cluster", common, rows, gaps)
+    let mut results = failover(common, args.trials, Duration::ZERO)?;
+    results["rows"] = json!(rows);
+    Ok(results)
 }
 
-fn failover(common: &Common, trials: usize, fsync: Duration) -> Result<Gaps> {
+fn failover(common: &Common, trials: usize, fsync: Duration) -> Result<Value> {
     // The length of an election does not depend on the clients' protocol.
-    let chosen = common.protocol.0;
+    let chosen = common.protocol;
     let protocol = if chosen.is_legacy() && chosen != Protocol::Grpc { chosen } else { Protocol::Json1 };
-    println!(
-        "longest time without an acknowledgement, ms, {} messages in flight over {} nodes, {}:",
-        failover::WORKERS,
-        common.nodes,
-        protocol.name()
-    );
+    if trials > 0 {
+        println!(
+            "longest time without an acknowledgement, ms, {} messages in flight over {} nodes, {}:",
+            failover::WORKERS,
+            common.nodes,
+            protocol.name()
+        );
+    }
     let measure = |name: &str, fault| -> Result<Vec<f64>> {
+        if trials == 0 {
+            return Ok(Vec::new());
+        }
         let nodes = usize::from(common.nodes);
         let (cluster, disks) =
             if fsync.is_zero() { (Cluster::start(nodes), Vec::new()) } else { cluster_on_bad_disks(nodes) };
         let gaps = failover::run(protocol, &cluster, fault, trials, (&disks, fsync))?;
-        let mut sorted = gaps.clone();
-        sorted.sort_by(f64::total_cmp);
-        if let (Some(median), Some(longest)) = (sorted.get(sorted.len() / 2), sorted.last()) {
-            println!("  {name:<28} median {median:>5.0}  longest {longest:>5.0}   {gaps:.0?}");
-        }
+        let (median, longest) = (tests::median(gaps.clone()), gaps.iter().copied().fold(0.0, f64::max));
+        println!("  {name:<28} median {median:>5.0}  longest {longest:>5.0}   {gaps:.0?}");
         Ok(gaps)
     };
-    Ok(Gaps {
-        kill_gap_ms: measure("leader killed (-9)", Fault::Kill)?,
-        freeze_gap_ms: measure("leader frozen (SIGSTOP)", Fault::Freeze)?,
-        stop_gap_ms: measure("leader stopped (SIGTERM)", Fault::Stop)?,
-    })
-}
-
-fn report(bench: &'static str, common: &Common, rows: Vec<LoadRow>, failover: Gaps) -> Result<()> {
-    let Some(path) = &common.json else { return Ok(()) };
-    let report = Report { bench, nodes: common.nodes, protocol: common.protocol.0.name(), rows, failover };
-    write(path, &report)
-}
-
-/// Writes a report as one line of JSON.
-fn write(path: &Path, report: &impl Serialize) -> Result<()> {
-    write_text(path, &(serde_json::to_string(report)? + "\n"))
+    let gaps = json!({
+        "kill_gap_ms": measure("leader killed (-9)", Fault::Kill)?,
+        "freeze_gap_ms": measure("leader frozen (SIGSTOP)", Fault::Freeze)?,
+        "stop_gap_ms": measure("leader stopped (SIGTERM)", Fault::Stop)?,
+    });
+    Ok(json!({ "nodes": common.nodes, "protocol": chosen.name(), "failover": gaps }))
 }
 
 fn write_text(path: &Path, text: &str) -> Result<()> {

@@ -1,7 +1,5 @@
 //! HTTP/2 flow control attack: the client requests large replies and never opens the stream window.
 
-use std::time::Duration;
-
 use anyhow::Result;
 use proto::v2::GetHistoryRequest;
 use proto::v2::chat_client::ChatClient;
@@ -57,7 +55,7 @@ async fn run_attack(ctx: &AttackContext<'_>, channels: &[Channel], token: &str, 
             begun += 1;
         }
         // A node that ends calls or connections has defended itself. It gets new calls, but not in a tight loop.
-        tokio::time::sleep(POLL_INTERVAL.max(Duration::from_millis(1))).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         while calls.try_join_next().is_some() {
             ended += 1;
         }

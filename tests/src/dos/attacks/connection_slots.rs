@@ -15,7 +15,7 @@ use crate::dos::bounds::POLL_INTERVAL;
 use crate::dos::clients::{ATTACKER, dial};
 
 pub(super) const MIXED: Attack = Attack {
-    name: "seats",
+    name: "connection-slots",
     about: "11 000 connections that greet, wait or ping, and never log in",
     accounts: 0,
     prepare: |_| Ok(flood(mixed()?)),

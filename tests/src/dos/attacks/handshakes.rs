@@ -1,11 +1,10 @@
 //! A flood of unfinished QUIC handshakes, while a node restarts and needs handshakes of its own.
 
 use std::collections::VecDeque;
-use std::io;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::sync::Arc;
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
 use anyhow::Result;
 use quinn_proto::crypto::rustls::QuicClientConfig;
@@ -40,10 +39,7 @@ const RETURN_MAX: Duration = Duration::from_secs(5);
 const DATAGRAM_BYTES: usize = 2_048;
 
 fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
-    let mut flooders = Vec::new();
-    for &node in &ctx.nodes {
-        flooders.push(HandshakeFlooder::new(node)?);
-    }
+    let flooders = ctx.nodes.iter().map(|&node| HandshakeFlooder::new(node)).collect::<io::Result<Vec<_>>>()?;
     Ok(Box::new(|ctx| {
         thread::scope(|scope| {
             let floods: Vec<_> = flooders.into_iter().map(|flooder| scope.spawn(move || flooder.flood(ctx))).collect();

@@ -1,18 +1,17 @@
 //! Attacks that exhaust password hashing: password changes on the attacker's own account, and password guessing.
 
 use anyhow::Result;
-use wire::codec::Codec;
 use wire::v2::Request;
-use wire::v2::request::{Login, Password};
+use wire::v2::request::Password;
 
 use super::{Attack, AttackFn};
 use crate::dos::attack::AttackContext;
 use crate::dos::bounds::POLL_INTERVAL;
 use crate::dos::clients::{ATTACKER, greet};
 use crate::dos::control_client::LOGIN_USER;
-use crate::dos::flood::{Answers, flood, together};
+use crate::dos::flood::{Answers, CODEC, flood, together};
 use crate::dos::people;
-use crate::v2_client::{Client, password};
+use crate::v2_client::{Client, login, password};
 
 pub(super) const CHANGES: Attack = Attack {
     name: "password-changes",
@@ -41,8 +40,6 @@ const CONNECTIONS: usize = 300;
 
 const PEOPLE: usize = 1_000;
 
-const CODEC: Codec = Codec::Samira2;
-
 fn prepare_changes(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     drop(ctx.attacker(CODEC, "undecided")?);
     Ok(Box::new(|ctx| {
@@ -53,7 +50,7 @@ fn prepare_changes(ctx: &AttackContext<'_>) -> Result<AttackFn> {
                 ctx.pause(POLL_INTERVAL);
                 continue;
             };
-            answers = answers.and(flood(ctx, client, CODEC, OPEN, &mut |_, say| {
+            answers = answers.and(flood(ctx, client, OPEN, &mut |_, say| {
                 say(Request::Password(Password { password: &same, new_password: &same }));
             }));
         }
@@ -71,9 +68,9 @@ fn prepare_guesses(ctx: &AttackContext<'_>, whose: fn(usize) -> String) -> Resul
 
 /// Sends one guess after the other, because a connection may have only one login open.
 fn guess(ctx: &AttackContext<'_>, client: Client, index: usize, whose: fn(usize) -> String) -> Answers {
-    flood(ctx, client, CODEC, 1, &mut |number, say| {
+    flood(ctx, client, 1, &mut |number, say| {
         let number = usize::try_from(number).unwrap_or(0) * CONNECTIONS + index;
         let (username, guess) = (whose(number % PEOPLE), format!("{number:064x}"));
-        say(Request::Login(Login { username: &username, password: &guess, ..Login::default() }));
+        say(login(&username, &guess));
     })
 }

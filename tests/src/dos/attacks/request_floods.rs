@@ -5,7 +5,6 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::thread;
 
 use anyhow::Result;
-use wire::codec::Codec;
 use wire::limits::WATCHED_MAX;
 use wire::v2::Request;
 use wire::v2::request::{Open, Send, Watch};
@@ -13,7 +12,7 @@ use wire::v2::request::{Open, Send, Watch};
 use super::{Attack, AttackFn};
 use crate::dos::attack::AttackContext;
 use crate::dos::clients::{ATTACKER, greet};
-use crate::dos::flood::{flood, flood_writes, together};
+use crate::dos::flood::{CODEC, flood, flood_writes, together};
 use crate::dos::people;
 
 pub(super) const WATCHING: Attack = Attack {
@@ -44,8 +43,6 @@ pub(super) const MESSAGES: Attack = Attack {
     prepare: prepare_messages,
 };
 
-const CODEC: Codec = Codec::Samira2;
-
 /// Requests in flight on one connection.
 const OPEN: u64 = 500;
 
@@ -64,7 +61,7 @@ const TEXT_BYTES: usize = 1_000;
 fn prepare_watching(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     let client = ctx.attacker(CODEC, "spotter")?;
     Ok(Box::new(|ctx| {
-        flood(ctx, client, CODEC, OPEN, &mut |number, say| {
+        flood(ctx, client, OPEN, &mut |number, say| {
             let users = (number..number + WATCHED_MAX as u64).map(|user| user % 1_000 + 1).collect();
             say(Request::Watch(Watch { users }));
         })
@@ -95,7 +92,7 @@ fn sign_up(ctx: &AttackContext<'_>) -> String {
 fn prepare_conversations(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     let client = ctx.attacker(CODEC, "networker")?;
     Ok(Box::new(|ctx| {
-        flood(ctx, client, CODEC, OPEN, &mut |number, say| {
+        flood(ctx, client, OPEN, &mut |number, say| {
             let name = people::name(usize::try_from(number).unwrap_or(0) % PEOPLE);
             say(Request::Open(Open { username: &name }));
         })
@@ -113,7 +110,7 @@ fn prepare_messages(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     Ok(Box::new(|ctx| {
         let text = "x".repeat(TEXT_BYTES);
         let talk = |(client, conversation)| {
-            flood_writes(ctx, client, CODEC, OPEN, &mut |seq, say| {
+            flood_writes(ctx, client, OPEN, &mut |seq, say| {
                 say(Request::Send(Send { conversation, text: &text, seq, ..Send::default() }));
             })
         };

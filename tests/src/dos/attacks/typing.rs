@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use anyhow::Result;
 use rustix::net::sockopt::set_socket_recv_buffer_size;
-use wire::codec::Codec;
+use wire::v2::Request;
 use wire::v2::request::{Sync, Typing};
-use wire::v2::{Reply, Request};
 
 use super::{Attack, AttackFn};
 use crate::dos::attack::AttackContext;
 use crate::dos::clients::{NEIGHBOUR, greet};
-use crate::dos::flood::flood;
+use crate::dos::flood::{CODEC, flood};
+use crate::expect_reply;
 use crate::v2_client::read_some;
 
 pub(super) const ATTACK: Attack = Attack {
@@ -23,8 +23,6 @@ pub(super) const ATTACK: Attack = Attack {
     accounts: 0,
     prepare,
 };
-
-const CODEC: Codec = Codec::Samira2;
 
 const OPEN: u64 = 500;
 
@@ -42,16 +40,13 @@ fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     let mut client = ctx.attacker(CODEC, "typist")?;
     let conversation = client.open(VICTIM)?;
     // After a sync the node pushes all events to the victim.
-    victim.ask(Request::Sync(Sync::default()), |reply| match reply {
-        Reply::Changes(_) => Ok(()),
-        other => anyhow::bail!("unexpected reply to the sync: {other:?}"),
-    })?;
+    victim.ask(Request::Sync(Sync::default()), expect_reply!(Changes(_) => ()))?;
     let (victim, ..) = victim.into_stream();
     set_socket_recv_buffer_size(&victim, WINDOW_BYTES)?;
     Ok(Box::new(move |ctx| {
         thread::scope(|scope| {
             scope.spawn(|| listen_slowly(ctx, victim));
-            flood(ctx, client, CODEC, OPEN, &mut |number, say| {
+            flood(ctx, client, OPEN, &mut |number, say| {
                 say(Request::Typing(Typing { conversation, on: number.is_multiple_of(2) }));
             })
             .to_string()

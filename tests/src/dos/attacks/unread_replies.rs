@@ -6,8 +6,8 @@ use std::net::TcpStream;
 use anyhow::Result;
 use wire::codec::Codec;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX};
-use wire::v2::request::{History, Send};
-use wire::v2::{FromClient, Reply, Request};
+use wire::v2::request::History;
+use wire::v2::{FromClient, Request};
 
 use super::{Attack, AttackFn};
 use crate::dos::attack::AttackContext;
@@ -59,11 +59,7 @@ fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
 pub(super) fn write_long(client: &mut crate::v2_client::Client, conversation: u64) -> Result<()> {
     let text = "\"".repeat(MESSAGE_TEXT_BYTES_MAX);
     for _ in 0..MESSAGES {
-        let send = Send { conversation, text: &text, seq: client.take_seq(), ..Send::default() };
-        client.ask(Request::Send(send), |reply| match reply {
-            Reply::Sent(_) => Ok(()),
-            other => anyhow::bail!("unexpected reply to a long message: {other:?}"),
-        })?;
+        client.send_text(conversation, &text)?;
     }
     Ok(())
 }
