@@ -1,14 +1,22 @@
 //! Time that it takes to apply batches of short messages to a state on disk, each batch in one transaction.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use chat_state::features::accounts::password_digest;
+use chat_state::features::messages::Recipient;
+use chat_state::features::{AddDevice, SendMessage, Signup};
+use chat_state::op::EncodedOp;
+use chat_state::resolve::Chat;
 use node::storage::machine::state::StateDb;
-use wire::replication::command::{Batch, CLUSTER_VERSION, Chat, Command, Run, Writer};
+use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Run, Writer};
 use wire::replication::encode;
 use wire::replication::entry::{Entry, LogId, Payload};
+use wire::replication::op::Auth;
 
 const WRITER: Writer = Writer { device: 1, epoch: 1 };
 const USERS: u64 = 32;
+const PAIRS: u64 = USERS / 2;
 const TEXT: &str = "A short message of forty characters, so.";
 /// Number below all device ids, so that they differ from user ids.
 const DEVICES: u64 = 1000;
@@ -34,6 +42,17 @@ impl Bench {
         self.seq += commands.len() as u64;
         took
     }
+
+    /// Reports the times of batches in which the users from 1 on take turns, each with its op.
+    fn measure(&mut self, what: &str, ops: &[EncodedOp], mut auth: impl FnMut(u64) -> Auth) {
+        for (batch, rounds) in [(1, 2000), (64, 500), (512, 300)] {
+            let round = |_| {
+                let turns = ops.iter().zip(DEVICES + 1..).cycle().take(batch);
+                self.apply(&turns.map(|(op, device)| op.command(auth(device))).collect::<Vec<_>>())
+            };
+            report(what, batch, (0..rounds).map(round).collect());
+        }
+    }
 }
 
 #[expect(clippy::disallowed_methods, reason = "a benchmark measures real time")]
@@ -45,49 +64,23 @@ fn main() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let db = StateDb::open(&directory.path().join("state.db")).expect("a new database");
     let mut bench = Bench { db, index: 0, seq: 1 };
-    let names: Vec<String> = (1..=USERS).map(|user| format!("user{user}")).collect();
-    for name in &names {
-        bench.apply(&[Command::Signup { username: name, nickname: name, password_hash: "hash" }]);
+    for user in 1..=USERS {
+        let (name, device) = (format!("user{user}"), DEVICES + user);
+        let add = EncodedOp::new(&AddDevice { device, name: "bench", token_hash: None });
+        let password = Auth::Password { user, digest: password_digest("hash") };
+        bench.apply(&[Signup::with_keys(&name, &name, "hash").command(Auth::Anonymous), add.command(password)]);
     }
-    let ids: Vec<String> = (1..=USERS / 2).map(|pair| format!("user{}_user{}", pair, pair + USERS / 2)).collect();
-    for (batch, rounds) in [(1, 2000), (64, 500), (512, 300)] {
-        let commands: Vec<Command<'_>> = (0..batch)
-            .map(|n| Command::Send {
-                user: 1 + n as u64 % (USERS / 2),
-                chat: Chat::Legacy(&ids[n % ids.len()]),
-                text: TEXT,
-            })
-            .collect();
-        let times = (0..rounds).map(|_| bench.apply(&commands)).collect();
-        report("", batch, times);
-    }
-    // The same messages as writes of devices, one device per user, each under the device's own number.
-    for user in 1..=USERS / 2 {
-        bench.apply(&[Command::AddDevice { user, device: DEVICES + user, name: "bench", token_hash: None }]);
-    }
-    let mut seqs = [0; USERS as usize / 2];
-    for (batch, rounds) in [(1, 2000), (64, 500), (512, 300)] {
-        let writes: Vec<(usize, Vec<u8>)> = (0..batch)
-            .map(|n| {
-                let at = n % ids.len();
-                let send = Command::Send { user: 1 + at as u64, chat: Chat::Id(1 + at as u64), text: TEXT };
-                (at, postcard::to_allocvec(&send).expect("encodes"))
-            })
-            .collect();
-        let times = (0..rounds)
-            .map(|_| {
-                let commands: Vec<Command<'_>> = writes
-                    .iter()
-                    .map(|(at, command)| {
-                        seqs[*at] += 1;
-                        Command::ByDevice { device: DEVICES + 1 + *at as u64, seq: seqs[*at], command }
-                    })
-                    .collect();
-                bench.apply(&commands)
-            })
-            .collect();
-        report(" by devices", batch, times);
-    }
+    let send = |chat: Chat<'_>| EncodedOp::new(&SendMessage { to: Recipient::Chat(chat), text: TEXT });
+    // Each user of the first half writes to one of the second half, first as a legacy client and then as a v2 client.
+    let legacy: Vec<_> =
+        (1..=PAIRS).map(|user| send(Chat::Legacy(&format!("user{user}_user{}", user + PAIRS)))).collect();
+    bench.measure("", &legacy, |device| Auth::Device { device });
+    let v2: Vec<_> = (1..=PAIRS).map(|conversation| send(Chat::Id(conversation))).collect();
+    let mut seqs = BTreeMap::new();
+    bench.measure(" by devices", &v2, |device| Auth::Sequenced {
+        device,
+        seq: *seqs.entry(device).and_modify(|seq| *seq += 1).or_insert(1),
+    });
 }
 
 fn report(what: &str, batch: usize, mut times: Vec<Duration>) {

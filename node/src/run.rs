@@ -300,8 +300,8 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
     if let Some(warning) = clock.warning() {
         tracing::warn!("{warning}");
     }
-    if let Some(level) = config.test_cluster_version {
-        tunables::set_cluster_version(level);
+    if let Some(version) = config.test_cluster_version {
+        tunables::set_cluster_version(version);
     }
     let data = Arc::new(DataDir::open(&config.data_dir, entropy)?);
     rejoin::finish(&data)?;

@@ -4,9 +4,10 @@ use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use wire::DecodeErrorKind;
-use wire::replication::command::{Batch, CaStage, Chat, Command, Outcome, ReceiptUpdate, Refusal, Run, Writer};
+use wire::replication::command::{Batch, CaStage, Command, Outcome, Refusal, Run, Writer};
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CrossSignature, JoinRefusal, JoinReply, JoinRequest, Probe, ProbeReply};
+use wire::replication::op::{Auth, RawOp};
 use wire::replication::rpc::{AppendOutcome, KnownAddress, PeerReply, PeerRequest, SnapshotHeader, Vote};
 use wire::replication::{VERSION, decode, decode_prefix, encode, encode_into};
 
@@ -104,37 +105,19 @@ fn parts() -> impl Strategy<Value = Parts> {
 
 impl Parts {
     fn commands(&self) -> Vec<Command<'_>> {
-        let (text, user) = (self.text.as_str(), self.number);
-        let numbers = self.numbers.clone();
-        let marks =
-            numbers.iter().map(|&read| ReceiptUpdate { conversation: self.number, delivered: read, read }).collect();
+        let (text, op) = (self.text.as_str(), RawOp { tag: self.number as u16, bytes: &self.bytes });
         vec![
-            Command::Signup { username: text, nickname: text, password_hash: text },
-            Command::DeleteAccount { user },
-            Command::SetViewLimit { user, limit: self.number as u32 },
-            Command::OpenConversation { user, other: text },
-            Command::Send { user, chat: Chat::Id(self.number), text },
-            Command::Send { user, chat: Chat::Legacy(text), text },
-            Command::DeleteMessages { user, chat: Chat::Legacy(text), numbers },
-            Command::MarkRead { user, conversation: self.number, upto: self.number },
+            Command::Write { auth: Auth::Sequenced { device: self.number, seq: self.number }, op },
+            Command::Write { auth: Auth::Password { user: self.number, digest: self.hash }, op },
+            Command::Write { auth: Auth::Anonymous, op },
             Command::AddJoinCode { hash: self.hash, expires_ms: self.number },
             Command::ConsumeJoinCode { hash: self.hash, node: self.number },
             Command::RemoveNode { node: self.number, name: text, by: text },
-            Command::ByDevice { device: self.number, seq: user, command: &self.bytes },
             Command::SetNodeKey { node: self.number, key: self.hash },
             Command::SkipNumbers { gap_id: [self.hash[0]; 16] },
             Command::SetCaStage { certificate: &self.bytes, stage: CaStage::Sole },
             Command::Void,
-            Command::SendTo { user, username: text, text },
-            Command::AddDevice { user, device: self.number, name: text, token_hash: Some(self.hash) },
-            Command::LoginDevice { user, device: self.number, token_hash: None, name: text },
-            Command::ResumeDevice { device: self.number, old_hash: self.hash, new_hash: self.hash },
-            Command::RevokeDevice { user, device: self.number },
-            Command::SetPassword { user, password_hash: text, keep_device: self.number },
-            Command::SetNickname { user, nickname: text },
-            Command::Mark { user, marks },
-            Command::ClearView { user, conversation: self.number, upto: self.number },
-            Command::BindAddress { user, address: [self.hash[0]; 16], for_ms: self.number },
+            Command::ExpireDevices { devices: self.numbers.clone(), unused_ms: self.number },
         ]
     }
 

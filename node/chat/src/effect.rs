@@ -17,8 +17,8 @@ use crate::state::{Change, Revocation, Rows};
 /// One changed row, as live sessions are notified of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Effect {
-    /// Number of the change. [`EffectKind::DeviceRevoked`], [`EffectKind::MembersChanged`] and changes that predate
-    /// change numbers have none. They carry the number of the last change before them, so ids never decrease.
+    /// Number of the change. [`EffectKind::DeviceRevoked`] and [`EffectKind::MembersChanged`] have none.
+    /// They carry the number of the last change before them, so ids never decrease.
     pub id: u64,
     /// Users who may see the change and have a session on this node, by rising id. Empty for [`EffectKind::MembersChanged`],
     /// which is for everybody.
@@ -250,19 +250,11 @@ impl Effects {
                 if audience.is_empty() {
                     return Ok(());
                 }
-                // A conversation from before changes were numbered becomes visible with its first message.
-                if number == 1 && state.conversation(conversation)?.is_some_and(|found| found.changed == id) {
-                    self.push(id, Arc::clone(&audience), EffectKind::Conversation { conversation });
-                }
                 let (text, device) = (text.into(), writer.device);
                 (audience, EffectKind::Message { conversation, number, sender, time_ms, text, device, seq })
             }
             Change::MessageDeleted { conversation, number, .. } => {
                 (self.members(state, conversation)?, EffectKind::Deleted { conversation, number })
-            }
-            Change::ReadReceiptAdvanced { conversation, user, upto } => {
-                let kind = EffectKind::Receipts { conversation, user, delivered: upto, read: upto };
-                (self.members(state, conversation)?, kind)
             }
             Change::ReceiptsAdvanced { conversation, user, delivered, read, .. } => {
                 (self.members(state, conversation)?, EffectKind::Receipts { conversation, user, delivered, read })
@@ -270,7 +262,7 @@ impl Effects {
             Change::ViewCleared { conversation, user, upto, .. } => {
                 (self.filter_present(&[user]), EffectKind::Cleared { conversation, user, upto })
             }
-            Change::ConversationAdded { id: conversation, members, changed, .. } if changed > 0 => {
+            Change::ConversationAdded { id: conversation, members, .. } => {
                 (self.filter_present(members), EffectKind::Conversation { conversation })
             }
             Change::NicknameSet { id: user, .. } | Change::UserDeleted { id: user, .. } => {
@@ -281,7 +273,27 @@ impl Effects {
             Change::DeviceRevoked { id: device, user, why, .. } => {
                 (self.filter_present(&[user]), EffectKind::DeviceRevoked { user, device, why })
             }
-            _ => return Ok(()),
+            Change::UserAdded { .. }
+            | Change::PasswordSet { .. }
+            | Change::DeviceAdded { .. }
+            | Change::LegacyDeviceAdded { .. }
+            | Change::DeviceSeen { .. }
+            | Change::DeviceForgotten { .. }
+            | Change::TokenSet { .. }
+            | Change::TokenDropped { .. }
+            | Change::AddressBound { .. }
+            | Change::AddressFreed { .. }
+            | Change::AddressesExpired { .. }
+            | Change::WriterMoved { .. }
+            | Change::NumbersSkipped { .. }
+            | Change::CodeAdded { .. }
+            | Change::CodeUsed { .. }
+            | Change::CodesForgotten { .. }
+            | Change::NodeRemoved { .. }
+            | Change::NodeKeySet { .. }
+            | Change::CaSet { .. }
+            | Change::JoinCodesCleared
+            | Change::OrphanKeysDropped => return Ok(()),
         };
         self.push(id, audience, kind);
         Ok(())

@@ -11,10 +11,11 @@
 //!
 //! * [`state`]: the lookups and changes that the rules need. Storage implements them.
 //! * [`apply`]: from an entry to its outcomes, the changed rows and the next hash.
-//! * [`dispatch`]: from a command to its rule, with the authorization of wrapped writes.
+//! * [`dispatch`]: from a command to its rule, with the authentication of writes.
+//! * [`op`]: the trait that every write implements.
 //! * [`features`], [`rule`]: the rules, one file per feature, and what they share.
 //! * [`records`]: small per-user tables, which features use without code of their own for storage or sync.
-//! * [`dedup`], [`retries`]: deduplication by sequence number, which makes writes idempotent.
+//! * [`dedup`]: deduplication by sequence number, which makes writes idempotent.
 //! * [`effect`]: change notifications for live sessions.
 //! * [`resolve`]: the text ids that legacy clients use for conversations.
 //!
@@ -32,13 +33,16 @@
 //!   stores the number, so the changes after a cursor are read from the rows (docs/adr/0012).
 //! * Of each writer, exactly the commands `1..=last_seq` of its newest epoch have taken effect, each once.
 
+// A wildcard arm would give a new command, change or credential a silent default.
+#![deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
+
 pub mod apply;
 pub mod dedup;
 mod dispatch;
 pub mod effect;
 pub mod features;
+pub mod op;
 pub mod records;
 pub mod resolve;
-mod retries;
-mod rule;
+pub mod rule;
 pub mod state;

@@ -11,7 +11,7 @@ pub const NAME_BYTES_MAX: usize = 32;
 /// A map from integers to integers for each user. Value 0 means that the key has no row.
 ///
 /// A deleted row stays as a tombstone until the account is deleted. So a rule must bound the keys of one user, for
-/// example to the ids of that user's conversations. It must also check that the account exists.
+/// example to the ids of that user's conversations.
 ///
 /// All methods return an error only if storage fails.
 #[derive(Debug, Clone, Copy)]

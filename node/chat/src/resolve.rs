@@ -7,9 +7,18 @@
 //! and never changes. A text that is not the stored id of one of the user's own conversations is read as two names, one
 //! of them the user's.
 
-use wire::replication::command::Chat;
+use serde::{Deserialize, Serialize};
 
 use crate::state::Lookup;
+
+/// A conversation, as a write names it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Chat<'a> {
+    /// Id of the conversation.
+    Id(u64),
+    /// Text id that legacy clients use. It is resolved at apply, so that a write needs no read before it.
+    Legacy(&'a str),
+}
 
 /// Meaning of a conversation that a user has named.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,6 +102,7 @@ pub fn free_id<L: Lookup>(state: &L, one: &str, other: &str) -> Result<String, L
     }
 }
 
-fn is_member<L: Lookup>(state: &L, conversation: u64, user: u64) -> Result<bool, L::Error> {
+/// Whether `user` is in the conversation. False if there is no such conversation.
+pub(crate) fn is_member<L: Lookup>(state: &L, conversation: u64, user: u64) -> Result<bool, L::Error> {
     Ok(state.conversation(conversation)?.is_some_and(|conversation| conversation.members.contains(&user)))
 }

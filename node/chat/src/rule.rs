@@ -2,27 +2,32 @@
 
 use std::rc::Rc;
 
-use wire::limits::NAME_CHARS_MAX;
-use wire::replication::command::{Outcome, Refusal, VERSION_CHANGE_NUMBERS, Writer};
+use wire::limits::{NAME_CHARS_MAX, NAME_KEY_BYTES_MAX};
+use wire::replication::command::{Outcome, Refusal, Writer};
 
 use crate::state::{Lookup, Rows, State, User};
 
 /// Context of a command in the log.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Context {
+pub struct Context {
+    /// Id of the live account that a write acts for. 0 for an anonymous write and for a cluster command.
+    pub user: u64,
     /// Time of the batch in milliseconds since 1970, by the leader's clock.
-    pub(crate) time_ms: u64,
+    pub time_ms: u64,
     /// Writer of the command.
-    pub(crate) writer: Writer,
+    pub writer: Writer,
     /// Sequence number of the command.
-    pub(crate) seq: u64,
+    pub seq: u64,
     /// Cluster version of the entry.
-    pub(crate) cluster_version: u16,
+    pub cluster_version: u16,
 }
 
 /// Why a rule stopped early. Lets rules use `?` for both refusals and storage errors.
-pub(crate) enum Rejection<E> {
+#[derive(Debug)]
+pub enum Rejection<E> {
+    /// The command is refused. A rule must refuse before its first change, because nothing is rolled back.
     Refused(Refusal),
+    /// Storage failed, which stops the replica.
     Failed(E),
 }
 
@@ -32,13 +37,15 @@ impl<E> From<E> for Rejection<E> {
     }
 }
 
-pub(crate) type RuleResult<S> = Result<Outcome, Rejection<<S as State>::Error>>;
+/// Result of a rule.
+pub type RuleResult<S> = Result<Outcome, Rejection<<S as State>::Error>>;
 
-/// The number of the next change, or 0 in an entry from before changes were numbered.
-pub(crate) fn change_number<S: State>(state: &S, at: Context) -> u64 {
-    if at.cluster_version < VERSION_CHANGE_NUMBERS { 0 } else { state.next_ids().message }
+/// The number of the next change.
+pub(crate) fn change_number<S: State>(state: &S) -> u64 {
+    state.next_ids().message
 }
 
+/// The account with this id. A deleted or unknown one is refused.
 pub(crate) fn live<S: State>(state: &S, user: u64) -> Result<Rc<User>, Rejection<S::Error>> {
     match state.user(user)? {
         Some(account) if account.live => Ok(account),
@@ -50,6 +57,11 @@ pub(crate) fn live<S: State>(state: &S, user: u64) -> Result<Rc<User>, Rejection
 /// Unicode tables of a build, so two replicas could disagree.
 pub(crate) fn name_is_bounded(name: &str) -> bool {
     !name.is_empty() && name.chars().count() <= NAME_CHARS_MAX
+}
+
+/// Checks the length of a name's key. It may be empty, because some names fold to nothing.
+pub(crate) fn key_is_bounded(key: &str) -> bool {
+    key.len() <= NAME_KEY_BYTES_MAX
 }
 
 /// Returns a name for use in a refusal. A text that is too long for a name is itself refused.

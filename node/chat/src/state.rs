@@ -7,7 +7,7 @@
 use std::ops::Deref;
 use std::rc::Rc;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use wire::replication::command::{CaStage, Outcome, Writer};
 
 /// The parts of an account that the rules need.
@@ -21,6 +21,18 @@ pub struct User {
     pub view_limit: u32,
 }
 
+/// Keys that the state stores beside a user name. The proposing node computes them, because the Unicode tables differ
+/// between builds. Each has at most [`wire::limits::NAME_KEY_BYTES_MAX`] bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NameKeys<'a> {
+    /// Lookup key of the name.
+    pub fold: &'a str,
+    /// Confusable skeleton of the name, which is the same for names that look alike.
+    pub skeleton: &'a str,
+    /// Text that searches compare.
+    pub search: &'a str,
+}
+
 /// The parts of a conversation that the rules need.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Conversation {
@@ -28,9 +40,6 @@ pub struct Conversation {
     pub legacy_id: String,
     /// User ids of the members, ascending. A notebook has one, a direct conversation two.
     pub members: Vec<u64>,
-    /// Number of the change that created the conversation. One from before changes were numbered has the id of its
-    /// first message here, and 0 until there is one.
-    pub changed: u64,
 }
 
 /// Location and time of a message.
@@ -87,7 +96,7 @@ pub enum Revocation {
     Operator,
 }
 
-/// Role of a device's token. The documentation of `rules/devices.rs` explains the roles.
+/// Role of a device's token. The documentation of [`crate::features::devices`] explains the roles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum TokenRole {
     /// The newest token that was used.
@@ -215,10 +224,6 @@ pub trait Rows: Lookup + Sized {
     /// Ids of the next new rows.
     fn next_ids(&self) -> NextIds;
 
-    /// Whether a name with one of these keys belongs to a live account, or did so after `since_ms`, in milliseconds
-    /// since 1970.
-    fn is_name_held(&self, fold: &str, skeleton: &str, since_ms: u64) -> Result<bool, Self::Error>;
-
     /// Number of the newest message that a conversation ever had. 0 if there was none, or if there is no such
     /// conversation.
     fn last_number(&self, conversation: u64) -> Result<u64, Self::Error>;
@@ -311,8 +316,7 @@ pub trait State: Deref<Target: Rows<Error = <Self as State>::Error>> {
 /// Changes are encoded into the chained hash. So variants and fields are only ever appended, and changing an existing
 /// one needs a new cluster version.
 ///
-/// `changed` is the change number. It is taken from [`NextIds::message`], which is then incremented. At cluster
-/// versions without change numbers it is 0 and left out of the hash, so that old entries keep their hash.
+/// `changed` is the change number. It is taken from [`NextIds::message`], which is then incremented.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum Change<'a> {
     /// A new account.
@@ -321,8 +325,12 @@ pub enum Change<'a> {
         id: u64,
         /// Name of the account.
         name: &'a str,
+        /// Keys of the name.
+        keys: NameKeys<'a>,
         /// Nickname of the account.
         nickname: &'a str,
+        /// Search key of the nickname.
+        nickname_search: &'a str,
         /// Password hash, Argon2id in PHC text form.
         password_hash: &'a str,
         /// View limit of the account.
@@ -337,7 +345,6 @@ pub enum Change<'a> {
         /// Time of the deletion in milliseconds since 1970.
         time_ms: u64,
         /// Number of this change.
-        #[serde(skip_serializing_if = "is_unnumbered")]
         changed: u64,
     },
     /// An account has another view limit.
@@ -347,7 +354,6 @@ pub enum Change<'a> {
         /// The new limit.
         limit: u32,
         /// Number of this change.
-        #[serde(skip_serializing_if = "is_unnumbered")]
         changed: u64,
     },
     /// A new conversation, with all receipts at 0.
@@ -361,7 +367,6 @@ pub enum Change<'a> {
         /// Time of the creation in milliseconds since 1970.
         time_ms: u64,
         /// Number of this change.
-        #[serde(skip_serializing_if = "is_unnumbered")]
         changed: u64,
     },
     /// A new message.
@@ -390,17 +395,7 @@ pub enum Change<'a> {
         /// Number of the message in its conversation.
         number: u64,
         /// Number of this change.
-        #[serde(skip_serializing_if = "is_unnumbered")]
         changed: u64,
-    },
-    /// A read receipt has advanced, at cluster versions without change numbers.
-    ReadReceiptAdvanced {
-        /// Id of the conversation.
-        conversation: u64,
-        /// User id of the member.
-        user: u64,
-        /// Number of the last message read.
-        upto: u64,
     },
     /// A new join code.
     CodeAdded {
@@ -475,6 +470,8 @@ pub enum Change<'a> {
         id: u64,
         /// The new nickname.
         nickname: &'a str,
+        /// Search key of the nickname.
+        search: &'a str,
         /// Number of this change.
         changed: u64,
     },
@@ -542,6 +539,8 @@ pub enum Change<'a> {
         user: u64,
         /// End of the permission in milliseconds since 1970.
         until_ms: u64,
+        /// The process that accepted the login, as a writer.
+        by: Writer,
     },
     /// Clients at an address may no longer act for a user.
     AddressFreed {
@@ -562,24 +561,6 @@ pub enum Change<'a> {
         /// User id of the owner.
         user: u64,
     },
-    /// The keys of a user name are set.
-    NameKeysSet {
-        /// Id of the account.
-        id: u64,
-        /// Folded name, by which the account is found.
-        fold: &'a str,
-        /// Skeleton of the name, which is the same for names that look alike.
-        skeleton: &'a str,
-        /// Text that searches compare.
-        search: &'a str,
-    },
-    /// The key of a nickname is set.
-    NicknameKeySet {
-        /// Id of the account.
-        id: u64,
-        /// Text that searches compare.
-        search: &'a str,
-    },
     /// The key of a node is recorded.
     NodeKeySet {
         /// Id of the node.
@@ -597,17 +578,6 @@ pub enum Change<'a> {
         name: &'a str,
         /// Time of the login in milliseconds since 1970.
         time_ms: u64,
-    },
-    /// Like [`Change::AddressBound`], but also records the process that accepted the login.
-    AddressHeld {
-        /// The address as IPv6. An IPv4 address is mapped.
-        address: &'a [u8; 16],
-        /// Id of the user.
-        user: u64,
-        /// End of the permission in milliseconds since 1970.
-        until_ms: u64,
-        /// The process that took the login, as a writer.
-        by: Writer,
     },
     /// Ids and change numbers are skipped, because lost entries may have used them.
     NumbersSkipped {
@@ -642,9 +612,4 @@ pub enum Change<'a> {
         /// Number of this change.
         changed: u64,
     },
-}
-
-/// Whether a change has no number.
-fn is_unnumbered(changed: &u64) -> bool {
-    *changed == 0
 }

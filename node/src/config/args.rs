@@ -430,7 +430,7 @@ pub struct RunArgs {
     #[serde(skip)]
     pub yes: bool,
     /// Emulates an older release in tests: the highest cluster version that this server supports.
-    #[arg(long, alias = "test-rule-level", env = "SAMIRA_TEST_RULE_LEVEL", value_name = "VERSION", hide = true)]
+    #[arg(long, env = "SAMIRA_TEST_CLUSTER_VERSION", value_name = "VERSION", hide = true)]
     #[serde(skip)]
     pub test_cluster_version: Option<u16>,
     /// How to log [default: pretty]

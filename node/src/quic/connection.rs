@@ -104,10 +104,12 @@ pub(super) fn is_starting(reason: &ConnectionError) -> bool {
     matches!(reason, ConnectionError::ApplicationClosed(it) if it.error_code == refused && *it.reason == *STARTING)
 }
 
-/// Error for a server that accepts no members yet. A joining node answers only probes until it is admitted.
-pub(super) const NOT_A_MEMBER_YET: &str = "the server there is not started as a member yet";
+/// Error for a server that does not speak the peer protocol. A joining node answers only probes until it is admitted.
+pub(super) const NOT_A_MEMBER_YET: &str =
+    "the server there is not started as a member yet, or runs an incompatible (pre-release) build";
 
-/// Whether ALPN negotiation failed. The other side then has a different role (joining node or member) than expected.
+/// Whether ALPN negotiation failed. The other side then has a different role (joining node or member) than expected, or
+/// another version of the protocol.
 pub(super) fn is_alpn_mismatch(error: &ConnectionError) -> bool {
     let refused = quinn::TransportErrorCode::crypto(NO_APPLICATION_PROTOCOL);
     matches!(error, ConnectionError::ConnectionClosed(close) if close.error_code == refused)

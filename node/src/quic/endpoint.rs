@@ -37,7 +37,7 @@ use crate::limits::{
 use crate::trust::certificate;
 use crate::trust::chains::{Chains, Credentials, TlsError};
 use crate::trust::setup;
-use crate::trust::setup::{ALPN_FORK, ALPN_JOIN, ALPN_JOIN_KEYED, ALPN_PEER};
+use crate::trust::setup::{ALPN_FORK, ALPN_JOIN, ALPN_PEER};
 
 /// How long a stopping server keeps retransmitting the close of its links. QUIC would take up to nine round trips, and
 /// a process stall counts as a round trip.
@@ -403,7 +403,7 @@ async fn serve<H: Handler>(
         .and_then(|data| data.downcast::<HandshakeData>().ok())
         .and_then(|data| data.protocol)
         .unwrap_or_default();
-    if protocol == ALPN_JOIN || protocol == ALPN_JOIN_KEYED {
+    if protocol == ALPN_JOIN {
         if certificate_of(&connection).is_some() {
             // Joining nodes have no certificate.
             reject(&connection, &Admission::Unknown);
@@ -411,7 +411,7 @@ async fn serve<H: Handler>(
         }
         // A joining node keeps its slot, unless a member needs it. It takes a join permit only after a complete
         // request.
-        let visit = serve_joiner(&connection, protocol == ALPN_JOIN_KEYED, join_permits, &*handler);
+        let visit = serve_joiner(&connection, join_permits, &*handler);
         return tokio::time::timeout(JOIN_TIMEOUT, visit).await?;
     }
     if protocol == ALPN_FORK {
@@ -534,12 +534,7 @@ async fn serve_stream<H: Handler>(
     }
 }
 
-async fn serve_joiner<H: Handler>(
-    connection: &Connection,
-    keyed: bool,
-    permits: &Semaphore,
-    handler: &H,
-) -> io::Result<()> {
+async fn serve_joiner<H: Handler>(connection: &Connection, permits: &Semaphore, handler: &H) -> io::Result<()> {
     let (mut send, mut recv) = connection.accept_bi().await?;
     let request = read_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?;
     let request: JoinRequest = request.ok_or(io::ErrorKind::UnexpectedEof)?;
@@ -548,7 +543,7 @@ async fn serve_joiner<H: Handler>(
     let reply = handler.join(unmapped(connection.remote_address()), request).await;
     drop(permit);
     write_frame(&mut send, &encode_frame(&reply)).await?;
-    if keyed && matches!(reply, JoinReply::Admitted { .. }) {
+    if matches!(reply, JoinReply::Admitted { .. }) {
         write_frame(&mut send, &encode_frame(&handler.known_peers(joiner, &csr))).await?;
         write_frame(&mut send, &encode_frame(&handler.ca_certificates())).await?;
     }

@@ -88,7 +88,7 @@ pub async fn ask_to_join(
         let (mut send, mut recv) = connection.open_bi().await?;
         write_frame(&mut send, &encode_frame(&request)).await?;
         let reply = read_message(&mut recv, PEER_FRAME_BYTES_MAX).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
-        // A refusal ends here, and so does the reply of an earlier release.
+        // A refusal ends here.
         let known_peers = read_message(&mut recv, PEER_FRAME_BYTES_MAX).await?.unwrap_or_default();
         let cas: CaCertificates = read_message(&mut recv, PEER_FRAME_BYTES_MAX).await?.unwrap_or_default();
         Ok((reply, known_peers, cas))
@@ -161,7 +161,9 @@ fn unreached(error: ConnectionError) -> String {
         }
         // A joining node answers only the probes of members.
         error if is_alpn_mismatch(&error) => {
-            "the server there is no member of a cluster itself yet, and only a member can let others in".to_owned()
+            "the server there is no member of a cluster itself yet, and only a member can let others in; or it runs \
+             an incompatible (pre-release) build"
+                .to_owned()
         }
         error => error.to_string(),
     }

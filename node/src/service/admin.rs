@@ -1,8 +1,11 @@
 //! Administrative interface of the service: login statistics, policy reload, and account changes that need no password.
 
+use chat_state::features::{DeleteAccount, SetPassword};
+use chat_state::op::EncodedOp;
 use data_encoding::{BASE32_NOPAD, HEXLOWER};
 use sha2::{Digest, Sha256};
 use wire::replication::command::{Command, Outcome};
+use wire::replication::op::Auth;
 use zeroize::Zeroizing;
 
 use super::backend::{Backend, Cluster};
@@ -45,7 +48,7 @@ impl<C: Cluster> Backend<C> {
         // Clients send a digest of what somebody types.
         let digest = HEXLOWER.encode(&Sha256::digest(password.as_bytes()));
         let hash = self.passwords.hash(digest).await.map_err(|error| error.to_string())?;
-        self.manage(&Command::SetPassword { user, password_hash: &hash, keep_device: 0 }).await?;
+        self.manage(&EncodedOp::new(&SetPassword { password_hash: &hash }).command(Auth::Operator { user })).await?;
         tracing::info!(account = name, "an operator has set a new password");
         Ok((name, password))
     }
@@ -56,7 +59,7 @@ impl<C: Cluster> Backend<C> {
     /// An error message for the operator.
     pub(crate) async fn delete_account_of(&self, name: &str) -> Result<String, String> {
         let (user, name) = self.find_account(name).await?;
-        self.manage(&Command::DeleteAccount { user }).await?;
+        self.manage(&EncodedOp::new(&DeleteAccount).command(Auth::Operator { user })).await?;
         tracing::info!(account = name, "an operator has deleted an account");
         Ok(name)
     }
@@ -100,7 +103,7 @@ impl<C: Cluster> Backend<C> {
     }
 
     async fn manage(&self, command: &Command<'_>) -> Result<(), String> {
-        match self.write(command).await {
+        match self.propose(command).await {
             Ok(Outcome::Done) => Ok(()),
             Ok(other) => Err(format!("unexpected outcome {other:?}")),
             Err(error) => Err(format!("nothing was changed: {error}")),

@@ -2,9 +2,11 @@
 
 use std::future::Future;
 
+use chat_state::op::{Cost, EncodedOp};
 use chat_state::state::Lookup;
 use tokio::sync::{oneshot, watch};
-use wire::replication::command::{Command, Outcome, VERSION_SESSION_DEVICES, Writer};
+use wire::replication::command::{Command, Outcome, Writer};
+use wire::replication::op::Auth;
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
 
@@ -28,9 +30,6 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
 
     /// Waits until reads see everything acknowledged before; see [`crate::raft::io::read::Reads::barrier`].
     fn barrier(&self) -> impl Future<Output = Freshness> + Send;
-
-    /// Newest cluster version that every voter supports. Apply refuses a write that needs a higher one.
-    fn cluster_version(&self) -> u16;
 
     /// Whether the databases may grow; see [`crate::raft::monitor::disk_space`].
     fn has_free_space(&self) -> bool;
@@ -198,9 +197,8 @@ impl<C: Cluster> Backend<C> {
         query: impl FnOnce(&StateReader, bool) -> Result<T, QueryError> + Send + 'static,
     ) -> Result<Read<T>, ReadError> {
         let stale = self.cluster.barrier().await == Freshness::Stale;
-        let devices = self.cluster.cluster_version() >= VERSION_SESSION_DEVICES;
         let value = self.queries.run(move |reader| {
-            Ok(match ended(reader, who, stale, devices)? {
+            Ok(match ended(reader, who, stale)? {
                 Some(why) => Err(why),
                 None => Ok(query(reader, stale)?),
             })
@@ -230,37 +228,41 @@ impl<C: Cluster> Backend<C> {
         Ok(self.rate_limits.may_sign_up(self.origin.network)?)
     }
 
-    /// Checks whether `user` may make this write now, in a conversation that exists.
+    /// Checks whether `user` may make a write of this cost now, in a conversation that exists.
     ///
     /// # Errors
     /// [`ProposeError::RateLimited`] when the account writes too often. [`ProposeError::DiskFull`] when a disk is
     /// almost full. [`ProposeError::QuotaReached`] when the account has stored as much text as it may.
-    pub(super) fn admit(&self, user: u64, command: &Command<'_>) -> Result<(), ProposeError> {
-        self.rate_limits.write(user, command)?;
-        let sends = matches!(command, Command::Send { .. } | Command::SendTo { .. } | Command::SendToAccount { .. });
-        if (sends || matches!(command, Command::OpenConversation { .. })) && !self.cluster.has_free_space() {
+    pub(super) fn admit(&self, user: u64, cost: Cost) -> Result<(), ProposeError> {
+        self.rate_limits.write(user, cost.text_bytes)?;
+        if cost.needs_free_space && !self.cluster.has_free_space() {
             return Err(ProposeError::DiskFull);
         }
-        if sends && self.quota.is_reached(user) { Err(ProposeError::QuotaReached) } else { Ok(()) }
+        if cost.needs_quota && self.quota.is_reached(user) { Err(ProposeError::QuotaReached) } else { Ok(()) }
     }
 
     /// Proposes a write that the session's user has requested, after the checks of [`Backend::admit`]. A new
     /// conversation counts towards the user's rate limit.
-    pub(super) async fn write_for(&self, who: Identity, command: &Command<'_>) -> Result<Outcome, ProposeError> {
-        if matches!(command, Command::OpenConversation { .. }) {
-            let user = who.user;
+    pub(super) async fn write_for(&self, who: Identity, op: &EncodedOp) -> Result<Outcome, ProposeError> {
+        let Identity { user, device, .. } = who;
+        if op.cost().may_open_conversation {
             self.rate_limits.may_open(user).inspect_err(|_| self.rate_limits.note_refused(user))?;
         }
-        self.admit(who.user, command)?;
-        let outcome = self.write_as(who, command).await?;
-        if let (Command::OpenConversation { .. }, Outcome::Conversation { id, .. }) = (command, &outcome) {
-            self.rate_limits.opened(who.user, *id);
+        self.admit(user, op.cost())?;
+        let outcome = self.write(Auth::Device { device }, op).await?;
+        if let Outcome::Conversation { id, .. } = outcome {
+            self.rate_limits.opened(user, id);
         }
         Ok(outcome)
     }
 
-    /// Proposes a write and waits for its outcome.
-    pub(super) async fn write(&self, command: &Command<'_>) -> Result<Outcome, ProposeError> {
+    /// Proposes a write with the credential `auth`, and waits for its outcome.
+    pub(super) async fn write(&self, auth: Auth, op: &EncodedOp) -> Result<Outcome, ProposeError> {
+        self.propose(&op.command(auth)).await
+    }
+
+    /// Proposes a command and waits for its outcome.
+    pub(super) async fn propose(&self, command: &Command<'_>) -> Result<Outcome, ProposeError> {
         let (done, outcome) = oneshot::channel();
         self.cluster.submit(command, Ticket::Waiter(done))?;
         outcome.await.unwrap_or(Err(ProposeError::Stopping))
@@ -268,9 +270,8 @@ impl<C: Cluster> Backend<C> {
 }
 
 /// Returns the reason why a session may not read any more, if there is one. A `stale` node may not have applied a new
-/// account or device yet, so an unknown one is accepted. With `devices`, a session without a device may not read
-/// either.
-fn ended(reader: &StateReader, who: Identity, stale: bool, devices: bool) -> Result<Option<ReadError>, QueryError> {
+/// account or device yet, so an unknown one is accepted. A session without a device may read only from such a node.
+fn ended(reader: &StateReader, who: Identity, stale: bool) -> Result<Option<ReadError>, QueryError> {
     let gone = match reader.user(who.user)? {
         Some(account) => !account.live,
         None => !stale,
@@ -279,7 +280,7 @@ fn ended(reader: &StateReader, who: Identity, stale: bool, devices: bool) -> Res
         return Ok(Some(ReadError::Gone));
     }
     if who.device == 0 {
-        return Ok((devices && !stale).then_some(ReadError::NoDevice));
+        return Ok((!stale).then_some(ReadError::NoDevice));
     }
     Ok(match reader.device(who.device)? {
         Some(known) if known.revoked => Some(ReadError::LoggedOut),

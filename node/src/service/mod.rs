@@ -13,7 +13,6 @@
 //! * [`v2`]: the v2 dialect, in SAMIRA/2 and JSON/2, with pipelined requests and pushed events.
 //! * [`legacy`]: the dialect of the original system, for legacy clients.
 //! * [`rate_limits`]: per-account and per-subnet rate limits.
-//! * [`auth::authorization`]: authorization of writes.
 //! * [`auth::bearer`]: bearer tokens in gRPC calls.
 //! * [`auth::passwords`]: Argon2id on a dedicated thread.
 //! * [`auth::login_throttle`]: login throttling.
@@ -190,10 +189,6 @@ impl Cluster for RealCluster {
 
     async fn barrier(&self) -> Freshness {
         self.consensus.reads.barrier().await
-    }
-
-    fn cluster_version(&self) -> u16 {
-        self.consensus.proposer.active_cluster_version()
     }
 
     fn has_free_space(&self) -> bool {

@@ -1,14 +1,11 @@
-//! Writes that contain names, for both dialects. Each name gets its search keys here, before the write is proposed.
-//!
-//! While a voter runs a release without these keys, writes go out without them. An account that was created so is found
-//! only by its exact name.
+//! Sign-up and login by name, for both dialects.
 
+use chat_state::features::Signup;
 use chat_state::state::Lookup;
 use wire::limits::NAME_RESERVATION_MS;
-use wire::names::{Keys, found_by, looks_like, search_key};
-use wire::replication::command::{
-    Addressee, Command, NameKeys, Outcome, Refusal, VERSION_NAME_COLLISIONS, VERSION_NAME_KEYS,
-};
+use wire::names::Keys;
+use wire::replication::command::{Outcome, Refusal};
+use wire::replication::op::Auth;
 
 use super::auth::login_throttle::AccountHash;
 use super::backend::{Backend, Cluster};
@@ -38,8 +35,7 @@ impl<C: Cluster> Backend<C> {
         nickname: &str,
         password_hash: &str,
     ) -> Result<Outcome, ProposeError> {
-        let keys = Keys::of(username);
-        let (name, Keys { fold, skeleton, .. }) = (username.to_owned(), keys.clone());
+        let (name, Keys { fold, skeleton, .. }) = (username.to_owned(), Keys::of(username));
         // No barrier is needed: a name stays taken for weeks after its account is deleted. Apply uses the leader's
         // clock, so a node whose clock is behind refuses such a name for that much longer.
         let since_ms = self.clock.unix_ms().saturating_sub(NAME_RESERVATION_MS);
@@ -47,43 +43,8 @@ impl<C: Cluster> Backend<C> {
         if !owners.map_err(|_| ProposeError::Overloaded)?.is_empty() {
             return Ok(Outcome::Refused(Refusal::NameTaken));
         }
-        let Keys { fold, skeleton, search } = &keys;
-        let nickname_search = &search_key(nickname);
-        let command = if self.cluster.cluster_version() < VERSION_NAME_KEYS {
-            Command::Signup { username, nickname, password_hash }
-        } else {
-            let keys = NameKeys { fold, skeleton, search };
-            Command::Register { username, nickname, password_hash, keys, nickname_search }
-        };
         self.rate_limits.sign_up(self.origin.network)?;
-        self.write(&command).await.inspect_err(|_| self.rate_limits.refund_sign_up(self.origin.network))
+        let written = self.write(Auth::Anonymous, &Signup::with_keys(username, nickname, password_hash)).await;
+        written.inspect_err(|_| self.rate_limits.refund_sign_up(self.origin.network))
     }
-}
-
-/// Encodes a write for [`Command::ByDevice`], after adding keys to the names in it.
-///
-/// # Errors
-/// [`ProposeError`] when a voter does not know this kind of write.
-pub(super) fn encoded(command: &Command<'_>, cluster_version: u16) -> Result<Vec<u8>, ProposeError> {
-    if command.cluster_version() > cluster_version {
-        return Err(ProposeError::not_known_by_all());
-    }
-    let (key, skeleton) = match *command {
-        Command::SendTo { username, .. } => (found_by(username), looks_like(username)),
-        Command::SetNickname { nickname, .. } => (search_key(nickname), String::new()),
-        _ => Default::default(),
-    };
-    let keyed = match *command {
-        _ if cluster_version < VERSION_NAME_KEYS => None,
-        Command::SendTo { user, username: name, text } if cluster_version >= VERSION_NAME_COLLISIONS => {
-            Some(Command::SendToAccount { user, to: Addressee::Typed { name, fold: &key, skeleton: &skeleton }, text })
-        }
-        Command::SendTo { user, username: name, text } => {
-            Some(Command::SendToAccount { user, to: Addressee::Named { name, fold: &key }, text })
-        }
-        Command::SetNickname { user, nickname } => Some(Command::SetNicknameKeyed { user, nickname, search: &key }),
-        _ => None,
-    };
-    let bytes = postcard::to_allocvec(keyed.as_ref().unwrap_or(command));
-    Ok(bytes.expect("commands always encode into a growing buffer"))
 }

@@ -7,8 +7,6 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use wire::replication::command::Command;
-
 use crate::config::args::Signup;
 use crate::config::resolved::Config;
 use crate::env::Clock;
@@ -167,10 +165,10 @@ impl RateLimits {
         self.state().refused_users.note(user);
     }
 
-    /// Takes the cost of `command` from the bucket of `user`.
-    pub(crate) fn write(&self, user: u64, command: &Command<'_>) -> Result<(), RateLimited> {
+    /// Takes the cost of a write with this much text from the bucket of `user`.
+    pub(crate) fn write(&self, user: u64, text_bytes: usize) -> Result<(), RateLimited> {
         self.with(RateKind::Writes, |state, now| {
-            let taken = state.writes.take(user, write_units(command), now);
+            let taken = state.writes.take(user, write_units(text_bytes), now);
             taken.inspect_err(|_| state.refused_users.note(user))
         })
     }
@@ -225,18 +223,12 @@ impl RateLimits {
 }
 
 /// Units that one write takes from the bucket of writes.
-fn write_units(command: &Command<'_>) -> u32 {
-    let text = match command {
-        Command::Send { text, .. } | Command::SendTo { text, .. } | Command::SendToAccount { text, .. } => text.len(),
-        _ => 0,
-    };
-    1 + u32::try_from(text / TEXT_BYTES_PER_WRITE).expect("a text has a bound")
+fn write_units(text_bytes: usize) -> u32 {
+    1 + u32::try_from(text_bytes / TEXT_BYTES_PER_WRITE).expect("a text has a bound")
 }
 
 #[cfg(test)]
 mod tests {
-    use wire::replication::command::Chat;
-
     use super::*;
     use crate::fairness::rate::Rate;
     use crate::limits::REFUSALS_LOG_INTERVAL;
@@ -245,16 +237,9 @@ mod tests {
         RateLimits::new(Policy { rates, ..Policy::OPEN }, Clock::system())
     }
 
-    fn send(text: &str) -> Command<'_> {
-        Command::Send { user: 1, chat: Chat::Id(1), text }
-    }
-
     #[test]
     fn a_long_text_counts_as_several_writes() {
-        let check = |text: usize, expected| {
-            let text = "x".repeat(text);
-            assert_eq!(write_units(&send(&text)), expected, "{} bytes", text.len());
-        };
+        let check = |bytes, expected| assert_eq!(write_units(bytes), expected, "{bytes} bytes");
         check(1, 1);
         check(TEXT_BYTES_PER_WRITE - 1, 1);
         check(TEXT_BYTES_PER_WRITE, 2);

@@ -9,7 +9,6 @@ use std::time::Instant;
 use tokio::task::JoinSet;
 use wire::codec::Codec;
 use wire::replication::command::Command;
-use wire::session::server::Identity;
 
 use super::backend::{Backend, Cluster};
 use crate::bridge::{AnswerMemory, ConnId, ConnKey, Origin, Outgoing};
@@ -108,9 +107,9 @@ impl<C: Cluster, W, D: Send + 'static> Work<C, W, D> {
     ///
     /// # Errors
     /// [`ProposeError`] when the write cannot be queued.
-    pub(super) fn submit(&mut self, who: Identity, command: &Command<'_>, waiting: W) -> Result<(), ProposeError> {
+    pub(super) fn submit(&mut self, command: &Command<'_>, waiting: W) -> Result<(), ProposeError> {
         let ticket = (self.ticket)(self.next_write);
-        self.backend.submit_as(who, command, Ticket::Service(ticket.number()))?;
+        self.backend.cluster.submit(command, Ticket::Service(ticket.number()))?;
         self.writes.insert(self.next_write, waiting);
         self.next_write += 1;
         Ok(())

@@ -11,12 +11,10 @@ use super::chains::{Chains, Credentials, TlsError, provider, provider_for_client
 use super::fingerprint::Pin;
 use super::verifier::Expected;
 
-/// ALPN of links between admitted nodes.
-pub const ALPN_PEER: &[u8] = b"samira-peer/1";
-/// ALPN of joining in earlier releases, whose reply contains no keys.
-pub const ALPN_JOIN: &[u8] = b"samira-join/1";
-/// ALPN of a join request. The reply contains the keys of the members.
-pub const ALPN_JOIN_KEYED: &[u8] = b"samira-join/2";
+/// ALPN of links between admitted nodes. Version 1 is that of pre-release builds, whose log format is incompatible.
+pub const ALPN_PEER: &[u8] = b"samira-peer/2";
+/// ALPN of a join request. Versions 1 and 2 are those of pre-release builds.
+pub const ALPN_JOIN: &[u8] = b"samira-join/3";
 /// ALPN of the leader's reachability check of a joining node; see [`crate::quic::probe`].
 pub const ALPN_PROBE: &[u8] = b"samira-probe/1";
 /// ALPN of the probe for a fork; see [`crate::quic::fork_probe`].
@@ -40,7 +38,7 @@ impl TimeProvider for NoClock {
 /// Settings of the accepting side of QUIC.
 ///
 /// Whoever shows a certificate has to prove its key, and is checked by that key after the handshake. A joining node
-/// ([`ALPN_JOIN`], [`ALPN_JOIN_KEYED`]) shows none.
+/// ([`ALPN_JOIN`]) shows none.
 ///
 /// # Errors
 /// The cryptography of this build cannot do QUIC.
@@ -49,7 +47,7 @@ pub fn server(chains: Arc<Chains>) -> Result<QuicServerConfig, TlsError> {
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_client_cert_verifier(Arc::new(Expected::Anybody))
         .with_cert_resolver(chains);
-    config.alpn_protocols = vec![ALPN_PEER.to_vec(), ALPN_JOIN_KEYED.to_vec(), ALPN_JOIN.to_vec(), ALPN_FORK.to_vec()];
+    config.alpn_protocols = vec![ALPN_PEER.to_vec(), ALPN_JOIN.to_vec(), ALPN_FORK.to_vec()];
     Ok(config.try_into()?)
 }
 
@@ -119,7 +117,7 @@ fn node_client(credentials: &Credentials, protocol: &[u8]) -> Result<QuicClientC
 /// # Errors
 /// The cryptography of this build cannot do QUIC.
 pub fn join_client(pin: Pin) -> Result<QuicClientConfig, TlsError> {
-    pinned_client(Expected::IssuedBy(pin), &[ALPN_JOIN_KEYED, ALPN_JOIN])
+    pinned_client(Expected::IssuedBy(pin), &[ALPN_JOIN])
 }
 
 /// Settings to dial a joining node, which must prove the key of its certificate request.

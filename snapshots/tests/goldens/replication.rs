@@ -1,18 +1,23 @@
 //! Goldens of the messages and log entries of nodes, with every variant.
 
+use chat_state::features::messages::Recipient;
+use chat_state::features::receipts::ReceiptUpdate;
+use chat_state::features::*;
+use chat_state::op::EncodedOp;
+use chat_state::resolve::Chat;
+use chat_state::state::NameKeys;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wire::dump;
-use wire::replication::command::{
-    Addressee, Batch, CaStage, Chat, Command, NameKeys, Outcome, ReceiptUpdate, Refusal, Run, Writer,
-};
+use wire::replication::command::{Batch, CLUSTER_VERSION, CaStage, Command, Outcome, Refusal, Run, Writer};
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
+use wire::replication::op::{Auth, OPS, RawOp};
 use wire::replication::rpc::{
     AppendOutcome, ClusterSettings, CrossSignatures, Datagram, GossipEvent, Hello, Incarnation, LastKnown, PeerReply,
     PeerRequest, SnapshotHeader, Vote,
 };
-use wire::replication::{decode, encode};
+use wire::replication::{VERSION, decode, decode_prefix, encode};
 
 /// Compares the encoded `value` with its golden, and decodes it again.
 fn golden<'a, T>(name: &str, value: &T, bytes: &'a mut Vec<u8>)
@@ -49,89 +54,98 @@ fn membership() -> Membership {
     Membership { configs: vec![vec![1, 2, 3], vec![1, 2]], nodes: vec![member()] }
 }
 
+/// An op with its row in the table of ops.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+struct Declared<O> {
+    tag: u16,
+    since: u16,
+    op: O,
+}
+
 #[test]
-fn commands() {
-    for (name, command) in [
-        (
-            "command_signup",
-            Command::Signup { username: "alice", nickname: "Älice", password_hash: "$argon2id$v=19$m=9216,t=4,p=1$" },
-        ),
-        ("command_delete_account", Command::DeleteAccount { user: 1 }),
-        ("command_set_view_limit", Command::SetViewLimit { user: 1, limit: 300 }),
-        ("command_open_conversation", Command::OpenConversation { user: 1, other: "bob" }),
-        ("command_send", Command::Send { user: 1, chat: Chat::Id(9), text: "hello" }),
-        ("command_send_legacy", Command::Send { user: 1, chat: Chat::Legacy("alice_bob"), text: "ü 🔥" }),
-        ("command_delete_messages", Command::DeleteMessages { user: 1, chat: Chat::Id(9), numbers: vec![1, 128] }),
-        ("command_mark_read", Command::MarkRead { user: 1, conversation: 9, upto: 1 << 40 }),
-        ("command_add_join_code", Command::AddJoinCode { hash: HASH, expires_ms: 1_795_348_800_000 }),
-        ("command_consume_join_code", Command::ConsumeJoinCode { hash: HASH, node: u64::MAX }),
-        ("command_skip_numbers", Command::SkipNumbers { gap_id: [0xcd; 16] }),
-        ("command_set_node_key", Command::SetNodeKey { node: 0x1122_3344_5566_7788, key: HASH }),
-        ("command_set_ca_stage", Command::SetCaStage { certificate: b"\x30\x82", stage: CaStage::Adopted }),
-        ("command_remove_node", Command::RemoveNode { node: 0x1122_3344_5566_7788, name: "gamma", by: "alpha" }),
-        ("command_by_device", Command::ByDevice { device: DEVICE, seq: 300, command: b"\x01\x01" }),
-        ("command_void", Command::Void),
-        ("command_send_to", Command::SendTo { user: 1, username: "bob", text: "hello" }),
-        ("command_add_device", Command::AddDevice { user: 1, device: DEVICE, name: "desk", token_hash: Some(HASH) }),
-        ("command_login_device", Command::LoginDevice { user: 1, device: DEVICE, token_hash: None, name: "desk" }),
-        ("command_resume_device", Command::ResumeDevice { device: DEVICE, old_hash: HASH, new_hash: [0xcd; 32] }),
-        (
-            "command_resume_in_family",
-            Command::ResumeInFamily {
-                device: DEVICE,
-                old_hash: HASH,
-                new_hash: [0xcd; 32],
-                incarnation_hash: None,
-                family_hash: [0xef; 32],
-            },
-        ),
-        ("command_log_out_all", Command::LogOutAll),
-        ("command_revoke_device", Command::RevokeDevice { user: 1, device: DEVICE }),
-        (
-            "command_set_password",
-            Command::SetPassword { user: 1, password_hash: "$argon2id$v=19$m=9216,t=4,p=1$", keep_device: DEVICE },
-        ),
-        ("command_set_nickname", Command::SetNickname { user: 1, nickname: "Älice" }),
-        (
-            "command_mark",
-            Command::Mark { user: 1, marks: vec![ReceiptUpdate { conversation: 9, delivered: 300, read: 0 }] },
-        ),
-        ("command_clear_view", Command::ClearView { user: 1, conversation: 9, upto: 300 }),
-        ("command_bind_address", Command::BindAddress { user: 1, address: ADDRESS, for_ms: 86_400_000 }),
-        (
-            "command_register",
-            Command::Register {
-                username: "Łukasz",
-                nickname: "Älice",
-                password_hash: "$argon2id$v=19$m=9216,t=4,p=1$",
-                keys: NameKeys { fold: "łukasz", skeleton: "łukasz", search: "lukasz" },
-                nickname_search: "alice",
-            },
-        ),
-        ("command_set_nickname_keyed", Command::SetNicknameKeyed { user: 1, nickname: "Älice", search: "alice" }),
-        ("command_send_to_account", Command::SendToAccount { user: 1, to: Addressee::Account(300), text: "hello" }),
-        (
-            "command_send_to_named",
-            Command::SendToAccount { user: 1, to: Addressee::Named { name: "Bob", fold: "bob" }, text: "hello" },
-        ),
-        (
-            "command_send_to_typed",
-            Command::SendToAccount {
-                user: 1,
-                to: Addressee::Typed { name: "Tom", fold: "tom", skeleton: "torn" },
-                text: "hello",
-            },
-        ),
-    ] {
-        golden(name, &command, &mut Vec::new());
+fn every_op() {
+    let mut covered = Vec::new();
+    macro_rules! goldens {
+        ($($name:ident: $op:expr,)+) => {$(
+            let (op, mut bytes) = ($op, Vec::new());
+            let encoded = EncodedOp::new(&op);
+            let (tag, since) = (encoded.raw().tag, encoded.raw().since());
+            golden(concat!("op_", stringify!($name)), &Declared { tag, since, op }, &mut bytes);
+            covered.push(tag);
+        )+};
+    }
+    let password_hash = "$argon2id$v=19$m=9216,t=4,p=1$";
+    let keys = NameKeys { fold: "łukasz", skeleton: "łukasz", search: "lukasz" };
+    goldens! {
+        signup: Signup { username: "Łukasz", keys, nickname: "Älice", nickname_search: "alice", password_hash },
+        password: SetPassword { password_hash },
+        delete_account: DeleteAccount,
+        bind_address: BindAddress { address: ADDRESS, for_ms: 86_400_000 },
+        open: OpenConversation { other: "bob" },
+        add_device: AddDevice { device: DEVICE, name: "desk", token_hash: Some(HASH) },
+        login: LoginDevice { device: DEVICE, name: "desk", token_hash: None },
+        resume: ResumeDevice {
+            device: DEVICE,
+            old_hash: HASH,
+            new_hash: [0xcd; 32],
+            incarnation_hash: Some([0x12; 32]),
+            family_hash: [0xef; 32],
+        },
+        revoke: RevokeDevice { device: DEVICE },
+        send: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "hello" },
+        send_legacy: SendMessage { to: Recipient::Chat(Chat::Legacy("alice_bob")), text: "ü 🔥" },
+        send_to_account: SendMessage { to: Recipient::Account(300), text: "hello" },
+        send_to_name: SendMessage { to: Recipient::Name { name: "Tom", fold: "tom", skeleton: "torn" }, text: "hello" },
+        delete: DeleteMessages { chat: Chat::Id(9), numbers: vec![1, 128] },
+        mark: AdvanceReceipts { updates: vec![ReceiptUpdate { conversation: 9, delivered: 300, read: 0 }] },
+        clear: ClearView { conversation: 9, upto: 300 },
+        login_legacy: LoginLegacy { device: DEVICE, name: "legacy client at 192.0.2.7" },
+        nickname: SetNickname { nickname: "Älice", search: "alice" },
+        view_limit: SetViewLimit { limit: 300 },
+        void: Void,
+    }
+    for (tag, op) in (0..).zip(OPS) {
+        assert!(op.is_none() || covered.contains(&tag), "{op:?} has no golden");
+    }
+}
+
+#[test]
+fn every_command() {
+    let write = |auth| Command::Write { auth, op: RawOp { tag: 7, bytes: b"\x09\x01" } };
+    let commands = [
+        ("write_sequenced", write(Auth::Sequenced { device: DEVICE, seq: 300 })),
+        ("write_device", write(Auth::Device { device: DEVICE })),
+        ("write_password", write(Auth::Password { user: 1, digest: HASH })),
+        ("write_operator", write(Auth::Operator { user: 1 })),
+        ("write_anonymous", write(Auth::Anonymous)),
+        ("void", Command::Void),
+        ("add_join_code", Command::AddJoinCode { hash: HASH, expires_ms: 1_795_348_800_000 }),
+        ("consume_join_code", Command::ConsumeJoinCode { hash: HASH, node: u64::MAX }),
+        ("remove_node", Command::RemoveNode { node: 0x1122_3344_5566_7788, name: "gamma", by: "alpha" }),
+        ("set_node_key", Command::SetNodeKey { node: 0x1122_3344_5566_7788, key: HASH }),
+        ("devices_seen", Command::DevicesSeen { devices: vec![DEVICE, 1] }),
+        ("expire_devices", Command::ExpireDevices { devices: vec![DEVICE], unused_ms: 7_776_000_000 }),
+        ("skip_numbers", Command::SkipNumbers { gap_id: [0xcd; 16] }),
+        ("set_ca_stage", Command::SetCaStage { certificate: b"\x30\x82", stage: CaStage::Adopted }),
+        ("expire_messages", Command::ExpireMessages { messages: vec![1, 128], age_ms: 86_400_000 }),
+        ("log_out_all", Command::LogOutAll),
+    ];
+    for (name, command) in &commands {
+        golden(&format!("command_{name}"), command, &mut Vec::new());
+        assert!(command.since() <= CLUSTER_VERSION, "{name}");
+    }
+    // Zeros are a valid content of every variant, so this finds all that exist.
+    for variant in 0..0x80 {
+        let bytes = [&[VERSION, variant][..], &[0; 100]].concat();
+        if let Ok((command, _)) = decode_prefix::<Command<'_>>(&bytes) {
+            assert!(commands.iter().any(|(_, known)| encode(known)[1] == variant), "{command:?} has no golden");
+        }
     }
 }
 
 #[test]
 fn batches() {
-    let mut commands = Vec::new();
-    commands.extend(encode(&Command::DeleteAccount { user: 1 }));
-    let run = Run { writer: WRITER, first_seq: 41, count: 1, commands: &commands };
+    let run = Run { writer: WRITER, first_seq: 41, count: 1, commands: b"\x01\x01\x01" };
     let batch = Batch { cluster_version: 1, time_ms: 1_795_348_800_000, runs: vec![run] };
     golden("batch", &batch, &mut Vec::new());
 }
@@ -175,6 +189,7 @@ fn refusals() {
         ("refusal_other_key", Refusal::OtherKey),
         ("refusal_ca_stage_conflict", Refusal::CaStageConflict),
         ("refusal_number_taken", Refusal::NumberTaken),
+        ("refusal_unknown_name", Refusal::UnknownName { name: "bob".into() }),
     ] {
         owned(name, &Outcome::Refused(refusal));
     }

@@ -8,7 +8,7 @@ use std::fmt;
 use fastrand::Rng;
 use node::tunables::Tunables;
 use serde::{Deserialize, Serialize};
-use wire::replication::command::{CLUSTER_VERSION, VERSION_RETRY_CHECK, VERSION_SESSION_DEVICES, VERSION_SKIP_NUMBERS};
+use wire::replication::command::CLUSTER_VERSION;
 
 /// Faults start within this time after the cluster has formed.
 const FAULT_WINDOW_MS: u64 = 3000;
@@ -194,8 +194,7 @@ impl Plan {
         let menu: Vec<Kind> = (0..rng.usize(2..=6)).map(|_| pick(rng, TRANSIENT)).collect();
         let mut kinds: Vec<Kind> = (0..rng.usize(3..=9)).map(|_| pick(rng, &menu)).collect();
         kinds.extend((rng.u8(..6) == 0).then_some(Kind::Join));
-        // Older cluster versions mistake the writes of a rolled-back profile for retries.
-        kinds.extend((rng.u8(..10) == 0 && cluster.cluster_version >= VERSION_RETRY_CHECK).then_some(Kind::OldProfile));
+        kinds.extend((rng.u8(..10) == 0).then_some(Kind::OldProfile));
         kinds.extend((cluster.nodes >= 3 && rng.u8(..3) == 0).then(|| pick(rng, PERMANENT)));
         kinds.extend((cluster.nodes == 2 && rng.u8(..6) == 0).then_some(Kind::Removal));
         if cluster.cluster_version < CLUSTER_VERSION {
@@ -210,8 +209,7 @@ impl Plan {
         target_membership_change(&mut faults, rng);
         faults.sort_by_key(|fault| fault.at_ms);
         let recovery = (rng.u8(..10) == 0).then(|| pick(rng, &[Recovery::BesideMajority, Recovery::OnTwoSurvivors]));
-        // Older cluster versions cannot skip numbers.
-        let rolls_back = rng.u8(..5) == 0 && cluster.cluster_version >= VERSION_SKIP_NUMBERS && recovery.is_none();
+        let rolls_back = rng.u8(..5) == 0 && recovery.is_none();
         Plan { seed, cluster, faults, rolls_back, recovery, persistent: None }
     }
 
@@ -237,8 +235,7 @@ impl Cluster {
     fn draw(seed: u64, nodes: Option<usize>) -> Cluster {
         let rng = &mut Rng::with_seed(!seed).fork();
         let nodes = nodes.unwrap_or(pick(rng, &[1, 2, 3, 3, 3, 3, 3, 3, 4, 5]));
-        let cluster_version =
-            if rng.u8(..8) == 0 { rng.u16(VERSION_SESSION_DEVICES..CLUSTER_VERSION) } else { CLUSTER_VERSION };
+        let cluster_version = if rng.u8(..8) == 0 { CLUSTER_VERSION - 1 } else { CLUSTER_VERSION };
         Cluster { seed, nodes, cluster_version, scale: small_scale(rng) }
     }
 }

@@ -10,7 +10,6 @@ use fastrand::Rng;
 use sim_os::{Machine, Observation};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
-use wire::replication::command::VERSION_TOKEN_FAMILIES;
 
 use crate::checks::messages::Position;
 use crate::plan::{Cluster, DEVICES, Plan, pick};
@@ -67,7 +66,7 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
         watch::count_progress();
         if let Some(kind) = plan.recovery {
             recovery::misuse(kind, &devices, rng);
-        } else if cluster.cluster_version >= VERSION_TOKEN_FAMILIES {
+        } else {
             log_out_all(rng);
         }
     }))

@@ -1,6 +1,7 @@
 //! Upgrades: mixed-version clusters.
 //!
-//! `SAMIRA_TEST_RULE_LEVEL` simulates an earlier release by lowering the highest cluster version that a node supports.
+//! `SAMIRA_TEST_CLUSTER_VERSION` simulates an earlier release by lowering the highest cluster version that a node
+//! supports.
 
 use tests::cluster::{Cluster, Node};
 use tests::legacy_client::Client;
@@ -10,7 +11,7 @@ use wire::codec::Codec;
 use wire::replication::command::CLUSTER_VERSION;
 
 /// Environment variable that makes a node act as an earlier release.
-const KNOWN: &str = "SAMIRA_TEST_RULE_LEVEL";
+const KNOWN: &str = "SAMIRA_TEST_CLUSTER_VERSION";
 
 fn version(node: &Node) -> Option<u64> {
     node.admin("status").ok()?["rule_level"].as_u64()

@@ -15,6 +15,7 @@ use tests::impostor::{Impostor, PeerLink, StolenKeys, server_config};
 use tests::load::Load;
 use tests::wait_until;
 use wire::replication::command::{Command as Write, Outcome, Refusal, Writer};
+use wire::replication::op::{Auth, RawOp, tag_of};
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 /// Sends one request of the command `node ca rotate`.
@@ -247,8 +248,9 @@ fn forged_node_id_cannot_write_and_is_dropped_with_its_cross_signer() {
 
     // The link is accepted, because a node that was away must listen to a leader that it does not know.
     let link = PeerLink::open(leader.address(), &invented, INVENTED).unwrap();
-    let signup = Write::Signup { username: "eve", nickname: "eve", password_hash: "hash" };
-    assert_eq!(link.forward(Writer { device: INVENTED, epoch: 1 }, &signup), None);
+    let op = RawOp { tag: tag_of("delete_account"), bytes: &[] };
+    let write = Write::Write { auth: Auth::Operator { user: 1 }, op };
+    assert_eq!(link.forward(Writer { device: INVENTED, epoch: 1 }, &write), None);
     let remove = PeerRequest::Remove { node: u64::from_str_radix(&leader.id(), 16).unwrap(), by: "thief" };
     for request in [PeerRequest::ReadIndex, remove] {
         assert!(matches!(link.ask(&request), Some(PeerReply::NotLeader { .. })), "{request:?}");

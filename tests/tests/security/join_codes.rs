@@ -73,7 +73,7 @@ struct FakeServer {
 
 impl FakeServer {
     fn start(chain: Vec<CertificateDer<'static>>, key: PrivateKeyDer<'static>) -> Self {
-        let config = server_config(chain, key, &[b"samira-join/1", b"samira-peer/1"]);
+        let config = server_config(chain, key, &[b"samira-join/3", b"samira-peer/2"]);
         let config = quinn::ServerConfig::with_crypto(Arc::new(QuicServerConfig::try_from(config).expect("QUIC")));
         let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
         let address = socket.local_addr().expect("bound");
@@ -181,22 +181,6 @@ fn recorded_keys(node: &Node) -> i64 {
 }
 
 #[test]
-fn upgraded_cluster_records_its_node_keys() {
-    let before = ("SAMIRA_TEST_RULE_LEVEL".to_owned(), "6".into());
-    let mut cluster = Cluster::start_prepared(3, |node| node.env.push(before.clone()));
-    cluster.settle();
-    assert_eq!(recorded_keys(&cluster.nodes[0]), 0);
-    for node in &mut cluster.nodes {
-        node.stop();
-        node.env.clear();
-        node.start(None);
-    }
-    cluster.wait_voters(3);
-    wait_until("the keys to be noted", || cluster.nodes.iter().all(|node| recorded_keys(node) == 3));
-    cluster.finish();
-}
-
-#[test]
 fn returning_node_accepts_members_added_in_its_absence() {
     let mut cluster = Cluster::start(3);
     cluster.settle();
@@ -234,7 +218,7 @@ fn joining_node_that_claims_a_member_id_gets_no_certificate() {
     let member = Member { id: victim, address: cluster.nodes[1].address().to_string(), name: "n2".into() };
     let request = frame(&encode(&JoinRequest { secret, csr, member, named: true }));
     for to in &cluster.nodes {
-        let reply = say(to.address(), b"samira-join/1", None, &request);
+        let reply = say(to.address(), b"samira-join/3", None, &request);
         let reply = decode::<JoinReply>(&reply[4..]).unwrap();
         assert!(matches!(reply, JoinReply::Refused(JoinRefusal::Taken { .. })), "{reply:?}");
     }
@@ -260,7 +244,7 @@ fn a_removed_node_that_replays_its_join_code_writes_no_log_entry() {
     let secret = BASE32_NOPAD_NOCASE.decode(join.code.split_once('-').unwrap().1.as_bytes()).unwrap();
     let csr = CertificateParams::default().serialize_request(&key).unwrap().der().to_vec();
     let request = frame(&encode(&JoinRequest { secret, csr, member, named: true }));
-    let reply = decode::<JoinReply>(&say(node.address(), b"samira-join/1", None, &request)[4..]).unwrap();
+    let reply = decode::<JoinReply>(&say(node.address(), b"samira-join/3", None, &request)[4..]).unwrap();
     assert!(matches!(reply, JoinReply::Refused(JoinRefusal::Removed)), "{reply:?}");
     assert_eq!(node.status().unwrap().last_log, before);
     cluster.stop();
@@ -286,19 +270,19 @@ fn impostor_peer_gets_no_data_and_changes_nothing() {
     for id in [7, victim] {
         let names = [format!("{cluster_id}.samira"), format!("n{id:016x}.{cluster_id}.samira")];
         let impostor = Impostor::new(&names);
-        assert_eq!(say(node.address(), b"samira-peer/1", Some(&impostor), &hello(id)), b"");
+        assert_eq!(say(node.address(), b"samira-peer/2", Some(&impostor), &hello(id)), b"");
         // A joining node needs no certificate, and is refused with a forged one.
-        assert_eq!(say(node.address(), b"samira-join/1", Some(&impostor), &hello(id)), b"");
+        assert_eq!(say(node.address(), b"samira-join/3", Some(&impostor), &hello(id)), b"");
     }
     // Without a certificate a node accepts only a request to join, and refuses it without a valid code.
-    assert_eq!(say(node.address(), b"samira-peer/1", None, &hello(7)), b"");
+    assert_eq!(say(node.address(), b"samira-peer/2", None, &hello(7)), b"");
     // Other bytes may happen to form such a request, which is then refused.
-    let reply = say(node.address(), b"samira-join/1", None, &hello(7));
+    let reply = say(node.address(), b"samira-join/3", None, &hello(7));
     assert!(reply.len() < 16, "a refusal is a few bytes: {reply:?}");
-    assert_eq!(say(node.address(), b"samira-join/1", None, &u32::MAX.to_be_bytes()), b"");
+    assert_eq!(say(node.address(), b"samira-join/3", None, &u32::MAX.to_be_bytes()), b"");
     let member = Member { id: 7, address: "127.0.0.1:1".into(), name: "x".into() };
     let request = JoinRequest { secret: vec![0; 10], csr: vec![0x30; 100], member, named: true };
-    let reply = say(node.address(), b"samira-join/1", None, &frame(&encode(&request)));
+    let reply = say(node.address(), b"samira-join/3", None, &frame(&encode(&request)));
     assert!(!reply.is_empty() && reply.len() < 16, "a refusal is a few bytes: {reply:?}");
 
     let after = wait_for("the node to answer", || node.status());

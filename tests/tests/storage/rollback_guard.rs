@@ -495,7 +495,10 @@ fn an_old_outcome_never_answers_a_new_write() {
 
 #[test]
 fn leader_keeps_the_cluster_version_that_all_voters_support() {
-    let mut cluster = Cluster::start_prepared(3, |node| node.env.push(("SAMIRA_TEST_RULE_LEVEL".into(), "3".into())));
+    let before = CLUSTER_VERSION - 1;
+    let mut cluster = Cluster::start_prepared(3, |node| {
+        node.env.push(("SAMIRA_TEST_CLUSTER_VERSION".into(), before.to_string().into()))
+    });
     let old = cluster.follower();
     for index in (0..3).filter(|&index| index != old) {
         cluster.nodes[index].stop();
@@ -513,7 +516,7 @@ fn leader_keeps_the_cluster_version_that_all_voters_support() {
     client.signup("ann").unwrap();
     cluster.settle();
     let version = |index: usize| cluster.nodes[index].admin("status").ok()?["rule_level"].as_u64();
-    assert_eq!(version(leader), Some(3));
+    assert_eq!(version(leader), Some(before.into()));
     assert!(cluster.nodes[old].is_running());
     // After the last node is upgraded, all support the newer cluster version.
     cluster.nodes[old].stop();

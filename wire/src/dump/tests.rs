@@ -1,6 +1,7 @@
 use super::{message, replication};
 use crate::codec::Codec;
-use crate::replication::command::{Chat, Command};
+use crate::replication::command::Command;
+use crate::replication::op::{Auth, RawOp};
 
 #[test]
 fn json_dump_has_one_row_per_token() {
@@ -61,16 +62,17 @@ fn a_dump_covers_every_byte_of_any_input() {
 
 #[test]
 fn replication_messages_are_named_by_their_structure() {
-    let command = Command::Send { user: 300, chat: Chat::Legacy("a_b"), text: "hi" };
+    let command = Command::Write { auth: Auth::Device { device: 300 }, op: RawOp { tag: 5, bytes: b"hi" } };
     assert_eq!(
         replication(&command),
         "\
-000000  01                                                     format version
-000001  04                                                     variant Send
-000002  ac 02                                            user  300
-000004  01                                               chat  variant Legacy
-000005  03 61 5f 62                                      chat  text \"a_b\"
-000009  02 68 69                                         text  text \"hi\"
+000000  01                                                            format version
+000001  00                                                            variant Write
+000002  01                                               auth         variant Device
+000003  ac 02                                            auth.device  300
+000005  05                                               op.tag       5
+000006  02                                               op.bytes     2 bytes
+000007  68 69                                            op.bytes     content
 "
     );
     let consumed = Command::ConsumeJoinCode { hash: [7; 32], node: 1 };

@@ -57,7 +57,7 @@ pub enum JoinReply {
     Refused(JoinRefusal),
 }
 
-/// Frame after a [`JoinReply::Admitted`], if the joining node asks over `samira-join/2`. It names the members that the
+/// Frame after a [`JoinReply::Admitted`]. It names the members that the
 /// joining node trusts until it has the cluster's log.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownPeers {

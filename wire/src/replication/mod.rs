@@ -7,12 +7,14 @@
 //!
 //! * [`entry`]: log entries.
 //! * [`command`]: the commands in an entry, and their outcomes.
+//! * [`op`]: the writes of users inside a command, and the cluster version.
 //! * [`rpc`]: requests and replies between members.
 //! * [`join`]: the join protocol for new nodes.
 
 pub mod command;
 pub mod entry;
 pub mod join;
+pub mod op;
 pub mod rpc;
 
 use alloc::vec::Vec;

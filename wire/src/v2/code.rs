@@ -126,6 +126,8 @@ codes! {
     /// The device has used this sequence number for a different write, so this one was not applied. The device runs
     /// twice, or was restored from an old copy.
     NumberTaken = 219 GiveUp,
+    /// The write needs a newer cluster version, because a server still runs an older release.
+    NotYet = 220 GiveUp,
 }
 
 impl Code {

@@ -10,7 +10,8 @@ use super::rule::{Effect, Rule, Stage};
 macro_rules! requests {
     ($(
         $(#[$doc:meta])+
-        $name:ident: $variant:ident($type:ty) => $reply:ident, $stage:ident $secret:ident $effect:ident $(, $call:ident)?;
+        $name:ident: $variant:ident($type:ty) => $reply:ident, $stage:ident $secret:ident $effect:ident
+        $(, $call:tt $(, log $tag:literal since $since:literal)?)?;
     )+) => {
         super::frame::bodies! {
             /// A request of a client.
@@ -24,8 +25,11 @@ macro_rules! requests {
             name: stringify!($name),
             reply: stringify!($reply),
             call: requests!(call $($call)?),
+            log: requests!(log $($($tag $since)?)?),
             rule: Rule { stage: Stage::$stage, secret: requests!($secret), effect: Effect::$effect },
         },)+];
+
+        requests! { idempotent [] $([$effect $name $variant $($call)?])+ }
 
         impl Request<'_> {
             /// Conditions under which this request is executed; see [`REQUESTS`].
@@ -64,8 +68,25 @@ macro_rules! requests {
     };
     (open) => { false };
     (secret) => { true };
-    (call) => { None };
+    (call $(_)?) => { None };
     (call $call:ident) => { Some(stringify!($call)) };
+    (log) => { None };
+    (log $tag:literal $since:literal) => { Some(LogTag { tag: $tag, since: $since }) };
+    // Collects the rows of idempotent writes, one row per step.
+    (idempotent [$($found:tt)*] [IdempotentWrite $name:ident $variant:ident $call:ident] $($rows:tt)*) => {
+        requests! { idempotent [$($found)* $name: $variant => $call,] $($rows)* }
+    };
+    (idempotent $found:tt [None $($row:tt)*] $($rows:tt)*) => { requests! { idempotent $found $($rows)* } };
+    (idempotent $found:tt [Write $($row:tt)*] $($rows:tt)*) => { requests! { idempotent $found $($rows)* } };
+    (idempotent [$($found:tt)*]) => {
+        /// Invokes the macro `$callback` with one `name: Variant => GrpcCall,` for each idempotent write in
+        /// [`REQUESTS`](crate::v2::request::REQUESTS). Code that treats all of them alike is generated this way, so it
+        /// needs neither a list of its own nor a wildcard arm.
+        #[macro_export]
+        macro_rules! with_idempotent_writes {
+            ($callback:ident) => { $callback! { $($found)* } };
+        }
+    };
     (seq IdempotentWrite $body:ident) => { Some($body.seq) };
     (seq $effect:ident $body:ident) => {{
         let _ = $body;
@@ -96,18 +117,21 @@ macro_rules! listing {
 }
 
 // A row has the name, the content, the reply, the stage, `secret` or `open`, the effect, and the equivalent call of
-// `samira.v2`. The name and keys of a new request also get numbers, at the end of the list in `samira2::keys`.
+// `samira.v2` (`_` for none). A write then has the tag of its op in the Raft log, and the cluster version that
+// introduced it; neither ever changes. Tags from 100 on are in `replication::op`.
+//
+// The name and keys of a new request also get numbers, at the end of the list in `samira2::keys`.
 requests! {
     /// Introduces the client and the version it wants; the first request of a connection.
     hello: Hello(Hello<'a>) => welcome, First open None;
     /// Creates an account and logs in.
-    signup: Signup(Signup<'a>) => session, Login secret Write, SignUp;
+    signup: Signup(Signup<'a>) => session, Login secret Write, SignUp, log 1 since 1;
     /// Logs in with a password.
     // Without a majority a login still succeeds, for reading alone, so it counts as no write.
-    login: Login(Login<'a>) => session, Login secret None, LogIn;
+    login: Login(Login<'a>) => session, Login secret None, LogIn, log 2 since 1;
     /// Logs in with a token, as a device that was logged in before.
     // Without a majority a resumption still succeeds, for reading alone, so it counts as no write.
-    resume: Resume(Resume) => session, Login secret None;
+    resume: Resume(Resume) => session, Login secret None, _, log 3 since 1;
     /// Permanently logs out this device.
     logout: Logout(Nothing) => done, LoggedIn open Write, LogOut;
     /// Keepalive; both sides close an idle connection.
@@ -118,19 +142,19 @@ requests! {
     conversations: Conversations(Page) => conversations, LoggedIn open None, ListConversations;
     /// Finds or creates the direct conversation with somebody. It needs no sequence number, because a retry changes
     /// nothing.
-    open: Open(Open<'a>) => opened, LoggedIn open Write, OpenConversation;
+    open: Open(Open<'a>) => opened, LoggedIn open Write, OpenConversation, log 4 since 1;
     /// Fetches messages after a number, read or not. This is how a client works through a conversation's backlog.
     next: Next(Next) => messages, LoggedIn open None, NextUnread;
     /// Fetches messages by number, in either direction.
     history: History(History) => messages, LoggedIn open None, GetHistory;
     /// Sends a message to a conversation or a user.
-    send: Send(Send<'a>) => sent, LoggedIn open IdempotentWrite, Send;
+    send: Send(Send<'a>) => sent, LoggedIn open IdempotentWrite, Send, log 5 since 1;
     /// Deletes some of the user's own messages, for everybody.
-    delete: Delete(listing!(Delete, 'a)) => removed, LoggedIn open IdempotentWrite, DeleteMessages;
+    delete: Delete(listing!(Delete, 'a)) => removed, LoggedIn open IdempotentWrite, DeleteMessages, log 6 since 1;
     /// Empties the user's own view of a conversation. Messages that disappear count as read.
-    clear: Clear(Clear) => done, LoggedIn open IdempotentWrite, ClearView;
+    clear: Clear(Clear) => done, LoggedIn open IdempotentWrite, ClearView, log 7 since 1;
     /// Advances the user's own receipts. It needs no sequence number, because receipts never decrease.
-    mark: Mark(listing!(Marks, 'a)) => done, LoggedIn open Write, SetMarks;
+    mark: Mark(listing!(Marks, 'a)) => done, LoggedIn open Write, SetMarks, log 8 since 1;
     /// Shows the other members that the user has begun or stopped typing. Never stored.
     typing: Typing(Typing) => done, LoggedIn open None, SetTyping;
     /// Chooses the people whose presence the client receives, instead of those chosen before. Never stored.
@@ -140,17 +164,17 @@ requests! {
     /// Reads the user's own account.
     account: Account(Nothing) => profile, LoggedIn open None, GetAccount;
     /// Changes the user's nickname.
-    nickname: Nickname(Nickname<'a>) => done, LoggedIn open IdempotentWrite, SetNickname;
+    nickname: Nickname(Nickname<'a>) => done, LoggedIn open IdempotentWrite, SetNickname, log 9 since 1;
     /// Changes how many unread messages one request delivers.
-    view_limit: ViewLimit(ViewLimit) => done, LoggedIn open IdempotentWrite, SetViewLimit;
+    view_limit: ViewLimit(ViewLimit) => done, LoggedIn open IdempotentWrite, SetViewLimit, log 10 since 1;
     /// Changes the password. All devices are logged out, this one too, because its token may have been copied.
-    password: Password(Password<'a>) => done, LoggedIn secret Write, ChangePassword;
+    password: Password(Password<'a>) => done, LoggedIn secret Write, ChangePassword, log 11 since 1;
     /// Lists the devices that are logged in.
     devices: Devices(Skip) => devices, LoggedIn open None, ListDevices;
     /// Logs out one of the user's devices.
-    revoke: Revoke(Revoke) => done, LoggedIn open Write, RevokeDevice;
+    revoke: Revoke(Revoke) => done, LoggedIn open Write, RevokeDevice, log 12 since 1;
     /// Deletes the account, or only counts the unread messages that would be lost.
-    delete_account: DeleteAccount(DeleteAccount<'a>) => lost, LoggedIn secret Write, DeleteAccount;
+    delete_account: DeleteAccount(DeleteAccount<'a>) => lost, LoggedIn secret Write, DeleteAccount, log 13 since 1;
     /// Counts the user's unread messages in all conversations.
     unread: Unread(Nothing) => unread, LoggedIn open None;
 }
@@ -166,6 +190,17 @@ pub struct RequestRow {
     pub call: Option<&'static str>,
     /// Conditions under which the request is executed.
     pub rule: Rule,
+    /// Identity of the request's op in the Raft log; `None` if it has no op of its own.
+    pub log: Option<LogTag>,
+}
+
+/// Identity of an op, the replicated form of a write.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogTag {
+    /// Number that stands for the op in the Raft log. It is never reused.
+    pub tag: u16,
+    /// Cluster version that introduced the op.
+    pub since: u16,
 }
 
 messages! {

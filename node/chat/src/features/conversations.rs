@@ -1,19 +1,59 @@
 //! Direct conversations: finding and creating them.
 
+use serde::{Deserialize, Serialize};
+use wire::limits::NAME_CHARS_MAX;
 use wire::replication::command::{Outcome, Refusal};
+use wire::replication::op::Auth;
+use wire::v2::Code;
 
+use crate::op::{Cost, Invalid, Op};
 use crate::resolve::free_id;
-use crate::rule::{Context, Rejection, RuleResult, bounded, change_number, live};
+use crate::rule::{Context, Rejection, RuleResult, change_number, live, name_is_bounded};
 use crate::state::{Change, Lookup, Rows, State};
 
-pub(crate) fn open_conversation<S: State>(state: &mut S, at: Context, user: u64, other: &str) -> RuleResult<S> {
-    let account = live(state, user)?;
-    let id = direct_with(state, at, (user, &account.name), other)?;
-    let legacy_id = match state.conversation(id)? {
-        Some(conversation) => conversation.legacy_id.clone(),
-        None => return Err(Rejection::Refused(Refusal::NoSuchConversation)),
-    };
-    Ok(Outcome::Conversation { id, legacy_id })
+/// Creates the direct conversation with somebody, unless it exists.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenConversation<'a> {
+    /// Exact user name of the other member. The user's own name selects their notes.
+    pub other: &'a str,
+}
+
+impl Op for OpenConversation<'_> {
+    fn cost(&self) -> Cost {
+        Cost { needs_free_space: true, may_open_conversation: true, ..Cost::SMALL }
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Device { .. })
+    }
+
+    fn validate(&self) -> bool {
+        name_is_bounded(self.other)
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let Some(other) = state.user_named(self.other)? else {
+            return Err(Rejection::Refused(Refusal::PeerGone { name: self.other.to_owned() }));
+        };
+        let id = direct_with(state, at, other)?;
+        let conversation = state.conversation(id)?.ok_or(Rejection::Refused(Refusal::NoSuchConversation))?;
+        Ok(Outcome::Conversation { id, legacy_id: conversation.legacy_id.clone() })
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+/// Checks the name of somebody else in a request, which saves the lookup of an impossible one.
+///
+/// # Errors
+/// [`Invalid`] if it is longer than any account's name.
+pub fn check_peer_name(name: &str) -> Result<(), Invalid> {
+    if name.len() > 4 * NAME_CHARS_MAX {
+        return Err(Invalid::new(Code::NoSuchUser, "nobody has a name of this length"));
+    }
+    Ok(())
 }
 
 pub(crate) fn refuse_if_peer_gone<S: State>(
@@ -36,44 +76,15 @@ pub(crate) fn refuse_if_peer_gone<S: State>(
     Ok(())
 }
 
-/// The direct conversation with the user called `other`. It is created if there is none.
-pub(crate) fn direct_with<S: State>(
-    state: &mut S,
-    at: Context,
-    one: (u64, &str),
-    other: &str,
-) -> Result<u64, Rejection<S::Error>> {
-    let Some(other_id) = state.user_named(other)? else {
-        return Err(Rejection::Refused(Refusal::PeerGone { name: bounded(other)? }));
-    };
-    direct_between(state, at, one, (other_id, other))
-}
-
-/// The direct conversation of two people. It is created if there is none.
-pub(crate) fn direct_between<S: State>(
-    state: &mut S,
-    at: Context,
-    one: (u64, &str),
-    other: (u64, &str),
-) -> Result<u64, Rejection<S::Error>> {
-    match state.direct(one.0, other.0)? {
-        Some(id) => Ok(id),
-        None => Ok(create_direct(state, at, one, other)?),
+/// Id of the direct conversation of `at.user` with the live account `other`. It is created if there is none.
+pub(crate) fn direct_with<S: State>(state: &mut S, at: Context, other: u64) -> Result<u64, Rejection<S::Error>> {
+    if let Some(id) = state.direct(at.user, other)? {
+        return Ok(id);
     }
-}
-
-/// Creates the direct conversation of two people, or of one person alone, and returns its id.
-pub(crate) fn create_direct<S: State>(
-    state: &mut S,
-    at: Context,
-    one: (u64, &str),
-    two: (u64, &str),
-) -> Result<u64, S::Error> {
-    let legacy_id = free_id(&**state, one.1, two.1)?;
-    let pair = [one.0.min(two.0), one.0.max(two.0)];
-    let members = if pair[0] == pair[1] { &pair[..1] } else { &pair[..] };
-    let id = state.next_ids().conversation;
-    let changed = change_number(state, at);
+    let legacy_id = free_id(&**state, &live(state, at.user)?.name, &live(state, other)?.name)?;
+    let pair = [at.user.min(other), at.user.max(other)];
+    let members = if at.user == other { &pair[..1] } else { &pair[..] };
+    let (id, changed) = (state.next_ids().conversation, change_number(state));
     state.write(&Change::ConversationAdded { id, legacy_id: &legacy_id, members, time_ms: at.time_ms, changed })?;
     Ok(id)
 }

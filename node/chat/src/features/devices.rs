@@ -16,11 +16,14 @@
 //! of the client process that received the newest token: a random number that a process picks at start-up and never
 //! writes to disk. Such a request is refused without a logout.
 
+use serde::{Deserialize, Serialize};
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX};
-use wire::replication::command::{Outcome, Refusal, VERSION_DEVICE_PRUNING};
+use wire::replication::command::{Outcome, Refusal};
+use wire::replication::op::Auth;
 
-use crate::rule::{Context, Rejection, RuleResult, live};
-use crate::state::{Change, Revocation, Rows, State, Token, TokenRole};
+use crate::op::{Cost, Op};
+use crate::rule::{Context, Rejection, RuleResult};
+use crate::state::{Change, Device, Revocation, Rows, State, Token, TokenRole};
 
 /// Maximum tokens of a device that are valid but not yet used, so this many replies in a row may be lost. With one
 /// more, the oldest counts as used. Tied to the cluster version.
@@ -33,112 +36,184 @@ pub const RETIRED_TOKENS_MAX: usize = 8;
 /// device is unknown. Tied to the cluster version.
 pub const REVOKED_DEVICES_KEPT: usize = 32;
 
-/// Revoked devices pruned per logout. More than one, so that accounts from earlier releases shrink. Tied to the cluster
-/// version.
+/// Revoked devices pruned per logout. More than one, so that an excess in a restored backup shrinks. Tied to the
+/// cluster version.
 const DEVICES_FORGOTTEN_AT_ONCE: usize = 4;
 
 const _: () = assert!(DEVICES_FORGOTTEN_AT_ONCE > 1, "each logout adds one");
 
-pub(crate) fn add<S: State>(
-    state: &mut S,
-    at: Context,
-    user: u64,
-    (device, name): (u64, &str),
-    token_hash: Option<&[u8; 32]>,
-) -> RuleResult<S> {
-    if device == 0 || name.len() > DEVICE_NAME_BYTES_MAX {
-        return Err(Rejection::Refused(Refusal::Malformed));
-    }
-    live(state, user)?;
-    refuse_known_id(state, device)?;
-    refuse_known_token(state, token_hash)?;
-    evict_if_at_limit(state, at, user)?;
-    state.write(&Change::DeviceAdded { id: device, user, name, time_ms: at.time_ms })?;
-    if let Some(hash) = token_hash {
-        state.write(&Change::TokenSet { device, hash, role: TokenRole::Current, rank: 1 })?;
-    }
-    Ok(Outcome::DeviceAdded { device })
+/// Logs a new device in. If the user has [`DEVICES_PER_USER_MAX`] already, the least recently used one is logged out.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AddDevice<'a> {
+    /// Id of the device. It is random, and never used again.
+    pub device: u64,
+    /// Name that the device gives itself, at most [`DEVICE_NAME_BYTES_MAX`] bytes.
+    pub name: &'a str,
+    /// SHA-256 of the first token; `None` where a token would travel in plaintext.
+    pub token_hash: Option<[u8; 32]>,
 }
 
-/// Refuses the id of a known device or node. Nodes are writers too, and their ids come from the same space.
-pub(crate) fn refuse_known_id<S: State>(state: &S, id: u64) -> Result<(), Rejection<S::Error>> {
-    if state.device(id)?.is_some() || state.position(id)?.is_some() {
-        return Err(Rejection::Refused(Refusal::DeviceExists));
+impl Op for AddDevice<'_> {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
     }
-    Ok(())
-}
 
-/// Logs out the user's least recently used devices if one more would exceed the limit.
-pub(crate) fn evict_if_at_limit<S: State>(state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
-    let devices = state.live_devices(user)?;
-    let too_many = (devices.len() + 1).saturating_sub(DEVICES_PER_USER_MAX);
-    for &idle in &devices[..too_many] {
-        log_out(state, at, user, idle, Revocation::Evicted)?;
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Password { .. })
     }
-    Ok(())
-}
 
-pub(crate) fn login<S: State>(
-    state: &mut S,
-    at: Context,
-    user: u64,
-    (device, name): (u64, &str),
-    token_hash: Option<&[u8; 32]>,
-) -> RuleResult<S> {
-    if name.len() > DEVICE_NAME_BYTES_MAX {
-        return Err(Rejection::Refused(Refusal::Malformed));
+    fn validate(&self) -> bool {
+        self.device != 0 && self.name.len() <= DEVICE_NAME_BYTES_MAX
     }
-    live(state, user)?;
-    refuse_unless_theirs(state, user, device)?;
-    if state.device(device)?.is_some_and(|found| found.legacy) {
-        // The name of such a device holds the address of its legacy clients, which find the device by that name.
-        return Err(Rejection::Refused(Refusal::DeviceGone));
-    }
-    refuse_known_token(state, token_hash)?;
-    for token in state.tokens(device)? {
-        state.write(&Change::TokenDropped { hash: &token.hash })?;
-    }
-    if let Some(hash) = token_hash {
-        state.write(&Change::TokenSet { device, hash, role: TokenRole::Current, rank: 1 })?;
-    }
-    state.write(&Change::DeviceSeen { id: device, name: Some(name), time_ms: at.time_ms })?;
-    Ok(Outcome::DeviceAdded { device })
-}
 
-pub(crate) fn resume<S: State>(
-    state: &mut S,
-    at: Context,
-    device: u64,
-    (old_hash, new_hash): (&[u8; 32], &[u8; 32]),
-    incarnation: Option<&[u8; 32]>,
-    family: Option<&[u8; 32]>,
-) -> RuleResult<S> {
-    let user = match state.device(device)? {
-        Some(found) if found.live => found.user,
-        Some(_) => return Err(Rejection::Refused(Refusal::DeviceGone)),
-        None => return Err(Rejection::Refused(Refusal::TokenUnknown)),
-    };
-    let (incarnations, rest): (Vec<_>, Vec<_>) =
-        state.tokens(device)?.into_iter().partition(|token| token.role == TokenRole::Incarnation);
-    let (families, mut tokens): (Vec<_>, Vec<_>) = rest.into_iter().partition(|token| token.role == TokenRole::Family);
-    let is_known_family = families.iter().any(|known| Some(&known.hash) == family);
-    let is_same_process =
-        incarnation.is_some_and(|incarnation| incarnations.iter().any(|known| known.hash == *incarnation));
-    let presented = match tokens.iter().find(|token| token.hash == *old_hash) {
-        Some(token) => token.role,
-        // After a rollback or a restore the owner's token is newer than this state. Retrying it would never succeed.
-        None if is_known_family && !is_same_process => TokenRole::Retired,
-        None => return Err(Rejection::Refused(Refusal::TokenUnknown)),
-    };
-    if presented == TokenRole::Retired {
-        if is_same_process {
-            return Err(Rejection::Refused(Refusal::Superseded));
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let AddDevice { device, name, ref token_hash } = *self;
+        refuse_known_id(state, device)?;
+        refuse_known_token(state, token_hash.as_ref())?;
+        evict_if_at_limit(state, at, at.user)?;
+        state.write(&Change::DeviceAdded { id: device, user: at.user, name, time_ms: at.time_ms })?;
+        if let Some(hash) = token_hash {
+            state.write(&Change::TokenSet { device, hash, role: TokenRole::Current, rank: 1 })?;
         }
-        log_out(state, at, user, device, Revocation::TokenReused)?;
-        return Err(Rejection::Refused(Refusal::TokenReused));
+        Ok(Outcome::DeviceAdded { device })
     }
-    refuse_known_token(state, Some(new_hash))?;
 
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+/// Logs in with a password as a device that exists already. The device's former tokens are dropped.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LoginDevice<'a> {
+    /// Id of the device, which must belong to the user.
+    pub device: u64,
+    /// Name that the device gives itself now.
+    pub name: &'a str,
+    /// SHA-256 of the new token, as in [`AddDevice`].
+    pub token_hash: Option<[u8; 32]>,
+}
+
+impl Op for LoginDevice<'_> {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Password { .. })
+    }
+
+    fn validate(&self) -> bool {
+        self.name.len() <= DEVICE_NAME_BYTES_MAX
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let LoginDevice { device, name, ref token_hash } = *self;
+        if own_device(state, at.user, device)?.legacy {
+            // The name of such a device holds the address of its legacy clients, which find the device by that name.
+            return Err(Rejection::Refused(Refusal::DeviceGone));
+        }
+        refuse_known_token(state, token_hash.as_ref())?;
+        for token in state.tokens(device)? {
+            state.write(&Change::TokenDropped { hash: &token.hash })?;
+        }
+        if let Some(hash) = token_hash {
+            state.write(&Change::TokenSet { device, hash, role: TokenRole::Current, rank: 1 })?;
+        }
+        state.write(&Change::DeviceSeen { id: device, name: Some(name), time_ms: at.time_ms })?;
+        Ok(Outcome::DeviceAdded { device })
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+/// Logs in with a token, and creates its successor. The token is the credential, so the write itself is anonymous.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ResumeDevice {
+    /// Id of the device.
+    pub device: u64,
+    /// SHA-256 of the token that the client sent.
+    pub old_hash: [u8; 32],
+    /// SHA-256 of the token's successor.
+    pub new_hash: [u8; 32],
+    /// Digest of the device id and the incarnation id (`life` on the wire); `None` if the client sent none.
+    pub incarnation_hash: Option<[u8; 32]>,
+    /// Digest of the device id and the prefix that the token shares with its successors.
+    pub family_hash: [u8; 32],
+}
+
+impl Op for ResumeDevice {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Anonymous)
+    }
+
+    fn validate(&self) -> bool {
+        true
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let ResumeDevice { device, ref old_hash, ref new_hash, ref incarnation_hash, ref family_hash } = *self;
+        let incarnation = incarnation_hash.as_ref();
+        let user = match state.device(device)? {
+            Some(found) if found.live => found.user,
+            Some(_) => return Err(Rejection::Refused(Refusal::DeviceGone)),
+            None => return Err(Rejection::Refused(Refusal::TokenUnknown)),
+        };
+        let (incarnations, rest): (Vec<_>, Vec<_>) =
+            state.tokens(device)?.into_iter().partition(|token| token.role == TokenRole::Incarnation);
+        let (families, tokens): (Vec<_>, Vec<_>) = rest.into_iter().partition(|token| token.role == TokenRole::Family);
+        let is_known_family = families.iter().any(|known| known.hash == *family_hash);
+        let is_same_process =
+            incarnation.is_some_and(|incarnation| incarnations.iter().any(|known| known.hash == *incarnation));
+        let presented = match tokens.iter().find(|token| token.hash == *old_hash) {
+            Some(token) => token.role,
+            // After a rollback or a restore the owner's token is newer than this state. Retrying it would never
+            // succeed.
+            None if is_known_family && !is_same_process => TokenRole::Retired,
+            None => return Err(Rejection::Refused(Refusal::TokenUnknown)),
+        };
+        if presented == TokenRole::Retired {
+            if is_same_process {
+                return Err(Rejection::Refused(Refusal::Superseded));
+            }
+            log_out(state, at, user, device, Revocation::TokenReused)?;
+            return Err(Rejection::Refused(Refusal::TokenReused));
+        }
+        refuse_known_token(state, Some(new_hash))?;
+        rotate(state, device, tokens, (old_hash, presented), new_hash)?;
+        for former in incarnations.iter().filter(|known| Some(&known.hash) != incarnation) {
+            state.write(&Change::TokenDropped { hash: &former.hash })?;
+        }
+        if let Some(hash) = incarnation {
+            state.write(&Change::TokenSet { device, hash, role: TokenRole::Incarnation, rank: 0 })?;
+        }
+        if !is_known_family {
+            // Successors inherit the family, so a device has one, or one for each token that predates families.
+            state.write(&Change::TokenSet { device, hash: family_hash, role: TokenRole::Family, rank: 0 })?;
+        }
+        state.write(&Change::DeviceSeen { id: device, name: None, time_ms: at.time_ms })?;
+        Ok(Outcome::Resumed { user })
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+/// Changes the roles of a device's `tokens` after the valid token `old_hash` was presented, and adds its successor.
+fn rotate<S: State>(
+    state: &mut S,
+    device: u64,
+    mut tokens: Vec<Token>,
+    (old_hash, presented): (&[u8; 32], TokenRole),
+    new_hash: &[u8; 32],
+) -> Result<(), S::Error> {
     let mut rank = tokens.last().map_or(0, |newest| newest.rank);
     let mut set = |state: &mut S, token: &mut Token, role| {
         rank += 1;
@@ -168,38 +243,54 @@ pub(crate) fn resume<S: State>(
     for token in &retired[..retired.len().saturating_sub(RETIRED_TOKENS_MAX)] {
         state.write(&Change::TokenDropped { hash: &token.hash })?;
     }
-    for former in incarnations.iter().filter(|known| Some(&known.hash) != incarnation) {
-        state.write(&Change::TokenDropped { hash: &former.hash })?;
-    }
-    if let Some(hash) = incarnation {
-        state.write(&Change::TokenSet { device, hash, role: TokenRole::Incarnation, rank: 0 })?;
-    }
-    if let Some(hash) = family.filter(|_| !is_known_family) {
-        // Successors inherit the family, so a device has one, or one for each token that was valid at the upgrade.
-        state.write(&Change::TokenSet { device, hash, role: TokenRole::Family, rank: 0 })?;
-    }
-    state.write(&Change::DeviceSeen { id: device, name: None, time_ms: at.time_ms })?;
-    Ok(Outcome::Resumed { user })
+    Ok(())
 }
 
-pub(crate) fn revoke<S: State>(state: &mut S, at: Context, user: u64, device: u64) -> RuleResult<S> {
-    refuse_unless_theirs(state, user, device)?;
-    log_out(state, at, user, device, Revocation::Asked)?;
-    Ok(Outcome::Done)
+/// Permanently logs out a device.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RevokeDevice {
+    /// Id of the device, which must belong to the user.
+    pub device: u64,
 }
 
-/// Logs out all devices of a user, except `keep`.
-pub(crate) fn revoke_all<S: State>(
-    state: &mut S,
-    at: Context,
-    user: u64,
-    keep: Option<u64>,
-    why: Revocation,
-) -> Result<(), S::Error> {
-    for id in state.live_devices(user)? {
-        if Some(id) != keep {
-            log_out(state, at, user, id, why)?;
-        }
+impl Op for RevokeDevice {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Device { .. })
+    }
+
+    fn validate(&self) -> bool {
+        true
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        own_device(state, at.user, self.device)?;
+        log_out(state, at, at.user, self.device, Revocation::Asked)?;
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+/// Refuses the id of a known device or node. Nodes are writers too, and their ids come from the same space.
+pub(crate) fn refuse_known_id<S: State>(state: &S, id: u64) -> Result<(), Rejection<S::Error>> {
+    if state.device(id)?.is_some() || state.position(id)?.is_some() {
+        return Err(Rejection::Refused(Refusal::DeviceExists));
+    }
+    Ok(())
+}
+
+/// Logs out the user's least recently used devices if one more would exceed the limit.
+pub(crate) fn evict_if_at_limit<S: State>(state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
+    let devices = state.live_devices(user)?;
+    let too_many = (devices.len() + 1).saturating_sub(DEVICES_PER_USER_MAX);
+    for &idle in &devices[..too_many] {
+        log_out(state, at, user, idle, Revocation::Evicted)?;
     }
     Ok(())
 }
@@ -216,19 +307,16 @@ pub(crate) fn log_out<S: State>(
     why: Revocation,
 ) -> Result<(), S::Error> {
     state.write(&Change::DeviceRevoked { id, user, time_ms: at.time_ms, why })?;
-    if at.cluster_version >= VERSION_DEVICE_PRUNING {
-        for id in state.long_revoked_devices(user, REVOKED_DEVICES_KEPT, DEVICES_FORGOTTEN_AT_ONCE)? {
-            state.write(&Change::DeviceForgotten { id, user })?;
-        }
+    for id in state.long_revoked_devices(user, REVOKED_DEVICES_KEPT, DEVICES_FORGOTTEN_AT_ONCE)? {
+        state.write(&Change::DeviceForgotten { id, user })?;
     }
     Ok(())
 }
 
-fn refuse_unless_theirs<S: State>(state: &S, user: u64, device: u64) -> Result<(), Rejection<S::Error>> {
-    match state.device(device)? {
-        Some(found) if found.live && found.user == user => Ok(()),
-        _ => Err(Rejection::Refused(Refusal::DeviceGone)),
-    }
+/// The device with this id. It is refused unless `user` is logged in on it.
+fn own_device<S: State>(state: &S, user: u64, device: u64) -> Result<Device, Rejection<S::Error>> {
+    let found = state.device(device)?.filter(|found| found.live && found.user == user);
+    found.ok_or(Rejection::Refused(Refusal::DeviceGone))
 }
 
 /// Refuses a token that is known already. Tokens are random, so only a faulty node sends one twice.

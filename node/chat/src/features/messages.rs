@@ -1,107 +1,232 @@
 //! Messages: sending, deletion and retention.
 
-use wire::limits::{DELETE_INDICES_MAX, EXPIRED_MESSAGES_PER_COMMAND_MAX, MESSAGE_AGE_MS_MIN, MESSAGE_TEXT_BYTES_MAX};
-use wire::replication::command::{Addressee, Chat, Outcome, Refusal};
+use serde::{Deserialize, Serialize};
+use wire::limits::{
+    DELETE_INDICES_MAX, EXPIRED_MESSAGES_PER_COMMAND_MAX, ITEMS_PER_REQUEST_MAX, MESSAGE_AGE_MS_MIN,
+    MESSAGE_TEXT_BYTES_MAX,
+};
+use wire::names::{found_by, looks_like};
+use wire::replication::command::{Outcome, Refusal};
+use wire::replication::op::Auth;
+use wire::v2::{Code, request};
 
-use super::conversations::{create_direct, direct_between, direct_with, refuse_if_peer_gone};
-use super::names::account_of;
-use crate::resolve::{Resolved, resolve};
+use super::conversations::{check_peer_name, direct_with, refuse_if_peer_gone};
+use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
+use crate::resolve::{Chat, Resolved, resolve};
 use crate::rule::{Context, Rejection, RuleResult, bounded, change_number, live};
-use crate::state::{Change, MessageLocation, Rows, State};
+use crate::state::{Change, Lookup, MessageLocation, Rows, State};
 
-pub(crate) fn send<S: State>(state: &mut S, at: Context, user: u64, chat: Chat<'_>, text: &str) -> RuleResult<S> {
-    refuse_unless_text(text)?;
-    let account = live(state, user)?;
-    let conversation = match resolve(&**state, user, &account.name, chat)? {
-        Resolved::Existing(id) => {
-            refuse_if_peer_gone(state, id, user)?;
-            id
-        }
-        Resolved::New { other } => {
-            let other_name = live(state, other)?.name.clone();
-            create_direct(state, at, (user, &account.name), (other, &other_name))?
-        }
-        Resolved::PeerGone { name } => return Err(Rejection::Refused(Refusal::PeerGone { name: bounded(&name)? })),
-        Resolved::Unknown => return Err(Rejection::Refused(Refusal::NoSuchConversation)),
-    };
-    store(state, at, user, conversation, text)
+/// Destination of a message. For an account or a name, the direct conversation is created if there is none. The
+/// sender's own account selects their notes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Recipient<'a> {
+    /// A conversation of the sender.
+    Chat(#[serde(borrow)] Chat<'a>),
+    /// The account with this id, even if another account has since taken its name.
+    Account(u64),
+    /// The account that [`Lookup::user_typed`] finds.
+    Name {
+        /// User name as it was typed.
+        name: &'a str,
+        /// Lookup key of the name.
+        fold: &'a str,
+        /// Confusable skeleton of the name.
+        skeleton: &'a str,
+    },
 }
 
-pub(crate) fn send_to<S: State>(state: &mut S, at: Context, user: u64, username: &str, text: &str) -> RuleResult<S> {
-    refuse_unless_text(text)?;
-    let account = live(state, user)?;
-    let conversation = direct_with(state, at, (user, &account.name), username)?;
-    store(state, at, user, conversation, text)
+/// Stores a message.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SendMessage<'a> {
+    /// Destination of the message.
+    #[serde(borrow)]
+    pub to: Recipient<'a>,
+    /// Text, from 1 to [`MESSAGE_TEXT_BYTES_MAX`] bytes.
+    pub text: &'a str,
 }
 
-pub(crate) fn send_to_account<S: State>(
-    state: &mut S,
-    at: Context,
-    user: u64,
-    to: Addressee<'_>,
-    text: &str,
-) -> RuleResult<S> {
-    refuse_unless_text(text)?;
-    let account = live(state, user)?;
-    let other = account_of(state, to)?;
-    let conversation = direct_between(state, at, (user, &account.name), (other.0, &other.1.name))?;
-    store(state, at, user, conversation, text)
-}
-
-fn refuse_unless_text<E>(text: &str) -> Result<(), Rejection<E>> {
-    let fits = !text.is_empty() && text.len() <= MESSAGE_TEXT_BYTES_MAX;
-    if fits { Ok(()) } else { Err(Rejection::Refused(Refusal::Malformed)) }
-}
-
-/// Stores a message, after all checks have passed.
-fn store<S: State>(state: &mut S, at: Context, user: u64, conversation: u64, text: &str) -> RuleResult<S> {
-    let number = state.last_number(conversation)? + 1;
-    let id = state.next_ids().message;
-    state.write(&Change::MessageAdded {
-        id,
-        conversation,
-        number,
-        sender: user,
-        time_ms: at.time_ms,
-        text,
-        writer: at.writer,
-        seq: at.seq,
-    })?;
-    Ok(Outcome::Sent { conversation, number, id })
-}
-
-pub(crate) fn delete<S: State>(
-    state: &mut S,
-    at: Context,
-    user: u64,
-    chat: Chat<'_>,
-    numbers: &[u64],
-) -> RuleResult<S> {
-    if numbers.len() > DELETE_INDICES_MAX {
-        return Err(Rejection::Refused(Refusal::Malformed));
+impl Prepare for request::Send<'_> {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        let mut spare = String::new();
+        let text = wire::text::accept(self.text, &mut spare);
+        let text = text.map_err(|error| Invalid::new(Code::Malformed, error.to_string()))?;
+        check_peer_name(self.username)?;
+        let (fold, skeleton);
+        let to = match (self.conversation, self.user, self.username) {
+            (0, 0, "") => {
+                let text = "this message is for nobody: name a conversation, a user or a username";
+                return Err(Invalid::new(Code::Malformed, text));
+            }
+            (0, 0, name) => {
+                (fold, skeleton) = (found_by(name), looks_like(name));
+                Recipient::Name { name, fold: &fold, skeleton: &skeleton }
+            }
+            (0, account, _) => Recipient::Account(account),
+            (conversation, _, _) => Recipient::Chat(Chat::Id(conversation)),
+        };
+        Ok(EncodedOp::new(&SendMessage { to, text }))
     }
-    let account = live(state, user)?;
-    let Resolved::Existing(conversation) = resolve(&**state, user, &account.name, chat)? else {
-        return Err(Rejection::Refused(Refusal::NoSuchConversation));
-    };
-    let mut wanted = numbers.to_vec();
-    wanted.sort_unstable();
-    wanted.dedup();
-    // All messages are checked before the first is deleted. One that is gone already is no error, because the request
-    // is fulfilled.
-    let mut live_ones = Vec::with_capacity(wanted.len());
-    for number in wanted {
-        match state.sender(conversation, number)? {
-            None => {}
-            Some(sender) if sender == user => live_ones.push(number),
-            Some(_) => return Err(Rejection::Refused(Refusal::NotYours)),
+}
+
+impl Op for SendMessage<'_> {
+    fn cost(&self) -> Cost {
+        let may_open_conversation = !matches!(self.to, Recipient::Chat(_));
+        Cost { text_bytes: self.text.len(), needs_free_space: true, needs_quota: true, may_open_conversation }
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Sequenced { .. } | Auth::Device { .. })
+    }
+
+    fn validate(&self) -> bool {
+        (1..=MESSAGE_TEXT_BYTES_MAX).contains(&self.text.len())
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let conversation = self.to.conversation(state, at)?;
+        let (id, number) = (state.next_ids().message, state.last_number(conversation)? + 1);
+        let Context { user: sender, time_ms, writer, seq, .. } = at;
+        state.write(&Change::MessageAdded {
+            id,
+            conversation,
+            number,
+            sender,
+            time_ms,
+            text: self.text,
+            writer,
+            seq,
+        })?;
+        Ok(Outcome::Sent { conversation, number, id })
+    }
+
+    fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
+        let Outcome::Sent { conversation, id, .. } = *first else { return Ok(false) };
+        Ok(!rows.has_other_text(id, self.text)? && self.to.may_have_meant(rows, user, conversation)?)
+    }
+}
+
+impl Recipient<'_> {
+    /// Id of the conversation that receives a message from `at.user`.
+    fn conversation<S: State>(self, state: &mut S, at: Context) -> Result<u64, Rejection<S::Error>> {
+        let refusal = match self {
+            Recipient::Chat(chat) => match resolve(&**state, at.user, &live(state, at.user)?.name, chat)? {
+                Resolved::Existing(id) => return refuse_if_peer_gone(state, id, at.user).map(|()| id),
+                Resolved::New { other } => return direct_with(state, at, other),
+                Resolved::PeerGone { name } => Refusal::PeerGone { name: bounded(&name)? },
+                Resolved::Unknown => Refusal::NoSuchConversation,
+            },
+            Recipient::Account(other) => match state.user(other)? {
+                Some(account) if account.live => return direct_with(state, at, other),
+                Some(deleted) => Refusal::PeerGone { name: deleted.name.clone() },
+                // `NoSuchUser` would mean the sender's own account, and log the sender's device out.
+                None => Refusal::Malformed,
+            },
+            Recipient::Name { name, fold, skeleton } => match state.user_typed(name, (fold, skeleton))? {
+                Some(other) => return direct_with(state, at, other),
+                None => Refusal::UnknownName { name: bounded(name)? },
+            },
+        };
+        Err(Rejection::Refused(refusal))
+    }
+
+    /// Whether an earlier message from `user` to this recipient may have gone to `conversation`.
+    fn may_have_meant<R: Rows>(self, rows: &R, user: u64, conversation: u64) -> Result<bool, R::Error> {
+        let candidates = match self {
+            Recipient::Chat(Chat::Id(id)) => return Ok(id == conversation),
+            Recipient::Chat(Chat::Legacy(_)) => return Ok(true),
+            Recipient::Account(other) => vec![other],
+            // The name of a deleted account has no owner, and may later have a different one.
+            Recipient::Name { .. } if has_deleted_member(rows, conversation)? => return Ok(true),
+            // A better match may have signed up since the first attempt, so every candidate counts.
+            Recipient::Name { name, fold, skeleton } => {
+                let colliding = rows.users_colliding(name, (fold, skeleton), u64::MAX)?;
+                colliding.into_iter().chain(rows.user_named(name)?).collect()
+            }
+        };
+        for other in candidates {
+            if rows.direct(user, other)? == Some(conversation) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+fn has_deleted_member<R: Rows>(rows: &R, conversation: u64) -> Result<bool, R::Error> {
+    for &member in rows.conversation(conversation)?.iter().flat_map(|found| &found.members) {
+        if rows.user(member)?.is_none_or(|account| !account.live) {
+            return Ok(true);
         }
     }
-    for &number in &live_ones {
-        let changed = change_number(state, at);
-        state.write(&Change::MessageDeleted { conversation, number, changed })?;
+    Ok(false)
+}
+
+/// Deletes messages that the user has sent, either all of them or none.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeleteMessages<'a> {
+    /// Conversation of the messages.
+    #[serde(borrow)]
+    pub chat: Chat<'a>,
+    /// Numbers of the messages in the conversation, at most [`DELETE_INDICES_MAX`].
+    pub numbers: Vec<u64>,
+}
+
+impl Prepare for request::Delete {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        check_list(&self.numbers, ITEMS_PER_REQUEST_MAX)?;
+        Ok(EncodedOp::new(&DeleteMessages { chat: Chat::Id(self.conversation), numbers: self.numbers.clone() }))
     }
-    Ok(Outcome::Deleted { count: live_ones.len() as u32 })
+}
+
+impl Op for DeleteMessages<'_> {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Sequenced { .. } | Auth::Device { .. })
+    }
+
+    fn validate(&self) -> bool {
+        self.numbers.len() <= DELETE_INDICES_MAX
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let account = live(state, at.user)?;
+        let Resolved::Existing(conversation) = resolve(&**state, at.user, &account.name, self.chat)? else {
+            return Err(Rejection::Refused(Refusal::NoSuchConversation));
+        };
+        let mut wanted = self.numbers.clone();
+        wanted.sort_unstable();
+        wanted.dedup();
+        // All messages are checked before the first is deleted. One that is gone already is no error, because the
+        // request is fulfilled.
+        let mut live_ones = Vec::with_capacity(wanted.len());
+        for number in wanted {
+            match state.sender(conversation, number)? {
+                None => {}
+                Some(sender) if sender == at.user => live_ones.push(number),
+                Some(_) => return Err(Rejection::Refused(Refusal::NotYours)),
+            }
+        }
+        for &number in &live_ones {
+            let changed = change_number(state);
+            state.write(&Change::MessageDeleted { conversation, number, changed })?;
+        }
+        Ok(Outcome::Deleted { count: live_ones.len() as u32 })
+    }
+
+    fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
+        if let Chat::Id(conversation) = self.chat {
+            for &number in &self.numbers {
+                // Only the user's own messages count, so the answer shows nothing of other people's conversations.
+                if rows.sender(conversation, number)? == Some(user) {
+                    return Ok(false);
+                }
+            }
+        }
+        Ok(matches!(first, Outcome::Deleted { .. }))
+    }
 }
 
 /// Retention: deletes messages that are at least `age_ms` old at the time of the entry.
@@ -113,7 +238,7 @@ pub(crate) fn delete_old<S: State>(state: &mut S, at: Context, messages: &[u64],
     for &id in messages {
         let Some(MessageLocation { conversation, number, time_ms }) = state.locate_message(id)? else { continue };
         if time_ms.saturating_add(age_ms) <= at.time_ms {
-            let changed = change_number(state, at);
+            let changed = change_number(state);
             state.write(&Change::MessageDeleted { conversation, number, changed })?;
             count += 1;
         }

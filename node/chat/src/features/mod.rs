@@ -1,15 +1,37 @@
-//! The rules: one file per feature, one function per command.
+//! The rules, one file per feature: an [`Op`](crate::op::Op) for each write, and a function for each cluster command.
 //!
 //! A rule accepts any arguments and returns an outcome or a refusal. An error means that storage itself failed.
 
 pub mod accounts;
 pub(crate) mod addresses;
-pub(crate) mod conversations;
+pub mod conversations;
 pub mod devices;
 pub(crate) mod gaps;
 pub(crate) mod join_codes;
-pub(crate) mod messages;
-pub(crate) mod names;
+pub mod messages;
 pub(crate) mod nodes;
-pub(crate) mod receipts;
+pub mod receipts;
 pub(crate) mod sessions;
+pub mod settings;
+pub(crate) mod void;
+
+// Every op, under the name that has its log tag: that of its request, or one in `wire::replication::op`.
+crate::op::ops! {
+    signup: accounts::Signup<'a>,
+    password: accounts::SetPassword<'a>,
+    delete_account: accounts::DeleteAccount,
+    bind_address: addresses::BindAddress,
+    open: conversations::OpenConversation<'a>,
+    add_device: devices::AddDevice<'a>,
+    login: devices::LoginDevice<'a>,
+    resume: devices::ResumeDevice,
+    revoke: devices::RevokeDevice,
+    send: messages::SendMessage<'a>,
+    delete: messages::DeleteMessages<'a>,
+    mark: receipts::AdvanceReceipts,
+    clear: receipts::ClearView,
+    login_legacy: sessions::LoginLegacy<'a>,
+    nickname: settings::SetNickname<'a>,
+    view_limit: settings::SetViewLimit,
+    void: void::Void,
+}

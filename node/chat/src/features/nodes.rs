@@ -1,7 +1,7 @@
 //! Node removal, node keys, and CA rotation.
 
 use wire::limits::{CA_CERTIFICATE_BYTES_MAX, SERVER_NAME_BYTES_MAX};
-use wire::replication::command::{CaStage, Outcome, Refusal, VERSION_TOKEN_FAMILIES};
+use wire::replication::command::{CaStage, Outcome, Refusal};
 
 use crate::rule::{Context, Rejection, RuleResult};
 use crate::state::{Change, Rows, State};
@@ -28,7 +28,7 @@ pub(crate) fn set_key<S: State>(state: &mut S, node: u64, key: &[u8; 32]) -> Rul
     Ok(Outcome::Done)
 }
 
-pub(crate) fn set_ca_stage<S: State>(state: &mut S, at: Context, certificate: &[u8], stage: CaStage) -> RuleResult<S> {
+pub(crate) fn set_ca_stage<S: State>(state: &mut S, certificate: &[u8], stage: CaStage) -> RuleResult<S> {
     if certificate.is_empty() || certificate.len() > CA_CERTIFICATE_BYTES_MAX {
         return Err(Rejection::Refused(Refusal::Malformed));
     }
@@ -51,13 +51,9 @@ pub(crate) fn set_ca_stage<S: State>(state: &mut S, at: Context, certificate: &[
     if stage == CaStage::Sole && !known.is_empty() {
         // Some join codes may carry the pin of the old CA. Anyone with its key could impersonate a server to the nodes
         // that join with such codes, and then use the codes.
-        if at.cluster_version >= VERSION_TOKEN_FAMILIES {
-            // The thief of a disk may also have added codes that never expire, and keys for invented node ids.
-            state.write(&Change::JoinCodesCleared)?;
-            state.write(&Change::OrphanKeysDropped)?;
-        } else {
-            state.write(&Change::CodesForgotten { expired_before_ms: u64::MAX })?;
-        }
+        state.write(&Change::JoinCodesCleared)?;
+        // The thief of a disk may also have added keys for invented node ids.
+        state.write(&Change::OrphanKeysDropped)?;
     }
     state.write(&Change::CaSet { certificate, stage })?;
     Ok(Outcome::Done)

@@ -1,82 +1,121 @@
 //! Delivery and read receipts, and cleared views.
 
+use serde::{Deserialize, Serialize};
 use wire::limits::ITEMS_PER_REQUEST_MAX;
-use wire::replication::command::{Outcome, ReceiptUpdate, Refusal, VERSION_CHANGE_NUMBERS};
+use wire::replication::command::{Outcome, Refusal};
+use wire::replication::op::Auth;
+use wire::v2::request;
 
-use crate::rule::{Context, Rejection, RuleResult, change_number, live};
-use crate::state::{Change, Lookup, MemberReceipts, Rows, State};
+use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
+use crate::resolve::is_member;
+use crate::rule::{Context, Rejection, RuleResult, change_number};
+use crate::state::{Change, MemberReceipts, Rows, State};
 
-/// Advances both receipts. Legacy clients know only read receipts, and a read message was also delivered.
-pub(crate) fn mark_read<S: State>(
-    state: &mut S,
-    at: Context,
-    user: u64,
-    conversation: u64,
-    upto: u64,
-) -> RuleResult<S> {
-    live(state, user)?;
-    if !is_member(state, user, conversation)? {
-        return Err(Rejection::Refused(Refusal::NoSuchConversation));
-    }
-    if at.cluster_version >= VERSION_CHANGE_NUMBERS {
-        advance(state, at, user, ReceiptUpdate { conversation, delivered: upto, read: upto })?;
-        return Ok(Outcome::Done);
-    }
-    let upto = upto.min(state.last_number(conversation)?);
-    if upto > state.member_receipts(conversation, user)?.read {
-        state.write(&Change::ReadReceiptAdvanced { conversation, user, upto })?;
-    }
-    Ok(Outcome::Done)
+/// A user's delivery and read receipts in one conversation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReceiptUpdate {
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// Messages up to this number are on a device of the user.
+    pub delivered: u64,
+    /// Messages up to this number were read, and so delivered.
+    pub read: u64,
 }
 
-pub(crate) fn mark<S: State>(state: &mut S, at: Context, user: u64, receipts: &[ReceiptUpdate]) -> RuleResult<S> {
-    if receipts.len() > ITEMS_PER_REQUEST_MAX {
-        return Err(Rejection::Refused(Refusal::Malformed));
+/// Advances delivery and read receipts. Updates that would not advance a receipt are ignored, as are those for a
+/// conversation that the user is not in.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AdvanceReceipts {
+    /// New receipts, at most [`ITEMS_PER_REQUEST_MAX`].
+    pub updates: Vec<ReceiptUpdate>,
+}
+
+impl Op for AdvanceReceipts {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
     }
-    live(state, user)?;
-    for &receipts in receipts {
-        if is_member(state, user, receipts.conversation)? {
-            advance(state, at, user, receipts)?;
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Device { .. })
+    }
+
+    fn validate(&self) -> bool {
+        self.updates.len() <= ITEMS_PER_REQUEST_MAX
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        for &update in &self.updates {
+            if is_member(&**state, update.conversation, at.user)? {
+                advance(state, at.user, update)?;
+            }
         }
+        Ok(Outcome::Done)
     }
-    Ok(Outcome::Done)
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
 }
 
-pub(crate) fn clear_view<S: State>(
-    state: &mut S,
-    at: Context,
-    user: u64,
-    conversation: u64,
-    upto: u64,
-) -> RuleResult<S> {
-    live(state, user)?;
-    if !is_member(state, user, conversation)? {
-        return Err(Rejection::Refused(Refusal::NoSuchConversation));
+/// Empties the user's own view of a conversation. Messages that disappear count as read.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClearView {
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// Number of the last message that disappears.
+    pub upto: u64,
+}
+
+impl Prepare for request::Clear {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        Ok(EncodedOp::new(&ClearView { conversation: self.conversation, upto: self.upto }))
     }
-    let upto = upto.min(state.last_number(conversation)?);
-    if upto > state.member_receipts(conversation, user)?.cleared {
-        // These are two changes with a number each. All members see the receipt, but only its owner sees the view.
-        advance(state, at, user, ReceiptUpdate { conversation, delivered: upto, read: upto })?;
-        let changed = change_number(state, at);
-        state.write(&Change::ViewCleared { conversation, user, upto, changed })?;
+}
+
+impl Op for ClearView {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
     }
-    Ok(Outcome::Done)
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Sequenced { .. })
+    }
+
+    fn validate(&self) -> bool {
+        true
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let (conversation, user) = (self.conversation, at.user);
+        if !is_member(&**state, conversation, user)? {
+            return Err(Rejection::Refused(Refusal::NoSuchConversation));
+        }
+        let upto = self.upto.min(state.last_number(conversation)?);
+        if upto > state.member_receipts(conversation, user)?.cleared {
+            // These are two changes with a number each. All members see the receipt, but only its owner sees the view.
+            advance(state, user, ReceiptUpdate { conversation, delivered: upto, read: upto })?;
+            let changed = change_number(state);
+            state.write(&Change::ViewCleared { conversation, user, upto, changed })?;
+        }
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
+        // Without a conversation it stands in for any write: that is how a client resolves a sequence number.
+        Ok(self.conversation == 0 || *first == Outcome::Done)
+    }
 }
 
 /// Advances a member's receipts. They never decrease, and never exceed the last message.
-fn advance<S: State>(state: &mut S, at: Context, user: u64, receipts: ReceiptUpdate) -> Result<(), S::Error> {
+fn advance<S: State>(state: &mut S, user: u64, receipts: ReceiptUpdate) -> Result<(), S::Error> {
     let ReceiptUpdate { conversation, delivered, read } = receipts;
     let last = state.last_number(conversation)?;
     let was = state.member_receipts(conversation, user)?;
     let read = read.min(last).max(was.read);
     let delivered = delivered.min(last).max(was.delivered).max(read);
     if (MemberReceipts { delivered, read, ..was }) != was {
-        let changed = change_number(state, at);
+        let changed = change_number(state);
         state.write(&Change::ReceiptsAdvanced { conversation, user, delivered, read, changed })?;
     }
     Ok(())
-}
-
-fn is_member<S: State>(state: &S, user: u64, conversation: u64) -> Result<bool, S::Error> {
-    Ok(state.conversation(conversation)?.is_some_and(|found| found.members.contains(&user)))
 }

@@ -1,31 +1,52 @@
 //! The devices of legacy sessions, and device expiry.
 
+use serde::{Deserialize, Serialize};
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICE_SEEN_MS, DEVICES_PER_COMMAND_MAX};
 use wire::replication::command::{Outcome, Refusal};
+use wire::replication::op::Auth;
 
 use super::devices;
-use crate::rule::{Context, Rejection, RuleResult, live};
+use crate::op::{Cost, Op};
+use crate::rule::{Context, Rejection, RuleResult};
 use crate::state::{Change, Revocation, Rows, State};
 
-/// Logs a legacy client in, as the device that represents its address.
-pub(crate) fn enter_legacy<S: State>(
-    state: &mut S,
-    at: Context,
-    user: u64,
-    (device, name): (u64, &str),
-) -> RuleResult<S> {
-    if device == 0 || name.is_empty() || name.len() > DEVICE_NAME_BYTES_MAX {
-        return Err(Rejection::Refused(Refusal::Malformed));
+/// Logs a legacy client in. All legacy clients of a user at one address are one device.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LoginLegacy<'a> {
+    /// Random id for the device, used if there is no device of that name yet.
+    pub device: u64,
+    /// Name of the device, which holds the address of the client. At most [`DEVICE_NAME_BYTES_MAX`] bytes.
+    pub name: &'a str,
+}
+
+impl Op for LoginLegacy<'_> {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
     }
-    live(state, user)?;
-    if let Some(device) = state.legacy_device(user, name)? {
-        record_use(state, at, device)?;
-        return Ok(Outcome::DeviceAdded { device });
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Password { .. })
     }
-    devices::refuse_known_id(state, device)?;
-    devices::evict_if_at_limit(state, at, user)?;
-    state.write(&Change::LegacyDeviceAdded { id: device, user, name, time_ms: at.time_ms })?;
-    Ok(Outcome::DeviceAdded { device })
+
+    fn validate(&self) -> bool {
+        self.device != 0 && (1..=DEVICE_NAME_BYTES_MAX).contains(&self.name.len())
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let LoginLegacy { device, name } = *self;
+        if let Some(device) = state.legacy_device(at.user, name)? {
+            record_use(state, at, device)?;
+            return Ok(Outcome::DeviceAdded { device });
+        }
+        devices::refuse_known_id(state, device)?;
+        devices::evict_if_at_limit(state, at, at.user)?;
+        state.write(&Change::LegacyDeviceAdded { id: device, user: at.user, name, time_ms: at.time_ms })?;
+        Ok(Outcome::DeviceAdded { device })
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
 }
 
 /// Records that devices are in use.

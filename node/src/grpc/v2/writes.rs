@@ -12,6 +12,7 @@ use wire::v2::Code;
 
 use super::call::{Call, gone};
 use super::frames::FromService;
+use crate::bridge::Turn;
 use crate::grpc::status::{coded, refusal};
 use crate::limits::GRPC_WRITES_IN_FLIGHT_MAX;
 
@@ -52,13 +53,7 @@ pub(super) async fn stream_writes(
                 }
                 Some(pb::WriteRequest { write: Some(write) }) => {
                     id += 1;
-                    let (seq, turn) = match &write {
-                        Write::Send(write) => (write.seq, call.turn(id, "send", write)),
-                        Write::DeleteMessages(write) => (write.seq, call.turn(id, "delete", write)),
-                        Write::ClearView(write) => (write.seq, call.turn(id, "clear", write)),
-                        Write::SetNickname(write) => (write.seq, call.turn(id, "nickname", write)),
-                        Write::SetViewLimit(write) => (write.seq, call.turn(id, "view_limit", write)),
-                    };
+                    let (seq, turn) = encode(&call, id, &write);
                     let length = write.encoded_len();
                     bytes += length;
                     open.insert(id, (seq, length));
@@ -69,6 +64,18 @@ pub(super) async fn stream_writes(
     }
     Ok(())
 }
+
+macro_rules! encode {
+    ($($name:ident: $variant:ident => $call:ident,)+) => {
+        /// Returns the sequence number of a write, and its frame as the request `id`.
+        fn encode(call: &Call, id: u64, write: &Write) -> (u64, Turn) {
+            match write {
+                $(Write::$call(write) => (write.seq, call.turn(id, stringify!($name), write)),)+
+            }
+        }
+    };
+}
+wire::with_idempotent_writes!(encode);
 
 fn answer(seq: u64, reply: FromService<'_>) -> pb::WriteReply {
     let outcome = match reply {

@@ -29,16 +29,20 @@ pub(in crate::raft) fn authorize(from: u64, run: &Run<'_>) -> Option<OwnedRun> {
     Some(OwnedRun { writer: run.writer, first_seq: run.first_seq, count: run.count, commands })
 }
 
-/// Whether a command records a decision that the leader makes after checks of its own. None of these can be nested in
-/// another command, because apply allows only the writes of a user there.
+/// Whether a command records a decision that the leader makes after checks of its own.
 fn is_leader_only(command: &Command<'_>) -> bool {
-    matches!(
-        command,
-        Command::ConsumeJoinCode { .. }
-            | Command::SetNodeKey { .. }
-            | Command::RemoveNode { .. }
-            | Command::SetCaStage { stage: CaStage::Adopted, .. }
-    )
+    match command {
+        Command::ConsumeJoinCode { .. } | Command::SetNodeKey { .. } | Command::RemoveNode { .. } => true,
+        Command::SetCaStage { stage, .. } => *stage == CaStage::Adopted,
+        Command::Write { .. }
+        | Command::Void
+        | Command::AddJoinCode { .. }
+        | Command::DevicesSeen { .. }
+        | Command::ExpireDevices { .. }
+        | Command::SkipNumbers { .. }
+        | Command::ExpireMessages { .. }
+        | Command::LogOutAll => false,
+    }
 }
 
 #[cfg(test)]
@@ -46,7 +50,7 @@ mod tests {
     use wire::replication::command::Writer;
 
     use super::*;
-    use crate::storage::machine::tests::encode_commands;
+    use crate::storage::machine::tests::{as_device, encode_commands, ops};
 
     fn forward(from: u64, commands: &[u8]) -> Option<Vec<u8>> {
         let run = Run { writer: Writer { device: 1, epoch: 1 }, first_seq: 1, count: 3, commands };
@@ -55,7 +59,7 @@ mod tests {
 
     #[test]
     fn leader_only_commands_are_voided_and_their_neighbours_kept() {
-        let send = Command::SendTo { user: 1, username: "bob", text: "hello" };
+        let send = as_device(1, ops::send_to("bob", "hello"));
         let between = |command: &Command<'_>| encode_commands(&[send.clone(), command.clone(), send.clone()]);
         let ca = |stage| Command::SetCaStage { certificate: b"ca", stage };
         for command in [

@@ -44,14 +44,7 @@ impl OwnedRun {
     fn cluster_version(&self) -> u16 {
         let (mut rest, mut version) = (&self.commands[..], 0);
         while let Ok((command, behind)) = postcard::take_from_bytes::<Command<'_>>(rest) {
-            version = version.max(command.cluster_version());
-            if let Command::ByDevice { command, .. }
-            | Command::AsDevice { command, .. }
-            | Command::WithPassword { command, .. } = command
-                && let Ok(inner) = postcard::from_bytes::<Command<'_>>(command)
-            {
-                version = version.max(inner.cluster_version());
-            }
+            version = version.max(command.since());
             rest = behind;
         }
         version
@@ -143,7 +136,7 @@ async fn run_batcher(
             }
         }
         let term = metrics.borrow().vote.leader_id.term;
-        let Ok(gap) = gaps.due(term, cluster_version) else {
+        let Ok(gap) = gaps.due(term) else {
             tracing::error!("writes were not proposed, because the system's random source failed");
             continue;
         };

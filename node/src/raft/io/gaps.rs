@@ -6,7 +6,7 @@
 
 use std::time::Instant;
 
-use wire::replication::command::{Command, VERSION_SKIP_NUMBERS, Writer};
+use wire::replication::command::{Command, Writer};
 
 use crate::env::{Clock, Entropy};
 
@@ -37,18 +37,14 @@ impl Gaps {
     ///
     /// # Errors
     /// The random source of the system failed.
-    pub(in crate::raft) fn due(
-        &mut self,
-        term: u64,
-        cluster_version: u16,
-    ) -> Result<Option<(Writer, Vec<u8>)>, getrandom::Error> {
+    pub(in crate::raft) fn due(&mut self, term: u64) -> Result<Option<(Writer, Vec<u8>)>, getrandom::Error> {
         let now = (self.clock.monotonic(), self.clock.unix_ms());
         let (before, before_ms) = std::mem::replace(&mut self.last_batch, now);
         let expected_ms = u128::from(before_ms) + (now.0 - before).as_millis();
         if expected_ms.abs_diff(now.1.into()) >= u128::from(CLOCK_STEP_MS_MIN) {
             self.settled = None;
         }
-        if self.settled == Some(term) || cluster_version < VERSION_SKIP_NUMBERS {
+        if self.settled == Some(term) {
             return Ok(None);
         }
         let commands = postcard::to_allocvec(&Command::SkipNumbers { gap_id: self.entropy.bytes()? })
@@ -68,8 +64,6 @@ impl Gaps {
 mod tests {
     use std::time::Duration;
 
-    use wire::replication::command::CLUSTER_VERSION;
-
     use super::*;
 
     fn gaps() -> Gaps {
@@ -79,14 +73,13 @@ mod tests {
     #[test]
     fn every_later_term_begins_with_a_gap_until_one_is_applied() {
         let mut gaps = gaps();
-        assert_eq!(gaps.due(FIRST_TERM, CLUSTER_VERSION).unwrap(), None);
-        assert_eq!(gaps.due(2, VERSION_SKIP_NUMBERS - 1).unwrap(), None);
-        let [first, second] = [(); 2].map(|()| gaps.due(2, CLUSTER_VERSION).unwrap().unwrap());
+        assert_eq!(gaps.due(FIRST_TERM).unwrap(), None);
+        let [first, second] = [(); 2].map(|()| gaps.due(2).unwrap().unwrap());
         assert_ne!(first.1, second.1);
         gaps.applied(2);
         gaps.clock.advance(Duration::from_hours(24));
-        assert_eq!(gaps.due(2, CLUSTER_VERSION).unwrap(), None);
-        assert!(gaps.due(3, CLUSTER_VERSION).unwrap().is_some());
+        assert_eq!(gaps.due(2).unwrap(), None);
+        assert!(gaps.due(3).unwrap().is_some());
     }
 
     #[test]
@@ -94,7 +87,7 @@ mod tests {
         for (step_ms, is_due) in [(CLOCK_STEP_MS_MIN - 1, false), (CLOCK_STEP_MS_MIN, true)] {
             let mut gaps = gaps();
             gaps.last_batch.1 -= step_ms;
-            assert_eq!(gaps.due(FIRST_TERM, CLUSTER_VERSION).unwrap().is_some(), is_due);
+            assert_eq!(gaps.due(FIRST_TERM).unwrap().is_some(), is_due);
         }
     }
 }

@@ -73,6 +73,9 @@ pub enum ProposeError {
     /// The sender has stored as much text as one account may. Nothing was queued.
     #[error("the sender has stored as much text as one account may")]
     QuotaReached,
+    /// The write needs a cluster version that a voter is known to lack. Nothing was queued.
+    #[error("a server of this cluster runs an older release, which lacks this feature")]
+    NotYet,
     /// No majority answered in time, and no leader received the write. It is certainly not stored.
     #[error("not stored: {missing}")]
     NotStored {
@@ -88,15 +91,6 @@ pub enum ProposeError {
     /// This node is stopping.
     #[error("the server is stopping")]
     Stopping,
-}
-
-impl ProposeError {
-    /// Error for a write that needs a cluster version which some voter lacks.
-    pub(crate) fn not_known_by_all() -> ProposeError {
-        let missing = "not every server of this cluster knows this kind of write yet; start all of them with the newest release \
-                       that one of them runs";
-        ProposeError::NotStored { missing: missing.to_owned() }
-    }
 }
 
 /// Writes that wait for their turn, already packed into runs.
@@ -143,13 +137,16 @@ impl Proposer {
     ///
     /// # Errors
     /// [`ProposeError::Overloaded`] if the queue is full, [`ProposeError::Stopping`] at the end,
-    /// [`ProposeError::NotStored`] if a voter does not know the command.
+    /// [`ProposeError::NotYet`] if a voter does not know the command, [`ProposeError::NotStored`] if one may not.
     pub fn submit(&self, command: &Command<'_>, ticket: Ticket) -> Result<(), ProposeError> {
-        if command.cluster_version() > self.rollback_guard.active_cluster_version() {
-            let older = self.rollback_guard.older_releases();
-            return Err(
-                older.map_or_else(ProposeError::not_known_by_all, |missing| ProposeError::NotStored { missing })
-            );
+        let since = command.since();
+        if since > self.rollback_guard.active_cluster_version() {
+            return Err(if self.rollback_guard.has_voter_below(since) {
+                ProposeError::NotYet
+            } else {
+                let missing = "this server has not heard yet whether all others support this feature".to_owned();
+                ProposeError::NotStored { missing }
+            });
         }
         {
             let mut queue = self.lock();
@@ -174,11 +171,6 @@ impl Proposer {
         }
         self.filled.notify_one();
         Ok(())
-    }
-
-    /// The newest cluster version that every voter can apply, as far as the voters have reported it.
-    pub fn active_cluster_version(&self) -> u16 {
-        self.rollback_guard.active_cluster_version()
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, Queue> {

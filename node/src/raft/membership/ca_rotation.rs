@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use chat_state::state::KnownCa;
 use tokio::sync::watch;
-use wire::replication::command::{CaStage, Command, Outcome, VERSION_CA_ROTATION};
+use wire::replication::command::{CaStage, Command, Outcome};
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use crate::cluster::ca_rotation::{active_pin, pin_of};
@@ -70,9 +70,6 @@ impl Rotator {
         let old = replaces.map_or_else(active, Ok)?;
         match known.last().map(|newest| newest.stage) {
             _ if replaces.is_some() => {}
-            _ if self.proposer.active_cluster_version() < VERSION_CA_ROTATION => {
-                return Err("not every server runs a release that can do this: upgrade all of them first".into());
-            }
             Some(CaStage::Adopted) => {
                 return Err(
                     "the cluster has a new CA already, and the old one is still valid: finish that rotation first, \

@@ -8,7 +8,7 @@ use std::time::Duration;
 use chat_state::state::KnownCa;
 use openraft::ChangeMembers;
 use tokio::sync::watch;
-use wire::replication::command::{CaStage, Command, Outcome, Refusal, VERSION_NODE_KEYS};
+use wire::replication::command::{CaStage, Command, Outcome, Refusal};
 use wire::replication::entry::Member;
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest};
 use wire::replication::rpc::{PeerReply, PeerRequest};
@@ -105,13 +105,11 @@ impl MemberAdmission {
             Ok(other) => return Err(busy(format!("unexpected outcome {other:?}"))),
             Err(error) => return Err(busy(error.to_string())),
         }
-        if self.proposer.active_cluster_version() >= VERSION_NODE_KEYS {
-            match self.proposer.propose(&Command::SetNodeKey { node: member.id, key: key.0 }).await {
-                Ok(Outcome::Done) => {}
-                Ok(Outcome::Refused(Refusal::OtherKey)) => return Err(JoinRefusal::BadRequest),
-                Ok(other) => return Err(busy(format!("unexpected outcome {other:?}"))),
-                Err(error) => return Err(busy(error.to_string())),
-            }
+        match self.proposer.propose(&Command::SetNodeKey { node: member.id, key: key.0 }).await {
+            Ok(Outcome::Done) => {}
+            Ok(Outcome::Refused(Refusal::OtherKey)) => return Err(JoinRefusal::BadRequest),
+            Ok(other) => return Err(busy(format!("unexpected outcome {other:?}"))),
+            Err(error) => return Err(busy(error.to_string())),
         }
         let known = |raft: &Raft| members(&raft.server_metrics().borrow().membership_config);
         if !known(raft).iter().any(|(other, _)| other.id == member.id) {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 use wire::limits::CROSS_SIGNATURES_MAX;
-use wire::replication::command::{Command, Outcome, VERSION_NODE_KEYS};
+use wire::replication::command::{Command, Outcome};
 use wire::replication::join::CrossSignature;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
@@ -32,17 +32,14 @@ pub(in crate::raft) fn key_of_member(leadership: &Leadership, node: u64) -> Opti
     leadership.rollback_guard().keys().of(node).or_else(linked)
 }
 
-/// On the leader, records the keys of members that have none in the log yet.
-///
-/// These are its own at the first start. In a cluster of an earlier release, they are those of all members, each as
-/// soon as it is linked.
+/// On the leader, records the keys of members that have none in the log yet, such as its own at the first start.
 pub(in crate::raft) async fn note(mut leadership: Leadership, proposer: Proposer, mut roster: watch::Receiver<Roster>) {
     let mut links = leadership.peers().links();
     loop {
         let noted: BTreeSet<u64> = roster.borrow_and_update().keys.keys().copied().collect();
         links.mark_unchanged();
         let mut refused = false;
-        if leadership.leader() == Some(leadership.node()) && leadership.cluster_version() >= VERSION_NODE_KEYS {
+        if leadership.leader() == Some(leadership.node()) {
             for (member, _) in leadership.members().iter().filter(|(member, _)| !noted.contains(&member.id)) {
                 let Some(Fingerprint(key)) = key_of_member(&leadership, member.id) else { continue };
                 let outcome = proposer.propose(&Command::SetNodeKey { node: member.id, key }).await;
@@ -50,7 +47,7 @@ pub(in crate::raft) async fn note(mut leadership: Leadership, proposer: Proposer
             }
         }
         if refused {
-            // This node no longer leads, or a voter does not support the required cluster version yet.
+            // This node no longer leads.
             leadership.pause(MEMBERSHIP_CHECK_INTERVAL).await;
             continue;
         }
@@ -76,7 +73,7 @@ pub(in crate::raft) async fn gather(leadership: Leadership, data: Arc<DataDir>, 
         let mut missing = false;
         for linked in leadership.peers().linked() {
             let id = linked.peer.id();
-            if known.contains(&id) || leadership.rollback_guard().cluster_version_of(id) < VERSION_NODE_KEYS {
+            if known.contains(&id) {
                 continue;
             }
             let asked = PeerRequest::CrossSign { request: &request };

@@ -361,9 +361,15 @@ impl RollbackGuard {
         })
     }
 
-    /// The newest cluster version that a member can apply, from its last hello.
-    pub fn cluster_version_of(&self, member: u64) -> u16 {
-        self.0.peer_acks.known(member).map_or(VERSION_UNSENT, |known| known.cluster_version)
+    /// Whether this node, or a voter that has sent its hello to this process, supports only cluster versions below
+    /// `version`. A record from before this process started proves nothing, because that voter may have been upgraded
+    /// since.
+    pub fn has_voter_below(&self, version: u16) -> bool {
+        let state = self.lock();
+        let heard = state.members.iter().filter(|(member, voter)| *voter && state.heard_from.contains(&member.id));
+        let versions =
+            heard.filter_map(|(member, _)| self.0.peer_acks.known(member.id)).map(|known| known.cluster_version);
+        versions.chain([cluster_version()]).any(|supported| supported < version)
     }
 
     /// Checks this node's log against the acknowledged index that the peer has recorded for it. Returns false if this
@@ -403,9 +409,6 @@ impl RollbackGuard {
         self.0.state.lock().expect("nobody panics while holding this lock")
     }
 }
-
-/// Cluster version of members whose release did not send one.
-const VERSION_UNSENT: u16 = 4;
 
 impl PeerRegistry for RollbackGuard {
     fn cross_signatures(&self) -> CrossSignatures {
@@ -615,8 +618,23 @@ mod tests {
         let node = copied(directory.path(), Clock::system()).await;
         assert!(node.note(&hello(2, at(9))).await);
         assert_eq!(node.cluster_version(VOTERS), cluster_version());
-        assert!(node.note(&Hello { cluster_version: 4, ..hello(3, at(9)) }).await);
-        assert_eq!(node.cluster_version(VOTERS), 4);
+        let older = cluster_version() - 1;
+        assert!(node.note(&Hello { cluster_version: older, ..hello(3, at(9)) }).await);
+        assert_eq!(node.cluster_version(VOTERS), older);
+    }
+
+    #[tokio::test]
+    async fn only_a_hello_to_this_process_proves_that_a_voter_is_older() {
+        let directory = tempfile::tempdir().unwrap();
+        let node = copied(directory.path(), Clock::system()).await;
+        node.set_members(&VOTERS.map(|id| (Member { id, address: String::new(), name: String::new() }, true)));
+        let (newest, older) = (cluster_version(), Hello { cluster_version: cluster_version() - 1, ..hello(3, at(9)) });
+        let record =
+            MemberRecord { incarnation: older.incarnation, acked: None, cluster_version: older.cluster_version };
+        node.peer_acks().insert(3, record);
+        assert!(!node.has_voter_below(newest), "the record may predate an upgrade");
+        assert!(node.note(&older).await);
+        assert!(node.has_voter_below(newest) && !node.has_voter_below(newest - 1));
     }
 
     #[tokio::test]

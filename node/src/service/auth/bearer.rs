@@ -6,15 +6,18 @@
 use std::fmt;
 use std::str::FromStr;
 
+use chat_state::features::ResumeDevice;
+use chat_state::op::EncodedOp;
 use chat_state::state::TokenRole;
 use sha2::{Digest, Sha256};
 use wire::legacy::text;
 use wire::limits::TOKEN_BYTES;
-use wire::replication::command::{Command, VERSION_NAME_KEYS, VERSION_TOKEN_FAMILIES};
+use wire::replication::op::Auth;
 use wire::session::server::Identity;
 use wire::v2::item::Token;
 
 use crate::bridge::Origin;
+use crate::env::Entropy;
 use crate::limits::AUTH_FAILURE_DELAY;
 use crate::raft::io::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Read};
@@ -71,6 +74,17 @@ impl FromStr for Bearer {
     }
 }
 
+/// Bits of a device id. Every program that reads JSON can hold 53 bits without rounding.
+const DEVICE_ID_BITS: u32 = 53;
+
+/// Returns a random id for a new device, never 0.
+///
+/// # Errors
+/// [`getrandom::Error`] when the operating system has no randomness.
+pub(in crate::service) fn new_device_id(entropy: Entropy) -> Result<u64, getrandom::Error> {
+    Ok((u64::from_le_bytes(entropy.bytes()?) >> (64 - DEVICE_ID_BITS)).max(1))
+}
+
 /// Leading bytes that a successor inherits from its predecessor. Guessing these 64 bits could only log a device out.
 /// The other 128 bits are new in every token.
 pub(in crate::service) const FAMILY_BYTES: usize = 8;
@@ -87,28 +101,15 @@ fn family_hash(device: u64, token: &Token) -> [u8; 32] {
     digest.chain_update(&token.0[..FAMILY_BYTES]).finalize().into()
 }
 
-/// Command that rotates the token `old` to the one with `new_hash`, in the newest form that `cluster_version` supports.
-pub(in crate::service) fn resume_command(
-    cluster_version: u16,
+/// The op that rotates the token `old` to the one with `new_hash`.
+pub(in crate::service) fn resume_op(
     device: u64,
     old: &Token,
     new_hash: [u8; 32],
     incarnation_hash: Option<[u8; 32]>,
-) -> Command<'static> {
-    let old_hash = token_hash(old);
-    match incarnation_hash {
-        _ if cluster_version >= VERSION_TOKEN_FAMILIES => Command::ResumeInFamily {
-            device,
-            old_hash,
-            new_hash,
-            incarnation_hash,
-            family_hash: family_hash(device, old),
-        },
-        Some(incarnation_hash) if cluster_version >= VERSION_NAME_KEYS => {
-            Command::ResumeWithIncarnation { device, old_hash, new_hash, incarnation_hash }
-        }
-        _ => Command::ResumeDevice { device, old_hash, new_hash },
-    }
+) -> EncodedOp {
+    let (old_hash, family_hash) = (token_hash(old), family_hash(device, old));
+    EncodedOp::new(&ResumeDevice { device, old_hash, new_hash, incarnation_hash, family_hash })
 }
 
 /// Result of checking a token that a client has sent.
@@ -242,10 +243,9 @@ pub(crate) async fn verify<C: Cluster>(
 /// Proposes to resume the session with a used token, which makes apply log the device out. If the write fails, nothing
 /// is repeated: the token either comes again or is no longer in use.
 async fn revoke_on_token_reuse<C: Cluster>(backend: &Backend<C>, Bearer { device, token }: Bearer) {
-    // The command needs a successor, but apply never issues it for a used token.
+    // The op needs a successor, but apply never issues it for a used token.
     let new_hash = Sha256::digest(token_hash(&token)).into();
-    let logged_out =
-        backend.write(&resume_command(backend.cluster.cluster_version(), device, &token, new_hash, None)).await;
+    let logged_out = backend.write(Auth::Anonymous, &resume_op(device, &token, new_hash, None)).await;
     tracing::warn!(device = format_args!("{device:x}"), ?logged_out, "token reuse detected");
 }
 

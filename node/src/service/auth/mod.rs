@@ -1,6 +1,5 @@
-//! Authentication and authorization: passwords, login throttling, bearer tokens and credentials of writes.
+//! Authentication: passwords, login throttling and bearer tokens. Writes are authorized in apply.
 
-pub(super) mod authorization;
 pub(crate) mod bearer;
 pub(super) mod login_throttle;
 pub(super) mod look_alikes;

@@ -82,6 +82,7 @@ fn refusal_text(refusal: &Refusal) -> ErrorText {
         | Refusal::OtherKey
         | Refusal::CaStageConflict
         | Refusal::NumberTaken
+        | Refusal::UnknownName { .. }
         | Refusal::DeviceExists
         | Refusal::TokenUnknown
         | Refusal::TokenReused
@@ -98,6 +99,7 @@ impl From<&ProposeError> for Answer {
             ProposeError::Overloaded | ProposeError::RateLimited(_) => text::BUSY.into(),
             ProposeError::DiskFull => text::DISK_FULL.into(),
             ProposeError::QuotaReached => text::QUOTA_REACHED.into(),
+            ProposeError::NotYet => text::NotStored(&error.to_string()).to_string().into(),
             ProposeError::NotStored { missing } => text::NotStored(condition(missing)).to_string().into(),
             ProposeError::Unknown { missing } => text::OutcomeUnknown(condition(missing)).to_string().into(),
             ProposeError::Stopping => text::STOPPING.into(),

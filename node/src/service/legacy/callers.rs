@@ -19,10 +19,12 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use chat_state::features::BindAddress;
+use chat_state::op::EncodedOp;
 use chat_state::state::Lookup;
 use tokio::sync::{mpsc, watch};
 use wire::legacy::text;
-use wire::replication::command::{Command, Outcome, VERSION_SESSION_DEVICES, VERSION_UNBIND_ADDRESS, Writer};
+use wire::replication::command::{Outcome, Writer};
 use wire::session::server::Identity;
 
 use super::answer::Answer;
@@ -247,8 +249,7 @@ impl<C: Cluster> Callers<C> {
         anybody: bool,
     ) -> Result<Option<Bound>, QueryError> {
         let (name, now, octets) = (name.to_owned(), self.backend.clock.unix_ms(), octets(address));
-        let (device_name, devices) =
-            (job::device_name(origin), self.backend.cluster.cluster_version() >= VERSION_SESSION_DEVICES);
+        let device_name = job::device_name(origin);
         let look = self.backend.queries.run(move |reader| {
             let found = match reader.user_named(&name)? {
                 Some(user) => reader.bound_by(user, &octets, now)?.map(|by| (user, name, by)),
@@ -256,13 +257,9 @@ impl<C: Cluster> Callers<C> {
             };
             let found = if found.is_none() && anybody { reader.bound_at(&octets, now)? } else { found };
             let Some((id, name, by)) = found else { return Ok(None) };
-            let credential = match reader.legacy_device(id, &device_name)? {
-                Some(known) => Credential::Device(known.device),
-                // The device was logged out, and its login with it.
-                None if devices => return Ok(None),
-                None => Credential::Password([0; 32]),
-            };
-            Ok(Some(Bound { who: LegacyLogin { id, name: name.into(), by: credential }, by }))
+            // If the device was logged out, so was its login.
+            let Some(known) = reader.legacy_device(id, &device_name)? else { return Ok(None) };
+            Ok(Some(Bound { who: LegacyLogin { id, name: name.into(), by: Credential::Device(known.device) }, by }))
         });
         look.await
     }
@@ -343,7 +340,6 @@ impl<C: Cluster> Callers<C> {
         let is_ours = matches!(by, Ok(Some(by)) if self.backend.cluster.made(by));
         if is_ours
             && !*stopping.borrow()
-            && self.backend.cluster.cluster_version() >= VERSION_UNBIND_ADDRESS
             && let Err(error) = bind(&self.backend, who, address, Duration::ZERO).await
         {
             tracing::debug!(%error, "could not end a failover login; it outlives its connection");
@@ -368,8 +364,7 @@ async fn bind<C: Cluster>(
     address: IpAddr,
     time: Duration,
 ) -> Result<Outcome, ProposeError> {
-    let command = Command::BindAddress { user: who.id, address: octets(address), for_ms: millis(time) };
-    backend.write_as(who.identity(), &command).await
+    backend.write(who.auth(), &EncodedOp::new(&BindAddress { address: octets(address), for_ms: millis(time) })).await
 }
 
 fn is_named(who: &LegacyLogin, name: &str) -> bool {

@@ -13,9 +13,9 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use chat_state::op::EncodedOp;
 use chat_state::state::Lookup;
 use wire::legacy::{Request, text};
-use wire::replication::command::Command;
 
 use super::answer::Answer;
 use super::budget::Form;
@@ -83,21 +83,21 @@ impl<C: Cluster> Calls<C> {
             Arc::clone(&self.cache().open((client_key(call_origin), who.id), self.backend.clock.monotonic()).pages)
         };
         let pages = who.as_ref().map(pages_of).unwrap_or_default();
-        let (mut spare, policy) = (String::new(), self.backend.rate_limits.policy());
+        let policy = self.backend.rate_limits.policy();
         let plan = {
             let pages = lock(&pages);
-            dispatch::plan(who.as_ref(), &pages, request, policy.signup_open, &mut spare)
+            dispatch::plan(who.as_ref(), &pages, request, policy.signup_open)
         };
         let job = match plan {
             Err(text) => return Ok(Answer::Refused(text)),
             Ok(LegacyPlan::Answer(answer)) => return Ok(answer),
-            Ok(LegacyPlan::Write(command)) => match &who {
-                Some(who) if !who.wants_device(self.backend.cluster.cluster_version()) => {
-                    return Ok(self.write(call_origin, who, &pages, &command).await);
+            Ok(LegacyPlan::Write(op)) => match &who {
+                Some(who) if !who.is_read_only() => {
+                    return Ok(self.write(call_origin, who, &pages, &op).await);
                 }
                 _ => {
-                    lock(&pages).before(&command);
-                    job::deferred(&command)
+                    lock(&pages).before(&op);
+                    LegacyJob::WriteWithDevice(op)
                 }
             },
             Ok(LegacyPlan::Job(LegacyJob::DeleteAccount)) if !self.has_proven(call_origin, who.as_ref()) => {
@@ -119,19 +119,13 @@ impl<C: Cluster> Calls<C> {
 
     /// Proposes a write and waits for its outcome. Meanwhile a legacy client requests nothing else, so its pages do not
     /// time out.
-    async fn write(
-        &self,
-        call_origin: &CallOrigin,
-        who: &LegacyLogin,
-        pages: &Mutex<Pages>,
-        command: &Command<'_>,
-    ) -> Answer {
+    async fn write(&self, call_origin: &CallOrigin, who: &LegacyLogin, pages: &Mutex<Pages>, op: &EncodedOp) -> Answer {
         {
             let mut pages = lock(pages);
-            pages.before(command);
+            pages.before(op);
             pages.wait(self.backend.clock.monotonic());
         }
-        let result = self.backend.write_for(who.identity(), command).await;
+        let result = self.backend.write_for(who.identity(), op).await;
         lock(pages).end_wait(self.backend.clock.monotonic());
         if job::ends_session(&result)
             && let CallOrigin::Connection(connection, _) = call_origin

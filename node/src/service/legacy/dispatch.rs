@@ -27,11 +27,14 @@
 //! conversation belongs to both sides, so one side cannot delete it. Deleting only the own messages instead would
 //! surprise people, and nobody could undo it.
 
+use chat_state::features::messages::Recipient;
+use chat_state::features::{DeleteMessages, SendMessage, SetViewLimit};
+use chat_state::op::EncodedOp;
+use chat_state::resolve::Chat;
 use wire::legacy::field::{Field, Scalar};
 use wire::legacy::{Request, text};
 use wire::limits::{NAME_CHARS_MAX, PASSWORD_BYTES_MAX, SEARCH_PATTERN_BYTES_MAX, VIEW_LIMIT_DEFAULT, VIEW_LIMIT_MAX};
 use wire::names::{self, Pattern};
-use wire::replication::command::{Chat, Command};
 use wire::text::TextError;
 
 use super::answer::{Answer, ErrorText, Read};
@@ -51,26 +54,25 @@ const USERS_PER_PAGE_DEFAULT: i64 = 10;
 
 /// Action that answers a request.
 #[derive(Debug)]
-pub(super) enum LegacyPlan<'r> {
+pub(super) enum LegacyPlan {
     /// Answer at once, without a read or write.
     Answer(Answer),
     /// Propose a write whose outcome is the whole answer.
-    Write(Command<'r>),
+    Write(EncodedOp),
     /// Run a job as a task of its own.
     Job(LegacyJob),
 }
 
-/// Plans a request. `spare` is a buffer for a message text that changes before it is stored.
+/// Plans a request.
 ///
 /// # Errors
 /// The text of a refusal, for the user.
-pub(super) fn plan<'r>(
+pub(super) fn plan(
     who: Option<&LegacyLogin>,
     pages: &Pages,
-    request: &'r Request<'_>,
+    request: &Request<'_>,
     signup_open: bool,
-    spare: &'r mut String,
-) -> Result<LegacyPlan<'r>, ErrorText> {
+) -> Result<LegacyPlan, ErrorText> {
     if matches!(request, Request::Unknown) {
         return Err(text::INVALID_ACTION.into());
     }
@@ -103,7 +105,7 @@ pub(super) fn plan<'r>(
         Request::UpdateViewLimit { username, new_limit: limit }
         | Request::SaveSettings { username, message_limit: limit } => {
             oneself(who, username.text())?;
-            Ok(LegacyPlan::Write(Command::SetViewLimit { user: who.id, limit: view_limit(limit)? }))
+            Ok(LegacyPlan::Write(EncodedOp::new(&SetViewLimit { limit: view_limit(limit)? })))
         }
         Request::GetUserMessageLimit { username } => match username.text() {
             "" => Ok(LegacyPlan::Answer(Answer::ViewLimit(current(VIEW_LIMIT_DEFAULT)))),
@@ -143,13 +145,14 @@ pub(super) fn plan<'r>(
                 return Err(text::MISSING_FIELDS.into());
             }
             oneself(who, sender)?;
-            let text = wire::text::accept(content, spare).map_err(|error| match error {
+            let mut spare = String::new();
+            let text = wire::text::accept(content, &mut spare).map_err(|error| match error {
                 TextError::Blank => ErrorText::from(text::MISSING_FIELDS),
                 TextError::TooLong => text::MESSAGE_TOO_LONG.into(),
                 TextError::Control(found) => format!("{} It is {found}.", text::MESSAGE_CONTROL).into(),
             })?;
-            let chat = Chat::Legacy(chat_id_of(chat)?);
-            Ok(LegacyPlan::Write(Command::Send { user: who.id, chat, text }))
+            let to = Recipient::Chat(Chat::Legacy(chat_id_of(chat)?));
+            Ok(LegacyPlan::Write(EncodedOp::new(&SendMessage { to, text })))
         }
         Request::DeleteMessages { chat_id, message_indices, current_user } => {
             let chat = chat_id.text();
@@ -158,7 +161,7 @@ pub(super) fn plan<'r>(
                 return Err(text::MISSING_FIELDS.into());
             }
             oneself(who, current_user.text())?;
-            delete_messages(pages, who, chat, indices)
+            delete_messages(pages, chat, indices)
         }
         Request::DeleteChats { .. } => Err(text::DELETE_CHATS.into()),
     }
@@ -176,7 +179,7 @@ fn oneself<'w>(who: &'w LegacyLogin, name: &str) -> Result<&'w LegacyLogin, Erro
     }
 }
 
-fn signup<'r>(name: &str, nickname: &str, password: &str, open: bool) -> Result<LegacyPlan<'r>, ErrorText> {
+fn signup(name: &str, nickname: &str, password: &str, open: bool) -> Result<LegacyPlan, ErrorText> {
     if name.is_empty() || nickname.is_empty() || password.is_empty() {
         return Err(text::ALL_FIELDS_REQUIRED.into());
     }
@@ -200,7 +203,7 @@ fn signup<'r>(name: &str, nickname: &str, password: &str, open: bool) -> Result<
     }))
 }
 
-fn login<'r>(name: &str, password: &str) -> Result<LegacyPlan<'r>, ErrorText> {
+fn login(name: &str, password: &str) -> Result<LegacyPlan, ErrorText> {
     if name.is_empty() || password.is_empty() {
         return Err(text::CREDENTIALS_REQUIRED.into());
     }
@@ -210,7 +213,7 @@ fn login<'r>(name: &str, password: &str) -> Result<LegacyPlan<'r>, ErrorText> {
     Ok(LegacyPlan::Job(LegacyJob::Login { username: name.to_owned(), password: password.to_owned() }))
 }
 
-fn start_chat<'r>(other: &str) -> Result<LegacyPlan<'r>, ErrorText> {
+fn start_chat(other: &str) -> Result<LegacyPlan, ErrorText> {
     if other.is_empty() {
         return Err(text::MISSING_FIELDS.into());
     }
@@ -223,7 +226,7 @@ fn start_chat<'r>(other: &str) -> Result<LegacyPlan<'r>, ErrorText> {
     Ok(LegacyPlan::Job(LegacyJob::StartChat { other: other.to_owned() }))
 }
 
-fn users_page<'r>(pattern: &str, exclude: &str, page: i64, per_page: i64) -> Result<LegacyPlan<'r>, ErrorText> {
+fn users_page(pattern: &str, exclude: &str, page: i64, per_page: i64) -> Result<LegacyPlan, ErrorText> {
     if pattern.len() > SEARCH_PATTERN_BYTES_MAX {
         return Err(text::PATTERN_TOO_LONG.into());
     }
@@ -236,12 +239,7 @@ fn users_page<'r>(pattern: &str, exclude: &str, page: i64, per_page: i64) -> Res
     Ok(LegacyPlan::Job(LegacyJob::Users(Search { exclude: exclude.to_owned(), ..search })))
 }
 
-fn delete_messages<'r>(
-    pages: &Pages,
-    who: &LegacyLogin,
-    chat: &str,
-    indices: &[i64],
-) -> Result<LegacyPlan<'r>, ErrorText> {
+fn delete_messages(pages: &Pages, chat: &str, indices: &[i64]) -> Result<LegacyPlan, ErrorText> {
     let indices: Vec<usize> = indices
         .iter()
         .map(|&index| usize::try_from(index).map_err(|_| text::INDEX_NEGATIVE))
@@ -250,11 +248,10 @@ fn delete_messages<'r>(
         return Ok(LegacyPlan::Answer(Answer::Done));
     }
     Ok(match pages.page(chat) {
-        Some(page) => LegacyPlan::Write(Command::DeleteMessages {
-            user: who.id,
+        Some(page) => LegacyPlan::Write(EncodedOp::new(&DeleteMessages {
             chat: Chat::Id(page.conversation),
             numbers: page.at(&indices).map_err(|Ambiguous| text::PLACE_AMBIGUOUS)?,
-        }),
+        })),
         None => LegacyPlan::Job(LegacyJob::DeleteUnseen { chat: chat_id_of(chat)?.to_owned(), indices }),
     })
 }

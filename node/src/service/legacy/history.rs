@@ -15,10 +15,9 @@
 
 use std::collections::BTreeMap;
 
-use chat_state::resolve::{Resolved, resolve};
+use chat_state::resolve::{Chat, Resolved, resolve};
 use chat_state::state::Lookup;
 use wire::legacy::reply::{ListedMessage, Placeholder};
-use wire::replication::command::Chat;
 
 use super::budget::{Form, ReplyBudget};
 use super::names::shown_name;

@@ -1,11 +1,16 @@
 //! Jobs: reads, logins, and writes that depend on a read. Each runs as a task of its own, and its connection handles no
 //! other request meanwhile.
 
+use chat_state::features::accounts::password_digest;
+use chat_state::features::receipts::ReceiptUpdate;
+use chat_state::features::{AdvanceReceipts, DeleteAccount, LoginLegacy, OpenConversation};
+use chat_state::op::EncodedOp;
 use chat_state::resolve::canonical_id;
 use chat_state::state::Lookup;
 use wire::legacy::text;
 use wire::limits::DEVICE_SEEN_MS;
-use wire::replication::command::{Command, Outcome, Refusal, VERSION_SESSION_DEVICES};
+use wire::replication::command::{Outcome, Refusal};
+use wire::replication::op::Auth;
 
 use super::answer::{Account, Answer, ErrorText};
 use super::budget::Form;
@@ -16,7 +21,7 @@ use crate::bridge::Origin;
 use crate::limits::STALE_AFTER;
 use crate::raft::io::propose::ProposeError;
 use crate::raft::io::read::Freshness;
-use crate::service::auth::authorization::{new_device_id, password_digest};
+use crate::service::auth::bearer::new_device_id;
 use crate::service::backend::{Backend, Cluster, Read, ReadError};
 use crate::storage::query::people::Search;
 
@@ -54,10 +59,8 @@ pub(super) enum LegacyJob {
         chat: String,
         indices: Vec<usize>,
     },
-    /// Encoded write of a session that has no device yet.
-    WriteWithDevice {
-        command: Vec<u8>,
-    },
+    /// Write of a session that has no device yet. The job gets one first.
+    WriteWithDevice(EncodedOp),
 }
 
 /// Result of a job.
@@ -186,7 +189,10 @@ impl<C: Cluster> Backend<C> {
             LegacyJob::StartChat { other } => self.start_chat(who, other).await,
             LegacyJob::Messages { chat, open } => self.messages(who, form, chat, open).await,
             LegacyJob::DeleteUnseen { chat, indices } => self.refuse_unseen(who, form, chat, indices).await,
-            LegacyJob::WriteWithDevice { command } => self.write_with_device(who, command).await,
+            LegacyJob::WriteWithDevice(op) => {
+                refuse_unless_writable(who)?;
+                Ok(written(&self.write_for(who.identity(), &op).await))
+            }
         }
     }
 
@@ -229,8 +235,8 @@ impl<C: Cluster> Backend<C> {
 
     /// Returns the login with a device, if it had none and a quorum answers.
     async fn ensure_device(&self, who: &LegacyLogin) -> Result<Option<LegacyLogin>, Failure> {
-        let (Credential::Unconfirmed(password) | Credential::Password(password)) = who.by else { return Ok(None) };
-        if !who.wants_device(self.cluster.cluster_version()) || self.cluster.barrier().await == Freshness::Stale {
+        let Credential::Unconfirmed(password) = who.by else { return Ok(None) };
+        if self.cluster.barrier().await == Freshness::Stale {
             return Ok(None);
         }
         Ok(Some(LegacyLogin { by: self.device_of(who.id, password).await?, ..who.clone() }))
@@ -239,9 +245,6 @@ impl<C: Cluster> Backend<C> {
     /// Returns the device that stands for the user's legacy clients at the network of this request. If the device was
     /// in use lately, nothing is written.
     async fn device_of(&self, user: u64, password: [u8; 32]) -> Result<Credential, Failure> {
-        if self.cluster.cluster_version() < VERSION_SESSION_DEVICES {
-            return Ok(Credential::Password(password));
-        }
         let name = device_name(self.origin);
         let (wanted, now) = (name.clone(), self.clock.unix_ms());
         let known = self.queries.run(move |reader| {
@@ -256,7 +259,8 @@ impl<C: Cluster> Backend<C> {
             tracing::error!(%error, "the system's random number generator failed");
             Failure::Answered(Answer::NotNow(text::READ_FAILED.into()))
         })?;
-        match self.write_with(user, password, &Command::LoginLegacy { user, device, name: &name }).await {
+        let login = EncodedOp::new(&LoginLegacy { device, name: &name });
+        match self.write(Auth::Password { user, digest: password }, &login).await {
             Ok(Outcome::DeviceAdded { device }) => Ok(Credential::Device(device)),
             Ok(Outcome::Refused(Refusal::PasswordChanged)) => Err(Failure::Ended(text::LOGGED_OUT)),
             Ok(Outcome::Refused(Refusal::NoSuchUser)) => Err(Failure::Ended(text::ACCOUNT_GONE)),
@@ -266,7 +270,7 @@ impl<C: Cluster> Backend<C> {
 
     async fn delete_account(&self, who: &LegacyLogin) -> Finished {
         refuse_unless_writable(who)?;
-        let result = self.write_as(who.identity(), &Command::DeleteAccount { user: who.id }).await;
+        let result = self.write(who.auth(), &EncodedOp::new(&DeleteAccount)).await;
         let update = match &result {
             // An account that was gone before counts as deleted, too.
             Ok(_) => LegacyUpdate::LoggedOut,
@@ -308,8 +312,7 @@ impl<C: Cluster> Backend<C> {
             OtherUser::Nobody if !read.stale => canonical_id(&who.name, &other),
             OtherUser::Nobody | OtherUser::Person => {
                 refuse_unless_writable(who)?;
-                let command = Command::OpenConversation { user: who.id, other: &other };
-                match self.write_for(who.identity(), &command).await {
+                match self.write_for(who.identity(), &EncodedOp::new(&OpenConversation { other: &other })).await {
                     Ok(Outcome::Conversation { legacy_id, .. }) => legacy_id,
                     Ok(Outcome::Refused(Refusal::PeerGone { .. })) => canonical_id(&who.name, &other),
                     result => return Ok(written(&result)),
@@ -330,11 +333,12 @@ impl<C: Cluster> Backend<C> {
         let Read { value: shown, stale } = read;
         let shown = shown.ok_or_else(|| not_found(stale, text::NO_SUCH_CHAT))?;
         if let (Some(page), Some(upto)) = (&shown.page, shown.read_upto) {
-            let mark = Command::MarkRead { user, conversation: page.conversation, upto };
+            let update = ReceiptUpdate { conversation: page.conversation, delivered: upto, read: upto };
+            let mark = EncodedOp::new(&AdvanceReceipts { updates: vec![update] });
             // The reply waits for the read receipt, so that the client's next request finds the unread count lowered.
             //
             // If the receipt cannot be stored, the messages are sent anyway, and count as unread once more.
-            if let Ok(Err(error)) = tokio::time::timeout(STALE_AFTER, self.write_as(who.identity(), &mark)).await {
+            if let Ok(Err(error)) = tokio::time::timeout(STALE_AFTER, self.write(who.auth(), &mark)).await {
                 tracing::debug!(%error, "could not store a read receipt");
             }
         }
@@ -361,14 +365,6 @@ impl<C: Cluster> Backend<C> {
             Ok(numbers) if numbers.is_empty() => Ok(answered(Answer::Done)),
             Ok(_) | Err(Ambiguous) => Err(refused(text::PLACE_AMBIGUOUS)),
         }
-    }
-
-    // ---- steps that jobs share ----
-
-    async fn write_with_device(&self, who: &LegacyLogin, command: Vec<u8>) -> Finished {
-        refuse_unless_writable(who)?;
-        let command = postcard::from_bytes(&command).expect("it was encoded by this process");
-        Ok(written(&self.write_for(who.identity(), &command).await))
     }
 }
 
@@ -406,10 +402,4 @@ enum OtherUser {
     Nobody,
     Person,
     Chat(String),
-}
-
-/// Creates a job that gets a device for the session first, and then writes.
-pub(super) fn deferred(command: &Command<'_>) -> LegacyJob {
-    let command = postcard::to_allocvec(command).expect("commands always encode into a growing buffer");
-    LegacyJob::WriteWithDevice { command }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use wire::replication::command::VERSION_SESSION_DEVICES;
+use wire::replication::op::Auth;
 use wire::session::server::Identity;
 
 /// Login of a legacy client.
@@ -21,14 +21,12 @@ pub(super) struct LegacyLogin {
 pub(super) enum Credential {
     /// Device of the session, valid until it is logged out.
     Device(u64),
-    /// Digest ([`password_digest`](crate::service::auth::authorization::password_digest)) of the password hash, checked without a
-    /// quorum.
+    /// Digest ([`password_digest`](chat_state::features::accounts::password_digest)) of the password hash, checked
+    /// without a quorum.
     ///
     /// Such a session may only read, because this node may not know the newest state of the account. The session gets a
     /// device as soon as a quorum answers.
     Unconfirmed([u8; 32]),
-    /// Digest of the password hash, checked while a voter ran a release without devices for legacy clients.
-    Password([u8; 32]),
 }
 
 impl LegacyLogin {
@@ -38,17 +36,16 @@ impl LegacyLogin {
         Identity { user: self.id, device, read_only: self.is_read_only() }
     }
 
-    /// Whether the session may only read until a quorum answers.
+    /// Whether the session may only read until a quorum answers. It has no device until then.
     pub(super) fn is_read_only(&self) -> bool {
         matches!(self.by, Credential::Unconfirmed(_))
     }
 
-    /// Whether the session must get a device before its next request.
-    pub(super) fn wants_device(&self, cluster_version: u16) -> bool {
+    /// Credential for the session's writes.
+    pub(super) fn auth(&self) -> Auth {
         match self.by {
-            Credential::Device(_) => false,
-            Credential::Unconfirmed(_) => true,
-            Credential::Password(_) => cluster_version >= VERSION_SESSION_DEVICES,
+            Credential::Device(device) => Auth::Device { device },
+            Credential::Unconfirmed(digest) => Auth::Password { user: self.id, digest },
         }
     }
 }

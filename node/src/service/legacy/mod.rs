@@ -34,16 +34,19 @@ pub(crate) mod row;
 pub(super) mod session;
 pub(crate) mod timestamp;
 
+use chat_state::op::EncodedOp;
 use wire::DecodeError;
 use wire::legacy::reply::{HelloReply, Shown, Status};
 use wire::legacy::{Request, text};
 use wire::limits::LEGACY_REPLY_BYTES_MAX;
-use wire::replication::command::{Command, Outcome};
+use wire::replication::command::Outcome;
+use wire::replication::op::Auth;
 use wire::session::server::Identity;
 
 use self::answer::Answer;
 use self::dispatch::LegacyPlan;
 use self::job::{LegacyDone, LegacyJob, LegacyUpdate};
+use self::login::LegacyLogin;
 use self::session::{LegacySession, Stage, Waiting};
 use super::backend::{Backend, Cluster};
 use super::sessions::Sessions;
@@ -175,28 +178,25 @@ impl<C: Cluster> Legacy<C> {
     }
 
     fn request(&mut self, session: &mut LegacySession, request: &Request<'_>) {
-        let (mut spare, policy) = (String::new(), self.work.backend.rate_limits.policy());
-        match dispatch::plan(session.who.as_ref(), &session.pages, request, policy.signup_open, &mut spare) {
+        let policy = self.work.backend.rate_limits.policy();
+        match dispatch::plan(session.who.as_ref(), &session.pages, request, policy.signup_open) {
             Err(text) => answer(session, reply::encode(session.client.codec, &Answer::Refused(text))),
             Ok(LegacyPlan::Answer(found)) => answer(session, reply::encode(session.client.codec, &found)),
-            Ok(LegacyPlan::Write(command)) => {
-                session.pages.before(&command);
-                match &session.who {
-                    Some(who) if !who.wants_device(self.work.backend.cluster.cluster_version()) => {
-                        let who = who.identity();
-                        self.write(session, who, &command);
-                    }
-                    _ => self.begin(session, job::deferred(&command)),
+            Ok(LegacyPlan::Write(op)) => {
+                session.pages.before(&op);
+                match session.who.as_ref().map(LegacyLogin::identity) {
+                    Some(who) if !who.read_only => self.write(session, who, &op),
+                    _ => self.begin(session, LegacyJob::WriteWithDevice(op)),
                 }
             }
             Ok(LegacyPlan::Job(job)) => self.begin(session, job),
         }
     }
 
-    fn write(&mut self, session: &mut LegacySession, who: Identity, command: &Command<'_>) {
+    fn write(&mut self, session: &mut LegacySession, who: Identity, op: &EncodedOp) {
         let pending = PendingReply { conn: session.client.conn, number: session.begin() };
-        let admitted = self.work.backend.admit(who.user, command);
-        match admitted.and_then(|()| self.work.submit(who, command, pending)) {
+        let admitted = self.work.backend.admit(who.user, op.cost());
+        match admitted.and_then(|()| self.work.submit(&op.command(Auth::Device { device: who.device }), pending)) {
             Ok(()) => {
                 session.writes += 1;
                 if session.pages.any() {

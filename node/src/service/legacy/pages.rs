@@ -2,7 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use wire::replication::command::{Chat, Command};
+use chat_state::features::DeleteMessages;
+use chat_state::op::EncodedOp;
+use chat_state::resolve::Chat;
 
 use super::positions::Page;
 
@@ -62,10 +64,10 @@ impl Pages {
         }
     }
 
-    /// Records the deletions of a command that is about to be proposed.
-    pub(super) fn before(&mut self, command: &Command<'_>) {
-        if let Command::DeleteMessages { chat: Chat::Id(conversation), numbers, .. } = command {
-            self.ask_deletion(*conversation, numbers);
+    /// Records the deletions of a write that is about to be proposed.
+    pub(super) fn before(&mut self, op: &EncodedOp) {
+        if let Some(DeleteMessages { chat: Chat::Id(conversation), numbers }) = op.decode() {
+            self.ask_deletion(conversation, &numbers);
         }
     }
 

@@ -10,7 +10,7 @@
 use std::time::Duration;
 
 use wire::limits::{DEVICE_SEEN_MS, DEVICES_PER_COMMAND_MAX};
-use wire::replication::command::{Command, Outcome, VERSION_SESSION_DEVICES};
+use wire::replication::command::{Command, Outcome};
 
 use crate::limits::DEVICE_EXPIRY_INTERVAL;
 use crate::raft::monitor::settings::Settings;
@@ -30,13 +30,13 @@ impl<C: Cluster> Backend<C> {
 
     /// Records in the background that these devices are in use.
     pub(in crate::service) fn note_uses(&self, devices: Vec<u64>) {
-        if devices.is_empty() || self.cluster.cluster_version() < VERSION_SESSION_DEVICES {
+        if devices.is_empty() {
             return;
         }
         let backend = self.clone();
         tokio::spawn(async move {
             for devices in devices.chunks(DEVICES_PER_COMMAND_MAX) {
-                if let Err(error) = backend.write(&Command::DevicesSeen { devices: devices.to_vec() }).await {
+                if let Err(error) = backend.propose(&Command::DevicesSeen { devices: devices.to_vec() }).await {
                     // The next run, half a day later, records it again.
                     return tracing::debug!(%error, "could not record device activity");
                 }
@@ -66,11 +66,11 @@ pub(in crate::service) async fn expire_batch<C: Cluster>(backend: &Backend<C>, u
     let before = backend.clock.unix_ms().saturating_sub(unused_ms);
     let found = backend.queries.run(move |reader| reader.unused_devices(before, DEVICES_PER_COMMAND_MAX)).await;
     let devices = match found {
-        Ok(devices) if !devices.is_empty() && backend.cluster.cluster_version() >= VERSION_SESSION_DEVICES => devices,
+        Ok(devices) if !devices.is_empty() => devices,
         _ => return false,
     };
     let count = devices.len();
-    match backend.write(&Command::ExpireDevices { devices, unused_ms }).await {
+    match backend.propose(&Command::ExpireDevices { devices, unused_ms }).await {
         Ok(Outcome::Done) => {
             tracing::info!(count, days = unused.as_secs() / (24 * 60 * 60), "logged out idle devices");
             count == DEVICES_PER_COMMAND_MAX

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use wire::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX;
-use wire::replication::command::{Command, Outcome, VERSION_RETENTION};
+use wire::replication::command::{Command, Outcome};
 
 use crate::raft::monitor::settings::Settings;
 use crate::service::backend::{Backend, Cluster};
@@ -42,7 +42,7 @@ pub(in crate::service) async fn delete_batch<C: Cluster>(
     max_age: Duration,
     after: &mut u64,
 ) -> bool {
-    if backend.cluster.cluster_version() < VERSION_RETENTION || !backend.cluster.is_second_clock() {
+    if !backend.cluster.is_second_clock() {
         return false;
     }
     let (age_ms, from) = (max_age.as_millis() as u64, *after);
@@ -52,7 +52,7 @@ pub(in crate::service) async fn delete_batch<C: Cluster>(
     let Ok(found) = found else { return false };
     if !found.messages.is_empty() {
         let wanted = found.messages.len();
-        match backend.write(&Command::ExpireMessages { messages: found.messages, age_ms }).await {
+        match backend.propose(&Command::ExpireMessages { messages: found.messages, age_ms }).await {
             Ok(Outcome::Deleted { count }) => {
                 tracing::info!(count, days = max_age.as_secs() / (24 * 60 * 60), "retention: deleted expired messages");
                 // By the leader's clock some of them have not expired yet.

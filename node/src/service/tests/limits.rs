@@ -119,7 +119,8 @@ fn open_page_grows_and_keeps_its_positions() {
         assert!(!left.contains(&all[40 - count]) && left.len() == 59);
         // Alice's own deletion removes the position from her list; Bob's deletion keeps it.
         assert_eq!(contents(&server.messages(alice, "alice", "alice_bob").await).len(), count + 19);
-        let his = Command::DeleteMessages { user: 2, chat: Chat::Id(1), numbers: vec![60] };
+        let device = server.reader().devices(2).unwrap()[0].device;
+        let his = command(Auth::Device { device }, ops::delete(Chat::Id(1), vec![60]));
         assert_eq!(server.with(|inner| inner.machine.apply(his)), Outcome::Deleted { count: 1 });
         let list = server.messages(alice, "alice", "alice_bob").await;
         assert_eq!((contents(&list).len(), *contents(&list).last().unwrap()), (count + 19, "(deleted)"));
@@ -170,8 +171,8 @@ fn lists_are_truncated_to_the_reply_size() {
         assert!((25..32).contains(&shown.len()), "{}", shown.len());
         assert_eq!(shown[0], names[0].as_str());
         for (id, name) in ids.iter().zip(&names) {
-            let chat = wire::replication::command::Chat::Legacy(&format!("me_{name}"));
-            server.with(|inner| inner.machine.apply(Command::Send { user: *id, chat, text: "x" }));
+            let chat = Chat::Legacy(&format!("me_{name}"));
+            server.with(|inner| inner.machine.apply(as_device(*id, ops::send(chat, "x"))));
         }
         let chats = server.ask(me, chats("me")).await;
         let shown = chats["chats"].as_array().unwrap();

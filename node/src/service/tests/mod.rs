@@ -19,18 +19,20 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
+use chat_state::resolve::Chat;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::sync::{mpsc, oneshot};
 use wire::codec::Codec;
-use wire::replication::command::{Chat, Outcome, Writer};
+use wire::replication::command::{Outcome, Writer};
+use wire::replication::op::Auth;
 
 use super::*;
 use crate::bridge::{ConnId, ConnKey, Security};
 use crate::fairness::rate::Rates;
 use crate::storage::fault::FaultLatch;
 use crate::storage::machine::state::StateDb;
-use crate::storage::machine::tests::{Machine, START_MS};
+use crate::storage::machine::tests::{Machine, START_MS, as_device, command, ops};
 use crate::storage::query::{Page, StateReader};
 
 /// Digest that the tests send in place of a password.
@@ -63,6 +65,8 @@ struct Inner {
     gate: Option<oneshot::Receiver<()>>,
     submitted: usize,
     has_free_space: bool,
+    /// Tag of an op that a voter does not support.
+    unsupported: Option<u16>,
 }
 
 impl Inner {
@@ -84,6 +88,9 @@ impl Inner {
 impl Cluster for FakeCluster {
     fn submit(&self, command: &Command<'_>, ticket: Ticket) -> Result<(), ProposeError> {
         let mut inner = self.inner.lock().unwrap();
+        if matches!(command, Command::Write { op, .. } if Some(op.tag) == inner.unsupported) {
+            return Err(ProposeError::NotYet);
+        }
         inner.submitted += 1;
         if let Some(error) = inner.failing.clone() {
             // The real proposer reports overload at once and every other error as an outcome.
@@ -107,10 +114,6 @@ impl Cluster for FakeCluster {
             gate.await.unwrap();
         }
         self.inner.lock().unwrap().freshness
-    }
-
-    fn cluster_version(&self) -> u16 {
-        crate::tunables::cluster_version()
     }
 
     fn has_free_space(&self) -> bool {
@@ -194,6 +197,7 @@ impl Server {
             gate: None,
             submitted: 0,
             has_free_space: true,
+            unsupported: None,
         };
         let cluster = FakeCluster { inner: Arc::new(Mutex::new(inner)) };
         let policy = Policy { signup_open, rates };

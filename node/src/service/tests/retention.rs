@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use wire::replication::command::Command;
-
-use super::{START_MS, Server, backend, run};
+use super::{START_MS, Server, as_device, backend, ops, run};
 use crate::env::{Clock, Entropy};
 use crate::service::maintenance::retention;
 
@@ -17,9 +15,9 @@ fn retention_deletes_only_what_expired_by_both_clocks() {
         let later = START_MS + 40 * DAY.as_millis() as u64;
         let path = server.directory.path().join("state.db");
         let backend = backend(&server.cluster, &path, Clock::manual(later), Entropy::seeded(1));
-        let say = async |text| drop(backend.write(&Command::SendTo { user: 1, username: "bob", text }).await.unwrap());
+        let say = async |text| drop(backend.propose(&as_device(1, ops::send_to("bob", text))).await.unwrap());
         for username in ["alice", "bob"] {
-            backend.write(&Command::Signup { username, nickname: username, password_hash: "" }).await.unwrap();
+            server.with(|inner| inner.machine.signup(username));
         }
         say("old").await;
         say("old too").await;

@@ -2,8 +2,10 @@
 
 use wire::replication::command::Refusal;
 
+use chat_state::features::accounts::password_digest;
+
 use super::*;
-use crate::service::auth::authorization::password_digest;
+use crate::storage::machine::tests::as_operator;
 
 const ENDED: &str = "You were logged out, from another device or by a new password. Please log in again.";
 
@@ -16,7 +18,7 @@ impl Server {
         })
     }
 
-    fn reader(&self) -> StateReader {
+    pub(super) fn reader(&self) -> StateReader {
         StateReader::open(&self.directory.path().join("state.db")).unwrap()
     }
 }
@@ -33,7 +35,7 @@ fn a_new_password_ends_every_session_with_its_next_request() {
             sessions.push(client);
         }
         assert_eq!(server.reader().devices(1).unwrap().len(), 1, "one device for all that are here");
-        server.elsewhere(&Command::SetPassword { user: 1, password_hash: "other", keep_device: 0 });
+        server.elsewhere(&as_operator(1, ops::set_password("other")));
         let requests = [
             chats("alice"),
             say("alice", "alice_alice", "x"),
@@ -61,7 +63,7 @@ fn in_flight_write_of_a_revoked_session_is_refused_on_apply() {
             tokio::task::yield_now().await;
         }
         let device = server.reader().devices(1).unwrap()[0].device;
-        assert_eq!(server.elsewhere(&Command::RevokeDevice { user: 1, device }), Outcome::Done);
+        assert_eq!(server.elsewhere(&command(Auth::Device { device }, ops::revoke(device))), Outcome::Done);
         server.release();
         assert_eq!(server.reply(alice).await, refused(ENDED));
         assert_eq!(server.say(alice, "alice", "alice_alice", "x").await, refused("Please log in first."));
@@ -87,17 +89,16 @@ fn login_checked_against_an_old_password_fails() {
         let client = server.connect(Codec::Json).await;
         // The existing device is revoked, so that the login has to add a new one.
         let device = server.reader().devices(1).unwrap()[0].device;
-        server.elsewhere(&Command::RevokeDevice { user: 1, device });
+        server.elsewhere(&command(Auth::Device { device }, ops::revoke(device)));
         server.hold();
         server.send(client, &[login("alice")]).await;
         while server.with(|inner| inner.held.as_ref().is_some_and(VecDeque::is_empty)) {
             tokio::time::sleep(std::time::Duration::from_millis(1)).await;
         }
-        server.elsewhere(&Command::SetPassword { user: 1, password_hash: "other", keep_device: 0 });
+        server.elsewhere(&as_operator(1, ops::set_password("other")));
         server.release();
         assert_eq!(server.reply(client).await["error_message"], "Invalid username or password.");
-        let enter = postcard::to_allocvec(&Command::LoginLegacy { user: 1, device: 5, name: "x" }).unwrap();
-        let late = Command::WithPassword { user: 1, password: old, command: &enter };
+        let late = command(Auth::Password { user: 1, digest: old }, ops::login_legacy(5, "x"));
         assert_eq!(server.elsewhere(&late), Outcome::Refused(Refusal::PasswordChanged));
         assert!(server.reader().devices(1).unwrap().is_empty());
     });

@@ -429,3 +429,16 @@ fn presence_is_visible_only_to_contacts() {
         assert_eq!(online(&mut server).await, 2);
     });
 }
+
+#[test]
+fn write_above_the_cluster_version_consumes_its_number_and_gets_not_yet() {
+    run(async {
+        let mut server = Server::start().await;
+        let mut alice = server.sign_up(Codec::Samira2, "alice").await;
+        server.with(|inner| inner.unsupported = Some(wire::replication::op::tag_of("nickname")));
+        alice.seq += 1;
+        let reply = server.request(alice.client, "nickname", json!({"nickname": "Al", "seq": alice.seq})).await;
+        assert_eq!(reply["error"]["code"], 220, "{reply}");
+        assert_eq!(server.send_text(&mut alice, "alice", "the next write").await["sent"]["number"], 1);
+    });
+}

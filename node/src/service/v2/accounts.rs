@@ -1,8 +1,13 @@
 //! Accounts and devices: sign-up, login, resumption with a token, passwords, deletion.
 
+use chat_state::features::accounts::password_digest;
+use chat_state::features::settings::check_nickname;
+use chat_state::features::{AddDevice, DeleteAccount, LoginDevice, RevokeDevice, SetPassword};
+use chat_state::op::EncodedOp;
 use chat_state::state::{Lookup, Revocation};
 use sha2::{Digest, Sha256};
-use wire::replication::command::{Command, Outcome, Refusal};
+use wire::replication::command::{Outcome, Refusal};
+use wire::replication::op::Auth;
 use wire::session::server::Identity;
 use wire::v2::item::Token;
 use wire::v2::reply::{Lost, Session};
@@ -14,8 +19,7 @@ use super::requester::{Done, Requester, Update};
 use super::{checks, render};
 use crate::env::Entropy;
 use crate::raft::io::read::Freshness;
-use crate::service::auth::authorization::{new_device_id, password_digest};
-use crate::service::auth::bearer::{FAMILY_BYTES, TokenStatus, resume_command, token_hash};
+use crate::service::auth::bearer::{FAMILY_BYTES, TokenStatus, new_device_id, resume_op, token_hash};
 use crate::service::auth::login_throttle::AccountHash;
 use crate::service::backend::{Backend, Cluster, Read};
 
@@ -83,8 +87,8 @@ pub(super) async fn enter<C: Cluster>(
             }
             // This check comes before the account is created, so that a refusal leaves the user name free.
             checks::device_name(&device_name)?;
-            let checked = sign_up(backend, &username, &nickname, password).await?;
-            add_device(backend, checked, &device_name, secure).await?
+            let (user, auth) = sign_up(backend, &username, &nickname, password).await?;
+            add_device(backend, user, auth, &device_name, secure).await?
         }
         Authenticate::LogIn { username, password, device, device_name } => {
             log_in(backend, (username, password), device, &device_name, secure).await?
@@ -115,13 +119,6 @@ pub(super) async fn enter<C: Cluster>(
     Ok(Done { update, ..requester.reply(Reply::Session(session)) })
 }
 
-/// Account whose password was checked, with the digest of the hash that it was checked against.
-#[derive(Clone, Copy)]
-struct Checked {
-    user: u64,
-    password: [u8; 32],
-}
-
 /// Account and device that have logged in.
 struct Authenticated {
     user: u64,
@@ -131,20 +128,21 @@ struct Authenticated {
     stale: bool,
 }
 
+/// Creates an account. Returns its id, and the credential for adding its first device.
 async fn sign_up<C: Cluster>(
     backend: &Backend<C>,
     username: &str,
     nickname: &str,
     password: String,
-) -> Result<Checked, Rejection> {
+) -> Result<(u64, Auth), Rejection> {
     let nickname = if nickname.is_empty() { username } else { nickname };
     checks::username(username)?;
-    checks::nickname(nickname)?;
+    check_nickname(nickname)?;
     checks::password(&password)?;
     backend.may_sign_up()?;
     let hash = backend.passwords.hash(password).await?;
     match backend.register(username, nickname, &hash).await? {
-        Outcome::UserCreated { user } => Ok(Checked { user, password: password_digest(&hash) }),
+        Outcome::UserCreated { user } => Ok((user, Auth::Password { user, digest: password_digest(&hash) })),
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
         _ => Err(Rejection::new(Code::Malformed, "that is no account")),
     }
@@ -165,7 +163,8 @@ async fn log_in<C: Cluster>(
         }
         return Err(Rejection::new(Code::BadCredentials, "unknown user name or wrong password"));
     };
-    let (user, password) = (account.id, password_digest(&account.password_hash));
+    let user = account.id;
+    let auth = Auth::Password { user, digest: password_digest(&account.password_hash) };
     if stale {
         let known = backend.queries.run(move |reader| reader.device(device)).await?;
         let known = known.is_some_and(|known| known.user == user && !known.revoked);
@@ -174,27 +173,27 @@ async fn log_in<C: Cluster>(
     if device != 0 {
         let (token, token_hash) = token_where(secure, backend.entropy)?;
         let name = checks::device_name(device_name)?;
-        let command = Command::LoginDevice { user, device, token_hash, name };
-        match backend.write_with(user, password, &command).await? {
+        match backend.write(auth, &EncodedOp::new(&LoginDevice { device, name, token_hash })).await? {
             // The device belongs to another user or was logged out, so the client becomes a new device.
             Outcome::Refused(Refusal::DeviceGone) => {}
             Outcome::Refused(refusal) => return Err(Rejection::from(&refusal)),
             _ => return Ok(Authenticated { user, device, token, stale }),
         }
     }
-    add_device(backend, Checked { user, password }, device_name, secure).await
+    add_device(backend, user, auth, device_name, secure).await
 }
 
 async fn add_device<C: Cluster>(
     backend: &Backend<C>,
-    Checked { user, password }: Checked,
+    user: u64,
+    auth: Auth,
     device_name: &str,
     secure: bool,
 ) -> Result<Authenticated, Rejection> {
     let name = checks::device_name(device_name)?;
     let (token, token_hash) = token_where(secure, backend.entropy)?;
     let device = new_device_id(backend.entropy).map_err(no_randomness)?;
-    match backend.write_with(user, password, &Command::AddDevice { user, device, name, token_hash }).await? {
+    match backend.write(auth, &EncodedOp::new(&AddDevice { device, name, token_hash })).await? {
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
         _ => Ok(Authenticated { user, device, token, stale: false }),
     }
@@ -223,8 +222,7 @@ async fn resume<C: Cluster>(
     let mut token = new_token(backend.entropy)?;
     token.0[..FAMILY_BYTES].copy_from_slice(&old.0[..FAMILY_BYTES]);
     let incarnation = (incarnation != 0).then(|| incarnation_hash(device, incarnation));
-    let command = resume_command(backend.cluster.cluster_version(), device, &old, token_hash(&token), incarnation);
-    match backend.write(&command).await? {
+    match backend.write(Auth::Anonymous, &resume_op(device, &old, token_hash(&token), incarnation)).await? {
         Outcome::Resumed { user } => Ok(Authenticated { user, device, token: Some(token), stale: false }),
         // The answer is the same as for a wrong token, so it does not reveal that the device existed.
         Outcome::Refused(Refusal::DeviceGone) => Err(Rejection::from(&Refusal::TokenUnknown)),
@@ -268,12 +266,13 @@ pub(super) async fn run<C: Cluster>(
     requester: Requester,
 ) -> Result<Done, Rejection> {
     let who @ Identity { user, device, .. } = requester.who;
+    let revoke = |revoked| EncodedOp::new(&RevokeDevice { device: revoked });
     match job {
         AccountJob::LogOut => {
-            written(&backend.write_as(who, &Command::RevokeDevice { user, device }).await?)?;
+            written(&backend.write(Auth::Device { device }, &revoke(device)).await?)?;
             Ok(Done { update: Update::LoggedOut, ..requester.reply(answer::done()) })
         }
-        AccountJob::Revoke { device } => match backend.write_as(who, &Command::RevokeDevice { user, device }).await? {
+        AccountJob::Revoke { device: other } => match backend.write(Auth::Device { device }, &revoke(other)).await? {
             Outcome::Refused(Refusal::DeviceGone) => Err(Rejection::new(Code::NoSuchDevice, "you have no such device")),
             outcome => written(&outcome).map(|()| requester.reply(answer::done())),
         },
@@ -289,20 +288,19 @@ pub(super) async fn run<C: Cluster>(
         }
         AccountJob::Password { old, new } => {
             checks::password(&new)?;
-            let checked = prove(backend, who, old, true).await?;
+            let auth = prove(backend, who, old, true).await?;
             let hash = backend.passwords.hash(new).await?;
             // This device is logged out too. Whoever has copied its token is the same device to the cluster, and only
             // the new password tells the two apart.
-            let command = Command::SetPassword { user, password_hash: &hash, keep_device: 0 };
-            written_with(&backend.write_with(user, checked, &command).await?)?;
+            written_with(&backend.write(auth, &EncodedOp::new(&SetPassword { password_hash: &hash })).await?)?;
             let update = Update::Revoked(Box::new(Rejection::revoked(Revocation::PasswordChanged)));
             Ok(Done { update, ..requester.reply(answer::done()) })
         }
         AccountJob::Delete { password, confirm } => {
-            let checked = prove(backend, who, password, confirm).await?;
+            let auth = prove(backend, who, password, confirm).await?;
             let Read { value: count, stale } = backend.read(who, move |reader, _| reader.unread_total(user)).await?;
             if confirm {
-                written_with(&backend.write_with(user, checked, &Command::DeleteAccount { user }).await?)?;
+                written_with(&backend.write(auth, &EncodedOp::new(&DeleteAccount)).await?)?;
             }
             let update = if confirm { Update::AccountDeleted } else { Update::Nothing };
             Ok(Done { update, ..requester.reply(Reply::Lost(Lost { count, stale })) })
@@ -310,7 +308,7 @@ pub(super) async fn run<C: Cluster>(
     }
 }
 
-/// Checks the password of the logged-in user. Returns the [`password_digest`] of the hash that it was checked against.
+/// Checks the password of the logged-in user. Returns the credential for a write that it permits.
 ///
 /// A password that `permits_write` is refused without a majority, because it may have been changed on other nodes.
 async fn prove<C: Cluster>(
@@ -318,7 +316,7 @@ async fn prove<C: Cluster>(
     who: Identity,
     password: String,
     permits_write: bool,
-) -> Result<[u8; 32], Rejection> {
+) -> Result<Auth, Rejection> {
     checks::password(&password)?;
     let read = backend.read(who, move |reader, _| {
         // Both reads see the same state, so the name is the account's current one.
@@ -331,10 +329,9 @@ async fn prove<C: Cluster>(
         return unconfirmed();
     }
     let account = account.ok_or_else(Rejection::account_unknown)?;
-    let (attempt, checked) =
-        (backend.login_attempt(&account.name, who.device), password_digest(&account.password_hash));
+    let (attempt, digest) = (backend.login_attempt(&account.name, who.device), password_digest(&account.password_hash));
     match backend.passwords.verify(attempt, password, Some(account.password_hash)).await? {
-        true => Ok(checked),
+        true => Ok(Auth::Password { user: who.user, digest }),
         false if stale => unconfirmed(),
         false => Err(wrong_password()),
     }

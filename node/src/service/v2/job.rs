@@ -3,6 +3,9 @@
 
 use std::time::Duration;
 
+use chat_state::features::messages::Recipient;
+use chat_state::features::{OpenConversation, SendMessage};
+use chat_state::op::EncodedOp;
 use chat_state::state::Lookup;
 use wire::limits::{
     CONVERSATIONS_PER_REPLY_MAX, MESSAGE_TEXT_BYTES_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_COUNTED_MAX,
@@ -26,7 +29,7 @@ use crate::storage::query::people::Search;
 use crate::storage::query::sync::SyncFrom;
 use crate::storage::query::timeline::{HistoryPage, Span};
 use crate::storage::query::{QueryError, StateReader};
-use wire::replication::command::{Command, Outcome, Refusal};
+use wire::replication::command::{Outcome, Refusal};
 use wire::v2::{Code, Event, Reply};
 
 /// Timeout for checking whether a read-only session may write again.
@@ -229,7 +232,7 @@ async fn open<C: Cluster>(backend: &Backend<C>, requester: Requester, username: 
         None => return Err(Rejection::nobody(&username)),
         Some((Some(conversation), _)) => conversation,
         Some((None, other)) => {
-            match backend.write_for(who, &Command::OpenConversation { user: who.user, other: &other }).await? {
+            match backend.write_for(who, &EncodedOp::new(&OpenConversation { other: &other })).await? {
                 Outcome::Conversation { id, .. } => id,
                 // The account was deleted after the lookup.
                 Outcome::Refused(Refusal::PeerGone { name }) => return Err(Rejection::nobody(&name)),
@@ -252,14 +255,9 @@ async fn may_open<C: Cluster>(
 ) -> Result<Done, Rejection> {
     let who = requester.who;
     let looked_up = backend.read(who, move |reader, _| {
-        let receiver = match opening.account {
-            0 => reader.found(&opening.username)?.map(|(id, _)| id),
-            account => reader.person(account)?.map(|person| person.user),
-        };
-        // The cluster refuses a message to nobody, with a reason that says so.
-        let opens = match receiver {
-            Some(other) => reader.direct(who.user, other)?.is_none(),
-            None => false,
+        let opens = match opening.op.decode() {
+            Some(SendMessage { to, .. }) => is_first_message(reader, who.user, to)?,
+            None => true,
         };
         // A retry under a used sequence number gets its earlier answer.
         let opens = opens && reader.last_seq(who.device)? < opening.seq;
@@ -272,6 +270,17 @@ async fn may_open<C: Cluster>(
         return Ok(requester.refuse(&Rejection::from(limited), Update::Held { seq, after: limited.after }));
     }
     Ok(Done { requester, frame: None, update: Update::OpensNothing(opening) })
+}
+
+/// Whether a message from `user` to this recipient would create a conversation.
+fn is_first_message(reader: &StateReader, user: u64, to: Recipient<'_>) -> Result<bool, QueryError> {
+    let other = match to {
+        Recipient::Name { name, .. } => reader.found(name)?.map(|(id, _)| id),
+        Recipient::Account(account) => reader.person(account)?.map(|person| person.user),
+        Recipient::Chat(_) => None,
+    };
+    // The cluster refuses a message to nobody, with a reason that says so.
+    other.map_or(Ok(false), |other| Ok(reader.direct(user, other)?.is_none()))
 }
 
 async fn next<C: Cluster>(backend: &Backend<C>, requester: Requester, next: request::Next) -> Result<Done, Rejection> {

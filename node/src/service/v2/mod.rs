@@ -3,7 +3,7 @@
 //!
 //! Reading order:
 //!
-//! * [`dispatch`]: what the service does for each request, after its [`checks`].
+//! * [`dispatch`]: what the service does for each request; [`checks`] validates logins.
 //! * [`session`]: state of one connection.
 //! * [`requester`]: sender of a request, and the result of its job.
 //! * [`shared`]: state of all sessions, and the methods for one session at a time.
@@ -42,7 +42,7 @@ use chat_state::effect::{Applied, Audience, Effect};
 use chat_state::state::Revocation;
 use wire::DecodeError;
 use wire::frame;
-use wire::replication::command::{Outcome, Refusal};
+use wire::replication::command::Outcome;
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::{Identity, Server, Step};
 use wire::v2::event::{self, Nodes};
@@ -59,7 +59,7 @@ use super::work::{Client, SessionTicket, Work};
 use crate::bridge::{AnswerMemory, Outgoing};
 use crate::raft::io::propose::ProposeError;
 use rejection::Rejection;
-use requester::{Done, Requester, Update};
+use requester::{Done, Opening, Requester, Update};
 use retries::UsedNumbers;
 
 pub(super) use self::shared::V2;
@@ -149,12 +149,11 @@ impl<C: Cluster> V2<C> {
     pub(super) fn written(&mut self, sessions: &mut Sessions, write: u64, result: &Result<Outcome, ProposeError>) {
         let Some(write) = self.work.written(write) else { return };
         let answer = match result {
-            Ok(Outcome::Refused(Refusal::PeerGone { name })) if write.names_a_person() => Err(Rejection::nobody(name)),
             Ok(outcome) => answer::of_outcome(outcome),
             Err(error) => Err(Rejection::from(error)),
         };
         match write {
-            Write::Request { conn, id, device, seq, opener, wrong, .. } => {
+            Write::Request { conn, id, device, seq, opener, wrong } => {
                 if let (Some(opener), Ok(Outcome::Sent { number: 1, conversation, .. })) = (opener, result) {
                     self.work.backend.rate_limits.opened(opener, *conversation);
                 }
@@ -248,7 +247,8 @@ impl<C: Cluster> V2<C> {
             Update::OpensNothing(opening) => {
                 let Some(id) = id else { return };
                 if session.who() == Some(who) {
-                    return self.propose(session, id, dispatch::IdempotentWrite::of(&opening, who.user));
+                    let Opening { seq, op, .. } = *opening;
+                    return self.propose(session, id, dispatch::IdempotentWrite { seq, op, wrong: None });
                 }
                 return self.answer(session, id, &Err(Rejection::new(Code::NotLoggedIn, "log in first")));
             }

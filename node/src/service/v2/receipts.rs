@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::mem;
 use std::time::{Duration, Instant};
 
+use chat_state::features::receipts::ReceiptUpdate;
 use wire::limits::ITEMS_PER_REQUEST_MAX;
-use wire::replication::command::ReceiptUpdate;
 use wire::v2::item::Mark;
 
 /// Minimum interval between writes of one session's receipts. Nobody notices a check mark that is 250 ms late.

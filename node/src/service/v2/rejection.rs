@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
+use chat_state::op::Invalid;
 use chat_state::state::Revocation;
 use wire::limits::DEVICES_PER_USER_MAX;
 use wire::replication::command::Refusal;
@@ -92,6 +93,12 @@ impl Rejection {
     }
 }
 
+impl From<Invalid> for Rejection {
+    fn from(Invalid { code, text }: Invalid) -> Rejection {
+        Rejection::new(code, text)
+    }
+}
+
 impl From<&Refusal> for Rejection {
     fn from(refusal: &Refusal) -> Rejection {
         let (code, text): (Code, Cow<'static, str>) = match refusal {
@@ -103,6 +110,7 @@ impl From<&Refusal> for Rejection {
             Refusal::NoSuchUser => (Code::Revoked, "this account was deleted".into()),
             Refusal::NoSuchConversation => (Code::NoSuchConversation, "you have no such conversation".into()),
             Refusal::PeerGone { name } => (Code::PeerGone, format!("{name} has deleted the account").into()),
+            Refusal::UnknownName { name } => return Rejection::nobody(name),
             Refusal::NotYours => (Code::NotYours, "people delete what they sent themselves".into()),
             Refusal::DeviceSequenceGap => (Code::OutOfOrder, "a write before this one has not arrived".into()),
             Refusal::AlreadyApplied => (Code::AlreadyDone, "this was done long ago".into()),
@@ -128,7 +136,7 @@ impl From<&Refusal> for Rejection {
             Refusal::Malformed => (
                 Code::Malformed,
                 "nobody has this user id, or this write was refused before: for a wrong value, a nearly full disk or the \
-                 account's quota".into(),
+                 account's quota, or because a server was not upgraded yet".into(),
             ),
             // Only commands of the nodes themselves end with these refusals.
             Refusal::CodeUnknown
@@ -157,6 +165,7 @@ impl From<&ProposeError> for Rejection {
             ProposeError::DiskFull => {
                 Rejection::new(Code::DiskFull, "the servers' disk is nearly full: ask whoever runs them")
             }
+            ProposeError::NotYet => Rejection::new(Code::NotYet, format!("{error}: ask whoever runs it to upgrade")),
             ProposeError::NotStored { missing } => {
                 Rejection::later(Code::Unavailable, format!("not stored: {missing}"), RETRY_LATER_MS)
             }

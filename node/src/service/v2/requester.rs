@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use chat_state::op::EncodedOp;
 use wire::session::server::Identity;
 use wire::v2::{Code, Reply};
 
@@ -50,15 +51,11 @@ impl Requester {
     }
 }
 
-/// Message held back by the rate limit on new conversations. It may still be sent if its conversation exists.
+/// Idempotent write that the rate limit on new conversations holds back. It still proceeds if it would open none.
 #[derive(Debug)]
 pub(super) struct Opening {
     pub(super) seq: u64,
-    /// Account of the receiver; 0 if the message names a person.
-    pub(super) account: u64,
-    /// User name of the receiver; empty if the message names an account.
-    pub(super) username: Box<str>,
-    pub(super) text: Box<str>,
+    pub(super) op: EncodedOp,
     pub(super) limited: RateLimited,
 }
 

@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use chat_state::effect::{Audience, Effect, EffectKind};
+use chat_state::features::AdvanceReceipts;
+use chat_state::op::EncodedOp;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX, PROTOCOL_VERSION};
-use wire::replication::command::Command;
+use wire::replication::op::Auth;
 use wire::session::server::{Identity, Step};
 use wire::v2::code::Remedy;
 use wire::v2::event::{self, Bye};
@@ -23,7 +25,7 @@ use super::job::{self, V2Job};
 use super::presence::Presence;
 use super::receipts::ReceiptBatch;
 use super::rejection::Rejection;
-use super::requester::{ANONYMOUS, Done};
+use super::requester::{ANONYMOUS, Done, Opening};
 use super::retries::UsedNumbers;
 use super::session::V2Session;
 use crate::bridge::{ConnId, Outgoing};
@@ -31,7 +33,6 @@ use crate::fairness::rate::RateLimited;
 use crate::limits::RETRY_AT_RATE_MIN;
 use crate::raft::io::propose::ProposeError;
 use crate::service::backend::{Cluster, NodeAddress, NodeNames};
-use crate::service::name_keys;
 use crate::service::stall::StallDetector;
 use crate::service::work::Work;
 use crate::tunables::tunables;
@@ -45,26 +46,11 @@ const WATCHED_PER_REQUEST: usize = 16;
 /// Origin of an in-flight write, to find its session when the outcome arrives.
 #[derive(Debug)]
 pub(in crate::service) enum Write {
-    /// Write for a request of a client. `wrong` is sent in place of the outcome, and `by_name` marks a write that
-    /// addresses a person by name. `opener` is the user whose new conversation this write may open.
-    Request {
-        conn: ConnId,
-        id: u64,
-        device: u64,
-        seq: u64,
-        opener: Option<u64>,
-        wrong: Option<Rejection>,
-        by_name: bool,
-    },
+    /// Write for a request of a client. `wrong` is sent in place of the outcome. `opener` is the user whose new
+    /// conversation this write may open.
+    Request { conn: ConnId, id: u64, device: u64, seq: u64, opener: Option<u64>, wrong: Option<Rejection> },
     /// Write of batched receipts, perhaps for several requests.
     Receipts { conn: ConnId },
-}
-
-impl Write {
-    /// Whether the write addresses a person by name.
-    pub(super) fn names_a_person(&self) -> bool {
-        matches!(self, Write::Request { by_name: true, .. })
-    }
 }
 
 /// State that all sessions of this dialect share.
@@ -139,8 +125,8 @@ impl<C: Cluster> V2<C> {
     pub(super) fn step(&mut self, session: &mut V2Session, step: Step<'_>) {
         match step {
             Step::Execute { id, request } => {
-                let (mut spare, policy) = (String::new(), self.work.backend.rate_limits.policy());
-                match dispatch::plan(&request, session.who(), session.secure, policy.signup_open, &mut spare) {
+                let policy = self.work.backend.rate_limits.policy();
+                match dispatch::plan(&request, session.secure, policy.signup_open) {
                     Ok(plan) => self.execute(session, id, plan),
                     Err(rejection) => self.answer(session, id, &Err(rejection)),
                 }
@@ -240,21 +226,22 @@ impl<C: Cluster> V2<C> {
     }
 
     /// Carries out an idempotent write, or refuses it.
-    fn write(&mut self, session: &mut V2Session, id: u64, write: IdempotentWrite<'_>) {
+    fn write(&mut self, session: &mut V2Session, id: u64, write: IdempotentWrite) {
         let user = session.who().unwrap_or(ANONYMOUS).user;
-        if session.held_for(write.seq, self.work.now()).is_none()
+        if write.op.cost().may_open_conversation
+            && session.held_for(write.seq, self.work.now()).is_none()
             && let Err(limited) = self.work.backend.rate_limits.may_open(user)
-            && let Some(opening) = write.opening(limited)
         {
             // Only a query shows whether the message would open a conversation. Later writes wait for the answer.
             session.held = Some((write.seq, self.work.now() + RETRY_AT_RATE_MIN));
+            let opening = Opening { seq: write.seq, op: write.op, limited };
             return self.spawn(session, Some(id), V2Job::MayOpen(Box::new(opening)));
         }
         self.propose(session, id, write);
     }
 
     /// Proposes an idempotent write that has passed the rate limit on new conversations, or answers with an error.
-    pub(super) fn propose(&mut self, session: &mut V2Session, id: u64, write: IdempotentWrite<'_>) {
+    pub(super) fn propose(&mut self, session: &mut V2Session, id: u64, write: IdempotentWrite) {
         let seq = write.seq;
         if let Err(rejection) = self.try_propose(session, id, write) {
             if rejection.code.remedy() == Remedy::Retry && session.held.is_none() {
@@ -268,34 +255,29 @@ impl<C: Cluster> V2<C> {
     ///
     /// # Errors
     /// [`Rejection`] when the write is refused before the cluster receives it. Its sequence number is then still free.
-    fn try_propose(
-        &mut self,
-        session: &mut V2Session,
-        id: u64,
-        IdempotentWrite { seq, mut command, mut wrong, by_name }: IdempotentWrite<'_>,
-    ) -> Result<(), Rejection> {
-        let who = session.who().unwrap_or(ANONYMOUS);
-        let Identity { user, device, .. } = who;
+    fn try_propose(&mut self, session: &mut V2Session, id: u64, write: IdempotentWrite) -> Result<(), Rejection> {
+        let (Identity { user, device, .. }, seq) = (session.who().unwrap_or(ANONYMOUS), write.seq);
         if let Some(after) = session.held_for(seq, self.work.now()) {
             return Err(Rejection::blocked_by_earlier_write(after));
         }
-        match self.work.backend.admit(user, &command) {
-            Err(ProposeError::DiskFull | ProposeError::QuotaReached) if self.used_numbers.contains(device, seq) => {}
-            // A later write, such as a deletion, may free space. This one therefore uses up its sequence number
-            // although it is refused.
-            Err(error @ (ProposeError::DiskFull | ProposeError::QuotaReached)) => {
-                (command, wrong) = (Command::Void, Some(Rejection::from(&error)))
+        let admitted = match self.work.backend.admit(user, write.op.cost()) {
+            Err(ProposeError::DiskFull | ProposeError::QuotaReached) if self.used_numbers.contains(device, seq) => {
+                Ok(())
             }
-            admitted => admitted?,
-        }
-        let inner = name_keys::encoded(&command, self.work.backend.cluster.cluster_version())?;
-        let opener = matches!(command, Command::SendTo { .. } | Command::SendToAccount { .. }).then_some(user);
-        let command = Command::ByDevice { device, seq, command: &inner };
-        Ok(self.work.submit(
-            who,
-            &command,
-            Write::Request { conn: session.client.conn, id, device, seq, opener, wrong, by_name },
-        )?)
+            admitted => admitted,
+        };
+        let mut submit = |IdempotentWrite { op, wrong, .. }| {
+            let opener = op.cost().may_open_conversation.then_some(user);
+            let waiting = Write::Request { conn: session.client.conn, id, device, seq, opener, wrong };
+            self.work.submit(&op.command(Auth::Sequenced { device, seq }), waiting)
+        };
+        Ok(match admitted.and_then(|()| submit(write)) {
+            // A retry would not help, and later writes, such as a deletion that frees space, must not wait behind it.
+            Err(error @ (ProposeError::DiskFull | ProposeError::QuotaReached | ProposeError::NotYet)) => {
+                submit(IdempotentWrite::refused(seq, error.into()))
+            }
+            submitted => submitted,
+        }?)
     }
 
     /// Whether the client may have given up this request before it was read, and sent its token elsewhere. A token that
@@ -504,8 +486,9 @@ impl<C: Cluster> V2<C> {
         let (Some(who), Some(batch)) = (session.who(), session.receipts.as_mut()) else { return };
         let now = self.work.now();
         if let Some(due) = batch.take_due(now) {
-            let command = Command::Mark { user: who.user, marks: due.receipts };
-            if let Err(error) = self.work.submit(who, &command, Write::Receipts { conn: session.client.conn }) {
+            let op = EncodedOp::new(&AdvanceReceipts { updates: due.receipts });
+            let command = op.command(Auth::Device { device: who.device });
+            if let Err(error) = self.work.submit(&command, Write::Receipts { conn: session.client.conn }) {
                 let rejection = Rejection::from(&error);
                 let ids = session.receipts.as_mut().map(|batch| batch.written()).unwrap_or_default();
                 for id in ids {

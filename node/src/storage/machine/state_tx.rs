@@ -9,8 +9,8 @@ use std::path::Path;
 use std::rc::Rc;
 
 use chat_state::state::{
-    Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NextIds,
-    Position, Rows, Token, User,
+    Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NameKeys,
+    NextIds, Position, Rows, Token, User,
 };
 use rusqlite::{Connection, params};
 use wire::replication::entry::{LogId, Membership};
@@ -184,8 +184,8 @@ impl<'c> Tx<'c> {
         for (id, conversation) in self.conversations.into_inner() {
             if conversation.unwritten {
                 self.connection.write(
-                    "UPDATE conversations SET last_number = ?2, changed = ?3 WHERE id = ?1",
-                    params![sql(id), sql(conversation.last_number), sql(conversation.rules.changed)],
+                    "UPDATE conversations SET last_number = ?2 WHERE id = ?1",
+                    params![sql(id), sql(conversation.last_number)],
                 )?;
             }
         }
@@ -194,7 +194,7 @@ impl<'c> Tx<'c> {
         Ok(self.progress)
     }
 
-    /// Records that a change has used the number `changed`, or none if it is 0.
+    /// Records that a change has used the number `changed`.
     fn number(&mut self, changed: u64) {
         self.progress.next.message = self.progress.next.message.max(changed + 1);
     }
@@ -267,10 +267,6 @@ impl Lookup for Tx<'_> {
 impl Rows for Tx<'_> {
     fn next_ids(&self) -> NextIds {
         self.progress.next
-    }
-
-    fn is_name_held(&self, fold: &str, skeleton: &str, since_ms: u64) -> rusqlite::Result<bool> {
-        name_keys::is_held(self.connection, (fold, skeleton), capped(since_ms))
     }
 
     fn last_number(&self, conversation: u64) -> rusqlite::Result<u64> {
@@ -396,14 +392,32 @@ impl Rows for Tx<'_> {
     fn store(&mut self, change: &Change<'_>) -> rusqlite::Result<()> {
         let db = self.connection;
         match *change {
-            Change::UserAdded { id, name, nickname, password_hash, view_limit, time_ms } => {
-                self.add_user(id, name, nickname, password_hash, view_limit, time_ms)?
+            Change::UserAdded { id, name, keys, nickname, nickname_search, password_hash, view_limit, time_ms } => {
+                let NameKeys { fold, skeleton, search } = keys;
+                db.write(
+                    "INSERT INTO users (id, name, fold, skeleton, search, nickname, nickname_search, password_hash,
+                                        view_limit, created_ms)
+                     VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)",
+                    params![
+                        sql(id),
+                        name,
+                        fold,
+                        skeleton,
+                        search,
+                        nickname,
+                        nickname_search,
+                        password_hash,
+                        view_limit,
+                        sql(time_ms)
+                    ],
+                )?;
+                self.progress.next.user = id + 1;
             }
             Change::UserDeleted { id, time_ms, changed } => self.delete_user(id, time_ms, changed)?,
             Change::ViewLimitSet { id, limit, changed } => self.set_view_limit(id, limit, changed)?,
-            Change::NicknameSet { id, nickname, changed } => self.set_nickname(id, nickname, changed)?,
-            Change::NameKeysSet { id, fold, skeleton, search } => name_keys::set(db, id, (fold, skeleton, search))?,
-            Change::NicknameKeySet { id, search } => name_keys::set_nickname(db, id, search)?,
+            Change::NicknameSet { id, nickname, search, changed } => {
+                self.set_nickname(id, nickname, search, changed)?
+            }
             Change::PasswordSet { id, password_hash } => {
                 db.write("UPDATE users SET password_hash = ?2 WHERE id = ?1", params![sql(id), password_hash])?
             }
@@ -418,20 +432,11 @@ impl Rows for Tx<'_> {
                 self.with_conversation(conversation, |found| {
                     found.last_number = number;
                     found.unwritten = true;
-                    // A conversation from before changes were numbered becomes visible with its first message.
-                    if number == 1 && found.rules.changed == 0 {
-                        Rc::make_mut(&mut found.rules).changed = id;
-                    }
                 })?;
             }
             Change::MessageDeleted { conversation, number, changed } => {
                 self.delete_message(conversation, number, changed)?
             }
-            Change::ReadReceiptAdvanced { conversation, user, upto } => db.write(
-                "UPDATE members SET read_mark = ?3, delivered_mark = max(delivered_mark, ?3)
-                 WHERE conversation = ?1 AND user = ?2",
-                params![sql(conversation), sql(user), sql(upto)],
-            )?,
             Change::ReceiptsAdvanced { conversation, user, delivered, read, changed } => {
                 db.write(
                     "UPDATE members SET delivered_mark = ?3, read_mark = ?4, changed = ?5
@@ -492,12 +497,7 @@ impl Rows for Tx<'_> {
             }
             Change::TokenSet { device, hash, role, rank } => device_rows::set_token(db, device, hash, role, rank)?,
             Change::TokenDropped { hash } => db.write("DELETE FROM device_tokens WHERE hash = ?1", [hash])?,
-            Change::AddressBound { address, user, until_ms } => db.write(
-                "INSERT INTO bound_addresses (address, user, until_ms) VALUES (?1, ?2, ?3)
-                 ON CONFLICT (user, address) DO UPDATE SET until_ms = max(until_ms, ?3)",
-                params![address, sql(user), capped(until_ms)],
-            )?,
-            Change::AddressHeld { address, user, until_ms, by } => db.write(
+            Change::AddressBound { address, user, until_ms, by } => db.write(
                 "INSERT INTO bound_addresses (address, user, until_ms, node, epoch) VALUES (?1, ?2, ?3, ?4, ?5)
                  ON CONFLICT (user, address) DO UPDATE SET until_ms = max(until_ms, ?3), node = ?4, epoch = ?5",
                 params![address, sql(user), capped(until_ms), sql(by.device), sql(by.epoch)],
@@ -542,24 +542,6 @@ impl Rows for Tx<'_> {
 
 /// The longer cases of [`Rows::store`].
 impl Tx<'_> {
-    fn add_user(
-        &mut self,
-        id: u64,
-        name: &str,
-        nickname: &str,
-        password_hash: &str,
-        view_limit: u32,
-        time_ms: u64,
-    ) -> rusqlite::Result<()> {
-        self.connection.write(
-            "INSERT INTO users (id, name, nickname, password_hash, view_limit, created_ms)
-                 VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
-            params![sql(id), name, nickname, password_hash, view_limit, sql(time_ms)],
-        )?;
-        self.progress.next.user = id + 1;
-        Ok(())
-    }
-
     fn delete_user(&mut self, id: u64, time_ms: u64, changed: u64) -> rusqlite::Result<()> {
         self.connection.write(
             "UPDATE users SET deleted_ms = ?2, password_hash = NULL, changed = max(changed, ?3), shown = max(shown, ?3)
@@ -582,11 +564,10 @@ impl Tx<'_> {
         Ok(())
     }
 
-    fn set_nickname(&mut self, id: u64, nickname: &str, changed: u64) -> rusqlite::Result<()> {
+    fn set_nickname(&mut self, id: u64, nickname: &str, search: &str, changed: u64) -> rusqlite::Result<()> {
         self.connection.write(
-            // A change of the key follows if the proposing node knows it.
-            "UPDATE users SET nickname = ?2, nickname_search = NULL, changed = ?3, shown = ?3 WHERE id = ?1",
-            params![sql(id), nickname, sql(changed)],
+            "UPDATE users SET nickname = ?2, nickname_search = ?4, changed = ?3, shown = ?3 WHERE id = ?1",
+            params![sql(id), nickname, sql(changed), search],
         )?;
         self.number(changed);
         Ok(())

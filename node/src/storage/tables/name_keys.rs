@@ -3,42 +3,10 @@
 //! Commands carry the keys, so that replicas need not have the same Unicode tables
 //! (`docs/adr/0023-unicode-name-keys.md`).
 
-use rusqlite::{Connection, params};
+use rusqlite::Connection;
 use wire::names::{differ_by_capital_i_and_l, punctuation_variants};
 
 use super::rows::{self, Prepared as _};
-
-pub(in crate::storage) fn set(
-    connection: &Connection,
-    id: u64,
-    (fold, skeleton, search): (&str, &str, &str),
-) -> rusqlite::Result<()> {
-    connection.write(
-        "UPDATE users SET fold = ?2, skeleton = ?3, search = ?4 WHERE id = ?1",
-        params![rows::sql(id), fold, skeleton, search],
-    )
-}
-
-pub(in crate::storage) fn set_nickname(connection: &Connection, id: u64, search: &str) -> rusqlite::Result<()> {
-    connection.write("UPDATE users SET nickname_search = ?2 WHERE id = ?1", params![rows::sql(id), search])
-}
-
-/// Whether a name with one of these keys belongs to a live account, or to one that was deleted after `since_ms`.
-pub(in crate::storage) fn is_held(
-    connection: &Connection,
-    (fold, skeleton): (&str, &str),
-    since_ms: i64,
-) -> rusqlite::Result<bool> {
-    // There are two queries, because each column has its own index.
-    let held = |column: &str, key: &str| {
-        connection
-            .prepare_cached(&format!(
-                "SELECT 1 FROM users WHERE {column} = ?1 AND (deleted_ms IS NULL OR deleted_ms > ?2 OR deleted_ms < 0)"
-            ))?
-            .exists(params![key, since_ms])
-    };
-    Ok(held("fold", fold)? || held("skeleton", skeleton)?)
-}
 
 /// Ids of the accounts whose names collide with `name`, in ascending order: the live ones, and those deleted after
 /// `since_ms`. This is [`wire::names::collide`] on stored keys.

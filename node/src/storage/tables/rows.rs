@@ -99,16 +99,15 @@ pub(in crate::storage) fn conversation(
     connection: &Connection,
     id: u64,
 ) -> rusqlite::Result<Option<(Conversation, u64)>> {
-    let found = connection.find_one(
-        "SELECT legacy_id, last_number, changed FROM conversations WHERE id = ?1",
-        [sql(id)],
-        |row| Ok((row.get(0)?, u64_at(row, 1)?, u64_at(row, 2)?)),
-    )?;
-    let Some((legacy_id, last_number, changed)) = found else { return Ok(None) };
+    let found =
+        connection.find_one("SELECT legacy_id, last_number FROM conversations WHERE id = ?1", [sql(id)], |row| {
+            Ok((row.get(0)?, u64_at(row, 1)?))
+        })?;
+    let Some((legacy_id, last_number)) = found else { return Ok(None) };
     let mut members =
         connection.find_all("SELECT user FROM members WHERE conversation = ?1", [sql(id)], |row| u64_at(row, 0))?;
     members.sort_unstable();
-    Ok(Some((Conversation { legacy_id, members, changed }, last_number)))
+    Ok(Some((Conversation { legacy_id, members }, last_number)))
 }
 
 pub(in crate::storage) fn direct(connection: &Connection, one: u64, other: u64) -> rusqlite::Result<Option<u64>> {

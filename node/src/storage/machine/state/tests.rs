@@ -2,12 +2,13 @@
 
 use std::path::PathBuf;
 
+use chat_state::resolve::Chat;
 use tempfile::TempDir;
-use wire::replication::command::{Chat, Command, Outcome, Writer};
+use wire::replication::command::{Outcome, Writer};
 use wire::replication::entry::{Entry, Member, Membership, Payload};
 
 use super::*;
-use crate::storage::machine::tests::{Machine, encode_batch, log_id};
+use crate::storage::machine::tests::{Machine, as_device, encode_batch, log_id, ops};
 use crate::storage::query::{Page, PageMessage, StateReader};
 
 const PAGE: Page = Page { messages_max: 100, text_chars_max: 1000, bytes_max: usize::MAX };
@@ -24,7 +25,7 @@ fn with_messages(path: &Path) -> Machine {
     let alice = machine.signup("alice");
     machine.signup("bob");
     for text in ["one", "two", "three"] {
-        machine.apply(Command::Send { user: alice, chat: Chat::Legacy("alice_bob"), text });
+        machine.write(alice, ops::send(Chat::Legacy("alice_bob"), text));
     }
     let member = Member { id: 9, address: "h:1".into(), name: "n".into() };
     let membership = Membership { configs: vec![vec![9]], nodes: vec![member] };
@@ -47,7 +48,7 @@ fn state_survives_reopening() {
     let mut machine = Machine::on(db);
     machine.next_index = before.0.unwrap().index + 1;
     let other = Writer { device: 77, epoch: 1 };
-    let outcome = machine.run(other, 1, &[Command::Send { user: 2, chat: Chat::Legacy("alice_bob"), text: "four" }]);
+    let outcome = machine.run(other, 1, &[as_device(2, ops::send(Chat::Legacy("alice_bob"), "four"))]);
     assert_eq!(outcome, [Outcome::Sent { conversation: 1, number: 4, id: 5 }]);
 }
 
@@ -56,8 +57,8 @@ fn a_message_can_be_deleted_before_it_has_a_row() {
     let (_directory, path) = temp_path();
     let mut machine = with_messages(&path);
     let chat = Chat::Legacy("alice_bob");
-    let send = |text| Command::Send { user: 1, chat, text };
-    let delete = Command::DeleteMessages { user: 1, chat, numbers: vec![4] };
+    let send = |text| as_device(1, ops::send(chat, text));
+    let delete = as_device(1, ops::delete(chat, vec![4]));
     machine.run(Writer { device: 77, epoch: 1 }, 1, &[send("four"), send("five"), delete, send("six")]);
     assert_eq!(texts(&StateReader::open(&path).unwrap()), ["one", "two", "three", "five", "six"]);
 }
@@ -128,8 +129,7 @@ fn snapshot_is_consistent_and_installs_over_another_state() {
     // Both states develop alike from here on.
     let (mut source, mut other) = (source, other);
     let writer = Writer { device: 77, epoch: 1 };
-    let batch =
-        encode_batch(1, &[(writer, 1, &[Command::Send { user: 2, chat: Chat::Legacy("alice_bob"), text: "four" }])]);
+    let batch = encode_batch(1, &[(writer, 1, &[as_device(2, ops::send(Chat::Legacy("alice_bob"), "four"))])]);
     let entry = Entry { log_id: log_id(source.next_index), payload: Payload::Batch(&batch) };
     assert_eq!(source.db.apply([entry.clone()]).unwrap(), other.db.apply([entry]).unwrap());
     assert_eq!(source.db.state_hash(), other.db.state_hash());
@@ -164,8 +164,8 @@ fn snapshot_contains_no_deleted_text() {
     let (directory, path) = temp_path();
     let mut machine = with_messages(&path);
     let secret = "a text that shall be gone";
-    machine.apply(Command::Send { user: 1, chat: Chat::Legacy("alice_bob"), text: secret });
-    machine.apply(Command::DeleteMessages { user: 1, chat: Chat::Legacy("alice_bob"), numbers: vec![4] });
+    machine.write(1, ops::send(Chat::Legacy("alice_bob"), secret));
+    machine.write(1, ops::delete(Chat::Legacy("alice_bob"), vec![4]));
     let copy = directory.path().join("copy.db");
     copy_to(&path, &copy).unwrap();
     let bytes = std::fs::read(&copy).unwrap();
@@ -210,7 +210,7 @@ fn wal_stays_bounded_under_constant_load() {
     let mut machine = with_messages(&path);
     machine.db.start_checkpoint_thread(FaultLatch::default()).unwrap();
     let text = "x".repeat(60_000);
-    let commands = vec![Command::Send { user: 1, chat: Chat::Legacy("alice_bob"), text: &text }; 10];
+    let commands = vec![as_device(1, ops::send(Chat::Legacy("alice_bob"), &text)); 10];
     let writer = Writer { device: 77, epoch: 1 };
     let pages = |machine: &Machine| machine.db.checkpoints.as_ref().unwrap().pages();
     // The test ends after three restarts of the log, however slow the other thread is.

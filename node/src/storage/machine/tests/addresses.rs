@@ -1,10 +1,9 @@
 //! Tests of address-bound logins.
 
 use wire::limits::ADDRESSES_PER_USER_MAX;
-use wire::replication::command::{Command, Outcome, Refusal, VERSION_CHANGE_NUMBERS, VERSION_UNBIND_ADDRESS, Writer};
-use wire::replication::entry::Payload;
+use wire::replication::command::{Outcome, Refusal};
 
-use super::{Machine, START_MS, encode_run};
+use super::{Machine, as_operator, ops, with_password};
 use crate::storage::machine::state::StateDb;
 use crate::storage::query::StateReader;
 
@@ -18,13 +17,13 @@ fn on_disk() -> (tempfile::TempDir, Machine, StateReader) {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("state.db");
     let mut machine = Machine::on(StateDb::open(&path).unwrap());
-    assert_eq!((machine.signup("alice"), machine.signup("bob")), (ALICE, BOB));
+    assert_eq!((machine.add_account("alice"), machine.add_account("bob")), (ALICE, BOB));
     let reader = StateReader::open(&path).unwrap();
     (directory, machine, reader)
 }
 
 fn bind(machine: &mut Machine, user: u64, address: [u8; 16], for_ms: u64) -> Outcome {
-    machine.apply(Command::BindAddress { user, address, for_ms })
+    machine.apply(with_password(user, ops::bind(address, for_ms)))
 }
 
 #[test]
@@ -60,8 +59,8 @@ fn password_change_and_account_deletion_unbind_addresses() {
     let (_directory, mut m, reader) = on_disk();
     bind(&mut m, ALICE, HERE, 9000);
     bind(&mut m, BOB, HERE, 9000);
-    m.apply(Command::SetPassword { user: ALICE, password_hash: "new", keep_device: 0 });
-    m.apply(Command::DeleteAccount { user: BOB });
+    m.apply(as_operator(ALICE, ops::set_password("new")));
+    m.apply(as_operator(BOB, ops::delete_account()));
     assert_eq!(reader.bound_until(ALICE, &HERE).unwrap(), None);
     assert_eq!(reader.bound_until(BOB, &HERE).unwrap(), None);
     assert_eq!(bind(&mut m, BOB, HERE, 9000), Outcome::Refused(Refusal::NoSuchUser));
@@ -86,13 +85,7 @@ fn binding_that_expires_first_is_evicted() {
 }
 
 #[test]
-fn rejects_invalid_durations_and_older_cluster_versions() {
+fn rejects_a_duration_that_overflows() {
     let (_directory, mut m, _) = on_disk();
     assert_eq!(bind(&mut m, ALICE, HERE, u64::MAX), Outcome::Refused(Refusal::Malformed));
-    for (version, for_ms) in [(VERSION_CHANGE_NUMBERS, 1), (VERSION_UNBIND_ADDRESS - 1, 0)] {
-        let bind = [Command::BindAddress { user: ALICE, address: HERE, for_ms }];
-        let run = encode_run(version, START_MS, Writer { device: 77, epoch: u64::from(version) }, &bind);
-        let outcomes = m.payload(Payload::Batch(&run)).unwrap().outcomes.remove(0);
-        assert_eq!(outcomes, [Outcome::Refused(Refusal::Malformed)], "cluster version {version}");
-    }
 }

@@ -1,15 +1,15 @@
 //! Devices: their writes, and the tokens with which they resume.
 
 use chat_state::features::devices::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
+use chat_state::op::EncodedOp;
+use chat_state::resolve::Chat;
 use chat_state::state::TokenRole;
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICES_PER_USER_MAX, OUTCOMES_KEPT};
-use wire::replication::command::{
-    Addressee, Chat, Command, Outcome, Refusal, VERSION_CHANGE_NUMBERS, VERSION_DEVICE_PRUNING, VERSION_RETRY_CHECK,
-    Writer,
-};
+use wire::replication::command::{Command, Outcome, Refusal, Writer};
 use wire::replication::entry::Payload;
+use wire::replication::op::{Auth, RawOp};
 
-use super::{Machine, encode_batch, encode_commands};
+use super::{Machine, anonymous, as_operator, command, encode_batch, encode_run, ops, with_password};
 use crate::storage::machine::state::StateDb;
 use crate::storage::query::StateReader;
 
@@ -27,8 +27,8 @@ fn hash(number: u8) -> [u8; 32] {
 
 /// Signs up alice, with a phone whose token is 0, and bob.
 fn people(mut m: Machine) -> Machine {
-    assert_eq!((m.signup("alice"), m.signup("bob")), (ALICE, BOB));
-    let add = Command::AddDevice { user: ALICE, device: PHONE, name: "phone", token_hash: Some(hash(0)) };
+    assert_eq!((m.add_account("alice"), m.add_account("bob")), (ALICE, BOB));
+    let add = with_password(ALICE, ops::add_device(PHONE, "phone", Some(hash(0))));
     assert_eq!(m.apply(add), Outcome::DeviceAdded { device: PHONE });
     m
 }
@@ -46,13 +46,12 @@ fn on_disk() -> (tempfile::TempDir, Machine, StateReader) {
     (directory, machine, reader)
 }
 
-fn by(m: &mut Machine, device: u64, seq: u64, command: &Command<'_>) -> Outcome {
-    let command = encode_commands(std::slice::from_ref(command));
-    m.apply(Command::ByDevice { device, seq, command: &command })
+fn by(m: &mut Machine, device: u64, seq: u64, op: &EncodedOp) -> Outcome {
+    m.apply(op.command(Auth::Sequenced { device, seq }))
 }
 
-fn to_bob(text: &str) -> Command<'_> {
-    Command::SendTo { user: ALICE, username: "bob", text }
+fn to_bob(text: &str) -> EncodedOp {
+    ops::send_to("bob", text)
 }
 
 fn sent(number: u64) -> Outcome {
@@ -75,41 +74,30 @@ fn device_writes_are_idempotent() {
 }
 
 #[test]
-fn older_cluster_version_treats_a_reused_number_as_a_retry() {
-    let mut m = pair();
-    assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
-    let again = Command::ByDevice { device: PHONE, seq: 1, command: &encode_commands(&[to_bob("b")]) };
-    let batch = super::encode_run(VERSION_RETRY_CHECK - 1, m.time_ms(), Writer { device: 77, epoch: 1 }, &[again]);
-    assert_eq!(m.payload(Payload::Batch(&batch)).unwrap().outcomes, [[sent(1)]]);
-}
-
-#[test]
 fn different_write_with_a_used_number_is_refused() {
     let mut m = pair();
-    let delete = |number| Command::DeleteMessages { user: ALICE, chat: Chat::Id(1), numbers: vec![number] };
-    let to = |name, text| Command::SendToAccount { user: ALICE, to: Addressee::Named { name, fold: name }, text };
-    let limit = Command::SetViewLimit { user: ALICE, limit: 3 };
-    let writes = [to("bob", "a"), to("bob", "b"), to("alice", "a"), delete(9), limit];
+    let (delete, to) = (|number| ops::delete(Chat::Id(1), vec![number]), ops::send_to);
+    let writes = [to("bob", "a"), to("bob", "b"), to("alice", "a"), delete(9), ops::view_limit(3)];
     let outcomes: Vec<_> = (1..).zip(&writes).map(|(seq, write)| by(&mut m, PHONE, seq, write)).collect();
     for ((seq, first), kept) in (1..).zip(&writes).zip(outcomes) {
         for write in writes.iter().chain([&delete(1), &to("nobody", "a")]) {
             let expected = if write == first { kept.clone() } else { refused(Refusal::NumberTaken) };
             assert_eq!(by(&mut m, PHONE, seq, write), expected, "{write:?} after {first:?}");
         }
-        for blank in [Command::Void, Command::ClearView { user: ALICE, conversation: 0, upto: 0 }] {
+        for blank in [ops::void(), ops::clear(0, 0)] {
             assert_eq!(by(&mut m, PHONE, seq, &blank), kept);
         }
     }
     by(&mut m, PHONE, 6, &delete(1));
-    m.apply(Command::DeleteAccount { user: BOB });
+    m.apply(as_operator(BOB, ops::delete_account()));
     assert_eq!([by(&mut m, PHONE, 1, &writes[0]), by(&mut m, PHONE, 2, &writes[1])], [sent(1), sent(2)]);
 }
 
 #[test]
 fn retries_are_answered_within_an_entry_across_entries_and_after_a_restart() {
     let (directory, mut m, _reader) = on_disk();
-    let a = encode_commands(&[to_bob("a")]);
-    let write = |seq| Command::ByDevice { device: PHONE, seq, command: &a };
+    let a = to_bob("a");
+    let write = |seq| a.command(Auth::Sequenced { device: PHONE, seq });
     let outcomes = m.run(Writer { device: 77, epoch: 1 }, 1, &[write(1), write(1), write(2), write(2), write(4)]);
     assert_eq!(outcomes, [sent(1), sent(1), sent(2), sent(2), refused(Refusal::DeviceSequenceGap)]);
     assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
@@ -126,12 +114,12 @@ fn retries_are_answered_within_an_entry_across_entries_and_after_a_restart() {
 #[test]
 fn only_recent_outcomes_of_a_long_entry_are_cached() {
     let (_directory, mut m, reader) = on_disk();
-    let a = encode_commands(&[to_bob("a")]);
+    let a = to_bob("a");
     let node = Writer { device: 77, epoch: 1 };
     let runs: Vec<Vec<Command<'_>>> = (0..3u64)
         .map(|run| {
             let seqs = run * 500 + 1..run * 500 + 501;
-            seqs.map(|seq| Command::ByDevice { device: PHONE, seq, command: &a }).collect()
+            seqs.map(|seq| a.command(Auth::Sequenced { device: PHONE, seq })).collect()
         })
         .collect();
     let batch: Vec<_> = runs.iter().enumerate().map(|(at, run)| (node, at as u64 * 500 + 1, &run[..])).collect();
@@ -148,48 +136,64 @@ fn only_recent_outcomes_of_a_long_entry_are_cached() {
 #[test]
 fn forbidden_write_consumes_its_sequence_number() {
     let mut m = pair();
-    let commands = [
-        Command::Void,
-        Command::SendTo { user: BOB, username: "alice", text: "as somebody else" },
-        Command::DeleteAccount { user: ALICE },
-        Command::MarkRead { user: ALICE, conversation: 1, upto: 1 },
-        Command::SetPassword { user: ALICE, password_hash: "x", keep_device: PHONE },
-        Command::RevokeDevice { user: ALICE, device: PHONE },
-        Command::RemoveNode { node: 1, name: "n", by: "b" },
-        Command::ByDevice { device: PHONE, seq: 9, command: &[] },
+    let forbidden = [
+        ops::void(),
+        ops::delete_account(),
+        ops::mark(1, 1, 1),
+        ops::set_password("x"),
+        ops::revoke(PHONE),
+        ops::signup("eve"),
         to_bob(""),
     ];
-    for (seq, command) in (1..).zip(&commands) {
-        assert_eq!(by(&mut m, PHONE, seq, command), refused(Refusal::Malformed), "{command:?}");
-        assert_eq!(by(&mut m, PHONE, seq, &to_bob("x")), refused(Refusal::Malformed), "{command:?} again");
+    for (seq, op) in (1..).zip(&forbidden) {
+        assert_eq!(by(&mut m, PHONE, seq, op), refused(Refusal::Malformed), "{op:?}");
+        assert_eq!(by(&mut m, PHONE, seq, &to_bob("x")), refused(Refusal::Malformed), "{op:?} again");
     }
-    let mut next = commands.len() as u64;
-    let longer = [&encode_commands(&[to_bob("x")])[..], &[0]].concat();
-    for bytes in [&b""[..], b"\xff\xff", &longer] {
+    let mut next = forbidden.len() as u64;
+    let good = to_bob("x");
+    let RawOp { tag, bytes } = good.raw();
+    let longer = [bytes, &[0]].concat();
+    for (tag, bytes) in [(tag, &b""[..]), (tag, b"\xff\xff"), (tag, &longer), (0, bytes), (u16::MAX, bytes)] {
         next += 1;
-        let write = Command::ByDevice { device: PHONE, seq: next, command: bytes };
+        let write = Command::Write { auth: Auth::Sequenced { device: PHONE, seq: next }, op: RawOp { tag, bytes } };
         assert_eq!(m.apply(write), refused(Refusal::Malformed));
     }
     assert_eq!(m.apply(Command::Void), refused(Refusal::Malformed));
     let allowed = [
         (to_bob("1"), sent(1)),
-        (Command::Send { user: ALICE, chat: Chat::Id(1), text: "2" }, sent(2)),
-        (Command::DeleteMessages { user: ALICE, chat: Chat::Id(1), numbers: vec![1] }, Outcome::Deleted { count: 1 }),
-        (Command::ClearView { user: ALICE, conversation: 1, upto: 1 }, Outcome::Done),
-        (Command::SetNickname { user: ALICE, nickname: "Al" }, Outcome::Done),
-        (Command::SetViewLimit { user: ALICE, limit: 9 }, Outcome::Done),
+        (ops::send(Chat::Id(1), "2"), sent(2)),
+        (ops::delete(Chat::Id(1), vec![1]), Outcome::Deleted { count: 1 }),
+        (ops::clear(1, 1), Outcome::Done),
+        (ops::nickname("Al"), Outcome::Done),
+        (ops::view_limit(9), Outcome::Done),
     ];
-    for (command, expected) in allowed {
+    for (op, expected) in allowed {
         next += 1;
-        assert_eq!(by(&mut m, PHONE, next, &command), expected);
+        assert_eq!(by(&mut m, PHONE, next, &op), expected);
     }
+}
+
+/// Builds of the entry's version do not know the tag, and every build must reach the same state.
+#[test]
+fn op_above_the_cluster_version_of_its_entry_is_treated_as_unknown() {
+    let op = to_bob("a");
+    let hashes = [op.raw(), RawOp { tag: u16::MAX, ..op.raw() }].map(|raw| {
+        let mut m = pair();
+        let writes = [1, 2].map(|seq| Command::Write { auth: Auth::Sequenced { device: PHONE, seq }, op: raw });
+        let batch = encode_run(op.raw().since() - 1, m.time_ms(), Writer { device: 77, epoch: 1 }, &writes);
+        let outcomes = m.payload(Payload::Batch(&batch)).unwrap().outcomes.remove(0);
+        assert_eq!(outcomes, [refused(Refusal::Malformed), refused(Refusal::Malformed)]);
+        assert_eq!(by(&mut m, PHONE, 3, &op), sent(1), "both numbers are consumed");
+        m.db.state_hash()
+    });
+    assert_eq!(hashes[0], hashes[1]);
 }
 
 #[test]
 fn device_limit_is_enforced_and_ids_are_not_reused() {
     let (_directory, mut m, reader) = on_disk();
-    fn add(user: u64, device: u64, name: &str, token: Option<u8>) -> Command<'_> {
-        Command::AddDevice { user, device, name, token_hash: token.map(hash) }
+    fn add(user: u64, device: u64, name: &str, token: Option<u8>) -> Command<'static> {
+        with_password(user, ops::add_device(device, name, token.map(hash)))
     }
     let longest = "x".repeat(DEVICE_NAME_BYTES_MAX);
     let table = [
@@ -208,7 +212,7 @@ fn device_limit_is_enforced_and_ids_are_not_reused() {
     assert_eq!(m.apply(add(ALICE, 11, &format!("{longest}x"), None)), refused(Refusal::Malformed));
 
     // The phone was used last, so device 10 is the least recently used.
-    let seen = Command::LoginDevice { user: ALICE, device: PHONE, token_hash: Some(hash(2)), name: "new name" };
+    let seen = with_password(ALICE, ops::login_device(PHONE, "new name", Some(hash(2))));
     assert_eq!(m.apply(seen), Outcome::DeviceAdded { device: PHONE });
     for device in 100..98 + DEVICES_PER_USER_MAX as u64 {
         m.apply(add(ALICE, device, "d", None));
@@ -228,7 +232,7 @@ fn login_as_existing_device_keeps_its_sequence_and_drops_its_tokens() {
     let (_directory, mut m, reader) = on_disk();
     assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
     fn login(user: u64, device: u64, token: u8) -> Command<'static> {
-        Command::LoginDevice { user, device, token_hash: Some(hash(token)), name: "phone" }
+        with_password(user, ops::login_device(device, "phone", Some(hash(token))))
     }
     assert_eq!(m.apply(login(BOB, PHONE, 1)), refused(Refusal::DeviceGone));
     assert_eq!(m.apply(login(ALICE, 7, 1)), refused(Refusal::DeviceGone));
@@ -238,13 +242,18 @@ fn login_as_existing_device_keeps_its_sequence_and_drops_its_tokens() {
     assert_eq!(reader.token_role(PHONE, &hash(0)).unwrap(), None);
     assert_eq!(reader.token_role(PHONE, &hash(1)).unwrap(), Some(TokenRole::Current));
     assert_eq!(by(&mut m, PHONE, 2, &to_bob("b")), sent(2));
-    let without = Command::LoginDevice { user: ALICE, device: PHONE, token_hash: None, name: "phone" };
+    let without = with_password(ALICE, ops::login_device(PHONE, "phone", None));
     assert_eq!(m.apply(without), Outcome::DeviceAdded { device: PHONE });
     assert_eq!(reader.token_role(PHONE, &hash(1)).unwrap(), None);
 }
 
+/// Resumes with a family that is unique to this step, like a token that predates families.
+fn resume_in(m: &mut Machine, old: u8, new: u8, incarnation: Option<u8>) -> Outcome {
+    m.apply(anonymous(ops::resume(PHONE, old, new, incarnation, u8::MAX - new)))
+}
+
 fn resume(m: &mut Machine, old: u8, new: u8) -> Outcome {
-    m.apply(Command::ResumeDevice { device: PHONE, old_hash: hash(old), new_hash: hash(new) })
+    resume_in(m, old, new, None)
 }
 
 const RESUMED: Outcome = Outcome::Resumed { user: ALICE };
@@ -266,7 +275,7 @@ fn token_is_valid_until_its_successor_is_used() {
     assert_eq!(resume(&mut m, 9, 10), refused(Refusal::TokenUnknown));
     assert_eq!(resume(&mut m, 2, 4), refused(Refusal::Malformed), "a successor that is known already");
     assert_eq!(resume(&mut m, 4, 5), RESUMED);
-    let other = Command::ResumeDevice { device: 7, old_hash: hash(5), new_hash: hash(6) };
+    let other = anonymous(ops::resume(7, 5, 6, None, 200));
     assert_eq!(m.apply(other), refused(Refusal::TokenUnknown));
 }
 
@@ -290,10 +299,7 @@ fn token_reuse_logs_the_device_out() {
 #[test]
 fn delayed_resume_is_not_treated_as_token_theft() {
     let (_directory, mut m, reader) = on_disk();
-    let resume_as = |m: &mut Machine, old: u8, new: u8, incarnation: u8| {
-        let (old_hash, new_hash, incarnation_hash) = (hash(old), hash(new), hash(100 + incarnation));
-        m.apply(Command::ResumeWithIncarnation { device: PHONE, old_hash, new_hash, incarnation_hash })
-    };
+    let resume_as = |m: &mut Machine, old, new, incarnation: u8| resume_in(m, old, new, Some(100 + incarnation));
     assert_eq!(resume_as(&mut m, 0, 1, 1), RESUMED);
     assert_eq!(resume_as(&mut m, 1, 2, 1), RESUMED);
     assert_eq!(resume_as(&mut m, 0, 3, 1), refused(Refusal::Superseded));
@@ -336,16 +342,14 @@ fn stored_tokens_are_bounded() {
     assert_eq!((role(last + 1), role(last)), (Some(TokenRole::Pending), Some(TokenRole::Current)));
     let retired: Vec<usize> = (0..last).filter(|token| role(*token) == Some(TokenRole::Retired)).collect();
     assert_eq!(retired, (last - RETIRED_TOKENS_MAX..last).collect::<Vec<_>>());
-    assert_eq!(resume(&mut m, 0, 200), refused(Refusal::TokenUnknown), "too old to be detected as reuse");
+    assert_eq!(resume(&mut m, 0, 99), refused(Refusal::TokenUnknown), "too old to be detected without a family");
 }
 
 #[test]
 fn reuse_of_a_forgotten_token_is_detected_by_its_family() {
     let (_directory, mut m, reader) = on_disk();
     let in_family = |m: &mut Machine, old: u8, new: u8, incarnation: u8, family: u8| {
-        let (old_hash, new_hash, incarnation_hash, family_hash) =
-            (hash(old), hash(new), Some(hash(incarnation)), hash(family));
-        m.apply(Command::ResumeInFamily { device: PHONE, old_hash, new_hash, incarnation_hash, family_hash })
+        m.apply(anonymous(ops::resume(PHONE, old, new, Some(incarnation), family)))
     };
     let (thief, owner, family) = (100, 101, 200);
     for token in 0..50 {
@@ -362,9 +366,9 @@ fn reuse_of_a_forgotten_token_is_detected_by_its_family() {
 #[test]
 fn log_out_all_ends_every_device_token_and_bound_address() {
     let (_directory, mut m, reader) = on_disk();
-    m.apply(Command::LoginLegacy { user: ALICE, device: 10, name: "legacy" });
+    m.apply(with_password(ALICE, ops::login_legacy(10, "legacy")));
     // Bob has no device.
-    m.apply(Command::BindAddress { user: BOB, address: [1; 16], for_ms: 1 << 40 });
+    m.apply(with_password(BOB, ops::bind([1; 16], 1 << 40)));
     assert_eq!(reader.logged_in_devices().unwrap(), 2);
     assert_eq!(m.apply(Command::LogOutAll), Outcome::Done);
     assert_eq!(reader.logged_in_devices().unwrap(), 0);
@@ -377,70 +381,43 @@ fn log_out_all_ends_every_device_token_and_bound_address() {
 fn devices_are_logged_out_by_their_owner_and_by_a_new_password() {
     let (_directory, mut m, reader) = on_disk();
     for device in [10, 11, 12] {
-        m.apply(Command::AddDevice { user: ALICE, device, name: "d", token_hash: None });
+        m.apply(with_password(ALICE, ops::add_device(device, "d", None)));
     }
-    let revoke = |user, device| Command::RevokeDevice { user, device };
-    assert_eq!(m.apply(revoke(BOB, 10)), refused(Refusal::DeviceGone));
-    assert_eq!(m.apply(revoke(ALICE, 99)), refused(Refusal::DeviceGone));
-    assert_eq!(m.apply(revoke(ALICE, 10)), Outcome::Done);
-    assert_eq!(m.apply(revoke(ALICE, 10)), refused(Refusal::DeviceGone));
+    m.apply(with_password(BOB, ops::add_device(20, "d", None)));
+    let revoke = |by, device| command(Auth::Device { device: by }, ops::revoke(device));
+    assert_eq!(m.apply(revoke(20, 10)), refused(Refusal::DeviceGone));
+    assert_eq!(m.apply(revoke(PHONE, 99)), refused(Refusal::DeviceGone));
+    assert_eq!(m.apply(revoke(PHONE, 10)), Outcome::Done);
+    assert_eq!(m.apply(revoke(PHONE, 10)), refused(Refusal::DeviceGone));
     let live = |reader: &StateReader| -> Vec<u64> {
         reader.devices(ALICE).unwrap().iter().map(|device| device.device).collect()
     };
-    let set = |user, password_hash| Command::SetPassword { user, password_hash, keep_device: 11 };
+    let set = |user, password_hash| as_operator(user, ops::set_password(password_hash));
     assert_eq!(m.apply(set(9, "x")), refused(Refusal::NoSuchUser));
     let long = "x".repeat(257);
-    assert_eq!(
-        m.apply(Command::SetPassword { user: ALICE, password_hash: &long, keep_device: 11 }),
-        refused(Refusal::Malformed)
-    );
+    assert_eq!(m.apply(as_operator(ALICE, ops::set_password(&long))), refused(Refusal::Malformed));
     assert_eq!(live(&reader), [PHONE, 11, 12]);
     assert_eq!(m.apply(set(ALICE, "new")), Outcome::Done);
     assert_eq!(reader.account("alice").unwrap().unwrap().password_hash, "new");
-    assert_eq!(live(&reader), [11]);
-    assert_eq!(reader.token_role(PHONE, &hash(0)).unwrap(), None);
-    m.apply(Command::DeleteAccount { user: ALICE });
     assert!(live(&reader).is_empty());
+    assert_eq!(reader.token_role(PHONE, &hash(0)).unwrap(), None);
     assert_eq!(by(&mut m, 11, 1, &to_bob("x")), refused(Refusal::DeviceGone));
-}
-
-#[test]
-fn older_cluster_version_refuses_device_commands() {
-    let mut m = pair();
-    let void = [Command::SetViewLimit { user: ALICE, limit: 7 }, Command::Void, to_bob("x")];
-    let run = super::encode_run(VERSION_CHANGE_NUMBERS - 1, m.time_ms(), Writer { device: 77, epoch: 1 }, &void);
-    let outcomes = m.payload(Payload::Batch(&run)).unwrap().outcomes.remove(0);
-    assert_eq!(outcomes, [Outcome::Done, refused(Refusal::Malformed), refused(Refusal::Malformed)]);
+    m.apply(as_operator(BOB, ops::delete_account()));
+    assert!(reader.devices(BOB).unwrap().is_empty());
+    assert_eq!(by(&mut m, 20, 1, &to_bob("x")), refused(Refusal::DeviceGone));
 }
 
 #[test]
 fn logged_out_devices_are_pruned() {
     let (_directory, mut m, reader) = on_disk();
-    let in_and_out = |device| {
-        let add = Command::AddDevice { user: ALICE, device, name: "phone", token_hash: None };
-        [add, Command::RevokeDevice { user: ALICE, device }]
-    };
     let rows = || (0..1000).filter(|&id| reader.device(id).unwrap().is_some_and(|device| device.revoked)).count();
-    // Below this cluster version, logged-out devices are never pruned.
-    let many = 100 + REVOKED_DEVICES_KEPT as u64 + 50;
-    for device in 100..many {
-        let run = super::encode_run(
-            VERSION_DEVICE_PRUNING - 1,
-            m.time_ms(),
-            Writer { device, epoch: 1 },
-            &in_and_out(device),
-        );
-        m.payload(Payload::Batch(&run)).unwrap();
-    }
-    assert_eq!(rows(), REVOKED_DEVICES_KEPT + 50);
-    // From this version on they are pruned, oldest first, until only the newest are left.
-    for device in many..many + 100 {
-        for command in in_and_out(device) {
-            m.apply(command);
-        }
+    // They are pruned oldest first, until only the newest are left.
+    for device in 100..200 {
+        m.apply(with_password(ALICE, ops::add_device(device, "phone", None)));
+        m.apply(command(Auth::Device { device }, ops::revoke(device)));
     }
     assert_eq!(rows(), REVOKED_DEVICES_KEPT);
-    let newest = many + 100 - REVOKED_DEVICES_KEPT as u64;
+    let newest = 200 - REVOKED_DEVICES_KEPT as u64;
     assert!(reader.device(newest).unwrap().is_some_and(|device| device.revoked));
     assert_eq!(reader.device(newest - 1).unwrap(), None);
     // A device that is forgotten is refused like one that is logged out.

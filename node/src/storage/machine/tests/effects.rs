@@ -3,11 +3,11 @@
 use std::sync::{Arc, Mutex};
 
 use chat_state::effect::{Applied, Audience, Effect, EffectKind, Listener};
+use chat_state::resolve::Chat;
 use chat_state::state::Revocation;
-use wire::replication::command::{Chat, Command, ReceiptUpdate, VERSION_CHANGE_NUMBERS, Writer};
 use wire::replication::entry::{Membership, Payload};
 
-use super::{Machine, START_MS, encode_run};
+use super::{Machine, START_MS, as_device, device_of, ops, with_password};
 use crate::storage::machine::state::{StateDb, copy_to};
 
 const ALICE: u64 = 1;
@@ -53,53 +53,43 @@ fn every_change_is_reported_to_its_audience() {
         sender: ALICE,
         time_ms,
         text: text.into(),
-        device: super::WRITER.device,
+        device: device_of(ALICE),
         seq,
     };
-    m.apply(Command::SendTo { user: ALICE, username: "bob", text: "one" });
-    m.apply(Command::Send { user: ALICE, chat: Chat::Legacy("alice_bob"), text: "two" });
+    m.write(ALICE, ops::send_to("bob", "one"));
+    m.write(ALICE, ops::send(Chat::Legacy("alice_bob"), "two"));
     assert_eq!(
         effects(&reports),
         [
             (1, both.clone(), EffectKind::Conversation { conversation: 1 }),
-            (2, both.clone(), text("one", 1, 4, START_MS + 3000)),
-            (3, both.clone(), text("two", 2, 5, START_MS + 4000)),
+            (2, both.clone(), text("one", 1, 1, START_MS + 6000)),
+            (3, both.clone(), text("two", 2, 2, START_MS + 7000)),
         ]
     );
-    m.apply(Command::AddDevice { user: BOB, device: 50, name: "d", token_hash: None });
+    m.apply(with_password(BOB, ops::add_device(50, "d", None)));
     assert_eq!(effects(&reports), []);
-    for (command, expected) in [
+    let revoked =
+        |device| (10, vec![BOB], EffectKind::DeviceRevoked { user: BOB, device, why: Revocation::AccountDeleted });
+    let cleared = EffectKind::Cleared { conversation: 1, user: BOB, upto: 2 };
+    for (user, op, expected) in [
         (
-            Command::DeleteMessages { user: ALICE, chat: Chat::Id(1), numbers: vec![1] },
+            ALICE,
+            ops::delete(Chat::Id(1), vec![1]),
             vec![(4, both.clone(), EffectKind::Deleted { conversation: 1, number: 1 })],
         ),
-        (Command::MarkRead { user: BOB, conversation: 1, upto: 1 }, vec![(5, both.clone(), marks(1, 1))]),
+        (BOB, ops::mark(1, 1, 1), vec![(5, both.clone(), marks(1, 1))]),
+        (BOB, ops::mark(1, 2, 0), vec![(6, both.clone(), marks(2, 1))]),
+        (BOB, ops::clear(1, 2), vec![(7, both.clone(), marks(2, 2)), (8, vec![BOB], cleared)]),
+        (BOB, ops::nickname("Bobby"), vec![(9, both.clone(), EffectKind::Person { user: BOB })]),
+        (BOB, ops::view_limit(3), vec![(10, vec![BOB], EffectKind::Account { user: BOB })]),
         (
-            Command::Mark { user: BOB, marks: vec![ReceiptUpdate { conversation: 1, delivered: 2, read: 0 }] },
-            vec![(6, both.clone(), marks(2, 1))],
-        ),
-        (
-            Command::ClearView { user: BOB, conversation: 1, upto: 2 },
-            vec![
-                (7, both.clone(), marks(2, 2)),
-                (8, vec![BOB], EffectKind::Cleared { conversation: 1, user: BOB, upto: 2 }),
-            ],
-        ),
-        (
-            Command::SetNickname { user: BOB, nickname: "Bobby" },
-            vec![(9, both.clone(), EffectKind::Person { user: BOB })],
-        ),
-        (Command::SetViewLimit { user: BOB, limit: 3 }, vec![(10, vec![BOB], EffectKind::Account { user: BOB })]),
-        (
-            Command::DeleteAccount { user: BOB },
-            vec![
-                (10, vec![BOB], EffectKind::DeviceRevoked { user: BOB, device: 50, why: Revocation::AccountDeleted }),
-                (11, both, EffectKind::Person { user: BOB }),
-            ],
+            BOB,
+            ops::delete_account(),
+            vec![revoked(device_of(BOB)), revoked(50), (11, both, EffectKind::Person { user: BOB })],
         ),
     ] {
-        m.apply(command.clone());
-        assert_eq!(effects(&reports), expected, "{command:?}");
+        m.write(user, op);
+        assert_eq!(effects(&reports), expected);
     }
     m.payload(Payload::Membership(Membership::default())).unwrap();
     assert_eq!(effects(&reports), [(11, vec![], EffectKind::MembersChanged)]);
@@ -108,7 +98,7 @@ fn every_change_is_reported_to_its_audience() {
 #[test]
 fn no_effects_for_users_without_a_session() {
     let (mut m, reports, audience) = watched(StateDb::in_memory());
-    let send = || Command::SendTo { user: ALICE, username: "bob", text: "x" };
+    let send = || as_device(ALICE, ops::send_to("bob", "x"));
     m.apply(send());
     m.payload(Payload::Membership(Membership::default())).unwrap();
     assert_eq!(effects(&reports), []);
@@ -143,7 +133,7 @@ fn session_that_starts_during_apply_is_reported_as_missed() {
     let mut m = Machine::on(db);
     m.signup("alice");
     m.signup("bob");
-    m.apply(Command::SetViewLimit { user: ALICE, limit: 9 });
+    m.write(ALICE, ops::view_limit(9));
     let reports = reports.lock().unwrap();
     assert!(matches!(&reports[..], [Applied::Effects(_), Applied::Missed(users)] if *users == [BOB]), "{reports:?}");
 }
@@ -158,29 +148,4 @@ fn snapshot_install_is_reported() {
     let (mut m, reports, _audience) = watched(StateDb::open(&path("state.db")).unwrap());
     m.db.install(&path("copy.db")).unwrap();
     assert_eq!(*reports.lock().unwrap(), [Applied::Replaced]);
-}
-
-/// A conversation from before changes were numbered is reported together with its first message.
-#[test]
-fn unnumbered_conversation_is_reported_with_its_first_message() {
-    let (mut m, reports, audience) = watched(StateDb::in_memory());
-    audience.enter(BOB);
-    let open = Command::OpenConversation { user: ALICE, other: "bob" };
-    let old = encode_run(VERSION_CHANGE_NUMBERS - 1, START_MS, Writer { device: 77, epoch: 1 }, &[open]);
-    m.payload(Payload::Batch(&old)).unwrap();
-    assert_eq!(effects(&reports), []);
-    m.apply(Command::SendTo { user: ALICE, username: "bob", text: "x" });
-    m.apply(Command::SendTo { user: ALICE, username: "bob", text: "y" });
-    let effects = effects(&reports);
-    assert!(
-        matches!(
-            &effects[..],
-            [
-                (1, _, EffectKind::Conversation { conversation: 1 }),
-                (1, _, EffectKind::Message { number: 1, .. }),
-                (2, _, EffectKind::Message { number: 2, .. })
-            ]
-        ),
-        "{effects:?}"
-    );
 }

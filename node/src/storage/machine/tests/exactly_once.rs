@@ -1,11 +1,12 @@
 //! A run that reaches the log twice takes effect once.
 
+use chat_state::resolve::Chat;
 use wire::limits::{OUTCOMES_KEPT, RUN_COMMANDS_MAX};
-use wire::replication::command::{Batch, CLUSTER_VERSION, Chat, Command, Outcome, Refusal, Run, Writer};
+use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Refusal, Run, Writer};
 use wire::replication::encode;
 use wire::replication::entry::Payload;
 
-use super::{Machine, WRITER, encode_commands};
+use super::{Machine, WRITER, as_device, as_operator, encode_commands, ops};
 
 const PHONE: Writer = Writer { device: u64::MAX, epoch: 3 };
 
@@ -17,7 +18,7 @@ fn pair() -> Machine {
 }
 
 fn texts(texts: &[&'static str]) -> Vec<Command<'static>> {
-    texts.iter().map(|text| Command::Send { user: 1, chat: Chat::Legacy("alice_bob"), text }).collect()
+    texts.iter().map(|text| as_device(1, ops::send(Chat::Legacy("alice_bob"), text))).collect()
 }
 
 fn numbers(outcomes: &[Outcome]) -> Vec<u64> {
@@ -51,7 +52,7 @@ fn retried_run_is_answered_but_not_applied_again() {
 #[test]
 fn retry_returns_the_cached_refusal() {
     let mut m = pair();
-    let run = [Command::DeleteAccount { user: 99 }, Command::DeleteAccount { user: 2 }];
+    let run = [as_operator(99, ops::delete_account()), as_operator(2, ops::delete_account())];
     let first = m.run(PHONE, 1, &run);
     assert_eq!(first, [Outcome::Refused(Refusal::NoSuchUser), Outcome::Done]);
     assert_eq!(m.run(PHONE, 1, &run), first);

@@ -5,14 +5,22 @@ mod devices;
 mod effects;
 mod exactly_once;
 mod names;
+pub(crate) mod ops;
 mod receipts;
 mod replicas;
 mod rules;
 mod sessions;
 
+use std::collections::BTreeMap;
+
+use chat_state::features::accounts::password_digest;
+use chat_state::op::EncodedOp;
 use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, Writer};
 use wire::replication::encode;
 use wire::replication::entry::{Entry, LogId, Payload};
+use wire::replication::op::{Auth, RawOp};
+use wire::v2::request::REQUESTS;
+use wire::v2::rule::Effect;
 
 use crate::storage::machine::state::{AppliedEntry, ApplyError, StateDb};
 
@@ -21,6 +29,38 @@ pub(crate) const WRITER: Writer = Writer { device: 1, epoch: 1 };
 
 /// Time of the first batch of a [`Machine`]. Each further batch is one second later.
 pub(crate) const START_MS: u64 = 1_795_000_000_000;
+
+/// Password hash of new accounts.
+pub(crate) const PASSWORD_HASH: &str = "hash";
+
+/// Id of the device that [`Machine::signup`] gives a user.
+pub(crate) fn device_of(user: u64) -> u64 {
+    user.wrapping_add(1000)
+}
+
+/// The command for a write. It leaks the op's bytes, so that tests can keep commands in tables.
+pub(crate) fn command(auth: Auth, op: EncodedOp) -> Command<'static> {
+    let RawOp { tag, bytes } = op.raw();
+    Command::Write { auth, op: RawOp { tag, bytes: bytes.to_vec().leak() } }
+}
+
+/// A write without a sequence number, from the device that [`Machine::signup`] gave `user`.
+pub(crate) fn as_device(user: u64, op: EncodedOp) -> Command<'static> {
+    command(Auth::Device { device: device_of(user) }, op)
+}
+
+/// A write that the user's first password authorizes.
+pub(crate) fn with_password(user: u64, op: EncodedOp) -> Command<'static> {
+    command(Auth::Password { user, digest: password_digest(PASSWORD_HASH) }, op)
+}
+
+pub(crate) fn as_operator(user: u64, op: EncodedOp) -> Command<'static> {
+    command(Auth::Operator { user }, op)
+}
+
+pub(crate) fn anonymous(op: EncodedOp) -> Command<'static> {
+    command(Auth::Anonymous, op)
+}
 
 /// Encodes commands as a run carries them.
 pub(crate) fn encode_commands(commands: &[Command<'_>]) -> Vec<u8> {
@@ -59,6 +99,8 @@ pub(crate) struct Machine {
     pub(crate) db: StateDb,
     pub(crate) next_index: u64,
     next_seq: u64,
+    /// Last sequence number that [`Machine::write`] has used, by user.
+    last_seqs: BTreeMap<u64, u64>,
     /// Milliseconds by which the clock was moved ahead.
     ahead_ms: u64,
 }
@@ -69,7 +111,7 @@ impl Machine {
     }
 
     pub(crate) fn on(db: StateDb) -> Machine {
-        Machine { db, next_index: 0, next_seq: 1, ahead_ms: 0 }
+        Machine { db, next_index: 0, next_seq: 1, last_seqs: BTreeMap::new(), ahead_ms: 0 }
     }
 
     pub(crate) fn time_ms(&self) -> u64 {
@@ -101,11 +143,29 @@ impl Machine {
         self.run(WRITER, self.next_seq - 1, &[command]).remove(0)
     }
 
-    /// Signs somebody up and returns the id of the account.
-    pub(crate) fn signup(&mut self, name: &str) -> u64 {
-        match self.apply(Command::Signup { username: name, nickname: name, password_hash: "hash" }) {
+    /// Applies a write from the device of `user` as a v2 client makes it: with the next sequence number if it is an
+    /// idempotent write.
+    pub(crate) fn write(&mut self, user: u64, op: EncodedOp) -> Outcome {
+        let row = REQUESTS.iter().find(|row| row.log.is_some_and(|log| log.tag == op.raw().tag));
+        if row.is_none_or(|row| row.rule.effect != Effect::IdempotentWrite) {
+            return self.apply(as_device(user, op));
+        }
+        let seq = *self.last_seqs.entry(user).and_modify(|seq| *seq += 1).or_insert(1);
+        self.apply(op.command(Auth::Sequenced { device: device_of(user), seq }))
+    }
+
+    /// Creates an account without a device, and returns its id.
+    pub(crate) fn add_account(&mut self, name: &str) -> u64 {
+        match self.apply(anonymous(ops::signup(name))) {
             Outcome::UserCreated { user } => user,
             other => panic!("signup of {name}: {other:?}"),
         }
+    }
+
+    /// Creates an account with the device [`device_of`], in two entries, and returns the id of the account.
+    pub(crate) fn signup(&mut self, name: &str) -> u64 {
+        let user = self.add_account(name);
+        self.apply(with_password(user, ops::add_device(device_of(user), "first", None)));
+        user
     }
 }

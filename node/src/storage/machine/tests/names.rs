@@ -1,20 +1,32 @@
 //! Names with keys, as nodes propose them.
 
+use chat_state::features::messages::Recipient;
+use chat_state::features::{SendMessage, SetNickname, Signup};
+use chat_state::op::EncodedOp;
+use chat_state::state::NameKeys;
 use wire::limits::{NAME_KEY_BYTES_MAX, NAME_RESERVATION_MS};
-use wire::names::{Keys, collide, found_by, search_key};
-use wire::replication::command::{
-    Addressee, Command, NameKeys, Outcome, Refusal, VERSION_NAME_COLLISIONS, VERSION_NAME_KEYS, Writer,
-};
-use wire::replication::entry::Payload;
+use wire::names::collide;
+use wire::replication::command::{Outcome, Refusal};
 
-use super::{Machine, encode_run};
+use super::{Machine, anonymous, as_operator, ops};
 
-/// Signs somebody up, with the keys that a node computes for the name.
 fn register(m: &mut Machine, name: &str) -> Outcome {
-    let Keys { fold, skeleton, search } = Keys::of(name);
-    let keys = NameKeys { fold: &fold, skeleton: &skeleton, search: &search };
-    let nickname_search = &search_key(name);
-    m.apply(Command::Register { username: name, nickname: name, password_hash: "hash", keys, nickname_search })
+    m.apply(anonymous(ops::signup(name)))
+}
+
+fn register_with_key(m: &mut Machine, username: &str, key: &str) -> Outcome {
+    let keys = NameKeys { fold: key, skeleton: key, search: key };
+    m.apply(anonymous(EncodedOp::new(&Signup {
+        username,
+        keys,
+        nickname: "x",
+        nickname_search: "x",
+        password_hash: "h",
+    })))
+}
+
+fn unknown(name: &str) -> Outcome {
+    Outcome::Refused(Refusal::UnknownName { name: name.into() })
 }
 
 fn made(user: u64) -> Outcome {
@@ -32,18 +44,18 @@ fn confusable_name_is_refused() {
         assert_eq!(register(&mut m, like), TAKEN, "{like:?}");
     }
     assert_eq!(register(&mut m, "Anna"), made(3));
-    // A name without keys is only compared letter by letter.
-    assert_eq!(m.signup("paul"), 4);
+    // The exact name is taken even if another build has computed other keys for it.
+    assert_eq!(register_with_key(&mut m, "paul", "other"), made(4));
     assert_eq!(register(&mut m, "paul"), TAKEN);
 }
 
 #[test]
 fn name_of_a_deleted_account_stays_reserved_by_log_time() {
     let mut m = Machine::new();
-    register(&mut m, "alice");
+    m.signup("alice");
     register(&mut m, "bob");
-    m.apply(Command::SendTo { user: 1, username: "bob", text: "to the first bob" });
-    m.apply(Command::DeleteAccount { user: 2 });
+    m.write(1, ops::send_to("bob", "to the first bob"));
+    m.apply(as_operator(2, ops::delete_account()));
     let deleted_at = m.time_ms() - 1000;
     for like in ["bob", "BOB"] {
         assert_eq!(register(&mut m, like), TAKEN);
@@ -52,38 +64,35 @@ fn name_of_a_deleted_account_stays_reserved_by_log_time() {
     assert_eq!(register(&mut m, "bob"), TAKEN);
     m.later_than(deleted_at + NAME_RESERVATION_MS);
     assert_eq!(register(&mut m, "bob"), made(3));
-    let open = m.apply(Command::OpenConversation { user: 1, other: "bob" });
+    let open = m.write(1, ops::open("bob"));
     assert_eq!(open, Outcome::Conversation { id: 2, legacy_id: "alice_bob~2".into() });
 }
 
 #[test]
 fn a_message_for_an_account_never_reaches_the_next_owner_of_its_name() {
     let mut m = Machine::new();
-    register(&mut m, "alice");
+    m.signup("alice");
     register(&mut m, "bob");
-    let to = |id| Command::SendToAccount { user: 1, to: Addressee::Account(id), text: "x" };
-    assert_eq!(m.apply(to(2)), Outcome::Sent { conversation: 1, number: 1, id: 2 });
-    m.apply(Command::DeleteAccount { user: 2 });
+    let to = |id| ops::send_to_account(id, "x");
+    assert_eq!(m.write(1, to(2)), Outcome::Sent { conversation: 1, number: 1, id: 2 });
+    m.apply(as_operator(2, ops::delete_account()));
     m.later_than(m.time_ms() + NAME_RESERVATION_MS);
     assert_eq!(register(&mut m, "bob"), made(3));
     let gone = Outcome::Refused(Refusal::PeerGone { name: "bob".into() });
-    assert_eq!(m.apply(to(2)), gone);
-    assert_eq!(m.apply(to(9)), Outcome::Refused(Refusal::Malformed));
-    assert!(matches!(m.apply(to(3)), Outcome::Sent { conversation: 2, number: 1, .. }));
+    assert_eq!(m.write(1, to(2)), gone);
+    assert_eq!(m.write(1, to(9)), Outcome::Refused(Refusal::Malformed));
+    assert!(matches!(m.write(1, to(3)), Outcome::Sent { conversation: 2, number: 1, .. }));
 }
 
 #[test]
 fn recipient_is_found_by_exact_name_or_unique_key() {
     let mut m = Machine::new();
-    register(&mut m, "alice");
+    m.signup("alice");
     register(&mut m, "Bob");
-    let mut to = |name| {
-        let to = Addressee::Named { name, fold: &found_by(name) };
-        m.apply(Command::SendToAccount { user: 1, to, text: "x" })
-    };
+    let mut to = |name| m.write(1, ops::send_to(name, "x"));
     assert!(matches!(to("BOB"), Outcome::Sent { conversation: 1, .. }));
     assert!(matches!(to("Bob"), Outcome::Sent { conversation: 1, .. }));
-    assert_eq!(to("bo"), Outcome::Refused(Refusal::PeerGone { name: "bo".into() }));
+    assert_eq!(to("bo"), unknown("bo"));
 }
 
 #[test]
@@ -105,10 +114,8 @@ fn a_name_is_taken_exactly_if_it_finds_the_owner() {
     for existing in names {
         for typed in names {
             let mut m = Machine::new();
-            assert_eq!((register(&mut m, "sender"), register(&mut m, existing)), (made(1), made(2)));
-            let Keys { fold, skeleton, .. } = Keys::of(typed);
-            let to = Addressee::Typed { name: typed, fold: &fold, skeleton: &skeleton };
-            let is_found = matches!(m.apply(Command::SendToAccount { user: 1, to, text: "x" }), Outcome::Sent { .. });
+            assert_eq!((m.signup("sender"), m.signup(existing)), (1, 2));
+            let is_found = matches!(m.write(1, ops::send_to(typed, "x")), Outcome::Sent { .. });
             let expected = collide(typed, existing);
             assert_eq!((is_found, register(&mut m, typed) == TAKEN), (expected, expected), "{typed} beside {existing}");
         }
@@ -118,39 +125,18 @@ fn a_name_is_taken_exactly_if_it_finds_the_owner() {
 #[test]
 fn an_ambiguous_name_finds_nobody() {
     let mut m = Machine::new();
-    assert_eq!((register(&mut m, "Ian"), register(&mut m, "Lan")), (made(1), made(2)));
-    let to = Addressee::Typed { name: "1an", fold: "1an", skeleton: "lan" };
-    let refused = Outcome::Refused(Refusal::PeerGone { name: "1an".into() });
-    assert_eq!(m.apply(Command::SendToAccount { user: 1, to, text: "x" }), refused);
+    assert_eq!((m.signup("Ian"), m.signup("Lan")), (1, 2));
+    let to = Recipient::Name { name: "1an", fold: "1an", skeleton: "lan" };
+    assert_eq!(m.write(1, EncodedOp::new(&SendMessage { to, text: "x" })), unknown("1an"));
 }
 
 #[test]
-fn older_cluster_version_keeps_its_collision_rules() {
-    let mut m = Machine::new();
-    register(&mut m, "Ian");
-    let keys = NameKeys { fold: "lan", skeleton: "lan", search: "lan" };
-    let lan = Command::Register { username: "Lan", nickname: "Lan", password_hash: "h", keys, nickname_search: "lan" };
-    let old = encode_run(VERSION_NAME_COLLISIONS - 1, m.time_ms(), Writer { device: 99, epoch: 1 }, &[lan]);
-    assert_eq!(m.payload(Payload::Batch(&old)).unwrap().outcomes, [[TAKEN]]);
-}
-
-#[test]
-fn keys_are_bounded_and_need_their_cluster_version() {
+fn keys_are_bounded() {
     let mut m = Machine::new();
     let long = "x".repeat(NAME_KEY_BYTES_MAX + 1);
-    let keys = NameKeys { fold: &long, skeleton: "x", search: "x" };
-    let command = Command::Register { username: "x", nickname: "x", password_hash: "h", keys, nickname_search: "x" };
-    assert_eq!(m.apply(command), Outcome::Refused(Refusal::Malformed));
-    register(&mut m, "alice");
-    let set = Command::SetNicknameKeyed { user: 1, nickname: "A", search: &long };
-    assert_eq!(m.apply(set), Outcome::Refused(Refusal::Malformed));
-    m.apply(Command::AddDevice { user: 1, device: 7, name: "", token_hash: None });
-    let inner = postcard::to_allocvec(&Command::SetNicknameKeyed { user: 1, nickname: "A", search: "a" }).unwrap();
-    let write = Command::ByDevice { device: 7, seq: 1, command: &inner };
-    // Builds of that cluster version cannot read the inner command.
-    let old = encode_run(VERSION_NAME_KEYS - 1, m.time_ms(), Writer { device: 99, epoch: 1 }, &[write]);
-    let applied = m.payload(Payload::Batch(&old)).unwrap();
-    assert_eq!(applied.outcomes, [[Outcome::Refused(Refusal::Malformed)]]);
-    let write = Command::ByDevice { device: 7, seq: 2, command: &inner };
-    assert_eq!(m.apply(write), Outcome::Done);
+    assert_eq!(register_with_key(&mut m, "x", &long), Outcome::Refused(Refusal::Malformed));
+    m.signup("alice");
+    let set = |search| EncodedOp::new(&SetNickname { nickname: "A", search });
+    assert_eq!(m.write(1, set(&long)), Outcome::Refused(Refusal::Malformed));
+    assert_eq!(m.write(1, set(&long[1..])), Outcome::Done);
 }

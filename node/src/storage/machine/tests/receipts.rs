@@ -1,9 +1,13 @@
 //! Tests of receipts, cleared views, nicknames, and sending by user name.
 
-use wire::limits::{ITEMS_PER_REQUEST_MAX, NAME_CHARS_MAX};
-use wire::replication::command::{Chat, Command, Outcome, ReceiptUpdate, Refusal};
+use chat_state::features::AdvanceReceipts;
+use chat_state::features::receipts::ReceiptUpdate;
+use chat_state::op::EncodedOp;
+use chat_state::resolve::Chat;
+use wire::limits::{ITEMS_PER_REQUEST_MAX, NAME_CHARS_MAX, NAME_RESERVATION_MS};
+use wire::replication::command::{Outcome, Refusal};
 
-use super::Machine;
+use super::{Machine, as_device, as_operator, ops};
 use crate::storage::machine::state::StateDb;
 use crate::storage::query::StateReader;
 
@@ -19,14 +23,10 @@ fn with_messages() -> (tempfile::TempDir, Machine, StateReader) {
         m.signup(name);
     }
     for number in 1..=3 {
-        let sent = m.apply(Command::SendTo { user: ALICE, username: "bob", text: "x" });
+        let sent = m.write(ALICE, ops::send_to("bob", "x"));
         assert_eq!(sent, Outcome::Sent { conversation: 1, number, id: number + 1 });
     }
     (directory, m, StateReader::open(&path).unwrap())
-}
-
-fn mark(user: u64, delivered: u64, read: u64) -> Command<'static> {
-    Command::Mark { user, marks: vec![ReceiptUpdate { conversation: 1, delivered, read }] }
 }
 
 /// Bob's delivery and read receipts, and the last change number.
@@ -39,47 +39,43 @@ fn member_receipts(reader: &StateReader) -> (u64, u64, u64) {
 #[test]
 fn receipts_are_monotonic_and_capped_at_the_last_message() {
     let (_directory, mut m, reader) = with_messages();
-    for (command, expected) in [
-        (mark(BOB, 1, 0), (1, 0, 5)),
-        (mark(BOB, 1, 0), (1, 0, 5)),
-        (mark(BOB, 0, 0), (1, 0, 5)),
-        (mark(BOB, 0, 2), (2, 2, 6)),
-        (mark(BOB, 1, 1), (2, 2, 6)),
-        (Command::MarkRead { user: BOB, conversation: 1, upto: 1 }, (2, 2, 6)),
-        (mark(BOB, u64::MAX, 0), (3, 2, 7)),
-        (Command::MarkRead { user: BOB, conversation: 1, upto: u64::MAX }, (3, 3, 8)),
-        (mark(BOB, u64::MAX, u64::MAX), (3, 3, 8)),
+    for (user, conversation, (delivered, read), expected) in [
+        (BOB, 1, (1, 0), (1, 0, 5)),
+        (BOB, 1, (1, 0), (1, 0, 5)),
+        (BOB, 1, (0, 0), (1, 0, 5)),
+        (BOB, 1, (0, 2), (2, 2, 6)),
+        (BOB, 1, (1, 1), (2, 2, 6)),
+        (BOB, 1, (u64::MAX, 0), (3, 2, 7)),
         // Carol is no member of the conversation, and conversation 9 does not exist.
-        (mark(3, 1, 1), (3, 3, 8)),
-        (Command::Mark { user: BOB, marks: vec![ReceiptUpdate { conversation: 9, delivered: 1, read: 1 }] }, (3, 3, 8)),
+        (3, 1, (3, 3), (3, 2, 7)),
+        (BOB, 9, (3, 3), (3, 2, 7)),
+        (BOB, 1, (u64::MAX, u64::MAX), (3, 3, 8)),
+        (BOB, 1, (u64::MAX, u64::MAX), (3, 3, 8)),
     ] {
-        assert_eq!(m.apply(command.clone()), Outcome::Done, "{command:?}");
-        assert_eq!(member_receipts(&reader), expected, "{command:?}");
+        assert_eq!(m.write(user, ops::mark(conversation, delivered, read)), Outcome::Done);
+        assert_eq!(member_receipts(&reader), expected, "{user} marks {delivered}, {read} in {conversation}");
     }
-    let many = vec![ReceiptUpdate { conversation: 1, delivered: 1, read: 1 }; ITEMS_PER_REQUEST_MAX + 1];
-    assert_eq!(m.apply(Command::Mark { user: BOB, marks: many }), Outcome::Refused(Refusal::Malformed));
-    assert_eq!(m.apply(mark(9, 1, 1)), Outcome::Refused(Refusal::NoSuchUser));
+    let updates = vec![ReceiptUpdate { conversation: 1, delivered: 1, read: 1 }; ITEMS_PER_REQUEST_MAX + 1];
+    assert_eq!(m.write(BOB, EncodedOp::new(&AdvanceReceipts { updates })), Outcome::Refused(Refusal::Malformed));
 }
 
 #[test]
 fn clearing_a_view_affects_only_its_owner() {
     let (_directory, mut m, reader) = with_messages();
-    let clear = |user, upto| Command::ClearView { user, conversation: 1, upto };
-    assert_eq!(m.apply(clear(BOB, 2)), Outcome::Done);
+    assert_eq!(m.write(BOB, ops::clear(1, 2)), Outcome::Done);
     // The receipt and the view are two changes.
     assert_eq!(member_receipts(&reader), (2, 2, 6));
     let summary = reader.summary(BOB, 1).unwrap().unwrap();
     assert_eq!((summary.cleared, summary.unread, summary.newest.unwrap().number), (2, 1, 3));
     assert_eq!(reader.summary(ALICE, 1).unwrap().unwrap().cleared, 0);
-    for unchanged in [clear(BOB, 2), clear(BOB, 1), clear(BOB, 0)] {
-        assert_eq!(m.apply(unchanged), Outcome::Done);
+    for unchanged in [2, 1, 0] {
+        assert_eq!(m.write(BOB, ops::clear(1, unchanged)), Outcome::Done);
         assert_eq!(member_receipts(&reader), (2, 2, 6));
     }
-    assert_eq!(m.apply(clear(BOB, u64::MAX)), Outcome::Done);
+    assert_eq!(m.write(BOB, ops::clear(1, u64::MAX)), Outcome::Done);
     assert_eq!(member_receipts(&reader), (3, 3, 8));
     assert_eq!(reader.summary(BOB, 1).unwrap().unwrap().newest, None);
-    assert_eq!(m.apply(clear(3, 1)), Outcome::Refused(Refusal::NoSuchConversation));
-    assert_eq!(m.apply(clear(9, 1)), Outcome::Refused(Refusal::NoSuchUser));
+    assert_eq!(m.write(3, ops::clear(1, 1)), Outcome::Refused(Refusal::NoSuchConversation));
 }
 
 #[test]
@@ -90,9 +86,9 @@ fn a_nickname_is_bounded_and_shown() {
         (ALICE, longest.as_str(), Outcome::Done),
         (ALICE, "", Outcome::Refused(Refusal::Malformed)),
         (ALICE, &format!("{longest}n"), Outcome::Refused(Refusal::Malformed)),
-        (9, "n", Outcome::Refused(Refusal::NoSuchUser)),
+        (9, "n", Outcome::Refused(Refusal::DeviceGone)),
     ] {
-        assert_eq!(m.apply(Command::SetNickname { user, nickname }), expected);
+        assert_eq!(m.write(user, ops::nickname(nickname)), expected);
     }
     assert_eq!(reader.person(ALICE).unwrap().unwrap().nickname, longest);
     assert_eq!(reader.last_change().unwrap(), 5);
@@ -101,18 +97,18 @@ fn a_nickname_is_bounded_and_shown() {
 #[test]
 fn send_to_creates_the_conversation_if_the_recipient_exists() {
     let (_directory, mut m, _reader) = with_messages();
-    let to = |user, username| Command::SendTo { user, username, text: "x" };
+    let to = |user, username| as_device(user, ops::send_to(username, "x"));
     assert_eq!(m.apply(to(3, "alice")), Outcome::Sent { conversation: 2, number: 1, id: 6 });
     assert_eq!(m.apply(to(3, "carol")), Outcome::Sent { conversation: 3, number: 1, id: 8 });
     assert_eq!(m.apply(to(BOB, "alice")), Outcome::Sent { conversation: 1, number: 4, id: 9 });
-    let gone = |name: &str| Outcome::Refused(Refusal::PeerGone { name: name.into() });
-    assert_eq!(m.apply(to(ALICE, "nobody")), gone("nobody"));
-    assert_eq!(m.apply(to(9, "bob")), Outcome::Refused(Refusal::NoSuchUser));
+    let unknown = |name: &str| Outcome::Refused(Refusal::UnknownName { name: name.into() });
+    assert_eq!(m.apply(to(ALICE, "nobody")), unknown("nobody"));
     let long = "x".repeat(500);
     assert_eq!(m.apply(to(ALICE, &long)), Outcome::Refused(Refusal::Malformed));
-    m.apply(Command::DeleteAccount { user: BOB });
-    assert_eq!(m.apply(to(ALICE, "bob")), gone("bob"));
+    m.apply(as_operator(BOB, ops::delete_account()));
+    assert_eq!(m.apply(to(ALICE, "bob")), unknown("bob"));
     // A new account with that name is another person.
+    m.later_than(m.time_ms() + NAME_RESERVATION_MS);
     m.signup("bob");
     assert_eq!(m.apply(to(ALICE, "bob")), Outcome::Sent { conversation: 4, number: 1, id: 12 });
 }
@@ -120,7 +116,7 @@ fn send_to_creates_the_conversation_if_the_recipient_exists() {
 #[test]
 fn deletions_of_every_dialect_are_numbered() {
     let (_directory, mut m, reader) = with_messages();
-    let delete = |numbers| Command::DeleteMessages { user: ALICE, chat: Chat::Legacy("alice_bob"), numbers };
+    let delete = |numbers| as_device(ALICE, ops::delete(Chat::Legacy("alice_bob"), numbers));
     assert_eq!(m.apply(delete(vec![1, 3])), Outcome::Deleted { count: 2 });
     assert_eq!(reader.last_change().unwrap(), 6);
     assert_eq!(m.apply(delete(vec![1])), Outcome::Deleted { count: 0 });

@@ -1,162 +1,15 @@
 //! Determinism: the same log leads to the same state, whatever the commands are and however the entries are grouped.
 
+use chat_state::op::EncodedOp;
+use chat_state::resolve::Chat;
 use proptest::prelude::*;
-use wire::replication::command::{
-    Addressee, Batch, CLUSTER_VERSION, CaStage, Chat, Command, NameKeys, ReceiptUpdate, Run, Writer,
-};
+use wire::replication::command::{Batch, CLUSTER_VERSION, CaStage, Command, Run, Writer};
 use wire::replication::entry::{Entry, Member, Membership, Payload};
+use wire::replication::op::{Auth, RawOp};
 use wire::replication::{decode, encode};
 
-use super::{Machine, encode_batch, encode_commands, log_id};
+use super::{Machine, anonymous, as_device, as_operator, command, device_of, encode_batch, log_id, ops, with_password};
 use crate::storage::machine::state::{AppliedEntry, ApplyError, StateDb};
-
-/// CA certificates. The rules do not read their content.
-const CA_CERTIFICATES: [&[u8]; 3] = [b"a", b"b", b"c"];
-
-/// A command that owns its texts. Names and ids are drawn from small sets, so that commands often concern the same
-/// rows.
-#[derive(Debug, Clone)]
-enum ArbitraryCommand {
-    Signup(String),
-    DeleteAccount(u64),
-    SetViewLimit(u64, u32),
-    Open(u64, String),
-    Send(u64, Result<u64, String>, String),
-    Delete(u64, Result<u64, String>, Vec<u64>),
-    MarkRead(u64, u64, u64),
-    AddCode(u8, u64),
-    ConsumeCode(u8, u64),
-    RemoveNode(u64, String),
-    SetNodeKey(u64, u8),
-    SkipNumbers(u8),
-    SetCaStage(u8, u8),
-    /// The bytes are the encoded inner command.
-    ByDevice(u64, u64, Vec<u8>),
-    Void,
-    SendTo(u64, String, String),
-    AddDevice(u64, u64, Option<u8>),
-    LoginDevice(u64, u64, Option<u8>),
-    ResumeDevice(u64, u8, u8, Option<u8>),
-    ResumeInFamily(u64, u8, u8, u8),
-    LogOutAll,
-    RevokeDevice(u64, u64),
-    SetPassword(u64, u64),
-    SetNickname(u64, String),
-    Mark(u64, Vec<(u64, u64, u64)>),
-    ClearView(u64, u64, u64),
-    BindAddress(u64, u8, u64),
-    Register(String),
-    SetNicknameKeyed(u64, String),
-    SendToAccount(u64, Result<u64, String>, String),
-}
-
-impl ArbitraryCommand {
-    fn command(&self) -> Command<'_> {
-        fn chat(chat: &Result<u64, String>) -> Chat<'_> {
-            match chat {
-                Ok(id) => Chat::Id(*id),
-                Err(text) => Chat::Legacy(text),
-            }
-        }
-        match self {
-            ArbitraryCommand::Signup(name) => Command::Signup { username: name, nickname: name, password_hash: "hash" },
-            ArbitraryCommand::DeleteAccount(user) => Command::DeleteAccount { user: *user },
-            ArbitraryCommand::SetViewLimit(user, limit) => Command::SetViewLimit { user: *user, limit: *limit },
-            ArbitraryCommand::Open(user, other) => Command::OpenConversation { user: *user, other },
-            ArbitraryCommand::Send(user, to, text) => Command::Send { user: *user, chat: chat(to), text },
-            ArbitraryCommand::Delete(user, at, numbers) => {
-                Command::DeleteMessages { user: *user, chat: chat(at), numbers: numbers.clone() }
-            }
-            ArbitraryCommand::MarkRead(user, conversation, upto) => {
-                Command::MarkRead { user: *user, conversation: *conversation, upto: *upto }
-            }
-            ArbitraryCommand::AddCode(hash, expires_ms) => {
-                Command::AddJoinCode { hash: [*hash; 32], expires_ms: *expires_ms }
-            }
-            ArbitraryCommand::ConsumeCode(hash, node) => Command::ConsumeJoinCode { hash: [*hash; 32], node: *node },
-            ArbitraryCommand::RemoveNode(node, name) => Command::RemoveNode { node: *node, name, by: name },
-            ArbitraryCommand::SkipNumbers(gap_id) => Command::SkipNumbers { gap_id: [*gap_id; 16] },
-            ArbitraryCommand::SetNodeKey(node, key) => Command::SetNodeKey { node: *node, key: [*key; 32] },
-            ArbitraryCommand::SetCaStage(which, stage) => {
-                let stages = [CaStage::Offered, CaStage::Adopted, CaStage::Sole];
-                Command::SetCaStage {
-                    certificate: CA_CERTIFICATES[usize::from(*which)],
-                    stage: stages[usize::from(*stage)],
-                }
-            }
-            ArbitraryCommand::ByDevice(device, seq, command) => {
-                Command::ByDevice { device: *device, seq: *seq, command }
-            }
-            ArbitraryCommand::Void => Command::Void,
-            ArbitraryCommand::SendTo(user, username, text) => Command::SendTo { user: *user, username, text },
-            ArbitraryCommand::AddDevice(user, device, token) => Command::AddDevice {
-                user: *user,
-                device: *device,
-                name: "d",
-                token_hash: token.map(|token| [token; 32]),
-            },
-            ArbitraryCommand::LoginDevice(user, device, token) => Command::LoginDevice {
-                user: *user,
-                device: *device,
-                token_hash: token.map(|token| [token; 32]),
-                name: "d",
-            },
-            ArbitraryCommand::ResumeDevice(device, old, new, Some(incarnation)) => {
-                let incarnation_hash = [100 + *incarnation; 32];
-                Command::ResumeWithIncarnation {
-                    device: *device,
-                    old_hash: [*old; 32],
-                    new_hash: [*new; 32],
-                    incarnation_hash,
-                }
-            }
-            ArbitraryCommand::ResumeDevice(device, old, new, None) => {
-                Command::ResumeDevice { device: *device, old_hash: [*old; 32], new_hash: [*new; 32] }
-            }
-            ArbitraryCommand::ResumeInFamily(device, old, new, family) => Command::ResumeInFamily {
-                device: *device,
-                old_hash: [*old; 32],
-                new_hash: [*new; 32],
-                incarnation_hash: None,
-                family_hash: [200 + *family; 32],
-            },
-            ArbitraryCommand::LogOutAll => Command::LogOutAll,
-            ArbitraryCommand::RevokeDevice(user, device) => Command::RevokeDevice { user: *user, device: *device },
-            ArbitraryCommand::SetPassword(user, keep_device) => {
-                Command::SetPassword { user: *user, password_hash: "new", keep_device: *keep_device }
-            }
-            ArbitraryCommand::SetNickname(user, nickname) => Command::SetNickname { user: *user, nickname },
-            ArbitraryCommand::Mark(user, marks) => {
-                let marks = marks.iter().map(|&(conversation, delivered, read)| ReceiptUpdate {
-                    conversation,
-                    delivered,
-                    read,
-                });
-                Command::Mark { user: *user, marks: marks.collect() }
-            }
-            ArbitraryCommand::ClearView(user, conversation, upto) => {
-                Command::ClearView { user: *user, conversation: *conversation, upto: *upto }
-            }
-            ArbitraryCommand::BindAddress(user, address, for_ms) => {
-                Command::BindAddress { user: *user, address: [*address; 16], for_ms: *for_ms }
-            }
-            ArbitraryCommand::Register(name) => {
-                let keys = NameKeys { fold: name, skeleton: name, search: name };
-                Command::Register { username: name, nickname: name, password_hash: "h", keys, nickname_search: name }
-            }
-            ArbitraryCommand::SetNicknameKeyed(user, nickname) => {
-                Command::SetNicknameKeyed { user: *user, nickname, search: nickname }
-            }
-            ArbitraryCommand::SendToAccount(user, to, text) => {
-                let to = match to {
-                    Ok(id) => Addressee::Account(*id),
-                    Err(name) => Addressee::Named { name, fold: name },
-                };
-                Command::SendToAccount { user: *user, to, text }
-            }
-        }
-    }
-}
 
 fn names() -> impl Strategy<Value = String> {
     prop_oneof![
@@ -169,68 +22,105 @@ fn ids() -> impl Strategy<Value = u64> {
     prop_oneof![12 => 0..8u64, 1 => any::<u64>()]
 }
 
-fn chats() -> impl Strategy<Value = Result<u64, String>> {
+fn chats() -> impl Strategy<Value = Chat<'static>> {
+    let legacy = |text: String| Chat::Legacy(text.leak());
     prop_oneof![
-        ids().prop_map(Ok),
-        (names(), names()).prop_map(|(one, other)| Err(format!("{one}_{other}"))),
-        ".{0,8}".prop_map(Err),
+        ids().prop_map(Chat::Id),
+        (names(), names()).prop_map(move |(one, other)| legacy(format!("{one}_{other}"))),
+        ".{0,8}".prop_map(legacy),
     ]
 }
 
-fn draws() -> impl Strategy<Value = ArbitraryCommand> {
-    let write = (ids(), ids(), plain());
+fn devices() -> impl Strategy<Value = u64> {
+    ids().prop_map(device_of)
+}
+
+fn idempotent_ops() -> impl Strategy<Value = EncodedOp> {
     prop_oneof![
-        12 => plain(),
-        6 => write.prop_map(|(device, seq, draw)| ArbitraryCommand::ByDevice(device, seq, encode_commands(&[draw.command()]))),
-        1 => (ids(), ids(), prop::collection::vec(any::<u8>(), 0..5)).prop_map(|(d, s, b)| ArbitraryCommand::ByDevice(d, s, b)),
+        6 => (chats(), ".{0,20}").prop_map(|(chat, text)| ops::send(chat, &text)),
+        4 => (names(), ".{0,20}").prop_map(|(name, text)| ops::send_to(&name, &text)),
+        2 => (ids(), ".{0,20}").prop_map(|(account, text)| ops::send_to_account(account, &text)),
+        2 => (chats(), prop::collection::vec(ids(), 0..5)).prop_map(|(chat, numbers)| ops::delete(chat, numbers)),
+        1 => (ids(), ids()).prop_map(|(conversation, upto)| ops::clear(conversation, upto)),
+        1 => names().prop_map(|name| ops::nickname(&name)),
+        1 => ids().prop_map(|limit| ops::view_limit(limit as u32)),
+        1 => Just(ops::void()),
     ]
 }
 
-fn plain() -> impl Strategy<Value = ArbitraryCommand> {
-    let token = || prop::option::of(0..9u8);
-    let marks = prop::collection::vec((ids(), ids(), ids()), 0..4);
+fn session_ops() -> impl Strategy<Value = EncodedOp> {
     prop_oneof![
-        3 => names().prop_map(ArbitraryCommand::Signup),
-        3 => names().prop_map(ArbitraryCommand::Register),
-        1 => (ids(), names()).prop_map(|(user, nickname)| ArbitraryCommand::SetNicknameKeyed(user, nickname)),
-        2 => (ids(), ids().prop_map(Ok), ".{0,20}").prop_map(|(user, to, text)| ArbitraryCommand::SendToAccount(user, to, text)),
-        2 => (ids(), names().prop_map(Err), ".{0,20}").prop_map(|(user, to, text)| ArbitraryCommand::SendToAccount(user, to, text)),
-        1 => ids().prop_map(ArbitraryCommand::DeleteAccount),
-        1 => (ids(), any::<u32>()).prop_map(|(user, limit)| ArbitraryCommand::SetViewLimit(user, limit)),
-        2 => (ids(), names()).prop_map(|(user, other)| ArbitraryCommand::Open(user, other)),
-        6 => (ids(), chats(), ".{0,20}").prop_map(|(user, chat, text)| ArbitraryCommand::Send(user, chat, text)),
-        2 => (ids(), chats(), prop::collection::vec(ids(), 0..5)).prop_map(|(user, at, n)| ArbitraryCommand::Delete(user, at, n)),
-        2 => (ids(), ids(), ids()).prop_map(|(user, conversation, upto)| ArbitraryCommand::MarkRead(user, conversation, upto)),
-        1 => (0..3u8, ids()).prop_map(|(hash, expires)| ArbitraryCommand::AddCode(hash, expires)),
-        1 => (0..3u8, ids()).prop_map(|(hash, node)| ArbitraryCommand::ConsumeCode(hash, node)),
-        1 => (ids(), names()).prop_map(|(node, name)| ArbitraryCommand::RemoveNode(node, name)),
-        1 => (ids(), 0..3u8).prop_map(|(node, key)| ArbitraryCommand::SetNodeKey(node, key)),
-        1 => (0..3u8).prop_map(ArbitraryCommand::SkipNumbers),
-        2 => (0..3u8, 0..3u8).prop_map(|(which, stage)| ArbitraryCommand::SetCaStage(which, stage)),
-        1 => Just(ArbitraryCommand::Void),
-        3 => (ids(), names(), ".{0,20}").prop_map(|(user, to, text)| ArbitraryCommand::SendTo(user, to, text)),
-        4 => (ids(), ids(), token()).prop_map(|(user, device, token)| ArbitraryCommand::AddDevice(user, device, token)),
-        1 => (ids(), ids(), token()).prop_map(|(user, device, token)| ArbitraryCommand::LoginDevice(user, device, token)),
-        3 => (ids(), 0..9u8, 0..9u8, proptest::option::of(0..3u8))
-            .prop_map(|(device, old, new, incarnation)| ArbitraryCommand::ResumeDevice(device, old, new, incarnation)),
-        2 => (ids(), 0..9u8, 0..9u8, 0..2u8)
-            .prop_map(|(device, old, new, family)| ArbitraryCommand::ResumeInFamily(device, old, new, family)),
-        1 => Just(ArbitraryCommand::LogOutAll),
-        1 => (ids(), ids()).prop_map(|(user, device)| ArbitraryCommand::RevokeDevice(user, device)),
-        1 => (ids(), ids()).prop_map(|(user, keep)| ArbitraryCommand::SetPassword(user, keep)),
-        1 => (ids(), names()).prop_map(|(user, nickname)| ArbitraryCommand::SetNickname(user, nickname)),
-        2 => (ids(), marks).prop_map(|(user, marks)| ArbitraryCommand::Mark(user, marks)),
-        1 => (ids(), ids(), ids()).prop_map(|(user, conversation, upto)| ArbitraryCommand::ClearView(user, conversation, upto)),
-        1 => (ids(), 0..4u8, ids()).prop_map(|(user, address, ms)| ArbitraryCommand::BindAddress(user, address, ms)),
+        10 => idempotent_ops(),
+        2 => names().prop_map(|name| ops::open(&name)),
+        4 => (ids(), ids(), ids()).prop_map(|(conversation, delivered, read)| ops::mark(conversation, delivered, read)),
+        1 => devices().prop_map(ops::revoke),
+        1 => Just(ops::delete_account()),
     ]
+}
+
+fn password_ops() -> impl Strategy<Value = EncodedOp> {
+    let token = || prop::option::of((0..9u8).prop_map(|byte| [byte; 32]));
+    prop_oneof![
+        4 => (devices(), token()).prop_map(|(device, token)| ops::add_device(device, "d", token)),
+        2 => (devices(), token()).prop_map(|(device, token)| ops::login_device(device, "d", token)),
+        1 => (devices(), names()).prop_map(|(device, name)| ops::login_legacy(device, &name)),
+        1 => (0..4u8, ids()).prop_map(|(address, for_ms)| ops::bind([address; 16], for_ms)),
+        1 => Just(ops::set_password("new")),
+    ]
+}
+
+fn cluster_commands() -> impl Strategy<Value = Command<'static>> {
+    // The rules do not read the content of a certificate.
+    let certificates = prop::sample::select(vec![b"a", b"b", b"c"]);
+    let stages = prop::sample::select(vec![CaStage::Offered, CaStage::Adopted, CaStage::Sole]);
+    prop_oneof![
+        (0..3u8, ids()).prop_map(|(hash, expires_ms)| Command::AddJoinCode { hash: [hash; 32], expires_ms }),
+        (0..3u8, ids()).prop_map(|(hash, node)| Command::ConsumeJoinCode { hash: [hash; 32], node }),
+        (ids(), names()).prop_map(|(node, name)| Command::RemoveNode { node, name: name.leak(), by: "a" }),
+        (ids(), 0..3u8).prop_map(|(node, key)| Command::SetNodeKey { node, key: [key; 32] }),
+        (0..3u8).prop_map(|byte| Command::SkipNumbers { gap_id: [byte; 16] }),
+        (certificates, stages).prop_map(|(certificate, stage)| Command::SetCaStage { certificate, stage }),
+        Just(Command::Void),
+        Just(Command::LogOutAll),
+    ]
+}
+
+/// Names and ids are drawn from small sets, so that commands often concern the same rows.
+fn commands() -> impl Strategy<Value = Command<'static>> {
+    let sequenced = || (devices(), 0..4u64).prop_map(|(device, seq)| Auth::Sequenced { device, seq });
+    let resumes = (devices(), 0..9u8, 0..9u8, prop::option::of(100..103u8), 200..202u8);
+    let noise = (0..16u16, prop::collection::vec(any::<u8>(), 0..5));
+    prop_oneof![
+        3 => names().prop_map(|name| anonymous(ops::signup(&name))),
+        3 => resumes.prop_map(|(device, old, new, incarnation, family)| {
+            anonymous(ops::resume(device, old, new, incarnation, family))
+        }),
+        4 => (ids(), password_ops()).prop_map(|(user, op)| with_password(user, op)),
+        12 => (ids(), session_ops()).prop_map(|(user, op)| as_device(user, op)),
+        10 => (sequenced(), idempotent_ops()).prop_map(|(auth, op)| command(auth, op)),
+        1 => (sequenced(), noise).prop_map(|(auth, (tag, bytes))| {
+            Command::Write { auth, op: RawOp { tag, bytes: bytes.leak() } }
+        }),
+        4 => cluster_commands(),
+    ]
+}
+
+/// Signs up the accounts 1, 2 and 3 with a device each, so that many arbitrary writes pass authentication.
+fn three_users() -> Vec<Command<'static>> {
+    let signup = |(user, name): (u64, &str)| {
+        let add = ops::add_device(device_of(user), "d", Some([user as u8; 32]));
+        [anonymous(ops::signup(name)), with_password(user, add)]
+    };
+    (1..).zip(["a", "b", "c"]).flat_map(signup).collect()
 }
 
 /// A log. Each entry has its time and its runs, as (device, epoch, first number, commands).
-type Log = Vec<(u64, Vec<(u64, u64, u64, Vec<ArbitraryCommand>)>)>;
+type Log = Vec<(u64, Vec<(u64, u64, u64, Vec<Command<'static>>)>)>;
 
 fn logs() -> impl Strategy<Value = Log> {
-    let run = (1..4u64, prop_oneof![6 => Just(1u64), 1 => 0..3u64], 1..12u64, prop::collection::vec(draws(), 0..6));
-    prop::collection::vec((0..10u64, prop::collection::vec(run, 0..4)), 1..12)
+    let run = (1..4u64, prop_oneof![6 => Just(1u64), 1 => 0..3u64], 1..12u64, prop::collection::vec(commands(), 0..6));
+    let entries = prop::collection::vec((0..10u64, prop::collection::vec(run, 0..4)), 1..12);
+    entries.prop_map(|entries| [vec![(0, vec![(9, 1, 1, three_users())])], entries].concat())
 }
 
 /// Encodes the entries of a log. Two of three runs continue the numbers of their writer, so that most commands are
@@ -241,17 +131,16 @@ fn payloads(log: &Log) -> Vec<Vec<u8>> {
         .map(|(time_ms, runs)| {
             let runs: Vec<_> = runs
                 .iter()
-                .map(|(device, epoch, first_seq, draws)| {
+                .map(|(device, epoch, first_seq, commands)| {
                     let writer = Writer { device: *device, epoch: *epoch };
                     let expected = next.entry(writer).or_insert(1);
                     let first_seq = if first_seq % 3 == 0 { *first_seq } else { *expected };
                     if first_seq == *expected {
-                        *expected += draws.len() as u64;
+                        *expected += commands.len() as u64;
                     }
-                    (writer, first_seq, draws.iter().map(ArbitraryCommand::command).collect::<Vec<_>>())
+                    (writer, first_seq, &commands[..])
                 })
                 .collect();
-            let runs: Vec<_> = runs.iter().map(|(writer, seq, commands)| (*writer, *seq, &commands[..])).collect();
             encode_batch(*time_ms, &runs)
         })
         .collect()
@@ -297,9 +186,9 @@ proptest! {
     /// Runs that reach the state a second time under higher indices change nothing, and have the same outcomes.
     #[test]
     fn runs_applied_again_give_the_same_outcomes(
-        draws in prop::collection::vec(draws(), 1..20)
+        drawn in prop::collection::vec(commands(), 1..20)
     ) {
-        let commands: Vec<_> = draws.iter().map(ArbitraryCommand::command).collect();
+        let commands = [three_users(), drawn].concat();
         let mut machine = Machine::new();
         let writer = Writer { device: 5, epoch: 5 };
         let first = machine.run(writer, 1, &commands);
@@ -325,7 +214,7 @@ fn different_histories_have_different_hashes() {
         machine.run(super::WRITER, 1, commands);
         machine.db.state_hash()
     };
-    let signup = |username| Command::Signup { username, nickname: "n", password_hash: "h" };
+    let signup = |username| anonymous(ops::signup(username));
     let hashes = [
         hash(&[]),
         hash(&[signup("a")]),
@@ -357,12 +246,12 @@ fn blank_and_membership_entries_advance_the_applied_index() {
 #[test]
 fn invalid_entry_fails_and_changes_nothing() {
     let mut machine = Machine::new();
-    machine.signup("alice");
+    machine.add_account("alice");
     let (hash, applied) = (machine.db.state_hash(), machine.db.applied());
     let newer = encode(&Batch { cluster_version: CLUSTER_VERSION + 1, time_ms: 0, runs: Vec::new() });
-    let mut damaged = encode_batch(0, &[(super::WRITER, 2, &[Command::DeleteAccount { user: 1 }])]);
+    let mut damaged = encode_batch(0, &[(super::WRITER, 2, &[as_operator(1, ops::delete_account())])]);
     damaged.pop();
-    let good = encode_batch(0, &[(super::WRITER, 2, &[Command::DeleteAccount { user: 1 }])]);
+    let good = encode_batch(0, &[(super::WRITER, 2, &[as_operator(1, ops::delete_account())])]);
     let entry = |index, bytes| Entry { log_id: log_id(index), payload: Payload::Batch(bytes) };
 
     let error = machine.db.apply([entry(1, &good), entry(2, &newer)]).unwrap_err();
@@ -376,28 +265,30 @@ fn invalid_entry_fails_and_changes_nothing() {
     assert!(machine.db.apply([entry(1, &good)]).is_ok());
 }
 
-/// Entries from before changes were numbered have the same effect as ever, so that replicas that apply them late are
-/// equal. The expected hash comes from the release before.
+/// A replica that applies old entries with a newer release must reach the same hash. So this value never changes: a
+/// difference means that a rule or a [`chat_state::state::Change`] was altered without a new cluster version.
 #[test]
-fn cluster_version_2_entries_keep_their_hash() {
+fn cluster_version_1_entries_keep_their_hash() {
     let mut machine = Machine::new();
+    let sequenced = |seq, op| command(Auth::Sequenced { device: device_of(1), seq }, op);
     let commands = [
-        Command::Signup { username: "alice", nickname: "Alice", password_hash: "hash" },
-        Command::Signup { username: "bob", nickname: "Bob", password_hash: "hash" },
-        Command::Signup { username: "carol", nickname: "Carol", password_hash: "hash" },
-        Command::OpenConversation { user: 1, other: "carol" },
-        Command::Send { user: 1, chat: Chat::Legacy("alice_bob"), text: "one" },
-        Command::Send { user: 2, chat: Chat::Id(2), text: "two" },
-        Command::DeleteMessages { user: 1, chat: Chat::Id(2), numbers: vec![1] },
-        Command::MarkRead { user: 1, conversation: 2, upto: 9 },
-        Command::SetViewLimit { user: 1, limit: 9 },
-        Command::DeleteAccount { user: 3 },
-        Command::Send { user: 2, chat: Chat::Id(2), text: "three" },
+        as_device(1, ops::open("c")),
+        as_device(1, ops::send(Chat::Legacy("a_b"), "one")),
+        as_device(2, ops::send(Chat::Id(2), "two")),
+        sequenced(1, ops::delete(Chat::Id(2), vec![1])),
+        as_device(2, ops::mark(2, 9, 1)),
+        sequenced(2, ops::clear(2, 9)),
+        sequenced(3, ops::view_limit(9)),
+        sequenced(4, ops::nickname("Alice")),
+        anonymous(ops::resume(device_of(1), 1, 4, Some(5), 6)),
+        as_device(2, ops::bind([1; 16], 10)),
+        as_operator(2, ops::set_password("new")),
+        as_operator(3, ops::delete_account()),
         Command::AddJoinCode { hash: [1; 32], expires_ms: 10 },
         Command::ConsumeJoinCode { hash: [1; 32], node: 7 },
         Command::RemoveNode { node: 9, name: "gamma", by: "alpha" },
     ];
-    let batch = super::encode_run(2, 5, Writer { device: 77, epoch: 1 }, &commands);
+    let batch = super::encode_run(1, 5, Writer { device: 77, epoch: 1 }, &[&three_users()[..], &commands].concat());
     machine.payload(Payload::Batch(&batch)).unwrap();
     let hash = data_encoding::HEXLOWER.encode(&machine.db.state_hash());
     assert_eq!(hash, "6993c4e9cf30bf164ee32919c576e3e935cad22772ade643196fd2a58d4112a2");

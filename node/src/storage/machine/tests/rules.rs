@@ -1,9 +1,11 @@
 //! The effect of each command, one behaviour per test.
 
-use wire::limits::{MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};
-use wire::replication::command::{CaStage, Chat, Command, Outcome, Refusal};
+use chat_state::features::Signup;
+use chat_state::resolve::Chat;
+use wire::limits::{MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS, VIEW_LIMIT_MAX};
+use wire::replication::command::{CaStage, Command, Outcome, Refusal};
 
-use super::Machine;
+use super::{Machine, anonymous, as_device, as_operator, ops};
 
 fn refused(refusal: Refusal) -> Outcome {
     Outcome::Refused(refusal)
@@ -14,14 +16,14 @@ fn gone(name: &str) -> Outcome {
 }
 
 fn open(machine: &mut Machine, user: u64, other: &str) -> (u64, String) {
-    match machine.apply(Command::OpenConversation { user, other }) {
+    match machine.write(user, ops::open(other)) {
         Outcome::Conversation { id, legacy_id } => (id, legacy_id),
         other => panic!("{other:?}"),
     }
 }
 
 fn send(machine: &mut Machine, user: u64, chat: &str, text: &str) -> Outcome {
-    machine.apply(Command::Send { user, chat: Chat::Legacy(chat), text })
+    machine.apply(as_device(user, ops::send(Chat::Legacy(chat), text)))
 }
 
 fn sent(conversation: u64, number: u64, id: u64) -> Outcome {
@@ -29,15 +31,13 @@ fn sent(conversation: u64, number: u64, id: u64) -> Outcome {
 }
 
 #[test]
-fn names_without_keys_are_unique_by_exact_case_and_ids_are_not_reused() {
+fn account_ids_are_not_reused() {
     let mut m = Machine::new();
-    assert_eq!(m.signup("alice"), 1);
-    assert_eq!(m.signup("Alice"), 2);
-    let again = Command::Signup { username: "alice", nickname: "x", password_hash: "y" };
-    assert_eq!(m.apply(again.clone()), refused(Refusal::NameTaken));
-    assert_eq!(m.apply(Command::DeleteAccount { user: 1 }), Outcome::Done);
-    assert_eq!(m.apply(Command::DeleteAccount { user: 1 }), refused(Refusal::NoSuchUser));
-    assert_eq!(m.apply(again), Outcome::UserCreated { user: 3 });
+    assert_eq!((m.signup("alice"), m.signup("bob")), (1, 2));
+    assert_eq!(m.apply(as_operator(2, ops::delete_account())), Outcome::Done);
+    assert_eq!(m.apply(as_operator(2, ops::delete_account())), refused(Refusal::NoSuchUser));
+    m.later_than(m.time_ms() + NAME_RESERVATION_MS);
+    assert_eq!(m.signup("bob"), 3);
 }
 
 #[test]
@@ -50,15 +50,9 @@ fn message_numbers_are_per_conversation_and_ids_are_global() {
     assert_eq!(send(&mut m, bob, "alice_bob", "3"), sent(1, 2, 5));
     assert_eq!(send(&mut m, bob, "bob_alice", "an unsorted id is understood"), sent(1, 3, 6));
     assert_eq!(send(&mut m, carol, "alice_bob", "not hers"), refused(Refusal::NoSuchConversation));
-    assert_eq!(m.apply(Command::Send { user: bob, chat: Chat::Id(1), text: "5" }), sent(1, 4, 7));
-    assert_eq!(
-        m.apply(Command::Send { user: carol, chat: Chat::Id(1), text: "no" }),
-        refused(Refusal::NoSuchConversation)
-    );
-    assert_eq!(
-        m.apply(Command::Send { user: carol, chat: Chat::Id(u64::MAX), text: "no" }),
-        refused(Refusal::NoSuchConversation)
-    );
+    assert_eq!(m.write(bob, ops::send(Chat::Id(1), "5")), sent(1, 4, 7));
+    assert_eq!(m.write(carol, ops::send(Chat::Id(1), "no")), refused(Refusal::NoSuchConversation));
+    assert_eq!(m.write(carol, ops::send(Chat::Id(u64::MAX), "no")), refused(Refusal::NoSuchConversation));
 }
 
 #[test]
@@ -70,7 +64,7 @@ fn numbers_of_deleted_messages_are_not_reused() {
     }
     send(&mut m, bob, "alice_bob", "4");
     let delete = |m: &mut Machine, user, numbers: &[u64]| {
-        m.apply(Command::DeleteMessages { user, chat: Chat::Legacy("alice_bob"), numbers: numbers.to_vec() })
+        m.write(user, ops::delete(Chat::Legacy("alice_bob"), numbers.to_vec()))
     };
     assert_eq!(delete(&mut m, alice, &[1, 4]), refused(Refusal::NotYours));
     assert_eq!(delete(&mut m, bob, &[1]), refused(Refusal::NotYours));
@@ -112,7 +106,7 @@ fn send_to_a_missing_account_is_refused() {
     let mut m = Machine::new();
     let (alice, bob) = (m.signup("alice"), m.signup("bob"));
     assert_eq!(send(&mut m, alice, "alice_nobody", "x"), gone("nobody"));
-    assert_eq!(m.apply(Command::OpenConversation { user: alice, other: "nobody" }), gone("nobody"));
+    assert_eq!(m.write(alice, ops::open("nobody")), gone("nobody"));
     assert_eq!(send(&mut m, alice, "bob", "x"), refused(Refusal::NoSuchConversation));
     assert_eq!(send(&mut m, alice, "", "x"), refused(Refusal::NoSuchConversation));
     assert_eq!(send(&mut m, alice, "alice_", "x"), refused(Refusal::NoSuchConversation));
@@ -120,7 +114,7 @@ fn send_to_a_missing_account_is_refused() {
     assert_eq!(send(&mut m, alice, &long, "x"), refused(Refusal::Malformed));
 
     send(&mut m, alice, "alice_bob", "x");
-    m.apply(Command::DeleteAccount { user: bob });
+    m.apply(as_operator(bob, ops::delete_account()));
     assert_eq!(send(&mut m, alice, "alice_bob", "x"), gone("bob"));
     assert_eq!(send(&mut m, bob, "alice_bob", "x"), refused(Refusal::NoSuchUser));
 }
@@ -130,7 +124,8 @@ fn reused_name_is_a_different_account() {
     let mut m = Machine::new();
     let (alice, bob) = (m.signup("alice"), m.signup("bob"));
     send(&mut m, alice, "alice_bob", "to the first bob");
-    m.apply(Command::DeleteAccount { user: bob });
+    m.apply(as_operator(bob, ops::delete_account()));
+    m.later_than(m.time_ms() + NAME_RESERVATION_MS);
     let second = m.signup("bob");
     // Alice has the old id, and for her it stays that of the old conversation. The new bob has never had that id.
     assert_eq!(send(&mut m, alice, "alice_bob", "x"), gone("bob"));
@@ -144,7 +139,7 @@ fn a_notebook_has_one_member() {
     let x = m.signup("x");
     assert_eq!(send(&mut m, x, "x_x", "note"), sent(1, 1, 2));
     assert_eq!(open(&mut m, x, "x"), (1, "x_x".into()));
-    assert_eq!(m.apply(Command::MarkRead { user: x, conversation: 1, upto: 1 }), Outcome::Done);
+    assert_eq!(m.write(x, ops::mark(1, 1, 1)), Outcome::Done);
 }
 
 #[test]
@@ -152,9 +147,7 @@ fn bounds_are_checked_again_at_apply() {
     let mut m = Machine::new();
     let alice = m.signup("alice");
     m.signup("bob");
-    fn signup<'a>(username: &'a str, password_hash: &'a str) -> Command<'a> {
-        Command::Signup { username, nickname: "n", password_hash }
-    }
+    let signup = |username: &str, password_hash: &str| anonymous(Signup::with_keys(username, "n", password_hash));
     assert_eq!(m.apply(signup("", "h")), refused(Refusal::Malformed));
     assert_eq!(m.apply(signup(&"x".repeat(65), "h")), refused(Refusal::Malformed));
     assert_eq!(m.apply(signup("carol", &"h".repeat(257))), refused(Refusal::Malformed));
@@ -168,7 +161,7 @@ fn bounds_are_checked_again_at_apply() {
         (VIEW_LIMIT_MAX, Outcome::Done),
         (VIEW_LIMIT_MAX + 1, refused(Refusal::Malformed)),
     ] {
-        assert_eq!(m.apply(Command::SetViewLimit { user: alice, limit }), expected);
+        assert_eq!(m.write(alice, ops::view_limit(limit)), expected);
     }
 }
 
@@ -177,9 +170,9 @@ fn read_receipt_is_capped_at_the_last_message() {
     let mut m = Machine::new();
     let (alice, bob, carol) = (m.signup("alice"), m.signup("bob"), m.signup("carol"));
     send(&mut m, alice, "alice_bob", "x");
-    let mark = |m: &mut Machine, user, upto| m.apply(Command::MarkRead { user, conversation: 1, upto });
+    let mark = |m: &mut Machine, user, upto| m.write(user, ops::mark(1, upto, upto));
     assert_eq!(mark(&mut m, bob, u64::MAX), Outcome::Done);
-    assert_eq!(mark(&mut m, carol, 1), refused(Refusal::NoSuchConversation));
+    assert_eq!(mark(&mut m, carol, 1), Outcome::Done, "ignored, because she is no member");
     // A later message is unread, because the receipt was capped. The changed hash shows that the receipt advances
     // again.
     send(&mut m, alice, "alice_bob", "y");

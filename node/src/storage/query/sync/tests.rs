@@ -5,13 +5,14 @@ use std::sync::{Arc, Mutex};
 
 use chat_state::effect::{Applied, Audience, Effect, EffectKind, Listener};
 use chat_state::records::Table;
+use chat_state::resolve::Chat;
 use proptest::prelude::*;
 use tempfile::TempDir;
-use wire::replication::command::{Chat, Command, Outcome, ReceiptUpdate};
+use wire::replication::command::{Command, Outcome};
 
 use super::*;
 use crate::storage::machine::state::StateDb;
-use crate::storage::machine::tests::Machine;
+use crate::storage::machine::tests::{Machine, ops};
 use crate::storage::query::timeline::Span;
 
 const USERS: u64 = 4;
@@ -221,31 +222,27 @@ impl Fixture {
             machine.signup(name);
         }
         // This is the first change. Without any, a device that has everything looks like one that has nothing.
-        machine.apply(Command::SetViewLimit { user: 2, limit: 7 });
+        machine.write(2, ops::view_limit(7));
         Fixture { machine, reader: StateReader::open(&path).unwrap(), effects, _directory: directory }
     }
 
     fn step(&mut self, step: &Step) {
         let name = |user: u64| NAMES[user as usize - 1];
-        let command = match *step {
-            Step::Send(user, other) => Command::SendTo { user, username: name(other), text: name(user) },
-            Step::Delete(user, at, number) => {
-                Command::DeleteMessages { user, chat: Chat::Id(at), numbers: vec![number] }
-            }
-            Step::Mark(user, conversation, delivered, read) => {
-                Command::Mark { user, marks: vec![ReceiptUpdate { conversation, delivered, read }] }
-            }
-            Step::MarkRead(user, conversation, upto) => Command::MarkRead { user, conversation, upto },
-            Step::Clear(user, conversation, upto) => Command::ClearView { user, conversation, upto },
-            Step::Nickname(user, ref nickname) => Command::SetNickname { user, nickname },
-            Step::ViewLimit(user, limit) => Command::SetViewLimit { user, limit },
-            Step::Open(user, other) => Command::OpenConversation { user, other: name(other) },
+        let (user, op) = match *step {
+            Step::Send(user, other) => (user, ops::send_to(name(other), name(user))),
+            Step::Delete(user, at, number) => (user, ops::delete(Chat::Id(at), vec![number])),
+            Step::Mark(user, conversation, delivered, read) => (user, ops::mark(conversation, delivered, read)),
+            Step::MarkRead(user, conversation, upto) => (user, ops::mark(conversation, upto, upto)),
+            Step::Clear(user, conversation, upto) => (user, ops::clear(conversation, upto)),
+            Step::Nickname(user, ref nickname) => (user, ops::nickname(nickname)),
+            Step::ViewLimit(user, limit) => (user, ops::view_limit(limit)),
+            Step::Open(user, other) => (user, ops::open(name(other))),
             Step::Record(user, table, key, value) => {
                 return self.machine.db.put_record(TABLES[table], user, key, value);
             }
-            Step::DeleteAccount => Command::DeleteAccount { user: USERS },
+            Step::DeleteAccount => (USERS, ops::delete_account()),
         };
-        self.machine.apply(command);
+        self.machine.write(user, op);
     }
 
     fn effects(&self) -> Vec<Effect> {
@@ -437,7 +434,7 @@ fn chunk_fits_in_one_reply() {
     let mut world = Fixture::new();
     let text = "x".repeat(40 << 10);
     for _ in 0..10 {
-        let sent = world.machine.apply(Command::SendTo { user: 2, username: NAMES[0], text: &text });
+        let sent = world.machine.write(2, ops::send_to(NAMES[0], &text));
         assert!(matches!(sent, Outcome::Sent { .. }));
     }
     let mut from = SyncFrom::cursor(0, 100);
