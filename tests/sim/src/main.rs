@@ -34,6 +34,7 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, ensure};
 use clap::{Parser, value_parser};
 use serde::Serialize;
+use wire::replication::op::OPS;
 
 use crate::plan::Plan;
 use crate::run_outcome::RunOutcome;
@@ -143,6 +144,9 @@ fn command(args: &Args) -> Result<bool> {
         Some((plan, outcome)) => explain(args, plan, &outcome)?,
         None => summary.print(),
     }
+    if kept.is_none() && summary.seeds >= FRESH_SEEDS {
+        summary.check_write_coverage()?;
+    }
     Ok(summary.failures.is_empty())
 }
 
@@ -192,6 +196,15 @@ impl Summary {
         for (what, times) in &outcome.counts {
             *self.counts.entry(what.clone()).or_default() += times;
         }
+    }
+
+    /// Fails if there is a kind of write that no run has logged, so that a new one cannot bypass the simulator.
+    fn check_write_coverage(&self) -> Result<()> {
+        // Only a legacy gRPC login causes `bind_address`, and the simulator has no HTTP/2 client.
+        let ops = OPS.iter().flatten().map(|op| op.name).filter(|&op| op != "bind_address");
+        let missing: Vec<_> = ops.filter(|op| !self.counts.contains_key(&watch::write_counter(op))).collect();
+        ensure!(missing.is_empty(), "no client sends {missing:?}: add each to tests/sim/src/users, with an invariant");
+        Ok(())
     }
 
     fn print(&self) {

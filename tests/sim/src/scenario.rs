@@ -19,7 +19,7 @@ use crate::time::{STAGE_TIMEOUT, retry_until};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
 use crate::users::workload::{self, PEOPLE, messages};
-use crate::users::{bot, legacy, test_client};
+use crate::users::{bot, legacy, lifecycle, test_client};
 use crate::{faults, recovery, rollback, watch};
 
 /// Virtual time after which a run counts as stuck in a wait without a deadline.
@@ -135,9 +135,16 @@ fn create_accounts(rng: &mut Rng) -> Result<Vec<Arc<Device>>> {
 fn inject_faults(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
     workload::set_workload_running(true);
     devices.iter().for_each(|device| device.choose_by(rng.fork()));
-    let visits = [legacy::visit, test_client::visit_to_write, test_client::visit_to_write, test_client::visit_to_read];
-    let visits = visits.into_iter().chain([bot::visit_to_write, bot::visit_to_read]);
-    for (name, visit) in ["lee", "clerk-1", "clerk-2", "reader", "sender", "bot"].into_iter().zip(visits) {
+    let visits: [(&str, fn(_, &mut Rng) -> _); _] = [
+        ("lee", legacy::visit),
+        ("writer-1", test_client::visit_to_write),
+        ("writer-2", test_client::visit_to_write),
+        ("reader", test_client::visit_to_read),
+        ("sender", bot::visit_to_write),
+        ("bot", bot::visit_to_read),
+        ("lifecycle", lifecycle::visit),
+    ];
+    for (name, visit) in visits {
         let mut rng = rng.fork();
         Machine::new(name).start(move || workload::visit_servers(&mut rng, visit));
     }
@@ -201,5 +208,7 @@ fn log_out_all(rng: &mut Rng) {
     let sessions: Vec<_> = servers.iter().map(|server| log_in(server.address())).collect();
     count("logout-all", 1);
     retry_until(deadline, "all devices can be logged out", || pick(rng, &servers).log_out_all());
-    sessions.into_iter().for_each(test_client::assert_logged_out);
+    if sessions.into_iter().any(lifecycle::is_served) {
+        fail("no session survives logout-all");
+    }
 }

@@ -8,8 +8,10 @@ use std::time::Duration;
 
 use node::trace_hooks::Step;
 use sim_os::Machine;
+use wire::replication::command::{Batch, Command};
 use wire::replication::decode;
 use wire::replication::entry::{Entry, Payload};
+use wire::replication::op::OPS;
 
 use crate::checks::consensus::Consensus;
 use crate::plan::Moment;
@@ -53,6 +55,10 @@ pub(crate) fn step(step: Step<'_>) {
         Step::Logged(entry) => match decode(entry).map(|entry: Entry<'_>| entry.payload) {
             Ok(Payload::Membership(members)) if members.configs.len() > 1 => Moment::Joint,
             Ok(Payload::Membership(_)) => Moment::Members,
+            Ok(Payload::Batch(batch)) => {
+                count_writes(batch);
+                Moment::Append
+            }
             _ => Moment::Append,
         },
         Step::VoteLogged(_) => Moment::Vote,
@@ -67,6 +73,24 @@ pub(crate) fn step(step: Step<'_>) {
     let mut triggers = watch.triggers.extract_if(.., |trigger| trigger.moment == moment);
     // A trigger that has timed out has no receiver.
     triggers.any(|trigger| trigger.caught.send(machine).is_ok());
+}
+
+/// Counts the writes of a batch that a node has logged, by the name of their op.
+fn count_writes(batch: &[u8]) {
+    for run in decode::<Batch<'_>>(batch).expect("nodes log valid batches").runs {
+        let mut rest = run.commands;
+        while let Ok((command, next)) = postcard::take_from_bytes(rest) {
+            if let Command::Write { op, .. } = command {
+                count(&write_counter(OPS[usize::from(op.tag)].expect("nodes log known ops").name), 1);
+            }
+            rest = next;
+        }
+    }
+}
+
+/// Name of the counter for an op.
+pub(crate) fn write_counter(op: &str) -> String {
+    format!("write {op}")
 }
 
 pub(crate) fn fsynced(file: &Path) {

@@ -3,6 +3,7 @@
 //! * [`device`]: the client library with its profile on disk, over TLS.
 //! * [`legacy`]: a client of the legacy dialect.
 //! * [`test_client`]: raw v2 requests for a setting and for accounts, sent to any node.
+//! * [`lifecycle`]: one account after another, from sign-up to deletion.
 //! * [`bot`]: a v2 client that stores only its cursor.
 //! * [`audit`]: the final comparison of all clients with the cluster.
 
@@ -10,5 +11,6 @@ pub(crate) mod audit;
 pub(crate) mod bot;
 pub(crate) mod device;
 pub(crate) mod legacy;
+pub(crate) mod lifecycle;
 pub(crate) mod test_client;
 pub(crate) mod workload;

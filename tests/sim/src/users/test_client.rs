@@ -52,15 +52,6 @@ pub(crate) fn visit_to_read(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     Ok(())
 }
 
-/// Fails the run if a logged-out session still gets a reply that is not marked stale.
-pub(crate) fn assert_logged_out(mut client: Client) {
-    let is_served = |reply: Reply<'_>| Ok(matches!(reply, Reply::Profile(account) if !account.stale));
-    // An error means that the node has closed the connection.
-    if client.ask(Request::Account(Nothing {}), is_served).unwrap_or(false) {
-        fail("no session survives logout-all: a clerk still reads");
-    }
-}
-
 pub(crate) fn log_in(address: SocketAddr) -> Result<Client> {
     let mut client = greet(address)?;
     client.log_in(ACCOUNT)?;
