@@ -60,6 +60,7 @@ fn grpc_messages_have_the_v2_keys() {
         devices ListDevicesRequest,
         revoke RevokeDeviceRequest,
         delete_account DeleteAccountRequest,
+        pin SetPinnedRequest,
     }
     // `session` is missing here, whose token is a text in a call, and `nodes`, which has no pin there.
     same! { FromNode<'_>:

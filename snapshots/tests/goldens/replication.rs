@@ -99,6 +99,7 @@ fn every_op() {
         delete: DeleteMessages { chat: Chat::Id(9), numbers: vec![1, 128] },
         mark: AdvanceReceipts { updates: vec![ReceiptUpdate { conversation: 9, delivered: 300, read: 0 }] },
         clear: ClearView { conversation: 9, upto: 300 },
+        pin: SetPinned { conversation: 9, pinned: true },
         login_legacy: LoginLegacy { device: DEVICE, name: "legacy client at 192.0.2.7" },
         nickname: SetNickname { nickname: "Älice", search: "alice" },
         view_limit: SetViewLimit { limit: 300 },

@@ -127,6 +127,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Revoke(request::Revoke { device: 11 }),
         Request::DeleteAccount(request::DeleteAccount { password: PASSWORD, confirm: true }),
         Request::Unread(Nothing {}),
+        Request::Pin(request::Pin { conversation: 3, pinned: true, seq: 75 }),
     ]
 }
 

@@ -619,3 +619,24 @@ fn signup_outlasts_the_timeout_while_the_server_answers_busy() {
     Terminal::new(&cluster, "bob", 0).chat(&["--timeout", "3s", "signup", "bob"]).done();
     cluster.stop();
 }
+
+#[test]
+fn pinned_conversation_is_listed_first_on_every_device() {
+    let (_cluster, [ann, bob, _cay]) = signed_up(1, ["ann", "bob", "cay"]);
+    let laptop = ann.with_profile("laptop");
+    laptop.chat(&["login", "ann"]).done();
+    for who in ["bob", "cay"] {
+        ann.chat(&["send", who, "hello"]).done();
+    }
+    let list = |person: &Terminal| {
+        let listed = person.chat(&["conversations", "--json"]).json();
+        Vec::from_iter(listed.iter().map(|line| format!("{} {}", line["title"].as_str().unwrap(), line["pinned"])))
+    };
+    ann.chat(&["pin", "bob"]).done();
+    assert_eq!(list(&laptop), ["bob true", "cay false"]);
+    assert!(ann.chat(&["conversations"]).done().contains("bob (pinned)"));
+    assert_eq!(list(&bob), ["ann false"]);
+    laptop.chat(&["unpin", "bob"]).done();
+    assert_eq!(list(&ann), ["cay false", "bob false"]);
+    ann.chat(&["pin", "dan"]).failed(REFUSED, "no conversation with dan");
+}

@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use client_core::app::conversations::is_pinned;
 use client_core::command::Command;
 use client_core::model::{Model, Target, WriteState};
 use sha2::{Digest, Sha256};
@@ -400,4 +401,19 @@ fn complex_scripts_render_at_any_scale_and_window_width() {
     drop(bob);
     assert_eq!(texts(&held(&profile)), sent);
     assert_held(&cluster, &sent);
+}
+
+#[test]
+fn shortcut_pins_and_unpins_on_all_devices() {
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let cluster = Cluster::start(1);
+    let mut other = Device::new_user(&cluster.nodes[0], "ann");
+    let _bob = Device::new_user(&cluster.nodes[0], "bob");
+    let window = open_login_page(screen, &cluster.profile("window"), &cluster, 0);
+    log_in(&window, "ann");
+    find(&window, "bob", "bob – Samira");
+    for pinned in [true, false] {
+        window.press("ctrl+p");
+        other.wait("the pin to change", |model| model.conversations.keys().any(|&id| is_pinned(model, id) == pinned));
+    }
 }

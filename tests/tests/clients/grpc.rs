@@ -163,6 +163,14 @@ fn every_call_takes_effect_across_nodes() {
         let history = bob.calls.get_history(bob.with(history)).await.unwrap().into_inner();
         assert!(history.messages.is_empty());
 
+        // A pin reaches its owner only.
+        let seq = bob.seq();
+        bob.calls.set_pinned(bob.with(pb::SetPinnedRequest { conversation, pinned: true, seq })).await.unwrap();
+        for (user, records) in [(&mut bob, vec![("pins", conversation, 1)]), (&mut alice, vec![])] {
+            let changes = user.calls.sync(user.with(pb::SyncRequest::default())).await.unwrap().into_inner();
+            assert_eq!(Vec::from_iter(changes.records.iter().map(|row| (&*row.table, row.key, row.value))), records);
+        }
+
         // Search for people, and settings of an account.
         let find = pb::FindPeopleRequest { pattern: "*li*".into(), ..Default::default() };
         let found = bob.calls.find_people(bob.with(find)).await.unwrap().into_inner();

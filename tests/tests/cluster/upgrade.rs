@@ -6,9 +6,11 @@
 use tests::cluster::{Cluster, Node};
 use tests::legacy_client::Client;
 use tests::load::Load;
-use tests::wait_until;
+use tests::{v2_client, wait_until};
 use wire::codec::Codec;
 use wire::replication::command::CLUSTER_VERSION;
+use wire::v2::request::Pin;
+use wire::v2::{Code, Reply, Request};
 
 /// Environment variable that makes a node act as an earlier release.
 const KNOWN: &str = "SAMIRA_TEST_CLUSTER_VERSION";
@@ -25,6 +27,16 @@ fn restart_with_version(cluster: &mut Cluster, index: usize, known: u16) {
     cluster.wait_voters(3);
 }
 
+/// Sends a write of the newest cluster version, and returns the code of its refusal. The next write must succeed.
+fn send_newest_write(node: &Node) -> Option<Code> {
+    let mut client = v2_client::Client::logged_in(node.address(), Codec::Samira2, "pat").expect("the node serves");
+    let (conversation, seq) = (client.open("pat").expect("notes are opened"), client.take_seq());
+    let code = |reply: Reply<'_>| Ok(if let Reply::Error(error) = reply { Some(error.code) } else { None });
+    let refusal = client.ask(Request::Pin(Pin { conversation, pinned: true, seq }), code).expect("the node answers");
+    client.send_text(conversation, "next").expect("the first write has consumed its sequence number");
+    refusal
+}
+
 #[test]
 fn rolling_upgrade_under_load() {
     let before = CLUSTER_VERSION - 1;
@@ -38,6 +50,7 @@ fn rolling_upgrade_under_load() {
         assert_eq!(version(&cluster.nodes[first]), Some(before.into()));
         let warnings = cluster.nodes[first].admin("status").unwrap()["warnings"].to_string();
         assert_eq!(warnings.contains("run an older release"), known == CLUSTER_VERSION, "{warnings}");
+        assert_eq!(send_newest_write(&cluster.nodes[first]), Some(Code::NotYet));
     }
     for index in 0..3 {
         restart_with_version(&mut cluster, index, CLUSTER_VERSION);
@@ -46,6 +59,7 @@ fn rolling_upgrade_under_load() {
     wait_until("the cluster version to rise", || {
         cluster.nodes.iter().all(|node| version(node) == Some(CLUSTER_VERSION.into()))
     });
+    assert_eq!(send_newest_write(&cluster.nodes[first]), None);
     load.wait_for_more(100);
     load.end(&cluster);
 }

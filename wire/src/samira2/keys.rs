@@ -156,6 +156,7 @@ pub const KEYS: &[&str] = &[
     "table",
     "key",
     "value",
+    "pinned",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -177,6 +177,8 @@ requests! {
     delete_account: DeleteAccount(DeleteAccount<'a>) => lost, LoggedIn secret Write, DeleteAccount, log 13 since 1;
     /// Counts the user's unread messages in all conversations.
     unread: Unread(Nothing) => unread, LoggedIn open None;
+    /// Pins or unpins a conversation. The user's devices receive the result as a record of [`Pin::TABLE`].
+    pin: Pin(Pin) => done, LoggedIn open IdempotentWrite, SetPinned, log 14 since 2;
 }
 
 /// One row of the table of requests.
@@ -380,6 +382,21 @@ messages! {
         /// Whether to delete the account. If not, the reply only counts the unread messages that would be lost.
         confirm: bool,
     }
+
+    /// Content of [`Request::Pin`].
+    Pin {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Whether the conversation is pinned afterwards.
+        pinned: bool,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+}
+
+impl Pin {
+    /// Table of the [`Record`](super::item::Record)s that have the value 1 for the id of each pinned conversation.
+    pub const TABLE: &'static str = "pins";
 }
 
 /// Declares the contents that `listing!` names.

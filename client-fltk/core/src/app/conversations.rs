@@ -2,13 +2,31 @@
 
 use std::cmp::Reverse;
 
-use super::{App, Msg, Tab};
-use crate::model::Model;
+use wire::v2::Request;
+use wire::v2::request::Pin;
 
-/// Ids of all conversations in the order of the list: newest message first, and those without a message last.
+use super::{App, Msg, Tab};
+use crate::command::Command;
+use crate::model::{Model, Record, is_orphaned};
+
+/// Whether the user has pinned a conversation, on any device. A pin that is still in the outbox counts.
+pub fn is_pinned(model: &Model, conversation: u64) -> bool {
+    model.record(Pin::TABLE, conversation) != 0
+}
+
+/// Command that pins or unpins a conversation.
+pub fn pin(conversation: u64, pinned: bool) -> Command {
+    let record = Record { table: Pin::TABLE.into(), key: conversation, value: pinned.into() };
+    Command::write(Request::Pin(Pin { conversation, pinned, seq: 0 }), Some(record))
+}
+
+/// Ids of all conversations in the order of the list. Pinned ones come before the others. In each group the one with
+/// the newest message is first, and those without a message are last.
 pub fn in_order(model: &Model) -> Vec<u64> {
     let mut all: Vec<_> = model.conversations.values().collect();
-    all.sort_by_cached_key(|found| Reverse((found.newest().map_or(0, |message| message.id), found.id)));
+    all.sort_by_cached_key(|found| {
+        Reverse((is_pinned(model, found.id), found.newest().map_or(0, |message| message.id), found.id))
+    });
     all.into_iter().map(|found| found.id).collect()
 }
 
@@ -25,12 +43,17 @@ pub struct Action {
 
 /// Actions on the open conversation, in the order of its menu. Empty if none is shown.
 pub fn actions(app: &App) -> Vec<Action> {
-    if app.chat.is_none() || app.tab == Tab::Settings {
-        return Vec::new();
-    }
-    vec![
+    let Some(chat) = app.chat.as_ref().filter(|_| app.tab != Tab::Settings) else { return Vec::new() };
+    let mut actions = vec![
         Action { label: "Jump to newest", shortcut: None, msg: Msg::Newest },
         Action { label: "Select messages", shortcut: None, msg: Msg::StartSelection(None) },
         Action { label: "Clear conversation…", shortcut: None, msg: Msg::Clear },
-    ]
+    ];
+    // The cluster does not know an orphaned conversation, so it cannot store a pin for it.
+    if !is_orphaned(chat.id) {
+        let pinned = is_pinned(&app.model, chat.id);
+        let label = if pinned { "Unpin conversation" } else { "Pin conversation" };
+        actions.insert(2, Action { label, shortcut: Some('p'), msg: Msg::Command(pin(chat.id, !pinned)) });
+    }
+    actions
 }

@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal, Write as _};
 use std::time::Duration;
 
-use client_core::app::conversations::in_order;
+use client_core::app::conversations::{in_order, is_pinned, pin};
 use client_core::command::{Answer, Command, ListedDevice};
 use client_core::link::Link;
 use client_core::model::{LinkState, Model, Person, Target, Write, WriteState, is_orphaned};
@@ -95,6 +95,8 @@ pub(crate) fn run(
             }
             out.done("read");
         }
+        ChatCommand::Pin { who } => set_pinned(connected()?, &who, true, out)?,
+        ChatCommand::Unpin { who } => set_pinned(connected()?, &who, false, out)?,
         ChatCommand::Delete { who, numbers } => {
             let mut client = connected()?;
             let conversation = client.conversation(&who)?.id;
@@ -363,8 +365,16 @@ fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
         let more = if found.unheld > 0 { format!("  ({} not fetched yet)", found.unheld) } else { String::new() };
         let day = found.newest().filter(|_| is_orphaned(id)).and_then(|newest| local(newest.time_ms));
         let until = day.map_or_else(String::new, |day| format!(" until {}", day.format("%Y-%m-%d %H:%M")));
-        out.line(&format!("#{id:<4} {}{until}{unread}{newest}{more}", for_line(&model.title(id))));
+        let pinned = if is_pinned(model, id) { " (pinned)" } else { "" };
+        out.line(&format!("#{id:<4} {}{pinned}{until}{unread}{newest}{more}", for_line(&model.title(id))));
     }
+    Ok(())
+}
+
+fn set_pinned(mut client: Client, who: &str, pinned: bool, out: &mut Output) -> Result<(), CliError> {
+    let conversation = client.conversation(who)?.id;
+    client.write(pin(conversation, pinned))?;
+    out.done(if pinned { "pinned" } else { "unpinned" });
     Ok(())
 }
 

@@ -1,5 +1,6 @@
 //! `--json` output, one object per line. Existing keys are stable, and new ones may be added.
 
+use client_core::app::conversations::is_pinned;
 use client_core::command::ListedDevice;
 use client_core::model::{Conversation, Delivery, LinkState, Message, Model, Person};
 use data_encoding::HEXLOWER;
@@ -88,6 +89,7 @@ pub(crate) fn conversation(model: &Model, conversation: &Conversation) -> Value 
         "conversation": conversation.id,
         "title": model.title(conversation.id),
         "members": members.collect::<Vec<_>>(),
+        "pinned": is_pinned(model, conversation.id),
         "unread": model.unread(conversation.id),
         "last_number": conversation.last_number,
         "behind": conversation.has_backlog(),

@@ -122,8 +122,18 @@ enum ChatCommand {
         #[arg(default_value = "")]
         pattern: String,
     },
-    /// List conversations, newest message first
+    /// List conversations: pinned ones first, then by newest message
     Conversations,
+    /// Keep a conversation at the top of the list, on all your devices
+    Pin {
+        /// User name, or `#N` for conversation N
+        who: String,
+    },
+    /// Return a pinned conversation to its usual place
+    Unpin {
+        /// User name, or `#N` for conversation N
+        who: String,
+    },
     /// Mark everything in a conversation as read
     Read {
         /// User name, or `#N` for conversation N

@@ -10,6 +10,7 @@ pub(crate) mod gaps;
 pub(crate) mod join_codes;
 pub mod messages;
 pub(crate) mod nodes;
+pub mod pins;
 pub mod receipts;
 pub(crate) mod sessions;
 pub mod settings;
@@ -28,6 +29,7 @@ crate::op::ops! {
     revoke: devices::RevokeDevice,
     send: messages::SendMessage<'a>,
     delete: messages::DeleteMessages<'a>,
+    pin: pins::SetPinned,
     mark: receipts::AdvanceReceipts,
     clear: receipts::ClearView,
     login_legacy: sessions::LoginLegacy<'a>,

@@ -177,6 +177,10 @@ impl pb::chat_server::Chat for Service {
         self.ask("clear", request, |reply| reply.done).await
     }
 
+    async fn set_pinned(&self, request: Request<pb::SetPinnedRequest>) -> Answer<pb::Done> {
+        self.ask("pin", request, |reply| reply.done).await
+    }
+
     async fn set_marks(&self, request: Request<pb::SetMarksRequest>) -> Answer<pb::Done> {
         self.ask("mark", request, |reply| reply.done).await
     }

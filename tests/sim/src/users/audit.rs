@@ -1,13 +1,14 @@
 //! Final audit of a run: a new client reads all conversations, and every client's state is compared with them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use anyhow::{Context, Result, bail, ensure};
+use client_core::app::conversations::is_pinned;
 use client_core::model::{Message, Model, Summary, is_orphaned};
 use contract::client::Client;
 use sha2::{Digest, Sha256};
-use wire::v2::request::{History, Login, Page};
+use wire::v2::request::{History, Login, Page, Pin, Sync};
 use wire::v2::{Reply, Request};
 
 use super::workload::{greet, messages};
@@ -21,8 +22,12 @@ pub(crate) struct Auditor {
     client: Client,
 }
 
-/// The conversations of one account, each with its messages by number.
-pub(crate) struct AccountState(Vec<(Summary, BTreeMap<u64, Message>)>);
+/// What the cluster holds for one account.
+pub(crate) struct AccountState {
+    /// Each conversation, with its messages by number.
+    conversations: Vec<(Summary, BTreeMap<u64, Message>)>,
+    pinned: BTreeSet<u64>,
+}
 
 impl Auditor {
     pub(crate) fn log_in(address: SocketAddr, account: &'static str) -> Result<Self> {
@@ -42,7 +47,23 @@ impl Auditor {
                 other => bail!("to the list: {other:?}"),
             })?;
         let read = summaries.into_iter().map(|summary| self.history(&summary).map(|held| (summary, held)));
-        read.collect::<Result<_>>().map(AccountState)
+        Ok(AccountState { conversations: read.collect::<Result<_>>()?, pinned: self.pinned()? })
+    }
+
+    fn pinned(&mut self) -> Result<BTreeSet<u64>> {
+        let (mut pinned, mut cursor, mut more) = (BTreeSet::new(), 0, true);
+        while more {
+            let sync = Request::Sync(Sync { cursor, stores_behind: true, ..Sync::default() });
+            (cursor, more) = self.client.ask(sync, |reply| match reply {
+                Reply::Changes(changes) if !changes.stale => {
+                    let pins = changes.records.iter().filter(|row| row.table == Pin::TABLE && row.value != 0);
+                    pinned.extend(pins.map(|row| row.key));
+                    Ok((changes.cursor, changes.more))
+                }
+                other => bail!("to the sync: {other:?}"),
+            })?;
+        }
+        Ok(pinned)
     }
 
     fn history(&mut self, summary: &Summary) -> Result<BTreeMap<u64, Message>> {
@@ -71,22 +92,27 @@ impl Auditor {
 
 impl AccountState {
     pub(crate) fn texts(&self) -> impl Iterator<Item = (Position, String)> {
-        self.0
+        self.conversations
             .iter()
             .flat_map(|(summary, held)| held.values().map(|it| ((summary.conversation, it.number), it.text.0.clone())))
     }
 
-    /// Compares a device of the same account: its conversations, receipts, unread counts and messages.
+    /// Compares a device of the same account: its conversations, pins, receipts, unread counts and messages.
     pub(crate) fn compare(&self, shown: &Model) -> Result<()> {
         for id in shown.conversations.keys().filter(|id| !is_orphaned(**id)) {
             ensure!(
-                self.0.iter().any(|(summary, _)| summary.conversation == *id),
+                self.conversations.iter().any(|(summary, _)| summary.conversation == *id),
                 "it knows of foreign conversation {id}"
             );
         }
-        for (summary, held) in self.0.iter().filter(|(summary, _)| summary.last_number > 0) {
+        for (summary, held) in self.conversations.iter().filter(|(summary, _)| summary.last_number > 0) {
             let id = summary.conversation;
             let talk = shown.conversations.get(&id).with_context(|| format!("it lacks conversation {id}"))?;
+            ensure!(
+                is_pinned(shown, id) == self.pinned.contains(&id),
+                "the pins are {:?}, but {id} differs",
+                self.pinned
+            );
             let receipts = summary.members.iter().map(|(person, receipts)| (person.user, *receipts)).collect();
             let (here, there) =
                 ((talk.last_number, shown.unread(id), &talk.members), (summary.last_number, summary.unread, &receipts));

@@ -6,6 +6,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
+use client_core::app::conversations::pin;
 use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
 use client_core::link::Link;
 use client_core::model::{Delta, LinkState, Model, Target, Write, WriteState};
@@ -168,6 +169,7 @@ impl Device {
                 messages().set_deletion((talk.id, own.number), WriteStatus::Unknown);
                 Command::delete(talk.id, vec![own.number])
             }
+            (8, Some(talk)) => pin(talk.id, rng.bool()),
             _ => send(rng),
         };
         vec![command]

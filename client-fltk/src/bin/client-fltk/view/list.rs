@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
 use client_core::app::chat::LineContent;
+use client_core::app::conversations::is_pinned;
 use client_core::app::{App, Listed, Msg, Tab, strings};
 use client_core::model::{Delivery, LinkState};
 use fltk::app;
@@ -160,6 +161,7 @@ fn accessible_label(app: &App, listed: Listed<'_>) -> String {
             let last = app.model.conversations.get(&id).and_then(|found| found.newest());
             let parts = [
                 app.model.title(id),
+                if is_pinned(&app.model, id) { "pinned".to_owned() } else { String::new() },
                 if unread > 0 { format!("{unread} unread") } else { String::new() },
                 if app.drafts.of(id).is_empty() { String::new() } else { "draft".to_owned() },
                 last.map_or_else(String::new, |last| strings::one_line(&last.text)),
@@ -365,6 +367,9 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
     }
     let rgb = if gone { palette.text_dim } else { palette.text };
     paint::name(&title, Rect::new(left, rect.y + 9, name_right - left, 20), BOLD, rgb);
+    if is_pinned(&app.model, id) {
+        right = pushpin(right, rect.y + 33, palette) - 8;
+    }
     let unread = app.model.unread(id);
     if unread > 0 {
         right = paint::badge(unread, right, rect.y + 30, palette) - 8;
@@ -391,4 +396,14 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
     };
     let rgb = if typing.is_some() || draft.is_some() { palette.accent } else { palette.text_dim };
     paint::line(&text, Rect::new(left, rect.y + 29, right - left, 20), SMALL, rgb);
+}
+
+/// Draws the mark of a pinned conversation, 9 by 14 pixels, and returns its left edge.
+fn pushpin(right: i32, top: i32, palette: &Palette) -> i32 {
+    let left = right - 9;
+    // Head, body, collar and needle, each centred: distance from the top, width and height.
+    for (y, w, h) in [(0, 7, 2), (2, 5, 5), (7, 9, 2), (9, 1, 5)] {
+        paint::fill(Rect::new(left + (9 - w) / 2, top + y, w, h), palette.text_dim);
+    }
+    left
 }

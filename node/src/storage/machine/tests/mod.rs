@@ -6,6 +6,7 @@ mod effects;
 mod exactly_once;
 mod names;
 pub(crate) mod ops;
+mod pins;
 mod receipts;
 mod replicas;
 mod rules;

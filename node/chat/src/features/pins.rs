@@ -1,0 +1,58 @@
+//! Pinned conversations, which a user's clients list first.
+
+use serde::{Deserialize, Serialize};
+use wire::replication::command::{Outcome, Refusal};
+use wire::replication::op::Auth;
+use wire::v2::request;
+
+use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
+use crate::records::Table;
+use crate::resolve::is_member;
+use crate::rule::{Context, Rejection, RuleResult};
+use crate::state::{Rows, State};
+
+/// Has the value 1 for the id of each conversation that a user has pinned.
+const PINS: Table = Table::new(request::Pin::TABLE);
+
+/// Pins or unpins one of the user's conversations. The other members do not see it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SetPinned {
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// Whether the conversation is pinned afterwards.
+    pub pinned: bool,
+}
+
+impl Prepare for request::Pin {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        Ok(EncodedOp::new(&SetPinned { conversation: self.conversation, pinned: self.pinned }))
+    }
+}
+
+impl Op for SetPinned {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Sequenced { .. })
+    }
+
+    fn validate(&self) -> bool {
+        true
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        // This also bounds the table: a user has at most one row for each of their conversations.
+        if !is_member(&**state, self.conversation, at.user)? {
+            return Err(Rejection::Refused(Refusal::NoSuchConversation));
+        }
+        PINS.put(state, at.user, self.conversation, self.pinned.into())?;
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
+        // The table proves nothing, because another device may have changed the pin since.
+        Ok(*first == Outcome::Done)
+    }
+}

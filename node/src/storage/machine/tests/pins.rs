@@ -1,0 +1,34 @@
+//! Tests of pinned conversations.
+
+use chat_state::features::SetPinned;
+use chat_state::op::EncodedOp;
+use wire::replication::command::{Outcome, Refusal};
+
+use super::{Machine, ops};
+use crate::storage::machine::state::StateDb;
+
+#[test]
+fn members_pin_for_themselves_and_a_repeat_changes_nothing() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("state.db");
+    let mut m = Machine::on(StateDb::open(&path).unwrap());
+    let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| m.signup(name));
+    m.write(alice, ops::open("bob"));
+    let db = rusqlite::Connection::open(&path).unwrap();
+    let refused = Outcome::Refused(Refusal::NoSuchConversation);
+    // The rows are `owner:value@change number`.
+    for (user, conversation, pinned, outcome, rows) in [
+        (bob, 1, false, Outcome::Done, ""),
+        (alice, 1, true, Outcome::Done, "1:1@2"),
+        (alice, 1, true, Outcome::Done, "1:1@2"),
+        (carol, 1, true, refused.clone(), "1:1@2"),
+        (bob, 9, true, refused, "1:1@2"),
+        (bob, 1, true, Outcome::Done, "1:1@2 2:1@3"),
+        (alice, 1, false, Outcome::Done, "1:0@4 2:1@3"),
+    ] {
+        assert_eq!(m.write(user, EncodedOp::new(&SetPinned { conversation, pinned })), outcome);
+        let sql = "SELECT ifnull(group_concat(owner || ':' || value || '@' || changed, ' ' ORDER BY owner), '')
+                   FROM records WHERE name = 'pins'";
+        assert_eq!(db.query_row(sql, [], |row| row.get::<_, String>(0)).unwrap(), rows);
+    }
+}
