@@ -1,4 +1,4 @@
-"""Two people on two nodes, with nothing but docs/wire.md.
+"""End-to-end check of two users on two nodes, with a client written from docs/wire.md alone.
 
     python3 check.py HOST:PORT HOST:PORT PAGE
 
@@ -13,7 +13,7 @@ from samira_client import Client, Closed, Page, Refused
 VIEW_LIMIT = 6
 # More than that, so that a device that comes back has a backlog.
 BACKLOG = 9
-TALK = 20
+MESSAGES_EACH = 20
 
 
 class Person:
@@ -65,7 +65,7 @@ def say(what):
     print(what, flush=True)
 
 
-def talk(alice, bob):
+def exchange_messages(alice, bob):
     first = alice.client.send("hello, bob", username="bob")
     conversation = first["conversation"]
     assert first["number"] == 1, first
@@ -81,15 +81,15 @@ def talk(alice, bob):
     say("a first message over two nodes, and its mark back")
 
     asked = [(one, one.client.ask_send(f"{one.name} {n}", conversation=conversation))
-             for n in range(TALK) for one in (alice, bob)]
+             for n in range(MESSAGES_EACH) for one in (alice, bob)]
     numbers = sorted(one.client.answer(id)[1]["number"] for one, id in asked)
-    assert numbers == list(range(2, 2 + 2 * TALK)), numbers
+    assert numbers == list(range(2, 2 + 2 * MESSAGES_EACH)), numbers
     for one, other in ((alice, bob), (bob, alice)):
-        texts = [message["text"] for message in one.messages(TALK)]
-        assert texts == [f"{other.name} {n}" for n in range(TALK)], texts
+        texts = [message["text"] for message in one.messages(MESSAGES_EACH)]
+        assert texts == [f"{other.name} {n}" for n in range(MESSAGES_EACH)], texts
     bob.client.request("mark", marks=[{"conversation": conversation, "read": numbers[-1]}])
     alice.client.request("mark", marks=[{"conversation": conversation, "read": numbers[-1]}])
-    say(f"{2 * TALK} messages in flight at once, each told once and in order")
+    say(f"{2 * MESSAGES_EACH} messages in flight at once, each told once and in order")
     return conversation
 
 
@@ -196,7 +196,7 @@ def main(address_a, address_b, page):
         parts = one.client.sync()
         assert not any(part.get("messages") for part in parts), parts
     say("signed up, logged in and in sync on two nodes")
-    conversation = talk(alice, bob)
+    conversation = exchange_messages(alice, bob)
     come_back(alice, bob, conversation, address_b)
     fall_behind(bob, alice, conversation, address_a)
     refusals(page, address_a)

@@ -1,4 +1,4 @@
-"""Decodes every golden of our own dialect with what docs/wire.md says, and encodes it again to the same bytes.
+"""Decodes every v2 golden according to docs/wire.md, and checks that it encodes to the same bytes.
 
     python3 goldens.py PAGE FOLDER
 

@@ -1,4 +1,4 @@
-"""What the programs here share that drive a node over gRPC.
+"""Shared helpers of the gRPC test programs.
 
 Their modules of messages (chat_pb2 and so on) are made from proto/ before they start, in a directory of their search path.
 """
@@ -14,7 +14,7 @@ import replication_pb2
 import replication_pb2_grpc
 
 # Far more than any call takes on a loaded machine; the original's clients wait for good.
-PATIENCE = 40
+CALL_TIMEOUT = 40
 
 # By their names in a path, what they consist of.
 SERVICES = {
@@ -43,7 +43,7 @@ def find(method):
 
 def send(channel, path, request):
     """A call as bytes, asked and answered. A status that is not OK is raised as grpc.RpcError."""
-    return channel.unary_unary(path)(request, timeout=PATIENCE)
+    return channel.unary_unary(path)(request, timeout=CALL_TIMEOUT)
 
 
 def prepare(channel, method, **fields):
@@ -55,7 +55,7 @@ def prepare(channel, method, **fields):
 def ask(channel, method, **fields):
     """A call by the bare name of its method. A status that is not OK is raised as grpc.RpcError."""
     call, request = prepare(channel, method, **fields)
-    return call(request, timeout=PATIENCE)
+    return call(request, timeout=CALL_TIMEOUT)
 
 
 def done(channel, method, **fields):

@@ -13,7 +13,7 @@ from grpc_reflection.v1alpha.proto_reflection_descriptor_database import ProtoRe
 import chat_pb2
 import replication_pb2
 import samira_pb2
-from grpc_common import PATIENCE, send
+from grpc_common import CALL_TIMEOUT, send
 
 SERVING = health_pb2.HealthCheckResponse.SERVING
 OURS = {
@@ -26,12 +26,12 @@ def health(channel):
     # The empty name is the server as a whole.
     for service in ("", "chat.ChatService", "samira.v2.Chat"):
         asked = health_pb2.HealthCheckRequest(service=service)
-        assert stub.Check(asked, timeout=PATIENCE).status == SERVING, service
-        watch = stub.Watch(asked, timeout=PATIENCE)
+        assert stub.Check(asked, timeout=CALL_TIMEOUT).status == SERVING, service
+        watch = stub.Watch(asked, timeout=CALL_TIMEOUT)
         assert next(watch).status == SERVING, service
         watch.cancel()
     try:
-        stub.Check(health_pb2.HealthCheckRequest(service="nothing"), timeout=PATIENCE)
+        stub.Check(health_pb2.HealthCheckRequest(service="nothing"), timeout=CALL_TIMEOUT)
     except grpc.RpcError as error:
         assert error.code() == grpc.StatusCode.NOT_FOUND, error
     else:

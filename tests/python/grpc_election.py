@@ -1,4 +1,4 @@
-"""Calls that come to followers while nobody leads. All of them must be answered, and well.
+"""Sends calls to followers while there is no leader. All of them must succeed.
 
     python grpc_election.py ROUND FOLLOWER FOLLOWER
 
@@ -12,7 +12,7 @@ import time
 
 import grpc
 
-from grpc_common import PATIENCE, acquainted, ask, done, password, prepare
+from grpc_common import CALL_TIMEOUT, acquainted, ask, done, password, prepare
 
 # Of each kind, at each follower.
 CALLS = 4
@@ -47,7 +47,7 @@ def main(round_, *followers):
     dead = sys.stdin.readline().strip()
 
     begun = time.monotonic()
-    under_way = [(method, call.future(request, timeout=PATIENCE)) for method, call, request in calls]
+    under_way = [(method, call.future(request, timeout=CALL_TIMEOUT)) for method, call, request in calls]
     leaders = [ask(channel, "GetNetworkState").leader_id for channel in channels]
     for method, call in under_way:
         # Raises a status that is not OK.

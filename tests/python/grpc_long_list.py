@@ -1,4 +1,4 @@
-"""A conversation that is longer than what a client takes in one reply.
+"""Reads a conversation that exceeds the size of one reply.
 
     python grpc_long_list.py HOST:PORT
 """

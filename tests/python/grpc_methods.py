@@ -1,8 +1,8 @@
-"""Every method of the original's two packages, asked at a leader and at a follower, rightly and wrongly.
+"""Calls every method of the original's two packages on a leader and a follower, with valid and invalid input.
 
-    python grpc_methods.py LEADER FOLLOWER STRANGER
+    python grpc_methods.py LEADER FOLLOWER OTHER_USER
 
-Addresses are HOST:PORT. STRANGER is an account that has never logged in over gRPC. Nobody else may have done so before.
+Addresses are HOST:PORT. OTHER_USER is an account that has never logged in over gRPC. Nobody else may have done so before.
 """
 
 import sys
@@ -92,7 +92,7 @@ def people(channel, ann, bob, tag):
           {"error_message": "The search pattern is too long."})
 
 
-def talk(channel, ann, bob):
+def exchange_messages(channel, ann, bob):
     chat, itself = f"{ann}_{bob}", f"{ann}_{ann}"
     start = {"current_user": ann, "other_user": bob}
     check(channel, "StartChat", start, SUCCESS | {"chat": {"chat_id": chat}})
@@ -180,10 +180,10 @@ def nobody(channel):
             refused(channel, method, in_the_name_of(method, name), grpc.StatusCode.UNAUTHENTICATED)
 
 
-def somebody_else(channel, stranger):
+def somebody_else(channel, other_user):
     """Where others are logged in, one may not act for somebody who is not."""
     for method in PRIVATE:
-        refused(channel, method, in_the_name_of(method, stranger), grpc.StatusCode.PERMISSION_DENIED)
+        refused(channel, method, in_the_name_of(method, other_user), grpc.StatusCode.PERMISSION_DENIED)
 
 
 def odd_bytes(channel):
@@ -216,7 +216,7 @@ def unknown_fields(channel, name):
         assert answer == ask(channel, method, **fields), method
 
 
-def main(leader, follower, stranger):
+def main(leader, follower, other_user):
     channels = {"leader": grpc.insecure_channel(leader), "follower": grpc.insecure_channel(follower)}
     for channel in channels.values():
         nobody(channel)
@@ -224,8 +224,8 @@ def main(leader, follower, stranger):
         ann, bob = f"ann-{tag}", f"bob-{tag}"
         accounts(channel, ann, bob)
         people(channel, ann, bob, tag)
-        talk(channel, ann, bob)
-        somebody_else(channel, stranger)
+        exchange_messages(channel, ann, bob)
+        somebody_else(channel, other_user)
         unknown_fields(channel, ann)
         odd_bytes(channel)
         servers(channel, leader)

@@ -1,4 +1,4 @@
-"""The original's client, as far as servers notice it: how it finds them, and where it goes when one fails.
+"""Models the original client's server discovery and failover.
 
 It asks a server for all servers over a channel of its own. Every call goes to the server that answered last. On any status
 but OK that one is marked unavailable, and each other server that is not marked is tried once; the first that answers is

@@ -1,4 +1,4 @@
-"""Says to a cluster, byte by byte, what was once said to the original's servers, and compares the answers.
+"""Replays recorded requests to the original's servers against a cluster, and compares the replies.
 
     python grpc_replay.py TRANSCRIPT TABLE NAME=HOST:PORT...
 

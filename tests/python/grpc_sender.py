@@ -40,7 +40,7 @@ class Orders:
 
 
 def say(line):
-    # One write for each line: two threads talk.
+    # One write for each line: two threads print.
     sys.stdout.write(f"{line}\n")
     sys.stdout.flush()
 

@@ -1,4 +1,4 @@
-"""A small client of Samira's own dialect in SAMIRA/2, made from docs/wire.md alone.
+"""A small v2 client in SAMIRA/2, written from docs/wire.md alone.
 
 What that page says in tables (tags, keys, error codes) is read from it at run time; the rest is written here.
 Standard library only, Python 3.9 or later. Without TLS, for the reason that the page gives, so for servers on this

@@ -63,7 +63,7 @@ pub(crate) fn build_binary(binary: &str, release: bool) -> Result<PathBuf> {
     let mut command = cargo();
     // `--workspace` gives the dependencies the same features as in the tests. Otherwise many would be built again.
     command.args(["build", "--workspace", "--bin", binary]);
-    if binary != DESKTOP_CLIENT && !DESKTOP.are_there() {
+    if binary != DESKTOP_CLIENT && !DESKTOP.is_installed() {
         // Only the client's library is then built, which needs no graphics.
         command.args(["--exclude", DESKTOP_CLIENT]);
     }

@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn without_a_cluster_it_says_how_to_start_one() {
+    fn missing_cluster_error_says_how_to_start_one() {
         let nothing = local(Path::new("no-such-directory"), "default").unwrap_err().to_string();
         assert!(nothing.contains("cargo xtask cluster") && nothing.contains("no-such-directory"), "{nothing}");
     }

@@ -39,8 +39,8 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run_dist(args: &Args) -> Result<()> {
-    let here = Processor::here()?;
-    let processor = args.arch.unwrap_or(here);
+    let host = Processor::host()?;
+    let processor = args.arch.unwrap_or(host);
     let out = args.out.clone().unwrap_or_else(|| root().join("target/dist").join(processor.name()));
     let (out, stage) = (std::path::absolute(out)?, root().join("target/dist/stage"));
     PACKAGING.require()?;
@@ -54,7 +54,7 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
     run("node manual", processor.command(&stage.join("node")).arg("manual").arg(&stage))?;
     let server = package("node", processor, &out)?;
     check_installation(&server, &SERVER_FILES, processor)?;
-    if processor == here {
+    if processor == host {
         let programs = args.programs.clone().map_or_else(build_desktop, Ok)?;
         processor.strip(&programs.join("client-fltk"), &stage.join("client-fltk"))?;
         let desktop = package("client-fltk", processor, &out)?;

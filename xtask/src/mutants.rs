@@ -34,7 +34,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let (program, mut survivors) = (build()?, Vec::new());
     println!("| planted bug | seeds | violated invariant |\n|---|---|---|");
     for patch in &chosen {
-        let found = hunt(&program, patch, args.seeds)?;
+        let found = find_failure(&program, patch, args.seeds)?;
         println!("| {} | {} |", sim::title(patch), found.as_deref().unwrap_or("| NONE"));
         survivors.extend(found.is_none().then(|| sim::title(patch)));
     }
@@ -84,7 +84,7 @@ fn copy_sources(from: &Path, to: &Path) -> Result<()> {
 }
 
 /// Two cells of the table: the number of seeds up to the first failure, and the violated invariant.
-fn hunt(program: &Path, patch: &Path, seeds: u64) -> Result<Option<String>> {
+fn find_failure(program: &Path, patch: &Path, seeds: u64) -> Result<Option<String>> {
     let bug = patch.file_stem().unwrap_or_default();
     let plan = Some(sim::regressions().join(bug).with_extension("json")).filter(|plan| plan.exists());
     let simulator = |first: Option<&str>| {
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_kept_plan_can_get_a_new_seed_and_keeps_that_of_its_cluster() {
+    fn reseeding_a_plan_changes_only_its_seed() {
         for path in files_in(&sim::regressions()).unwrap() {
             let text = fs::read_to_string(&path).unwrap();
             let mut expected: serde_json::Value = serde_json::from_str(&text).unwrap();
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn every_planted_bug_still_fits_the_sources() {
+    fn every_mutant_patch_applies() {
         for patch in patches().unwrap() {
             assert!(apply(&patch).arg("--check").status().unwrap().success(), "{}", patch.display());
         }

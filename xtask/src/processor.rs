@@ -24,7 +24,7 @@ impl Processor {
     ///
     /// # Errors
     /// When packages are not made for it.
-    pub(crate) fn here() -> Result<Self> {
+    pub(crate) fn host() -> Result<Self> {
         match std::env::consts::ARCH {
             "x86_64" => Ok(Processor::X86_64),
             "aarch64" => Ok(Processor::Aarch64),
@@ -32,7 +32,7 @@ impl Processor {
         }
     }
 
-    fn is_here(self) -> bool {
+    fn is_host(self) -> bool {
         self.name() == std::env::consts::ARCH
     }
 
@@ -55,8 +55,8 @@ impl Processor {
     /// Installs what static programs need, if the user may do that. Returns the target of the compiler.
     fn provide_tools(self) -> Result<String> {
         let needs = if self == Processor::X86_64 { FOR_X86_64 } else { FOR_AARCH64 };
-        if !self.is_here() {
-            if !needs.are_there() && rustix::process::geteuid().is_root() {
+        if !self.is_host() {
+            if !needs.is_installed() && rustix::process::geteuid().is_root() {
                 let mut dpkg = Command::new("dpkg");
                 run("dpkg", dpkg.args(["--add-architecture", self.debian_name()]))?;
             }
@@ -81,7 +81,7 @@ impl Processor {
         command.args(["--no-default-features", "--bin", "node", "--bin", "chat"]);
         let target = match self.provide_tools() {
             Ok(target) => target,
-            Err(missing) if self.is_here() => {
+            Err(missing) if self.is_host() => {
                 println!("   the programs will need the C library of this machine: {missing:#}");
                 step("programs", &mut command)?;
                 return Ok(root().join("target/release"));
@@ -98,7 +98,7 @@ impl Processor {
 
     /// A command that runs a program for this processor here.
     pub(crate) fn command(self, program: &Path) -> Command {
-        if self.is_here() {
+        if self.is_host() {
             return Command::new(program);
         }
         let mut emulator = Command::new(format!("qemu-{}-static", self.name()));
@@ -111,7 +111,7 @@ impl Processor {
     /// # Errors
     /// When the tool is missing, or the file is no such program.
     pub(crate) fn strip(self, program: &Path, to: &Path) -> Result<()> {
-        let tool = if self.is_here() { "strip".to_owned() } else { format!("{}-linux-gnu-strip", self.name()) };
+        let tool = if self.is_host() { "strip".to_owned() } else { format!("{}-linux-gnu-strip", self.name()) };
         run(&tool, Command::new(&tool).arg(program).arg("-o").arg(to))
     }
 }

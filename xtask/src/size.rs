@@ -38,7 +38,7 @@ const PARTS: [(&str, Figures); 5] = [
     ("codec", [None; 3]),
     ("session", [None; 3]),
     ("device", [Some(16 << 10), Some(1 << 10), Some(2 << 10)]),
-    ("line", [None; 3]),
+    ("serial", [None; 3]),
     ("sensor", [Some(40 << 10), None, None]),
 ];
 
@@ -123,7 +123,7 @@ fn measure(target: &str, machine: Option<&str>, faults: &mut Vec<String>) -> Res
         }
         let program = build(&format!("probe-{part}"))?;
         // The cipher's crates keep checks of lengths that never fail.
-        if part != "line" && can_panic(&program)? {
+        if part != "serial" && can_panic(&program)? {
             faults
                 .push(format!("{} can panic: its disassembly shows the callers of core::panicking", program.display()));
         }
@@ -133,7 +133,7 @@ fn measure(target: &str, machine: Option<&str>, faults: &mut Vec<String>) -> Res
                 println!("  {}", symbol.split_once(' ').map_or(symbol, |(_, rest)| rest.trim_start_matches('0')));
             }
         }
-        let (memory, stack) = (Memory::of(&program)?, stack(machine.filter(|_| part != "line"), &program)?);
+        let (memory, stack) = (Memory::of(&program)?, stack(machine.filter(|_| part != "serial"), &program)?);
         Ok([Some(memory.flash - base.flash), Some(memory.ram - base.ram), stack])
     };
     PARTS.iter().map(|(part, _)| measure(*part)).collect()
@@ -200,7 +200,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn more_than_five_percent_need_a_new_table() {
+    fn growth_above_five_percent_is_detected() {
         let grown = |name, figures| has_grown("| a | b | 1000 | 100 | - |", name, figures);
         assert!(!grown("| a | b |", [Some(1050), Some(1), None]));
         assert!(grown("| a | b |", [Some(1051), Some(100), None]));

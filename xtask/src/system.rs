@@ -7,9 +7,9 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 
-/// Evidence that a part of the system is installed.
+/// A check that a part of the system is installed.
 #[derive(Debug, Clone, Copy)]
-enum Sign {
+enum Probe {
     /// A program of this name is on the search path.
     Program(&'static str),
     /// `pkg-config` knows a library of this name.
@@ -26,27 +26,27 @@ enum Sign {
 pub(crate) struct Needs {
     /// Beginning of the message about missing parts, with its verb.
     who: &'static str,
-    /// Evidence for each part, and the Debian package that contains it.
-    things: &'static [(Sign, &'static str)],
+    /// The check for each part, and the Debian package that contains it.
+    parts: &'static [(Probe, &'static str)],
 }
 
 /// Tools and libraries to build FLTK from its source, and Pango for its text.
 pub(crate) const DESKTOP: Needs = Needs {
     who: "the desktop client needs",
-    things: &[
-        (Sign::Program("g++"), "g++"),
-        (Sign::Program("make"), "make"),
-        (Sign::Program("cmake"), "cmake"),
-        (Sign::Program("pkg-config"), "pkg-config"),
-        (Sign::Library("pangocairo"), "libpango1.0-dev"),
-        (Sign::Library("pangoxft"), "libpango1.0-dev"),
-        (Sign::Library("x11"), "libx11-dev"),
-        (Sign::Library("xext"), "libxext-dev"),
-        (Sign::Library("xft"), "libxft-dev"),
-        (Sign::Library("xinerama"), "libxinerama-dev"),
-        (Sign::Library("xcursor"), "libxcursor-dev"),
-        (Sign::Library("xrender"), "libxrender-dev"),
-        (Sign::Library("xfixes"), "libxfixes-dev"),
+    parts: &[
+        (Probe::Program("g++"), "g++"),
+        (Probe::Program("make"), "make"),
+        (Probe::Program("cmake"), "cmake"),
+        (Probe::Program("pkg-config"), "pkg-config"),
+        (Probe::Library("pangocairo"), "libpango1.0-dev"),
+        (Probe::Library("pangoxft"), "libpango1.0-dev"),
+        (Probe::Library("x11"), "libx11-dev"),
+        (Probe::Library("xext"), "libxext-dev"),
+        (Probe::Library("xft"), "libxft-dev"),
+        (Probe::Library("xinerama"), "libxinerama-dev"),
+        (Probe::Library("xcursor"), "libxcursor-dev"),
+        (Probe::Library("xrender"), "libxrender-dev"),
+        (Probe::Library("xfixes"), "libxfixes-dev"),
     ],
 };
 
@@ -54,97 +54,97 @@ pub(crate) const DESKTOP: Needs = Needs {
 /// with these letters, 13 MB in all.
 pub(crate) const SCREEN: Needs = Needs {
     who: "the tests of the desktop client need",
-    things: &[
-        (Sign::Program("Xvfb"), "xvfb"),
-        (Sign::Program("xdotool"), "xdotool"),
-        (Sign::Program("fc-list"), "fontconfig"),
-        (Sign::Letter("645"), "fonts-dejavu-core"),
-        (Sign::Letter("4e2d"), "fonts-wqy-microhei"),
-        (Sign::Letter("1f389"), "fonts-noto-color-emoji"),
+    parts: &[
+        (Probe::Program("Xvfb"), "xvfb"),
+        (Probe::Program("xdotool"), "xdotool"),
+        (Probe::Program("fc-list"), "fontconfig"),
+        (Probe::Letter("645"), "fonts-dejavu-core"),
+        (Probe::Letter("4e2d"), "fonts-wqy-microhei"),
+        (Probe::Letter("1f389"), "fonts-noto-color-emoji"),
     ],
 };
 
 /// The AT-SPI accessibility bus. The file is the D-Bus service that starts it.
 pub(crate) const ACCESSIBILITY: Needs = Needs {
     who: "the accessibility tests need",
-    things: &[
-        (Sign::Program("dbus-daemon"), "dbus-daemon"),
-        (Sign::File("/usr/share/dbus-1/services/org.a11y.Bus.service"), "at-spi2-core"),
+    parts: &[
+        (Probe::Program("dbus-daemon"), "dbus-daemon"),
+        (Probe::File("/usr/share/dbus-1/services/org.a11y.Bus.service"), "at-spi2-core"),
     ],
 };
 
 /// The program `ip`, which connects network namespaces.
 pub(crate) const MACHINES: Needs =
-    Needs { who: "the tests of separate machines need", things: &[(Sign::Program("ip"), "iproute2")] };
+    Needs { who: "the tests of separate machines need", parts: &[(Probe::Program("ip"), "iproute2")] };
 
 /// An emulator of microcontrollers, and a C compiler for them.
 pub(crate) const BOARDS: Needs = Needs {
     who: "the firmware needs",
-    things: &[
-        (Sign::Program("qemu-system-arm"), "qemu-system-arm"),
-        (Sign::Program("arm-none-eabi-gcc"), "gcc-arm-none-eabi"),
+    parts: &[
+        (Probe::Program("qemu-system-arm"), "qemu-system-arm"),
+        (Probe::Program("arm-none-eabi-gcc"), "gcc-arm-none-eabi"),
     ],
 };
 
 /// Python with virtual environments. The packages inside the environment are installed separately.
 pub(crate) const PYTHON: Needs = Needs {
     who: "the tests with clients in Python need",
-    things: &[(Sign::Program("python3"), "python3"), (Sign::Module("ensurepip"), "python3-venv")],
+    parts: &[(Probe::Program("python3"), "python3"), (Probe::Module("ensurepip"), "python3-venv")],
 };
 
 /// The tools with which cargo-deb compresses a package and finds its dependencies.
 pub(crate) const PACKAGING: Needs = Needs {
     who: "Debian packages need",
-    things: &[(Sign::Program("dpkg-shlibdeps"), "dpkg-dev"), (Sign::Program("xz"), "xz-utils")],
+    parts: &[(Probe::Program("dpkg-shlibdeps"), "dpkg-dev"), (Probe::Program("xz"), "xz-utils")],
 };
 
 /// Compilers for programs that need no library of the system.
 pub(crate) const FOR_X86_64: Needs = Needs {
     who: "static programs for x86_64 need",
-    things: &[
-        (Sign::Program("x86_64-linux-gnu-gcc"), "gcc-x86-64-linux-gnu"),
-        (Sign::Program("x86_64-linux-musl-gcc"), "musl-dev:amd64"),
+    parts: &[
+        (Probe::Program("x86_64-linux-gnu-gcc"), "gcc-x86-64-linux-gnu"),
+        (Probe::Program("x86_64-linux-musl-gcc"), "musl-dev:amd64"),
     ],
 };
 
 /// The same for another processor.
 pub(crate) const FOR_AARCH64: Needs = Needs {
     who: "static programs for aarch64 need",
-    things: &[
-        (Sign::Program("aarch64-linux-gnu-gcc"), "gcc-aarch64-linux-gnu"),
-        (Sign::Program("aarch64-linux-musl-gcc"), "musl-dev:arm64"),
+    parts: &[
+        (Probe::Program("aarch64-linux-gnu-gcc"), "gcc-aarch64-linux-gnu"),
+        (Probe::Program("aarch64-linux-musl-gcc"), "musl-dev:arm64"),
     ],
 };
 
 /// Programs that run those of another processor. The server writes its own man pages.
 pub(crate) const EMULATORS: Needs = Needs {
     who: "packages for another processor need",
-    things: &[
-        (Sign::Program("qemu-aarch64-static"), "qemu-user-static"),
-        (Sign::Program("qemu-x86_64-static"), "qemu-user-static"),
+    parts: &[
+        (Probe::Program("qemu-aarch64-static"), "qemu-user-static"),
+        (Probe::Program("qemu-x86_64-static"), "qemu-user-static"),
     ],
 };
 
-impl Sign {
-    fn is_there(self) -> bool {
+impl Probe {
+    fn succeeds(self) -> bool {
         match self {
-            Sign::Program(name) => {
+            Probe::Program(name) => {
                 let path = std::env::var_os("PATH").unwrap_or_default();
                 std::env::split_paths(&path).any(|directory| directory.join(name).is_file())
             }
-            Sign::Library(name) => output_of("pkg-config", &["--exists", name]).is_some(),
-            Sign::Letter(code) => {
+            Probe::Library(name) => output_of("pkg-config", &["--exists", name]).is_some(),
+            Probe::Letter(code) => {
                 output_of("fc-list", &[&format!(":charset={code}"), "file"]).is_some_and(|files| !files.is_empty())
             }
-            Sign::File(path) => Path::new(path).is_file(),
-            Sign::Module(name) => output_of("python3", &["-c", &format!("import {name}")]).is_some(),
+            Probe::File(path) => Path::new(path).is_file(),
+            Probe::Module(name) => output_of("python3", &["-c", &format!("import {name}")]).is_some(),
         }
     }
 
     fn name(self) -> &'static str {
         match self {
-            Sign::Program(name) | Sign::Library(name) | Sign::File(name) | Sign::Module(name) => name,
-            Sign::Letter(_) => "fonts",
+            Probe::Program(name) | Probe::Library(name) | Probe::File(name) | Probe::Module(name) => name,
+            Probe::Letter(_) => "fonts",
         }
     }
 }
@@ -152,14 +152,14 @@ impl Sign {
 impl Needs {
     /// Names of the missing parts, and the packages that contain them. `None` if nothing is missing.
     fn missing(&self) -> Option<(Vec<&'static str>, Vec<&'static str>)> {
-        let missing = self.things.iter().filter(|(sign, _)| !sign.is_there());
+        let missing = self.parts.iter().filter(|(probe, _)| !probe.succeeds());
         let (names, packages): (BTreeSet<_>, BTreeSet<_>) =
-            missing.map(|(sign, package)| (sign.name(), *package)).unzip();
+            missing.map(|(probe, package)| (probe.name(), *package)).unzip();
         (!names.is_empty()).then(|| (Vec::from_iter(names), Vec::from_iter(packages)))
     }
 
     /// Whether all parts are installed.
-    pub(crate) fn are_there(&self) -> bool {
+    pub(crate) fn is_installed(&self) -> bool {
         self.missing().is_none()
     }
 
@@ -181,7 +181,7 @@ impl Needs {
     /// When the installation fails.
     pub(crate) fn provide(&self) -> Result<Option<String>> {
         let Some((names, packages)) = self.missing() else { return Ok(None) };
-        let may_install = rustix::process::geteuid().is_root() && Sign::Program("apt-get").is_there();
+        let may_install = rustix::process::geteuid().is_root() && Probe::Program("apt-get").succeeds();
         if !may_install {
             return Ok(Some(format!(
                 "{} what is missing here: {}. Debian and Ubuntu: apt-get install {}",
@@ -222,19 +222,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_missing_is_named_once_with_its_package() {
+    fn missing_parts_are_listed_once_with_their_packages() {
         let needs = Needs {
             who: "the test needs",
-            things: &[
-                (Sign::Program("sh"), "dash"),
-                (Sign::Program("no-such-program"), "one"),
-                (Sign::Library("no-such-library"), "two"),
-                (Sign::Library("no-such-library-either"), "two"),
+            parts: &[
+                (Probe::Program("sh"), "dash"),
+                (Probe::Program("no-such-program"), "one"),
+                (Probe::Library("no-such-library"), "two"),
+                (Probe::Library("no-such-library-either"), "two"),
             ],
         };
         let names = vec!["no-such-library", "no-such-library-either", "no-such-program"];
         assert_eq!(needs.missing(), Some((names, vec!["one", "two"])));
-        assert!(!needs.are_there());
-        assert!(Needs { who: "the test needs", things: &[(Sign::Program("sh"), "dash")] }.are_there());
+        assert!(!needs.is_installed());
+        assert!(Needs { who: "the test needs", parts: &[(Probe::Program("sh"), "dash")] }.is_installed());
     }
 }

@@ -52,7 +52,7 @@ impl Scan {
             }
             match self.step(rest, available as u64).map_err(fail)? {
                 Step::Passed(len) if len > available as u64 => return Err(fail(too_long(bytes_max))),
-                Step::Passed(len) => at += usize::try_from(len).expect("len <= room, which is a usize"),
+                Step::Passed(len) => at += usize::try_from(len).expect("len <= available, which is a usize"),
                 Step::Short(head) if head > available => return Err(fail(too_long(bytes_max))),
                 Step::Short(_) => return Ok(Progress::More(at)),
             }

@@ -183,7 +183,7 @@ impl<const COUNT: usize, const BYTES: usize> Candidates<COUNT, BYTES> {
             self.ring = None;
             self.rounds = 0;
         }
-        // The address has had its turn in this round. After a connection that lasted, it gets another one at the end of
+        // The address has been tried in this round. After a connection that lasted, it is tried again at the end of
         // a new round.
         self.known[lost].tried = !lasted;
     }

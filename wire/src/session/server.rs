@@ -169,7 +169,7 @@ impl Server {
                 }
                 self.version = hello.samira.min(PROTOCOL_VERSION) as u8;
                 self.state = State::Greeted;
-                self.ask(id, Request::Hello(hello))
+                self.dispatch(id, Request::Hello(hello))
             }
             (State::Hello, _) => self.bye(Some(id), Code::OutOfPlace),
             // A frame without a request looks like one with an unknown request.
@@ -180,7 +180,7 @@ impl Server {
                     if request.rule().stage == Stage::Login {
                         self.state = State::LoggingIn { id };
                     }
-                    self.ask(id, request)
+                    self.dispatch(id, request)
                 }
             },
         }
@@ -258,7 +258,7 @@ impl Server {
         Ok(())
     }
 
-    fn ask<'a>(&mut self, id: u64, request: Request<'a>) -> Step<'a> {
+    fn dispatch<'a>(&mut self, id: u64, request: Request<'a>) -> Step<'a> {
         self.open += 1;
         Step::Execute { id, request }
     }
@@ -308,7 +308,7 @@ mod tests {
         server
     }
 
-    fn entering() -> Server {
+    fn logging_in() -> Server {
         let mut server = greeted(true);
         let step = server.handle_frame(frame(2, Request::Login(Default::default())));
         assert!(matches!(step, Step::Execute { id: 2, .. }));
@@ -316,7 +316,7 @@ mod tests {
     }
 
     fn logged_in(identity: Identity) -> Server {
-        let mut server = entering();
+        let mut server = logging_in();
         server.logged_in(identity);
         server.handle_answered(2);
         assert_eq!(server.identity(), Some(identity));
@@ -348,21 +348,21 @@ mod tests {
                 assert_eq!(server.open() > open, matches!(step, Step::Execute { .. }), "{step:?}");
                 step
             };
-            let (first, entry, inside) =
+            let (first, is_login, needs_login) =
                 (rule.stage == Stage::First, rule.stage == Stage::Login, rule.stage == Stage::LoggedIn);
 
             let step = answer(Server::new(true));
             assert_eq!(code(&step), (!first).then_some(Code::OutOfPlace), "{step:?}");
             assert_eq!(matches!(step, Step::Bye { .. }), !first, "{step:?}");
 
-            let before = if first { Some(Code::OutOfPlace) } else { inside.then_some(Code::NotLoggedIn) };
+            let before = if first { Some(Code::OutOfPlace) } else { needs_login.then_some(Code::NotLoggedIn) };
             assert_eq!(code(&answer(greeted(true))), before, "{}", request.name());
-            let clear = if entry { Some(Code::PlaintextRefused) } else { before };
+            let clear = if is_login { Some(Code::PlaintextRefused) } else { before };
             assert_eq!(code(&answer(greeted(false))), clear, "{}", request.name());
-            let meanwhile = if entry { Some(Code::OutOfPlace) } else { before };
-            assert_eq!(code(&answer(entering())), meanwhile, "{}", request.name());
+            let meanwhile = if is_login { Some(Code::OutOfPlace) } else { before };
+            assert_eq!(code(&answer(logging_in())), meanwhile, "{}", request.name());
 
-            let after = (first || entry).then_some(Code::OutOfPlace);
+            let after = (first || is_login).then_some(Code::OutOfPlace);
             assert_eq!(code(&answer(logged_in(USER))), after, "{}", request.name());
             let read_only = if after.is_none() && rule.effect != Effect::None { Some(Code::ReadOnly) } else { after };
             assert_eq!(code(&answer(logged_in(READER))), read_only, "{}", request.name());
@@ -372,7 +372,7 @@ mod tests {
 
     #[test]
     fn every_other_input_in_every_state() {
-        let states = [Server::new(true), greeted(true), entering(), logged_in(USER), logged_in(READER), ending()];
+        let states = [Server::new(true), greeted(true), logging_in(), logged_in(USER), logged_in(READER), ending()];
         for state in states {
             let fresh = || state.clone();
             let (hello, ends) = (state.state == State::Hello, state.is_ending());
@@ -411,7 +411,7 @@ mod tests {
 
     #[test]
     fn negotiates_the_lower_version_and_rejects_unsupported_ones() {
-        for (theirs, spoken) in [
+        for (theirs, negotiated) in [
             (0, None),
             (PROTOCOL_VERSION_MIN - 1, None),
             (PROTOCOL_VERSION_MIN, Some(PROTOCOL_VERSION_MIN)),
@@ -423,15 +423,15 @@ mod tests {
                 1,
                 Request::Hello(request::Hello { samira: theirs, client: "", ..Default::default() }),
             ));
-            assert_eq!(server.version(), spoken);
-            assert_eq!(code(&step), spoken.is_none().then_some(Code::Version), "{theirs}");
-            assert_eq!(server.is_done(), spoken.is_none());
+            assert_eq!(server.version(), negotiated);
+            assert_eq!(code(&step), negotiated.is_none().then_some(Code::Version), "{theirs}");
+            assert_eq!(server.is_done(), negotiated.is_none());
         }
     }
 
     #[test]
     fn login_can_be_retried_only_after_a_failure() {
-        let mut server = entering();
+        let mut server = logging_in();
         server.handle_answered(2);
         assert!(matches!(server.handle_frame(frame(3, Request::Resume(Default::default()))), Step::Execute { .. }));
         server.logged_in(USER);

@@ -50,7 +50,7 @@ pub struct Writes<const WINDOW: usize> {
     /// Number of writes in flight.
     in_flight: usize,
     /// Longest `retry_ms` among the refusals of this drain.
-    asked_ms: u64,
+    retry_ms_max: u64,
     /// Backoff after the next drain unless a node asks for a longer one, in milliseconds.
     backoff_ms: u64,
 }
@@ -129,7 +129,7 @@ impl<const WINDOW: usize> Writes<WINDOW> {
             next: 0,
             slots: [Slot::Unsent; WINDOW],
             in_flight: 0,
-            asked_ms: 0,
+            retry_ms_max: 0,
             backoff_ms: WRITE_BACKOFF_MS_MIN,
         }
     }
@@ -213,7 +213,7 @@ impl<const WINDOW: usize> Writes<WINDOW> {
     pub fn handle_lost(&mut self) {
         self.rewind();
         self.phase = Phase::Held;
-        self.asked_ms = 0;
+        self.retry_ms_max = 0;
     }
 
     /// Takes the answer to a write that was sent on this connection: success, or the error.
@@ -245,12 +245,12 @@ impl<const WINDOW: usize> Writes<WINDOW> {
             if error.code.remedy() == Remedy::LogIn {
                 self.handle_lost();
             }
-            self.asked_ms = self.asked_ms.max(error.retry_ms.min(RETRY_MS_MAX));
+            self.retry_ms_max = self.retry_ms_max.max(error.retry_ms.min(RETRY_MS_MAX));
         }
         if self.phase == Phase::Draining && self.in_flight == 0 {
-            let until = now.after(self.asked_ms.max(self.backoff_ms));
+            let until = now.after(self.retry_ms_max.max(self.backoff_ms));
             self.backoff_ms = (self.backoff_ms * 2).min(WRITE_BACKOFF_MS_MAX);
-            self.asked_ms = 0;
+            self.retry_ms_max = 0;
             self.rewind();
             self.phase = Phase::Waiting { until };
         }

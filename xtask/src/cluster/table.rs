@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dead_node_is_shown_with_its_end() {
+    fn dead_node_shows_its_exit_status() {
         assert_eq!(row(&down()), "node2    127.0.0.1:5556        down (signal 9)");
         assert_eq!(summary(&down()), "node2 127.0.0.1:5556 down (signal 9)");
     }

@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn files_that_import_each_other_are_found_however_they_are_written() {
+    fn detects_file_cycles_in_every_import_syntax() {
         let b = ("x/src/a/b.rs", "use super::c::{D, E};\nuse super::{d, e::F};");
         for back in ["use crate::a::{c, b::F};", "fn f() { super::b::f() }", "use super::b;"] {
             assert_eq!(found(&[b, ("x/src/a/c.rs", back)]), 1, "{back}");
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn folders_that_import_each_other_are_found_even_where_their_files_do_not() {
+    fn detects_folder_cycles_without_file_cycles() {
         let files = [("x/src/a/b.rs", "use crate::c::d::E;"), ("x/src/c/f.rs", "use crate::a::g::H;")];
         let others = [("x/src/c/d.rs", ""), ("x/src/a/g.rs", "")];
         assert_eq!(found(&[files, others].concat()), 1);

@@ -1,6 +1,6 @@
 //! The ESP32-C3, with UART 0 as its boot ROM leaves it. The debug probe has stopped the watchdogs.
 
-pub use core::hint::spin_loop as pause;
+pub use core::hint::spin_loop as idle;
 
 use crate::register::Register;
 
@@ -19,7 +19,7 @@ pub(crate) fn has_byte() -> bool {
     UART_STATUS.get() & 0x3ff > 0
 }
 
-pub(crate) fn has_room() -> bool {
+pub(crate) fn can_transmit() -> bool {
     UART_STATUS.get() >> 16 & 0x3ff < 127
 }
 

@@ -14,7 +14,7 @@ mod register;
 use core::convert::Infallible;
 use core::ffi::CStr;
 
-pub use chip::{now_ms, pause};
+pub use chip::{now_ms, idle};
 #[cfg(target_arch = "arm")]
 use cortex_m_rt as _;
 pub use flash::Flash;
@@ -66,7 +66,7 @@ impl embedded_io::Read for Uart {
 impl embedded_io::Write for Uart {
     fn write(&mut self, bytes: &[u8]) -> Result<usize, Infallible> {
         for byte in bytes {
-            while !chip::has_room() {}
+            while !chip::can_transmit() {}
             chip::UART_DATA.set((*byte).into());
         }
         Ok(bytes.len())

@@ -1,4 +1,4 @@
-//! QEMU's lm3s6965evb: a Cortex-M3 at 12.5 MHz, with a PL011. Interrupts only end a pause, and have no handlers.
+//! QEMU's lm3s6965evb: a Cortex-M3 at 12.5 MHz, with a PL011. Interrupts only wake the core, and have no handlers.
 
 use core::arch::asm;
 
@@ -34,7 +34,7 @@ pub(crate) fn has_byte() -> bool {
     UART_FLAGS.get() & 0x10 == 0
 }
 
-pub(crate) fn has_room() -> bool {
+pub(crate) fn can_transmit() -> bool {
     UART_FLAGS.get() & 0x20 == 0
 }
 
@@ -44,7 +44,7 @@ pub fn now_ms() -> u64 {
 }
 
 /// Sleeps until a byte arrives, for at most ten milliseconds.
-pub fn pause() {
+pub fn idle() {
     CLEAR_INTERRUPTS.set(UART_INTERRUPT);
     CLEAR_EXCEPTIONS.set(TICK_EXCEPTION);
     // SAFETY: the instruction only waits.

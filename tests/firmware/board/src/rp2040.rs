@@ -1,6 +1,6 @@
 //! The Raspberry Pi Pico, on its crystal of 12 MHz, with UART 0 at the pins 0 and 1.
 
-pub use core::hint::spin_loop as pause;
+pub use core::hint::spin_loop as idle;
 
 use crate::register::Register;
 
@@ -39,7 +39,7 @@ pub(crate) fn has_byte() -> bool {
     UART_FLAGS.get() & 0x10 == 0
 }
 
-pub(crate) fn has_room() -> bool {
+pub(crate) fn can_transmit() -> bool {
     UART_FLAGS.get() & 0x20 == 0
 }
 

@@ -13,7 +13,7 @@ use wire::v2::item::Message;
 /// Milliseconds from one reading to the next.
 const READING_MS: u64 = 1000;
 
-/// Readings pause at this many unacknowledged messages, which leaves space for an answer to a user.
+/// Readings stop at this many unacknowledged messages, which leaves space for an answer to a user.
 const UNANSWERED_MAX: u32 = 20;
 
 board::entry!(main);
@@ -45,7 +45,7 @@ fn main() -> ! {
                 next_reading = now.after(READING_MS);
                 send_reading(device, now);
             }
-            Ok(None) => board::pause(),
+            Ok(None) => board::idle(),
             Err(_) => stop("the flash has failed"),
         }
     }

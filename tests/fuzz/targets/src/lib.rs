@@ -9,17 +9,17 @@
 //! * [`replication`]: the messages and log entries of nodes.
 //! * [`sniffer`]: a whole connection, from the first byte on.
 //! * [`session`]: both sides of a v2 connection, with their codecs.
-//! * [`device`], [`mod@line`]: the firmware client, and the serial link under it.
+//! * [`device`], [`serial`]: the firmware client, and the serial link under it.
 //! * [`seeds`]: the seed corpus, from goldens and recordings.
 
 pub mod device;
 pub mod json;
 pub mod json2;
-pub mod line;
 pub mod replication;
 pub mod samira1;
 pub mod samira2;
 pub mod seeds;
+pub mod serial;
 pub mod session;
 pub mod sniffer;
 pub mod splitter;
@@ -96,9 +96,9 @@ pub const TARGETS: &[Target] = &[
         seeds: device::seeds,
     },
     Target {
-        name: "line",
+        name: "serial",
         about: "both ends of a serial link, with an attacker between them",
-        run: line::run,
-        seeds: line::seeds,
+        run: serial::run,
+        seeds: serial::seeds,
     },
 ];

@@ -54,8 +54,8 @@ fn device() {
 }
 
 #[test]
-fn line() {
-    seeds_of("line");
+fn serial() {
+    seeds_of("serial");
 }
 
 #[test]

@@ -58,7 +58,7 @@ fn greeted() -> Small {
 }
 
 /// Client with its login sent under the id 2.
-fn entering() -> Small {
+fn logging_in() -> Small {
     let mut client = greeted();
     let request = client.log_in(login(), at(0)).expect("the moment to log in");
     assert_eq!(request, FromClient { id: 2, request: Some(login().into()) });
@@ -66,26 +66,26 @@ fn entering() -> Small {
 }
 
 fn ready() -> Small {
-    let mut client = entering();
+    let mut client = logging_in();
     assert!(matches!(client.handle_frame(reply(2, session()), at(0)), Received::LoggedIn(_)));
     client
 }
 
 /// Client with an open request of the caller, which has the id 3 and the tag 33.
-fn asking() -> Small {
+fn requesting() -> Small {
     let mut client = ready();
     assert_eq!(client.request(33, at(0)), Ok(3));
     client
 }
 
 fn lost() -> Small {
-    let mut client = asking();
+    let mut client = requesting();
     client.handle_closed();
     client
 }
 
 fn all_states() -> [Small; 7] {
-    [Small::new("test/1"), greeting(), greeted(), entering(), ready(), asking(), lost()]
+    [Small::new("test/1"), greeting(), greeted(), logging_in(), ready(), requesting(), lost()]
 }
 
 fn drained(client: &mut Small) -> Vec<u64> {
@@ -94,7 +94,7 @@ fn drained(client: &mut Small) -> Vec<u64> {
 
 /// Calls the client at every moment that it asks for. Returns the first moment at which it is lost, and the times of
 /// its pings until then.
-fn run_out(client: &mut Small) -> (Millis, Vec<u64>) {
+fn run_until_lost(client: &mut Small) -> (Millis, Vec<u64>) {
     let mut pings = Vec::new();
     loop {
         let now = client.poll_timeout().expect("a connection");
@@ -117,7 +117,7 @@ fn run_out(client: &mut Small) -> (Millis, Vec<u64>) {
 #[test]
 fn shorter_idle_timeout_detects_a_dead_node_sooner() {
     const SHORT_TIMEOUT_MS: u64 = 8_000;
-    let impatient = |mut client: Small| {
+    let with_short_timeout = |mut client: Small| {
         client = client.idle_timeout(SHORT_TIMEOUT_MS);
         client.connected(at(0));
         let _ = client.poll_transmit(at(0));
@@ -125,34 +125,34 @@ fn shorter_idle_timeout_detects_a_dead_node_sooner() {
         assert!(matches!(client.handle_frame(reply(hello, welcome()), at(0)), Received::Welcome(_)));
         client
     };
-    let mut entering = impatient(Small::new("test/1"));
-    let login = entering.log_in(login(), at(0)).expect("the moment to log in");
-    let mut ready = entering.clone();
+    let mut logging_in = with_short_timeout(Small::new("test/1"));
+    let login = logging_in.log_in(login(), at(0)).expect("the moment to log in");
+    let mut ready = logging_in.clone();
     assert!(matches!(ready.handle_frame(reply(login.id, session()), at(0)), Received::LoggedIn(_)));
-    assert_eq!(run_out(&mut ready), (at(SHORT_TIMEOUT_MS), std::vec![SHORT_TIMEOUT_MS / 2]));
+    assert_eq!(run_until_lost(&mut ready), (at(SHORT_TIMEOUT_MS), std::vec![SHORT_TIMEOUT_MS / 2]));
     assert_eq!(ready.state(), State::Lost(DisconnectReason::IdleTimeout));
-    assert_eq!(run_out(&mut entering.clone()), (at(SHORT_TIMEOUT_MS), std::vec![SHORT_TIMEOUT_MS / 2]));
+    assert_eq!(run_until_lost(&mut logging_in.clone()), (at(SHORT_TIMEOUT_MS), std::vec![SHORT_TIMEOUT_MS / 2]));
     // A login that waits in the node's queue does not trigger the idle timeout either.
     for now in [4_000, 8_000, 12_000] {
-        entering.handle_timeout(at(now));
-        let ping = entering.poll_transmit(at(now)).expect("a ping");
-        assert_eq!(entering.handle_frame(reply(ping.id, Reply::Done(Nothing {})), at(now)), Received::Nothing);
+        logging_in.handle_timeout(at(now));
+        let ping = logging_in.poll_transmit(at(now)).expect("a ping");
+        assert_eq!(logging_in.handle_frame(reply(ping.id, Reply::Done(Nothing {})), at(now)), Received::Nothing);
     }
-    assert!(matches!(entering.handle_frame(reply(login.id, session()), at(12_000)), Received::LoggedIn(_)));
+    assert!(matches!(logging_in.handle_frame(reply(login.id, session()), at(12_000)), Received::LoggedIn(_)));
     // A request that waits for a quorum does not trigger the idle timeout, as long as pings are answered.
-    let mut asking = impatient(Small::new("test/1"));
-    let login = asking.log_in(Credentials::Resume(Resume::default()), at(0)).expect("the moment to log in");
-    let _ = asking.handle_frame(reply(login.id, session()), at(0));
-    let asked = asking.request(33, at(0)).expect("there is capacity");
+    let mut requesting = with_short_timeout(Small::new("test/1"));
+    let login = requesting.log_in(Credentials::Resume(Resume::default()), at(0)).expect("the moment to log in");
+    let _ = requesting.handle_frame(reply(login.id, session()), at(0));
+    let id = requesting.request(33, at(0)).expect("there is capacity");
     for now in [4_000, 8_000] {
-        asking.handle_timeout(at(now));
-        let ping = asking.poll_transmit(at(now)).expect("a ping");
-        let _ = asking.handle_frame(reply(ping.id, Reply::Done(Nothing {})), at(now + 100));
+        requesting.handle_timeout(at(now));
+        let ping = requesting.poll_transmit(at(now)).expect("a ping");
+        let _ = requesting.handle_frame(reply(ping.id, Reply::Done(Nothing {})), at(now + 100));
     }
-    asking.handle_timeout(at(12_000));
-    assert_eq!(asking.state(), State::Ready);
+    requesting.handle_timeout(at(12_000));
+    assert_eq!(requesting.state(), State::Ready);
     assert!(matches!(
-        asking.handle_frame(reply(asked, Reply::Done(Nothing {})), at(12_000)),
+        requesting.handle_frame(reply(id, Reply::Done(Nothing {})), at(12_000)),
         Received::Reply { tag: 33, .. }
     ));
 }
@@ -164,11 +164,11 @@ fn unresponsive_node_times_out() {
         (greeting(), &[][..], REPLY_TIMEOUT_MS, DisconnectReason::ReplyTimeout),
         // The ping would time out at 35 s, but the idle timeout expires first.
         (greeted(), &[HALF_MS], IDLE_TIMEOUT_MS, DisconnectReason::IdleTimeout),
-        (entering(), &[HALF_MS], REPLY_TIMEOUT_MS, DisconnectReason::ReplyTimeout),
+        (logging_in(), &[HALF_MS], REPLY_TIMEOUT_MS, DisconnectReason::ReplyTimeout),
         (ready(), &[HALF_MS], IDLE_TIMEOUT_MS, DisconnectReason::IdleTimeout),
-        (asking(), &[HALF_MS], REPLY_TIMEOUT_MS, DisconnectReason::ReplyTimeout),
+        (requesting(), &[HALF_MS], REPLY_TIMEOUT_MS, DisconnectReason::ReplyTimeout),
     ] {
-        let (lost, pinged) = run_out(&mut client);
+        let (lost, pinged) = run_until_lost(&mut client);
         assert_eq!((lost, client.state(), &*pinged), (at(lost_ms), State::Lost(why), pings));
         assert_eq!(client.poll_timeout(), None);
     }
@@ -176,7 +176,7 @@ fn unresponsive_node_times_out() {
 
 #[test]
 fn reply_timeout_applies_despite_other_traffic() {
-    let mut client = asking();
+    let mut client = requesting();
     assert_eq!(client.request(44, at(5)), Ok(4));
     for ms in 0..REPLY_TIMEOUT_MS {
         if ms % 1000 == 0 {
@@ -263,7 +263,7 @@ fn replies_match_their_requests_in_any_order() {
 
 #[test]
 fn ids_are_never_used_twice_and_old_requests_never_answered_on_a_new_connection() {
-    let mut client = asking();
+    let mut client = requesting();
     client.handle_closed();
     assert_eq!(drained(&mut client), [33]);
     client.connected(at(9));
@@ -274,7 +274,7 @@ fn ids_are_never_used_twice_and_old_requests_never_answered_on_a_new_connection(
 
 #[test]
 fn refused_login_can_be_retried_but_refused_hello_is_fatal() {
-    let mut client = entering();
+    let mut client = logging_in();
     let error = Error { code: Code::BadCredentials, text: "no", retry_ms: 0 };
     assert_eq!(client.handle_frame(reply(2, Reply::Error(error.clone())), at(1)), Received::Refused(error));
     assert_eq!(client.state(), State::Greeted);
@@ -288,7 +288,7 @@ fn refused_login_can_be_retried_but_refused_hello_is_fatal() {
 #[test]
 fn a_client_that_the_node_logs_out_may_log_in_again() {
     for code in [Code::NotLoggedIn, Code::Revoked, Code::ReadOnly, Code::Busy, Code::PeerGone] {
-        let mut client = asking();
+        let mut client = requesting();
         client.handle_frame(reply(3, refusal(code)), at(1));
         assert_eq!(client.state() == State::Greeted, code.remedy() == Remedy::LogIn, "{code:?}");
         assert_eq!(client.log_in(login(), at(1)).is_ok(), code.remedy() == Remedy::LogIn);

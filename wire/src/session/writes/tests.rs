@@ -205,9 +205,9 @@ fn every_input_in_every_phase() {
         || writes(0),
         || writes(6),
         || {
-            let mut flying = writes(6);
-            sent(&mut flying, at(0));
-            flying
+            let mut in_flight = writes(6);
+            sent(&mut in_flight, at(0));
+            in_flight
         },
         || {
             let mut draining = writes(6);
@@ -381,8 +381,8 @@ fn check(seed: u64) {
                 assert_eq!(*content, seq);
                 let by_rule = if *refused { Some(Code::NoSuchConversation) } else { None };
                 // One node did not know the request, but another had applied it before.
-                let by_door = code == Some(Code::UnknownRequest);
-                assert!(code == by_rule || code == Some(Code::AlreadyDone) || by_door, "write {seq}: {code:?}");
+                let by_node = code == Some(Code::UnknownRequest);
+                assert!(code == by_rule || code == Some(Code::AlreadyDone) || by_node, "write {seq}: {code:?}");
             }
             None => assert_eq!(code, Some(Code::UnknownRequest), "a blank in place of write {seq}"),
         }

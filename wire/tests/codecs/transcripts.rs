@@ -1,13 +1,10 @@
 //! Replays recorded traffic between the original clients and server: every message must decode and re-encode byte for
 //! byte.
 
-mod common;
-
 use std::collections::{HashMap, VecDeque};
 use std::fs;
 use std::path::Path;
 
-use common::{Split, Value, encode, split};
 use serde::{Deserialize, Serialize};
 use wire::codec::Codec;
 use wire::frame::Splitter;
@@ -16,6 +13,8 @@ use wire::legacy::reply::{
     UsersReply,
 };
 use wire::legacy::{Hello, Request};
+
+use crate::common::{Split, Value, encode, split};
 
 /// One line of a recording.
 #[derive(Debug, Deserialize)]
@@ -134,7 +133,7 @@ fn frames(codec: Codec, bytes: &[u8]) -> Split {
 #[derive(Default)]
 struct Connection {
     greeted: bool,
-    asked: VecDeque<String>,
+    pending: VecDeque<String>,
 }
 
 /// Reads one recording, and returns the number of its messages.
@@ -169,7 +168,7 @@ fn read(codec: Codec, path: &Path) -> usize {
             assert_eq!(encode(codec, &value), as_written(codec, &record, frame.clone()), "{}", record.note);
             if record.dir == "s2c" {
                 // A full server answers before the client sends anything.
-                let action = connection.asked.pop_front().unwrap_or_else(|| "hello".to_owned());
+                let action = connection.pending.pop_front().unwrap_or_else(|| "hello".to_owned());
                 check_reply(codec, &mut frame, &record, &action);
             } else if connection.greeted {
                 let request: Request<'_> = match WRONG_KEYS.iter().find(|(note, _)| *note == record.note) {
@@ -184,11 +183,11 @@ fn read(codec: Codec, path: &Path) -> usize {
                         request
                     }
                 };
-                connection.asked.push_back(request.action().to_owned());
+                connection.pending.push_back(request.action().to_owned());
             } else {
                 connection.greeted = true;
                 let _: Hello<'_> = check(codec, &mut frame, &record);
-                connection.asked.push_back("hello".to_owned());
+                connection.pending.push_back("hello".to_owned());
             }
         }
     }

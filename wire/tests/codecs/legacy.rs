@@ -1,8 +1,5 @@
 //! Properties of the legacy codecs and of the splitter, over generated and damaged messages.
 
-mod common;
-
-use common::{Split, Value, encode, split};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use wire::codec::Codec;
@@ -12,6 +9,8 @@ use wire::legacy::field::{ChatKey, Field, Scalar, Text};
 use wire::legacy::reply::{Chat, ChatsReply, ListedMessage, LoginReply, MessagesReply, Outcome};
 use wire::legacy::request::{ChatIds, Indices};
 use wire::{DecodeErrorKind, EncodeError};
+
+use crate::common::{Split, Value, encode, split};
 
 fn codec() -> impl Strategy<Value = Codec> {
     prop_oneof![Just(Codec::Json), Just(Codec::Samira1)]

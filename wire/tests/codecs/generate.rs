@@ -31,7 +31,7 @@ impl<'de> Generator<'de> {
 
     /// Makes a frame with a message under the key `body`, and with an id under the key `id` if there is one.
     pub(crate) fn frame<T: Deserialize<'de>>(self, id: Option<&'static str>, body: &'static str) -> T {
-        T::deserialize(Envelope { inventor: self, keys: [id, Some(body)].into_iter().flatten() })
+        T::deserialize(Envelope { generator: self, keys: [id, Some(body)].into_iter().flatten() })
             .expect("every type takes what it asks for")
     }
 
@@ -87,7 +87,7 @@ impl<'de> de::Deserializer<'de> for &mut Generator<'de> {
             7 => 20,
             few => few.min(3),
         };
-        visitor.visit_seq(Items { inventor: self, left })
+        visitor.visit_seq(Items { generator: self, left })
     }
 
     fn deserialize_struct<V: Visitor<'de>>(
@@ -96,7 +96,7 @@ impl<'de> de::Deserializer<'de> for &mut Generator<'de> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, DecodeError> {
-        visitor.visit_map(Fields { inventor: self, fields: fields.iter() })
+        visitor.visit_map(Fields { generator: self, fields: fields.iter() })
     }
 
     fn is_human_readable(&self) -> bool {
@@ -110,7 +110,7 @@ impl<'de> de::Deserializer<'de> for &mut Generator<'de> {
 }
 
 struct Items<'a, 'de> {
-    inventor: &'a mut Generator<'de>,
+    generator: &'a mut Generator<'de>,
     left: usize,
 }
 
@@ -120,12 +120,12 @@ impl<'de> SeqAccess<'de> for Items<'_, 'de> {
     fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, DecodeError> {
         let Some(left) = self.left.checked_sub(1) else { return Ok(None) };
         self.left = left;
-        seed.deserialize(&mut *self.inventor).map(Some)
+        seed.deserialize(&mut *self.generator).map(Some)
     }
 }
 
 struct Fields<'a, 'de> {
-    inventor: &'a mut Generator<'de>,
+    generator: &'a mut Generator<'de>,
     fields: core::slice::Iter<'static, &'static str>,
 }
 
@@ -135,20 +135,20 @@ impl<'de> MapAccess<'de> for Fields<'_, 'de> {
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, DecodeError> {
         loop {
             let Some(field) = self.fields.next() else { return Ok(None) };
-            if self.inventor.full || !self.inventor.number().is_multiple_of(4) {
+            if self.generator.full || !self.generator.number().is_multiple_of(4) {
                 return seed.deserialize(BorrowedStrDeserializer::new(field)).map(Some);
             }
         }
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, DecodeError> {
-        seed.deserialize(&mut *self.inventor)
+        seed.deserialize(&mut *self.generator)
     }
 }
 
 /// The outermost dictionary. No type names its keys, so that they are given here.
 struct Envelope<'de, I> {
-    inventor: Generator<'de>,
+    generator: Generator<'de>,
     keys: I,
 }
 
@@ -173,6 +173,6 @@ impl<'de, I: Iterator<Item = &'static str>> MapAccess<'de> for Envelope<'de, I> 
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, DecodeError> {
-        seed.deserialize(&mut self.inventor)
+        seed.deserialize(&mut self.generator)
     }
 }

@@ -99,7 +99,7 @@ struct Answer {
     due: Millis,
     id: u64,
     bytes: Vec<u8>,
-    enters: Option<Identity>,
+    identity: Option<Identity>,
 }
 
 struct Connection {
@@ -123,7 +123,7 @@ pub(crate) struct Faults {
     pub(crate) nodes: u64,
 }
 
-pub(crate) struct World {
+pub(crate) struct Sim {
     pub(crate) now: Millis,
     pub(crate) random: Rng,
     pub(crate) faults: Faults,
@@ -148,7 +148,7 @@ pub(crate) struct World {
     dial_at: Millis,
 }
 
-impl World {
+impl Sim {
     pub(crate) fn new(seed: u64, codec: Codec) -> Self {
         let mut candidates = Candidates::new();
         candidates.add(ADDRESSES[0]).expect("there is capacity");
@@ -239,9 +239,9 @@ impl World {
         }
         self.connect();
         self.client_sends();
-        self.jump();
-        self.node_turn();
-        self.client_turn();
+        self.advance_clock();
+        self.run_node();
+        self.run_client();
     }
 
     fn connect(&mut self) {
@@ -303,7 +303,7 @@ impl World {
     }
 
     /// Moves the clock to the next moment at which anything can happen.
-    fn jump(&mut self) {
+    fn advance_clock(&mut self) {
         let mut next = vec![self.client.poll_timeout(), self.writes.poll_timeout()];
         if let Some(connection) = &self.connection {
             next.push(connection.to_client.next_event());
@@ -319,7 +319,7 @@ impl World {
         self.now = self.now.max(next);
     }
 
-    fn node_turn(&mut self) {
+    fn run_node(&mut self) {
         let now = self.now;
         let Some(mut connection) = self.connection.take() else { return };
         if self.nodes[connection.node] == Mode::Frozen {
@@ -330,7 +330,7 @@ impl World {
             connection.last_received = now;
         }
         if now.since(connection.last_received) >= IDLE_TIMEOUT_MS && !connection.server.is_ending() {
-            self.note("node: silence".into());
+            self.note("node: idle timeout".into());
             connection.server.end();
         }
         loop {
@@ -339,7 +339,7 @@ impl World {
                 Ok(Some(mut message)) => match self.codec.decode::<FromClient<'_>>(&mut message) {
                     Ok(frame) => {
                         let step = connection.server.handle_frame(frame);
-                        self.carry_out(&mut connection, step);
+                        self.execute(&mut connection, step);
                         continue;
                     }
                     Err(_) => connection.server.handle_malformed(),
@@ -350,12 +350,12 @@ impl World {
                     connection.server.handle_malformed()
                 }
             };
-            self.carry_out(&mut connection, step);
+            self.execute(&mut connection, step);
         }
         connection.answers.sort_by_key(|answer| answer.due);
         while connection.answers.first().is_some_and(|answer| answer.due <= now) {
-            let Answer { id, bytes, enters, .. } = connection.answers.remove(0);
-            if let Some(identity) = enters {
+            let Answer { id, bytes, identity, .. } = connection.answers.remove(0);
+            if let Some(identity) = identity {
                 connection.server.logged_in(identity);
             }
             connection.server.handle_answered(id);
@@ -370,18 +370,18 @@ impl World {
         self.connection = Some(connection);
     }
 
-    fn carry_out(&mut self, connection: &mut Connection, step: Step<'_>) {
+    fn execute(&mut self, connection: &mut Connection, step: Step<'_>) {
         let now = self.now;
         self.note(format!("node {}: {step:?}", connection.node));
         match step {
             Step::Execute { id, request } => {
-                let (reply, enters) = self.serve(&request);
+                let (reply, identity) = self.serve(&request);
                 let mut bytes = Vec::new();
                 let frame = FromNode::Reply { re: id, reply: Some(reply) };
                 self.codec.encode_frame_to_vec(&frame, &mut bytes).expect("the reply has a form");
                 // Writes are answered in any order, and hello and login take time as well.
                 let due = now.after(self.random.u64(..60));
-                connection.answers.push(Answer { due, id, bytes, enters });
+                connection.answers.push(Answer { due, id, bytes, identity });
             }
             Step::Refuse { id, error } => {
                 let frame = FromNode::Reply { re: id, reply: Some(Reply::Error(error)) };
@@ -439,7 +439,7 @@ impl World {
         (reply, None)
     }
 
-    fn client_turn(&mut self) {
+    fn run_client(&mut self) {
         let now = self.now;
         let Some(mut connection) = self.connection.take() else { return };
         if connection.to_client.receive(now) {
@@ -484,9 +484,9 @@ impl World {
                 self.candidates.learn(&welcome.nodes);
                 // Some people mistype their password.
                 let password = if self.random.u64(..4) == 0 { "wrong" } else { "right" };
-                self.enter(password, connection);
+                self.log_in(password, connection);
             }
-            Received::Refused(error) if error.code == Code::BadCredentials => self.enter("right", connection),
+            Received::Refused(error) if error.code == Code::BadCredentials => self.log_in("right", connection),
             Received::LoggedIn(session) => self.writes.handle_session(&session).expect("one history"),
             Received::Reply { tag, reply } => {
                 let (outcome, answer) = match &reply {
@@ -503,7 +503,7 @@ impl World {
         }
     }
 
-    fn enter(&mut self, password: &str, connection: &mut Connection) {
+    fn log_in(&mut self, password: &str, connection: &mut Connection) {
         let login = Login { username: "al", password, ..Login::default() };
         let frame = self.client.log_in(Credentials::Login(login), self.now).expect("greeted");
         connection.to_node.send_frame(&frame, self.now, &mut self.random);

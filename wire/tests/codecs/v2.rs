@@ -1,13 +1,7 @@
 //! Properties of SAMIRA/2 and JSON/2, over generated v2 messages, nested values of any kind, and damaged frames.
 
-#[path = "../common/mod.rs"]
-mod common;
-mod generate;
-
 use std::collections::BTreeSet;
 
-use common::{Split, Value, encode, split};
-use generate::Generator;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use wire::codec::Codec;
@@ -17,6 +11,9 @@ use wire::samira2::{keys, table};
 use wire::v2::item::Message;
 use wire::v2::{Event, FromClient, FromNode, Reply, Request, reply};
 use wire::{DecodeError, DecodeErrorKind, EncodeError};
+
+use crate::common::{Split, Value, encode, split};
+use crate::generate::Generator;
 
 fn codec() -> impl Strategy<Value = Codec> {
     prop_oneof![Just(Codec::Json2), Just(Codec::Samira2)]
