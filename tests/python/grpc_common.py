@@ -75,7 +75,7 @@ def status_of(channel, method, **fields):
     raise AssertionError(f"{method} {fields} was answered instead of refused: {reply}")
 
 
-def acquainted(channel, one, other):
+def set_up_chat(channel, one, other):
     """Makes two accounts and their chat; its id."""
     for name in (one, other):
         done(channel, "Signup", username=name, nickname=name, password=password())

@@ -10,7 +10,7 @@ import sys
 
 import grpc
 
-from grpc_common import acquainted, done
+from grpc_common import set_up_chat, done
 
 # Channels to one address would otherwise share a connection.
 OWN_CONNECTION = [("grpc.use_local_subchannel_pool", 1)]
@@ -18,7 +18,7 @@ OWN_CONNECTION = [("grpc.use_local_subchannel_pool", 1)]
 
 def main(address, count):
     channels = [grpc.insecure_channel(address, OWN_CONNECTION) for _ in range(int(count))]
-    chat = acquainted(channels[0], "ann", "bob")
+    chat = set_up_chat(channels[0], "ann", "bob")
 
     def send(number):
         done(channels[number], "SendChatMessage", chat_id=chat, sender="ann", content=str(number))

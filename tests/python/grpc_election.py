@@ -12,7 +12,7 @@ import time
 
 import grpc
 
-from grpc_common import CALL_TIMEOUT, acquainted, ask, done, password, prepare
+from grpc_common import CALL_TIMEOUT, set_up_chat, ask, done, password, prepare
 
 # Of each kind, at each follower.
 CALLS = 4
@@ -35,7 +35,7 @@ def burst(tag, chat, ann, bob):
 def main(round_, *followers):
     channels = [grpc.insecure_channel(address) for address in followers]
     ann, bob = f"ann-{round_}", f"bob-{round_}"
-    chat = acquainted(channels[0], ann, bob)
+    chat = set_up_chat(channels[0], ann, bob)
     calls = [
         (method, *prepare(channel, method, **fields))
         for place, channel in enumerate(channels)

@@ -7,7 +7,7 @@ import sys
 
 import grpc
 
-from grpc_common import acquainted, ask, done
+from grpc_common import set_up_chat, ask, done
 
 # What a client takes that sets no option, as the original's.
 REPLY_BYTES_MAX = 4 << 20
@@ -29,7 +29,7 @@ def numbers(messages):
 
 def main(address):
     channel = grpc.insecure_channel(address)
-    chat = acquainted(channel, "ann", "bob")
+    chat = set_up_chat(channel, "ann", "bob")
     for number in range(MESSAGES):
         done(channel, "SendChatMessage", chat_id=chat, sender="ann", content=text(number))
 

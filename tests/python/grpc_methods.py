@@ -2,7 +2,7 @@
 
     python grpc_methods.py LEADER FOLLOWER OTHER_USER
 
-Addresses are HOST:PORT. OTHER_USER is an account that has never logged in over gRPC. Nobody else may have done so before.
+Addresses are HOST:PORT. OTHER_USER is an existing account. No account may have logged in over gRPC before.
 """
 
 import sys

@@ -15,7 +15,7 @@ import threading
 
 import grpc
 
-from grpc_common import acquainted, ask, done, password
+from grpc_common import set_up_chat, ask, done, password
 from grpc_original import Original, Stuck
 
 
@@ -51,7 +51,7 @@ class Sender:
     def __init__(self, address, name):
         self.name, peer = name, f"{name}'s peer"
         self.client = Original(address)
-        self.chat = acquainted(self.client.channel, name, peer)
+        self.chat = set_up_chat(self.client.channel, name, peer)
         done(self.client.channel, "Login", username=name, password=password())
         self.stored, self.failures, self.stuck = [], collections.Counter(), 0
 

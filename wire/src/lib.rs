@@ -84,6 +84,8 @@ pub mod samira2;
 #[cfg(feature = "serial")]
 pub mod serial;
 pub mod session;
+#[cfg(all(test, feature = "std"))]
+mod tests;
 pub mod text;
 pub mod time;
 pub mod v2;

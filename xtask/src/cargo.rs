@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, ensure};
 
 use crate::steps::run;
 use crate::system::DESKTOP;
@@ -77,9 +77,7 @@ pub(crate) fn build_binary(binary: &str, release: bool) -> Result<PathBuf> {
 pub(crate) fn built(command: &mut Command, binary: &str) -> Result<PathBuf> {
     command.arg("--message-format=json-render-diagnostics");
     let output = command.stderr(Stdio::inherit()).output().context("cannot run cargo")?;
-    if !output.status.success() {
-        bail!("{binary} does not build");
-    }
+    ensure!(output.status.success(), "{binary} does not build");
     executable(&String::from_utf8_lossy(&output.stdout), binary).with_context(|| format!("cargo built no {binary}"))
 }
 

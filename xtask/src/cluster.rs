@@ -160,8 +160,7 @@ fn check_port(port: u16, count: u16) -> Result<()> {
 }
 
 fn read_lines(input: &mpsc::Sender<Input>) {
-    for line in io::stdin().lock().lines() {
-        let Ok(line) = line else { return };
+    for line in io::stdin().lock().lines().map_while(Result::ok) {
         if input.send(Input::Line(line)).is_err() {
             return;
         }
@@ -263,7 +262,7 @@ impl Cluster {
     }
 
     fn watch(&mut self) -> Result<()> {
-        let mut screen = Screen::new();
+        let mut screen = Screen::default();
         loop {
             let died: Vec<_> = (0..self.nodes.len()).filter(|&i| self.nodes[i].reap()).collect();
             for node in &mut self.nodes {
@@ -338,18 +337,14 @@ impl Cluster {
 }
 
 /// Output of the table: redrawn in place on a terminal, otherwise one line for each change.
+#[derive(Default)]
 struct Screen {
-    terminal: bool,
     /// Number of rows above the cursor that belong to the last table.
     drawn: usize,
     printed: Vec<String>,
 }
 
 impl Screen {
-    fn new() -> Self {
-        Self { terminal: io::stdout().is_terminal(), drawn: 0, printed: Vec::new() }
-    }
-
     fn print(&mut self, text: &str) {
         self.scroll();
         println!("{text}");
@@ -364,7 +359,7 @@ impl Screen {
 
     fn show(&mut self, nodes: &[Node]) -> Result<()> {
         let mut out = io::stdout().lock();
-        if self.terminal {
+        if out.is_terminal() {
             let width = rustix::termios::tcgetwinsize(&out).map_or(80, |size| usize::from(size.ws_col).max(20));
             let rows = table::rows(nodes, width);
             if self.drawn == rows.len() {

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, ensure};
 use fuzz_targets::{TARGETS, Target, seeds};
 
 use crate::cargo::{empty_directory, root};
@@ -42,9 +42,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     }
     let chosen: Vec<&Target> =
         TARGETS.iter().filter(|target| args.target.as_deref().is_none_or(|name| name == target.name)).collect();
-    if chosen.is_empty() {
-        bail!("no such target; the list is above");
-    }
+    ensure!(!chosen.is_empty(), "no such target; the list is above");
     let cargo_fuzz = tool("cargo-fuzz", CARGO_FUZZ, &["fuzz", "--version"])?;
     let mut campaigns = Vec::new();
     for target in chosen {
@@ -57,16 +55,12 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         let result = if found.is_some() { "FAILED" } else { "clean" };
         println!("{target:<12} {executions:>12} {edges:>8} {features:>9} {corpus:>8}  {result}");
     }
-    let mut failed = false;
     for (target, found) in campaigns.iter().filter_map(|campaign| Some((campaign.target, campaign.found.as_ref()?))) {
-        failed = true;
         println!("\n{target} failed. Once more with the same input:");
         println!("  RUSTC_BOOTSTRAP=1 {} fuzz run --fuzz-dir tests/fuzz {target} {found}", cargo_fuzz.display());
         println!("When it is fixed, keep the input as tests/fuzz/regressions/{target}/WHAT-WAS-WRONG.");
     }
-    if failed {
-        bail!("fuzzing found something");
-    }
+    ensure!(campaigns.iter().all(|campaign| campaign.found.is_none()), "fuzzing found something");
     Ok(())
 }
 
@@ -107,9 +101,7 @@ fn fuzz(cargo_fuzz: &Path, target: &Target, seconds: u32) -> Result<Campaign> {
         }
     }
     let clean = child.wait()?.success();
-    if !clean && figures.executions == 0 {
-        bail!("{} did not run; the reason is above", target.name);
-    }
+    ensure!(clean || figures.executions > 0, "{} did not run; the reason is above", target.name);
     let found = (!clean).then(|| artifact.unwrap_or_else(|| "(no input was kept; see above)".into()));
     Ok(Campaign { target: target.name, figures, found })
 }
@@ -179,11 +171,8 @@ mod tests {
     /// Every target has a program, and every program has a target.
     #[test]
     fn targets_and_programs_agree() {
-        let mut programs: Vec<String> = fs::read_dir(root().join("tests/fuzz/fuzz_targets"))
-            .expect("the programs")
-            .map(|entry| entry.expect("readable").path().file_stem().expect("a name").to_string_lossy().into_owned())
-            .collect();
-        programs.sort();
+        let programs = crate::cargo::files_in(&root().join("tests/fuzz/fuzz_targets")).unwrap();
+        let programs: Vec<_> = programs.iter().map(|path| path.file_stem().unwrap().to_str().unwrap()).collect();
         let mut targets: Vec<_> = TARGETS.iter().map(|target| target.name).collect();
         targets.sort_unstable();
         assert_eq!(programs, targets);

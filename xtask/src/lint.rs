@@ -26,7 +26,7 @@ pub(crate) fn run() -> Result<()> {
 
     step("format", cargo().args(["fmt", "--all", "--check"]))?;
     heading("tidy");
-    tidy::files()?;
+    tidy::run()?;
     step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", "--", "--deny", "warnings"]))?;
     let doc = ["doc", "--workspace", "--no-deps", "--document-private-items", "--locked"];
     step("documentation", cargo().args(doc).env("RUSTDOCFLAGS", "--deny warnings"))?;

@@ -72,7 +72,7 @@ enum Task {
     /// Run the tests and report which lines they reach
     Coverage(test::Args),
     /// Check dependency directions, import cycles and repository conventions
-    Tidy(tidy::Args),
+    Tidy,
 }
 
 fn main() -> ExitCode {
@@ -110,7 +110,7 @@ fn command() -> Result<()> {
         Some(Task::Test(args)) => test::run(&args),
         Some(Task::Lint) => lint::run(),
         Some(Task::Coverage(args)) => coverage::run(&args),
-        Some(Task::Tidy(args)) => tidy::run(&args),
+        Some(Task::Tidy) => tidy::run(),
     }
 }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, ensure};
 use rig::wait::now;
 
 /// Prints the title of a step.
@@ -16,9 +16,7 @@ pub(crate) fn step(name: &str, command: &mut Command) -> Result<()> {
     heading(name);
     let started = now();
     let status = command.status().with_context(|| format!("cannot run {}", line(command)))?;
-    if !status.success() {
-        bail!("{name} failed ({status}): {}", line(command));
-    }
+    ensure!(status.success(), "{name} failed ({status}): {}", line(command));
     println!("   {:.1} s", started.elapsed().as_secs_f32());
     Ok(())
 }
@@ -26,18 +24,20 @@ pub(crate) fn step(name: &str, command: &mut Command) -> Result<()> {
 /// Runs a command, and shows its output. `name` stands for it in errors.
 pub(crate) fn run(name: &str, command: &mut Command) -> Result<()> {
     let status = command.status().with_context(|| format!("cannot run {name}"))?;
-    if !status.success() {
-        bail!("{name} failed ({status})");
-    }
+    ensure!(status.success(), "{name} failed ({status})");
     Ok(())
 }
 
 /// Runs a command, and returns its standard output. Its standard error is shown only if it fails.
 pub(crate) fn output(command: &mut Command) -> Result<String> {
     let output = command.output().with_context(|| format!("cannot run {}", line(command)))?;
-    if !output.status.success() {
-        bail!("{} failed ({}): {}", line(command), output.status, String::from_utf8_lossy(&output.stderr).trim());
-    }
+    ensure!(
+        output.status.success(),
+        "{} failed ({}): {}",
+        line(command),
+        output.status,
+        String::from_utf8_lossy(&output.stderr).trim()
+    );
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 
 /// A check that a part of the system is installed.
 #[derive(Debug, Clone, Copy)]
@@ -168,10 +168,7 @@ impl Needs {
     /// # Errors
     /// When the user may not do that, or the installation fails.
     pub(crate) fn require(&self) -> Result<()> {
-        match self.provide()? {
-            None => Ok(()),
-            Some(missing) => bail!(missing),
-        }
+        self.provide()?.map_or(Ok(()), |missing| bail!(missing))
     }
 
     /// Installs the missing parts, if the user may do that. Otherwise returns a message that names them and the command
@@ -194,9 +191,7 @@ impl Needs {
         let install = || apt_get(&[&["install", "--yes", "--no-install-recommends"], &packages[..]].concat());
         // A fresh machine has no package lists, or old ones, so they are updated after a failure.
         let is_installed = install()? || apt_get(&["update"])? && install()?;
-        if !is_installed {
-            bail!("apt-get install {} failed", packages.join(" "));
-        }
+        ensure!(is_installed, "apt-get install {} failed", packages.join(" "));
         match self.missing() {
             None => Ok(None),
             Some((names, _)) => bail!("{} are installed, and {} still missing", packages.join(" "), names.join(", ")),

@@ -2,15 +2,14 @@
 //!
 //! Most of them concern the directions of dependencies. One folder owns each heavy crate, lower layers do not use
 //! higher ones, and no two files import each other ([`cycles`]). A new direction is a decision (docs/adr/), which
-//! changes the lists here as well. [`commits`] checks commit messages.
+//! changes the lists here as well.
 
-mod commits;
 mod cycles;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, ensure};
 
 use crate::cargo::root;
 
@@ -130,25 +129,11 @@ const FORBIDDEN: &[Forbidden] = &[
 /// Most lines that a source file may have.
 const FILE_LINES_MAX: usize = 800;
 
-#[derive(clap::Args)]
-pub(crate) struct Args {
-    /// Check the messages of the commits from BASE to HEAD, instead of the files
-    #[arg(long, value_name = "BASE")]
-    commits: Option<String>,
-}
-
-pub(crate) fn run(args: &Args) -> Result<()> {
-    match &args.commits {
-        Some(base) => commits::check(base),
-        None => files(),
-    }
-}
-
 /// Checks every source file and every dependency.
 ///
 /// # Errors
-/// When a rule is violated. Each violation is printed with its place.
-pub(crate) fn files() -> Result<()> {
+/// When a rule is violated. The error lists each violation with its place.
+pub(crate) fn run() -> Result<()> {
     let mut files = Vec::new();
     for member in ["wire", "proto", "node", "client-fltk", "xtask", "tests"] {
         rust_files(&root().join(member), &mut files)?;
@@ -165,19 +150,9 @@ pub(crate) fn files() -> Result<()> {
     }
     findings.extend(cycles::find(&sources));
     reasons(&mut findings)?;
-    report(&findings, &format!("{} files", files.len()))
-}
-
-/// Prints the violations that were found in `checked`, or that there are none.
-fn report(findings: &[String], checked: &str) -> Result<()> {
-    if findings.is_empty() {
-        println!("   {checked} are tidy");
-        return Ok(());
-    }
-    for finding in findings {
-        println!("{finding}");
-    }
-    bail!("tidy found {} violations", findings.len());
+    ensure!(findings.is_empty(), "tidy found {} violations:\n{}", findings.len(), findings.join("\n"));
+    println!("   {} files are tidy", files.len());
+    Ok(())
 }
 
 fn rust_files(folder: &Path, found: &mut Vec<PathBuf>) -> Result<()> {
@@ -209,8 +184,7 @@ fn check(path: &str, text: &str, findings: &mut Vec<String>) {
                 report(line, format!("{under} must not use {name}"));
             }
         }
-        let ignored = ["#[", "ignore"].concat();
-        if code.trim_start().starts_with(&ignored) {
+        if code.trim_start().starts_with("#[ignore") {
             report(line, "an ignored test tests nothing; assert today's behaviour with a note".into());
         }
         if searches_for_bare_number(code) {
@@ -316,7 +290,7 @@ mod tests {
 
     #[test]
     fn rejects_ignored_tests() {
-        assert_eq!(found("tests/tests/x.rs", &["    #[", "ignore = \"slow\"]"].concat()).len(), 1);
+        assert_eq!(found("tests/tests/x.rs", "    #[ignore = \"slow\"]").len(), 1);
     }
 
     #[test]

@@ -1,11 +1,10 @@
-//! Shape of a message: its keys in their order, and their types. A deserializer finds them by noting what the type of
-//! the message asks for.
+//! Reflection for messages: finds their keys and value types with a deserializer that records what is requested.
 
-use std::fmt;
+use std::{fmt, iter};
 
 use serde::Deserialize;
-use serde::de::value::BorrowedStrDeserializer;
-use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
+use serde::de::value::{BorrowedStrDeserializer, MapDeserializer, SeqDeserializer};
+use serde::de::{self, IntoDeserializer, Visitor};
 use serde::forward_to_deserialize_any;
 use wire::DecodeError;
 use wire::limits::TOKEN_BYTES;
@@ -51,62 +50,21 @@ pub(crate) fn of<'a, T: Deserialize<'a>>() -> Shape {
 /// Returns the shape of the message `name` in a frame of type `T`.
 pub(crate) fn of_message<'a, T: Deserialize<'a>>(name: &'static str) -> Shape {
     let mut shape = Shape::default();
-    T::deserialize(Frame(name, &mut shape)).expect("every message can be read from defaults");
+    let frame = MapDeserializer::new(iter::once((BorrowedStrDeserializer::new(name), Probe(&mut shape))));
+    T::deserialize(frame).expect("every message can be read from defaults");
     shape
-}
-
-/// A frame with one message, but without the id of a request or reply.
-struct Frame<'s>(&'static str, &'s mut Shape);
-
-impl<'de> de::Deserializer<'de> for Frame<'_> {
-    type Error = DecodeError;
-
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DecodeError> {
-        let Frame(name, shape) = self;
-        visitor.visit_map(Pairs { left: &[name], shapes: std::slice::from_mut(shape) })
-    }
-
-    forward_to_deserialize_any! {
-        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf option unit unit_struct
-        newtype_struct seq tuple tuple_struct map struct enum identifier ignored_any
-    }
-}
-
-/// The pairs of a dictionary, each read once.
-struct Pairs<'s> {
-    left: &'s [&'static str],
-    /// Shapes to fill in, one for each key.
-    shapes: &'s mut [Shape],
-}
-
-impl<'de> MapAccess<'de> for Pairs<'_> {
-    type Error = DecodeError;
-
-    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, DecodeError> {
-        let Some(key) = self.left.first() else { return Ok(None) };
-        seed.deserialize(BorrowedStrDeserializer::new(key)).map(Some)
-    }
-
-    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, DecodeError> {
-        let at = self.shapes.len() - self.left.len();
-        self.left = &self.left[1..];
-        seed.deserialize(Probe(&mut self.shapes[at]))
-    }
-}
-
-/// A list with one item.
-struct Item<'s>(Option<&'s mut Shape>);
-
-impl<'de> SeqAccess<'de> for Item<'_> {
-    type Error = DecodeError;
-
-    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, DecodeError> {
-        self.0.take().map(|shape| seed.deserialize(Probe(shape))).transpose()
-    }
 }
 
 /// Deserializer that notes which type it is asked for, and returns the smallest value of that type.
 struct Probe<'s>(&'s mut Shape);
+
+impl IntoDeserializer<'_, DecodeError> for Probe<'_> {
+    type Deserializer = Self;
+
+    fn into_deserializer(self) -> Self {
+        self
+    }
+}
 
 macro_rules! integers {
     ($($method:ident)*) => {
@@ -147,7 +105,7 @@ impl<'de> de::Deserializer<'de> for Probe<'_> {
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DecodeError> {
         let mut item = Shape::default();
-        let value = visitor.visit_seq(Item(Some(&mut item)))?;
+        let value = visitor.visit_seq(SeqDeserializer::new(iter::once(Probe(&mut item))))?;
         *self.0 = Shape::List(Box::new(item));
         Ok(value)
     }
@@ -166,7 +124,8 @@ impl<'de> de::Deserializer<'de> for Probe<'_> {
         visitor: V,
     ) -> Result<V::Value, DecodeError> {
         let mut shapes = vec![Shape::default(); fields.len()];
-        let value = visitor.visit_map(Pairs { left: fields, shapes: &mut shapes })?;
+        let keys = fields.iter().map(|key| BorrowedStrDeserializer::new(key));
+        let value = visitor.visit_map(MapDeserializer::new(keys.zip(shapes.iter_mut().map(Probe))))?;
         *self.0 = Shape::Struct(name, fields.iter().copied().zip(shapes).collect());
         Ok(value)
     }

@@ -6,11 +6,7 @@ use super::{Rows, Walked};
 use crate::error::{DecodeError, DecodeErrorKind};
 use crate::json::is_spacing;
 
-pub(super) fn walk(rows: &mut Rows<'_>) -> Walked {
-    value(rows, 0)
-}
-
-fn value(rows: &mut Rows<'_>, depth: usize) -> Walked {
+pub(super) fn value(rows: &mut Rows<'_>, depth: usize) -> Walked {
     let spacing = spacing(rows, 0);
     let Some(first) = rows.rest().get(spacing) else { return Err(rows.truncated()) };
     match first {

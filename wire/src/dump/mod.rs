@@ -37,9 +37,9 @@ const LINE_BYTES: usize = 16;
 pub fn message(codec: Codec, bytes: &[u8]) -> String {
     let mut rows = Rows::new(bytes);
     let walked = match codec {
-        Codec::Json | Codec::Json2 => json::walk(&mut rows),
-        Codec::Samira1 => samira1::walk(&mut rows),
-        Codec::Samira2 => samira2::walk(&mut rows),
+        Codec::Json | Codec::Json2 => json::value(&mut rows, 0),
+        Codec::Samira1 => samira1::value(&mut rows, 0),
+        Codec::Samira2 => samira2::frame(&mut rows),
     };
     rows.finish(walked)
 }

@@ -2,7 +2,7 @@
 //! its own structure names the bytes.
 
 use alloc::format;
-use core::fmt::{self, Display};
+use core::fmt::Display;
 
 use serde::Serialize;
 use serde::ser::{self, Impossible};
@@ -10,16 +10,9 @@ use serde::ser::{self, Impossible};
 use super::{DumpRow, Rows};
 
 /// Error for a type that replication messages do not contain, or for bytes that do not belong to the value.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("no replication value")]
 pub(super) struct Unknown;
-
-impl Display for Unknown {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("no replication value")
-    }
-}
-
-impl core::error::Error for Unknown {}
 
 impl ser::Error for Unknown {
     fn custom<T: Display>(_: T) -> Self {

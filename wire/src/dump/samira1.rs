@@ -6,11 +6,7 @@ use super::{Rows, Walked};
 use crate::error::DecodeErrorKind;
 use crate::samira1::tag;
 
-pub(super) fn walk(rows: &mut Rows<'_>) -> Walked {
-    value(rows, 0)
-}
-
-fn value(rows: &mut Rows<'_>, depth: usize) -> Walked {
+pub(super) fn value(rows: &mut Rows<'_>, depth: usize) -> Walked {
     let [first] = rows.array(0)?;
     let length = |rows: &Rows<'_>| rows.array(1).map(|bytes| u32::from_be_bytes(bytes) as usize);
     match first {

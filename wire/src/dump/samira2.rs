@@ -8,7 +8,7 @@ use crate::error::{DecodeError, DecodeErrorKind};
 use crate::samira2::{keys, tag};
 use crate::varint::Varint;
 
-pub(super) fn walk(rows: &mut Rows<'_>) -> Walked {
+pub(super) fn frame(rows: &mut Rows<'_>) -> Walked {
     let (length, digits) = varint(rows, 0)?;
     rows.take(digits, format!("frame of {length}"));
     let end = usize::try_from(length).ok().and_then(|length| rows.at.checked_add(length));

@@ -67,15 +67,13 @@ impl Scan {
         }
         let limit = self.start + bytes_max;
         let buffer = &buffer[..buffer.len().min(limit)];
-        while let Some(&byte) = buffer.get(at) {
+        while at < buffer.len() {
             if let Next::Text { key: false } = self.next {
                 // Most bytes of a long message are text. One tight loop passes them.
                 at += buffer[at..].iter().take_while(|byte| !matches!(**byte, b'"' | b'\\' | 0..0x20)).count();
-                let Some(&byte) = buffer.get(at) else { break };
-                self.step(byte).map_err(|kind| DecodeError { at, kind })?;
-            } else {
-                self.step(byte).map_err(|kind| DecodeError { at, kind })?;
             }
+            let Some(&byte) = buffer.get(at) else { break };
+            self.step(byte).map_err(|kind| DecodeError { at, kind })?;
             at += 1;
             if self.depth == 0 && self.next == Next::Separator {
                 return Ok(Progress::End(at));

@@ -98,14 +98,8 @@ fn nesting_is_bounded() {
     check(Codec::Json, deepest.as_bytes(), &[deepest.len()], None);
     check(Codec::Json, json(DEPTH_MAX + 1).as_bytes(), &[], Some((6 * DEPTH_MAX, limit)));
 
-    let samira = |depth: usize| {
-        let mut bytes = Vec::from(b"\x07\0\0\0\x01\0\0");
-        for _ in 2..depth {
-            bytes.extend([tag::ARRAY, 0, 0, 0, 1]);
-        }
-        bytes.extend([tag::ARRAY, 0, 0, 0, 0]);
-        bytes
-    };
+    let array_of = |count: u8| [tag::ARRAY, 0, 0, 0, count];
+    let samira = |depth: usize| [&b"\x07\0\0\0\x01\0\0"[..], &array_of(1).repeat(depth - 2), &array_of(0)].concat();
     check(Codec::Samira1, &samira(DEPTH_MAX), &[samira(DEPTH_MAX).len()], None);
     check(Codec::Samira1, &samira(DEPTH_MAX + 1), &[], Some((2 + 5 * DEPTH_MAX, limit)));
 }

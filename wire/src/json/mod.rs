@@ -8,8 +8,8 @@
 //! spacing, leaves UTF-8 as it is, and escapes only `"`, `\` and control characters. It refuses numbers that are not
 //! finite.
 //!
-//! *Reader.* It accepts all that the original system accepts. Any spacing and any escapes are accepted, and so are `NaN`, `Infinity` and `-Infinity`. Integers beyond 64
-//! bits become floats. Duplicate keys are passed on as they come. A lone surrogate is an error, because it is no text.
+//! *Reader.* It accepts all that the original system accepts: any spacing, any escapes, `NaN`, `Infinity` and
+//! `-Infinity`. Integers beyond 64 bits become floats. Duplicate keys are passed on. A lone surrogate is an error.
 //!
 //! Text is unescaped in place, which is why decoding takes `&mut [u8]`. Text never gets longer by that. So nothing is
 //! allocated, and every text can be borrowed.

@@ -1,6 +1,5 @@
 use std::collections::BTreeMap;
 use std::string::{String, ToString as _};
-use std::vec;
 use std::vec::Vec;
 
 use serde::de::IgnoredAny;
@@ -11,14 +10,12 @@ use crate::codec::Codec;
 use crate::error::{DecodeError, DecodeErrorKind, EncodeError};
 use crate::legacy::reply::Shown;
 use crate::limits::DEPTH_MAX;
+use crate::tests::{self, Shape, check_slice_bounds};
 
 const CODEC: Codec = Codec::Json;
 
 fn encode<T: Serialize + ?Sized>(value: &T) -> String {
-    let mut bytes = Vec::new();
-    CODEC.encode_to_vec(value, &mut bytes).expect("the value has a form");
-    assert_eq!(CODEC.encoded_len(value), Ok(bytes.len()));
-    String::from_utf8(bytes).expect("JSON is text")
+    String::from_utf8(tests::encode(CODEC, value)).expect("JSON is text")
 }
 
 #[test]
@@ -51,10 +48,8 @@ fn encoding_matches_python() {
 #[test]
 fn the_compact_style_escapes_only_what_it_must() {
     let text = "\u{0}\u{b}\u{1f}\u{7f}\u{80}\n\r\t\u{8}\u{c}\"\\/é🔥";
-    let mut bytes = Vec::new();
-    Codec::Json2.encode_to_vec(text, &mut bytes).expect("a text has a form");
     let expected = "\"\\u0000\\u000b\\u001f\u{7f}\u{80}\\n\\r\\t\\b\\f\\\"\\\\/é🔥\"";
-    assert_eq!(String::from_utf8(bytes).expect("JSON is text"), expected);
+    assert_eq!(tests::encode(Codec::Json2, text), expected.as_bytes());
 }
 
 #[test]
@@ -144,22 +139,12 @@ fn decode_errors_report_the_offset() {
 fn nesting_is_bounded() {
     let nested = |depth: usize| ["[".repeat(depth), "]".repeat(depth)].concat().into_bytes();
     assert!(from_slice::<IgnoredAny>(&mut nested(DEPTH_MAX)).is_ok());
-    let kind = DecodeErrorKind::LimitExceeded { what: "nesting depth", max: DEPTH_MAX };
-    assert_eq!(
-        from_slice::<IgnoredAny>(&mut nested(DEPTH_MAX + 1)).map(drop),
-        Err(DecodeError { at: DEPTH_MAX, kind })
-    );
+    let error = DecodeError { at: DEPTH_MAX, kind: DecodeErrorKind::TOO_DEEP };
+    assert_eq!(from_slice::<IgnoredAny>(&mut nested(DEPTH_MAX + 1)).map(drop), Err(error));
 }
 
 #[test]
 fn enums_take_both_forms() {
-    #[derive(Debug, PartialEq, Serialize, Deserialize)]
-    enum Shape {
-        Dot,
-        Line(u8),
-        Pair(u8, bool),
-        Named { name: String },
-    }
     for (shape, json) in [
         (Shape::Dot, r#""Dot""#),
         (Shape::Line(7), r#"{"Line": 7}"#),
@@ -173,11 +158,5 @@ fn enums_take_both_forms() {
 
 #[test]
 fn encoder_fills_but_never_overruns_a_slice() {
-    let mut out = vec![0xaa; 32];
-    assert_eq!(CODEC.encode(&(1, "é"), &mut out), Ok(13));
-    assert_eq!(&out[..13], br#"[1, "\u00e9"]"#);
-    assert!(out[13..].iter().all(|byte| *byte == 0xaa));
-    for len in 0..13 {
-        assert_eq!(CODEC.encode(&(1, "é"), &mut out[..len]), Err(EncodeError::BufferFull), "{len}");
-    }
+    check_slice_bounds(br#"[1, "\u00e9"]"#, |out| CODEC.encode(&(1, "é"), out));
 }

@@ -104,14 +104,12 @@ impl<T: Serialize> Serialize for Field<T> {
 /// Type that can be made from a sent value. Values that it does not take become [`Field::Wrong`].
 pub(crate) trait FromValue<'de>: Sized {
     /// Converts a scalar that is not null. Returns `None` if the type is wrong.
-    fn from_scalar(scalar: Scalar<'de>) -> Option<Self> {
-        let _ = scalar;
+    fn from_scalar(_: Scalar<'de>) -> Option<Self> {
         None
     }
 
     /// Converts a list. Returns `None` if the type is wrong. The caller skips the items that are left over.
-    fn from_list<A: SeqAccess<'de>>(list: &mut A) -> Result<Option<Self>, A::Error> {
-        let _ = list;
+    fn from_list<A: SeqAccess<'de>>(_: &mut A) -> Result<Option<Self>, A::Error> {
         Ok(None)
     }
 }

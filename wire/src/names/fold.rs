@@ -1,6 +1,7 @@
 //! Computation of the keys by which names are compared.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use caseless::Caseless;
 use unicode_normalization::UnicodeNormalization;
@@ -85,12 +86,5 @@ fn stroked(c: char) -> Option<&'static str> {
 
 /// Removes white space at the ends, and puts one space for each run of it.
 fn spaced_once(text: &str) -> String {
-    let mut spaced = String::with_capacity(text.len());
-    for word in text.split_whitespace() {
-        if !spaced.is_empty() {
-            spaced.push(' ');
-        }
-        spaced.push_str(word);
-    }
-    spaced
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }

@@ -1,5 +1,5 @@
 use std::collections::BTreeMap;
-use std::string::{String, ToString as _};
+use std::string::ToString as _;
 use std::vec;
 use std::vec::Vec;
 
@@ -11,20 +11,9 @@ use crate::codec::Codec;
 use crate::error::{DecodeError, DecodeErrorKind, EncodeError};
 use crate::legacy::reply::Shown;
 use crate::limits::DEPTH_MAX;
+use crate::tests::{Shape, check_slice_bounds, encode, unhex};
 
 const CODEC: Codec = Codec::Samira1;
-
-fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    CODEC.encode_to_vec(value, &mut bytes).expect("the value has a form");
-    assert_eq!(CODEC.encoded_len(value), Ok(bytes.len()));
-    bytes
-}
-
-fn unhex(text: &str) -> Vec<u8> {
-    let digits: Vec<u8> = text.bytes().filter(u8::is_ascii_hexdigit).collect();
-    data_encoding::HEXLOWER_PERMISSIVE.decode(&digits).expect("pairs of digits")
-}
 
 #[test]
 fn encoding_matches_the_original_system() {
@@ -35,21 +24,21 @@ fn encoding_matches_the_original_system() {
         f: f64,
         i: i64,
     }
-    assert_eq!(encode(&BTreeMap::<&str, u8>::new()), unhex("07 00000000"));
-    assert_eq!(encode(&[0_u64, 2]), unhex("06 00000002 02 00000000 02 00000002"));
+    assert_eq!(encode(CODEC, &BTreeMap::<&str, u8>::new()), unhex("07 00000000"));
+    assert_eq!(encode(CODEC, &[0_u64, 2]), unhex("06 00000002 02 00000000 02 00000002"));
     assert_eq!(
-        encode(&Mixed { n: None, f: 1.5, i: -1 }),
+        encode(CODEC, &Mixed { n: None, f: 1.5, i: -1 }),
         unhex("07 00000003 0001 6e 05 0001 66 03 3ff8000000000000 0001 69 02 ffffffff")
     );
-    assert_eq!(encode(&(true, false)), unhex("06 00000002 02 00000001 02 00000000"));
-    assert_eq!(encode("é"), unhex("01 00000002 c3a9"));
-    assert_eq!(encode(&Shown(format_args!("{}-{}", 1, 'b'))), unhex("01 00000003 312d62"));
+    assert_eq!(encode(CODEC, &(true, false)), unhex("06 00000002 02 00000001 02 00000000"));
+    assert_eq!(encode(CODEC, "é"), unhex("01 00000002 c3a9"));
+    assert_eq!(encode(CODEC, &Shown(format_args!("{}-{}", 1, 'b'))), unhex("01 00000003 312d62"));
 }
 
 #[test]
 fn integers_beyond_32_bits_are_refused() {
-    assert_eq!(encode(&i64::from(i32::MAX)), unhex("02 7fffffff"));
-    assert_eq!(encode(&i64::from(i32::MIN)), unhex("02 80000000"));
+    assert_eq!(encode(CODEC, &i64::from(i32::MAX)), unhex("02 7fffffff"));
+    assert_eq!(encode(CODEC, &i64::from(i32::MIN)), unhex("02 80000000"));
     let mut out = vec![1, 2];
     for value in [i64::from(i32::MAX) + 1, i64::from(i32::MIN) - 1] {
         assert_eq!(CODEC.encode_to_vec(&value, &mut out), Err(EncodeError::IntegerRange));
@@ -61,22 +50,15 @@ fn integers_beyond_32_bits_are_refused() {
 #[test]
 fn keys_are_text_of_at_most_65535_bytes() {
     let map = |len| BTreeMap::from([("k".repeat(len), 1)]);
-    assert_eq!(from_slice(&encode(&map(65_535))), Ok(map(65_535)));
+    assert_eq!(from_slice(&encode(CODEC, &map(65_535))), Ok(map(65_535)));
     assert_eq!(CODEC.encode_to_vec(&map(65_536), &mut Vec::new()), Err(EncodeError::KeyTooLong));
     assert_eq!(CODEC.encode_to_vec(&BTreeMap::from([(1, 1)]), &mut Vec::new()), Err(EncodeError::KeyNotText));
 }
 
 #[test]
 fn enums_take_both_forms() {
-    #[derive(Debug, PartialEq, Serialize, Deserialize)]
-    enum Shape {
-        Dot,
-        Line(u8),
-        Pair(u8, bool),
-        Named { name: String },
-    }
     for shape in [Shape::Dot, Shape::Line(7), Shape::Pair(1, true), Shape::Named { name: "n".to_string() }] {
-        assert_eq!(from_slice::<Shape>(&encode(&shape)), Ok(shape));
+        assert_eq!(from_slice::<Shape>(&encode(CODEC, &shape)), Ok(shape));
     }
 }
 
@@ -107,32 +89,16 @@ fn decode_errors_report_the_offset() {
 
 #[test]
 fn nesting_is_bounded() {
-    let nested = |depth: usize| {
-        let mut bytes = Vec::new();
-        for _ in 0..depth {
-            bytes.extend([tag::ARRAY, 0, 0, 0, 1]);
-        }
-        bytes.push(tag::NULL);
-        bytes
-    };
+    let nested = |depth: usize| [[tag::ARRAY, 0, 0, 0, 1].repeat(depth), vec![tag::NULL]].concat();
     assert!(from_slice::<IgnoredAny>(&nested(DEPTH_MAX)).is_ok());
-    let kind = DecodeErrorKind::LimitExceeded { what: "nesting depth", max: DEPTH_MAX };
-    assert_eq!(
-        from_slice::<IgnoredAny>(&nested(DEPTH_MAX + 1)).map(drop),
-        Err(DecodeError { at: 5 * DEPTH_MAX, kind })
-    );
+    let error = DecodeError { at: 5 * DEPTH_MAX, kind: DecodeErrorKind::TOO_DEEP };
+    assert_eq!(from_slice::<IgnoredAny>(&nested(DEPTH_MAX + 1)).map(drop), Err(error));
 }
 
 #[test]
 fn encoder_fills_but_never_overruns_a_slice() {
     let expected = unhex("06 00000002 02 00000001 01 00000001 61");
-    let mut out = [0xaa; 32];
-    assert_eq!(CODEC.encode(&(1, "a"), &mut out), Ok(expected.len()));
-    assert_eq!(out[..expected.len()], expected);
-    assert!(out[expected.len()..].iter().all(|byte| *byte == 0xaa));
-    for len in 0..expected.len() {
-        assert_eq!(CODEC.encode(&(1, "a"), &mut out[..len]), Err(EncodeError::BufferFull), "{len}");
-    }
+    check_slice_bounds(&expected, |out| CODEC.encode(&(1, "a"), out));
 }
 
 #[test]

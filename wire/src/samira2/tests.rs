@@ -12,6 +12,7 @@ use crate::codec::Codec;
 use crate::error::{DecodeError, DecodeErrorKind, EncodeError};
 use crate::legacy::reply::Shown;
 use crate::limits::DEPTH_MAX;
+use crate::tests::{Shape, check_slice_bounds, encode, unhex};
 
 const CODEC: Codec = Codec::Samira2;
 
@@ -24,16 +25,9 @@ struct Only<T> {
 /// Encoded key of [`Only`].
 const KEY: &[u8] = b"\xe1v";
 
-fn encode<T: Serialize + ?Sized>(message: &T) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    CODEC.encode_to_vec(message, &mut bytes).expect("the message has a form");
-    assert_eq!(CODEC.encoded_len(message), Ok(bytes.len()));
-    bytes
-}
-
 /// Encodes a value inside a message, and returns the bytes of the value.
 fn value<T: Serialize>(value: T) -> Vec<u8> {
-    let bytes = encode(&Only { v: value });
+    let bytes = encode(CODEC, &Only { v: value });
     bytes.strip_prefix(KEY).expect("the key first").to_vec()
 }
 
@@ -46,11 +40,6 @@ fn read<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, DecodeError> {
 
 fn message(value: &[u8]) -> Vec<u8> {
     [KEY, value].concat()
-}
-
-fn unhex(text: &str) -> Vec<u8> {
-    let digits: Vec<u8> = text.bytes().filter(u8::is_ascii_hexdigit).collect();
-    data_encoding::HEXLOWER_PERMISSIVE.decode(&digits).expect("pairs of digits")
 }
 
 #[test]
@@ -132,7 +121,7 @@ impl Serialize for Raw<'_> {
 
 #[test]
 fn keys_have_one_form_each() {
-    let map = |key: &str| encode(&BTreeMap::from([(key, ())]));
+    let map = |key: &str| encode(CODEC, &BTreeMap::from([(key, ())]));
     assert_eq!(map("id"), unhex("00 a6"));
     assert_eq!(map("life"), unhex("7f a6"));
     assert_eq!(map(""), unhex("e0 a6"));
@@ -171,9 +160,9 @@ fn keys_of_older_and_newer_peers_are_understood() {
 #[test]
 fn unknown_or_wrong_lengths_are_patched() {
     /// List that announces a number of items of its own choice, right or wrong.
-    struct Liar<'a>(&'a [u8], Option<usize>);
+    struct Announced<'a>(&'a [u8], Option<usize>);
 
-    impl Serialize for Liar<'_> {
+    impl Serialize for Announced<'_> {
         fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
             let mut items = serializer.serialize_seq(self.1)?;
             self.0.iter().try_for_each(|item| items.serialize_element(item))?;
@@ -181,7 +170,7 @@ fn unknown_or_wrong_lengths_are_patched() {
         }
     }
 
-    struct Pairs<'a>(&'a [(&'a str, Liar<'a>)], Option<usize>);
+    struct Pairs<'a>(&'a [(&'a str, Announced<'a>)], Option<usize>);
 
     impl Serialize for Pairs<'_> {
         fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -193,15 +182,15 @@ fn unknown_or_wrong_lengths_are_patched() {
 
     for count in [0, 1, 15, 16, 17, 143, 144, 145] {
         let items = vec![9; count];
-        let honest = value(Liar(&items, Some(count)));
+        let expected = value(Announced(&items, Some(count)));
         for length in [None, Some(0), Some(1), Some(15), Some(16), Some(144), Some(usize::MAX)] {
-            assert_eq!(value(Liar(&items, length)), honest, "{count} items, {length:?} announced");
-            let nested = value(Pairs(&[("id", Liar(&items, length)), ("x", Liar(b"", length))], length));
-            assert_eq!(nested, [b"\x92\0", &honest[..], b"\xe1x\x80"].concat());
-            let message = Only { v: Liar(&items, length) };
+            assert_eq!(value(Announced(&items, length)), expected, "{count} items, {length:?} announced");
+            let nested = value(Pairs(&[("id", Announced(&items, length)), ("x", Announced(b"", length))], length));
+            assert_eq!(nested, [b"\x92\0", &expected[..], b"\xe1x\x80"].concat());
+            let message = Only { v: Announced(&items, length) };
             let mut out = vec![0xaa; KEY.len() + 11 + count];
-            assert_eq!(CODEC.encode(&message, &mut out), Ok(KEY.len() + honest.len()));
-            assert_eq!(out[KEY.len()..][..honest.len()], honest);
+            assert_eq!(CODEC.encode(&message, &mut out), Ok(KEY.len() + expected.len()));
+            assert_eq!(out[KEY.len()..][..expected.len()], expected);
         }
     }
     for len in [0, 63, 64, 191, 192] {
@@ -212,8 +201,8 @@ fn unknown_or_wrong_lengths_are_patched() {
 
 #[test]
 fn a_message_is_a_dictionary() {
-    assert_eq!(encode(&BTreeMap::<&str, u8>::new()), b"");
-    assert_eq!(encode(&Some(Only { v: 1 })), message(&[1]));
+    assert_eq!(encode(CODEC, &BTreeMap::<&str, u8>::new()), b"");
+    assert_eq!(encode(CODEC, &Some(Only { v: 1 })), message(&[1]));
     assert_eq!(from_slice(b""), Ok(BTreeMap::<String, u8>::new()));
     let none = EncodeError::Unsupported("message that is not a dictionary");
     assert_eq!(CODEC.encode_to_vec(&1, &mut Vec::new()), Err(none));
@@ -226,15 +215,8 @@ fn a_message_is_a_dictionary() {
 
 #[test]
 fn enums_take_both_forms() {
-    #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-    enum Shape {
-        Dot,
-        Line(u8),
-        Pair(u8, bool),
-        Named { name: String },
-    }
     for shape in [Shape::Line(7), Shape::Pair(1, true), Shape::Named { name: "n".to_string() }] {
-        assert_eq!(from_slice::<Shape>(&encode(&shape)), Ok(shape.clone()));
+        assert_eq!(from_slice::<Shape>(&encode(CODEC, &shape)), Ok(shape.clone()));
         assert_eq!(read(&message(&value(shape.clone()))), Ok(shape));
     }
     assert_eq!(read(&message(&value(Shape::Dot))), Ok(Shape::Dot));
@@ -325,31 +307,24 @@ fn type_errors_report_offset_and_type() {
 #[test]
 fn encoder_fills_but_never_overruns_a_slice() {
     let values = Only { v: (1, "a", 70, -1, [0_u8; 20], "x".repeat(70)) };
-    let expected = encode(&values);
+    let expected = encode(CODEC, &values);
     let mut framed = Vec::new();
     CODEC.encode_frame_to_vec(&values, &mut framed).expect("the message has a form");
     assert_eq!(framed, [&[u8::try_from(expected.len()).expect("short")][..], &expected].concat());
-    let mut out = [0xaa; 128];
-    for (bytes, write) in [(&expected, Codec::encode as fn(_, &_, &mut [u8]) -> _), (&framed, Codec::encode_frame)] {
-        out.fill(0xaa);
-        assert_eq!(write(CODEC, &values, &mut out), Ok(bytes.len()));
-        assert_eq!(out[..bytes.len()], bytes[..]);
-        assert!(out[bytes.len()..].iter().all(|byte| *byte == 0xaa));
-        for len in 0..bytes.len() {
-            assert_eq!(write(CODEC, &values, &mut out[..len]), Err(EncodeError::BufferFull), "{len}");
-        }
-    }
+    check_slice_bounds(&expected, |out| CODEC.encode(&values, out));
+    check_slice_bounds(&framed, |out| CODEC.encode_frame(&values, out));
 }
 
 #[test]
 fn frame_length_uses_the_shortest_varint() {
     for (len, length) in [(3, "03"), (127, "7f"), (128, "8001"), (16_383, "ff7f"), (16_384, "808001")] {
         // The text is shorter than the message by the key and the head.
-        let text = (0..len).rev().map(|text| "x".repeat(text)).find(|text| encode(&Only { v: text }).len() == len);
+        let text =
+            (0..len).rev().map(|text| "x".repeat(text)).find(|text| encode(CODEC, &Only { v: text }).len() == len);
         let message = Only { v: text.expect("some text makes a message of any length") };
         let mut out = vec![1, 2];
         CODEC.encode_frame_to_vec(&message, &mut out).expect("the message has a form");
-        assert_eq!(out, [&[1, 2][..], &unhex(length), &encode(&message)].concat());
+        assert_eq!(out, [&[1, 2][..], &unhex(length), &encode(CODEC, &message)].concat());
         let mut slice = vec![0; out.len() - 2];
         assert_eq!(CODEC.encode_frame(&message, &mut slice), Ok(slice.len()));
         assert_eq!(slice, out[2..]);

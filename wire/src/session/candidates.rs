@@ -408,9 +408,7 @@ mod tests {
         let states: [fn(&mut Few); 5] = [
             |_| {},
             |candidates| assert_eq!(candidates.add("a"), Ok(())),
-            |candidates| {
-                let _ = (candidates.add("a"), candidates.next(at(0), 0));
-            },
+            |candidates| _ = (candidates.add("a"), candidates.next(at(0), 0)),
             |candidates| {
                 let _ = (candidates.add("a"), candidates.next(at(0), 0));
                 candidates.succeeded(at(1));
@@ -427,9 +425,7 @@ mod tests {
             |candidates| candidates.succeeded(at(5)),
             |candidates| candidates.failed(at(6)),
             |candidates| candidates.redirected(at(6)),
-            |candidates| {
-                candidates.next(at(u64::MAX), u64::MAX);
-            },
+            |candidates| _ = candidates.next(at(u64::MAX), u64::MAX),
         ];
         for state in states {
             for first in inputs {

@@ -8,7 +8,7 @@
 use core::{fmt, marker::PhantomData};
 
 #[cfg(feature = "alloc")]
-use serde::de::{Deserialize, Deserializer, IgnoredAny, MapAccess, Visitor};
+use serde::de::{Deserialize, Deserializer, Error as _, IgnoredAny, MapAccess, Visitor};
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
@@ -250,24 +250,19 @@ impl<'de, B: Body<'de>> Visitor<'de> for Envelope<B> {
         let (mut id, mut body) = (None, None);
         while let Some(name) = pairs.next_key::<&str>()? {
             if name == self.key {
-                refuse_second(&id, "id")?;
+                if id.is_some() {
+                    return Err(M::Error::duplicate_field("id"));
+                }
                 id = Some(pairs.next_value()?);
             } else if let Some(read) = B::next_value(name, &mut pairs)? {
-                refuse_second(&body, "message in a frame")?;
-                body = Some(read);
+                if body.replace(read).is_some() {
+                    return Err(M::Error::duplicate_field("message in a frame"));
+                }
             } else {
                 pairs.next_value::<IgnoredAny>()?;
             }
         }
         Ok((id, body))
-    }
-}
-
-#[cfg(feature = "alloc")]
-fn refuse_second<T, E: serde::de::Error>(first: &Option<T>, what: &'static str) -> Result<(), E> {
-    match first {
-        Some(_) => Err(E::duplicate_field(what)),
-        None => Ok(()),
     }
 }
 
@@ -285,10 +280,7 @@ mod tests {
             (br#"{"id":1,"account":{},"later":{},"account":{}}"#, "message in a frame"),
         ];
         for (bytes, what) in two {
-            let mut buffer = [0; 64];
-            let frame = &mut buffer[..bytes.len()];
-            frame.copy_from_slice(bytes);
-            let error = Codec::Json2.decode::<FromClient<'_>>(frame).unwrap_err();
+            let error = Codec::Json2.decode::<FromClient<'_>>(&mut bytes.to_vec()).unwrap_err();
             assert_eq!(error.kind, DecodeErrorKind::Repeated(what));
         }
         let mut list = *br#"{"id":4,"ping":[]}"#;

@@ -1,12 +1,12 @@
-//! Parts that several test files share.
+//! A dynamic value type, and the checks that both dialects share.
 
 use std::fmt;
 
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use wire::DecodeError;
 use wire::codec::Codec;
-use wire::frame::Splitter;
+use wire::frame::{Splitter, body};
+use wire::{DecodeError, EncodeError};
 
 /// Any message, with its keys in their order, even repeated ones.
 #[derive(Debug, Clone, PartialEq)]
@@ -103,6 +103,28 @@ pub(crate) fn encode<T: Serialize + ?Sized>(codec: Codec, value: &T) -> Vec<u8> 
     let mut bytes = Vec::new();
     codec.encode_to_vec(value, &mut bytes).expect("the value has a form");
     bytes
+}
+
+pub(crate) fn frame<T: Serialize + ?Sized>(codec: Codec, message: &T) -> Vec<u8> {
+    let mut frame = Vec::new();
+    codec.encode_frame_to_vec(message, &mut frame).expect("the message has a form");
+    frame
+}
+
+/// Checks that the encoder leaves the rest of a buffer alone, and fails on every buffer that is too short.
+pub(crate) fn check_buffer_bounds(codec: Codec, message: &Value, junk: u8) {
+    let (bytes, mut framed) = (encode(codec, message), frame(codec, message));
+    assert_eq!(codec.encoded_len(message), Ok(bytes.len()));
+    for (expected, write) in [(&bytes, Codec::encode as fn(_, &_, &mut [u8]) -> _), (&framed, Codec::encode_frame)] {
+        let mut out = vec![junk; expected.len() + 16];
+        assert_eq!(write(codec, message, &mut out), Ok(expected.len()));
+        assert_eq!(out, [&expected[..], &[junk; 16]].concat());
+        for len in 0..expected.len() {
+            assert_eq!(write(codec, message, &mut out[..len]), Err(EncodeError::BufferFull));
+        }
+    }
+    let after = if codec == Codec::Json2 { &b"\n"[..] } else { b"" };
+    assert_eq!(body(codec, &mut framed), &[&bytes, after].concat()[..]);
 }
 
 /// Result of splitting a stream that arrives in chunks.

@@ -1,9 +1,11 @@
 //! Generates random values of any type that derives `Deserialize`, through a deserializer that makes up each part. A
 //! key that is added to a message is thus tested automatically.
 
+use std::cell::Cell;
+
 use serde::Deserialize;
-use serde::de::value::BorrowedStrDeserializer;
-use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
+use serde::de::value::{BorrowedStrDeserializer, MapDeserializer, SeqDeserializer};
+use serde::de::{self, IntoDeserializer, Visitor};
 use serde::forward_to_deserialize_any;
 use wire::DecodeError;
 
@@ -12,7 +14,7 @@ use wire::DecodeError;
 pub(crate) struct Generator<'de> {
     /// Random numbers, used one after another. After the last one the first comes again.
     entropy: &'de [u64],
-    used: usize,
+    used: Cell<usize>,
     texts: &'de [String],
     /// Whether every key is present, and no value is the default.
     full: bool,
@@ -21,32 +23,38 @@ pub(crate) struct Generator<'de> {
 impl<'de> Generator<'de> {
     /// Makes values in which anything may be missing or empty. `entropy` and `texts` must not be empty.
     pub(crate) const fn any(entropy: &'de [u64], texts: &'de [String]) -> Self {
-        Self { entropy, used: 0, texts, full: false }
+        Self { entropy, used: Cell::new(0), texts, full: false }
     }
 
     /// Makes values in which nothing is missing. No text in `texts` may be empty.
     pub(crate) const fn full(texts: &'de [String]) -> Self {
-        Self { entropy: &[1], used: 0, texts, full: true }
+        Self { entropy: &[1], used: Cell::new(0), texts, full: true }
     }
 
     /// Makes a frame with a message under the key `body`, and with an id under the key `id` if there is one.
     pub(crate) fn frame<T: Deserialize<'de>>(self, id: Option<&'static str>, body: &'static str) -> T {
-        T::deserialize(Envelope { generator: self, keys: [id, Some(body)].into_iter().flatten() })
-            .expect("every type takes what it asks for")
+        let pairs = id.into_iter().chain([body]).map(|key| (BorrowedStrDeserializer::new(key), &self));
+        T::deserialize(MapDeserializer::new(pairs)).expect("every type takes what it asks for")
     }
 
-    fn number(&mut self) -> u64 {
-        let number = self.entropy[self.used % self.entropy.len()];
-        self.used += 1;
-        number
+    fn number(&self) -> u64 {
+        self.entropy[self.used.replace(self.used.get() + 1) % self.entropy.len()]
     }
 
-    fn below(&mut self, bound: usize) -> usize {
+    fn below(&self, bound: usize) -> usize {
         usize::try_from(self.number() % bound as u64).expect("below a usize")
     }
 }
 
-impl<'de> de::Deserializer<'de> for &mut Generator<'de> {
+impl<'de> IntoDeserializer<'de, DecodeError> for &Generator<'de> {
+    type Deserializer = Self;
+
+    fn into_deserializer(self) -> Self {
+        self
+    }
+}
+
+impl<'de> de::Deserializer<'de> for &Generator<'de> {
     type Error = DecodeError;
 
     fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, DecodeError> {
@@ -87,7 +95,7 @@ impl<'de> de::Deserializer<'de> for &mut Generator<'de> {
             7 => 20,
             few => few.min(3),
         };
-        visitor.visit_seq(Items { generator: self, left })
+        visitor.visit_seq(SeqDeserializer::new(std::iter::repeat_n(self, left)))
     }
 
     fn deserialize_struct<V: Visitor<'de>>(
@@ -96,7 +104,8 @@ impl<'de> de::Deserializer<'de> for &mut Generator<'de> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, DecodeError> {
-        visitor.visit_map(Fields { generator: self, fields: fields.iter() })
+        let present = fields.iter().filter(|_| self.full || !self.number().is_multiple_of(4));
+        visitor.visit_map(MapDeserializer::new(present.map(|key| (BorrowedStrDeserializer::new(key), self))))
     }
 
     fn is_human_readable(&self) -> bool {
@@ -106,73 +115,5 @@ impl<'de> de::Deserializer<'de> for &mut Generator<'de> {
     forward_to_deserialize_any! {
         i8 i16 i32 i64 i128 u8 u32 u128 f32 f64 char string byte_buf unit unit_struct newtype_struct tuple tuple_struct map
         enum identifier ignored_any
-    }
-}
-
-struct Items<'a, 'de> {
-    generator: &'a mut Generator<'de>,
-    left: usize,
-}
-
-impl<'de> SeqAccess<'de> for Items<'_, 'de> {
-    type Error = DecodeError;
-
-    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, DecodeError> {
-        let Some(left) = self.left.checked_sub(1) else { return Ok(None) };
-        self.left = left;
-        seed.deserialize(&mut *self.generator).map(Some)
-    }
-}
-
-struct Fields<'a, 'de> {
-    generator: &'a mut Generator<'de>,
-    fields: core::slice::Iter<'static, &'static str>,
-}
-
-impl<'de> MapAccess<'de> for Fields<'_, 'de> {
-    type Error = DecodeError;
-
-    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, DecodeError> {
-        loop {
-            let Some(field) = self.fields.next() else { return Ok(None) };
-            if self.generator.full || !self.generator.number().is_multiple_of(4) {
-                return seed.deserialize(BorrowedStrDeserializer::new(field)).map(Some);
-            }
-        }
-    }
-
-    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, DecodeError> {
-        seed.deserialize(&mut *self.generator)
-    }
-}
-
-/// The outermost dictionary. No type names its keys, so that they are given here.
-struct Envelope<'de, I> {
-    generator: Generator<'de>,
-    keys: I,
-}
-
-impl<'de, I: Iterator<Item = &'static str>> de::Deserializer<'de> for Envelope<'de, I> {
-    type Error = DecodeError;
-
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DecodeError> {
-        visitor.visit_map(self)
-    }
-
-    forward_to_deserialize_any! {
-        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf option unit unit_struct
-        newtype_struct seq tuple tuple_struct map struct enum identifier ignored_any
-    }
-}
-
-impl<'de, I: Iterator<Item = &'static str>> MapAccess<'de> for Envelope<'de, I> {
-    type Error = DecodeError;
-
-    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, DecodeError> {
-        self.keys.next().map(|key| seed.deserialize(BorrowedStrDeserializer::new(key))).transpose()
-    }
-
-    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, DecodeError> {
-        seed.deserialize(&mut self.generator)
     }
 }

@@ -2,15 +2,15 @@
 
 use proptest::collection::vec;
 use proptest::prelude::*;
+use wire::DecodeErrorKind;
 use wire::codec::Codec;
 use wire::frame::Splitter;
 use wire::legacy::Request;
 use wire::legacy::field::{ChatKey, Field, Scalar, Text};
 use wire::legacy::reply::{Chat, ChatsReply, ListedMessage, LoginReply, MessagesReply, Outcome};
 use wire::legacy::request::{ChatIds, Indices};
-use wire::{DecodeErrorKind, EncodeError};
 
-use crate::common::{Split, Value, encode, split};
+use crate::common::{Split, Value, check_buffer_bounds, encode, split};
 
 fn codec() -> impl Strategy<Value = Codec> {
     prop_oneof![Just(Codec::Json), Just(Codec::Samira1)]
@@ -69,13 +69,8 @@ fn chunks<'a>(bytes: &'a [u8], cuts: &[prop::sample::Index]) -> Vec<&'a [u8]> {
     let mut ends: Vec<usize> = cuts.iter().map(|cut| cut.index(bytes.len() + 1)).collect();
     ends.push(bytes.len());
     ends.sort_unstable();
-    ends.iter()
-        .scan(0, |start, end| {
-            let chunk = &bytes[*start..*end];
-            *start = *end;
-            Some(chunk)
-        })
-        .collect()
+    let mut start = 0;
+    ends.into_iter().map(|end| &bytes[std::mem::replace(&mut start, end)..end]).collect()
 }
 
 /// Data that the requests of [`Parts::requests`] borrow.
@@ -225,15 +220,7 @@ proptest! {
 
     #[test]
     fn encoder_fills_but_never_overruns_a_buffer(codec in codec(), message in message(), junk: u8) {
-        let bytes = encode(codec, &message);
-        prop_assert_eq!(codec.encoded_len(&message), Ok(bytes.len()));
-        let mut out = vec![junk; bytes.len() + 16];
-        prop_assert_eq!(codec.encode(&message, &mut out), Ok(bytes.len()));
-        prop_assert_eq!(&out[..bytes.len()], &bytes[..]);
-        prop_assert!(out[bytes.len()..].iter().all(|byte| *byte == junk));
-        for len in 0..bytes.len() {
-            prop_assert_eq!(codec.encode(&message, &mut out[..len]), Err(EncodeError::BufferFull));
-        }
+        check_buffer_bounds(codec, &message, junk);
     }
 
     #[test]

@@ -25,13 +25,6 @@ struct Record {
     conn: String,
 }
 
-impl Record {
-    fn bytes(&self) -> Vec<u8> {
-        let digit = |digit: u8| char::from(digit).to_digit(16).expect("hexadecimal") as u8;
-        self.hex.as_bytes().chunks(2).map(|pair| digit(pair[0]) << 4 | digit(pair[1])).collect()
-    }
-}
-
 /// Recorded bytes that are no message, or only a part of one. The original server closed the connection on all of them.
 const NO_MESSAGE: &[&str] = &[
     "malformed first message",
@@ -146,7 +139,7 @@ fn read(codec: Codec, path: &Path) -> usize {
             connections.insert(record.conn, Connection::default());
             continue;
         }
-        let bytes = record.bytes();
+        let bytes = data_encoding::HEXLOWER_PERMISSIVE.decode(record.hex.as_bytes()).expect("hexadecimal");
         let Split { frames, rest, error } = frames(codec, &bytes);
         if NO_MESSAGE.contains(&record.note.as_str()) {
             let decoded = frames.into_iter().map(|mut frame| codec.decode::<Value>(&mut frame)).collect::<Vec<_>>();
@@ -171,18 +164,12 @@ fn read(codec: Codec, path: &Path) -> usize {
                 let action = connection.pending.pop_front().unwrap_or_else(|| "hello".to_owned());
                 check_reply(codec, &mut frame, &record, &action);
             } else if connection.greeted {
-                let request: Request<'_> = match WRONG_KEYS.iter().find(|(note, _)| *note == record.note) {
-                    None => {
-                        let request: Request<'_> = check(codec, &mut frame, &record);
-                        assert_eq!(request.wrong_key(), None, "{}", record.note);
-                        request
-                    }
-                    Some((_, key)) => {
-                        let request = codec.decode_request(&mut frame).expect("well-formed");
-                        assert_eq!(request.wrong_key(), Some(*key), "{}", record.note);
-                        request
-                    }
+                let wrong_key = WRONG_KEYS.iter().find(|(note, _)| *note == record.note).map(|(_, key)| *key);
+                let request: Request<'_> = match wrong_key {
+                    None => check(codec, &mut frame, &record),
+                    Some(_) => codec.decode_request(&mut frame).expect("well-formed"),
                 };
+                assert_eq!(request.wrong_key(), wrong_key, "{}", record.note);
                 connection.pending.push_back(request.action().to_owned());
             } else {
                 connection.greeted = true;

@@ -12,7 +12,7 @@ use wire::v2::item::Message;
 use wire::v2::{Event, FromClient, FromNode, Reply, Request, reply};
 use wire::{DecodeError, DecodeErrorKind, EncodeError};
 
-use crate::common::{Split, Value, encode, split};
+use crate::common::{Split, Value, check_buffer_bounds, encode, frame, split};
 use crate::generate::Generator;
 
 fn codec() -> impl Strategy<Value = Codec> {
@@ -66,12 +66,6 @@ fn value(bytes: bool) -> impl Strategy<Value = Value> {
 /// A message, which is a dictionary of any values.
 fn message(bytes: bool) -> impl Strategy<Value = Value> {
     vec((key(), value(bytes)), 0..6).prop_map(Value::Map)
-}
-
-fn frame<T: serde::Serialize + ?Sized>(codec: Codec, message: &T) -> Vec<u8> {
-    let mut frame = Vec::new();
-    codec.encode_frame_to_vec(message, &mut frame).expect("the message has a form");
-    frame
 }
 
 /// Data from which v2 messages are made: random numbers, and texts to choose from.
@@ -142,22 +136,7 @@ proptest! {
 
     #[test]
     fn encoder_fills_but_never_overruns_a_buffer(codec in codec(), message in message(false), junk: u8) {
-        let bytes = encode(codec, &message);
-        let framed = frame(codec, &message);
-        prop_assert_eq!(codec.encoded_len(&message), Ok(bytes.len()));
-        let mut out = vec![junk; framed.len() + 16];
-        prop_assert_eq!(codec.encode(&message, &mut out), Ok(bytes.len()));
-        prop_assert_eq!(&out[..bytes.len()], &bytes[..]);
-        prop_assert!(out[bytes.len()..].iter().all(|byte| *byte == junk));
-        prop_assert_eq!(codec.encode_frame(&message, &mut out), Ok(framed.len()));
-        prop_assert_eq!(&out[..framed.len()], &framed[..]);
-        prop_assert!(out[framed.len()..].iter().all(|byte| *byte == junk));
-        for len in 0..framed.len() {
-            prop_assert_eq!(codec.encode_frame(&message, &mut out[..len]), Err(EncodeError::BufferFull));
-        }
-        let mut copy = framed.clone();
-        let after = if codec == Codec::Json2 { &b"\n"[..] } else { b"" };
-        prop_assert_eq!(body(codec, &mut copy), &[&bytes, after].concat()[..]);
+        check_buffer_bounds(codec, &message, junk);
     }
 }
 

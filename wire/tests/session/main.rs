@@ -8,7 +8,7 @@ use wire::limits::REPLY_TIMEOUT_MS;
 use wire::session::client::{DisconnectReason, State};
 use wire::v2::{Code, FromClient, FromNode};
 
-use sim::{Faults, IDLE_TIMEOUT_MS, Mode, Sim};
+use sim::{Faults, IDLE_TIMEOUT_MS, Mode, Sim, encode};
 
 /// Runs a scenario over both codecs, and checks that the same happens.
 fn check(seed: u64, scenario: impl Fn(&mut Sim)) -> Sim {
@@ -109,16 +109,6 @@ fn plaintext_login_is_refused_but_the_connection_stays_open() {
 
 #[test]
 fn protocol_error_only_ends_the_connection() {
-    let frame_without_request = |codec: Codec| {
-        let mut bytes = Vec::new();
-        codec.encode_frame_to_vec(&FromClient { id: 1 << 40, request: None }, &mut bytes).expect("a form");
-        bytes
-    };
-    let unknown_reply = |codec: Codec| {
-        let mut bytes = Vec::new();
-        codec.encode_frame_to_vec(&FromNode::Reply { re: 1 << 40, reply: None }, &mut bytes).expect("a form");
-        bytes
-    };
     for codec in Codec::V2 {
         for (from_client, why) in
             [(true, DisconnectReason::Bye(Code::Malformed)), (false, DisconnectReason::ProtocolError)]
@@ -127,8 +117,8 @@ fn protocol_error_only_ends_the_connection() {
             sim.wanted = 10;
             sim.run_until("ready", Sim::is_ready);
             // A request or reply that is merely unknown does no harm.
-            sim.inject(true, &frame_without_request(codec));
-            sim.inject(false, &unknown_reply(codec));
+            sim.inject(true, &encode(codec, &FromClient { id: 1 << 40, request: None }));
+            sim.inject(false, &encode(codec, &FromNode::Reply { re: 1 << 40, reply: None }));
             sim.run_until("two answered", |sim| sim.answers.len() > 1);
             assert_eq!(sim.connected_to(), Some(0));
             sim.inject(from_client, b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff");

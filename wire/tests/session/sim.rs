@@ -30,9 +30,14 @@ pub(crate) enum Mode {
     Down,
 }
 
+pub(crate) fn encode(codec: Codec, frame: &impl serde::Serialize) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    codec.encode_frame_to_vec(frame, &mut bytes).expect("the frame has a form");
+    bytes
+}
+
 /// One direction of a connection.
 struct Pipe {
-    codec: Codec,
     splitter: Splitter,
     /// Bytes on their way, each with its time of arrival. These times never fall.
     chunks: VecDeque<(Millis, Vec<u8>)>,
@@ -44,8 +49,7 @@ struct Pipe {
 
 impl Pipe {
     fn new(splitter: Splitter) -> Self {
-        let codec = splitter.codec();
-        Self { codec, splitter, chunks: VecDeque::new(), buffer: Vec::new(), closed: None }
+        Self { splitter, chunks: VecDeque::new(), buffer: Vec::new(), closed: None }
     }
 
     /// Sends bytes in two pieces. A frame is whole only with the second piece. Otherwise JSON/2 would show the end of a
@@ -60,9 +64,7 @@ impl Pipe {
     }
 
     fn send_frame<T: serde::Serialize>(&mut self, frame: &T, now: Millis, random: &mut Rng) {
-        let mut bytes = Vec::new();
-        self.codec.encode_frame_to_vec(frame, &mut bytes).expect("the frame has a form");
-        self.send(&bytes, now, random);
+        self.send(&encode(self.splitter.codec(), frame), now, random);
     }
 
     fn close(&mut self, now: Millis) {
@@ -90,7 +92,7 @@ impl Pipe {
     fn take(&mut self) -> Result<Option<Vec<u8>>, ()> {
         let Some(len) = self.splitter.push(&self.buffer).map_err(|_| ())? else { return Ok(None) };
         let mut frame: Vec<u8> = self.buffer.drain(..len).collect();
-        Ok(Some(frame::body(self.codec, &mut frame).to_vec()))
+        Ok(Some(frame::body(self.splitter.codec(), &mut frame).to_vec()))
     }
 }
 
@@ -321,11 +323,10 @@ impl Sim {
 
     fn run_node(&mut self) {
         let now = self.now;
-        let Some(mut connection) = self.connection.take() else { return };
-        if self.nodes[connection.node] == Mode::Frozen {
-            self.connection = Some(connection);
+        let Some(mut connection) = self.connection.take_if(|connection| self.nodes[connection.node] != Mode::Frozen)
+        else {
             return;
-        }
+        };
         if connection.to_node.receive(now) {
             connection.last_received = now;
         }
@@ -334,14 +335,11 @@ impl Sim {
             connection.server.end();
         }
         loop {
-            let step = match connection.to_node.take() {
+            let mut message = connection.to_node.take();
+            let step = match &mut message {
                 Ok(None) => break,
-                Ok(Some(mut message)) => match self.codec.decode::<FromClient<'_>>(&mut message) {
-                    Ok(frame) => {
-                        let step = connection.server.handle_frame(frame);
-                        self.execute(&mut connection, step);
-                        continue;
-                    }
+                Ok(Some(message)) => match self.codec.decode::<FromClient<'_>>(message) {
+                    Ok(frame) => connection.server.handle_frame(frame),
                     Err(_) => connection.server.handle_malformed(),
                 },
                 Err(()) => {
@@ -376,9 +374,7 @@ impl Sim {
         match step {
             Step::Execute { id, request } => {
                 let (reply, identity) = self.serve(&request);
-                let mut bytes = Vec::new();
-                let frame = FromNode::Reply { re: id, reply: Some(reply) };
-                self.codec.encode_frame_to_vec(&frame, &mut bytes).expect("the reply has a form");
+                let bytes = encode(self.codec, &FromNode::Reply { re: id, reply: Some(reply) });
                 // Writes are answered in any order, and hello and login take time as well.
                 let due = now.after(self.random.u64(..60));
                 connection.answers.push(Answer { due, id, bytes, identity });

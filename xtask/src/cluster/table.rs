@@ -34,18 +34,14 @@ fn row(node: &Node) -> String {
 
 /// Summary of a node, printed when it changes. It leaves out log indices, which change all the time.
 pub(super) fn summary(node: &Node) -> String {
+    let head = format!("{} {}", node.name, node.address);
     match (&node.status, node.pid()) {
         (Some(status), Some(_)) => {
             let leader = status.leader.as_deref().unwrap_or("none");
-            format!(
-                "{} {} {} term={} leader={leader} clients={}",
-                node.name, node.address, status.role, status.term, status.clients
-            )
+            format!("{head} {} term={} leader={leader} clients={}", status.role, status.term, status.clients)
         }
-        (None, Some(_)) => format!("{} {} no answer", node.name, node.address),
-        (_, None) => {
-            format!("{} {} down ({})", node.name, node.address, node.ended.as_deref().unwrap_or("not started"))
-        }
+        (None, Some(_)) => format!("{head} no answer"),
+        (_, None) => format!("{head} down ({})", node.ended.as_deref().unwrap_or("not started")),
     }
 }
 

@@ -14,7 +14,7 @@ mod register;
 use core::convert::Infallible;
 use core::ffi::CStr;
 
-pub use chip::{now_ms, idle};
+pub use chip::{idle, now_ms};
 #[cfg(target_arch = "arm")]
 use cortex_m_rt as _;
 pub use flash::Flash;

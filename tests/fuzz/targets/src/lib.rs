@@ -39,66 +39,20 @@ pub struct Target {
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 
+const fn target(name: &'static str, run: fn(&[u8]), seeds: fn() -> Vec<Vec<u8>>, about: &'static str) -> Target {
+    Target { name, about, run, seeds }
+}
+
 /// All checks that can be fuzzed.
 pub const TARGETS: &[Target] = &[
-    Target {
-        name: "splitter",
-        about: "frames do not depend on how the bytes are cut, and stay within their bound",
-        run: splitter::run,
-        seeds: splitter::seeds,
-    },
-    Target {
-        name: "json",
-        about: "JSON requests and values: decode, encode, decode; compared with serde_json",
-        run: json::run,
-        seeds: json::seeds,
-    },
-    Target {
-        name: "samira1",
-        about: "SAMIRA/1 requests and values: decode, encode, decode",
-        run: samira1::run,
-        seeds: samira1::seeds,
-    },
-    Target {
-        name: "json2",
-        about: "JSON/2 messages and values: decode, encode, decode; written as serde_json does",
-        run: json2::run,
-        seeds: json2::seeds,
-    },
-    Target {
-        name: "samira2",
-        about: "SAMIRA/2 messages and values: decode, encode, decode",
-        run: samira2::run,
-        seeds: samira2::seeds,
-    },
-    Target {
-        name: "replication",
-        about: "messages between nodes, log entries, commands and join messages",
-        run: replication::run,
-        seeds: replication::seeds,
-    },
-    Target {
-        name: "sniffer",
-        about: "a whole connection: first byte, handshake, requests",
-        run: sniffer::run,
-        seeds: sniffer::seeds,
-    },
-    Target {
-        name: "session",
-        about: "both sides of a connection in v2, whatever the other side sends",
-        run: session::run,
-        seeds: session::seeds,
-    },
-    Target {
-        name: "device",
-        about: "the client for firmware, whatever a node sends",
-        run: device::run,
-        seeds: device::seeds,
-    },
-    Target {
-        name: "serial",
-        about: "both ends of a serial link, with an attacker between them",
-        run: serial::run,
-        seeds: serial::seeds,
-    },
+    target("splitter", splitter::run, splitter::seeds, "frames are bounded and independent of chunking"),
+    target("json", json::run, json::seeds, "JSON round trip, compared with serde_json"),
+    target("samira1", samira1::run, samira1::seeds, "SAMIRA/1 round trip"),
+    target("json2", json2::run, json2::seeds, "JSON/2 round trip, compared with serde_json"),
+    target("samira2", samira2::run, samira2::seeds, "SAMIRA/2 round trip"),
+    target("replication", replication::run, replication::seeds, "peer messages, log entries and commands"),
+    target("sniffer", sniffer::run, sniffer::seeds, "a whole connection: first byte, handshake, requests"),
+    target("session", session::run, session::seeds, "both sides of a v2 connection, with any peer input"),
+    target("device", device::run, device::seeds, "the firmware client, with any input from a node"),
+    target("serial", serial::run, serial::seeds, "both ends of a serial link, with an attacker between"),
 ];

@@ -43,11 +43,11 @@ pub fn seeds() -> Vec<Vec<u8>> {
     seeds
 }
 
-/// Choices that would be random, made from one byte.
-struct Choices(u8);
+/// Pseudo-random numbers below 16, from a seed of one byte.
+pub(crate) struct Choices(pub(crate) u8);
 
 impl Choices {
-    fn next(&mut self) -> u8 {
+    pub(crate) fn next(&mut self) -> u8 {
         self.0 = self.0.wrapping_mul(37).wrapping_add(11);
         self.0 >> 4
     }

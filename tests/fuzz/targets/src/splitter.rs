@@ -8,6 +8,7 @@ use wire::frame::Splitter;
 use wire::limits::{DEPTH_MAX, REQUEST_BYTES_MAX};
 
 use crate::seeds::{self, Recorded};
+use crate::session::Choices;
 
 /// Bits of the first byte that choose the codec.
 const CODEC: u8 = 3;
@@ -24,7 +25,7 @@ pub fn run(data: &[u8]) {
     let bytes_max = if settings & SMALL == 0 { REQUEST_BYTES_MAX } else { SMALL_BYTES_MAX };
     let whole = split(codec, bytes_max, [stream]);
     assert_eq!(split(codec, bytes_max, stream.chunks(1)), whole, "byte by byte");
-    assert_eq!(split(codec, bytes_max, Pieces { rest: stream, state: *cut }), whole, "in pieces");
+    assert_eq!(split(codec, bytes_max, pieces(stream, *cut)), whole, "in pieces");
     if matches!(codec, Codec::Json | Codec::Json2) {
         compare_with_serde_json(stream, bytes_max, &whole);
     }
@@ -88,25 +89,13 @@ fn spacing(codec: Codec, bytes: &[u8]) -> usize {
     if is_json { bytes.iter().take_while(|byte| b" \t\r\n".contains(byte)).count() } else { 0 }
 }
 
-/// A stream in pieces of 1 to 16 bytes.
-struct Pieces<'a> {
-    rest: &'a [u8],
-    state: u8,
-}
-
-impl<'a> Iterator for Pieces<'a> {
-    type Item = &'a [u8];
-
-    fn next(&mut self) -> Option<&'a [u8]> {
-        if self.rest.is_empty() {
-            return None;
-        }
-        self.state = self.state.wrapping_mul(37).wrapping_add(11);
-        let len = (1 + usize::from(self.state >> 4)).min(self.rest.len());
-        let (piece, rest) = self.rest.split_at(len);
-        self.rest = rest;
-        Some(piece)
-    }
+/// Cuts a stream into pieces of 1 to 16 bytes.
+fn pieces(mut rest: &[u8], seed: u8) -> impl Iterator<Item = &[u8]> {
+    let mut choices = Choices(seed);
+    std::iter::from_fn(move || {
+        let len = (1 + usize::from(choices.next())).min(rest.len());
+        rest.split_off(..len).filter(|piece| !piece.is_empty())
+    })
 }
 
 /// Checks that objects of a legal size and depth end where `serde_json` sees their ends.

@@ -43,55 +43,17 @@ fn seeds_of(name: &str) {
     }
 }
 
-#[test]
-fn splitter() {
-    seeds_of("splitter");
+/// One test for each target, so that they run in parallel.
+macro_rules! seed_tests {
+    ($($target:ident),*) => {
+        $(#[test]
+        fn $target() {
+            seeds_of(stringify!($target));
+        })*
+    };
 }
 
-#[test]
-fn device() {
-    seeds_of("device");
-}
-
-#[test]
-fn serial() {
-    seeds_of("serial");
-}
-
-#[test]
-fn json() {
-    seeds_of("json");
-}
-
-#[test]
-fn samira1() {
-    seeds_of("samira1");
-}
-
-#[test]
-fn json2() {
-    seeds_of("json2");
-}
-
-#[test]
-fn samira2() {
-    seeds_of("samira2");
-}
-
-#[test]
-fn replication() {
-    seeds_of("replication");
-}
-
-#[test]
-fn sniffer() {
-    seeds_of("sniffer");
-}
-
-#[test]
-fn session() {
-    seeds_of("session");
-}
+seed_tests!(splitter, device, serial, json, samira1, json2, samira2, replication, sniffer, session);
 
 proptest! {
     #[test]

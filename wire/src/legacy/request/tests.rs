@@ -1,6 +1,5 @@
 use std::string::{String, ToString as _};
 use std::vec;
-use std::vec::Vec;
 
 use super::{ChatIds, Indices, Request};
 use crate::codec::Codec;
@@ -14,10 +13,8 @@ fn check(json: &str, expected: &Request<'_>) {
     assert!(decoded == *expected, "{json}");
 }
 
-fn encode(request: &Request<'_>) -> String {
-    let mut bytes = Vec::new();
-    Codec::Json.encode_to_vec(request, &mut bytes).expect("the request has a form");
-    String::from_utf8(bytes).expect("JSON is text")
+fn encode(request: &impl serde::Serialize) -> String {
+    String::from_utf8(crate::tests::encode(Codec::Json, request)).expect("JSON is text")
 }
 
 #[test]
@@ -216,9 +213,7 @@ fn hello_needs_a_truthy_client_id() {
         let hello = Codec::Json.decode_hello(&mut bytes).expect("well-formed");
         assert_eq!(hello.client_id.as_deref(), client_id, "{json}");
     }
-    let mut bytes = Vec::new();
-    Codec::Json.encode_to_vec(&Hello::new("c1"), &mut bytes).expect("it has a form");
-    assert_eq!(bytes, br#"{"client_id": "c1", "message": "connection_request"}"#);
+    assert_eq!(encode(&Hello::new("c1")), r#"{"client_id": "c1", "message": "connection_request"}"#);
 }
 
 #[test]

@@ -16,6 +16,10 @@ fn reply(re: u64, reply: Reply<'_>) -> FromNode<'_> {
     FromNode::Reply { re, reply: Some(reply) }
 }
 
+fn done(re: u64) -> FromNode<'static> {
+    reply(re, Reply::Done(Nothing {}))
+}
+
 fn refusal(code: Code) -> Reply<'static> {
     Reply::Error(Error { code, text: "no", retry_ms: 0 })
 }
@@ -41,13 +45,8 @@ fn greeting() -> Small {
     let mut client = Small::new("test/1");
     client.connected(at(0));
     let hello = client.poll_transmit(at(0)).expect("the hello");
-    assert_eq!(
-        hello,
-        FromClient {
-            id: 1,
-            request: Some(Request::Hello(Hello { samira: 2, client: "test/1", ..Default::default() }))
-        }
-    );
+    let expected = Hello { samira: 2, client: "test/1", ..Default::default() };
+    assert_eq!(hello, FromClient { id: 1, request: Some(Request::Hello(expected)) });
     client
 }
 
@@ -136,7 +135,7 @@ fn shorter_idle_timeout_detects_a_dead_node_sooner() {
     for now in [4_000, 8_000, 12_000] {
         logging_in.handle_timeout(at(now));
         let ping = logging_in.poll_transmit(at(now)).expect("a ping");
-        assert_eq!(logging_in.handle_frame(reply(ping.id, Reply::Done(Nothing {})), at(now)), Received::Nothing);
+        assert_eq!(logging_in.handle_frame(done(ping.id), at(now)), Received::Nothing);
     }
     assert!(matches!(logging_in.handle_frame(reply(login.id, session()), at(12_000)), Received::LoggedIn(_)));
     // A request that waits for a quorum does not trigger the idle timeout, as long as pings are answered.
@@ -147,14 +146,11 @@ fn shorter_idle_timeout_detects_a_dead_node_sooner() {
     for now in [4_000, 8_000] {
         requesting.handle_timeout(at(now));
         let ping = requesting.poll_transmit(at(now)).expect("a ping");
-        let _ = requesting.handle_frame(reply(ping.id, Reply::Done(Nothing {})), at(now + 100));
+        let _ = requesting.handle_frame(done(ping.id), at(now + 100));
     }
     requesting.handle_timeout(at(12_000));
     assert_eq!(requesting.state(), State::Ready);
-    assert!(matches!(
-        requesting.handle_frame(reply(id, Reply::Done(Nothing {})), at(12_000)),
-        Received::Reply { tag: 33, .. }
-    ));
+    assert!(matches!(requesting.handle_frame(done(id), at(12_000)), Received::Reply { tag: 33, .. }));
 }
 
 #[test]
@@ -178,10 +174,8 @@ fn unresponsive_node_times_out() {
 fn reply_timeout_applies_despite_other_traffic() {
     let mut client = requesting();
     assert_eq!(client.request(44, at(5)), Ok(4));
-    for ms in 0..REPLY_TIMEOUT_MS {
-        if ms % 1000 == 0 {
-            client.handle_frame(FromNode::Event(None), at(ms));
-        }
+    for ms in (0..REPLY_TIMEOUT_MS).step_by(1000) {
+        client.handle_frame(FromNode::Event(None), at(ms));
     }
     assert_eq!(
         client.handle_frame(reply(4, refusal(Code::Busy)), at(6)),
@@ -248,21 +242,15 @@ fn replies_match_their_requests_in_any_order() {
     let ids = [10, 11, 12].map(|tag| client.request(tag, at(0)).expect("there is capacity"));
     assert_eq!(client.request(13, at(0)), Err(RequestError::Full));
     for (id, tag) in [(ids[1], 11), (ids[2], 12), (ids[0], 10)] {
-        assert_eq!(
-            client.handle_frame(FromNode::Reply { re: id, reply: None }, at(1)),
-            Received::Reply { tag, reply: None }
-        );
-        assert_eq!(
-            client.handle_frame(FromNode::Reply { re: id, reply: None }, at(1)),
-            Received::Nothing,
-            "a second time"
-        );
+        let frame = FromNode::Reply { re: id, reply: None };
+        assert_eq!(client.handle_frame(frame.clone(), at(1)), Received::Reply { tag, reply: None });
+        assert_eq!(client.handle_frame(frame, at(1)), Received::Nothing, "a second time");
     }
     assert_eq!(client.available_requests(), 3);
 }
 
 #[test]
-fn ids_are_never_used_twice_and_old_requests_never_answered_on_a_new_connection() {
+fn new_connection_uses_new_ids_and_ignores_old_replies() {
     let mut client = requesting();
     client.handle_closed();
     assert_eq!(drained(&mut client), [33]);
@@ -300,10 +288,7 @@ fn a_login_does_not_wait_for_a_ping() {
     let mut client = greeted();
     let ping = client.poll_transmit(at(IDLE_TIMEOUT_MS / 2)).expect("a ping");
     let login = client.log_in(login(), at(IDLE_TIMEOUT_MS / 2 + 1)).expect("the moment");
-    assert_eq!(
-        client.handle_frame(reply(ping.id, Reply::Done(Nothing {})), at(IDLE_TIMEOUT_MS / 2 + 2)),
-        Received::Nothing
-    );
+    assert_eq!(client.handle_frame(done(ping.id), at(IDLE_TIMEOUT_MS / 2 + 2)), Received::Nothing);
     assert_eq!(client.state(), State::LoggingIn);
     client.handle_frame(reply(login.id, session()), at(IDLE_TIMEOUT_MS / 2 + 3));
     assert_eq!(client.state(), State::Ready);
