@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, ensure};
 
 use crate::steps::run;
 use crate::system::DESKTOP;
@@ -63,7 +63,7 @@ pub(crate) fn build_binary(binary: &str, release: bool) -> Result<PathBuf> {
     let mut command = cargo();
     // `--workspace` gives the dependencies the same features as in the tests. Otherwise many would be built again.
     command.args(["build", "--workspace", "--bin", binary]);
-    if binary != DESKTOP_CLIENT && !DESKTOP.are_there() {
+    if binary != DESKTOP_CLIENT && !DESKTOP.is_installed() {
         // Only the client's library is then built, which needs no graphics.
         command.args(["--exclude", DESKTOP_CLIENT]);
     }
@@ -77,9 +77,7 @@ pub(crate) fn build_binary(binary: &str, release: bool) -> Result<PathBuf> {
 pub(crate) fn built(command: &mut Command, binary: &str) -> Result<PathBuf> {
     command.arg("--message-format=json-render-diagnostics");
     let output = command.stderr(Stdio::inherit()).output().context("cannot run cargo")?;
-    if !output.status.success() {
-        bail!("{binary} does not build");
-    }
+    ensure!(output.status.success(), "{binary} does not build");
     executable(&String::from_utf8_lossy(&output.stdout), binary).with_context(|| format!("cargo built no {binary}"))
 }
 

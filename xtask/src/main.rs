@@ -54,7 +54,6 @@ enum Task {
     /// Inject power loss after every disk operation of a node, and check that it restarts without data loss
     Crashes(cargo::ForwardedArgs),
     /// Run DoS attacks on a local cluster, and measure the impact on other clients
-    #[command(alias = "siege")]
     Dos(cargo::ForwardedArgs),
     /// Do a rolling restart of a local cluster, and measure the impact on clients
     Rolling(cargo::ForwardedArgs),
@@ -73,7 +72,7 @@ enum Task {
     /// Run the tests and report which lines they reach
     Coverage(test::Args),
     /// Check dependency directions, import cycles and repository conventions
-    Tidy(tidy::Args),
+    Tidy,
 }
 
 fn main() -> ExitCode {
@@ -111,7 +110,7 @@ fn command() -> Result<()> {
         Some(Task::Test(args)) => test::run(&args),
         Some(Task::Lint) => lint::run(),
         Some(Task::Coverage(args)) => coverage::run(&args),
-        Some(Task::Tidy(args)) => tidy::run(&args),
+        Some(Task::Tidy) => tidy::run(),
     }
 }
 

@@ -1,13 +1,10 @@
 //! Replays recorded traffic between the original clients and server: every message must decode and re-encode byte for
 //! byte.
 
-mod common;
-
 use std::collections::{HashMap, VecDeque};
 use std::fs;
 use std::path::Path;
 
-use common::{Split, Value, encode, split};
 use serde::{Deserialize, Serialize};
 use wire::codec::Codec;
 use wire::frame::Splitter;
@@ -17,6 +14,8 @@ use wire::legacy::reply::{
 };
 use wire::legacy::{Hello, Request};
 
+use crate::common::{Split, Value, encode, split};
+
 /// One line of a recording.
 #[derive(Debug, Deserialize)]
 struct Record {
@@ -24,13 +23,6 @@ struct Record {
     hex: String,
     note: String,
     conn: String,
-}
-
-impl Record {
-    fn bytes(&self) -> Vec<u8> {
-        let digit = |digit: u8| char::from(digit).to_digit(16).expect("hexadecimal") as u8;
-        self.hex.as_bytes().chunks(2).map(|pair| digit(pair[0]) << 4 | digit(pair[1])).collect()
-    }
 }
 
 /// Recorded bytes that are no message, or only a part of one. The original server closed the connection on all of them.
@@ -134,7 +126,7 @@ fn frames(codec: Codec, bytes: &[u8]) -> Split {
 #[derive(Default)]
 struct Connection {
     greeted: bool,
-    asked: VecDeque<String>,
+    pending: VecDeque<String>,
 }
 
 /// Reads one recording, and returns the number of its messages.
@@ -147,7 +139,7 @@ fn read(codec: Codec, path: &Path) -> usize {
             connections.insert(record.conn, Connection::default());
             continue;
         }
-        let bytes = record.bytes();
+        let bytes = data_encoding::HEXLOWER_PERMISSIVE.decode(record.hex.as_bytes()).expect("hexadecimal");
         let Split { frames, rest, error } = frames(codec, &bytes);
         if NO_MESSAGE.contains(&record.note.as_str()) {
             let decoded = frames.into_iter().map(|mut frame| codec.decode::<Value>(&mut frame)).collect::<Vec<_>>();
@@ -169,26 +161,20 @@ fn read(codec: Codec, path: &Path) -> usize {
             assert_eq!(encode(codec, &value), as_written(codec, &record, frame.clone()), "{}", record.note);
             if record.dir == "s2c" {
                 // A full server answers before the client sends anything.
-                let action = connection.asked.pop_front().unwrap_or_else(|| "hello".to_owned());
+                let action = connection.pending.pop_front().unwrap_or_else(|| "hello".to_owned());
                 check_reply(codec, &mut frame, &record, &action);
             } else if connection.greeted {
-                let request: Request<'_> = match WRONG_KEYS.iter().find(|(note, _)| *note == record.note) {
-                    None => {
-                        let request: Request<'_> = check(codec, &mut frame, &record);
-                        assert_eq!(request.wrong_key(), None, "{}", record.note);
-                        request
-                    }
-                    Some((_, key)) => {
-                        let request = codec.decode_request(&mut frame).expect("well-formed");
-                        assert_eq!(request.wrong_key(), Some(*key), "{}", record.note);
-                        request
-                    }
+                let wrong_key = WRONG_KEYS.iter().find(|(note, _)| *note == record.note).map(|(_, key)| *key);
+                let request: Request<'_> = match wrong_key {
+                    None => check(codec, &mut frame, &record),
+                    Some(_) => codec.decode_request(&mut frame).expect("well-formed"),
                 };
-                connection.asked.push_back(request.action().to_owned());
+                assert_eq!(request.wrong_key(), wrong_key, "{}", record.note);
+                connection.pending.push_back(request.action().to_owned());
             } else {
                 connection.greeted = true;
                 let _: Hello<'_> = check(codec, &mut frame, &record);
-                connection.asked.push_back("hello".to_owned());
+                connection.pending.push_back("hello".to_owned());
             }
         }
     }

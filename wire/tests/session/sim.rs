@@ -30,9 +30,14 @@ pub(crate) enum Mode {
     Down,
 }
 
+pub(crate) fn encode(codec: Codec, frame: &impl serde::Serialize) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    codec.encode_frame_to_vec(frame, &mut bytes).expect("the frame has a form");
+    bytes
+}
+
 /// One direction of a connection.
 struct Pipe {
-    codec: Codec,
     splitter: Splitter,
     /// Bytes on their way, each with its time of arrival. These times never fall.
     chunks: VecDeque<(Millis, Vec<u8>)>,
@@ -44,8 +49,7 @@ struct Pipe {
 
 impl Pipe {
     fn new(splitter: Splitter) -> Self {
-        let codec = splitter.codec();
-        Self { codec, splitter, chunks: VecDeque::new(), buffer: Vec::new(), closed: None }
+        Self { splitter, chunks: VecDeque::new(), buffer: Vec::new(), closed: None }
     }
 
     /// Sends bytes in two pieces. A frame is whole only with the second piece. Otherwise JSON/2 would show the end of a
@@ -60,9 +64,7 @@ impl Pipe {
     }
 
     fn send_frame<T: serde::Serialize>(&mut self, frame: &T, now: Millis, random: &mut Rng) {
-        let mut bytes = Vec::new();
-        self.codec.encode_frame_to_vec(frame, &mut bytes).expect("the frame has a form");
-        self.send(&bytes, now, random);
+        self.send(&encode(self.splitter.codec(), frame), now, random);
     }
 
     fn close(&mut self, now: Millis) {
@@ -90,7 +92,7 @@ impl Pipe {
     fn take(&mut self) -> Result<Option<Vec<u8>>, ()> {
         let Some(len) = self.splitter.push(&self.buffer).map_err(|_| ())? else { return Ok(None) };
         let mut frame: Vec<u8> = self.buffer.drain(..len).collect();
-        Ok(Some(frame::body(self.codec, &mut frame).to_vec()))
+        Ok(Some(frame::body(self.splitter.codec(), &mut frame).to_vec()))
     }
 }
 
@@ -99,7 +101,7 @@ struct Answer {
     due: Millis,
     id: u64,
     bytes: Vec<u8>,
-    enters: Option<Identity>,
+    identity: Option<Identity>,
 }
 
 struct Connection {
@@ -123,7 +125,7 @@ pub(crate) struct Faults {
     pub(crate) nodes: u64,
 }
 
-pub(crate) struct World {
+pub(crate) struct Sim {
     pub(crate) now: Millis,
     pub(crate) random: Rng,
     pub(crate) faults: Faults,
@@ -148,7 +150,7 @@ pub(crate) struct World {
     dial_at: Millis,
 }
 
-impl World {
+impl Sim {
     pub(crate) fn new(seed: u64, codec: Codec) -> Self {
         let mut candidates = Candidates::new();
         candidates.add(ADDRESSES[0]).expect("there is capacity");
@@ -239,9 +241,9 @@ impl World {
         }
         self.connect();
         self.client_sends();
-        self.jump();
-        self.node_turn();
-        self.client_turn();
+        self.advance_clock();
+        self.run_node();
+        self.run_client();
     }
 
     fn connect(&mut self) {
@@ -303,7 +305,7 @@ impl World {
     }
 
     /// Moves the clock to the next moment at which anything can happen.
-    fn jump(&mut self) {
+    fn advance_clock(&mut self) {
         let mut next = vec![self.client.poll_timeout(), self.writes.poll_timeout()];
         if let Some(connection) = &self.connection {
             next.push(connection.to_client.next_event());
@@ -319,29 +321,25 @@ impl World {
         self.now = self.now.max(next);
     }
 
-    fn node_turn(&mut self) {
+    fn run_node(&mut self) {
         let now = self.now;
-        let Some(mut connection) = self.connection.take() else { return };
-        if self.nodes[connection.node] == Mode::Frozen {
-            self.connection = Some(connection);
+        let Some(mut connection) = self.connection.take_if(|connection| self.nodes[connection.node] != Mode::Frozen)
+        else {
             return;
-        }
+        };
         if connection.to_node.receive(now) {
             connection.last_received = now;
         }
         if now.since(connection.last_received) >= IDLE_TIMEOUT_MS && !connection.server.is_ending() {
-            self.note("node: silence".into());
+            self.note("node: idle timeout".into());
             connection.server.end();
         }
         loop {
-            let step = match connection.to_node.take() {
+            let mut message = connection.to_node.take();
+            let step = match &mut message {
                 Ok(None) => break,
-                Ok(Some(mut message)) => match self.codec.decode::<FromClient<'_>>(&mut message) {
-                    Ok(frame) => {
-                        let step = connection.server.handle_frame(frame);
-                        self.carry_out(&mut connection, step);
-                        continue;
-                    }
+                Ok(Some(message)) => match self.codec.decode::<FromClient<'_>>(message) {
+                    Ok(frame) => connection.server.handle_frame(frame),
                     Err(_) => connection.server.handle_malformed(),
                 },
                 Err(()) => {
@@ -350,12 +348,12 @@ impl World {
                     connection.server.handle_malformed()
                 }
             };
-            self.carry_out(&mut connection, step);
+            self.execute(&mut connection, step);
         }
         connection.answers.sort_by_key(|answer| answer.due);
         while connection.answers.first().is_some_and(|answer| answer.due <= now) {
-            let Answer { id, bytes, enters, .. } = connection.answers.remove(0);
-            if let Some(identity) = enters {
+            let Answer { id, bytes, identity, .. } = connection.answers.remove(0);
+            if let Some(identity) = identity {
                 connection.server.logged_in(identity);
             }
             connection.server.handle_answered(id);
@@ -370,18 +368,16 @@ impl World {
         self.connection = Some(connection);
     }
 
-    fn carry_out(&mut self, connection: &mut Connection, step: Step<'_>) {
+    fn execute(&mut self, connection: &mut Connection, step: Step<'_>) {
         let now = self.now;
         self.note(format!("node {}: {step:?}", connection.node));
         match step {
             Step::Execute { id, request } => {
-                let (reply, enters) = self.serve(&request);
-                let mut bytes = Vec::new();
-                let frame = FromNode::Reply { re: id, reply: Some(reply) };
-                self.codec.encode_frame_to_vec(&frame, &mut bytes).expect("the reply has a form");
+                let (reply, identity) = self.serve(&request);
+                let bytes = encode(self.codec, &FromNode::Reply { re: id, reply: Some(reply) });
                 // Writes are answered in any order, and hello and login take time as well.
                 let due = now.after(self.random.u64(..60));
-                connection.answers.push(Answer { due, id, bytes, enters });
+                connection.answers.push(Answer { due, id, bytes, identity });
             }
             Step::Refuse { id, error } => {
                 let frame = FromNode::Reply { re: id, reply: Some(Reply::Error(error)) };
@@ -439,7 +435,7 @@ impl World {
         (reply, None)
     }
 
-    fn client_turn(&mut self) {
+    fn run_client(&mut self) {
         let now = self.now;
         let Some(mut connection) = self.connection.take() else { return };
         if connection.to_client.receive(now) {
@@ -484,9 +480,9 @@ impl World {
                 self.candidates.learn(&welcome.nodes);
                 // Some people mistype their password.
                 let password = if self.random.u64(..4) == 0 { "wrong" } else { "right" };
-                self.enter(password, connection);
+                self.log_in(password, connection);
             }
-            Received::Refused(error) if error.code == Code::BadCredentials => self.enter("right", connection),
+            Received::Refused(error) if error.code == Code::BadCredentials => self.log_in("right", connection),
             Received::LoggedIn(session) => self.writes.handle_session(&session).expect("one history"),
             Received::Reply { tag, reply } => {
                 let (outcome, answer) = match &reply {
@@ -503,7 +499,7 @@ impl World {
         }
     }
 
-    fn enter(&mut self, password: &str, connection: &mut Connection) {
+    fn log_in(&mut self, password: &str, connection: &mut Connection) {
         let login = Login { username: "al", password, ..Login::default() };
         let frame = self.client.log_in(Credentials::Login(login), self.now).expect("greeted");
         connection.to_node.send_frame(&frame, self.now, &mut self.random);
