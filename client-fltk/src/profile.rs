@@ -79,13 +79,7 @@ impl Profile {
         }
         restrict_permissions(directory);
         let lock_path = directory.join("lock");
-        let lock = OpenOptions::new()
-            .create(true)
-            .truncate(false)
-            .write(true)
-            .mode(0o600)
-            .open(&lock_path)
-            .map_err(failed(&lock_path))?;
+        let lock = open_private(&lock_path).map_err(failed(&lock_path))?;
         match lock.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => return Err(ProfileError::InUse(directory.to_owned())),
@@ -101,17 +95,10 @@ impl Profile {
     pub fn database(&self) -> Result<PathBuf, ProfileError> {
         let path = self.directory.join(DATABASE);
         let failed = |source| ProfileError::Io { path: path.clone(), source };
-        let file =
-            OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(&path).map_err(failed)?;
+        let file = open_private(&path).map_err(failed)?;
         // SQLite gives its write-ahead log the same permissions as this file.
         file.set_permissions(fs::Permissions::from_mode(0o600)).map_err(failed)?;
         Ok(path)
-    }
-
-    /// Path of the profile's directory.
-    #[must_use]
-    pub fn path(&self) -> &Path {
-        &self.directory
     }
 }
 
@@ -121,6 +108,11 @@ impl Drop for Profile {
         // locked until then.
         let _ = self.lock.unlock();
     }
+}
+
+/// Opens a file for writing. A missing one is created, accessible to its owner alone.
+fn open_private(path: &Path) -> io::Result<File> {
+    OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(path)
 }
 
 /// Removes group and other permissions from an existing directory if it is empty or holds a profile. Any other

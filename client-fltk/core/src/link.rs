@@ -15,7 +15,7 @@ use crate::limits::{ADDRESSES_MAX, HOST_BYTES_MAX};
 /// TCP port of an address that names none.
 pub const PORT_DEFAULT: u16 = 5555;
 
-const SCHEME: &str = "samira://";
+const SCHEME: &str = "samira";
 
 /// First 16 bytes of the SHA-256 of the public key (SubjectPublicKeyInfo, DER) of the cluster's CA. Nodes derive the
 /// same pin, which is written as 26 letters and digits of base32.
@@ -94,18 +94,15 @@ impl FromStr for Address {
         } else if is_ipv6(text) {
             (text, None)
         } else {
-            match text.split_once(':') {
-                Some((host, port)) => (host, Some(port)),
-                None => (text, None),
-            }
+            text.split_once(':').map_or((text, None), |(host, port)| (host, Some(port)))
         };
         let port = match port {
             None => PORT_DEFAULT,
-            Some(port) if port.bytes().all(|byte| byte.is_ascii_digit()) => match port.parse() {
-                Ok(0) | Err(_) => return Err(LinkError::Port(port.chars().take(8).collect())),
-                Ok(port) => port,
+            Some(digits) => match digits.parse() {
+                // `parse` also accepts a plus sign.
+                Ok(port @ 1..) if !digits.starts_with('+') => port,
+                _ => return Err(LinkError::Port(digits.chars().take(8).collect())),
             },
-            Some(port) => return Err(LinkError::Port(port.chars().take(8).collect())),
         };
         let fits = |c: char| c.is_alphanumeric() || matches!(c, '-' | '.' | '_' | ':' | '%');
         if host.is_empty() || host.len() > HOST_BYTES_MAX || !host.chars().all(fits) {
@@ -132,15 +129,10 @@ pub struct Link {
 
 impl fmt::Display for Link {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.pin.is_some() {
-            f.write_str(SCHEME)?;
-        }
-        for (at, address) in self.addresses.iter().enumerate() {
-            write!(f, "{}{address}", if at == 0 { "" } else { "," })?;
-        }
+        let addresses = self.addresses.iter().map(Address::to_string).collect::<Vec<_>>().join(",");
         match self.pin {
-            Some(pin) => write!(f, "#{pin}"),
-            None => Ok(()),
+            Some(pin) => write!(f, "{SCHEME}://{addresses}#{pin}"),
+            None => f.write_str(&addresses),
         }
     }
 }
@@ -150,9 +142,8 @@ impl FromStr for Link {
 
     fn from_str(text: &str) -> Result<Self, LinkError> {
         let text = text.trim();
-        let schemed = text.get(..SCHEME.len()).is_some_and(|start| start.eq_ignore_ascii_case(SCHEME));
         let rest = match text.split_once("://") {
-            Some(_) if schemed => &text[SCHEME.len()..],
+            Some((scheme, rest)) if scheme.eq_ignore_ascii_case(SCHEME) => rest,
             Some((scheme, _)) => return Err(LinkError::Scheme(scheme.chars().take(16).collect())),
             None => text,
         };

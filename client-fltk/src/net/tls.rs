@@ -220,13 +220,8 @@ mod tests {
         let seen = CertClusterId::default();
         let verifier = Verifier { pin, cluster: cluster.map(str::to_owned), seen: seen.clone(), provider: provider() };
         let name = ServerName::try_from("cluster.samira").unwrap();
-        verifier.verify_server_cert(
-            &server.chain[0],
-            &server.chain[1..],
-            &name,
-            &[],
-            UnixTime::since_unix_epoch(Duration::ZERO),
-        )?;
+        let now = UnixTime::since_unix_epoch(Duration::ZERO);
+        verifier.verify_server_cert(&server.chain[0], &server.chain[1..], &name, &[], now)?;
         Ok(seen.get().unwrap().clone())
     }
 

@@ -121,9 +121,7 @@ impl Store {
     /// # Errors
     /// [`StoreError::Sqlite`] if the database cannot be read.
     pub fn addresses(&self) -> Result<Vec<Address>, StoreError> {
-        let mut query = self.connection.prepare_cached("SELECT address FROM addresses ORDER BY place")?;
-        let texts = query.query_map([], |row| row.get::<_, String>(0))?.collect::<Result<Vec<_>, _>>()?;
-        Ok(texts.iter().filter_map(|text| text.parse().ok()).collect())
+        Ok(rows::parsed(&self.connection, "SELECT address FROM addresses ORDER BY place")?)
     }
 
     /// Client link of this profile's cluster; `None` before the first contact.

@@ -1,11 +1,11 @@
 //! Conversion between the model and SQLite rows. SQLite integers are signed, so larger numbers, which no cluster
 //! reaches, saturate. Keys and values of records may use all 64 bits, so they are stored in two's complement.
 
-use std::collections::BTreeMap;
+use std::str::FromStr;
 
 use client_core::model::orphaned::{ORPHANED_ID_MIN, next_range};
 use client_core::model::{
-    Account, Conversation, Message, Model, Outgoing, Person, Receipts, Record, Refusal, Spans, Text, Write, WriteState,
+    Account, Conversation, Message, Model, Outgoing, Person, Receipts, Record, Refusal, Text, Write, WriteState,
     is_orphaned,
 };
 use client_core::store::Identity;
@@ -38,11 +38,8 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
     }
     if touched.account {
         let account = model.account.clone().unwrap_or_default();
-        execute(
-            to,
-            "UPDATE identity SET user = ?1, username = ?2, nickname = ?3, view_limit = ?4",
-            params![integer(account.user), account.username, account.nickname, integer(account.view_limit)],
-        )?;
+        let row = params![integer(account.user), account.username, account.nickname, integer(account.view_limit)];
+        execute(to, "UPDATE identity SET user = ?1, username = ?2, nickname = ?3, view_limit = ?4", row)?;
     }
     if touched.cursor {
         execute(to, "UPDATE identity SET cursor = ?1", [integer(model.cursor)])?;
@@ -58,11 +55,8 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
             write_message(to, id, message)?;
         } else {
             // A deleted message that is not in memory may still be on disk.
-            execute(
-                to,
-                "UPDATE messages SET deleted = 1, text = '' WHERE conversation = ?1 AND number = ?2",
-                [integer(id), integer(number)],
-            )?;
+            let sql = "UPDATE messages SET deleted = 1, text = '' WHERE conversation = ?1 AND number = ?2";
+            execute(to, sql, [integer(id), integer(number)])?;
         }
     }
     for (table, key) in &touched.records {
@@ -131,11 +125,8 @@ fn orphan_history(to: &Transaction<'_>, touched: &Touched, model: &Model) -> rus
 }
 
 fn write_person(to: &Transaction<'_>, person: &Person) -> rusqlite::Result<()> {
-    execute(
-        to,
-        "INSERT OR REPLACE INTO people VALUES (?1, ?2, ?3, ?4)",
-        params![integer(person.user), person.username, person.nickname, person.gone],
-    )
+    let row = params![integer(person.user), person.username, person.nickname, person.gone];
+    execute(to, "INSERT OR REPLACE INTO people VALUES (?1, ?2, ?3, ?4)", row)
 }
 
 fn execute(to: &Transaction<'_>, sql: &str, params: impl Params) -> rusqlite::Result<()> {
@@ -167,11 +158,8 @@ fn write_conversation(to: &Transaction<'_>, conversation: &Conversation) -> rusq
     execute(to, "DELETE FROM messages WHERE conversation = ?1 AND number <= ?2", [id, integer(conversation.cleared)])?;
     execute(to, "DELETE FROM members WHERE conversation = ?1", [id])?;
     for (&user, marks) in &conversation.members {
-        execute(
-            to,
-            "INSERT INTO members VALUES (?1, ?2, ?3, ?4)",
-            [id, integer(user), integer(marks.delivered), integer(marks.read)],
-        )?;
+        let row = [id, integer(user), integer(marks.delivered), integer(marks.read)];
+        execute(to, "INSERT INTO members VALUES (?1, ?2, ?3, ?4)", row)?;
     }
     execute(to, "DELETE FROM spans WHERE conversation = ?1", [id])?;
     for (first, last) in conversation.spans.iter() {
@@ -229,8 +217,7 @@ fn write_outgoing(to: &Transaction<'_>, outgoing: &Outgoing) -> rusqlite::Result
 
 /// Deletes the writes that the model has dropped because their messages came.
 fn prune_confirmed_writes(to: &Transaction<'_>, model: &Model) -> rusqlite::Result<()> {
-    let mut query = to.prepare_cached("SELECT key FROM outbox")?;
-    let keys = query.query_map([], |row| number(row, 0))?.collect::<rusqlite::Result<Vec<_>>>()?;
+    let keys: Vec<_> = all(to, "SELECT key FROM outbox", |row| number(row, 0))?;
     for key in keys.into_iter().filter(|key| !model.outbox.contains_key(key)) {
         execute(to, "DELETE FROM outbox WHERE key = ?1", [integer(key)])?;
     }
@@ -240,65 +227,49 @@ fn prune_confirmed_writes(to: &Transaction<'_>, model: &Model) -> rusqlite::Resu
 // ---- reading -------------------------------------------------------------------------------------------------
 
 pub(super) fn identity(from: &Connection) -> Result<Identity, StoreError> {
-    let (cluster, pin, device, token) =
-        from.query_row("SELECT cluster, pin, device, token FROM identity", [], |row| {
-            Ok((
-                row.get::<_, String>(0)?,
-                row.get::<_, Option<String>>(1)?,
-                number(row, 2)?,
-                row.get::<_, Option<Vec<u8>>>(3)?,
-            ))
-        })?;
+    let columns = |row: &Row<'_>| Ok((row.get(0)?, row.get(1)?, number(row, 2)?, row.get(3)?));
+    let (cluster, pin, device, token): (_, Option<String>, _, Option<Vec<u8>>) =
+        from.query_row("SELECT cluster, pin, device, token FROM identity", [], columns)?;
     let pin = pin.map(|pin| pin.parse()).transpose().map_err(|_| StoreError::Damaged("invalid pin"))?;
     let token =
         token.map(|bytes| bytes.try_into().map(Token)).transpose().map_err(|_| StoreError::Damaged("invalid token"))?;
-    let mut query = from.prepare("SELECT pin FROM former_pins")?;
-    let texts = query.query_map([], |row| row.get::<_, String>(0))?.collect::<Result<Vec<_>, _>>()?;
-    let former_pins = texts.iter().filter_map(|text| text.parse().ok()).collect();
-    Ok(Identity { cluster, pin, former_pins, device, token })
+    Ok(Identity { cluster, pin, former_pins: parsed(from, "SELECT pin FROM former_pins")?, device, token })
+}
+
+/// Parses the one text column of a query. Rows that cannot be parsed are left out.
+pub(super) fn parsed<T: FromStr>(from: &Connection, sql: &str) -> rusqlite::Result<Vec<T>> {
+    let texts: Vec<String> = all(from, sql, |row| row.get(0))?;
+    Ok(texts.iter().filter_map(|text| text.parse().ok()).collect())
 }
 
 pub(super) fn model(from: &Connection) -> Result<Model, StoreError> {
     let mut model = Model::default();
     from.query_row("SELECT user, username, nickname, view_limit, cursor FROM identity", [], |row| {
-        let account = Account {
-            user: number(row, 0)?,
-            username: row.get(1)?,
-            nickname: row.get(2)?,
-            view_limit: number(row, 3)?,
-        };
-        model.account = (account.user != 0).then_some(account);
+        let (user, view_limit) = (number(row, 0)?, number(row, 3)?);
+        model.account =
+            (user != 0).then_some(Account { user, username: row.get(1)?, nickname: row.get(2)?, view_limit });
         model.cursor = number(row, 4)?;
         Ok(())
     })?;
-    each(from, "SELECT user, username, nickname, gone FROM people", |row| {
-        let person = Person { user: number(row, 0)?, username: row.get(1)?, nickname: row.get(2)?, gone: row.get(3)? };
-        model.people.insert(person.user, person);
-        Ok(())
+    model.people = all(from, "SELECT user, username, nickname, gone FROM people", |row| {
+        let user = number(row, 0)?;
+        Ok((user, Person { user, username: row.get(1)?, nickname: row.get(2)?, gone: row.get(3)? }))
     })?;
     model.reindex_names();
-    each(from, "SELECT * FROM conversations", |row| {
-        let conversation = conversation(row)?;
-        model.conversations.insert(conversation.id, conversation);
-        Ok(())
-    })?;
-    each(from, "SELECT conversation, user, delivered, read FROM members", |row| {
+    model.conversations = all(from, "SELECT * FROM conversations", |row| Ok((number(row, 0)?, conversation(row)?)))?;
+    all::<_, ()>(from, "SELECT conversation, user, delivered, read FROM members", |row| {
         if let Some(conversation) = model.conversations.get_mut(&number(row, 0)?) {
             let marks = Receipts { delivered: number(row, 2)?, read: number(row, 3)? };
             conversation.members.insert(number(row, 1)?, marks);
         }
         Ok(())
     })?;
-    let mut spans: BTreeMap<u64, Vec<(u64, u64)>> = BTreeMap::new();
-    each(from, "SELECT conversation, first, last FROM spans", |row| {
-        spans.entry(number(row, 0)?).or_default().push((number(row, 1)?, number(row, 2)?));
+    all::<_, ()>(from, "SELECT conversation, first, last FROM spans", |row| {
+        if let Some(conversation) = model.conversations.get_mut(&number(row, 0)?) {
+            conversation.spans.add(number(row, 1)?, number(row, 2)?);
+        }
         Ok(())
     })?;
-    for (id, ranges) in spans {
-        if let Some(conversation) = model.conversations.get_mut(&id) {
-            conversation.spans = Spans::from_ranges(ranges);
-        }
-    }
     let me = model.me();
     let mut tail = from.prepare(&format!("{MESSAGE} WHERE conversation = ?1 AND number >= ?2"))?;
     for conversation in model.conversations.values_mut() {
@@ -307,26 +278,20 @@ pub(super) fn model(from: &Connection) -> Result<Model, StoreError> {
         conversation.messages =
             messages.map(|message| message.map(|message| (message.number, message))).collect::<Result<_, _>>()?;
     }
-    drop(tail);
-    each(from, "SELECT name, key, value FROM records", |row| {
-        model.records.set(&record(row, 0)?);
-        Ok(())
-    })?;
+    let records: Vec<_> = all(from, "SELECT name, key, value FROM records", |row| record(row, 0))?;
+    records.iter().for_each(|record| model.records.set(record));
     outbox(from, &mut model)?;
-    each(from, "SELECT conversation, text FROM drafts", |row| {
-        model.drafts.insert(number(row, 0)?, Text(row.get(1)?));
-        Ok(())
-    })?;
+    model.drafts = all(from, "SELECT conversation, text FROM drafts", |row| Ok((number(row, 0)?, Text(row.get(1)?))))?;
     Ok(model)
 }
 
-fn each(from: &Connection, sql: &str, mut take: impl FnMut(&Row<'_>) -> rusqlite::Result<()>) -> rusqlite::Result<()> {
-    let mut query = from.prepare(sql)?;
-    let mut rows = query.query([])?;
-    while let Some(row) = rows.next()? {
-        take(row)?;
-    }
-    Ok(())
+/// Runs a query, and collects what `read` makes of each row.
+fn all<T, C: FromIterator<T>>(
+    from: &Connection,
+    sql: &str,
+    read: impl FnMut(&Row<'_>) -> rusqlite::Result<T>,
+) -> rusqlite::Result<C> {
+    from.prepare_cached(sql)?.query_map([], read)?.collect()
 }
 
 fn conversation(row: &Row<'_>) -> rusqlite::Result<Conversation> {

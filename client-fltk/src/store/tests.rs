@@ -1,11 +1,11 @@
-use std::path::Path;
+//! Tests that a profile is the same after it is reopened, also after crashes, failed commits and migrations.
 
 use client_core::link::Pin;
-use client_core::model::timeline::TimelineRow;
 use client_core::model::{
     Account, MessageSource, Outgoing, Person, Receipts, Record, Refusal, Summary, Target, Text, Write, WriteState,
 };
 use proptest::prelude::*;
+use tempfile::TempDir;
 
 use super::*;
 use wire::v2::item::Token;
@@ -13,14 +13,42 @@ use wire::v2::{Code, Request, request};
 
 const ME: u64 = 1;
 
-fn open(path: &Path) -> (Store, Model) {
-    Store::open(path).unwrap()
+const FILE: &str = "p.db";
+
+/// Database in a temporary directory, with its model.
+struct Db {
+    store: Store,
+    model: Model,
+    directory: TempDir,
 }
 
-/// Applies a batch of deltas and commits it, as the driver does.
-fn commit(store: &mut Store, model: &mut Model, deltas: &[Delta]) {
-    model.apply_all(deltas);
-    store.commit(deltas, model).unwrap();
+impl Db {
+    fn new() -> Self {
+        Self::open(tempfile::tempdir().unwrap())
+    }
+
+    fn open(directory: TempDir) -> Self {
+        let (store, model) = Store::open(&directory.path().join(FILE)).unwrap();
+        Self { store, model, directory }
+    }
+
+    /// Applies a batch of deltas and commits it, as the driver does.
+    fn commit(&mut self, deltas: &[Delta]) {
+        self.model.apply_all(deltas);
+        self.store.commit(deltas, &self.model).unwrap();
+    }
+
+    fn reopen(self) -> Self {
+        drop(self.store);
+        Self::open(self.directory)
+    }
+
+    /// Reopens the database, and checks that the model is the same.
+    fn reopen_unchanged(self) -> Self {
+        let (before, db) = (self.model.clone(), self.reopen());
+        assert_eq!((db.model.hash(), &db.model), (before.hash(), &before));
+        db
+    }
 }
 
 fn account() -> Delta {
@@ -28,15 +56,8 @@ fn account() -> Delta {
 }
 
 fn message(conversation: u64, number: u64, sender: u64, seq: u64) -> Delta {
-    let message = Message {
-        number,
-        id: 10 * number + conversation,
-        sender,
-        time_ms: 5,
-        text: format!("m{number}").into(),
-        deleted: false,
-        seq,
-    };
+    let (id, text) = (10 * number + conversation, format!("m{number}").into());
+    let message = Message { number, id, sender, time_ms: 5, text, deleted: false, seq };
     Delta::Message { conversation, message, way: MessageSource::Stream }
 }
 
@@ -46,8 +67,6 @@ fn record(table: &str, key: u64, value: u64) -> Record {
 
 #[test]
 fn identity_and_token_survive_reopen() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("p.db");
     let identity = Identity {
         cluster: "c1".into(),
         pin: Some(Pin([7; 16])),
@@ -55,70 +74,57 @@ fn identity_and_token_survive_reopen() {
         device: u64::MAX >> 1,
         token: Some(Token([9; 24])),
     };
-    {
-        let (mut store, model) = open(&path);
-        assert_eq!((store.identity(), &model), (&Identity::default(), &Model::default()));
-        assert_eq!(store.link().unwrap(), None);
-        store.set_identity(identity.clone()).unwrap();
-        store.set_addresses(["a:1", "[::1]:2"]).unwrap();
-        store.set_setting("theme", "dark").unwrap();
-    }
-    let (mut store, mut model) = open(&path);
-    assert_eq!(store.identity(), &identity);
-    assert_eq!(store.link().unwrap().unwrap().to_string(), format!("samira://a:1,[::1]:2#{}", Pin([7; 16])));
-    assert_eq!(store.setting("theme").unwrap().as_deref(), Some("dark"));
-    assert_eq!(store.setting("size").unwrap(), None);
+    let mut db = Db::new();
+    assert_eq!((db.store.identity(), &db.model), (&Identity::default(), &Model::default()));
+    assert_eq!(db.store.link().unwrap(), None);
+    db.store.set_identity(identity.clone()).unwrap();
+    db.store.set_addresses(["a:1", "[::1]:2"]).unwrap();
+    db.store.set_setting("theme", "dark").unwrap();
+    db = db.reopen();
+    assert_eq!(db.store.identity(), &identity);
+    assert_eq!(db.store.link().unwrap().unwrap().to_string(), format!("samira://a:1,[::1]:2#{}", Pin([7; 16])));
+    assert_eq!(db.store.setting("theme").unwrap().as_deref(), Some("dark"));
+    assert_eq!(db.store.setting("size").unwrap(), None);
     // Another account may log in immediately, so the identity is changed by itself.
-    commit(&mut store, &mut model, &[account(), Delta::Record(record("t", 3, 1))]);
-    commit(&mut store, &mut model, &[message(3, 1, 2, 0), Delta::Wipe]);
-    drop(store);
-    let (mut store, model) = open(&path);
-    assert_eq!((store.identity(), &model), (&identity, &Model::default()));
+    db.commit(&[account(), Delta::Record(record("t", 3, 1))]);
+    db.commit(&[message(3, 1, 2, 0), Delta::Wipe]);
+    db = db.reopen();
+    assert_eq!((db.store.identity(), &db.model), (&identity, &Model::default()));
     // A logout deletes the token, but keeps the addresses of the cluster.
-    store.set_identity(Identity { device: 0, token: None, ..identity }).unwrap();
-    drop(store);
-    let (store, model) = open(&path);
-    assert_eq!(model, Model::default());
-    assert_eq!((store.identity().device, &store.identity().token), (0, &None));
-    assert!(store.link().unwrap().is_some());
+    db.store.set_identity(Identity { device: 0, token: None, ..identity }).unwrap();
+    db = db.reopen();
+    assert_eq!(db.model, Model::default());
+    assert_eq!((db.store.identity().device, &db.store.identity().token), (0, &None));
+    assert!(db.store.link().unwrap().is_some());
 }
 
 #[test]
 fn crash_discards_uncommitted_changes() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("p.db");
-    let (mut store, mut model) = open(&path);
-    commit(&mut store, &mut model, &[account(), message(3, 1, 2, 0), Delta::Cursor { cursor: 13, synced: true }]);
+    let mut db = Db::new();
+    db.commit(&[account(), message(3, 1, 2, 0), Delta::Cursor { cursor: 13, synced: true }]);
     // The process is killed after the model took changes in and before they were on disk.
-    model.apply_all(&[message(3, 2, 2, 0), Delta::Cursor { cursor: 23, synced: true }]);
-    drop(store);
-    let (mut store, mut model) = open(&path);
-    assert_eq!((model.cursor, model.unread(3)), (13, 1));
+    db.model.apply_all(&[message(3, 2, 2, 0), Delta::Cursor { cursor: 23, synced: true }]);
+    db = db.reopen();
+    assert_eq!((db.model.cursor, db.model.unread(3)), (13, 1));
     // The node sends the message again, and now it is stored.
-    commit(&mut store, &mut model, &[message(3, 2, 2, 0), Delta::Cursor { cursor: 23, synced: true }]);
-    drop(store);
-    let (_, model) = open(&path);
-    assert_eq!((model.cursor, model.unread(3)), (23, 2));
+    db.commit(&[message(3, 2, 2, 0), Delta::Cursor { cursor: 23, synced: true }]);
+    db = db.reopen();
+    assert_eq!((db.model.cursor, db.model.unread(3)), (23, 2));
 }
 
 #[test]
 fn failed_commit_rolls_back() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("p.db");
-    let (mut store, mut model) = open(&path);
-    commit(&mut store, &mut model, &[account(), message(3, 1, 2, 0)]);
+    let mut db = Db::new();
+    db.commit(&[account(), message(3, 1, 2, 0)]);
     // The disk fails in the middle, when the cursor is written and the message is not.
-    store
-        .connection
-        .execute_batch("CREATE TRIGGER full BEFORE INSERT ON messages BEGIN SELECT RAISE(ABORT, 'full'); END")
-        .unwrap();
+    let trigger = "CREATE TRIGGER full BEFORE INSERT ON messages BEGIN SELECT RAISE(ABORT, 'full'); END";
+    db.store.connection.execute_batch(trigger).unwrap();
     let deltas = [Delta::Cursor { cursor: 50, synced: true }, Delta::Record(record("t", 3, 1)), message(3, 2, 2, 0)];
-    model.apply_all(&deltas);
-    assert!(store.commit(&deltas, &model).is_err());
-    store.connection.execute_batch("DROP TRIGGER full").unwrap();
-    drop(store);
-    let (_, model) = open(&path);
-    assert_eq!((model.cursor, model.unread(3), model.record("t", 3)), (0, 1, 0));
+    db.model.apply_all(&deltas);
+    assert!(db.store.commit(&deltas, &db.model).is_err());
+    db.store.connection.execute_batch("DROP TRIGGER full").unwrap();
+    db = db.reopen();
+    assert_eq!((db.model.cursor, db.model.unread(3), db.model.record("t", 3)), (0, 1, 0));
 }
 
 /// Outbox with each kind of write and each state that schema version 2 had.
@@ -148,8 +154,7 @@ fn outbox_of_version_2() -> Vec<Outgoing> {
 #[test]
 fn migration_keeps_queued_writes() {
     let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("p.db");
-    let old = Connection::open(&path).unwrap();
+    let old = Connection::open(directory.path().join(FILE)).unwrap();
     old.execute_batch(schema::BASELINE).unwrap();
     let refused = Code::NotYours.number();
     old.execute_batch(&format!(
@@ -166,124 +171,92 @@ fn migration_keeps_queued_writes() {
     ))
     .unwrap();
     drop(old);
-    assert_eq!(open(&path).1.outbox.into_values().collect::<Vec<_>>(), outbox_of_version_2());
+    assert_eq!(Db::open(directory).model.outbox.into_values().collect::<Vec<_>>(), outbox_of_version_2());
 }
 
 #[test]
 fn records_and_pending_records_keep_all_their_bits() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("p.db");
-    let (mut store, mut model) = open(&path);
+    let mut db = Db::new();
     let write = Write::new(Request::ViewLimit(Default::default()), Some(record("pending", u64::MAX, 1 << 63)));
     let applied = Outgoing { key: 1, seq: 1, write, created_ms: 7, state: WriteState::Applied };
-    commit(&mut store, &mut model, &[Delta::Queued(applied), Delta::Record(record("t", 1 << 63, u64::MAX))]);
-    drop(store);
-    assert_eq!(open(&path).1, model);
+    db.commit(&[Delta::Queued(applied), Delta::Record(record("t", 1 << 63, u64::MAX))]);
+    db.reopen_unchanged();
 }
 
 #[test]
 fn every_kind_of_write_survives() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("p.db");
-    let (mut store, mut model) = open(&path);
+    let mut db = Db::new();
     let mut deltas = vec![account(), Delta::Draft { conversation: 3, text: "begun".into() }];
     deltas.extend(outbox_of_version_2().into_iter().map(Delta::Queued));
-    commit(&mut store, &mut model, &deltas);
-    drop(store);
-    let (mut store, mut found) = open(&path);
-    assert_eq!(found, model);
+    db.commit(&deltas);
+    db = db.reopen_unchanged();
     // A message that comes removes its write, and an empty draft removes the one before.
-    commit(&mut store, &mut found, &[message(3, 2, ME, 42), message(3, 8, ME, 0), Delta::Dropped { key: 3 }]);
-    commit(&mut store, &mut found, &[Delta::Draft { conversation: 3, text: Text::default() }, message(3, 9, ME, 41)]);
-    drop(store);
-    let (_, again) = open(&path);
-    assert_eq!(again, found);
-    assert_eq!(again.outbox.keys().copied().collect::<Vec<_>>(), [4, 5, 6, 7]);
+    db.commit(&[message(3, 2, ME, 42), message(3, 8, ME, 0), Delta::Dropped { key: 3 }]);
+    db.commit(&[Delta::Draft { conversation: 3, text: Text::default() }, message(3, 9, ME, 41)]);
+    assert_eq!(db.reopen_unchanged().model.outbox.keys().copied().collect::<Vec<_>>(), [4, 5, 6, 7]);
 }
 
 #[test]
 fn previous_devices_sequence_number_matches_no_write() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("p.db");
-    let (mut store, mut model) = open(&path);
-    commit(&mut store, &mut model, &[account(), message(3, 1, ME, 1)]);
-    drop(store);
+    let mut db = Db::new();
+    db.commit(&[account(), message(3, 1, ME, 1)]);
     // The next device of this profile counts from 1 again.
-    let (mut store, mut model) = open(&path);
+    db = db.reopen();
     let write = Write::Send { to: Target::Conversation(3), text: "new".into() };
     let sent = Outgoing { key: 1, seq: 1, write, created_ms: 7, state: WriteState::Sent };
-    commit(&mut store, &mut model, &[Delta::Queued(sent)]);
-    for held in store.messages_before(3, 0, 9).unwrap() {
-        commit(
-            &mut store,
-            &mut model,
-            &[Delta::Message { conversation: 3, message: held, way: MessageSource::History }],
-        );
+    db.commit(&[Delta::Queued(sent)]);
+    for held in db.store.messages_before(3, 0, 9).unwrap() {
+        db.commit(&[Delta::Message { conversation: 3, message: held, way: MessageSource::History }]);
     }
-    assert_eq!(model.outbox.len(), 1);
+    assert_eq!(db.model.outbox.len(), 1);
 }
 
 #[test]
 fn covered_message_is_pruned_from_the_stored_outbox() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("p.db");
-    let (mut store, mut model) = open(&path);
+    let mut db = Db::new();
     let write = Write::Send { to: Target::Conversation(2), text: "x".into() };
     let queued = Outgoing { key: 2, seq: 0, write, created_ms: 7, state: WriteState::Queued };
     let state = WriteState::Stored { conversation: 2, number: 11 };
-    commit(&mut store, &mut model, &[account(), Delta::Queued(queued), Delta::WriteState { key: 2, seq: 2, state }]);
-    commit(&mut store, &mut model, &[Delta::Covered { conversation: 2, first: 5, last: 11 }]);
-    assert!(model.outbox.is_empty());
-    drop(store);
-    assert_eq!(open(&path).1, model);
+    db.commit(&[account(), Delta::Queued(queued), Delta::WriteState { key: 2, seq: 2, state }]);
+    db.commit(&[Delta::Covered { conversation: 2, first: 5, last: 11 }]);
+    assert!(db.model.outbox.is_empty());
+    db.reopen_unchanged();
 }
 
 #[test]
 fn evicted_messages_stay_on_disk() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("p.db");
-    let (mut store, mut model) = open(&path);
+    let mut db = Db::new();
     let last = client_core::limits::MEMORY_MESSAGES_MAX as u64 + 10;
     let mut deltas = vec![account()];
     deltas.extend((1..=last).map(|number| message(3, number, 2, 0)));
     deltas.push(Delta::Mark { conversation: 3, user: ME, marks: Receipts { delivered: 0, read: last } });
-    commit(&mut store, &mut model, &deltas);
-    model.trim(None);
-    assert!(model.conversations[&3].messages.len() <= TAIL_MESSAGES);
+    db.commit(&deltas);
+    db.model.trim(None);
+    assert!(db.model.conversations[&3].messages.len() <= TAIL_MESSAGES);
     let numbers = |messages: Vec<Message>| messages.iter().map(|message| message.number).collect::<Vec<_>>();
-    assert_eq!(numbers(store.messages_before(3, 6, 3).unwrap()), [5, 4, 3]);
-    assert_eq!(numbers(store.messages_before(3, 0, 2).unwrap()), [last, last - 1]);
+    assert_eq!(numbers(db.store.messages_before(3, 6, 3).unwrap()), [5, 4, 3]);
+    assert_eq!(numbers(db.store.messages_before(3, 0, 2).unwrap()), [last, last - 1]);
     // A deletion also reaches messages that are not in memory.
-    commit(&mut store, &mut model, &[Delta::Deleted { conversation: 3, number: 4 }]);
-    let gone = &store.messages_before(3, 5, 1).unwrap()[0];
+    db.commit(&[Delta::Deleted { conversation: 3, number: 4 }]);
+    let gone = &db.store.messages_before(3, 5, 1).unwrap()[0];
     assert_eq!((gone.number, gone.deleted, &*gone.text), (4, true, ""));
-    drop(store);
-    let (_, found) = open(&path);
-    assert_eq!((found.hash(), &found), (model.hash(), &model));
-    assert!(matches!(found.timeline(3).first(), Some(TimelineRow::Message(..))));
+    let found = &db.reopen_unchanged().model.conversations[&3];
+    assert!(found.spans.covers(1, *found.messages.keys().next().unwrap()), "no gap before the messages in memory");
 }
 
 #[test]
-fn rejects_newer_schema() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("p.db");
-    let (store, _) = open(&path);
-    store.connection.pragma_update(None, "user_version", schema::VERSION + 1).unwrap();
-    drop(store);
-    assert!(matches!(Store::open(&path), Err(StoreError::Newer { .. })));
-}
-
-#[test]
-fn reports_invalid_or_damaged_database() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("p.db");
-    std::fs::write(&path, "this is no database, but it is long enough to look at").unwrap();
-    assert!(matches!(Store::open(&path), Err(StoreError::Sqlite(_))));
-    let path = directory.path().join("q.db");
-    let (store, _) = open(&path);
-    store.connection.execute("UPDATE identity SET token = x'00'", []).unwrap();
-    drop(store);
-    assert!(matches!(Store::open(&path), Err(StoreError::Damaged(_))));
+fn rejects_newer_damaged_or_invalid_database() {
+    let error_after = |sql: &str| {
+        let Db { store, directory, .. } = Db::new();
+        store.connection.execute_batch(sql).unwrap();
+        drop(store);
+        Store::open(&directory.path().join(FILE)).unwrap_err()
+    };
+    assert!(matches!(error_after(&format!("PRAGMA user_version = {}", schema::VERSION + 1)), StoreError::Newer { .. }));
+    assert!(matches!(error_after("UPDATE identity SET token = x'00'"), StoreError::Damaged(_)));
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "this is no database, but it is long enough to look at").unwrap();
+    assert!(matches!(Store::open(file.path()), Err(StoreError::Sqlite(_))));
 }
 
 fn delta() -> impl Strategy<Value = Delta> {
@@ -336,21 +309,18 @@ proptest! {
     fn crash_between_commits_recovers_the_same_model(
         runs in proptest::collection::vec((proptest::collection::vec(delta(), 1..8), any::<bool>()), 1..20)
     ) {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("p.db");
         let mut never_killed = Model::default();
         never_killed.apply(&account());
-        let (mut store, mut model) = open(&path);
-        commit(&mut store, &mut model, &[account()]);
+        let mut db = Db::new();
+        db.commit(&[account()]);
         for (deltas, killed) in runs {
             never_killed.apply_all(&deltas);
-            commit(&mut store, &mut model, &deltas);
+            db.commit(&deltas);
             if killed {
-                drop(store);
-                (store, model) = open(&path);
+                db = db.reopen();
             }
-            prop_assert_eq!(&model, &never_killed);
-            prop_assert_eq!(model.hash(), never_killed.hash());
+            prop_assert_eq!(&db.model, &never_killed);
+            prop_assert_eq!(db.model.hash(), never_killed.hash());
         }
     }
 }

@@ -19,7 +19,7 @@ pub mod update;
 
 use wire::names::Pattern;
 
-use crate::model::{LinkState, Model, Person, is_orphaned};
+use crate::model::{LinkState, Model, Person, is_orphaned, only};
 
 pub use chat::Chat;
 use chat::{Line, LineContent};
@@ -31,6 +31,9 @@ pub use update::update;
 
 /// Interval between typing notifications.
 const TYPING_REPEAT_MS: u64 = 3_000;
+
+/// Milliseconds between two checks whether somebody still types.
+const TYPING_POLL_MS: u64 = 1_000;
 
 /// Delay before a prompt can be confirmed. Its button may appear under the second click of a double click.
 const CONFIRM_DELAY_MS: u64 = 400;
@@ -153,13 +156,13 @@ impl Confirmation {
             Self::LogOut { waiting: 0, kept: 0 } => {
                 ("Log out and delete all data on this device?".to_owned(), "Log out")
             }
-            Self::LogOut { waiting, kept } => {
-                let waiting = format!("{} not sent yet", strings::count(*waiting as u64, "message"));
-                let kept = format!("{} only on this device", strings::count(*kept as u64, "conversation"));
-                let lost = match self {
-                    Self::LogOut { waiting: 0, .. } => kept,
-                    Self::LogOut { kept: 0, .. } => waiting,
-                    _ => format!("{waiting} and {kept}"),
+            &Self::LogOut { waiting, kept } => {
+                let unsent = format!("{} not sent yet", strings::count(waiting as u64, "message"));
+                let local = format!("{} only on this device", strings::count(kept as u64, "conversation"));
+                let lost = match (waiting, kept) {
+                    (0, _) => local,
+                    (_, 0) => unsent,
+                    _ => format!("{unsent} and {local}"),
                 };
                 (format!("{lost} would be lost. Log out anyway?"), "Log out")
             }
@@ -276,13 +279,7 @@ impl App {
         }
         let me = self.model.me();
         let known = |person: &Person| {
-            self.tab != Tab::People
-                && listed.iter().any(|line| match line {
-                    Listed::Conversation(id) => {
-                        self.model.conversation_with(person.user).is_some_and(|one| one.id == *id)
-                    }
-                    _ => false,
-                })
+            self.model.conversation_with(person.user).is_some_and(|one| listed.contains(&Listed::Conversation(one.id)))
         };
         let people = self.search.people.iter().filter(|person| person.user != me && !known(person));
         let people: Vec<_> = people.map(Listed::Person).collect();
@@ -337,9 +334,7 @@ impl App {
     pub fn peer(&self, conversation: u64) -> Option<&Person> {
         let me = self.model.me();
         let members = &self.model.conversations.get(&conversation)?.members;
-        let mut others = members.keys().filter(|&&user| user != me);
-        let (user, more) = (others.next()?, others.next());
-        more.is_none().then(|| self.model.people.get(user)).flatten()
+        self.model.people.get(only(members.keys().filter(|&&user| user != me))?)
     }
 
     /// Text under the name of a conversation, with the presence of the other member.
@@ -384,6 +379,3 @@ impl App {
         next.min(self.drafts.due_in_ms(self.now_ms).unwrap_or(next))
     }
 }
-
-/// Milliseconds between two checks whether somebody still types.
-const TYPING_POLL_MS: u64 = 1_000;

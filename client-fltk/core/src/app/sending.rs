@@ -73,21 +73,16 @@ pub(super) fn send_parts(app: &mut App, conversation: u64) -> Vec<Cmd> {
 /// Hint about a text in the field that is too long for one message.
 pub fn long_draft(text: &str) -> Option<String> {
     (text.trim().len() > MESSAGE_TEXT_BYTES_MAX).then(|| {
-        let (bytes, parts) = (text.trim().len().div_ceil(1024), parts(text).len());
-        format!(
-            "This text has {bytes} KiB, and a message at most {}. Enter sends it in {parts} parts.",
-            MESSAGE_TEXT_BYTES_MAX / 1024
-        )
+        let (kib, kib_max) = (text.trim().len().div_ceil(1024), MESSAGE_TEXT_BYTES_MAX / 1024);
+        let parts = parts(text).len();
+        format!("This text has {kib} KiB, and a message at most {kib_max}. Enter sends it in {parts} parts.")
     })
 }
 
 /// Error about a text that does not fit into the field.
 pub(super) fn too_long(bytes: usize) -> String {
-    format!(
-        "That would be {} KiB. At most {} fit here, so nothing was added; it is still on the clipboard.",
-        bytes.div_ceil(1024),
-        FIELD_BYTES_MAX / 1024
-    )
+    let (kib, kib_max) = (bytes.div_ceil(1024), FIELD_BYTES_MAX / 1024);
+    format!("That would be {kib} KiB. At most {kib_max} fit here, so nothing was added; it is still on the clipboard.")
 }
 
 /// Divides a text into messages. It ends them between lines or else between words, and never within a letter.
@@ -120,20 +115,11 @@ pub(super) fn stop_typing(app: &mut App) -> Vec<Cmd> {
 
 #[cfg(test)]
 mod tests {
-    use crate::command::Failure;
-
-    use super::super::{Chat, Msg, Page, update};
+    use super::super::tests::{NOW, opened};
+    use super::super::{Msg, update};
     use super::*;
-
-    const CHAT: u64 = 7;
-    const NOW: u64 = 1_800_000_000_000;
-
-    fn app() -> App {
-        let mut app = App { chat: Some(Chat { id: CHAT, ..Chat::default() }), ..App::default() };
-        update(&mut app, Msg::Started(Box::default()), NOW);
-        assert_ne!(app.page(), Page::Server);
-        app
-    }
+    use crate::command::Failure;
+    use crate::model::tests::CHAT;
 
     fn sent(cmds: &[Cmd]) -> Vec<(Purpose, String)> {
         let sent = cmds.iter().filter_map(|cmd| match cmd {
@@ -145,7 +131,7 @@ mod tests {
 
     #[test]
     fn message_returns_to_the_composer_if_the_queue_is_full() {
-        let mut app = app();
+        let mut app = opened(1);
         let cmds = update(&mut app, Msg::Send { conversation: CHAT, text: "important".into() }, NOW);
         let (of, _) = sent(&cmds).remove(0);
         assert_eq!(app.drafts.of(CHAT), "");
@@ -162,8 +148,8 @@ mod tests {
     }
 
     #[test]
-    fn a_text_that_is_too_long_is_kept_and_sent_in_parts() {
-        let mut app = app();
+    fn oversized_text_is_sent_in_parts_after_confirmation() {
+        let mut app = opened(1);
         let line = format!("{}\n", "é".repeat(500));
         let text = line.repeat(200);
         update(&mut app, Msg::Typed { conversation: CHAT, text: text.clone() }, NOW);
@@ -183,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_end_between_lines_between_words_or_between_letters() {
+    fn splits_at_lines_then_words_then_characters() {
         let max = MESSAGE_TEXT_BYTES_MAX;
         assert_eq!(parts(&"x".repeat(max)).len(), 1);
         let solid = "x".repeat(max - 1) + "é";

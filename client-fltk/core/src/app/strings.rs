@@ -174,13 +174,8 @@ pub fn initial(name: &str) -> String {
 /// Collapses a text to one line, truncated to more than any list can show.
 pub fn one_line(text: &str) -> String {
     const CHARS: usize = 160;
-    text.split_whitespace()
-        .flat_map(|word| [word, " "])
-        .flat_map(str::chars)
-        .take(CHARS)
-        .collect::<String>()
-        .trim_end()
-        .to_owned()
+    let chars = text.split_whitespace().flat_map(|word| [word, " "]).flat_map(str::chars);
+    chars.take(CHARS).collect::<String>().trim_end().to_owned()
 }
 
 /// Text of the button for more people. Servers count only a limited number of them.
@@ -220,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_banner_says_what_still_works_and_only_when_it_matters() {
+    fn connection_warning_appears_after_the_grace_period_and_says_what_works() {
         use crate::model::Outage;
         let offline = LinkState::Offline { retry_ms: 0 };
         let connecting = LinkState::Connecting { address: "10.0.0.5:5555".to_owned() };
@@ -237,9 +232,8 @@ mod tests {
             assert!(text.contains("You can read and write"), "{text}");
         }
         let logged_out = link(LinkState::LogInNeeded { why: "logged out elsewhere: log in again".to_owned() }, None);
-        assert!(
-            connection_warning(&logged_out, 0).unwrap().starts_with("Logged out elsewhere: log in again. You can read")
-        );
+        let text = connection_warning(&logged_out, 0).unwrap();
+        assert!(text.starts_with("Logged out elsewhere: log in again. You can read"), "{text}");
         let stale = Link { stale: true, ..link(LinkState::Online, None) };
         assert!(connection_warning(&stale, 0).unwrap().contains("You can read"));
     }
@@ -249,10 +243,7 @@ mod tests {
         assert_eq!(sentence("the name is taken"), "The name is taken.");
         assert_eq!((sentence(""), sentence("Why?")), (String::new(), "Why?".to_owned()));
         assert_eq!((count(1, "message"), count(0, "message")), ("1 message".to_owned(), "0 messages".to_owned()));
-        assert_eq!(
-            (initial("sam"), initial("@élan"), initial(""), initial("🎉")),
-            ("S".into(), "É".into(), String::new(), "🎉".into())
-        );
+        assert_eq!(["sam", "@élan", "", "🎉"].map(initial), ["S", "É", "", "🎉"]);
         assert_eq!(one_line(" a\n\nb  c "), "a b c");
         assert_eq!(one_line(&"x".repeat(500)).len(), 160);
     }

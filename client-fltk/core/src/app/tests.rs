@@ -1,4 +1,4 @@
-//! Tests of the client without a display.
+//! Tests of the view model: inputs go to `update`, and its commands and the state are checked.
 
 use std::collections::BTreeSet;
 
@@ -9,45 +9,33 @@ use super::chat::Line;
 use super::drafts::SAVE_AFTER_MS;
 use super::*;
 use crate::command::{Answer, Command, Failure};
+use crate::model::tests::{BO, CHAT, ME, message, model, person, read, streamed, summary};
 use crate::model::{
-    Account, Delta, Link, LinkState, Message, MessageSource, Model, Outage, Outgoing, Person, Receipts, Refusal,
-    Summary, Target, Write, WriteState,
+    Delta, Link, Message, MessageSource, Outage, Outgoing, Refusal, Spans, Summary, Target, Write, WriteState,
 };
 
-const ME: u64 = 1;
-const SAM: u64 = 2;
-const CHAT: u64 = 7;
-const NOW: u64 = 1_800_000_000_000;
+pub(super) const NOW: u64 = 1_800_000_000_000;
 
-fn person(user: u64, name: &str) -> Person {
-    Person { user, username: name.into(), nickname: name.into(), gone: false }
+fn link(state: LinkState) -> Delta {
+    Delta::Link(Link { state, ..Link::default() })
 }
 
-fn message(number: u64, sender: u64) -> Message {
-    let text = format!("text {number}").into();
-    Message { number, id: number, sender, time_ms: NOW + number, text, deleted: false, seq: 0 }
+/// Summary of a direct conversation without messages.
+fn empty(conversation: u64) -> Delta {
+    Delta::Conversation(Summary { conversation, ..summary(&[ME, BO], 0, 0) })
 }
 
-fn summary(last_number: u64, unread: u64, behind: bool) -> Summary {
-    Summary {
-        conversation: CHAT,
-        members: vec![(person(ME, "me"), Receipts::default()), (person(SAM, "sam"), Receipts::default())],
-        last_number,
-        unread,
-        cleared: 0,
-        behind,
-        newest: None,
-    }
+fn started(model: Model) -> App {
+    let mut app = App::default();
+    update(&mut app, Msg::Started(Box::new(model)), NOW);
+    app
 }
 
 /// Creates the state of a user who is logged in and connected, and has no conversations.
 fn app() -> App {
-    let mut model = Model::default();
-    let account = Account { user: ME, username: "me".into(), nickname: "Me".into(), view_limit: 5 };
-    let link = Link { state: LinkState::Online, ..Link::default() };
-    model.apply_all(&[Delta::Account(account), Delta::Link(link), Delta::Cursor { cursor: 1, synced: true }]);
-    let mut app = App::default();
-    update(&mut app, Msg::Started(Box::new(model)), NOW);
+    let mut model = model();
+    model.apply_all(&[link(LinkState::Online), Delta::Cursor { cursor: 1, synced: true }]);
+    let mut app = started(model);
     update(&mut app, Msg::Focus(true), NOW);
     app
 }
@@ -56,23 +44,24 @@ fn receive(app: &mut App, deltas: Vec<Delta>) {
     update(app, Msg::Changed(deltas), NOW);
 }
 
-fn stream(number: u64, sender: u64) -> Delta {
-    Delta::Message { conversation: CHAT, message: message(number, sender), way: MessageSource::Stream }
-}
-
-/// Creates the state of [`app`], with a conversation that has `count` messages of Sam.
+/// Creates the state of [`app`], with a conversation that has `count` messages of Bo.
 fn with_messages(count: u64) -> App {
     let mut app = app();
-    receive(&mut app, vec![Delta::Conversation(summary(0, 0, false))]);
-    receive(&mut app, (1..=count).map(|number| stream(number, SAM)).collect());
+    receive(&mut app, [empty(CHAT)].into_iter().chain((1..=count).map(|number| streamed(number, BO))).collect());
+    app
+}
+
+/// Creates the state of [`with_messages`], with the conversation open.
+pub(super) fn opened(count: u64) -> App {
+    let mut app = with_messages(count);
+    update(&mut app, Msg::Open(CHAT), NOW);
     app
 }
 
 /// Creates the state of [`with_messages`], with all of them read. Only the newest are certain to be in memory then.
 fn with_read_messages(count: u64) -> App {
     let mut app = with_messages(count);
-    let marks = Receipts { delivered: count, read: count };
-    receive(&mut app, vec![Delta::Mark { conversation: CHAT, user: ME, marks }]);
+    receive(&mut app, vec![read(ME, count)]);
     app
 }
 
@@ -134,8 +123,7 @@ fn page_follows_the_login_state() {
 
 #[test]
 fn login_page_shows_the_error_throughout_an_outage() {
-    let mut app = App::default();
-    update(&mut app, Msg::Started(Box::default()), NOW);
+    let mut app = started(Model::default());
     let mut link = |state, why: Option<&str>| {
         let outage = why.map(|why| Outage { since_ms: NOW, why: why.into() });
         receive(&mut app, vec![Delta::Link(Link { state, outage, ..Link::default() })]);
@@ -147,19 +135,15 @@ fn login_page_shows_the_error_throughout_an_outage() {
     assert_eq!(link(LinkState::Offline { retry_ms: 1 }, Some("10.0.0.5:5555: no answer")), why);
     assert_eq!(link(connecting(), Some("10.0.0.5:5555: no answer")), why);
     assert_eq!(link(LinkState::LogInNeeded { why: "nobody".into() }, None), None);
-    assert_eq!(
-        link(LinkState::Stopped { why: "no server is known".into() }, None),
-        Some("No server is known.".to_owned())
-    );
+    assert_eq!(link(LinkState::Stopped { why: "no server is known".into() }, None).unwrap(), "No server is known.");
 }
 
 #[test]
 fn failed_login_banner_stays_until_dismissed() {
     let mut app = with_messages(1);
-    let online = || Delta::Link(Link { state: LinkState::Online, ..Link::default() });
-    receive(&mut app, vec![online()]);
+    receive(&mut app, vec![link(LinkState::Online)]);
     assert_eq!(strings::banner(&app.model, NOW), None);
-    receive(&mut app, vec![Delta::FailedLogins(2), online(), Delta::FailedLogins(3)]);
+    receive(&mut app, vec![Delta::FailedLogins(2), link(LinkState::Online), Delta::FailedLogins(3)]);
     let banner = strings::banner(&app.model, NOW).unwrap();
     assert!(banner.starts_with("5 failed logins since your last visit."), "{banner}");
     update(&mut app, Msg::FailedLoginsSeen, NOW);
@@ -167,7 +151,7 @@ fn failed_login_banner_stays_until_dismissed() {
 }
 
 #[test]
-fn everybody_is_listed_again_after_a_search_and_after_an_outage() {
+fn people_list_reloads_after_a_search_and_after_an_outage() {
     let mut app = with_messages(1);
     let asked = |cmds: &[Cmd]| {
         let patterns = commands(cmds).into_iter().filter_map(|one| match one {
@@ -187,15 +171,13 @@ fn everybody_is_listed_again_after_a_search_and_after_an_outage() {
     assert_eq!(asked(&update(&mut app, Msg::Back, NOW)), [""]);
     found(&mut app, Err(Failure::Offline("10.0.0.5: no answer".into())));
     assert!(app.why_empty().unwrap().contains("no answer"));
-    receive(&mut app, vec![Delta::Link(Link { state: LinkState::Offline { retry_ms: 0 }, ..Link::default() })]);
-    let online = Delta::Link(Link { state: LinkState::Online, ..Link::default() });
-    assert_eq!(asked(&update(&mut app, Msg::Changed(vec![online]), NOW)), [""]);
+    receive(&mut app, vec![link(LinkState::Offline { retry_ms: 0 })]);
+    assert_eq!(asked(&update(&mut app, Msg::Changed(vec![link(LinkState::Online)]), NOW)), [""]);
 }
 
 #[test]
 fn search_shortcut_works_on_every_tab() {
-    let mut app = with_messages(1);
-    update(&mut app, Msg::Open(CHAT), NOW);
+    let mut app = opened(1);
     update(&mut app, Msg::Tab(Tab::Settings), NOW);
     update(&mut app, Msg::Uncover, NOW);
     assert!(update(&mut app, Msg::Find, NOW).contains(&Cmd::FocusSearch));
@@ -204,8 +186,7 @@ fn search_shortcut_works_on_every_tab() {
 
 #[test]
 fn login_errors_appear_at_their_field() {
-    let mut app = App::default();
-    update(&mut app, Msg::Started(Box::default()), NOW);
+    let mut app = started(Model::default());
     let enter = |app: &mut App, username: &str, password: &str| {
         let msg = Msg::Enter { username: username.into(), nickname: String::new(), password: password.into() };
         update(app, msg, NOW)
@@ -243,14 +224,10 @@ fn opens_at_first_unread_and_marks_read_only_with_focus() {
     assert!(update(&mut app, Msg::Seen(3), NOW).is_empty());
     update(&mut app, Msg::Focus(true), NOW);
     let cmds = update(&mut app, Msg::Seen(9), NOW);
-    assert_eq!(
-        commands(&cmds),
-        [&Command::MarkRead { conversation: CHAT, upto: 3 }],
-        "no further than was received in order"
-    );
+    assert_eq!(commands(&cmds), [&Command::MarkRead { conversation: CHAT, upto: 3 }], "only what was received");
     receive(&mut app, vec![Delta::ReadHere { conversation: CHAT, upto: 3 }]);
     assert!(update(&mut app, Msg::Seen(3), NOW).is_empty());
-    assert_eq!(app.window_title(), "sam – Samira");
+    assert_eq!(app.window_title(), "U2 – Samira");
 }
 
 #[test]
@@ -258,7 +235,7 @@ fn new_message_sets_urgency_hint_without_focus() {
     let mut app = with_messages(1);
     let attention =
         |cmds: &[Cmd]| cmds.iter().find_map(|cmd| if let Cmd::Attention(on) = cmd { Some(*on) } else { None });
-    let arrive = |app: &mut App, number| attention(&update(app, Msg::Changed(vec![stream(number, SAM)]), NOW));
+    let arrive = |app: &mut App, number| attention(&update(app, Msg::Changed(vec![streamed(number, BO)]), NOW));
     assert_eq!(arrive(&mut app, 2), None, "somebody looks");
     update(&mut app, Msg::Focus(false), NOW);
     assert_eq!(attention(&update(&mut app, Msg::Tick, NOW)), None);
@@ -270,8 +247,7 @@ fn new_message_sets_urgency_hint_without_focus() {
 
 #[test]
 fn sending_clears_the_draft_and_typing_is_rate_limited() {
-    let mut app = with_messages(1);
-    update(&mut app, Msg::Open(CHAT), NOW);
+    let mut app = opened(1);
     let typing = |cmds: &[Cmd]| commands(cmds).iter().any(|one| matches!(one, Command::Typing { on: true, .. }));
     assert!(typing(&update(&mut app, typed("h"), NOW)));
     assert!(update(&mut app, typed("h"), NOW).is_empty(), "nothing has changed");
@@ -290,18 +266,16 @@ fn sending_clears_the_draft_and_typing_is_rate_limited() {
 }
 
 #[test]
-fn what_was_written_for_one_conversation_is_not_sent_to_another() {
-    let mut app = with_messages(1);
-    update(&mut app, Msg::Open(CHAT), NOW);
-    let other = Summary { conversation: CHAT + 1, ..summary(0, 0, false) };
-    receive(&mut app, vec![Delta::Conversation(other)]);
+fn text_typed_during_a_switch_stays_a_draft_of_its_conversation() {
+    let mut app = opened(1);
+    receive(&mut app, vec![empty(CHAT + 1)]);
     // All of this happens before the window is updated.
     update(&mut app, Msg::Open(CHAT + 1), NOW);
-    for msg in [typed("for Sam"), sent("for Sam")] {
+    for msg in [typed("for Bo"), sent("for Bo")] {
         assert!(update(&mut app, msg, NOW).is_empty());
     }
-    assert_eq!((app.drafts.of(CHAT), app.drafts.of(CHAT + 1)), ("for Sam", ""));
-    assert!(update(&mut app, Msg::Open(CHAT), NOW).contains(&written("for Sam")));
+    assert_eq!((app.drafts.of(CHAT), app.drafts.of(CHAT + 1)), ("for Bo", ""));
+    assert!(update(&mut app, Msg::Open(CHAT), NOW).contains(&written("for Bo")));
 }
 
 fn drafts(cmds: &[Cmd]) -> Vec<&str> {
@@ -313,14 +287,10 @@ fn drafts(cmds: &[Cmd]) -> Vec<&str> {
 }
 
 #[test]
-fn a_draft_comes_back_with_its_conversation() {
+fn opening_a_conversation_restores_its_draft() {
     let mut model = Model::default();
-    model.apply_all(&[
-        Delta::Conversation(summary(1, 0, false)),
-        Delta::Draft { conversation: CHAT, text: "half".into() },
-    ]);
-    let mut app = App::default();
-    update(&mut app, Msg::Started(Box::new(model)), NOW);
+    model.apply_all(&[empty(CHAT), Delta::Draft { conversation: CHAT, text: "half".into() }]);
+    let mut app = started(model);
     assert!(update(&mut app, Msg::Open(CHAT), NOW).contains(&written("half")));
     // A draft that the driver reports is older than what was typed since.
     update(&mut app, typed("half a"), NOW);
@@ -331,8 +301,7 @@ fn a_draft_comes_back_with_its_conversation() {
 
 #[test]
 fn draft_saving_is_debounced() {
-    let mut app = with_messages(1);
-    update(&mut app, Msg::Open(CHAT), NOW);
+    let mut app = opened(1);
     let mut written = Vec::new();
     let text: String = ('a'..='z').collect();
     // One key every 50 ms, for 1.3 s, with a look at the clock in between.
@@ -361,7 +330,7 @@ fn draft_is_saved_immediately_on_leaving_the_composer() {
     ];
     for way in ways {
         let mut app = with_messages(1);
-        receive(&mut app, vec![Delta::Conversation(Summary { conversation: CHAT + 1, ..summary(0, 0, false) })]);
+        receive(&mut app, vec![empty(CHAT + 1)]);
         update(&mut app, Msg::Open(CHAT), NOW);
         assert!(drafts(&update(&mut app, typed("half"), NOW)).is_empty());
         let cmds = update(&mut app, way(), NOW);
@@ -375,8 +344,7 @@ fn draft_is_saved_immediately_on_leaving_the_composer() {
 
 #[test]
 fn failed_draft_save_is_retried() {
-    let mut app = with_messages(1);
-    update(&mut app, Msg::Open(CHAT), NOW);
+    let mut app = opened(1);
     update(&mut app, typed("half"), NOW);
     update(&mut app, Msg::Left, NOW);
     update(&mut app, Msg::Answered(Purpose::Draft(CHAT), Err(Failure::NotNow("busy".into()))), NOW);
@@ -396,7 +364,7 @@ fn actions_apply_only_to_a_conversation_that_is_shown() {
 #[test]
 fn deletes_only_own_messages_after_confirmation() {
     let mut app = with_messages(2);
-    receive(&mut app, vec![stream(3, ME)]);
+    receive(&mut app, vec![streamed(3, ME)]);
     update(&mut app, Msg::Open(CHAT), NOW);
     for number in 1..=3 {
         update(&mut app, Msg::Toggle(number), NOW);
@@ -416,9 +384,8 @@ fn deletes_only_own_messages_after_confirmation() {
 }
 
 #[test]
-fn back_leaves_one_thing_at_a_time() {
-    let mut app = with_messages(2);
-    update(&mut app, Msg::Open(CHAT), NOW);
+fn back_closes_prompt_then_selection_then_conversation() {
+    let mut app = opened(2);
     update(&mut app, Msg::Toggle(1), NOW);
     update(&mut app, Msg::Clear, NOW);
     assert!(app.question.is_some());
@@ -443,7 +410,8 @@ fn an_answer_to_an_older_search_is_not_shown() {
     let second = serial(&cmds);
     assert!(matches!(commands(&cmds)[..], [Command::Users { pattern, .. }] if pattern == "*sa*"));
     let people = |names: &[&str], total| {
-        let people = names.iter().zip(10..).map(|(name, user)| person(user, name)).collect();
+        let people =
+            names.iter().zip(10..).map(|(name, user)| Person { username: name.to_string(), ..person(user) }).collect();
         Ok(Answer::People { people, total, stale: false })
     };
     update(&mut app, Msg::Answered(Purpose::People { serial: first }, people(&["stu"], 1)), NOW);
@@ -496,8 +464,7 @@ fn account_deletion_shows_the_loss_before_confirming() {
 
 #[test]
 fn refused_message_can_be_edited() {
-    let mut app = with_messages(1);
-    update(&mut app, Msg::Open(CHAT), NOW);
+    let mut app = opened(1);
     let write = Write::Send { to: Target::Conversation(CHAT), text: "no".into() };
     let refusal = Refusal { code: Code::PeerGone, text: "gone".into() };
     let outgoing = Outgoing { key: 3, seq: 0, write, created_ms: NOW, state: WriteState::Refused(refusal) };
@@ -514,8 +481,8 @@ fn refused_message_can_be_edited() {
 #[test]
 fn backlog_is_fetched_only_on_request() {
     let mut app = app();
-    receive(&mut app, vec![Delta::Conversation(summary(9, 9, true))]);
-    let next = Delta::Message { conversation: CHAT, message: message(1, SAM), way: MessageSource::Next { after: 0 } };
+    receive(&mut app, vec![Delta::Conversation(Summary { behind: true, ..summary(&[ME, BO], 9, 9) })]);
+    let next = Delta::Message { conversation: CHAT, message: message(1, BO), way: MessageSource::Next { after: 0 } };
     receive(&mut app, vec![next, Delta::Next { conversation: CHAT, last: 1, more: true }]);
     update(&mut app, Msg::Open(CHAT), NOW);
     let chat = app.chat.as_ref().unwrap();
@@ -527,15 +494,14 @@ fn backlog_is_fetched_only_on_request() {
 
 #[test]
 fn failed_history_fetch_is_retried_after_reconnect() {
-    let mut app = with_messages(1);
-    update(&mut app, Msg::Open(CHAT), NOW);
+    let mut app = opened(1);
     let need = |app: &mut App| !commands(&update(app, Msg::Need { before: 1 }, NOW)).is_empty();
     assert!(need(&mut app));
     assert!(!need(&mut app), "it is under way");
     let of = Purpose::History { conversation: CHAT, before: 1 };
     update(&mut app, Msg::Answered(of, Err(Failure::Offline("nobody".into()))), NOW);
     assert!(!need(&mut app), "nobody is there to ask");
-    receive(&mut app, vec![Delta::Link(Link { state: LinkState::Online, ..Link::default() })]);
+    receive(&mut app, vec![link(LinkState::Online)]);
     assert!(need(&mut app));
 }
 
@@ -564,13 +530,11 @@ fn history_page_fills_its_gap() {
     found.messages.retain(|number, _| *number > 800);
     update(&mut app, Msg::Open(CHAT), NOW);
     let chat = app.chat.as_mut().unwrap();
-    chat.loaded = crate::model::Spans::from_ranges([(801, 1_000)]);
+    chat.loaded = Spans::from_ranges([(801, 1_000)]);
     assert_eq!(chat.above(&app.model, Line::Message(801)), Some(Line::Gap { after: 0, before: 801 }));
-    let messages: Vec<_> = (601..=800).rev().map(|number| message(number, SAM)).collect();
-    let deltas = messages.iter().cloned();
-    let deltas =
-        deltas.map(|message| Delta::Message { conversation: CHAT, message, way: MessageSource::History }).collect();
-    receive(&mut app, deltas);
+    let messages: Vec<_> = (601..=800).rev().map(|number| message(number, BO)).collect();
+    let fetched = |message| Delta::Message { conversation: CHAT, message, way: MessageSource::History };
+    receive(&mut app, messages.iter().cloned().map(fetched).collect());
     let answer = Answer::Messages { conversation: CHAT, messages, more: true, stale: false };
     update(&mut app, Msg::Answered(Purpose::History { conversation: CHAT, before: 801 }, Ok(answer)), NOW);
     let chat = app.chat.as_ref().unwrap();
@@ -581,29 +545,24 @@ fn history_page_fills_its_gap() {
 proptest! {
     /// The lines from the last one up and from the first one down are the same, whatever is held, deleted or missing.
     #[test]
-    fn up_and_down_are_the_same_lines(
+    fn walking_up_and_down_visits_the_same_rows(
         held in proptest::collection::btree_map(1_u64..40, any::<bool>(), 0..30),
         ranges in proptest::collection::vec((1_u64..40, 0_u64..10), 0..6),
         cleared in 0_u64..10,
         behind in any::<bool>(),
     ) {
         let mut app = app();
-        receive(&mut app, vec![Delta::Conversation(summary(40, 0, false))]);
+        receive(&mut app, vec![Delta::Conversation(summary(&[ME, BO], 40, 0))]);
         update(&mut app, Msg::Open(CHAT), NOW);
         let found = app.model.conversations.get_mut(&CHAT).unwrap();
         found.cleared = cleared;
         (found.behind, found.handed) = (behind, 20);
         let messages = held.iter().filter(|(number, _)| **number > cleared);
         found.messages = messages
-            .map(|(&number, &deleted)| (number, Message { deleted, ..message(number, SAM) }))
+            .map(|(&number, &deleted)| (number, Message { deleted, ..message(number, BO) }))
             .collect();
-        let mut spans = crate::model::Spans::default();
-        for (first, length) in ranges {
-            spans.add(first, (first + length).min(40));
-        }
-        for &number in held.keys() {
-            spans.add(number, number);
-        }
+        let ranges = ranges.into_iter().map(|(first, length)| (first, (first + length).min(40)));
+        let mut spans = Spans::from_ranges(ranges.chain(held.keys().map(|&number| (number, number))));
         spans.cut(cleared);
         let chat = app.chat.as_mut().unwrap();
         chat.loaded = spans;
@@ -635,13 +594,11 @@ fn encryption_status_is_hidden_until_known() {
 }
 
 #[test]
-fn a_friend_in_many_conversations_is_watched_beside_others() {
+fn member_of_many_conversations_counts_once_towards_the_watch_limit() {
     let mut app = app();
     // The friend is in all the newest conversations, each with somebody else.
-    let shared = (0..200).map(|place| {
-        let members = [ME, SAM, 100 + place].map(|user| (person(user, &format!("user{user}")), Receipts::default()));
-        Delta::Conversation(Summary { conversation: 10 + place, members: members.into(), ..summary(0, 0, false) })
-    });
+    let group = |place: u64| Summary { conversation: 10 + place, ..summary(&[ME, BO, 100 + place], 0, 0) };
+    let shared = (0..200).map(group).map(Delta::Conversation);
     receive(&mut app, shared.collect());
     assert_eq!(app.watched.len(), wire::limits::ITEMS_PER_REQUEST_MAX);
 }

@@ -7,8 +7,8 @@ use wire::v2::Code;
 
 use super::chat::PAGE;
 use super::{
-    App, CONFIRM_DELAY_MS, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Setting, TYPING_REPEAT_MS,
-    Tab, Top, conversations, sending, strings,
+    App, CONFIRM_DELAY_MS, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Search, Setting, Settings,
+    TYPING_REPEAT_MS, Tab, Top, conversations, sending, strings,
 };
 use crate::command::{Answer, Command, Failure, Password};
 use crate::model::{Delta, LinkState, Write, is_orphaned};
@@ -81,11 +81,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             app.search.text = text;
             cmds.extend(search(app));
         }
-        Msg::MorePeople => {
-            let skip = app.search.people.len() as u64;
-            let serial = app.search.serial;
-            cmds.push(ask_people(app, skip, serial));
-        }
+        Msg::MorePeople => cmds.push(ask_people(app)),
         Msg::Open(id) => cmds.extend(open(app, id)),
         Msg::Step(step) => {
             let ids = conversations::in_order(&app.model);
@@ -117,17 +113,13 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::FailedLoginsSeen => app.model.failed_logins = 0,
         Msg::Copy(text) => cmds.push(Cmd::Copy(text)),
         Msg::OpenUrl(address) => cmds.push(Cmd::OpenUrl(address)),
-        Msg::Nickname(nickname) => {
-            let nickname = nickname.trim().to_owned();
-            if nickname.is_empty() {
-                app.settings.show_result(Setting::Nickname, false, "Enter a nickname.");
-            } else {
-                cmds.push(setting(app, Setting::Nickname, Command::nickname(&nickname)));
-            }
-        }
+        Msg::Nickname(nickname) => match nickname.trim() {
+            "" => app.settings.show_result(Setting::Nickname, false, "Enter a nickname."),
+            nickname => cmds.push(setting(app, Setting::Nickname, Command::nickname(nickname))),
+        },
         Msg::ViewLimit(text) => match text.trim().parse::<u32>() {
-            Ok(limit) if (1..=VIEW_LIMIT_MAX).contains(&limit) => {
-                cmds.push(setting(app, Setting::ViewLimit, Command::view_limit(u64::from(limit))));
+            Ok(limit @ 1..=VIEW_LIMIT_MAX) => {
+                cmds.push(setting(app, Setting::ViewLimit, Command::view_limit(limit.into())))
             }
             _ => app.settings.show_result(
                 Setting::ViewLimit,
@@ -198,8 +190,8 @@ fn changed(app: &mut App, deltas: &[Delta]) {
         app.drafts = Drafts::default();
         app.tab = Tab::Chats;
         app.question = None;
-        app.search = super::Search::default();
-        app.settings = super::Settings { theme: app.settings.theme, ..super::Settings::default() };
+        app.search = Search::default();
+        app.settings = Settings { theme: app.settings.theme, ..Settings::default() };
     }
     let was_orphaned = deltas.iter().any(|delta| matches!(delta, Delta::OrphanHistory));
     if was_orphaned {
@@ -302,18 +294,16 @@ fn ask_again(app: &mut App) -> Vec<Cmd> {
 }
 
 fn search(app: &mut App) -> Option<Cmd> {
-    app.search.serial += 1;
-    app.search.failure = None;
-    app.search.people.clear();
-    app.search.total = 0;
-    app.search.waiting = app.tab == Tab::People || !app.search.text.trim().is_empty();
-    let serial = app.search.serial;
-    app.search.waiting.then(|| ask_people(app, 0, serial))
+    let text = std::mem::take(&mut app.search.text);
+    let waiting = app.tab == Tab::People || !text.trim().is_empty();
+    app.search = Search { text, waiting, serial: app.search.serial + 1, ..Search::default() };
+    waiting.then(|| ask_people(app))
 }
 
-fn ask_people(app: &App, skip: u64, serial: u64) -> Cmd {
-    let text = app.search.text.trim();
-    let pattern = match text {
+/// Requests the next page of the current search.
+fn ask_people(app: &App) -> Cmd {
+    let (skip, serial) = (app.search.people.len() as u64, app.search.serial);
+    let pattern = match app.search.text.trim() {
         "" => String::new(),
         text if text.contains(['*', '?']) => text.to_owned(),
         text => format!("*{text}*"),
@@ -340,33 +330,26 @@ fn password_error(old: &str, new: &str, again: &str) -> Option<&'static str> {
 fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
     let Some(chat) = &mut app.chat else { return Vec::new() };
     let conversation = chat.id;
+    let found = app.model.conversations.get(&conversation);
+    let (messages, last) = (found.map(|found| &found.messages), found.map_or(0, |found| found.last_number));
     match msg {
         Msg::Seen(upto) => {
-            let Some(found) = app.model.conversations.get(&conversation) else { return Vec::new() };
+            let Some(found) = found else { return Vec::new() };
             let upto = upto.min(found.readable());
             if app.has_focus && upto > found.read(app.model.me()) {
                 return vec![Cmd::Ask(Command::MarkRead { conversation, upto }, Purpose::Nothing)];
             }
         }
         Msg::Viewing { first, last } => chat.evict_distant(&mut app.model, first, last),
-        Msg::Need { before } if chat.asked.is_none() && !chat.history_unavailable => {
-            chat.asked = Some(before);
-            let command = Command::History { conversation, before, limit: PAGE };
-            return vec![Cmd::Ask(command, Purpose::History { conversation, before })];
-        }
+        Msg::Need { before } if chat.asked.is_none() && !chat.history_unavailable => return vec![fetch(chat, before)],
         Msg::Next if !chat.next_asked => {
             chat.next_asked = true;
             return vec![Cmd::Ask(Command::Next { conversation }, Purpose::Next(conversation))];
         }
-        Msg::Newest => {
-            let last = app.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
-            if !chat.loaded.covers(last, last) && chat.asked.is_none() {
-                chat.asked = Some(0);
-                let command = Command::History { conversation, before: 0, limit: PAGE };
-                return vec![Cmd::Ask(command, Purpose::History { conversation, before: 0 }), Cmd::ShowNewest];
-            }
-            return vec![Cmd::ShowNewest];
+        Msg::Newest if !chat.loaded.covers(last, last) && chat.asked.is_none() => {
+            return vec![fetch(chat, 0), Cmd::ShowNewest];
         }
+        Msg::Newest => return vec![Cmd::ShowNewest],
         Msg::FirstNew => return vec![Cmd::ShowNew],
         Msg::StartSelection(first) => {
             chat.selecting = true;
@@ -379,7 +362,6 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             }
         }
         Msg::CopySelected => {
-            let messages = app.model.conversations.get(&conversation).map(|found| &found.messages);
             let texts: Vec<_> = chat.selected.iter().filter_map(|number| Some(&*messages?.get(number)?.text)).collect();
             let text = texts.join("\n");
             chat.end_selection();
@@ -387,7 +369,6 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
         }
         Msg::DeleteSelected | Msg::DeleteOne(_) => {
             let me = app.model.me();
-            let messages = app.model.conversations.get(&conversation).map(|found| &found.messages);
             let is_own = |number: &u64| messages.and_then(|all| all.get(number)).is_some_and(|one| one.sender == me);
             let wanted = match msg {
                 Msg::DeleteOne(number) => vec![number],
@@ -400,10 +381,7 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
                 _ => app.notice = Some(format!("At most {ITEMS_PER_REQUEST_MAX} messages can be deleted at once.")),
             }
         }
-        Msg::Clear => {
-            let last = app.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
-            app.ask(Confirmation::Clear(last));
-        }
+        Msg::Clear => app.ask(Confirmation::Clear(last)),
         Msg::Rewrite(key) => {
             if let Some(Write::Send { text, .. }) = app.model.outbox.get(&key).map(|outgoing| &outgoing.write) {
                 // The text goes after the one that was begun meanwhile.
@@ -418,6 +396,13 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
         _ => {}
     }
     Vec::new()
+}
+
+/// Requests the page of history below `before`, or the newest page for 0.
+fn fetch(chat: &mut Chat, before: u64) -> Cmd {
+    chat.asked = Some(before);
+    let conversation = chat.id;
+    Cmd::Ask(Command::History { conversation, before, limit: PAGE }, Purpose::History { conversation, before })
 }
 
 /// Whether the user cannot have read the prompt yet.
@@ -486,11 +471,8 @@ fn answered(app: &mut App, of: Purpose, outcome: Result<Answer, Failure>) -> Vec
         (Purpose::Sending { conversation, text }, Err(Failure::Busy(why) | Failure::LogInNeeded(why))) => {
             return sending::put_back(app, conversation, &text, &why);
         }
-        (Purpose::Sending { .. }, Ok(_))
-        | (Purpose::Draft(_), Ok(_))
-        | (Purpose::Nothing, _)
-        | (Purpose::ReportFailure, Ok(_))
-        | (Purpose::Login, Ok(_)) => {}
+        (Purpose::Sending { .. } | Purpose::Draft(_) | Purpose::ReportFailure | Purpose::Login, Ok(_))
+        | (Purpose::Nothing, _) => {}
         (Purpose::Login, Err(failure)) => app.login.refused(&failure),
         (Purpose::Opening, Ok(Answer::Opened(id))) => return open(app, id),
         (Purpose::History { conversation, before }, outcome) => history(app, conversation, before, outcome),
@@ -515,19 +497,11 @@ fn answered(app: &mut App, of: Purpose, outcome: Result<Answer, Failure>) -> Vec
             }
         }
         (Purpose::People { .. }, _) => {}
-        (Purpose::Setting(setting), Ok(_)) => {
-            app.settings.show_result(
-                setting,
-                true,
-                match setting {
-                    Setting::Password => "Changed. Other devices have to log in again.",
-                    _ => "Saved.",
-                },
-            );
-            if setting == Setting::Password {
-                return vec![Cmd::ClearSettings, Cmd::Ask(Command::Devices, Purpose::Devices)];
-            }
+        (Purpose::Setting(Setting::Password), Ok(_)) => {
+            app.settings.show_result(Setting::Password, true, "Changed. Other devices have to log in again.");
+            return vec![Cmd::ClearSettings, Cmd::Ask(Command::Devices, Purpose::Devices)];
         }
+        (Purpose::Setting(setting), Ok(_)) => app.settings.show_result(setting, true, "Saved."),
         (Purpose::Setting(setting), Err(failure)) => app.settings.show_result(setting, false, refusal(&failure)),
         (Purpose::Devices, Ok(Answer::Devices(devices))) => app.settings.devices = devices,
         (Purpose::Devices, Ok(_)) => return vec![Cmd::Ask(Command::Devices, Purpose::Devices)],

@@ -16,7 +16,7 @@ use crate::link::Link;
 use crate::model::Model;
 use crate::store::Identity;
 
-struct World {
+struct Harness {
     engine: Engine,
     dialler: Dialler,
     now: Now,
@@ -31,10 +31,10 @@ struct World {
     attempts: Vec<String>,
 }
 
-impl World {
+impl Harness {
     fn new(link: &str, link_pin: LinkPin, dns_cache: &str) -> Self {
         let Link { addresses, pin } = link.parse().unwrap();
-        let (now, listed) = (Now { monotonic: Millis::from_ms(0), unix_ms: 0 }, addresses[0].to_string());
+        let (now, listed) = (Now::default(), addresses[0].to_string());
         let (device_name, plaintext_any) = (String::new(), !addresses[0].is_loopback());
         let options = Options { codec: Codec::Samira2, device_name, plaintext_any, addresses, incarnation: 1 };
         let token = Some(Token([1; 24]));
@@ -122,43 +122,43 @@ fn serve(bytes: &[u8], stale: bool, listed: &str) -> Vec<u8> {
 
 #[test]
 fn fails_over_from_nodes_that_refuse_or_never_answer() {
-    let mut world = World::of("refusing,unplugged,frozen,a");
-    assert_eq!(world.run(60_000), "refusing@0 unplugged@0 frozen@5000 a@10000");
-    assert!(world.open.values().eq(["a"]));
+    let mut client = Harness::of("refusing,unplugged,frozen,a");
+    assert_eq!(client.run(60_000), "refusing@0 unplugged@0 frozen@5000 a@10000");
+    assert!(client.open.values().eq(["a"]));
 }
 
 #[test]
 fn fails_over_from_a_node_that_freezes() {
-    let mut world = World::of("a,b");
-    assert_eq!(world.run(0), "a@0");
-    world.frozen = "a";
-    assert_eq!(world.run(60_000), "b@8000");
+    let mut client = Harness::of("a,b");
+    assert_eq!(client.run(0), "a@0");
+    client.frozen = "a";
+    assert_eq!(client.run(60_000), "b@8000");
 }
 
 #[test]
 fn backs_off_between_rounds() {
-    let mut world = World::of("refusing");
-    assert_eq!(world.run(100), "refusing@0 refusing@50 refusing@100");
-    assert_eq!(world.why(), "refusing:5555: refused");
+    let mut client = Harness::of("refusing");
+    assert_eq!(client.run(100), "refusing@0 refusing@50 refusing@100");
+    assert_eq!(client.why(), "refusing:5555: refused");
 }
 
 #[test]
 fn leaves_a_partitioned_node_only_for_one_with_a_leader() {
-    let mut world = World { frozen: "a", ..World::of("partitioned,partitioned2,a") };
-    assert_eq!(world.run(0), "partitioned@0 partitioned2@0 a@0");
-    assert!(world.open.values().eq(["partitioned", "a"]));
-    world.frozen = "";
-    assert_eq!(world.run(60_000), "partitioned2@5000 a@5000 a@5000");
-    assert!(world.open.values().eq(["a"]));
+    let mut client = Harness { frozen: "a", ..Harness::of("partitioned,partitioned2,a") };
+    assert_eq!(client.run(0), "partitioned@0 partitioned2@0 a@0");
+    assert!(client.open.values().eq(["partitioned", "a"]));
+    client.frozen = "";
+    assert_eq!(client.run(60_000), "partitioned2@5000 a@5000 a@5000");
+    assert!(client.open.values().eq(["a"]));
 }
 
 #[test]
 fn dns_cache_is_used_only_when_dns_fails() {
     let mut cache = String::new();
     let mut start = |dns| {
-        let mut world = World { dns, ..World::new("ship", LinkPin::Same, &cache) };
-        let attempts = world.run(5_000);
-        cache = world.dialler.poll_dns_cache(&mut world.engine).unwrap_or(cache.clone());
+        let mut client = Harness { dns, ..Harness::new("ship", LinkPin::Same, &cache) };
+        let attempts = client.run(5_000);
+        cache = client.dialler.poll_dns_cache(&mut client.engine).unwrap_or(cache.clone());
         attempts
     };
     assert_eq!(start(|_| Some("a")), "a@0");
@@ -172,15 +172,15 @@ fn dns_cache_is_used_only_when_dns_fails() {
 /// A profile that was made on a server's own machine trusts this machine alone.
 #[test]
 fn client_without_a_pin_explains_that_failover_needs_the_link() {
-    let mut world = World { listed: "remote".into(), dns: |_| Some("remote,localhost"), ..World::of("localhost") };
-    assert_eq!(world.run(0), "localhost@0");
-    world.frozen = "localhost";
-    assert_eq!(world.run(13_000), "localhost@8000");
-    assert!(world.why().contains("--connect"), "{}", world.why());
+    let mut client = Harness { listed: "remote".into(), dns: |_| Some("remote,localhost"), ..Harness::of("localhost") };
+    assert_eq!(client.run(0), "localhost@0");
+    client.frozen = "localhost";
+    assert_eq!(client.run(13_000), "localhost@8000");
+    assert!(client.why().contains("--connect"), "{}", client.why());
 }
 
 #[test]
 fn link_of_another_cluster_stops_dialling() {
-    let mut world = World::new("foreign,a", LinkPin::New(Pin([1; 16])), "");
-    assert_eq!((world.run(60_000), world.why()), ("foreign@0".to_owned(), OTHER_CLUSTER.to_owned()));
+    let mut client = Harness::new("foreign,a", LinkPin::New(Pin([1; 16])), "");
+    assert_eq!((client.run(60_000), client.why()), ("foreign@0".to_owned(), OTHER_CLUSTER.to_owned()));
 }

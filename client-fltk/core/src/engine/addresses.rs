@@ -32,13 +32,8 @@ impl Addresses {
     pub(super) fn new(given: &[Address], known: &[Address], plaintext_any: bool) -> Self {
         let texts = |addresses: &[Address]| addresses.iter().map(Address::to_string).collect::<Vec<_>>();
         let given = texts(given);
-        Self {
-            candidates: build_candidates(&given, &texts(known)),
-            given,
-            kept: Vec::new(),
-            plaintext_any,
-            lacks_link: false,
-        }
+        let candidates = build_candidates(&given, &texts(known));
+        Self { candidates, given, kept: Vec::new(), plaintext_any, lacks_link: false }
     }
 
     /// Resets the backoff, so that the next attempt starts immediately.
@@ -106,7 +101,7 @@ mod tests {
         addresses.candidates.failed(now);
         addresses.candidates.next(now, 0);
         addresses.candidates.succeeded(now);
-        let mut local = Local::in_memory();
+        let mut local = Local::default();
         addresses.keep(&mut local);
         assert!(local.batch().addresses.is_none(), "the cluster is not known yet");
         local.set_identity(Identity { cluster: "c".into(), ..Identity::default() });

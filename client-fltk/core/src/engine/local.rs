@@ -14,7 +14,7 @@ use crate::model::{Delta, Link, LinkState, MessageSource, Model, Outage};
 use crate::store::{Batch, Identity, Storage};
 
 /// Time of an input to the engine.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub struct Now {
     /// Time for deadlines. It must never go back.
     pub monotonic: Millis,
@@ -23,7 +23,7 @@ pub struct Now {
 }
 
 /// The profile's contents, and the events to emit at the end of the turn.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Local {
     identity: Identity,
     pub(super) model: Model,
@@ -60,19 +60,7 @@ struct PageRead {
 
 impl Local {
     pub(super) fn new(identity: Identity, model: Model, time: Now) -> Self {
-        Self {
-            identity,
-            model,
-            time,
-            is_identity_new: false,
-            new_addresses: None,
-            deltas: Vec::new(),
-            answers: Vec::new(),
-            queued: Vec::new(),
-            pages: Vec::new(),
-            last_error: String::new(),
-            error_is_from_server: false,
-        }
+        Self { identity, model, time, ..Self::default() }
     }
 
     pub(super) fn now(&self) -> Millis {
@@ -91,6 +79,11 @@ impl Local {
 
     pub(super) fn answer(&mut self, ticket: Ticket, outcome: Result<Answer, Failure>) {
         self.answers.push((ticket, outcome));
+    }
+
+    /// Answers a command with [`Failure::NotNow`].
+    pub(super) fn reject(&mut self, ticket: Ticket, why: impl Into<String>) {
+        self.answer(ticket, Err(Failure::NotNow(why.into())));
     }
 
     /// Changes that are not yet on disk.
@@ -209,7 +202,7 @@ impl Local {
     async fn read_page<S: Storage>(&mut self, store: &S, read: PageRead) -> Result<(), S::Error> {
         let PageRead { ticket, conversation, before, limit, stale } = read;
         let Some((first, last)) = self.page(conversation, before, limit) else {
-            self.answer(ticket, Err(Failure::NotNow("no such conversation on this device".to_owned())));
+            self.reject(ticket, "no such conversation on this device");
             return Ok(());
         };
         let count = usize::try_from(limit.clamp(1, MESSAGES_PER_REPLY_MAX as u64)).unwrap_or(MESSAGES_PER_REPLY_MAX);
@@ -235,29 +228,19 @@ pub(super) mod tests {
     use super::*;
 
     impl Local {
-        pub(in crate::engine) fn in_memory() -> Self {
-            Self::new(
-                Identity::default(),
-                Model::default(),
-                Now { monotonic: Millis::from_ms(0), unix_ms: 1_700_000_000_000 },
-            )
-        }
-
         /// Ends the turn, and returns its answers.
         pub(in crate::engine) fn take_answers(&mut self) -> Vec<(u64, Result<Answer, Failure>)> {
-            let events = self.persisted().into_iter();
-            events
-                .filter_map(|event| match event {
-                    Event::Answer { ticket, outcome } => Some((ticket.0, outcome)),
-                    _ => None,
-                })
-                .collect()
+            let answers = self.persisted().into_iter().filter_map(|event| match event {
+                Event::Answer { ticket, outcome } => Some((ticket.0, outcome)),
+                _ => None,
+            });
+            answers.collect()
         }
     }
 
     #[test]
     fn server_error_takes_priority_until_the_round_ends() {
-        let mut local = Local::in_memory();
+        let mut local = Local::default();
         let outage = |why: &str| Failure::Offline(why.to_owned());
         local.record_error("refused".into(), false);
         local.record_error("another cluster".into(), true);
@@ -270,7 +253,7 @@ pub(super) mod tests {
 
     #[test]
     fn changes_stay_in_the_batch_until_persisted() {
-        let mut local = Local::in_memory();
+        let mut local = Local::default();
         local.set_identity(Identity { device: 70, ..Identity::default() });
         local.change(Delta::Wipe);
         local.answer(Ticket(1), Ok(Answer::Done));

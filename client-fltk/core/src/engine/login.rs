@@ -19,7 +19,7 @@ use crate::store::Identity;
 pub(super) const NOT_LOGGED_IN: &str = "nobody is logged in: log in or sign up";
 
 /// State of the login.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Login {
     device_name: String,
     /// Incarnation: a random id of this process. It lets the node tell a delayed `resume` of the same process from
@@ -63,15 +63,7 @@ enum Attempt {
 
 impl Login {
     pub(super) fn new(device_name: String, incarnation: u64) -> Self {
-        Self {
-            device_name,
-            incarnation,
-            wanted: None,
-            kept_password: None,
-            read_only: false,
-            retry_at: BTreeMap::new(),
-            due_at: None,
-        }
+        Self { device_name, incarnation, ..Self::default() }
     }
 
     /// Whether there is an account to log in to.
@@ -198,7 +190,7 @@ pub(super) fn may_be_own(own: Option<&Account>, username: &str) -> bool {
 
 /// Error for logging in to another account while the profile holds data; `None` if it is empty. The data is deleted
 /// only when its owner logs out.
-pub(super) fn held(model: &Model) -> Option<String> {
+pub(super) fn profile_in_use_error(model: &Model) -> Option<String> {
     let name = &model.account.as_ref()?.username;
     (!model.is_empty()).then(|| {
         format!("this profile holds the messages of {name}: use another profile, or log {name} out, which deletes them")
@@ -206,7 +198,7 @@ pub(super) fn held(model: &Model) -> Option<String> {
 }
 
 /// Login prompt for a profile without credentials.
-pub(super) fn nobody(model: &Model) -> String {
+pub(super) fn login_prompt(model: &Model) -> String {
     match &model.account {
         None => NOT_LOGGED_IN.to_owned(),
         Some(account) => format!("this device is no longer logged in: log in again as {}", account.username),

@@ -35,10 +35,10 @@ use self::addresses::Addresses;
 use self::local::Local;
 pub use self::local::Now;
 use self::login::Login;
-use self::outbox::Outbox;
+use self::outbox::{GONE, Outbox};
 use self::pending::{PendingRequests, Purpose};
 use self::sync::SyncState;
-pub use self::wire::{Incoming, Wire};
+pub(crate) use self::wire::Wire;
 use crate::command::{Answer, Command, Event, Failure, Password, Ticket};
 use crate::limits::{ADDRESSES_MAX, FIELD_BYTES_MAX};
 use crate::link::{Address, Pin};
@@ -113,12 +113,12 @@ impl Engine {
     // ---- getters -----------------------------------------------------------------------------------------------
 
     /// Addresses of the cluster, with the order and the backoff of connection attempts.
-    pub fn candidates(&mut self) -> &mut Candidates<ADDRESSES_MAX> {
+    pub(crate) fn candidates(&mut self) -> &mut Candidates<ADDRESSES_MAX> {
         &mut self.addresses.candidates
     }
 
     /// Resets the backoff, so that the next attempt starts immediately.
-    pub fn reset_backoff(&mut self) {
+    pub(crate) fn reset_backoff(&mut self) {
         self.addresses.reset_backoff();
     }
 
@@ -128,22 +128,22 @@ impl Engine {
     }
 
     /// Whether there is an account to connect for.
-    pub fn wants_connection(&self) -> bool {
+    pub(crate) fn wants_connection(&self) -> bool {
         self.login.has_account(self.local.identity())
     }
 
     /// Whether an address may be used without or with the profile's pin.
-    pub fn may_use(&self, address: &Address) -> bool {
+    pub(crate) fn may_use(&self, address: &Address) -> bool {
         self.addresses.may_use(address, self.local.identity())
     }
 
     /// Whether the node still has to answer the `hello`.
-    pub fn is_greeting(&self) -> bool {
+    pub(crate) fn is_greeting(&self) -> bool {
         self.wire.state() == State::Greeting
     }
 
     /// Whether the connected node has neither a majority nor a leader. Another node may have both.
-    pub fn is_partitioned(&self) -> bool {
+    pub(crate) fn is_partitioned(&self) -> bool {
         let model = &self.local.model;
         self.wire.is_ready() && model.link.stale && !model.nodes.iter().any(|node| node.leader)
     }
@@ -162,10 +162,8 @@ impl Engine {
         let writes =
             if self.wire.has_capacity() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
         let probe = if self.wire.is_ready() { self.sync.probe_at } else { None };
-        [self.wire.client.poll_timeout(), writes, marks, probe, self.login.due_at, self.outbox.retry_at()]
-            .into_iter()
-            .flatten()
-            .min()
+        let session = self.wire.client.poll_timeout();
+        [session, writes, marks, probe, self.login.due_at, self.outbox.retry_at()].into_iter().flatten().min()
     }
 
     /// Receipts refer to messages by number, so they wait until the node is known to have the same history.
@@ -272,20 +270,20 @@ impl Engine {
     // ---- the connection ----------------------------------------------------------------------------------------
 
     /// Shows the address that is about to be tried.
-    pub fn dialling(&mut self, address: &str, now: Now) {
+    pub(crate) fn dialling(&mut self, address: &str, now: Now) {
         self.local.time = now;
         self.local.set_link(LinkState::Connecting { address: address.to_owned() });
     }
 
     /// Handles a failed connection attempt. `from_server` is true if the error came from a server.
-    pub fn dial_failed(&mut self, why: String, from_server: bool, now: Now) {
+    pub(crate) fn dial_failed(&mut self, why: String, from_server: bool, now: Now) {
         self.local.time = now;
         self.local.record_error(why, from_server);
         self.addresses.candidates.failed(self.local.now());
     }
 
     /// Handles the end of a round in which no address answered. The next one begins at `retry`.
-    pub fn offline(&mut self, retry: Millis, now: Now) {
+    pub(crate) fn offline(&mut self, retry: Millis, now: Now) {
         self.local.time = now;
         let retry_ms = self.local.time.unix_ms.saturating_add(retry.since(self.local.now()));
         if self.addresses.lacks_link {
@@ -296,7 +294,7 @@ impl Engine {
     }
 
     /// Stops trying, because further attempts would fail too until the user does something.
-    pub fn stopped(&mut self, why: &str, now: Now) {
+    pub(crate) fn stopped(&mut self, why: &str, now: Now) {
         self.local.time = now;
         self.local.set_link(LinkState::Stopped { why: why.to_owned() });
         self.requests.fail_waiting(&mut self.local, &Failure::Offline(why.to_owned()));
@@ -304,14 +302,14 @@ impl Engine {
     }
 
     /// Starts a session on an established connection. `certified` is the cluster id in the server's TLS certificate.
-    pub fn connected(&mut self, encrypted: bool, certified: Option<&str>, now: Now) {
+    pub(crate) fn connected(&mut self, encrypted: bool, certified: Option<&str>, now: Now) {
         self.local.time = now;
         self.local.model.link.encrypted = encrypted;
         self.wire.connected(certified, self.local.now());
     }
 
     /// Handles a closed connection. Idempotent requests are queued for the next one.
-    pub fn lost(&mut self, why: String, now: Now) {
+    pub(crate) fn lost(&mut self, why: String, now: Now) {
         self.local.time = now;
         let commands = self.requests.lost(&self.wire.lost());
         self.local.record_error(why, true);
@@ -343,12 +341,12 @@ impl Engine {
     }
 
     /// Returns the reason to close the connection, if there is one.
-    pub fn wants_hangup(&mut self) -> Option<String> {
+    pub(crate) fn wants_hangup(&mut self) -> Option<String> {
         self.wire.take_hangup()
     }
 
     /// Takes bytes from the node out of `bytes`, and handles every whole frame.
-    pub fn received(&mut self, bytes: &mut Vec<u8>, now: Now) {
+    pub(crate) fn received(&mut self, bytes: &mut Vec<u8>, now: Now) {
         self.local.time = now;
         // Frames borrow from the buffer while the rest of the engine changes, so the buffer is moved out.
         let mut incoming = self.wire.receive(bytes, self.local.now());
@@ -413,7 +411,7 @@ impl Engine {
     }
 
     /// Stores a new pin of the same cluster. A profile without a pin does not get one.
-    pub fn renew_pin(&mut self, pin: Pin) {
+    pub(crate) fn renew_pin(&mut self, pin: Pin) {
         let mut identity = self.local.identity().clone();
         // A node that lags behind may still report a former pin.
         if let Some(known) = identity.pin.filter(|&known| known != pin && !identity.former_pins.contains(&pin)) {
@@ -434,10 +432,10 @@ impl Engine {
         } else if signup.is_none() && login::may_be_own(own, &username) {
             None
         } else {
-            login::held(&self.local.model)
+            login::profile_in_use_error(&self.local.model)
         };
         if let Some(why) = refusal {
-            return self.local.answer(ticket, Err(Failure::NotNow(why)));
+            return self.local.reject(ticket, why);
         }
         self.fail_login(Failure::NotNow("superseded by a later login attempt".to_owned()));
         self.login.want(ticket, username, password, signup);
@@ -485,7 +483,7 @@ impl Engine {
         let before = self.local.identity().clone();
         let me = self.local.model.me();
         let is_another = me != 0 && me != session.user;
-        if is_another && let Some(why) = login::held(&self.local.model) {
+        if is_another && let Some(why) = login::profile_in_use_error(&self.local.model) {
             // The messages that are held here belong to somebody else.
             self.fail_login(Failure::NotNow(why.clone()));
             self.login.forget_password();
@@ -590,7 +588,7 @@ impl Engine {
     }
 
     fn need_account(&mut self) {
-        let why = login::nobody(&self.local.model);
+        let why = login::login_prompt(&self.local.model);
         self.need_login(&why);
     }
 
@@ -611,8 +609,7 @@ impl Engine {
     pub fn command(&mut self, ticket: Ticket, command: Command, now: Now) {
         self.local.time = now;
         if pending::has_long_field(&command) {
-            let text = format!("input too long: at most {FIELD_BYTES_MAX} bytes");
-            return self.local.answer(ticket, Err(Failure::NotNow(text)));
+            return self.local.reject(ticket, format!("input too long: at most {FIELD_BYTES_MAX} bytes"));
         }
         match command {
             Command::Send { to, text } => return self.outbox.queue(&mut self.local, ticket, Write::Send { to, text }),
@@ -628,9 +625,7 @@ impl Engine {
             {
                 return self.local.answer_page(ticket, conversation, before, limit, is_orphaned(conversation));
             }
-            Command::Next { conversation } if is_orphaned(conversation) => {
-                return self.local.answer(ticket, Err(Failure::NotNow(outbox::GONE.to_owned())));
-            }
+            Command::Next { conversation } if is_orphaned(conversation) => return self.local.reject(ticket, GONE),
             Command::MarkRead { conversation, upto } => {
                 if self.local.model.conversations.get(&conversation).is_some_and(|found| found.read_here < upto) {
                     self.local.change(Delta::ReadHere { conversation, upto });

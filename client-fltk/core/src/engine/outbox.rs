@@ -12,7 +12,7 @@
 //! device, and waiting for the push would never end if the write changed nothing.
 
 use std::borrow::Cow;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use wire::limits::{ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS};
 use wire::session::Writes;
@@ -24,7 +24,7 @@ use wire::v2::reply::{Changes, Session};
 use wire::v2::{Code, Reply, Request};
 
 use super::local::Local;
-use super::login::nobody;
+use super::login::login_prompt;
 use super::pending::Purpose;
 use crate::command::{Answer, Failure, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, OUTBOX_MAX, WRITES_MAX};
@@ -41,13 +41,13 @@ const DISK_FULL_RETRY_MS: u64 = 3_000;
 const REQUEST_BYTES_MAX: usize = MESSAGE_TEXT_BYTES_MAX + FIELD_BYTES_MAX;
 
 /// Writes without a final answer. Their content and progress are in [`Model::outbox`].
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Outbox {
     pub(super) writes: Writes<WRITES_MAX>,
     /// Tickets of writes, by outbox key.
     tickets: HashMap<u64, Ticket>,
     /// Outbox keys of unanswered writes, by sequence number.
-    numbers: HashMap<u64, u64>,
+    numbers: BTreeMap<u64, u64>,
     /// Outbox keys of writes without a sequence number, in order.
     queued: BTreeSet<u64>,
     /// Outbox keys of applied writes for which no `sync` was requested yet.
@@ -75,39 +75,23 @@ struct DiskFull {
 impl Outbox {
     /// Restores the queued and in-flight writes at startup.
     pub(super) fn restored(local: &mut Local) -> Self {
-        let (mut numbers, mut queued, mut next_key) = (HashMap::new(), BTreeSet::new(), 1);
-        let mut applied = Vec::new();
-        for outgoing in local.model.outbox.values() {
-            next_key = next_key.max(outgoing.key + 1);
-            match outgoing.state {
-                WriteState::Queued => _ = queued.insert(outgoing.key),
-                WriteState::Sent => _ = numbers.insert(outgoing.seq, outgoing.key),
+        let mut outbox = Self { next_key: 1, ..Self::default() };
+        for &Outgoing { key, seq, ref state, .. } in local.model.outbox.values() {
+            outbox.next_key = outbox.next_key.max(key + 1);
+            match state {
+                WriteState::Queued => _ = outbox.queued.insert(key),
+                WriteState::Sent => _ = outbox.numbers.insert(seq, key),
                 // Later writes would be out of order if this sequence number were never consumed.
-                WriteState::Refused(_) if outgoing.seq != 0 => _ = numbers.insert(outgoing.seq, outgoing.key),
-                WriteState::Applied => applied.push(outgoing.key),
+                WriteState::Refused(_) if seq != 0 => _ = outbox.numbers.insert(seq, key),
+                WriteState::Applied => outbox.applied.push(key),
                 WriteState::Stored { .. } | WriteState::Refused(_) => {}
             }
         }
-        let mut unanswered: Vec<_> = numbers.keys().copied().collect();
-        unanswered.sort_unstable();
-        let writes = Writes::restored(unanswered);
-        let is_whole = writes.is_ok();
         // Messages after an unanswered one may have been stored, and have left the outbox.
-        let sent_key_max = numbers.values().copied().max().unwrap_or(0);
-        let mut outbox = Self {
-            writes: writes.unwrap_or_default(),
-            tickets: HashMap::new(),
-            numbers,
-            queued,
-            applied,
-            syncing: Vec::new(),
-            next_key,
-            acknowledged: 0,
-            sent_key_max,
-            disk_full: None,
-        };
-        if !is_whole {
-            outbox.give_up_unanswered(local);
+        outbox.sent_key_max = outbox.numbers.values().copied().max().unwrap_or(0);
+        match Writes::restored(outbox.numbers.keys().copied()) {
+            Ok(writes) => outbox.writes = writes,
+            Err(_) => outbox.give_up_unanswered(local),
         }
         outbox
     }
@@ -128,15 +112,9 @@ impl Outbox {
     /// Drops all writes after a logout, or when another account has logged in.
     pub(super) fn forget(&mut self, local: &mut Local) {
         for (_, ticket) in self.tickets.drain() {
-            local.answer(ticket, Err(Failure::NotNow("logged out before it was sent".to_owned())));
+            local.reject(ticket, "logged out before it was sent");
         }
-        self.numbers.clear();
-        self.queued.clear();
-        self.applied.clear();
-        self.syncing.clear();
-        self.disk_full = None;
-        self.writes = Writes::new();
-        self.acknowledged = 0;
+        *self = Self { next_key: self.next_key, sent_key_max: self.sent_key_max, ..Self::default() };
     }
 
     /// Refuses the writes that refer to ids or message numbers, because the cluster's history has changed.
@@ -152,7 +130,7 @@ impl Outbox {
     /// Fails all in-flight writes, whose sequence numbers are no longer valid. Their outcome is unknown, so the user
     /// decides whether to resend them.
     fn give_up_unanswered(&mut self, local: &mut Local) {
-        let mut keys: Vec<_> = self.numbers.drain().map(|(_, key)| key).collect();
+        let mut keys: Vec<_> = std::mem::take(&mut self.numbers).into_values().collect();
         keys.sort_unstable();
         self.sent_key_max = self.sent_key_max.max(keys.last().copied().unwrap_or(0));
         for key in keys {
@@ -187,7 +165,7 @@ impl Outbox {
         let not_now = |text: &str| Err(Failure::NotNow(text.to_owned()));
         // Without a majority a login gives no device yet. What is written until then waits for the account.
         if local.model.account.is_none() {
-            return Err(Failure::LogInNeeded(nobody(&local.model)));
+            return Err(Failure::LogInNeeded(login_prompt(&local.model)));
         }
         if self.queued.len() >= OUTBOX_MAX {
             let text = "the outbox is full: wait for queued messages to be sent";
@@ -215,9 +193,7 @@ impl Outbox {
             Some((WriteState::Queued | WriteState::Refused(_), 0)) => {
                 self.queued.remove(&key);
                 local.change(Delta::Dropped { key });
-                if let Some(waiting) = self.tickets.remove(&key) {
-                    local.answer(waiting, Err(Failure::NotNow("it was cancelled".to_owned())));
-                }
+                self.answer_write(local, key, Err(Failure::NotNow("it was cancelled".to_owned())));
                 Ok(Answer::Done)
             }
             Some(_) => Err(Failure::TooLate),
@@ -420,7 +396,7 @@ impl Outbox {
             }
             _ => {}
         }
-        self.number_used_up(local, key, seq);
+        self.seq_consumed(local, key, seq);
     }
 
     fn done(&mut self, local: &mut Local, key: u64, seq: u64, answer: Answer) {
@@ -446,7 +422,7 @@ impl Outbox {
         self.answer_write(local, key, Err(Failure::Refused(refusal)));
     }
 
-    fn number_used_up(&mut self, local: &mut Local, key: u64, seq: u64) {
+    fn seq_consumed(&mut self, local: &mut Local, key: u64, seq: u64) {
         self.numbers.remove(&seq);
         match local.model.outbox.get(&key) {
             Some(outgoing) if outgoing.write.is_send() => {
@@ -536,7 +512,7 @@ mod tests {
 
     /// Profile of a device that is logged in, with a message in its outbox under the key 1.
     fn queued() -> (Local, Outbox) {
-        let mut local = Local::in_memory();
+        let mut local = Local::default();
         local.set_identity(Identity { device: 70, ..Identity::default() });
         local.change(Delta::Account(Account { user: 7, ..Account::default() }));
         let mut outbox = Outbox::restored(&mut local);
@@ -588,7 +564,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_refused_for_a_full_disk_are_retried_in_order_and_let_other_writes_pass() {
+    fn disk_full_retries_messages_in_order_without_blocking_other_writes() {
         use WriteState::{Queued, Sent};
         let (mut local, mut outbox) = refused_for_a_full_disk();
         answer(&mut local, &mut outbox, &disk_full());
@@ -612,8 +588,8 @@ mod tests {
     fn write_can_be_cancelled_only_before_it_has_a_sequence_number() {
         let (mut local, mut outbox) = queued();
         outbox.discard(&mut local, Ticket(2), 1);
-        let taken_back = Err(Failure::NotNow("it was cancelled".to_owned()));
-        assert_eq!(local.take_answers(), [(1, taken_back), (2, Ok(Answer::Done))]);
+        let cancelled = Err(Failure::NotNow("it was cancelled".to_owned()));
+        assert_eq!(local.take_answers(), [(1, cancelled), (2, Ok(Answer::Done))]);
 
         let (mut local, mut outbox) = queued();
         outbox.number(&mut local);
@@ -626,11 +602,8 @@ mod tests {
         let (mut local, mut outbox) = queued();
         outbox.queue(&mut local, Ticket(2), delete(1, vec![4]));
         outbox.number(&mut local);
-        outbox.queue(
-            &mut local,
-            Ticket(3),
-            Write::new(Request::Clear(request::Clear { conversation: 1, upto: 4, seq: 0 }), None),
-        );
+        let clear = Request::Clear(request::Clear { conversation: 1, upto: 4, seq: 0 });
+        outbox.queue(&mut local, Ticket(3), Write::new(clear, None));
         outbox.history_changed(&mut local);
         outbox.number(&mut local);
         let refused = Err(Failure::Refused(Refusal { code: Code::NoSuchConversation, text: GONE.to_owned() }));

@@ -107,17 +107,16 @@ impl PendingRequests {
                 Failure::Offline(local.model.link.why().unwrap_or_default().to_owned())
             }
             _ if self.waiting.len() >= PENDING_MAX => {
-                let text = "too many pending requests";
-                return local.answer(ticket, Err(Failure::Busy(text.to_owned())));
+                return local.answer(ticket, Err(Failure::Busy("too many pending requests".to_owned())));
             }
             _ => return self.waiting.push_back((ticket, command)),
         };
-        unreachable(local, ticket, &command, &failure);
+        answer_offline(local, ticket, &command, &failure);
     }
 
     pub(super) fn fail_waiting(&mut self, local: &mut Local, failure: &Failure) {
         for (ticket, command) in mem::take(&mut self.waiting) {
-            unreachable(local, ticket, &command, failure);
+            answer_offline(local, ticket, &command, failure);
         }
     }
 
@@ -144,7 +143,7 @@ impl PendingRequests {
 }
 
 /// Answers a command while no node is reachable.
-fn unreachable(local: &mut Local, ticket: Ticket, command: &Command, failure: &Failure) {
+fn answer_offline(local: &mut Local, ticket: Ticket, command: &Command, failure: &Failure) {
     match *command {
         // Serve whatever history is on disk.
         Command::History { conversation, before, limit } if local.model.conversations.contains_key(&conversation) => {
@@ -158,16 +157,10 @@ fn unreachable(local: &mut Local, ticket: Ticket, command: &Command, failure: &F
 fn request_of(command: &Command) -> Option<Request<'_>> {
     Some(match command {
         Command::LogOut => Request::Logout(request::Nothing {}),
-        Command::History { conversation, before, limit } => Request::History(request::History {
-            conversation: *conversation,
-            after: 0,
-            before: *before,
-            limit: *limit,
-            offset: 0,
-        }),
-        Command::Users { pattern, skip, limit } => {
-            Request::Users(request::Users { pattern, skip: *skip, limit: *limit })
+        &Command::History { conversation, before, limit } => {
+            Request::History(request::History { conversation, after: 0, before, limit, offset: 0 })
         }
+        &Command::Users { ref pattern, skip, limit } => Request::Users(request::Users { pattern, skip, limit }),
         Command::OpenConversation { username } => Request::Open(request::Open { username }),
         Command::Devices => Request::Devices(Default::default()),
         Command::Revoke { device } => Request::Revoke(request::Revoke { device: *device }),
@@ -241,23 +234,23 @@ mod tests {
 
     #[test]
     fn disconnect_returns_in_flight_commands_in_order() {
-        let (mut asked, mut wire, mut local) = (PendingRequests::default(), ready(), Local::in_memory());
+        let (mut requests, mut wire, mut local) = (PendingRequests::default(), ready(), Local::default());
         let commands = [Command::Devices, Command::Next { conversation: 3 }, Command::Revoke { device: 1 }];
         for (ticket, command) in (1..).map(Ticket).zip(&commands) {
-            asked.add(&mut local, ticket, command.clone());
+            requests.add(&mut local, ticket, command.clone());
         }
-        assert!(asked.ask(&mut wire, &Request::Typing(request::Typing::default()), Purpose::Typing, NOW));
-        asked.pump(&mut wire, &local.model, NOW);
-        let lost = asked.lost(&wire.lost());
+        assert!(requests.ask(&mut wire, &Request::Typing(request::Typing::default()), Purpose::Typing, NOW));
+        requests.pump(&mut wire, &local.model, NOW);
+        let lost = requests.lost(&wire.lost());
         assert_eq!(lost, (1..).map(Ticket).zip(commands).collect::<Vec<_>>());
-        assert!(!asked.is_open(&Purpose::Typing));
+        assert!(!requests.is_open(&Purpose::Typing));
     }
 
     #[test]
     fn command_queue_is_bounded() {
-        let (mut asked, mut local) = (PendingRequests::default(), Local::in_memory());
+        let (mut requests, mut local) = (PendingRequests::default(), Local::default());
         for ticket in 0..=PENDING_MAX as u64 {
-            asked.add(&mut local, Ticket(ticket), Command::Devices);
+            requests.add(&mut local, Ticket(ticket), Command::Devices);
         }
         let answers = local.take_answers();
         assert!(matches!(&answers[..], [(ticket, Err(Failure::Busy(_)))] if *ticket == PENDING_MAX as u64));
@@ -265,10 +258,10 @@ mod tests {
 
     #[test]
     fn command_fails_immediately_while_offline() {
-        let (mut asked, mut local) = (PendingRequests::default(), Local::in_memory());
+        let (mut requests, mut local) = (PendingRequests::default(), Local::default());
         local.record_error("no route".into(), false);
         let failure = local.offline(1);
-        asked.add(&mut local, Ticket(1), Command::Devices);
+        requests.add(&mut local, Ticket(1), Command::Devices);
         assert_eq!(local.take_answers(), [(1, Err(failure))]);
     }
 }

@@ -45,8 +45,6 @@ impl SyncState {
         self.probe_at = None;
     }
 
-    // ---- synchronisation ---------------------------------------------------------------------------------------
-
     // ---- receipts ------------------------------------------------------------------------------------------------
 
     /// Time at which receipts are to be sent; `None` if there are none, or if a request has to be answered first.
@@ -179,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn sync_names_the_newest_change_above_the_cursor_of_this_history() {
+    fn sync_reports_the_newest_change_seen_beyond_the_cursor() {
         let seen = |model: &Model, acknowledged| match request_for(model, acknowledged) {
             Request::Sync(sync) => sync.seen,
             other => panic!("{other:?}"),

@@ -17,14 +17,14 @@ use crate::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SILENCE_TIMEOUT
 
 /// State of a connection. A failover probe uses it without an engine, to read a `welcome`.
 #[derive(Debug)]
-pub struct Wire {
+pub(crate) struct Wire {
     codec: Codec,
     pub(super) client: Client<PENDING_MAX>,
     /// Finds the ends of frames; `None` until the node's preface is complete.
     splitter: Option<Splitter>,
     incoming: Incoming,
     /// Bytes to send once all changes are on disk.
-    pub out: Vec<u8>,
+    pub(crate) out: Vec<u8>,
     /// Cluster id in the certificate of this connection; `None` without TLS.
     certified: Option<String>,
     /// Reason to close the connection, as soon as there is one.
@@ -33,14 +33,14 @@ pub struct Wire {
 
 /// Bytes from the node, of which the first `taken` are handled.
 #[derive(Debug, Default)]
-pub struct Incoming {
+pub(crate) struct Incoming {
     bytes: Vec<u8>,
     taken: usize,
 }
 
 impl Wire {
     /// Creates the state without a connection.
-    pub fn new(codec: Codec) -> Self {
+    pub(crate) fn new(codec: Codec) -> Self {
         Self {
             codec,
             client: Client::new(PROGRAM).idle_timeout(SILENCE_TIMEOUT_MS),
@@ -53,7 +53,7 @@ impl Wire {
     }
 
     /// State of the session.
-    pub fn state(&self) -> State {
+    pub(crate) fn state(&self) -> State {
         self.client.state()
     }
 
@@ -70,7 +70,7 @@ impl Wire {
     // ---- begin and end -----------------------------------------------------------------------------------------
 
     /// Starts a session. `certified` is the cluster id in the server's TLS certificate.
-    pub fn connected(&mut self, certified: Option<&str>, now: Millis) {
+    pub(crate) fn connected(&mut self, certified: Option<&str>, now: Millis) {
         self.certified = certified.map(str::to_owned);
         // A logout without a connection may have left one, which would end this connection immediately.
         self.hangup = None;
@@ -118,14 +118,14 @@ impl Wire {
 
     /// Takes bytes out of `bytes`, and hands out all that are not handled yet. [`Wire::next`] finds the frames in them,
     /// and [`Wire::put_back`] keeps the rest.
-    pub fn receive(&mut self, bytes: &mut Vec<u8>, now: Millis) -> Incoming {
+    pub(crate) fn receive(&mut self, bytes: &mut Vec<u8>, now: Millis) -> Incoming {
         self.client.handle_bytes(now);
         self.incoming.bytes.append(bytes);
         mem::take(&mut self.incoming)
     }
 
     /// Handles the next whole frame, and returns its meaning. `None`: there is no other, or the connection is lost.
-    pub fn next<'a>(&mut self, incoming: &'a mut Incoming, now: Millis) -> Option<Received<'a>> {
+    pub(crate) fn next<'a>(&mut self, incoming: &'a mut Incoming, now: Millis) -> Option<Received<'a>> {
         if matches!(self.state(), State::Lost(_)) {
             return None;
         }
@@ -160,7 +160,7 @@ impl Wire {
     }
 
     /// Keeps the bytes that are not yet a whole frame.
-    pub fn put_back(&mut self, mut incoming: Incoming) {
+    pub(crate) fn put_back(&mut self, mut incoming: Incoming) {
         incoming.bytes.drain(..mem::take(&mut incoming.taken));
         self.incoming = incoming;
     }
@@ -168,7 +168,7 @@ impl Wire {
     // ---- bytes to the node -------------------------------------------------------------------------------------
 
     /// Writes the hello or a ping, if one is due.
-    pub fn pump(&mut self, now: Millis) {
+    pub(crate) fn pump(&mut self, now: Millis) {
         while let Some(frame) = self.client.poll_transmit(now) {
             self.encode(&frame);
         }
@@ -245,7 +245,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_hang_up_without_a_connection_does_not_end_the_next_one() {
+    fn hangup_while_disconnected_does_not_close_the_next_connection() {
         let mut wire = Wire::new(Codec::Json2);
         wire.hang_up("logged out");
         wire.connected(None, NOW);

@@ -116,20 +116,13 @@ impl Conversation {
     /// deleted account are not waited for, unless there is nobody else.
     pub(super) fn delivery(&self, number: u64, me: u64, is_gone: impl Fn(u64) -> bool) -> Delivery {
         let others = || self.members.iter().filter(|&(&user, _)| user != me);
-        let (mut delivered, mut read, mut awaited) = (true, true, false);
-        for (_, marks) in others().filter(|&(&user, _)| !is_gone(user)) {
-            awaited = true;
-            delivered &= marks.delivered >= number;
-            read &= marks.read >= number;
-        }
-        match awaited {
-            true if read => Delivery::Read,
-            true if delivered => Delivery::Delivered,
-            true => Delivery::Stored,
-            false if others().next().is_none() => Delivery::Read,
-            false if others().all(|(_, marks)| marks.read >= number) => Delivery::Read,
-            false => Delivery::Stored,
-        }
+        let awaited = others().filter(|&(&user, _)| !is_gone(user)).map(|(_, marks)| match marks {
+            _ if marks.read >= number => Delivery::Read,
+            _ if marks.delivered >= number => Delivery::Delivered,
+            _ => Delivery::Stored,
+        });
+        let is_read_by_all = others().all(|(_, marks)| marks.read >= number);
+        awaited.min().unwrap_or(if is_read_by_all { Delivery::Read } else { Delivery::Stored })
     }
 
     /// Receipts of `me` that the node does not know yet. In them, 0 stands for no change.
@@ -139,12 +132,9 @@ impl Conversation {
         if self.members.len() == 1 {
             return None;
         }
-        let delivered = self
-            .messages
-            .range(..=self.handed)
-            .rev()
-            .find(|(_, message)| message.sender != me && !message.deleted)
-            .map_or(0, |(&number, _)| number);
+        let mut received = self.messages.range(..=self.handed).rev();
+        let newest = received.find(|(_, message)| message.sender != me && !message.deleted);
+        let delivered = newest.map_or(0, |(&number, _)| number);
         let due = Receipts {
             delivered: if delivered > known.delivered { delivered } else { 0 },
             read: if self.read_here > known.read { self.read_here } else { 0 },

@@ -64,7 +64,6 @@ pub enum Delta {
     /// Deletes everything of the old account, because another user has logged in or the account is gone.
     Wipe,
     /// Orphans all local data, because the cluster's history has changed. The node then sends its state from scratch.
-    #[serde(rename = "SetAside")]
     OrphanHistory,
     /// Replaces the user's own account.
     Account(Account),

@@ -13,7 +13,7 @@
 //! * [`records`]: small synced tables, with the pending writes to them.
 //! * [`link`]: state of the connection.
 //! * [`delta`]: changes, and how they come from the node's frames.
-//! * This file: the model, its changes, and questions to it.
+//! * This file: the model, its queries, and how it applies a change.
 //! * [`hash`]: digest to compare two devices.
 //!
 //! # Invariants
@@ -33,8 +33,7 @@ pub mod outgoing;
 pub mod records;
 pub mod spans;
 #[cfg(test)]
-mod tests;
-pub mod timeline;
+pub(crate) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -107,12 +106,12 @@ impl Model {
     /// Delivery status of a sent message.
     #[must_use]
     pub fn delivery(&self, conversation: u64, number: u64) -> Delivery {
-        match self.conversations.get(&conversation) {
-            Some(found) => {
-                found.delivery(number, self.me(), |user| self.people.get(&user).is_some_and(|person| person.gone))
-            }
-            None => Delivery::Stored,
-        }
+        let found = self.conversations.get(&conversation);
+        found.map_or(Delivery::Stored, |found| found.delivery(number, self.me(), |user| self.is_gone(user)))
+    }
+
+    fn is_gone(&self, user: u64) -> bool {
+        self.people.get(&user).is_some_and(|person| person.gone)
     }
 
     /// Finds a person by exact user name. Deleted accounts are not found.
@@ -125,18 +124,12 @@ impl Model {
     /// user name has the same key, or else the only one whose user name collides with it. Nodes follow the same order.
     #[must_use]
     pub fn person_typed(&self, name: &str) -> Option<&Person> {
+        let key = found_by(name);
+        let indexed = self.collisions.of(&key).filter_map(|user| self.people.get(&user));
+        let live = self.people.values().filter(|person| !person.gone && !is_orphaned(person.user));
         self.person_named(name)
-            .or_else(|| {
-                let key = found_by(name);
-                let people = self.collisions.of(&key).filter_map(|user| self.people.get(&user));
-                let mut found = people.filter(|person| found_by(&person.username) == key);
-                found.next().filter(|_| found.next().is_none())
-            })
-            .or_else(|| {
-                let live = self.people.values().filter(|person| !person.gone && !is_orphaned(person.user));
-                let mut found = live.filter(|person| collide(name, &person.username));
-                found.next().filter(|_| found.next().is_none())
-            })
+            .or_else(|| only(indexed.filter(|person| found_by(&person.username) == key)))
+            .or_else(|| only(live.filter(|person| collide(name, &person.username))))
     }
 
     /// Whether a search finds this conversation, by its title or a name of another member. Servers search for people by
@@ -212,8 +205,7 @@ impl Model {
             true => format!("{nickname} (@{username})"),
             false => nickname.clone(),
         };
-        let is_gone = user != self.me() && self.people.get(&user).is_some_and(|person| person.gone);
-        if is_gone { format!("{name} (deleted)") } else { name }
+        if user != self.me() && self.is_gone(user) { format!("{name} (deleted)") } else { name }
     }
 
     /// Title of a conversation, made of the names of its other members.
@@ -230,7 +222,7 @@ impl Model {
     #[must_use]
     pub fn is_online(&self, user: u64) -> bool {
         // A node reports a deleted account immediately, but the end of its connection later.
-        self.online.contains(&user) && !self.people.get(&user).is_some_and(|person| person.gone)
+        self.online.contains(&user) && !self.is_gone(user)
     }
 
     /// Users who type in a conversation at the time `now_ms`, in Unix milliseconds.
@@ -263,11 +255,8 @@ impl Model {
             }
             Delta::Person(person) => self.person(person),
             Delta::Conversation(summary) => self.summary(summary),
-            Delta::Opened(summary) => {
-                if !self.conversations.contains_key(&summary.conversation) {
-                    self.summary(summary);
-                }
-            }
+            Delta::Opened(summary) if self.conversations.contains_key(&summary.conversation) => {}
+            Delta::Opened(summary) => self.summary(summary),
             Delta::Message { conversation, message, way } => self.message(*conversation, message, *way),
             Delta::Deleted { conversation, number } => {
                 let me = self.me();
@@ -427,4 +416,9 @@ impl Model {
             _ => true,
         });
     }
+}
+
+/// The item of an iterator that has exactly one.
+pub(crate) fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {
+    items.next().filter(|_| items.next().is_none())
 }

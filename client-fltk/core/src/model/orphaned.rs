@@ -114,14 +114,12 @@ impl Conversation {
     /// Merges a conversation that was orphaned later. Existing messages win.
     fn join(&mut self, later: Self) {
         let is_new = self.messages.is_empty();
-        self.id = later.id;
         self.cleared = if is_new { later.cleared } else { self.cleared.min(later.cleared) };
         for number in [&mut self.last_number, &mut self.handed, &mut self.read_here, &mut self.announced] {
             *number = (*number).max(later.last_number);
         }
         for (user, marks) in later.members {
-            let known = self.members.entry(user).or_default();
-            *known = known.max(marks);
+            self.mark(user, marks);
         }
         for (number, message) in later.messages {
             self.messages.entry(number).or_insert(message);

@@ -234,7 +234,7 @@ impl Model {
             (_, Write::Send { to: Target::Account { user, .. }, .. }) => {
                 self.conversation_with(*user).is_some_and(|found| found.id == conversation)
             }
-            _ => false,
+            (_, Write::Request { .. }) => false,
         })
     }
 }

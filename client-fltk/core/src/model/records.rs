@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn resync_and_another_account_start_over() {
+    fn resync_and_wipe_delete_all_records() {
         let mut model = Model::default();
         synced(&mut model, false, 3, 9);
         synced(&mut model, true, 4, 8);

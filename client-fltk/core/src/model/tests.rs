@@ -1,71 +1,94 @@
+//! Tests of the model, and the fixtures that the other tests of this crate share.
+
 use proptest::prelude::*;
 
 use super::delta::{of_changes, of_event, of_history, of_next};
-use super::timeline::TimelineRow;
 use super::*;
 use wire::limits::TYPING_TTL_MS;
 use wire::v2::code::Code;
 use wire::v2::{Event, event, item, reply};
 
-const ME: u64 = 1;
-const BO: u64 = 2;
+pub(crate) const ME: u64 = 1;
+pub(crate) const BO: u64 = 2;
 const CY: u64 = 3;
 /// Id of the conversation in these tests.
-const HERE: u64 = 7;
+pub(crate) const CHAT: u64 = 7;
 
-fn model() -> Model {
+pub(crate) fn model() -> Model {
     let mut model = Model::default();
     let account = Account { user: ME, username: "al".into(), nickname: "al".into(), view_limit: 6 };
     model.apply(&Delta::Account(account));
     model
 }
 
-fn person(user: u64) -> Person {
+pub(crate) fn person(user: u64) -> Person {
     Person { user, username: format!("u{user}"), nickname: format!("U{user}"), gone: false }
 }
 
-fn summary(users: &[u64], last_number: u64, unread: u64) -> Summary {
+pub(crate) fn summary(users: &[u64], last_number: u64, unread: u64) -> Summary {
     let members = users.iter().map(|&user| (person(user), Receipts::default())).collect();
-    Summary { conversation: HERE, members, last_number, unread, ..Summary::default() }
+    Summary { conversation: CHAT, members, last_number, unread, ..Summary::default() }
 }
 
-fn message(number: u64, sender: u64) -> Message {
+pub(crate) fn message(number: u64, sender: u64) -> Message {
     let text = Text(format!("text {number}"));
     Message { number, id: 100 + number, sender, time_ms: 1, text, deleted: false, seq: 0 }
 }
 
-fn streamed(number: u64, sender: u64) -> Delta {
-    Delta::Message { conversation: HERE, message: message(number, sender), way: MessageSource::Stream }
+pub(crate) fn streamed(number: u64, sender: u64) -> Delta {
+    Delta::Message { conversation: CHAT, message: message(number, sender), way: MessageSource::Stream }
 }
 
-fn read(user: u64, number: u64) -> Delta {
-    Delta::Mark { conversation: HERE, user, marks: Receipts { delivered: 0, read: number } }
+pub(crate) fn read(user: u64, number: u64) -> Delta {
+    Delta::Mark { conversation: CHAT, user, marks: Receipts { delivered: 0, read: number } }
 }
 
 fn deleted(number: u64) -> Delta {
-    Delta::Deleted { conversation: HERE, number }
+    Delta::Deleted { conversation: CHAT, number }
 }
 
-fn next(after: u64, numbers: &[u64], more: bool) -> Vec<Delta> {
-    let messages = numbers.iter().map(|&number| item::Message {
-        conversation: HERE,
-        number,
-        sender: BO,
-        text: "x",
-        ..Default::default()
-    });
-    of_next(HERE, after, &reply::Messages { messages: messages.collect(), more, ..Default::default() })
+/// Reply with messages of Bo.
+fn page(numbers: &[u64], more: bool) -> reply::Messages<'static> {
+    let message = |&number: &u64| item::Message { number, sender: BO, text: "x", ..Default::default() };
+    reply::Messages { messages: numbers.iter().map(message).collect(), more, ..Default::default() }
+}
+
+/// Model with a direct conversation that has no messages.
+fn with_bo() -> Model {
+    let mut model = model();
+    model.apply(&Delta::Conversation(summary(&[ME, BO], 0, 0)));
+    model
+}
+
+/// Queues the message "x".
+fn queued(key: u64, seq: u64, to: Target, state: WriteState) -> Delta {
+    Delta::Queued(Outgoing { key, seq, write: Write::Send { to, text: "x".into() }, created_ms: 1, state })
+}
+
+fn stored(key: u64, seq: u64, number: u64) -> Delta {
+    Delta::WriteState { key, seq, state: WriteState::Stored { conversation: CHAT, number } }
+}
+
+/// Numbers of the messages in memory, without deleted ones.
+fn numbers(model: &Model) -> Vec<u64> {
+    model.conversations[&CHAT].messages.values().filter(|one| !one.deleted).map(|one| one.number).collect()
+}
+
+/// Numbers before and after each range in which messages may be missing.
+fn gaps(model: &Model) -> Vec<(u64, u64)> {
+    let Conversation { messages, spans, cleared, last_number, .. } = &model.conversations[&CHAT];
+    let after = [*cleared].into_iter().chain(messages.keys().copied());
+    let before = messages.keys().copied().chain([last_number + 1]);
+    after.zip(before).filter(|&(after, before)| !spans.covers(after + 1, before.min(*last_number))).collect()
 }
 
 /// Applies the deltas in turn, and returns the number of unread messages after each.
 fn unread_after(model: &mut Model, deltas: &[Delta]) -> Vec<u64> {
-    deltas
-        .iter()
-        .map(|delta| {
-            model.apply(delta);
-            model.unread(HERE)
-        })
-        .collect()
+    let apply = |delta: &Delta| {
+        model.apply(delta);
+        model.unread(CHAT)
+    };
+    deltas.iter().map(apply).collect()
 }
 
 #[test]
@@ -86,7 +109,7 @@ fn unread_counts_others_messages_above_the_read_receipt() {
         deleted(3),
         deleted(4),
         streamed(5, BO),
-        Delta::Cleared { conversation: HERE, upto: 5 },
+        Delta::Cleared { conversation: CHAT, upto: 5 },
     ];
     assert_eq!(unread_after(&mut model, &deltas), [0, 1, 1, 1, 2, 1, 1, 2, 1, 1, 1, 1, 0, 1, 0]);
 }
@@ -94,30 +117,19 @@ fn unread_counts_others_messages_above_the_read_receipt() {
 #[test]
 fn summary_and_messages_are_not_double_counted() {
     // On a new device the summary is up to date, and the messages come in two parts.
-    let mut model = model();
-    let unread = unread_after(
-        &mut model,
-        &[
-            streamed(1, BO),
-            streamed(2, BO),
-            Delta::Conversation(summary(&[ME, BO], 4, 4)),
-            streamed(3, BO),
-            streamed(4, BO),
-            streamed(5, BO),
-        ],
-    );
-    assert_eq!(unread, [1, 2, 4, 4, 4, 5]);
+    let counted = |last_number, unread| Delta::Conversation(summary(&[ME, BO], last_number, unread));
+    let deltas = [streamed(1, BO), streamed(2, BO), counted(4, 4), streamed(3, BO), streamed(4, BO), streamed(5, BO)];
+    assert_eq!(unread_after(&mut model(), &deltas), [1, 2, 4, 4, 4, 5]);
     // The summary has counted this deletion already.
-    let mut model = self::model();
-    let deltas = [streamed(1, BO), streamed(2, BO), deleted(1), Delta::Conversation(summary(&[ME, BO], 2, 1))];
-    assert_eq!(unread_after(&mut model, &deltas).last(), Some(&1));
+    let deltas = [streamed(1, BO), streamed(2, BO), deleted(1), counted(2, 1)];
+    assert_eq!(unread_after(&mut model(), &deltas).last(), Some(&1));
     // No message was received.
-    let mut model = self::model();
-    model.apply(&Delta::Conversation(summary(&[ME, BO], 9, 9)));
-    assert_eq!(model.unread(HERE), 9);
-    assert!(model.conversations[&HERE].has_backlog());
+    let mut model = model();
+    model.apply(&counted(9, 9));
+    assert_eq!(model.unread(CHAT), 9);
+    assert!(model.conversations[&CHAT].has_backlog());
     model.apply(&read(ME, 9));
-    assert_eq!(model.unread(HERE), 0);
+    assert_eq!(model.unread(CHAT), 0);
 }
 
 #[test]
@@ -126,25 +138,22 @@ fn backlog_is_fetched_page_by_page() {
     model.apply_all(&[streamed(1, BO), streamed(2, BO)]);
     model.apply(&Delta::Conversation(Summary { behind: true, ..summary(&[ME, BO], 6, 6) }));
     let state = |model: &Model| {
-        let found = &model.conversations[&HERE];
-        (model.unread(HERE), found.handed, found.readable(), found.has_backlog(), found.next_after(ME))
+        let found = &model.conversations[&CHAT];
+        (model.unread(CHAT), found.handed, found.readable(), found.has_backlog(), found.next_after(ME))
     };
     assert_eq!(state(&model), (6, 2, 2, true, 2));
     // The newest messages are in the backlog. They show as a gap, and only summaries are pushed.
-    assert!(matches!(
-        model.timeline(HERE)[..],
-        [TimelineRow::Message(..), TimelineRow::Message(..), TimelineRow::Gap { after: 2, before: 7 }]
-    ));
+    assert_eq!((numbers(&model), gaps(&model)), (vec![1, 2], vec![(2, 7)]));
     model.apply(&Delta::Conversation(Summary { behind: true, ..summary(&[ME, BO], 7, 7) }));
     assert_eq!(state(&model), (7, 2, 2, true, 2));
     // The user has read the messages that were received.
-    model.apply(&Delta::ReadHere { conversation: HERE, upto: 2 });
+    model.apply(&Delta::ReadHere { conversation: CHAT, upto: 2 });
     assert_eq!(state(&model), (5, 2, 2, true, 2));
-    model.apply_all(&next(2, &[3, 4], true));
+    model.apply_all(&of_next(CHAT, 2, &page(&[3, 4], true)));
     assert_eq!(state(&model), (5, 4, 4, true, 4));
-    model.apply_all(&next(4, &[5, 6, 7], false));
+    model.apply_all(&of_next(CHAT, 4, &page(&[5, 6, 7], false)));
     assert_eq!(state(&model), (5, 7, 7, false, 7));
-    assert_eq!(model.timeline(HERE).len(), 7);
+    assert_eq!((numbers(&model).len(), gaps(&model)), (7, vec![]));
     // From here on messages are pushed again.
     model.apply(&streamed(8, BO));
     assert_eq!(state(&model), (6, 8, 8, false, 8));
@@ -155,33 +164,20 @@ fn viewing_history_does_not_consume_the_backlog() {
     let mut model = model();
     model.apply(&streamed(1, BO));
     model.apply(&Delta::Conversation(Summary { behind: true, ..summary(&[ME, BO], 9, 9) }));
-    let messages =
-        [9, 8].map(|number| item::Message { conversation: HERE, number, sender: BO, text: "x", ..Default::default() });
-    let page = reply::Messages { messages: messages.to_vec(), more: true, ..Default::default() };
-    model.apply_all(&of_history(HERE, 0, 9, &page));
-    assert_eq!((model.unread(HERE), model.conversations[&HERE].handed), (9, 1));
-    assert!(matches!(
-        model.timeline(HERE)[..],
-        [
-            TimelineRow::Message(..),
-            TimelineRow::Gap { after: 1, before: 8 },
-            TimelineRow::Message(..),
-            TimelineRow::Message(..)
-        ]
-    ));
+    model.apply_all(&of_history(CHAT, 0, 9, &page(&[9, 8], true)));
+    assert_eq!((model.unread(CHAT), model.conversations[&CHAT].handed), (9, 1));
+    assert_eq!((numbers(&model), gaps(&model)), (vec![1, 8, 9], vec![(1, 8)]));
     // Messages that were received in order get a delivery receipt. Those viewed in the history do not.
-    assert_eq!(model.receipts_due().collect::<Vec<_>>(), [(HERE, Receipts { delivered: 1, read: 0 })]);
+    assert_eq!(model.receipts_due().collect::<Vec<_>>(), [(CHAT, Receipts { delivered: 1, read: 0 })]);
 }
 
 #[test]
-fn a_stale_page_leaves_the_numbers_above_it_to_be_fetched() {
+fn stale_page_does_not_cover_newer_numbers() {
     for before in [0, 21] {
         let mut model = model();
         model.apply(&Delta::Conversation(summary(&[ME, BO], 20, 0)));
-        let tenth = item::Message { number: 10, sender: BO, text: "x", ..Default::default() };
-        let page = reply::Messages { messages: [tenth].into_iter().collect(), stale: true, ..Default::default() };
-        model.apply_all(&of_history(HERE, before, 20, &page));
-        let spans = &model.conversations[&HERE].spans;
+        model.apply_all(&of_history(CHAT, before, 20, &reply::Messages { stale: true, ..page(&[10], false) }));
+        let spans = &model.conversations[&CHAT].spans;
         assert!(spans.covers(1, 10) && !spans.covers(11, 11), "{spans:?}");
     }
 }
@@ -191,24 +187,13 @@ fn history_closes_gaps_even_where_messages_were_deleted() {
     let mut model = model();
     model.apply(&Delta::Conversation(summary(&[ME, BO], 10, 0)));
     model.apply(&streamed(11, BO));
-    let gap = |model: &Model| {
-        model.timeline(HERE).iter().find_map(|row| match row {
-            TimelineRow::Gap { after, before } => Some((*after, *before)),
-            _ => None,
-        })
-    };
-    let page = |numbers: &[u64], more| {
-        let messages =
-            numbers.iter().map(|&number| item::Message { number, sender: BO, text: "x", ..Default::default() });
-        reply::Messages { messages: messages.collect(), more, ..Default::default() }
-    };
-    assert_eq!(gap(&model), Some((0, 11)));
-    model.apply_all(&of_history(HERE, 11, 11, &page(&[9, 6], true)));
-    assert_eq!(gap(&model), Some((0, 6)));
-    model.apply_all(&of_history(HERE, 6, 11, &page(&[2], false)));
-    assert_eq!(gap(&model), None);
-    model.apply_all(&of_history(HERE, 6, 11, &page(&[], false)));
-    assert_eq!(gap(&model), None);
+    assert_eq!(gaps(&model), [(0, 11)]);
+    model.apply_all(&of_history(CHAT, 11, 11, &page(&[9, 6], true)));
+    assert_eq!(gaps(&model), [(0, 6)]);
+    model.apply_all(&of_history(CHAT, 6, 11, &page(&[2], false)));
+    assert!(gaps(&model).is_empty());
+    model.apply_all(&of_history(CHAT, 6, 11, &page(&[], false)));
+    assert!(gaps(&model).is_empty());
 }
 
 #[test]
@@ -217,9 +202,9 @@ fn delivery_status_requires_all_recipients() {
         let mut model = model();
         model.apply_all(&[Delta::Conversation(summary(users, 0, 0)), streamed(5, ME)]);
         for &(user, delivered, read) in marks {
-            model.apply(&Delta::Mark { conversation: HERE, user, marks: Receipts { delivered, read } });
+            model.apply(&Delta::Mark { conversation: CHAT, user, marks: Receipts { delivered, read } });
         }
-        assert_eq!(model.delivery(HERE, 5), expected, "{users:?} {marks:?}");
+        assert_eq!(model.delivery(CHAT, 5), expected, "{users:?} {marks:?}");
     };
     check(&[ME, BO], &[], Delivery::Stored);
     check(&[ME, BO], &[(BO, 4, 4), (ME, 5, 5)], Delivery::Stored);
@@ -235,54 +220,41 @@ fn delivery_status_requires_all_recipients() {
         model.apply_all(&[Delta::Conversation(summary(users, 0, 0)), streamed(5, ME), read(CY, 5)]);
         model.apply(&Delta::Person(Person { gone: true, ..person(BO) }));
         if users.len() == 2 {
-            model.conversations.get_mut(&HERE).unwrap().members.remove(&CY);
+            model.conversations.get_mut(&CHAT).unwrap().members.remove(&CY);
         }
-        assert_eq!(model.delivery(HERE, 5), expected);
+        assert_eq!(model.delivery(CHAT, 5), expected);
     }
 }
 
 #[test]
-fn a_message_goes_from_the_outbox_into_the_conversation() {
-    let outgoing = |key, to| Outgoing {
-        key,
-        seq: 0,
-        write: Write::Send { to, text: "x".into() },
-        created_ms: 1,
-        state: WriteState::Queued,
-    };
+fn echo_moves_a_message_from_the_outbox_into_the_conversation() {
     let own = |number, seq| Delta::Message {
-        conversation: HERE,
+        conversation: CHAT,
         message: Message { seq, text: "x".into(), ..message(number, ME) },
         way: MessageSource::Stream,
     };
-    let stored =
-        |key, seq, number| Delta::WriteState { key, seq, state: WriteState::Stored { conversation: HERE, number } };
     let rows = |model: &Model| {
-        let rows = model.timeline(HERE).into_iter().map(|row| match row {
-            TimelineRow::Message(message, delivery) => (message.number, delivery),
-            TimelineRow::Outgoing(outgoing, delivery) => (1000 + outgoing.key, Some(delivery)),
-            TimelineRow::Gap { .. } => (0, None),
-        });
-        rows.collect::<Vec<_>>()
+        assert!(gaps(model).is_empty());
+        let messages = numbers(model).into_iter().map(|number| (number, model.delivery(CHAT, number)));
+        let pending = model.outgoing(CHAT).map(|outgoing| (1000 + outgoing.key, model.outgoing_delivery(outgoing)));
+        messages.chain(pending).collect::<Vec<_>>()
     };
-    let queued = Some(Delivery::Queued);
-    let mut model = model();
-    model.apply(&Delta::Conversation(summary(&[ME, BO], 0, 0)));
-    model.apply(&Delta::Queued(outgoing(1, Target::Username("u2".into()))));
-    model.apply(&Delta::Queued(outgoing(2, Target::Conversation(HERE))));
-    model.apply(&Delta::Queued(outgoing(3, Target::Conversation(99))));
-    assert_eq!(rows(&model), [(1001, queued), (1002, queued)]);
+    let mut model = with_bo();
+    model.apply(&queued(1, 0, Target::Username("u2".into()), WriteState::Queued));
+    model.apply(&queued(2, 0, Target::Conversation(CHAT), WriteState::Queued));
+    model.apply(&queued(3, 0, Target::Conversation(99), WriteState::Queued));
+    assert_eq!(rows(&model), [(1001, Delivery::Queued), (1002, Delivery::Queued)]);
     model.apply(&Delta::WriteState { key: 1, seq: 11, state: WriteState::Sent });
     model.apply(&Delta::WriteState { key: 2, seq: 12, state: WriteState::Sent });
     // The reply comes before the message, which the recipient has read meanwhile.
     model.apply(&stored(1, 11, 1));
     model.apply(&read(BO, 1));
-    assert_eq!(rows(&model), [(0, None), (1001, Some(Delivery::Read)), (1002, queued)].map(|row| row)[1..]);
+    assert_eq!(rows(&model), [(1001, Delivery::Read), (1002, Delivery::Queued)]);
     model.apply(&own(1, 11));
-    assert_eq!(rows(&model), [(1, Some(Delivery::Read)), (1002, queued)]);
+    assert_eq!(rows(&model), [(1, Delivery::Read), (1002, Delivery::Queued)]);
     // The message comes first, and the reply changes nothing.
     model.apply(&own(2, 12));
-    assert_eq!(rows(&model), [(1, Some(Delivery::Read)), (2, Some(Delivery::Stored))]);
+    assert_eq!(rows(&model), [(1, Delivery::Read), (2, Delivery::Stored)]);
     model.apply(&stored(2, 12, 2));
     assert_eq!(rows(&model).len(), 2);
     // The message is deleted before it has come back.
@@ -297,10 +269,10 @@ fn a_message_goes_from_the_outbox_into_the_conversation() {
 fn disconnect_clears_typing_and_presence() {
     let mut model = model();
     model.apply(&Delta::Link(Link { state: LinkState::Online, ..Link::default() }));
-    let typing = Event::Typing(event::Typing { conversation: HERE, user: BO, on: true });
+    let typing = Event::Typing(event::Typing { conversation: CHAT, user: BO, on: true });
     model.apply_all(&of_event(&typing, 1_000));
     model.apply_all(&of_event(&Event::Presence(event::Presence { user: BO, online: true }), 1_000));
-    let typing_at = |model: &Model, now| model.typing(HERE, now).collect::<Vec<_>>();
+    let typing_at = |model: &Model, now| model.typing(CHAT, now).collect::<Vec<_>>();
     assert_eq!(typing_at(&model, 999 + TYPING_TTL_MS), [BO]);
     assert!(typing_at(&model, 1_000 + TYPING_TTL_MS).is_empty());
     assert!(model.is_online(BO));
@@ -319,46 +291,33 @@ fn disconnect_clears_typing_and_presence() {
 #[test]
 fn events_advance_the_cursor_and_resync_orphans_history() {
     let mut model = model();
-    model.apply_all(&of_event(
-        &Event::Message(item::Message {
-            id: 5,
-            conversation: HERE,
-            number: 1,
-            sender: BO,
-            text: "x",
-            ..Default::default()
-        }),
-        0,
-    ));
-    assert_eq!((model.cursor, model.unread(HERE)), (5, 1));
-    model.apply(&Delta::Draft { conversation: HERE, text: "begun".into() });
+    let pushed = item::Message { id: 5, conversation: CHAT, number: 1, sender: BO, text: "x", ..Default::default() };
+    model.apply_all(&of_event(&Event::Message(pushed), 0));
+    assert_eq!((model.cursor, model.unread(CHAT)), (5, 1));
+    model.apply(&Delta::Draft { conversation: CHAT, text: "begun".into() });
     let summary = item::Conversation { conversation: 8, last_number: 2, ..Default::default() };
     let changes = reply::Changes { conversations: vec![summary], cursor: 3, resync: true, ..Default::default() };
     model.apply_all(&of_changes(&changes));
-    assert_eq!(model.conversations.keys().copied().collect::<Vec<_>>(), [8, HERE | orphaned::ORPHANED_ID_MIN]);
-    assert_eq!(
-        (model.unread_total(), model.receipts_due().count()),
-        (0, 0),
-        "orphaned history has no unread messages or receipts"
-    );
+    assert_eq!(model.conversations.keys().copied().collect::<Vec<_>>(), [8, CHAT | orphaned::ORPHANED_ID_MIN]);
+    // Orphaned history has no unread messages or receipts.
+    assert_eq!((model.unread_total(), model.receipts_due().count()), (0, 0));
     assert_eq!((model.cursor, model.synced, model.drafts.len()), (3, true, 1));
     assert!(of_event(&Event::Bye(event::Bye { code: Code::Stopping, text: "" }), 0).is_empty());
 }
 
 #[test]
 fn trim_bounds_memory_but_keeps_unread_messages() {
-    let mut model = model();
-    model.apply(&Delta::Conversation(summary(&[ME, BO], 0, 0)));
+    let mut model = with_bo();
     let last = crate::limits::MEMORY_MESSAGES_MAX as u64 + 1;
     (1..=last).for_each(|number| model.apply(&streamed(number, BO)));
     model.trim(None);
-    assert_eq!((model.conversations[&HERE].messages.len() as u64, model.unread(HERE)), (last, last));
+    assert_eq!((model.conversations[&CHAT].messages.len() as u64, model.unread(CHAT)), (last, last));
     model.apply(&read(ME, last - 300));
     let before = model.hash();
-    model.trim(Some(HERE));
-    assert_eq!(model.conversations[&HERE].messages.len() as u64, last);
+    model.trim(Some(CHAT));
+    assert_eq!(model.conversations[&CHAT].messages.len() as u64, last);
     model.trim(None);
-    assert_eq!((model.conversations[&HERE].messages.len(), model.unread(HERE), model.hash()), (300, 300, before));
+    assert_eq!((model.conversations[&CHAT].messages.len(), model.unread(CHAT), model.hash()), (300, 300, before));
 }
 
 #[test]
@@ -368,7 +327,7 @@ fn hash_covers_only_replicated_state() {
     // Another device never held the deleted message, and has its own draft and presence.
     let mut other = model();
     other.apply_all(&[streamed(2, ME), Delta::Conversation(summary(&[ME, BO], 2, 0))]);
-    other.apply(&Delta::Draft { conversation: HERE, text: "begun".into() });
+    other.apply(&Delta::Draft { conversation: CHAT, text: "begun".into() });
     other.apply(&Delta::Presence { user: BO, online: true });
     assert_eq!(one.hash(), other.hash());
     for delta in
@@ -384,7 +343,7 @@ fn hash_covers_only_replicated_state() {
 fn names_and_titles() {
     let mut model = model();
     model.apply(&Delta::Conversation(summary(&[ME, BO, CY], 0, 0)));
-    assert_eq!((model.title(HERE), model.title(99)), ("U2, U3".into(), "#99".into()));
+    assert_eq!((model.title(CHAT), model.title(99)), ("U2, U3".into(), "#99".into()));
     model.apply(&Delta::Person(Person { gone: true, ..person(BO) }));
     assert_eq!((model.name(BO), model.name(44)), ("U2 (deleted)".into(), "user 44".into()));
     assert!(model.person_named("u2").is_none() && model.person_named("u3").is_some());
@@ -400,35 +359,31 @@ fn colliding_nickname_is_shown_with_the_user_name() {
     let mut model = model();
     model.apply(&Delta::Conversation(summary(&[ME, BO, CY], 0, 0)));
     let called = |user, nickname: &str| Delta::Person(Person { nickname: nickname.into(), ..person(user) });
-    let check = |model: &Model, me: &str, bo: &str, cy: &str| {
-        assert_eq!((&*model.name(ME), &*model.name(BO), &*model.name(CY)), (me, bo, cy));
-    };
+    let names = |model: &Model| [ME, BO, CY].map(|user| model.name(user));
     model.apply(&called(BO, "Ann"));
-    check(&model, "al", "Ann", "U3");
-    // Names in another case, or with letters that look the same, count as equal.
-    model.apply(&called(CY, "ann"));
-    check(&model, "al", "Ann (@u2)", "ann (@u3)");
-    assert_eq!(model.title(HERE), "Ann (@u2), ann (@u3)");
-    model.apply(&called(CY, "Аnn"));
-    check(&model, "al", "Ann (@u2)", "Аnn (@u3)");
-    // A nickname may also be another person's user name, or the user's own.
-    model.apply(&called(CY, "U2"));
-    check(&model, "al", "Ann", "U2 (@u3)");
-    model.apply(&called(CY, "AL"));
-    check(&model, "al (@al)", "Ann", "AL (@u3)");
-    model.apply(&called(CY, "Cy"));
-    check(&model, "al", "Ann", "Cy");
-    // No nickname can imitate the brackets or the title that the program itself uses.
-    model.apply(&called(CY, "Bo (@u2)"));
-    check(&model, "al", "Ann", "Bo (@u2) (@u3)");
-    model.apply(&called(CY, "notes"));
-    check(&model, "al", "Ann", "notes (@u3)");
+    for (nickname, expected) in [
+        ("U3", ["al", "Ann", "U3"]),
+        // Names in another case, or with letters that look the same, count as equal.
+        ("ann", ["al", "Ann (@u2)", "ann (@u3)"]),
+        ("Аnn", ["al", "Ann (@u2)", "Аnn (@u3)"]),
+        // A nickname may also be another person's user name, or the user's own.
+        ("U2", ["al", "Ann", "U2 (@u3)"]),
+        ("AL", ["al (@al)", "Ann", "AL (@u3)"]),
+        ("Cy", ["al", "Ann", "Cy"]),
+        // No nickname can imitate the brackets or the title that the program itself uses.
+        ("Bo (@u2)", ["al", "Ann", "Bo (@u2) (@u3)"]),
+        ("notes", ["al", "Ann", "notes (@u3)"]),
+    ] {
+        model.apply(&called(CY, nickname));
+        assert_eq!(names(&model), expected);
+        assert_eq!(model.title(CHAT), expected[1..].join(", "));
+    }
     // A deleted account causes no collision, and cannot pass for a live one.
     model.apply(&Delta::Person(Person { gone: true, nickname: "Ann".into(), ..person(CY) }));
-    check(&model, "al", "Ann", "Ann (@u3) (deleted)");
+    assert_eq!(names(&model), ["al", "Ann", "Ann (@u3) (deleted)"]);
     model.apply(&called(CY, "Ann"));
     model.apply(&Delta::Person(Person { gone: true, ..person(BO) }));
-    check(&model, "al", "U2 (deleted)", "Ann");
+    assert_eq!(names(&model), ["al", "U2 (deleted)", "Ann"]);
     model.apply(&Delta::OrphanHistory);
     assert_eq!(model.name(ME), "al");
 }
@@ -441,7 +396,7 @@ fn name_lookup_folds_case_and_lookalikes() {
     };
     model.apply(&Delta::Conversation(summary(&[ME, BO], 0, 0)));
     model.apply(&named(BO, "Łukasz", "Café"));
-    let fits = |text: &str| model.fits(HERE, &Pattern::parse(text));
+    let fits = |text: &str| model.fits(CHAT, &Pattern::parse(text));
     for text in ["lukasz", "ŁUKASZ", "cafe", "CAFÉ", "l*z", ""] {
         assert!(fits(text), "{text}");
     }
@@ -472,8 +427,7 @@ proptest! {
                 _ => deleted(number.min(*last).max(1)),
             })
         }).collect();
-        let mut once = model();
-        once.apply(&Delta::Conversation(summary(&[ME, BO], 0, 0)));
+        let mut once = with_bo();
         let mut twice = once.clone();
         once.apply_all(&deltas);
         twice.apply_all(&deltas);
@@ -485,44 +439,26 @@ proptest! {
 
 #[test]
 fn other_message_with_same_sequence_number_leaves_outbox_intact() {
-    let write = Write::Send { to: Target::Conversation(HERE), text: "x".into() };
     let mut model = model();
-    model.apply(&Delta::Queued(Outgoing { key: 1, seq: 11, write, created_ms: 1, state: WriteState::Sent }));
-    model.apply(&Delta::Message {
-        conversation: HERE,
-        message: Message { seq: 11, ..message(1, ME) },
-        way: MessageSource::Stream,
-    });
+    model.apply(&queued(1, 11, Target::Conversation(CHAT), WriteState::Sent));
+    let message = Message { seq: 11, ..message(1, ME) };
+    model.apply(&Delta::Message { conversation: CHAT, message, way: MessageSource::Stream });
     assert_eq!(model.outbox.len(), 1);
 }
 
 #[test]
-fn a_stored_message_that_is_gone_leaves_the_outbox() {
-    let stored =
-        |key, seq, number| Delta::WriteState { key, seq, state: WriteState::Stored { conversation: HERE, number } };
-    let write = Write::Send { to: Target::Conversation(HERE), text: "x".into() };
-    let outgoing = Outgoing { key: 1, seq: 0, write, created_ms: 1, state: WriteState::Queued };
-    let begun = || {
+fn stored_message_that_was_deleted_leaves_the_outbox() {
+    let pending_after = |steps: &[&[Delta]]| {
         let mut model = model();
-        model.apply(&streamed(1, BO));
-        model.apply(&Delta::Queued(outgoing.clone()));
-        model
+        model.apply_all(&[streamed(1, BO), queued(1, 0, Target::Conversation(CHAT), WriteState::Queued)]);
+        model.apply_all(&steps.concat());
+        model.outbox.len()
     };
-    // The message is deleted before the reply to its sending comes.
-    let mut model = begun();
-    model.apply(&Delta::Deleted { conversation: HERE, number: 2 });
-    model.apply(&stored(1, 11, 2));
-    assert!(model.outbox.is_empty());
-
+    let reply = [stored(1, 11, 2)];
+    assert_eq!(pending_after(&[&reply]), 1, "the echo may still come");
+    assert_eq!(pending_after(&[&[deleted(2)], &reply]), 0);
     // The message is missing on a page of the history, which comes before the reply or after it.
-    let page = || of_history(HERE, 3, 0, &reply::Messages { more: false, ..Default::default() });
-    let mut model = begun();
-    model.apply_all(&page());
-    model.apply(&stored(1, 11, 2));
-    assert!(model.outbox.is_empty());
-    let mut model = begun();
-    model.apply(&stored(1, 11, 2));
-    assert_eq!(model.outbox.len(), 1, "it may come yet");
-    model.apply_all(&page());
-    assert!(model.outbox.is_empty());
+    let history = of_history(CHAT, 3, 0, &page(&[], false));
+    assert_eq!(pending_after(&[&history, &reply]), 0);
+    assert_eq!(pending_after(&[&reply, &history]), 0);
 }

@@ -213,8 +213,8 @@ mod tests {
     #[test]
     fn nothing_is_wrapped_without_a_terminal() {
         let text = "word ".repeat(100);
-        assert_eq!(super::wrap("a: ", &text, None), format!("a: {}", text.trim_end()));
-        assert_eq!(super::wrap("a: ", "one\ntwo", None), "a: one\n   two", "a further line is no other message");
+        assert_eq!(wrap("a: ", &text, None), format!("a: {}", text.trim_end()));
+        assert_eq!(wrap("a: ", "one\ntwo", None), "a: one\n   two", "a further line is no other message");
     }
 
     #[test]
@@ -229,12 +229,12 @@ mod tests {
             "\u{ab}`漢字漢字 漢字漢字漢字`\u{bb}",
         ];
         for text in whole {
-            let wrapped = super::wrap("12:00 bo: ", &format!("look at {text} please"), Some(30));
+            let wrapped = wrap("12:00 bo: ", &format!("look at {text} please"), Some(30));
             assert!(wrapped.lines().any(|line| line.contains(text)), "{wrapped}");
             assert!(wrapped.lines().count() > 1, "{wrapped}");
         }
         let code = "```\nlet it = stay(in, one, piece, however, long);\n```\n    indented = code, that, is, as, long, as, this\nplain text that is wrapped here";
-        let wrapped = super::wrap("bo: ", code, Some(30));
+        let wrapped = wrap("bo: ", code, Some(30));
         assert_eq!(
             wrapped,
             "bo: ```\n    let it = stay(in, one, piece, however, long);\n    ```\n        indented = code, that, is, as, long, as, this\n    plain text that is wrapped\n    here"

@@ -88,7 +88,7 @@ impl Tail<'_> {
             self.was_empty = !matches!(answer, Some(Ok(Answer::Messages { messages, .. })) if !messages.is_empty());
             self.next = None;
         }
-        let (mut read, mut behind) = (Vec::new(), None);
+        let (mut read, mut with_backlog) = (Vec::new(), None);
         let is_followed =
             |found: &&Conversation| !is_orphaned(found.id) && self.only.is_none_or(|only| only == found.id);
         for found in client.model.conversations.values().filter(is_followed) {
@@ -107,7 +107,7 @@ impl Tail<'_> {
                 read.push((found.id, upto));
             }
             if found.has_backlog() {
-                behind = Some(found.id);
+                with_backlog = Some(found.id);
             }
         }
         // A message counts as read only after it was written.
@@ -118,7 +118,7 @@ impl Tail<'_> {
             }
         }
         if self.next.is_none()
-            && let Some(conversation) = behind
+            && let Some(conversation) = with_backlog
             && self.online
             && !(self.stale && self.was_empty)
         {

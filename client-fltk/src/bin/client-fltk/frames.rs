@@ -1,6 +1,7 @@
 //! Frame timing for `cargo xtask bench client`. Off unless `--frames` is given.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -59,9 +60,7 @@ impl Frames {
     /// Reports the count, median, p99 and maximum of each kind, as JSON.
     pub(crate) fn report(&self) -> Option<String> {
         let measured = self.0.as_ref()?.borrow();
-        let mut kinds: Vec<_> = measured.frames.iter().map(|(what, _)| *what).collect();
-        kinds.sort_unstable();
-        kinds.dedup();
+        let kinds: BTreeSet<_> = measured.frames.iter().map(|(what, _)| *what).collect();
         let of = |kind: &str| {
             let mut times: Vec<_> =
                 measured.frames.iter().filter(|(what, _)| *what == kind).map(|(_, took)| took.as_micros()).collect();

@@ -94,7 +94,7 @@ struct Program {
     shell: Shell,
     settings: Settings,
     driver: Option<Driver>,
-    asked: HashMap<Ticket, Purpose>,
+    purposes: HashMap<Ticket, Purpose>,
     /// Commands for the views, which run at the end of this turn.
     for_views: Vec<Cmd>,
     clock: Clock,
@@ -110,9 +110,9 @@ impl Program {
         let posted = Rc::new(RefCell::new(VecDeque::new()));
         let ui = Ui::new(Rc::clone(&app), Rc::clone(&posted));
         let shell = Shell::new(&ui, "Samira", frames.clone());
-        let (driver, asked, clock) = (None, HashMap::new(), Clock::start());
+        let (driver, purposes, clock) = (None, HashMap::new(), Clock::start());
         let (for_views, tick_at) = (Vec::new(), Rc::default());
-        let program = Self { fltk, app, posted, shell, settings, driver, asked, for_views, clock, tick_at, frames };
+        let program = Self { fltk, app, posted, shell, settings, driver, purposes, for_views, clock, tick_at, frames };
         if let Some(kept) = program.theme_path().and_then(|path| std::fs::read_to_string(path).ok()) {
             program.app.borrow_mut().settings.theme = Theme::named(&kept);
         }
@@ -138,7 +138,7 @@ impl Program {
     fn connect(&mut self) {
         // Only one driver can use the profile, so the old one ends first.
         self.driver = None;
-        self.asked.clear();
+        self.purposes.clear();
         let why = match Driver::start(self.settings.clone(), fltk::app::awake) {
             Ok(driver) => {
                 // A window that appeared before the model would show the wrong page, and drop the first keys.
@@ -199,9 +199,9 @@ impl Program {
             if wants.is_empty() {
                 break;
             }
-            let before = self.asked.len();
+            let before = self.purposes.len();
             wants.into_iter().for_each(|msg| self.handle(msg));
-            if self.asked.len() == before {
+            if self.purposes.len() == before {
                 break;
             }
         }
@@ -224,7 +224,7 @@ impl Program {
             Event::Model(model) => self.handle(Msg::Started(model)),
             Event::Changed(deltas) => self.handle(Msg::Changed(deltas)),
             Event::Answer { ticket, outcome } => {
-                if let Some(of) = self.asked.remove(&ticket) {
+                if let Some(of) = self.purposes.remove(&ticket) {
                     self.handle(Msg::Answered(of, outcome));
                 }
             }
@@ -239,7 +239,7 @@ impl Program {
         for cmd in cmds {
             match cmd {
                 Cmd::Ask(command, of) => match self.driver.as_ref().map(|driver| driver.send(command)) {
-                    Some(Ok(ticket)) => _ = self.asked.insert(ticket, of),
+                    Some(Ok(ticket)) => _ = self.purposes.insert(ticket, of),
                     Some(Err(error @ SendError::Busy)) => {
                         let failure = Failure::Busy(error.to_string());
                         self.posted.borrow_mut().push_back(Msg::Answered(of, Err(failure)));

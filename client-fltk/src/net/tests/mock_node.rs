@@ -1,6 +1,6 @@
 //! In-process mock node: the server side of `wire`, in-memory conversations, and fault injection.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::AtomicBool;
@@ -71,10 +71,19 @@ struct KnownDevice {
     replies: BTreeMap<u64, Result<(u64, u64, u64), Code>>,
 }
 
-#[derive(Default)]
 struct Conversation {
-    members: Vec<(u64, u64, u64)>,
-    messages: Vec<(u64, u64, String, bool, u64, u64)>,
+    /// Members with their receipts.
+    members: Vec<item::Mark>,
+    messages: Vec<StoredMessage>,
+}
+
+struct StoredMessage {
+    id: u64,
+    sender: u64,
+    /// Empty once the message is deleted.
+    text: String,
+    device: u64,
+    seq: u64,
 }
 
 #[derive(Clone, Copy)]
@@ -179,10 +188,10 @@ impl Node {
     /// Texts of all messages in a conversation.
     pub(crate) fn texts(&self, conversation: u64) -> Vec<String> {
         let state = self.state();
-        state.conversations[conversation as usize - 1].messages.iter().map(|message| message.2.clone()).collect()
+        state.conversations[conversation as usize - 1].messages.iter().map(|message| message.text.clone()).collect()
     }
 
-    /// Creates the tokens of all devices worthless.
+    /// Invalidates the tokens of all devices.
     pub(crate) fn forget_tokens(&self) {
         for device in self.state().devices.values_mut() {
             (device.token, device.former_token) = ([0xff; 24], None);
@@ -210,10 +219,10 @@ impl Node {
         state.changes.truncate(count);
         let last = state.cursor();
         for conversation in &mut state.conversations {
-            conversation.messages.retain(|message| message.1 <= last);
-            for (_, delivered, read) in &mut conversation.members {
-                let held = conversation.messages.len() as u64;
-                (*delivered, *read) = ((*delivered).min(held), (*read).min(held));
+            conversation.messages.retain(|message| message.id <= last);
+            let held = conversation.messages.len() as u64;
+            for member in &mut conversation.members {
+                (member.delivered, member.read) = (member.delivered.min(held), member.read.min(held));
             }
         }
     }
@@ -246,23 +255,23 @@ fn send(stream: &mut TcpStream, codec: Codec, frame: &FromNode<'_>) {
     let _ = stream.write_all(&bytes);
 }
 
-fn serve(state: &Mutex<ClusterState>, mut stream: TcpStream, cluster: &str) {
-    let mut buffer = Vec::new();
+/// Appends the next bytes of a connection to `buffer`. Returns false once it has ended.
+fn read_more(buffer: &mut Vec<u8>, stream: &mut TcpStream) -> bool {
     let mut chunk = [0; 4096];
-    let mut more = |buffer: &mut Vec<u8>, stream: &mut TcpStream| match stream.read(&mut chunk) {
-        Ok(got @ 1..) => {
-            buffer.extend_from_slice(&chunk[..got]);
-            true
-        }
-        _ => false,
-    };
-    if !more(&mut buffer, &mut stream) {
+    let got = stream.read(&mut chunk).unwrap_or(0);
+    buffer.extend_from_slice(&chunk[..got]);
+    got > 0
+}
+
+fn serve(state: &Mutex<ClusterState>, mut stream: TcpStream, cluster: &'static str) {
+    let mut buffer = Vec::new();
+    if !read_more(&mut buffer, &mut stream) {
         return;
     }
     let codec = match Codec::sniff(buffer[0]) {
         Some(Codec::Samira2) => {
             while buffer.len() < samira2::PREFACE.len() {
-                assert!(more(&mut buffer, &mut stream));
+                assert!(read_more(&mut buffer, &mut stream));
             }
             assert_eq!(buffer[..4], samira2::PREFACE);
             buffer.drain(..4);
@@ -290,9 +299,12 @@ fn serve(state: &Mutex<ClusterState>, mut stream: TcpStream, cluster: &str) {
             match server.handle_frame(request) {
                 Step::Execute { id: re, request } => {
                     let mut state = state.lock().unwrap();
-                    if !state.answer(id, &mut server, re, &request, &mut stream, codec, cluster) {
+                    let leniency = state.leniency.unwrap_or(|_| {});
+                    let Some(mut reply) = state.answer(id, &mut server, &request, &stream, cluster) else {
                         break 'connection;
-                    }
+                    };
+                    leniency(&mut reply);
+                    send(&mut stream, codec, &FromNode::Reply { re, reply: Some(reply) });
                     server.handle_answered(re);
                     state.push();
                 }
@@ -302,7 +314,7 @@ fn serve(state: &Mutex<ClusterState>, mut stream: TcpStream, cluster: &str) {
                 Step::Bye { .. } | Step::Drop => break 'connection,
             }
         }
-        if !more(&mut buffer, &mut stream) {
+        if !read_more(&mut buffer, &mut stream) {
             break;
         }
     }
@@ -330,18 +342,20 @@ impl ClusterState {
         self.users.iter().position(|user| user.name == name).map(|at| at as u64 + 1)
     }
 
+    fn conversation(&self, id: u64) -> &Conversation {
+        &self.conversations[id as usize - 1]
+    }
+
     fn direct(&mut self, one: u64, two: u64) -> u64 {
-        let has = |conversation: &Conversation, user| conversation.members.iter().any(|member| member.0 == user);
-        let found = self.conversations.iter().position(|found| {
-            has(found, one) && has(found, two) && found.members.len() == if one == two { 1 } else { 2 }
-        });
-        let at = found.unwrap_or_else(|| {
-            let mut members = vec![(one, 0, 0), (two, 0, 0)];
-            members.dedup();
-            self.conversations.push(Conversation { members, messages: Vec::new() });
-            self.conversations.len() - 1
-        });
-        at as u64 + 1
+        let users = BTreeSet::from([one, two]);
+        let is_theirs = |found: &Conversation| found.members.iter().map(|member| &member.user).eq(&users);
+        if let Some(at) = self.conversations.iter().position(is_theirs) {
+            return at as u64 + 1;
+        }
+        let conversation = self.conversations.len() as u64 + 1;
+        let members = users.iter().map(|&user| item::Mark { conversation, user, delivered: 0, read: 0 }).collect();
+        self.conversations.push(Conversation { members, messages: Vec::new() });
+        conversation
     }
 
     fn change(&mut self, conversation: u64, what: ChangeKind) -> u64 {
@@ -351,49 +365,39 @@ impl ClusterState {
     }
 
     fn store(&mut self, conversation: u64, sender: u64, text: &str, seq: u64, device: u64) -> (u64, u64) {
-        let number = self.conversations[conversation as usize - 1].messages.len() as u64 + 1;
+        let number = self.conversation(conversation).messages.len() as u64 + 1;
         let id = self.change(conversation, ChangeKind::Message(number));
-        self.conversations[conversation as usize - 1].messages.push((sender, id, text.into(), false, seq, device));
+        let message = StoredMessage { id, sender, text: text.into(), device, seq };
+        self.conversations[conversation as usize - 1].messages.push(message);
         (number, id)
     }
 
     fn message(&self, conversation: u64, number: u64, device: u64) -> item::Message<'_> {
-        let (sender, id, text, deleted, seq, by) =
-            &self.conversations[conversation as usize - 1].messages[number as usize - 1];
-        item::Message {
-            id: *id,
-            conversation,
-            number,
-            sender: *sender,
-            time_ms: 1_000 + id,
-            text: if *deleted { "" } else { text },
-            seq: if *by == device { *seq } else { 0 },
-            length: 0,
-        }
+        let stored = &self.conversation(conversation).messages[number as usize - 1];
+        let &StoredMessage { id, sender, ref text, .. } = stored;
+        let seq = if stored.device == device { stored.seq } else { 0 };
+        item::Message { id, conversation, number, sender, time_ms: 1_000 + id, text, seq, length: 0 }
     }
 
     fn summary(&self, conversation: u64, user: u64) -> item::Conversation<'_> {
-        let found = &self.conversations[conversation as usize - 1];
-        let read = found.members.iter().find(|member| member.0 == user).map_or(0, |member| member.2);
-        let unread =
-            (1..).zip(&found.messages).filter(|(number, message)| *number > read && message.0 != user && !message.3);
-        let unread = unread.count() as u64;
-        let members = found.members.iter().map(|&(user, delivered, read)| item::Member {
-            person: item::Person { user, username: &self.users[user as usize - 1].name, ..Default::default() },
-            delivered,
-            read,
-        });
-        item::Conversation {
-            conversation,
-            members: members.collect(),
-            last_number: found.messages.len() as u64,
-            unread,
-            ..Default::default()
-        }
+        let Conversation { members, messages } = self.conversation(conversation);
+        let after_receipt = messages.iter().skip(self.mark(conversation, user).read as usize);
+        let unread = after_receipt.filter(|message| message.sender != user && !message.text.is_empty()).count() as u64;
+        let member = |mark: &item::Mark| item::Member {
+            person: self.person(mark.user),
+            delivered: mark.delivered,
+            read: mark.read,
+        };
+        let (members, last_number) = (members.iter().map(member).collect(), messages.len() as u64);
+        item::Conversation { conversation, members, last_number, unread, ..Default::default() }
+    }
+
+    fn person(&self, user: u64) -> item::Person<'_> {
+        item::Person { user, username: &self.users[user as usize - 1].name, ..Default::default() }
     }
 
     fn sees(&self, conversation: u64, user: u64) -> bool {
-        self.conversations[conversation as usize - 1].members.iter().any(|member| member.0 == user)
+        self.conversation(conversation).members.iter().any(|member| member.user == user)
     }
 
     /// Sends new changes to every connection that has caught up.
@@ -435,14 +439,11 @@ impl ClusterState {
     }
 
     fn mark(&self, conversation: u64, user: u64) -> item::Mark {
-        let members = &self.conversations[conversation as usize - 1].members;
-        let (_, delivered, read) = *members.iter().find(|member| member.0 == user).unwrap();
-        item::Mark { conversation, user, delivered, read }
+        *self.conversation(conversation).members.iter().find(|member| member.user == user).unwrap()
     }
 
     fn changes(&self, cursor: u64, to: Identity) -> reply::Changes<'_> {
         let mut changes = reply::Changes { stale: self.stale, ..Default::default() };
-        let (mut messages, mut deleted, mut marks, mut summaries) = (vec![], vec![], vec![], vec![]);
         changes.resync = !self.stale && cursor > self.cursor();
         let cursor = if changes.resync { 0 } else { cursor };
         let new = self.changes.iter().skip(cursor as usize);
@@ -458,52 +459,38 @@ impl ClusterState {
             }
             match change.what {
                 ChangeKind::Message(number) => {
-                    messages.push(self.message(change.conversation, number, to.device));
+                    changes.messages.push(self.message(change.conversation, number, to.device));
                     if number == 1 {
-                        summaries.push(self.summary(change.conversation, to.user));
+                        changes.conversations.push(self.summary(change.conversation, to.user));
                     }
                 }
                 ChangeKind::Deleted(number) => {
-                    deleted.push(item::Deleted { id: change.id, conversation: change.conversation, number });
+                    changes.deleted.push(item::Deleted { id: change.id, conversation: change.conversation, number });
                 }
-                ChangeKind::Mark(user) => marks.push(self.mark(change.conversation, user)),
+                ChangeKind::Mark(user) => changes.marks.push(self.mark(change.conversation, user)),
                 ChangeKind::Record(user, _) if user != to.user => {}
                 ChangeKind::Record(_, value) => {
                     changes.records.push(item::Record { table: TABLE, key: change.conversation, value });
                 }
             }
         }
-        changes.messages = messages;
-        changes.deleted = deleted;
-        changes.marks = marks;
-        changes.conversations = summaries;
         changes
     }
 
-    /// Answers a request. Returns false if the connection is to be closed without a reply.
-    #[allow(clippy::too_many_arguments)]
+    /// Answers a request on the connection `id`. `None`: the connection is to be closed without a reply.
     fn answer(
         &mut self,
         id: u64,
         server: &mut Server,
-        re: u64,
         request: &Request<'_>,
-        stream: &mut TcpStream,
-        codec: Codec,
-        cluster: &str,
-    ) -> bool {
+        stream: &TcpStream,
+        cluster: &'static str,
+    ) -> Option<Reply<'_>> {
         let identity = server.identity().unwrap_or(Identity { user: 0, device: 0, read_only: false });
-        let leniency = self.leniency.unwrap_or(|_| {});
-        let reply_with = |stream: &mut TcpStream, mut reply: Reply<'_>| {
-            leniency(&mut reply);
-            send(stream, codec, &FromNode::Reply { re, reply: Some(reply) });
-        };
-        let reply = match request {
+        Some(match request {
             Request::Hello(_) => {
                 let nodes = self.nodes.iter().map(|address| item::Node { name: "n", address, leader: false }).collect();
-                let welcome = reply::Welcome { samira: 2, cluster, node: "n1", nodes, ..Default::default() };
-                reply_with(stream, Reply::Welcome(welcome));
-                return true;
+                Reply::Welcome(reply::Welcome { samira: 2, cluster, node: "n1", nodes, ..Default::default() })
             }
             Request::Signup(_) | Request::Login(_) | Request::Resume(_) if self.busy_ms > 0 => {
                 Reply::Error(Error { code: Code::Busy, text: "busy", retry_ms: std::mem::take(&mut self.busy_ms) })
@@ -516,14 +503,14 @@ impl ClusterState {
                     error(Code::NameTaken)
                 } else {
                     let user = self.user(signup.username, signup.password);
-                    self.enter(id, server, user, 0, None)
+                    self.log_in(id, server, user, 0, None)
                 }
             }
             Request::Login(login) => {
                 self.logins.push("login");
                 match self.user_named(login.username) {
                     Some(user) if self.users[user as usize - 1].password == login.password => {
-                        self.enter(id, server, user, login.device, None)
+                        self.log_in(id, server, user, login.device, None)
                     }
                     _ if self.stale => error(Code::Unavailable),
                     _ => error(Code::BadCredentials),
@@ -538,26 +525,21 @@ impl ClusterState {
                 match self.devices.get(&resume.device).filter(|device| fits(device)) {
                     Some(device) => {
                         let user = device.user;
-                        self.enter(id, server, user, resume.device, token)
+                        self.log_in(id, server, user, resume.device, token)
                     }
                     None if self.stale => error(Code::Unavailable),
                     None => error(Code::BadToken),
                 }
             }
             Request::Sync(sync) => {
-                let changes = self.changes(sync.cursor, identity);
-                let (cursor, done) = (changes.cursor, !changes.more);
-                reply_with(stream, Reply::Changes(changes));
+                let reply::Changes { cursor, more, .. } = self.changes(sync.cursor, identity);
                 let connection = self.connections.iter_mut().find(|connection| connection.id == id).unwrap();
-                (connection.cursor, connection.pushed) = (cursor, done);
-                return true;
+                (connection.cursor, connection.pushed) = (cursor, !more);
+                Reply::Changes(self.changes(sync.cursor, identity))
             }
-            Request::Send(asked) => match self.sent(identity, asked) {
-                Some(reply) => reply,
-                None => return false,
-            },
+            Request::Send(request) => self.sent(identity, request)?,
             Request::Clear(clear) => {
-                // Clients only send a blank here, which uses up a number.
+                // Clients only send a blank here, which consumes a sequence number.
                 let device = self.devices.get_mut(&identity.device).unwrap();
                 assert_eq!((clear.conversation, clear.seq), (0, device.last_seq + 1));
                 device.last_seq += 1;
@@ -568,7 +550,7 @@ impl ClusterState {
                 assert_eq!(delete.seq, device.last_seq + 1);
                 device.last_seq += 1;
                 for &number in delete.numbers.iter() {
-                    self.conversations[delete.conversation as usize - 1].messages[number as usize - 1].3 = true;
+                    self.conversations[delete.conversation as usize - 1].messages[number as usize - 1].text.clear();
                     self.change(delete.conversation, ChangeKind::Deleted(number));
                 }
                 Reply::Removed(reply::Count { count: delete.numbers.len() as u64 })
@@ -576,56 +558,46 @@ impl ClusterState {
             Request::Mark(marks) => {
                 for mark in marks.marks.iter() {
                     let members = &mut self.conversations[mark.conversation as usize - 1].members;
-                    let member = members.iter_mut().find(|member| member.0 == identity.user).unwrap();
-                    member.2 = member.2.max(mark.read);
-                    member.1 = member.1.max(mark.delivered).max(member.2);
+                    let member = members.iter_mut().find(|member| member.user == identity.user).unwrap();
+                    member.read = member.read.max(mark.read);
+                    member.delivered = member.delivered.max(mark.delivered).max(member.read);
                     self.change(mark.conversation, ChangeKind::Mark(identity.user));
                 }
                 Reply::Done(Default::default())
             }
-            Request::History(asked) if asked.conversation > self.conversations.len() as u64 => {
+            Request::History(request) if request.conversation > self.conversations.len() as u64 => {
                 error(if self.stale { Code::Unavailable } else { Code::NoSuchConversation })
             }
-            Request::History(asked) => {
+            Request::History(request) => {
                 if self.slow_history {
                     // The wait ends early if the client leaves.
                     stream.set_read_timeout(Some(HISTORY_DELAY)).unwrap();
                     let _ = stream.peek(&mut [0]);
                     stream.set_read_timeout(None).unwrap();
                 }
-                let before = if asked.before == 0 { u64::MAX } else { asked.before };
-                let last = self.conversations[asked.conversation as usize - 1].messages.len() as u64;
+                let before = if request.before == 0 { u64::MAX } else { request.before };
+                let last = self.conversation(request.conversation).messages.len() as u64;
                 let numbers = (1..=last).rev().filter(|number| *number < before);
                 let messages: Vec<_> = numbers
-                    .map(|number| self.message(asked.conversation, number, identity.device))
-                    .take(asked.limit as usize)
+                    .map(|number| self.message(request.conversation, number, identity.device))
+                    .take(request.limit as usize)
                     .collect();
                 let more = messages.last().is_some_and(|message| message.number > 1);
-                let messages = reply::Messages { messages, more, stale: self.stale, ..Default::default() };
-                reply_with(stream, Reply::Messages(messages));
-                return true;
+                Reply::Messages(reply::Messages { messages, more, stale: self.stale, ..Default::default() })
             }
             Request::Users(_) => {
-                let people = self.users.iter().zip(1..).map(|(user, id)| item::Person {
-                    user: id,
-                    username: &user.name,
-                    ..Default::default()
-                });
-                let users = reply::Users { people: people.collect(), total: 0, stale: self.stale };
-                reply_with(stream, Reply::Users(users));
-                return true;
+                let people = (1..=self.users.len() as u64).map(|user| self.person(user)).collect();
+                Reply::Users(reply::Users { people, total: 0, stale: self.stale })
             }
             Request::Logout(_) => {
                 self.devices.remove(&identity.device);
                 Reply::Done(Default::default())
             }
             other => other.seq().map_or(Reply::Done(Default::default()), |seq| self.consume(identity, seq)),
-        };
-        reply_with(stream, reply);
-        true
+        })
     }
 
-    fn enter(
+    fn log_in(
         &mut self,
         id: u64,
         server: &mut Server,
@@ -678,44 +650,47 @@ impl ClusterState {
         Reply::Done(Default::default())
     }
 
-    fn sent(&mut self, identity: Identity, asked: &wire::v2::request::Send<'_>) -> Option<Reply<'static>> {
+    fn sent(&mut self, identity: Identity, request: &wire::v2::request::Send<'_>) -> Option<Reply<'static>> {
         let sent = |(conversation, number, id)| Some(Reply::Sent(reply::Sent { conversation, number, id }));
         let device = &self.devices[&identity.device];
         if self.refuse_before_seq_check > 0 {
             self.refuse_before_seq_check -= 1;
             return Some(error(Code::Malformed));
         }
-        if self.applied.iter().any(|(by, seq, text)| (*by, *seq) == (identity.device, asked.seq) && text != asked.text)
+        if self
+            .applied
+            .iter()
+            .any(|(by, seq, text)| (*by, *seq) == (identity.device, request.seq) && text != request.text)
         {
             return Some(error(Code::NumberTaken));
         }
-        if let Some(&again) = device.replies.get(&asked.seq) {
+        if let Some(&again) = device.replies.get(&request.seq) {
             return again.map_or_else(|code| Some(error(code)), sent);
         }
-        if asked.seq != device.last_seq + 1 {
+        if request.seq != device.last_seq + 1 {
             return Some(error(Code::OutOfOrder));
         }
         if self.refuse > 0 {
             self.refuse -= 1;
             return Some(error(Code::Unavailable));
         }
-        let conversation = match asked.conversation {
-            0 => match Some(asked.user).filter(|&user| user != 0).or_else(|| self.user_named(asked.username)) {
+        let conversation = match request.conversation {
+            0 => match Some(request.user).filter(|&user| user != 0).or_else(|| self.user_named(request.username)) {
                 Some(other) => self.direct(identity.user, other),
                 None => {
                     let device = self.devices.get_mut(&identity.device).unwrap();
-                    device.last_seq = asked.seq;
-                    device.replies.insert(asked.seq, Err(Code::NoSuchUser));
+                    device.last_seq = request.seq;
+                    device.replies.insert(request.seq, Err(Code::NoSuchUser));
                     return Some(error(Code::NoSuchUser));
                 }
             },
             known => known,
         };
-        let (number, id) = self.store(conversation, identity.user, asked.text, asked.seq, identity.device);
-        self.applied.push((identity.device, asked.seq, asked.text.to_owned()));
+        let (number, id) = self.store(conversation, identity.user, request.text, request.seq, identity.device);
+        self.applied.push((identity.device, request.seq, request.text.to_owned()));
         let device = self.devices.get_mut(&identity.device).unwrap();
-        device.last_seq = asked.seq;
-        device.replies.insert(asked.seq, Ok((conversation, number, id)));
+        device.last_seq = request.seq;
+        device.replies.insert(request.seq, Ok((conversation, number, id)));
         if self.swallow_replies > 0 {
             self.swallow_replies -= 1;
             return None;

@@ -5,13 +5,12 @@ mod mock_node;
 mod records;
 
 use std::collections::HashMap;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
-use client_core::model::timeline::TimelineRow;
 use client_core::model::{Delivery, Delta, LinkState, Model, Outgoing, Summary, Target, Write, WriteState};
+use tempfile::TempDir;
 use wire::codec::Codec;
 use wire::limits::NAME_RESERVATION_MS;
 use wire::v2::Code;
@@ -19,6 +18,7 @@ use wire::v2::Code;
 use super::dns::ResolveFn;
 use super::driver::{Driver, Settings, StartError};
 use crate::env::Clock;
+use crate::profile::{DATABASE, ProfileError};
 use crate::store::Store;
 use mock_node::Node;
 
@@ -48,9 +48,14 @@ impl Program {
     }
 
     fn sign_up(&mut self, name: &str) {
-        let command =
-            Command::SignUp { username: name.into(), nickname: String::new(), password: Password::of("secret") };
-        assert_eq!(self.ask(command), Ok(Answer::Done));
+        assert_eq!(self.ask(sign_up(name)), Ok(Answer::Done));
+    }
+
+    /// Starts on an existing profile, and waits until it is online.
+    fn resume(node: &Node, directory: &TempDir) -> Self {
+        let mut person = Self::start(on_disk(node, directory));
+        person.until("online", Self::is_online);
+        person
     }
 
     fn fold(&mut self, event: Event) {
@@ -69,7 +74,7 @@ impl Program {
     fn until(&mut self, what: &str, holds: impl Fn(&Self) -> bool) {
         let clock = Clock::start();
         while !holds(self) {
-            let left = TIMEOUT.saturating_sub(Duration::from_millis(clock.monotonic().as_ms()));
+            let left = TIMEOUT.saturating_sub(clock.elapsed());
             match self.driver.wait_event(left) {
                 Some(event) => self.fold(event),
                 None => panic!("{what}: {:#?}", self.model),
@@ -99,19 +104,16 @@ impl Program {
     }
 
     fn texts(&self, conversation: u64) -> Vec<String> {
-        let rows = self.model.timeline(conversation).into_iter();
-        rows.filter_map(|row| match row {
-            TimelineRow::Message(message, _) => Some(message.text.0.clone()),
-            _ => None,
-        })
-        .collect()
+        let messages =
+            self.model.conversations.get(&conversation).into_iter().flat_map(|found| found.messages.values());
+        messages.filter(|message| !message.deleted).map(|message| message.text.0.clone()).collect()
     }
 
     /// Invalidates this device's token, and waits for the login prompt.
     fn lose_token(&mut self, node: &Node) {
         node.forget_tokens();
         node.cut();
-        self.until("asked", |al| matches!(al.model.link.state, LinkState::LogInNeeded { .. }));
+        self.until("the login prompt", |al| matches!(al.model.link.state, LinkState::LogInNeeded { .. }));
     }
 
     fn is_online(&self) -> bool {
@@ -119,12 +121,29 @@ impl Program {
     }
 }
 
-fn at(node: &Node) -> Settings {
-    Settings { link: Some(node.address.to_string().parse().unwrap()), ..Settings::default() }
+fn sign_up(name: &str) -> Command {
+    Command::SignUp { username: name.into(), nickname: String::new(), password: Password::of("secret") }
 }
 
-fn on_disk(node: &Node, directory: &Path) -> Settings {
-    Settings { directory: Some(directory.to_owned()), ..at(node) }
+fn log_in(name: &str, password: &str) -> Command {
+    Command::LogIn { username: name.into(), password: Password::of(password) }
+}
+
+fn linked(link: &str) -> Settings {
+    Settings { link: Some(link.parse().unwrap()), ..Settings::default() }
+}
+
+fn at(node: &Node) -> Settings {
+    linked(&node.address.to_string())
+}
+
+fn on_disk(node: &Node, directory: &TempDir) -> Settings {
+    Settings { directory: Some(directory.path().to_owned()), ..at(node) }
+}
+
+/// Opens the database of a profile that no driver is using.
+fn open_store(directory: &TempDir) -> (Store, Model) {
+    Store::open(&directory.path().join(DATABASE)).unwrap()
 }
 
 /// Starts a node with an account for Bo and a client for Al. Returns their ids after each.
@@ -136,11 +155,19 @@ fn al_and_bo() -> (Node, u64, Program, u64) {
     (node, bo, al, me)
 }
 
+/// Like [`al_and_bo`], but Al has received the message "hello" from Bo.
+fn al_with_message() -> (Node, Program) {
+    let (node, bo, mut al, me) = al_and_bo();
+    node.say(bo, me, "hello");
+    al.until("received", |al| al.texts(1) == ["hello"] && al.is_online());
+    (node, al)
+}
+
 /// Like [`al_and_bo`], but Al is online and has a profile in the returned directory.
-fn al_on_disk_and_bo() -> (Node, u64, Program, tempfile::TempDir) {
+fn al_on_disk_and_bo() -> (Node, u64, Program, TempDir) {
     let (node, directory) = (Node::start(), tempfile::tempdir().unwrap());
     let bo = node.add_user("bo");
-    let mut al = Program::signed_up(on_disk(&node, directory.path()), "al");
+    let mut al = Program::signed_up(on_disk(&node, &directory), "al");
     al.until("online", Program::is_online);
     (node, bo, al, directory)
 }
@@ -150,7 +177,7 @@ fn stored(number: u64) -> Result<Answer, Failure> {
 }
 
 #[test]
-fn two_people_talk_in_both_codecs() {
+fn messages_receipts_and_deletions_work_in_both_codecs() {
     for codec in Codec::V2 {
         let node = Node::start();
         let mut al = Program::signed_up(Settings { codec, ..at(&node) }, "al");
@@ -192,7 +219,7 @@ fn retries_temporary_refusals_and_reports_permanent_ones() {
     assert_eq!((al.answer(first), al.answer(second)), (stored(1), stored(2)));
     let nobody = al.send("cy", "lost");
     assert!(matches!(al.answer(nobody), Err(Failure::Refused(refusal)) if refusal.code == Code::NoSuchUser));
-    // A refused message stays visible until it is cancelled, and its number is used up.
+    // A refused message stays visible until it is cancelled, and its sequence number is consumed.
     let key = al.model.outbox.values().find(|outgoing| outgoing.seq == 0).map(|outgoing| outgoing.key).unwrap();
     assert!(matches!(&al.model.outbox[&key].state, WriteState::Refused(_)));
     assert_eq!(al.ask(Command::Discard { key }), Ok(Answer::Done));
@@ -242,15 +269,13 @@ fn invalid_token_requires_login_and_keeps_the_outbox() {
     al.lose_token(&node);
     let later = al.send("bo", "later");
     assert!(matches!(al.ask(Command::Devices), Err(Failure::LogInNeeded(_))));
-    let wrong = Command::LogIn { username: "al".into(), password: Password::of("wrong") };
-    assert!(matches!(al.ask(wrong), Err(Failure::Refused(refusal)) if refusal.code == Code::BadCredentials));
-    let right = Command::LogIn { username: "al".into(), password: Password::of("secret") };
-    assert_eq!(al.ask(right), Ok(Answer::Done));
+    assert!(
+        matches!(al.ask(log_in("al", "wrong")), Err(Failure::Refused(refusal)) if refusal.code == Code::BadCredentials)
+    );
+    assert_eq!(al.ask(log_in("al", "secret")), Ok(Answer::Done));
     // The login is as the same device, so its sequence numbers go on.
     assert_eq!(al.answer(later), stored(2));
-    assert_eq!(node.state().applied.iter().map(|applied| (applied.0, applied.1)).collect::<Vec<_>>().len(), 2);
-    let devices: Vec<_> = node.state().applied.iter().map(|applied| applied.0).collect();
-    assert_eq!(devices[0], devices[1]);
+    assert!(matches!(node.state().applied[..], [(first, ..), (second, ..)] if first == second));
 }
 
 #[test]
@@ -259,10 +284,13 @@ fn revoked_device_requires_login() {
     let mut al = Program::signed_up(at(&node), "al");
     // A node that stops is no reason to ask for a password.
     node.say_bye(Code::Stopping);
-    al.until("noticed", |al| !matches!(al.model.link.state, LinkState::Online));
+    al.until("disconnected", |al| !matches!(al.model.link.state, LinkState::Online));
     al.until("back", Program::is_online);
     node.say_bye(Code::Revoked);
-    al.until("asked", |al| matches!(&al.model.link.state, LinkState::LogInNeeded { why } if why.contains("elsewhere")));
+    al.until(
+        "the login prompt",
+        |al| matches!(&al.model.link.state, LinkState::LogInNeeded { why } if why.contains("elsewhere")),
+    );
     assert_eq!(node.state().logins, ["signup", "resume"]);
 }
 
@@ -270,14 +298,14 @@ fn revoked_device_requires_login() {
 fn offline_writes_survive_a_restart() {
     let (node, _, mut al, directory) = al_on_disk_and_bo();
     node.close();
-    al.until("noticed", |al| !matches!(al.model.link.state, LinkState::Online));
+    al.until("disconnected", |al| !matches!(al.model.link.state, LinkState::Online));
     al.send("bo", "one");
     al.send("bo", "two");
     al.until("kept", |al| al.model.outbox.len() == 2);
     drop(al);
     let again = Node::of(node.state.clone());
     // The profile has its account and its token. Only the address is new.
-    let mut al = Program::start(on_disk(&again, directory.path()));
+    let mut al = Program::start(on_disk(&again, &directory));
     al.until("sent", |al| al.texts(1) == ["one", "two"] && al.model.outbox.is_empty());
     assert_eq!(node.texts(1), ["one", "two"]);
     assert_eq!(node.state().logins, ["signup", "resume"]);
@@ -286,11 +314,10 @@ fn offline_writes_survive_a_restart() {
 #[test]
 fn shutdown_waits_for_missed_echoes() {
     let (node, bo, al, directory) = al_on_disk_and_bo();
+    // A first sync brings the conversation without the user's own message in it. Then the reply to the message comes.
     let (me, mut model) = (al.model.me(), al.model.clone());
     drop(al);
-    // A first sync brings the conversation without the user's own message in it. Then the reply to the message comes.
     node.say(me, bo, "hello");
-    let database = directory.path().join("profile.db");
     let write = Write::Send { to: Target::Username("bo".into()), text: "hello".into() };
     let deltas = [
         Delta::Queued(Outgoing { key: 1, seq: 1, write, created_ms: 1, state: WriteState::Sent }),
@@ -299,27 +326,21 @@ fn shutdown_waits_for_missed_echoes() {
         Delta::WriteState { key: 1, seq: 1, state: WriteState::Stored { conversation: 1, number: 1 } },
     ];
     model.apply_all(&deltas);
-    let (mut store, _) = Store::open(&database).unwrap();
-    store.commit(&deltas, &model).unwrap();
-    drop(store);
+    open_store(&directory).0.commit(&deltas, &model).unwrap();
     node.state().slow_history = true;
 
-    let mut al = Program::start(on_disk(&node, directory.path()));
-    al.until("online", Program::is_online);
-    drop(al);
-    let (_store, model) = Store::open(&database).unwrap();
+    drop(Program::resume(&node, &directory));
+    let (_store, model) = open_store(&directory);
     assert!(model.outbox.is_empty(), "{:?}", model.outbox);
 }
 
 #[test]
 fn a_write_that_cannot_be_persisted_is_neither_reported_nor_sent() {
-    let (node, directory) = (Node::start(), tempfile::tempdir().unwrap());
-    node.add_user("bo");
-    drop(Program::signed_up(on_disk(&node, directory.path()), "al"));
-    Store::open(&directory.path().join("profile.db")).unwrap().0.break_outbox();
+    let (node, _, al, directory) = al_on_disk_and_bo();
+    drop(al);
+    open_store(&directory).0.break_outbox();
 
-    let mut al = Program::start(on_disk(&node, directory.path()));
-    al.until("online", Program::is_online);
+    let mut al = Program::resume(&node, &directory);
     al.send("bo", "hello");
     loop {
         match al.driver.wait_event(TIMEOUT).expect("the storage error is reported") {
@@ -333,7 +354,7 @@ fn a_write_that_cannot_be_persisted_is_neither_reported_nor_sent() {
 }
 
 #[test]
-fn a_message_is_for_the_account_that_had_the_name_when_it_was_written() {
+fn message_goes_to_the_known_account_after_its_name_is_reused() {
     let (node, bo, mut al, me) = al_and_bo();
     node.say(bo, me, "hello");
     al.until("the first message", |al| al.model.person_named("bo").is_some());
@@ -358,11 +379,9 @@ fn queued_message_to_a_name_expires_before_the_name_is_reusable() {
     };
     let deltas = [waits(1, now - NAME_RESERVATION_MS - 1000), waits(2, now - NAME_RESERVATION_MS + 3_600_000)];
     model.apply_all(&deltas);
-    let (mut store, _) = Store::open(&directory.path().join("profile.db")).unwrap();
-    store.commit(&deltas, &model).unwrap();
-    drop(store);
+    open_store(&directory).0.commit(&deltas, &model).unwrap();
 
-    let mut al = Program::start(on_disk(&node, directory.path()));
+    let mut al = Program::start(on_disk(&node, &directory));
     al.until("the younger one to be stored", |al| !al.model.outbox.is_empty() && !al.model.outbox.contains_key(&2));
     let refused = &al.model.outbox[&1].state;
     assert!(matches!(refused, WriteState::Refused(refusal) if refusal.code == Code::NoSuchUser), "{refused:?}");
@@ -381,32 +400,27 @@ fn dns_hang_blocks_neither_failover_nor_shutdown() {
         let _ = silence.lock().unwrap().recv();
         Err(std::io::Error::other("over"))
     });
-    let link = format!("ship.example,{}", node.address);
-    let settings = Settings { link: Some(link.parse().unwrap()), plaintext_any: true, ..Settings::default() };
-    let mut al = Program::of(Driver::start_with(settings.clone(), look_up.clone(), || ()).unwrap());
+    let settings = Settings { plaintext_any: true, ..linked(&format!("ship.example,{}", node.address)) };
+    let mut al = Program::of(Driver::start_with(settings, look_up.clone(), || ()).unwrap());
     al.sign_up("al");
-    assert_eq!(
-        (queries.recv().unwrap(), al.model.link.address.clone()),
-        ("ship.example".to_owned(), node.address.to_string())
-    );
+    assert_eq!(queries.recv().unwrap(), "ship.example");
+    assert_eq!(al.model.link.address, node.address.to_string());
     drop(al);
     // The program ends without waiting for the name, and other commands are answered meanwhile.
-    let link = "ship.example".parse().unwrap();
-    let settings = Settings { link: Some(link), ..settings };
+    let settings = Settings { plaintext_any: true, ..linked("ship.example") };
     let mut bo = Program::of(Driver::start_with(settings, look_up, || ()).unwrap());
-    let log_in = bo.driver.send(Command::LogIn { username: "bo".into(), password: Password::of("") }).unwrap();
+    let login = bo.driver.send(log_in("bo", "")).unwrap();
     assert_eq!(queries.recv().unwrap(), "ship.example");
     assert_eq!(bo.ask(Command::ConnectNow), Ok(Answer::Done));
-    bo.until("told", |bo| bo.model.link.why().is_some_and(|why| why.contains("DNS lookup timed out")));
-    assert!(!bo.answers.contains_key(&log_in));
-    drop(bo);
+    bo.until("the DNS error", |bo| bo.model.link.why().is_some_and(|why| why.contains("DNS lookup timed out")));
+    assert!(!bo.answers.contains_key(&login));
 }
 
 #[test]
 fn dns_cache_survives_a_restart() {
     let (node, directory) = (Node::start(), tempfile::tempdir().unwrap());
     let (link, address) = (Some("ship.example".parse().unwrap()), node.address);
-    let settings = Settings { link, plaintext_any: true, ..on_disk(&node, directory.path()) };
+    let settings = Settings { link, plaintext_any: true, ..on_disk(&node, &directory) };
     let start = |look_up: ResolveFn| Program::of(Driver::start_with(settings.clone(), look_up, || ()).unwrap());
     start(Arc::new(move |_, _| Ok(vec![address]))).sign_up("al");
     start(Arc::new(|_, _| Err(std::io::Error::other("no DNS")))).until("online", Program::is_online);
@@ -414,16 +428,14 @@ fn dns_cache_survives_a_restart() {
 
 #[test]
 fn session_is_read_only_until_the_majority_returns() {
-    let (node, bo, mut al, me) = al_and_bo();
-    node.say(bo, me, "hello");
-    al.until("there", |al| al.texts(1) == ["hello"] && al.is_online());
+    let (node, mut al) = al_with_message();
     node.state().stale = true;
     node.cut();
     al.until("stale", |al| al.is_online() && al.model.link.stale);
     let ticket = al.send("bo", "held");
     node.state().stale = false;
     assert_eq!(al.answer(ticket), stored(2));
-    al.until("whole", |al| !al.model.link.stale);
+    al.until("a majority", |al| !al.model.link.stale);
 }
 
 #[test]
@@ -435,13 +447,13 @@ fn quorum_loss_does_not_log_out_devices() {
     al.until("stale", |al| al.is_online() && al.model.link.stale);
     drop(al);
     // The next process of the profile starts without a majority, and the one after it with one.
-    let mut al = Program::start(on_disk(&node, directory.path()));
+    let mut al = Program::start(on_disk(&node, &directory));
     al.until("stale", |al| al.is_online() && al.model.link.stale);
     al.send("bo", "held");
     drop(al);
     node.state().stale = false;
-    let mut al = Program::start(on_disk(&node, directory.path()));
-    al.until("whole", |al| al.is_online() && al.texts(1) == ["hello", "held"]);
+    let mut al = Program::start(on_disk(&node, &directory));
+    al.until("a majority", |al| al.is_online() && al.texts(1) == ["hello", "held"]);
     assert_eq!(node.state().applied.iter().map(|applied| applied.1).collect::<Vec<_>>(), [1, 2]);
     assert!(node.state().logins.iter().all(|login| *login != "login"));
 }
@@ -453,7 +465,7 @@ fn token_unknown_to_a_stale_node_is_kept() {
     let token = node.swap_token(None);
     node.state().stale = true;
     node.cut();
-    al.until("noticed", |al| matches!(al.model.link.state, LinkState::Offline { .. }));
+    al.until("disconnected", |al| matches!(al.model.link.state, LinkState::Offline { .. }));
     node.swap_token(Some(token));
     node.state().stale = false;
     al.until("back", Program::is_online);
@@ -472,7 +484,7 @@ fn a_refused_login_is_repeated_only_after_retry_ms() {
     node.state().busy_ms = RETRY_MS;
     let clock = Clock::start();
     node.cut();
-    al.until("noticed", |al| !al.is_online());
+    al.until("disconnected", |al| !al.is_online());
     al.until("back", Program::is_online);
     assert!(clock.monotonic().as_ms() >= RETRY_MS, "resume");
 }
@@ -481,8 +493,7 @@ fn a_refused_login_is_repeated_only_after_retry_ms() {
 fn retry_ms_of_one_node_does_not_delay_a_login_at_another() {
     let (busy, other) = (Node::start(), Node::start());
     busy.state().busy_ms = wire::limits::RETRY_MS_MAX;
-    let link = format!("{},{}", busy.address, other.address);
-    let al = Program::signed_up(Settings { link: Some(link.parse().unwrap()), ..Settings::default() }, "al");
+    let al = Program::signed_up(linked(&format!("{},{}", busy.address, other.address)), "al");
     assert_eq!(al.model.link.address, other.address.to_string());
 }
 
@@ -493,19 +504,16 @@ fn unverifiable_password_is_not_retried_forever() {
     node.add_user("al");
     node.state().stale = true;
     let mut al = Program::start(at(&node));
-    let wrong = Command::LogIn { username: "al".into(), password: Password::of("wrong") };
-    assert!(matches!(al.ask(wrong), Err(Failure::Offline(_))));
+    assert!(matches!(al.ask(log_in("al", "wrong")), Err(Failure::Offline(_))));
     assert_eq!(node.state().logins, ["login", "login"]);
 }
 
 #[test]
 fn rejects_another_account_while_the_profile_has_messages() {
-    let (node, bo, mut al, me) = al_and_bo();
-    node.say(bo, me, "hello");
-    al.until("there", |al| al.texts(1) == ["hello"]);
+    let (node, mut al) = al_with_message();
     al.lose_token(&node);
     node.state().stale = true;
-    let other = Command::LogIn { username: "bo".into(), password: Password::of("") };
+    let other = log_in("bo", "");
     node.set_password("bo", Password::of("").wire());
     assert!(matches!(al.ask(other.clone()), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
     assert_eq!(al.texts(1), ["hello"]);
@@ -515,19 +523,16 @@ fn rejects_another_account_while_the_profile_has_messages() {
     assert_eq!(al.texts(1), ["hello"]);
     assert_eq!(al.ask(Command::LogOut), Ok(Answer::Done));
     assert_eq!(al.ask(other), Ok(Answer::Done));
-    al.until("let in", |al| al.model.account.as_ref().is_some_and(|account| account.username == "bo"));
+    al.until("logged in", |al| al.model.account.as_ref().is_some_and(|account| account.username == "bo"));
 }
 
 /// The servers may have lost the account, and the messages here are those of the old one.
 #[test]
 fn rejects_signup_while_the_profile_has_messages() {
-    let (node, bo, mut al, me) = al_and_bo();
-    node.say(bo, me, "hello");
-    al.until("there", |al| al.texts(1) == ["hello"]);
-    node.state().rename(me, "al-before");
+    let (node, mut al) = al_with_message();
+    node.state().rename(al.model.me(), "al-before");
     al.lose_token(&node);
-    let again = Command::SignUp { username: "al".into(), nickname: String::new(), password: Password::of("secret") };
-    assert!(matches!(al.ask(again), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
+    assert!(matches!(al.ask(sign_up("al")), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
     assert_eq!(node.state().logins.iter().filter(|login| **login == "signup").count(), 1);
 }
 
@@ -539,11 +544,11 @@ fn orphaned_history_stays_readable_and_is_labelled() {
     for text in ["one", "two", "three"] {
         node.say(bo, me, text);
     }
-    al.until("there", |al| al.texts(1).len() == 3 && al.is_online());
+    al.until("received", |al| al.texts(1).len() == 3 && al.is_online());
     node.roll_back(1);
     node.cut();
     let kept = 1 | client_core::model::orphaned::ORPHANED_ID_MIN;
-    al.until("begun again", |al| al.is_online() && al.texts(1) == ["one"]);
+    al.until("resynced", |al| al.is_online() && al.texts(1) == ["one"]);
     assert_eq!(al.texts(kept), ["one", "two", "three"]);
     assert_eq!((al.model.title(1), al.model.title(kept)), ("bo".to_owned(), "bo (kept here)".to_owned()));
     assert_eq!(al.model.unread(kept), 0);
@@ -553,10 +558,9 @@ fn orphaned_history_stays_readable_and_is_labelled() {
     let to = Target::Conversation(kept);
     let send = Command::Send { to, text: "?".into() };
     assert!(matches!(al.ask(send), Err(Failure::NotNow(why)) if why.contains("kept here")));
-    al.stores("bo", "to the living one", 3);
+    al.stores("bo", "to the live conversation", 3);
     drop(al);
-    let mut al = Program::start(on_disk(&node, directory.path()));
-    al.until("online", Program::is_online);
+    let mut al = Program::resume(&node, &directory);
     assert_eq!(al.texts(kept), ["one", "two", "three"]);
     let old = Command::History { conversation: kept, before: 3, limit: 9 };
     assert!(matches!(al.ask(old), Ok(Answer::Messages { messages, .. }) if messages.len() == 2));
@@ -564,28 +568,25 @@ fn orphaned_history_stays_readable_and_is_labelled() {
     // Another loss gives the same numbers to other messages.
     node.roll_back(1);
     node.cut();
-    al.until("begun again", |al| al.is_online() && al.texts(1) == ["one"]);
+    al.until("resynced", |al| al.is_online() && al.texts(1) == ["one"]);
     let kept_again = kept | 1 << 48;
     assert_eq!(al.texts(kept), ["one", "two", "three"]);
-    assert_eq!(al.texts(kept_again), ["one", "again", "to the living one"]);
+    assert_eq!(al.texts(kept_again), ["one", "again", "to the live conversation"]);
     drop(al);
-    let mut al = Program::start(on_disk(&node, directory.path()));
-    al.until("online", Program::is_online);
+    let al = Program::resume(&node, &directory);
     assert_eq!((al.texts(kept).len(), al.texts(kept_again).len()), (3, 3));
 }
 
 /// The account was deleted, and another user has its name now. That user's login must not delete the messages here.
 #[test]
 fn login_by_a_names_new_owner_keeps_local_messages() {
-    let (node, bo, mut al, me) = al_and_bo();
-    node.say(bo, me, "hello");
-    al.until("there", |al| al.texts(1) == ["hello"]);
+    let (node, mut al) = al_with_message();
+    let me = al.model.me();
     node.state().rename(me, "al-before");
     node.add_user("al");
     node.set_password("al", Password::of("new").wire());
     al.lose_token(&node);
-    let new = Command::LogIn { username: "al".into(), password: Password::of("new") };
-    assert!(matches!(al.ask(new), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
+    assert!(matches!(al.ask(log_in("al", "new")), Err(Failure::NotNow(why)) if why.contains("the messages of al")));
     assert_eq!((al.texts(1), al.model.me()), (vec!["hello".to_owned()], me));
 }
 
@@ -595,7 +596,7 @@ fn without_a_token_the_password_is_kept_in_memory() {
     node.state().no_tokens = true;
     let mut al = Program::signed_up(at(&node), "al");
     node.cut();
-    al.until("noticed", |al| !matches!(al.model.link.state, LinkState::Online));
+    al.until("disconnected", |al| !matches!(al.model.link.state, LinkState::Online));
     al.until("back", Program::is_online);
     assert_eq!(node.state().logins, ["signup", "login"]);
 }
@@ -606,7 +607,7 @@ fn history_is_served_from_disk_once_fetched() {
     for number in 1..=7 {
         node.say(bo, me, &number.to_string());
     }
-    al.until("there", |al| al.model.unread(1) == 7);
+    al.until("received", |al| al.model.unread(1) == 7);
     let page = |al: &mut Program, before, limit| match al.ask(Command::History { conversation: 1, before, limit }) {
         Ok(Answer::Messages { messages, more, stale, .. }) => {
             (messages.iter().map(|message| message.number).collect::<Vec<_>>(), more, stale)
@@ -616,36 +617,27 @@ fn history_is_served_from_disk_once_fetched() {
     assert_eq!(page(&mut al, 0, 3), (vec![7, 6, 5], true, false));
     assert_eq!(page(&mut al, 5, 10), (vec![4, 3, 2, 1], false, false));
     node.close();
-    al.until("noticed", |al| !matches!(al.model.link.state, LinkState::Online));
+    al.until("disconnected", |al| !matches!(al.model.link.state, LinkState::Online));
     assert_eq!(page(&mut al, 3, 1), (vec![2], true, false));
 }
 
 #[test]
 fn a_profile_belongs_to_one_cluster() {
-    let node = Node::start();
-    let directory = tempfile::tempdir().unwrap();
-    let al = Program::signed_up(on_disk(&node, directory.path()), "al");
-    assert!(matches!(
-        Driver::start(on_disk(&node, directory.path()), || ()),
-        Err(StartError::Profile(crate::profile::ProfileError::InUse(_)))
-    ));
+    let (node, _, al, directory) = al_on_disk_and_bo();
+    let second = Driver::start(on_disk(&node, &directory), || ());
+    assert!(matches!(second, Err(StartError::Profile(ProfileError::InUse(_)))));
     drop(al);
     node.close();
     let other = Node::of_cluster(node.state.clone(), "c2");
-    let mut al = Program::start(on_disk(&other, directory.path()));
-    al.until("refused", |al| {
-        al.model.link.outage.as_ref().is_some_and(|outage| outage.why.contains("another cluster"))
-    });
+    let mut al = Program::start(on_disk(&other, &directory));
+    al.until("refused", |al| al.model.link.why().is_some_and(|why| why.contains("another cluster")));
     // The client has sent its token to no node of the other cluster.
     assert_eq!(node.state().logins, ["signup"]);
 }
 
 #[test]
 fn rejects_remote_server_without_a_pin() {
-    let start = |link: &str| {
-        let settings = Settings { link: Some(link.parse().unwrap()), ..Settings::default() };
-        Driver::start(settings, || ()).map(drop)
-    };
+    let start = |link: &str| Driver::start(linked(link), || ()).map(drop);
     assert!(matches!(start("192.0.2.1"), Err(StartError::NoPin(_))));
     assert!(matches!(start("127.0.0.1,ship.example"), Err(StartError::NoPin(_))));
     assert!(start("192.0.2.1#abcdefghijklmnopqrstuvwxya").is_ok());
@@ -657,7 +649,7 @@ fn logout_erases_local_data() {
     let (node, bo, mut al, directory) = al_on_disk_and_bo();
     let me = al.model.me();
     node.say(bo, me, "secret");
-    al.until("there", |al| al.texts(1) == ["secret"]);
+    al.until("received", |al| al.texts(1) == ["secret"]);
     assert_eq!(al.ask(Command::LogOut), Ok(Answer::Done));
     al.until("gone", |al| al.model.conversations.is_empty() && al.model.account.is_none());
     drop(al);
@@ -665,8 +657,8 @@ fn logout_erases_local_data() {
         let bytes = std::fs::read(file.unwrap().path()).unwrap();
         assert!(!bytes.windows(6).any(|window| window == b"secret"));
     }
-    let mut al = Program::start(on_disk(&node, directory.path()));
-    al.until("asked", |al| matches!(al.model.link.state, LinkState::LogInNeeded { .. }));
+    let mut al = Program::start(on_disk(&node, &directory));
+    al.until("the login prompt", |al| matches!(al.model.link.state, LinkState::LogInNeeded { .. }));
 }
 
 #[test]

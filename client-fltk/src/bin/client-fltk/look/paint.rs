@@ -1,5 +1,6 @@
 //! Shapes and text, drawn on the current surface of FLTK.
 
+use client_core::app::strings::initial;
 use client_core::model::Delivery;
 use fltk::draw;
 use fltk::enums::{Color, Font};
@@ -188,12 +189,7 @@ pub(crate) fn paragraph(shown: &str, rect: Rect, face: Face, rgb: Rgb) {
 pub(crate) fn avatar(username: &str, shown: &str, gone: bool, (x, y): (i32, i32), palette: &Palette) {
     let rgb = if gone { palette.avatar_gone } else { palette.avatar(username) };
     circle(x, y, sizes::AVATAR, rgb);
-    centered(
-        &client_core::app::strings::initial(shown),
-        Rect::new(x, y, sizes::AVATAR, sizes::AVATAR),
-        BOLD,
-        palette.on_fill,
-    );
+    centered(&initial(shown), Rect::new(x, y, sizes::AVATAR, sizes::AVATAR), BOLD, palette.on_fill);
 }
 
 /// Draws a number on a badge that ends at `right`. Returns the left edge of the badge.

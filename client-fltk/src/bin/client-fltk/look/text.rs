@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_break_where_they_may() {
+    fn breaks_between_words_then_between_graphemes() {
         let cases: &[(&str, f64, &[&str])] = &[
             ("", 100.0, &[""]),
             ("one two", 100.0, &["one two"]),
@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fit_ends_in_an_ellipsis() {
+    fn truncates_with_an_ellipsis() {
         assert_eq!(fitted("abcdef", 60.0, ten), "abcdef");
         assert_eq!(fitted("abcdef", 40.0, ten), "abc…");
         assert_eq!(fitted("ab cdef", 40.0, ten), "ab…");

@@ -68,6 +68,12 @@ impl Button {
         Self(button)
     }
 
+    /// Creates a button whose message depends on the state at the time it is pressed.
+    pub(super) fn with_state(ui: &Ui, style: Style, label: &str, pressed: impl Fn(&App) -> Msg + 'static) -> Self {
+        let state = ui.clone();
+        Self::new(ui, style, label, move || pressed(&state.app()))
+    }
+
     /// Changes the text, and draws nothing if it is the same.
     pub(super) fn say(&mut self, label: &str) {
         if self.0.label() != label {
@@ -149,21 +155,17 @@ fn draw(button: &mut button::Button, style: Style, ui: &Ui) {
     let rect = Rect::of(button);
     let hover = app::belowmouse::<button::Button>().is_some_and(|below| below.is_same(button)) && button.active();
     let label = button.label();
-    let active = button.active_r();
+    let (active, chosen) = (button.active_r(), button.value());
     match style {
         Style::Primary | Style::Danger => {
-            let ground = match style {
-                Style::Danger => palette.danger_fill,
-                _ if hover => palette.accent_hover,
-                _ => palette.accent_fill,
+            let (ground, text) = match style {
+                _ if !active => (palette.raised, palette.text_dim),
+                Style::Danger => (palette.danger_fill, palette.on_fill),
+                _ if hover => (palette.accent_hover, palette.on_fill),
+                _ => (palette.accent_fill, palette.on_fill),
             };
-            if active {
-                paint::rounded(rect, sizes::FIELD_RADIUS, ground);
-                paint::centered(&label, rect, BOLD, palette.on_fill);
-            } else {
-                paint::rounded(rect, sizes::FIELD_RADIUS, palette.raised);
-                paint::centered(&label, rect, BOLD, palette.text_dim);
-            }
+            paint::rounded(rect, sizes::FIELD_RADIUS, ground);
+            paint::centered(&label, rect, BOLD, text);
         }
         Style::Plain => {
             paint::rounded(rect, sizes::FIELD_RADIUS, if hover { palette.selected } else { palette.raised });
@@ -171,7 +173,6 @@ fn draw(button: &mut button::Button, style: Style, ui: &Ui) {
             paint::centered(&label, rect, PLAIN, if active { palette.text } else { palette.text_dim });
         }
         Style::Choice => {
-            let chosen = button.value();
             paint::rounded(rect, sizes::FIELD_RADIUS, if hover || chosen { palette.selected } else { palette.surface });
             let line = if chosen { palette.accent } else { palette.line };
             paint::rounded_line(rect, sizes::FIELD_RADIUS, 1, line);
@@ -179,12 +180,8 @@ fn draw(button: &mut button::Button, style: Style, ui: &Ui) {
             paint::centered(&label, rect, face, rgb);
         }
         Style::Quiet => paint::centered(&label, rect, PLAIN, if hover { palette.text } else { palette.text_dim }),
-        Style::Link => {
-            let face = if hover { BOLD } else { PLAIN };
-            paint::centered(&label, rect, face, palette.accent);
-        }
+        Style::Link => paint::centered(&label, rect, if hover { BOLD } else { PLAIN }, palette.accent),
         Style::Tab => {
-            let chosen = button.value();
             if chosen {
                 paint::fill(Rect::new(rect.x, rect.y, rect.w, 2), palette.accent);
             }

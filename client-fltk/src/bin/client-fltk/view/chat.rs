@@ -32,7 +32,7 @@ const FOOT: i32 = 72;
 const LINES_MAX: i32 = 7;
 
 /// Height of a prompt that does not fit beside its buttons.
-const QUESTION: i32 = 28;
+const PROMPT: i32 = 28;
 
 /// Width for a name beside the buttons of the head, in normal and in very narrow windows.
 const NAME: i32 = 96;
@@ -76,13 +76,10 @@ pub(super) struct Chat {
 
 impl Chat {
     pub(super) fn new(ui: &Ui, frames: Frames) -> Self {
-        let mut group = Group::new(0, 0, 0, 0, None);
-        group.set_frame(FrameType::NoBox);
+        let group = super::begin_group(FrameType::NoBox);
         let head_right = Rc::new(Cell::new(0));
-        let head = {
-            let right = Rc::clone(&head_right);
-            canvas(ui, move |head, ui| draw_head(head, right.get(), ui))
-        };
+        let right = Rc::clone(&head_right);
+        let head = canvas(ui, move |head, ui| draw_head(head, right.get(), ui));
         let heading = |app: &App| {
             let id = app.chat.as_ref()?.id;
             Some(format!("{}, {}", app.model.title(id), app.presence(id)))
@@ -102,10 +99,8 @@ impl Chat {
         }
         let banner = canvas(ui, draw_banner);
         AccessibleText::join(ui, &banner, Role::Status, true, |app| strings::banner(&app.model, app.now_ms));
-        let reconnect = {
-            let state = ui.clone();
-            Button::new(ui, Style::Link, "Retry", move || offer(&state.app()).map_or(Msg::Tick, |(_, msg)| msg))
-        };
+        let reconnect =
+            Button::with_state(ui, Style::Link, "Retry", |app| offer(app).map_or(Msg::Tick, |(_, msg)| msg));
         let timeline = Timeline::new(ui, frames);
         let to_new = Button::new(ui, Style::Plain, "↑ First new", || Msg::FirstNew);
         let to_newest = Button::new(ui, Style::Plain, "↓ Newest", || Msg::Newest);
@@ -163,8 +158,7 @@ impl Chat {
                 Msg::Back
             })
         };
-        group.end();
-        group.resizable(&Widget::default());
+        super::end_group(&group);
         Self {
             group,
             head,
@@ -199,10 +193,7 @@ impl Chat {
     pub(super) fn sync(&mut self, ui: &Ui) -> Vec<Msg> {
         self.composer.sync(ui);
         super::paint_menu(&mut self.menu, ui.palette());
-        {
-            let app = ui.app();
-            self.arrange(&app);
-        }
+        self.arrange(&ui.app());
         for canvas in [&mut self.head, &mut self.banner, &mut self.typing, &mut self.foot] {
             canvas.redraw();
         }
@@ -262,7 +253,7 @@ impl Chat {
         show(&mut self.banner, banner.is_some());
         show(&mut *self.reconnect, banner.is_some() && offer.is_some());
         let question = app.question.as_ref().filter(|question| question.is_of_chat());
-        let is_asking = question.is_some() && is_open;
+        let has_prompt = question.is_some() && is_open;
         if let Some(question) = question {
             self.confirm.say(question.words().1);
         }
@@ -275,7 +266,7 @@ impl Chat {
         let field = if has_send { beside } else { w - 40 };
         let lines = self.composer_lines(field);
         let above = match question {
-            Some(question) if PLAIN.width(&question.words().0) > f64::from(w - 60 - confirm - cancel) => QUESTION,
+            Some(question) if PLAIN.width(&question.words().0) > f64::from(w - 60 - confirm - cancel) => PROMPT,
             _ => 0,
         };
         let foot = if is_open { FOOT + (lines - 1) * Composer::line() + above } else { 0 };
@@ -301,18 +292,18 @@ impl Chat {
             (false, "Notes") => "Write a note".to_owned(),
             (false, title) => format!("Message {title}"),
         });
-        self.composer.shown(is_open && !is_asking);
+        self.composer.shown(is_open && !has_prompt);
         self.composer.enable(!gone);
         self.send.enable(!gone);
-        show(&mut *self.send, is_open && !is_asking && has_send);
+        show(&mut *self.send, is_open && !has_prompt && has_send);
         self.confirm.resize(x + w - 20 - confirm, y + h - 13 - 46, confirm, 46);
         self.cancel.resize(x + w - 30 - confirm - cancel, y + h - 13 - 46, cancel, 46);
-        let was_asking = self.confirm.visible();
-        show(&mut *self.confirm, is_asking);
-        show(&mut *self.cancel, is_asking);
-        if is_asking && !was_asking {
+        let had_prompt = self.confirm.visible();
+        show(&mut *self.confirm, has_prompt);
+        show(&mut *self.cancel, has_prompt);
+        if has_prompt && !had_prompt {
             let _ = self.confirm.take_focus();
-        } else if was_asking && !is_asking && is_open {
+        } else if had_prompt && !has_prompt && is_open {
             self.composer.focus();
         }
         show(&mut self.foot, is_open);
@@ -366,10 +357,7 @@ fn show_menu(ui: &Ui, menu: &MenuButton) {
     let actions = conversations::actions(&ui.app());
     for Action { label, shortcut, msg } in actions {
         let hint = shortcut.map_or_else(String::new, |letter| format!("  ·  Ctrl+{}", letter.to_ascii_uppercase()));
-        let (ui, mut msg) = (ui.clone(), Some(msg));
-        super::add_to_menu(&mut menu, &format!("{label}{hint}"), move || {
-            msg.take().into_iter().for_each(|msg| ui.post(msg))
-        });
+        super::add_to_menu(&mut menu, ui, &format!("{label}{hint}"), msg);
     }
     menu.popup();
 }
@@ -448,8 +436,8 @@ fn draw_foot(foot: &Widget, ui: &Ui) {
         let words = question.words().0;
         let buttons = 46 + 2 * 13;
         // The prompt gets its own line if it fits.
-        let (width, height) = match rect.h > buttons && rect.h - buttons >= QUESTION {
-            true => (rect.w - 40, QUESTION + 13),
+        let (width, height) = match rect.h > buttons && rect.h - buttons >= PROMPT {
+            true => (rect.w - 40, PROMPT + 13),
             false => (rect.w - 240, rect.h),
         };
         paint::line(&words, Rect::new(rect.x + 20, rect.y, width, height), PLAIN, palette.text);

@@ -45,8 +45,7 @@ pub(super) struct Composer {
 
 impl Composer {
     pub(super) fn new(ui: &Ui) -> Self {
-        let mut group = Group::new(0, 0, 0, 0, None);
-        group.set_frame(FrameType::NoBox);
+        let mut group = super::begin_group(FrameType::NoBox);
         let buffer = TextBuffer::default();
         let mut editor = TextEditor::new(0, 0, 0, 0, None);
         editor.set_buffer(buffer.clone());
@@ -71,9 +70,8 @@ impl Composer {
                 }
             });
         }
-        let mut composer = Self { group, editor, buffer, hint, is_quiet: Rc::default() };
+        let composer = Self { group, editor, buffer, hint, is_quiet: Rc::default() };
         ui.add_accessible(&composer.editor, AccessibleComposer(composer.clone()));
-        composer.on_event(ui, |_, _| false);
         composer
     }
 

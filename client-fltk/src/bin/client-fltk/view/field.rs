@@ -1,6 +1,6 @@
 //! Text fields of one line, for plain text and for passwords.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use accesskit::{Action, Invalid, Node, NodeId, Role};
@@ -37,17 +37,16 @@ const BYTES_MAX: i32 = 1000;
 pub(super) struct Field {
     group: Group,
     pub(super) input: Input,
-    hint: Rc<std::cell::RefCell<String>>,
+    hint: Rc<RefCell<String>>,
     is_wrong: Rc<Cell<bool>>,
     /// Name for screen readers, which do not read the text that is painted beside the field.
-    name: Rc<std::cell::RefCell<String>>,
+    name: Rc<RefCell<String>>,
 }
 
 impl Field {
     /// Creates a field. `hint` is shown while it is empty.
     pub(super) fn new(ui: &Ui, kind: FieldKind, hint: &str) -> Self {
-        let mut group = Group::new(0, 0, 0, 0, None);
-        group.set_frame(FrameType::NoBox);
+        let mut group = super::begin_group(FrameType::NoBox);
         let mut input = Input::new(0, 0, 0, 0, None);
         input.set_type(match kind {
             FieldKind::Line => InputType::Normal,
@@ -58,7 +57,7 @@ impl Field {
         input.set_text_size(sizes::TEXT);
         input.set_maximum_size(BYTES_MAX);
         group.end();
-        let hint = Rc::new(std::cell::RefCell::new(hint.to_owned()));
+        let hint = Rc::new(RefCell::new(hint.to_owned()));
         let is_wrong = Rc::new(Cell::new(false));
         {
             let (input, is_wrong) = (input.clone(), Rc::clone(&is_wrong));

@@ -108,8 +108,7 @@ fn head(app: &App) -> (String, bool) {
 
 impl LoginPage {
     pub(super) fn new(ui: &Ui) -> Self {
-        let mut group = Group::new(0, 0, 0, 0, None);
-        group.set_frame(FrameType::NoBox);
+        let group = super::begin_group(FrameType::NoBox);
         let page = canvas(ui, draw);
         AccessibleText::join(ui, &page, Role::Heading, false, |app| Some(format!("Samira. {}", head(app).0)));
         AccessibleText::join(ui, &page, Role::Status, true, |app| {
@@ -128,16 +127,10 @@ impl LoginPage {
         let send = Button::new(ui, Style::Primary, "Log in", form);
         let switch = Button::new(ui, Style::Link, "Sign up", || Msg::SwitchLoginForm);
         let read = Button::new(ui, Style::Link, "Read offline", || Msg::ReadOffline);
-        let forget = {
-            let state = ui.clone();
-            Button::new(ui, Style::Link, "Delete data…", move || match state.app().question {
-                Some(_) => Msg::Confirm,
-                None => Msg::LogOut,
-            })
-        };
+        let forget = |app: &App| if app.question.is_some() { Msg::Confirm } else { Msg::LogOut };
+        let forget = Button::with_state(ui, Style::Link, "Delete data…", forget);
         let server = Button::new(ui, Style::Link, "Change server", || Msg::ChangeServer);
-        group.end();
-        group.resizable(&Widget::default());
+        super::end_group(&group);
         Self { group, page, username, nickname, password, send, switch, read, forget, server }
     }
 

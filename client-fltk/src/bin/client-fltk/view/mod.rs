@@ -22,8 +22,10 @@ mod sidebar;
 mod timeline;
 mod ui;
 
+use client_core::app::Msg;
 use fltk::app;
 use fltk::enums::FrameType;
+use fltk::group::Group;
 use fltk::menu::MenuButton;
 use fltk::prelude::*;
 use fltk::widget::Widget;
@@ -48,6 +50,19 @@ fn enable<W: WidgetExt>(widget: &mut W, enabled: bool) {
         }
         widget.redraw();
     }
+}
+
+/// Begins a group, which takes all widgets that are created until it is ended.
+fn begin_group(frame: FrameType) -> Group {
+    let mut group = Group::new(0, 0, 0, 0, None);
+    group.set_frame(frame);
+    group
+}
+
+/// Ends a group whose owner places the children, so that FLTK does not resize them.
+fn end_group(group: &Group) {
+    group.end();
+    group.resizable(&Widget::default());
 }
 
 /// Creates a widget that is only drawn.
@@ -89,9 +104,10 @@ fn menu() -> MenuButton {
     menu
 }
 
-/// Adds an item to a menu, with padding around its text.
-fn add_to_menu(menu: &mut MenuButton, label: &str, chosen: impl FnMut() + 'static) {
-    toolkit::add_to_menu(menu, &format!("  {label}    "), chosen);
+/// Adds an item to a menu, with padding around its text. Choosing it posts `msg`.
+fn add_to_menu(menu: &mut MenuButton, ui: &Ui, label: &str, msg: Msg) {
+    let (ui, mut msg) = (ui.clone(), Some(msg));
+    toolkit::add_to_menu(menu, &format!("  {label}    "), move || msg.take().into_iter().for_each(|msg| ui.post(msg)));
 }
 
 fn paint_menu(menu: &mut MenuButton, palette: &Palette) {

@@ -32,8 +32,7 @@ pub(super) struct Server {
 
 impl Server {
     pub(super) fn new(ui: &Ui) -> Self {
-        let mut group = Group::new(0, 0, 0, 0, None);
-        group.set_frame(FrameType::NoBox);
+        let group = super::begin_group(FrameType::NoBox);
         let page = canvas(ui, draw);
         AccessibleText::join(ui, &page, Role::Heading, false, |app| {
             Some(if app.broken.is_some() { BROKEN } else { ASK }.to_owned())
@@ -43,8 +42,7 @@ impl Server {
         let mut link = Field::new(ui, FieldKind::Line, "samira://HOST:PORT#PIN").named("Client link");
         let send = link.with_button(ui, Style::Primary, "Connect", Msg::Connect);
         let back = Button::new(ui, Style::Link, "Back", || Msg::Back);
-        group.end();
-        group.resizable(&Widget::default());
+        super::end_group(&group);
         Self { group, page, link, send, back }
     }
 

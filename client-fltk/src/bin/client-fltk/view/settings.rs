@@ -52,6 +52,7 @@ pub(super) struct Settings {
 }
 
 /// Tops of the sections and some of their parts, from the top of the page.
+#[derive(Default)]
 struct Tops {
     nickname: i32,
     nickname_field: i32,
@@ -72,39 +73,25 @@ impl Tops {
     fn of(app: &App, width: i32) -> Self {
         let lines = |text: &str| paint::height_of_lines(text, width, SMALL);
         let under = |setting| app.settings.under(setting).map_or(0, |(_, text)| lines(text) + 4).max(UNDER);
-        let nickname = 24;
-        let nickname_field = nickname + SECTION_HEAD - sizes::LINE + lines(&known_as(app));
-        let limit = nickname_field + FIELD + under(Setting::Nickname) + SPACE;
-        let password = limit + SECTION_HEAD + FIELD + under(Setting::ViewLimit) + SPACE;
-        let devices = password + SECTION_HEAD + 4 * (FIELD + 8) + under(Setting::Password) + SPACE;
-        let theme = devices + SECTION_HEAD + 48 * app.settings.devices.len().clamp(1, DEVICES_MAX) as i32 + SPACE;
-        let log_out = theme + 32 + FIELD + SPACE + 8;
-        let log_out_button = log_out + SECTION_HEAD - sizes::LINE + lines(&leaving(app));
-        let account = log_out_button + FIELD + SPACE;
-        let delete_password = account + SECTION_HEAD + lines(&loss(app));
-        let delete = delete_password + FIELD + under(Setting::Account);
-        let end = delete + FIELD + 46;
-        Self {
-            nickname,
-            nickname_field,
-            limit,
-            password,
-            devices,
-            theme,
-            log_out,
-            log_out_button,
-            account,
-            delete_password,
-            delete,
-            end,
-        }
+        let mut top = Self { nickname: 24, ..Self::default() };
+        top.nickname_field = top.nickname + SECTION_HEAD - sizes::LINE + lines(&known_as(app));
+        top.limit = top.nickname_field + FIELD + under(Setting::Nickname) + SPACE;
+        top.password = top.limit + SECTION_HEAD + FIELD + under(Setting::ViewLimit) + SPACE;
+        top.devices = top.password + SECTION_HEAD + 4 * (FIELD + 8) + under(Setting::Password) + SPACE;
+        top.theme = top.devices + SECTION_HEAD + 48 * app.settings.devices.len().clamp(1, DEVICES_MAX) as i32 + SPACE;
+        top.log_out = top.theme + 32 + FIELD + SPACE + 8;
+        top.log_out_button = top.log_out + SECTION_HEAD - sizes::LINE + lines(&leaving(app));
+        top.account = top.log_out_button + FIELD + SPACE;
+        top.delete_password = top.account + SECTION_HEAD + lines(&loss(app));
+        top.delete = top.delete_password + FIELD + under(Setting::Account);
+        top.end = top.delete + FIELD + 46;
+        top
     }
 }
 
 impl Settings {
     pub(super) fn new(ui: &Ui) -> Self {
-        let mut group = Group::new(0, 0, 0, 0, None);
-        group.set_frame(FrameType::FlatBox);
+        let group = super::begin_group(FrameType::FlatBox);
         let head = canvas(ui, draw_head);
         let back = Button::new(ui, Style::Link, "‹ Back", || Msg::Back);
         let mut scroll = Scroll::new(0, 0, 0, 0, None);
@@ -132,18 +119,15 @@ impl Settings {
             field.on_enter(ui, saved.clone());
         }
         let save_password = Button::new(ui, Style::Plain, "Change password", saved);
-        let revoke = (0..DEVICES_MAX)
-            .map(|at| {
-                let state = ui.clone();
-                Button::new(ui, Style::Link, "Log out", move || {
-                    state.app().settings.devices.get(at).map_or(Msg::Tick, |device| Msg::Revoke(device.device))
-                })
-            })
-            .collect();
+        let revoke = |at: usize| {
+            let pressed =
+                move |app: &App| app.settings.devices.get(at).map_or(Msg::Tick, |one| Msg::Revoke(one.device));
+            Button::with_state(ui, Style::Link, "Log out", pressed)
+        };
+        let revoke = (0..DEVICES_MAX).map(revoke).collect();
         let theme = |theme, label| (theme, Button::new(ui, Style::Choice, label, move || Msg::Theme(theme)));
         let themes = [theme(Theme::Dark, "Dark"), theme(Theme::Light, "Light"), theme(Theme::Contrast, "Contrast")];
-        let state = ui.clone();
-        let log_out = Button::new(ui, Style::Plain, "Log out", move || match state.app().question {
+        let log_out = Button::with_state(ui, Style::Plain, "Log out", |app| match app.question {
             Some(Confirmation::LogOut { .. }) => Msg::Confirm,
             _ => Msg::LogOut,
         });
@@ -152,8 +136,7 @@ impl Settings {
         let deleted = |password| Msg::DeleteAccount { password };
         let delete = delete_password.with_button(ui, Style::Danger, "Delete account…", deleted);
         scroll.end();
-        group.end();
-        group.resizable(&Widget::default());
+        super::end_group(&group);
         Self {
             group,
             back,

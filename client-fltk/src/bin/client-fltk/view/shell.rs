@@ -156,13 +156,9 @@ impl Shell {
             Cmd::FocusFirst => self.focus(),
             Cmd::FocusSearch => self.sidebar.search.focus(),
             Cmd::ClearSettings => self.settings.clear(&self.ui),
-            Cmd::Attention(wanted) => {
-                let window = self.window.os_id();
-                self.attention.want(window, *wanted);
-            }
-            Cmd::ShowChat => self.chat.timeline.show_chat(&self.ui.app()),
+            Cmd::Attention(wanted) => self.attention.want(self.window.os_id(), *wanted),
+            Cmd::ShowChat | Cmd::ShowNew => self.chat.timeline.show_first_new(&self.ui.app()),
             Cmd::ShowNewest => self.chat.timeline.show_newest(),
-            Cmd::ShowNew => self.chat.timeline.show_new(&self.ui.app()),
             Cmd::Ask(..) | Cmd::Connect(_) | Cmd::Copy(_) | Cmd::OpenUrl(_) | Cmd::SaveTheme(_) => {}
         }
     }

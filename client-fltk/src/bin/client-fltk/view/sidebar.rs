@@ -32,8 +32,7 @@ pub(super) struct Sidebar {
 
 impl Sidebar {
     pub(super) fn new(ui: &Ui) -> Self {
-        let mut group = Group::new(0, 0, 0, 0, None);
-        group.set_frame(FrameType::FlatBox);
+        let group = super::begin_group(FrameType::FlatBox);
         let head = canvas(ui, draw_head);
         AccessibleText::join(ui, &head, Role::Heading, false, |app| {
             let nickname = &app.model.account.as_ref()?.nickname;
@@ -48,16 +47,13 @@ impl Sidebar {
         }
         {
             let (ui, list) = (ui.clone(), list.clone());
-            search.on_event(move |_, event| match event {
-                Event::KeyDown => {
-                    match keys::in_search() {
-                        Some(InSearch::First) => List::first(&ui.app()).into_iter().for_each(|msg| ui.post(msg)),
-                        Some(InSearch::List) => list.clone().focus(),
-                        None => return false,
-                    }
-                    true
+            search.on_event(move |_, event| {
+                match keys::in_search().filter(|_| event == Event::KeyDown) {
+                    Some(InSearch::First) => List::first(&ui.app()).into_iter().for_each(|msg| ui.post(msg)),
+                    Some(InSearch::List) => list.clone().focus(),
+                    None => return false,
                 }
-                _ => false,
+                true
             });
         }
         let foot = canvas(ui, |foot, ui| {
@@ -66,8 +62,7 @@ impl Sidebar {
         });
         let tab = |tab, label| (tab, Button::new(ui, Style::Tab, label, move || Msg::Tab(tab)));
         let tabs = [tab(Tab::Chats, "Chats"), tab(Tab::People, "People"), tab(Tab::Settings, "Settings")];
-        group.end();
-        group.resizable(&Widget::default());
+        super::end_group(&group);
         Self { group, head, log_in, search, list, foot, tabs }
     }
 

@@ -22,6 +22,7 @@ use fltk::widget::Widget;
 use super::Ui;
 use crate::frames::Frames;
 use crate::look::paint::Rect;
+use accessibility::AccessibleTimeline;
 use layout::{Cache, HOLE, Row};
 
 /// Pixels that one turn of the wheel scrolls.
@@ -38,9 +39,10 @@ const BAR_REACH: i32 = 14;
 const FOOT: i32 = 8;
 
 /// Position of the user's view.
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, Copy, PartialEq, Default)]
 enum Anchor {
     /// The newest message is visible, whatever comes.
+    #[default]
     Newest,
     /// The top of this line is so many pixels below the top of the window.
     At(Line, i32),
@@ -56,6 +58,7 @@ pub(super) struct Timeline {
     state: Rc<RefCell<TimelineState>>,
 }
 
+#[derive(Default)]
 struct TimelineState {
     chat: u64,
     anchor: Anchor,
@@ -104,19 +107,7 @@ impl TextSelection {
 
 impl Timeline {
     pub(super) fn new(ui: &Ui, frames: Frames) -> Self {
-        let state = Rc::new(RefCell::new(TimelineState {
-            chat: 0,
-            anchor: Anchor::Newest,
-            rows: Vec::new(),
-            cache: Cache::default(),
-            cursor: None,
-            dragged: None,
-            hover: None,
-            text_selection: None,
-            pressed: None,
-            fits: true,
-            frames,
-        }));
+        let state = Rc::new(RefCell::new(TimelineState { fits: true, frames, ..TimelineState::default() }));
         let mut widget = Widget::new(0, 0, 0, 0, None);
         let menu = super::menu();
         {
@@ -128,10 +119,7 @@ impl Timeline {
             widget.handle(move |widget, event| input::handle(&state, widget, event, &ui, &menu));
         }
         widget.set_visible_focus();
-        ui.add_accessible(
-            &widget,
-            accessibility::AccessibleTimeline { widget: widget.clone(), state: Rc::clone(&state) },
-        );
+        ui.add_accessible(&widget, AccessibleTimeline { widget: widget.clone(), state: Rc::clone(&state) });
         Self { widget, menu, state }
     }
 
@@ -140,7 +128,7 @@ impl Timeline {
     }
 
     /// Shows the conversation from its first new message on, or from the newest.
-    pub(super) fn show_chat(&mut self, app: &App) {
+    pub(super) fn show_first_new(&mut self, app: &App) {
         let mut state = self.state.borrow_mut();
         state.cursor = None;
         state.anchor = match app.chat.as_ref().and_then(|chat| chat.new_from) {
@@ -148,6 +136,7 @@ impl Timeline {
             Some(number) => Anchor::At(Line::Message(number), 140),
             None => Anchor::Newest,
         };
+        self.widget.redraw();
     }
 
     pub(super) fn show_newest(&mut self) {
@@ -197,12 +186,6 @@ impl Timeline {
         let first = state.rows.iter().find(|row| row.top >= 0).and_then(|row| row.number());
         first.is_some_and(|first| new < first)
     }
-
-    /// Scrolls to the first new message.
-    pub(super) fn show_new(&mut self, app: &App) {
-        self.show_chat(app);
-        self.widget.redraw();
-    }
 }
 
 impl TimelineState {
@@ -230,17 +213,15 @@ impl TimelineState {
         if let Anchor::At(line, top) = self.anchor
             && app.shown(line).is_none_or(|found| matches!(found, LineContent::Gap | LineContent::Backlog(_)))
         {
-            self.anchor = match line {
-                Line::Message(number) => {
-                    chat.at(&app.model, number).map_or(Anchor::Newest, |line| Anchor::At(line, top))
-                }
+            let near = match line {
+                Line::Message(number) => chat.at(&app.model, number),
+                // The view stays at the lower end of the gap.
                 Line::Gap { before, after } | Line::Backlog { before, after } => {
-                    // The view stays at the lower end of the gap.
-                    let near = chat.at(&app.model, before.saturating_sub(1).max(after));
-                    near.map_or(Anchor::Newest, |line| Anchor::At(line, top))
+                    chat.at(&app.model, before.saturating_sub(1).max(after))
                 }
-                Line::Outgoing(_) => Anchor::Newest,
+                Line::Outgoing(_) => None,
             };
+            self.anchor = near.map_or(Anchor::Newest, |line| Anchor::At(line, top));
         }
         let (start, top) = match self.anchor {
             Anchor::At(line, top) => (Some(line), top),
@@ -347,11 +328,8 @@ impl TimelineState {
         let seen = self.rows.iter().filter(|row| row.top + row.h <= h || row.top <= 0 && row.top + row.h > 0);
         if let Some(upto) = seen.filter_map(Row::number).max()
             && app.has_focus
-            && app
-                .model
-                .conversations
-                .get(&chat.id)
-                .is_some_and(|found| found.readable().min(upto) > found.read(app.model.me()))
+            && let Some(found) = app.model.conversations.get(&chat.id)
+            && found.readable().min(upto) > found.read(app.model.me())
         {
             wants.push(Msg::Seen(upto));
         }

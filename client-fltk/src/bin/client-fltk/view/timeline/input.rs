@@ -58,7 +58,7 @@ pub(super) fn handle(
                 state.borrow_mut().drag_to(&ui.app(), y - grip, h);
                 ui.post(Msg::Tick);
             } else if let Some(pressed) = pressed {
-                mark(&mut state.borrow_mut(), &ui.app(), pressed, (x, y), h);
+                extend_selection(&mut state.borrow_mut(), &ui.app(), pressed, (x, y), h);
                 ui.post(Msg::Tick);
             }
         }
@@ -133,13 +133,13 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
     let is_selecting = ui.app().is_selecting();
     if app::event_mouse_button() == app::MouseButton::Right {
         state.borrow_mut().cursor = Some(line);
-        let text_selection = text_selection.filter(|text_selection| text_selection.line == line);
-        return context(ui, menu, line, text_selection.and_then(|text_selection| text_selection.text(&ui.app())));
+        let text_selection = text_selection.filter(|selection| selection.line == line);
+        return show_menu(ui, menu, line, text_selection.and_then(|selection| selection.text(&ui.app())));
     }
     match line {
         Line::Message(number) if is_selecting => ui.post(Msg::Toggle(number)),
         Line::Outgoing(_) if ui.app().shown(line).is_some_and(|found| found.is_refused()) => {
-            context(ui, menu, line, None)
+            show_menu(ui, menu, line, None)
         }
         _ => {
             let mut state = state.borrow_mut();
@@ -151,7 +151,7 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
             }
             let app = ui.app();
             state.text_selection = word(&app, line, at);
-            if let Some(text) = state.text_selection.and_then(|text_selection| text_selection.text(&app)) {
+            if let Some(text) = state.text_selection.and_then(|selection| selection.text(&app)) {
                 toolkit::select(&text);
             }
         }
@@ -166,7 +166,7 @@ fn word(app: &App, line: Line, at: usize) -> Option<TextSelection> {
 }
 
 /// Selects the text between the mouse-down position and the current one, within one message.
-fn mark(state: &mut TimelineState, app: &App, Pressed { line, at }: Pressed, (x, y): (i32, i32), h: i32) {
+fn extend_selection(state: &mut TimelineState, app: &App, Pressed { line, at }: Pressed, (x, y): (i32, i32), h: i32) {
     if !(0..h).contains(&y) {
         state.scroll(if y < 0 { -DRAG } else { DRAG });
     }
@@ -182,7 +182,7 @@ fn mark(state: &mut TimelineState, app: &App, Pressed { line, at }: Pressed, (x,
 fn released(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
     let Some(pressed) = state.borrow_mut().pressed.take() else { return };
     let text_selection = state.borrow().text_selection;
-    if let Some(text) = text_selection.and_then(|text_selection| text_selection.text(&ui.app())) {
+    if let Some(text) = text_selection.and_then(|selection| selection.text(&ui.app())) {
         return toolkit::select(&text);
     }
     let state = state.borrow();
@@ -193,17 +193,10 @@ fn released(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
 }
 
 /// Shows the menu of a message.
-fn context(ui: &Ui, menu: &MenuButton, line: Line, text_selection: Option<String>) {
+fn show_menu(ui: &Ui, menu: &MenuButton, line: Line, text_selection: Option<String>) {
     let mut menu = menu.clone();
     menu.clear();
-    let mut add = |label: &str, msg: Msg| {
-        let (ui, msg) = (ui.clone(), RefCell::new(Some(msg)));
-        add_to_menu(&mut menu, label, move || {
-            if let Some(msg) = msg.borrow_mut().take() {
-                ui.post(msg);
-            }
-        });
-    };
+    let mut add = |label: &str, msg: Msg| add_to_menu(&mut menu, ui, label, msg);
     if let Some(text_selection) = text_selection {
         add("Copy selection", Msg::Copy(text_selection));
     }
@@ -246,15 +239,12 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
         InMessages::Page(pages) => state.borrow_mut().scroll(pages * (h - h / 8)),
         InMessages::Up => state.borrow_mut().step(&ui.app(), false, h),
         InMessages::Down => {
-            let is_last = cursor.is_some_and(|line| {
-                let app = ui.app();
-                app.chat.as_ref().is_some_and(|chat| chat.below(&app.model, line).is_none())
-            });
-            if is_last {
+            let app = ui.app();
+            if cursor.zip(app.chat.as_ref()).is_some_and(|(line, chat)| chat.below(&app.model, line).is_none()) {
                 // FLTK then moves focus to the composer.
                 return false;
             }
-            state.borrow_mut().step(&ui.app(), true, h);
+            state.borrow_mut().step(&app, true, h);
         }
         InMessages::First => state.borrow_mut().anchor = Anchor::Number(1),
         InMessages::Newest => ui.post(Msg::Newest),
@@ -263,7 +253,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
             _ => ui.post(Msg::DeleteSelected),
         },
         InMessages::Menu => match cursor {
-            Some(line) => context(ui, menu, line, None),
+            Some(line) => show_menu(ui, menu, line, None),
             None => return false,
         },
         InMessages::Select => match number {
@@ -271,15 +261,9 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
             None => return false,
         },
         InMessages::Copy => {
-            let text = cursor.and_then(|line| {
-                let app = ui.app();
-                match app.shown(line)? {
-                    LineContent::Message(message, _) => Some(message.text.0.clone()),
-                    _ => None,
-                }
-            });
-            let text_selection =
-                state.borrow().text_selection.and_then(|text_selection| text_selection.text(&ui.app()));
+            let app = ui.app();
+            let text = number.and_then(|number| Some(app.shown(Line::Message(number))?.body()?.text.to_owned()));
+            let text_selection = state.borrow().text_selection.and_then(|selection| selection.text(&app));
             match text_selection.or(text) {
                 _ if is_selecting => ui.post(Msg::CopySelected),
                 Some(text) => ui.post(Msg::Copy(text)),

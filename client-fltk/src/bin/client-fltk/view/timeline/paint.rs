@@ -61,12 +61,8 @@ impl TimelineState {
                 } else {
                     "Loading…"
                 };
-                return paint::paragraph(
-                    text,
-                    Rect::new(window.x + 20, y, window.w - 40, row.h),
-                    SMALL,
-                    palette.text_dim,
-                );
+                let rect = Rect::new(window.x + 20, y, window.w - 40, row.h);
+                return paint::paragraph(text, rect, SMALL, palette.text_dim);
             }
             LineContent::Backlog(count) => return backlog(row, *count, app, window, palette),
             found => found.body(),
@@ -92,37 +88,31 @@ impl TimelineState {
         };
         let is_chosen = matches!(row.line, Line::Message(number) if chat.selected.contains(&number));
         if chat.selecting && is_chosen {
-            paint::fill(
-                Rect::new(window.x, window.y + row.top + row.bubble.y - 2, window.w, row.bubble.h + 4),
-                palette.selected,
-            );
+            paint::fill(Rect::new(window.x, bubble.y - 2, window.w, bubble.h + 4), palette.selected);
         }
         paint::rounded(bubble, sizes::BUBBLE_RADIUS, ground);
         if is_chosen || (has_focus && self.cursor == Some(row.line)) {
             paint::rounded_line(bubble, sizes::BUBBLE_RADIUS, 2, palette.accent);
         }
         if let Some(block) = self.cache.block(row.line) {
-            let mut top = bubble.y + BUBBLE_Y;
             let baseline = PLAIN.baseline(sizes::LINE);
+            let selection = self.text_selection.filter(|selection| selection.line == row.line);
+            let selected = selection.map_or(0..0, |selection| selection.range());
+            let lines = block.lines.iter().zip((0..).map(|at| bubble.y + BUBBLE_Y + at * sizes::LINE));
             // Most lines of a long message are outside the window.
-            for line in &block.lines {
-                if top + sizes::LINE > window.y && top < window.y + window.h {
-                    let left = f64::from(window.x) + row.text_left(line);
-                    text_line(body.text, line, (left, top + baseline), (palette.text, link));
-                    if let Some(text_selection) =
-                        self.text_selection.filter(|text_selection| text_selection.line == row.line)
-                    {
-                        for (from, width) in line.stripes(body.text, &text_selection.range(), |text| PLAIN.width(text))
-                        {
-                            let (from, to) = ((left + from).round() as i32, (left + from + width).round() as i32);
-                            draw::push_clip(from, top, to - from, sizes::LINE);
-                            paint::fill(Rect::new(from, top, to - from, sizes::LINE), palette.accent_fill);
-                            text_line(body.text, line, (left, top + baseline), (palette.on_fill, palette.on_fill));
-                            draw::pop_clip();
-                        }
-                    }
+            for (line, top) in lines.filter(|&(_, top)| top + sizes::LINE > window.y && top < window.y + window.h) {
+                let left = f64::from(window.x) + row.text_left(line);
+                text_line(body.text, line, (left, top + baseline), (palette.text, link));
+                if selected.is_empty() {
+                    continue;
                 }
-                top += sizes::LINE;
+                for (from, width) in line.stripes(body.text, &selected, |text| PLAIN.width(text)) {
+                    let (from, to) = ((left + from).round() as i32, (left + from + width).round() as i32);
+                    draw::push_clip(from, top, to - from, sizes::LINE);
+                    paint::fill(Rect::new(from, top, to - from, sizes::LINE), palette.accent_fill);
+                    text_line(body.text, line, (left, top + baseline), (palette.on_fill, palette.on_fill));
+                    draw::pop_clip();
+                }
             }
         }
         meta(row, &found, body, bubble, dim, palette);
