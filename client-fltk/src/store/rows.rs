@@ -143,8 +143,8 @@ fn write_conversation(to: &Transaction<'_>, conversation: &Conversation) -> rusq
             id,
             integer(conversation.last_number),
             integer(conversation.cleared),
-            conversation.behind,
-            integer(conversation.handed),
+            conversation.backlog,
+            integer(conversation.received),
             integer(conversation.read_here),
             integer(conversation.unheld),
             integer(conversation.announced),
@@ -157,8 +157,8 @@ fn write_conversation(to: &Transaction<'_>, conversation: &Conversation) -> rusq
     )?;
     execute(to, "DELETE FROM messages WHERE conversation = ?1 AND number <= ?2", [id, integer(conversation.cleared)])?;
     execute(to, "DELETE FROM members WHERE conversation = ?1", [id])?;
-    for (&user, marks) in &conversation.members {
-        let row = [id, integer(user), integer(marks.delivered), integer(marks.read)];
+    for (&user, receipts) in &conversation.members {
+        let row = [id, integer(user), integer(receipts.delivered), integer(receipts.read)];
         execute(to, "INSERT INTO members VALUES (?1, ?2, ?3, ?4)", row)?;
     }
     execute(to, "DELETE FROM spans WHERE conversation = ?1", [id])?;
@@ -259,8 +259,8 @@ pub(super) fn model(from: &Connection) -> Result<Model, StoreError> {
     model.conversations = all(from, "SELECT * FROM conversations", |row| Ok((number(row, 0)?, conversation(row)?)))?;
     all::<_, ()>(from, "SELECT conversation, user, delivered, read FROM members", |row| {
         if let Some(conversation) = model.conversations.get_mut(&number(row, 0)?) {
-            let marks = Receipts { delivered: number(row, 2)?, read: number(row, 3)? };
-            conversation.members.insert(number(row, 1)?, marks);
+            let receipts = Receipts { delivered: number(row, 2)?, read: number(row, 3)? };
+            conversation.members.insert(number(row, 1)?, receipts);
         }
         Ok(())
     })?;
@@ -310,8 +310,8 @@ fn conversation(row: &Row<'_>) -> rusqlite::Result<Conversation> {
         id: number(row, 0)?,
         last_number: number(row, 1)?,
         cleared: number(row, 2)?,
-        behind: row.get(3)?,
-        handed: number(row, 4)?,
+        backlog: row.get(3)?,
+        received: number(row, 4)?,
         read_here: number(row, 5)?,
         unheld: number(row, 6)?,
         announced: number(row, 7)?,

@@ -58,7 +58,7 @@ fn account() -> Delta {
 fn message(conversation: u64, number: u64, sender: u64, seq: u64) -> Delta {
     let (id, text) = (10 * number + conversation, format!("m{number}").into());
     let message = Message { number, id, sender, time_ms: 5, text, deleted: false, seq };
-    Delta::Message { conversation, message, way: MessageSource::Stream }
+    Delta::Message { conversation, message, source: MessageSource::Stream }
 }
 
 fn record(table: &str, key: u64, value: u64) -> Record {
@@ -206,7 +206,7 @@ fn previous_devices_sequence_number_matches_no_write() {
     let sent = Outgoing { key: 1, seq: 1, write, created_ms: 7, state: WriteState::Sent };
     db.commit(&[Delta::Queued(sent)]);
     for held in db.store.messages_before(3, 0, 9).unwrap() {
-        db.commit(&[Delta::Message { conversation: 3, message: held, way: MessageSource::History }]);
+        db.commit(&[Delta::Message { conversation: 3, message: held, source: MessageSource::History }]);
     }
     assert_eq!(db.model.outbox.len(), 1);
 }
@@ -229,7 +229,7 @@ fn evicted_messages_stay_on_disk() {
     let last = client_core::limits::MEMORY_MESSAGES_MAX as u64 + 10;
     let mut deltas = vec![account()];
     deltas.extend((1..=last).map(|number| message(3, number, 2, 0)));
-    deltas.push(Delta::Mark { conversation: 3, user: ME, marks: Receipts { delivered: 0, read: last } });
+    deltas.push(Delta::Receipts { conversation: 3, user: ME, receipts: Receipts { delivered: 0, read: last } });
     db.commit(&deltas);
     db.model.trim(None);
     assert!(db.model.conversations[&3].messages.len() <= TAIL_MESSAGES);
@@ -265,17 +265,17 @@ fn delta() -> impl Strategy<Value = Delta> {
     prop_oneof![
         8 => (place.clone(), user.clone(), 0_u64..5).prop_map(|((c, n), user, seq)| message(c, n, user, if user == ME { seq } else { 0 })),
         2 => place.clone().prop_map(|(conversation, number)| Delta::Deleted { conversation, number }),
-        3 => (place.clone(), user, any::<bool>()).prop_map(|((conversation, upto), user, read)| Delta::Mark {
+        3 => (place.clone(), user, any::<bool>()).prop_map(|((conversation, upto), user, read)| Delta::Receipts {
             conversation,
             user,
-            marks: Receipts { delivered: upto, read: if read { upto } else { 0 } },
+            receipts: Receipts { delivered: upto, read: if read { upto } else { 0 } },
         }),
         1 => place.clone().prop_map(|(conversation, upto)| Delta::Cleared { conversation, upto }),
         2 => place.clone().prop_map(|(conversation, upto)| Delta::ReadHere { conversation, upto }),
-        1 => (place.clone(), 0_u64..9, any::<bool>()).prop_map(|((conversation, last_number), unread, behind)| {
-            let person = |user| Person { user, username: format!("u{user}"), nickname: format!("n{unread}"), gone: behind };
+        1 => (place.clone(), 0_u64..9, any::<bool>()).prop_map(|((conversation, last_number), unread, backlog)| {
+            let person = |user| Person { user, username: format!("u{user}"), nickname: format!("n{unread}"), gone: backlog };
             let members = vec![(person(1), Receipts::default()), (person(2), Receipts { delivered: 3, read: 2 })];
-            Delta::Conversation(Summary { conversation, members, last_number, unread, behind, cleared: 0, newest: None })
+            Delta::Conversation(Summary { conversation, members, last_number, unread, backlog, cleared: 0, newest: None })
         }),
         1 => (place.clone(), any::<bool>()).prop_map(|((conversation, last), more)| Delta::Next { conversation, last, more }),
         1 => place.clone().prop_map(|(conversation, last)| Delta::Covered { conversation, first: last / 2, last }),

@@ -78,7 +78,7 @@ impl Touched {
                 self.conversations.insert(*conversation);
                 self.prune_outbox = true;
             }
-            Delta::Mark { conversation, .. }
+            Delta::Receipts { conversation, .. }
             | Delta::Next { conversation, .. }
             | Delta::ReadHere { conversation, .. } => _ = self.conversations.insert(*conversation),
             Delta::Record(record) => _ = self.records.insert((record.table.clone(), record.key)),

@@ -69,8 +69,8 @@ pub fn make(cluster: &Cluster, profile: &Path, with: &str) -> Result<()> {
     drop(device);
     let (mut store, mut model) = Store::open(&profile.join("profile.db"))?;
     let now_ms = Clock::start().unix_ms();
-    let marks = Receipts { delivered: MESSAGES, read: MESSAGES };
-    let mut deltas: Vec<_> = [me, peer].map(|user| Delta::Mark { conversation, user, marks }).into();
+    let receipts = Receipts { delivered: MESSAGES, read: MESSAGES };
+    let mut deltas: Vec<_> = [me, peer].map(|user| Delta::Receipts { conversation, user, receipts }).into();
     for first in (1..=MESSAGES).step_by(usize::try_from(STEP)?) {
         deltas.extend((first..first + STEP).map(|number| {
             let sender = if number % 3 == 0 { me } else { peer };
@@ -78,7 +78,7 @@ pub fn make(cluster: &Cluster, profile: &Path, with: &str) -> Result<()> {
             let text = Text(words(number));
             // An id above the cursor would show the cluster that this device has another history.
             let message = Message { number, id: 1, sender, time_ms, text, ..Message::default() };
-            Delta::Message { conversation, message, way: MessageSource::Stream }
+            Delta::Message { conversation, message, source: MessageSource::Stream }
         }));
         model.apply_all(&deltas);
         store.commit(&deltas, &model)?;

@@ -296,7 +296,7 @@ impl Backlog {
     /// Whether a device has received all messages up to a number.
     fn knows(&self, number: u64) -> impl Fn(&Model) -> bool + use<> {
         let conversation = self.conversation;
-        move |model| model.conversations.get(&conversation).is_some_and(|found| found.handed >= number)
+        move |model| model.conversations.get(&conversation).is_some_and(|found| found.received >= number)
     }
 
     /// The conversation on the first device.
@@ -461,7 +461,7 @@ fn device_receives_a_backlog_of_ten_thousand_messages_exactly_once() {
     };
     write(1);
     device.wait("the first message", |model| {
-        model.conversations.get(&conversation).is_some_and(|found| found.handed == 1)
+        model.conversations.get(&conversation).is_some_and(|found| found.received == 1)
     });
     device.cut();
 
@@ -477,7 +477,7 @@ fn device_receives_a_backlog_of_ten_thousand_messages_exactly_once() {
     assert!(more, "the backlog exceeds the view limit");
     assert_eq!(device.model.unread(conversation), last, "but counted");
     while more {
-        let before = device.model.conversations[&conversation].handed;
+        let before = device.model.conversations[&conversation].received;
         let answer = device.ask(Command::Next { conversation }).unwrap();
         let Answer::Messages { messages, more: further, stale, .. } = answer else { panic!("{answer:?}") };
         assert!(!stale && messages.len() as u64 <= VIEW_LIMIT && !messages.is_empty());
@@ -494,7 +494,7 @@ fn device_receives_a_backlog_of_ten_thousand_messages_exactly_once() {
     assert!(device.model.cursor > cursor);
     // Nothing is held back any more, so a new message is pushed.
     write(1);
-    device.wait("the newest message", |model| model.conversations[&conversation].handed == last + 1);
+    device.wait("the newest message", |model| model.conversations[&conversation].received == last + 1);
     assert_eq!(device.received.len(), MISSED + 1);
     eprintln!(
         "{MISSED} messages written in {:?}, read in {requests} pieces in {:?}",

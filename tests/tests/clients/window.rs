@@ -66,7 +66,7 @@ fn an_old_message_with_a_nul_is_copied_as_it_is_shown() {
     let sender = two.bob.model.me();
     let text = format!("before\0{}", "behind \u{1b}[31m\u{9b}".repeat(50));
     let message = Message { number: 1, sender, text: text.as_str().into(), time_ms: 1, ..Message::default() };
-    let delta = Delta::Message { conversation: two.conversation, message, way: MessageSource::History };
+    let delta = Delta::Message { conversation: two.conversation, message, source: MessageSource::History };
     model.apply(&delta);
     store.commit(&[delta], &model).unwrap();
     drop(store);

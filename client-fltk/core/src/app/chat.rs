@@ -1,7 +1,7 @@
 //! The open conversation: its rows, the messages loaded in memory, and the selection.
 //!
 //! A conversation may have a million messages. Only the newest ones and those near the viewport are in memory. A
-//! [`Line::Gap`] represents the others, and is loaded when it scrolls into view.
+//! [`RowId::Gap`] represents the others, and is loaded when it scrolls into view.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +23,7 @@ pub struct Chat {
     pub id: u64,
     /// Numbers of which everything is in memory.
     pub loaded: Spans,
-    /// First message that was unread when the conversation was opened. A line is drawn above it.
+    /// First message that was unread when the conversation was opened. A divider is drawn above it.
     pub new_from: Option<u64>,
     /// Number of messages that were unread at that time.
     pub new_count: u64,
@@ -32,16 +32,16 @@ pub struct Chat {
     /// Numbers of the selected messages.
     pub selected: BTreeSet<u64>,
     /// Number below which messages are being fetched.
-    pub asked: Option<u64>,
+    pub fetching_before: Option<u64>,
     /// True if missing messages are not on disk either, and no server answers.
     pub history_unavailable: bool,
     /// True while the next unread messages are being fetched.
-    pub next_asked: bool,
+    pub is_fetching_next: bool,
 }
 
-/// Line of the window, identified by its content, so that it is found again after changes.
+/// Row of the window, identified by its content, so that it is found again after changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Line {
+pub enum RowId {
     /// Message, by its number.
     Message(u64),
     /// Gap between two numbers, where messages may be missing.
@@ -127,33 +127,33 @@ impl Chat {
         self.loaded = Spans::from_ranges(self.loaded.iter().flat_map(inside).collect::<Vec<_>>());
     }
 
-    /// Line above this one; `None` if this is the first.
-    pub fn above(&self, model: &Model, line: Line) -> Option<Line> {
+    /// Row above this one; `None` if this is the first.
+    pub fn above(&self, model: &Model, row_id: RowId) -> Option<RowId> {
         let found = model.conversations.get(&self.id);
-        match line {
-            Line::Outgoing(key) => match model.outgoing(self.id).filter(|one| one.key < key).last() {
-                Some(outgoing) => Some(Line::Outgoing(outgoing.key)),
+        match row_id {
+            RowId::Outgoing(key) => match model.outgoing(self.id).filter(|one| one.key < key).last() {
+                Some(outgoing) => Some(RowId::Outgoing(outgoing.key)),
                 None => self.above_number(found?, found?.last_number + 1),
             },
-            Line::Message(number) => self.above_number(found?, number),
-            Line::Gap { after, .. } | Line::Backlog { after, .. } => {
+            RowId::Message(number) => self.above_number(found?, number),
+            RowId::Gap { after, .. } | RowId::Backlog { after, .. } => {
                 let found = found?;
                 if after <= found.cleared { None } else { self.above_number(found, after + 1) }
             }
         }
     }
 
-    /// Line below this one; `None` if this is the last.
-    pub fn below(&self, model: &Model, line: Line) -> Option<Line> {
+    /// Row below this one; `None` if this is the last.
+    pub fn below(&self, model: &Model, row_id: RowId) -> Option<RowId> {
         let found = model.conversations.get(&self.id);
         let outgoing = |above: Option<u64>| {
             let mut all = model.outgoing(self.id);
-            all.find(|one| above.is_none_or(|key| one.key > key)).map(|one| Line::Outgoing(one.key))
+            all.find(|one| above.is_none_or(|key| one.key > key)).map(|one| RowId::Outgoing(one.key))
         };
-        match line {
-            Line::Outgoing(key) => outgoing(Some(key)),
-            Line::Message(number) => self.below_number(found?, number).or_else(|| outgoing(None)),
-            Line::Gap { before, .. } | Line::Backlog { before, .. } => {
+        match row_id {
+            RowId::Outgoing(key) => outgoing(Some(key)),
+            RowId::Message(number) => self.below_number(found?, number).or_else(|| outgoing(None)),
+            RowId::Gap { before, .. } | RowId::Backlog { before, .. } => {
                 let found = found?;
                 let next = (before <= found.last_number).then(|| self.below_number(found, before - 1)).flatten();
                 next.or_else(|| outgoing(None))
@@ -161,25 +161,25 @@ impl Chat {
         }
     }
 
-    /// Last line of the conversation.
-    pub fn last(&self, model: &Model) -> Option<Line> {
-        let outgoing = model.outgoing(self.id).last().map(|one| Line::Outgoing(one.key));
+    /// Last row of the conversation.
+    pub fn last(&self, model: &Model) -> Option<RowId> {
+        let outgoing = model.outgoing(self.id).last().map(|one| RowId::Outgoing(one.key));
         outgoing.or_else(|| {
             let found = model.conversations.get(&self.id)?;
             self.above_number(found, found.last_number + 1)
         })
     }
 
-    /// Line with the message of that number, or with whatever is in its place.
-    pub fn at(&self, model: &Model, number: u64) -> Option<Line> {
+    /// Row with the message of that number, or with whatever is in its place.
+    pub fn at(&self, model: &Model, number: u64) -> Option<RowId> {
         let found = model.conversations.get(&self.id)?;
         match self.above_number(found, number + 1) {
             None => self.below_number(found, number.max(found.cleared)),
-            // The line has to cover the whole gap, also the part of it below this number.
-            Some(Line::Gap { after, .. } | Line::Backlog { after, .. }) if !self.loaded.covers(number, number) => {
+            // The row has to cover the whole gap, also the part of it below this number.
+            Some(RowId::Gap { after, .. } | RowId::Backlog { after, .. }) if !self.loaded.covers(number, number) => {
                 self.below_number(found, after)
             }
-            line => line,
+            row_id => row_id,
         }
     }
 
@@ -189,40 +189,40 @@ impl Chat {
         let found = model.conversations.get(&self.id)?;
         let is_there = number > found.cleared && number <= found.last_number;
         let is_missing = is_there && !self.loaded.covers(number, number);
-        (is_missing && matches!(self.at(model, number), Some(Line::Gap { .. })))
+        (is_missing && matches!(self.at(model, number), Some(RowId::Gap { .. })))
             .then(|| number.saturating_add(PAGE - PAGE / 4).min(found.last_number + 1))
     }
 
-    fn above_number(&self, found: &Conversation, number: u64) -> Option<Line> {
+    fn above_number(&self, found: &Conversation, number: u64) -> Option<RowId> {
         let shown = found.messages.range(..number).rev().find(|(_, message)| !message.deleted);
         let after = shown.map_or(found.cleared, |(&above, _)| above);
         if self.loaded.covers(after + 1, number - 1) {
-            return shown.map(|(&above, _)| Line::Message(above));
+            return shown.map(|(&above, _)| RowId::Message(above));
         }
         // Messages at the end of the gap that are known to be deleted need not be fetched.
         let end = self.loaded.iter().find(|&(first, last)| first < number && number - 1 <= last);
-        Some(Self::hole(found, after, end.map_or(number, |(first, _)| first)))
+        Some(Self::gap(found, after, end.map_or(number, |(first, _)| first)))
     }
 
-    fn below_number(&self, found: &Conversation, number: u64) -> Option<Line> {
+    fn below_number(&self, found: &Conversation, number: u64) -> Option<RowId> {
         let shown = found.messages.range(number + 1..).find(|(_, message)| !message.deleted);
         let before = shown.map_or(found.last_number + 1, |(&below, _)| below);
         if self.loaded.covers(number + 1, before - 1) {
-            return shown.map(|(&below, _)| Line::Message(below));
+            return shown.map(|(&below, _)| RowId::Message(below));
         }
-        Some(Self::hole(found, number, before))
+        Some(Self::gap(found, number, before))
     }
 
-    fn hole(found: &Conversation, after: u64, before: u64) -> Line {
-        if found.has_backlog() && before > found.handed + 1 && after >= found.handed {
-            Line::Backlog { after, before }
+    fn gap(found: &Conversation, after: u64, before: u64) -> RowId {
+        if found.has_backlog() && before > found.received + 1 && after >= found.received {
+            RowId::Backlog { after, before }
         } else {
-            Line::Gap { after, before }
+            RowId::Gap { after, before }
         }
     }
 }
 
-/// Content of a line in the window.
+/// Content of a row in the window.
 pub enum LineContent<'m> {
     /// Message of the conversation. Own messages come with their delivery status.
     Message(&'m Message, Option<Delivery>),
@@ -248,7 +248,7 @@ pub struct MessageBody<'m> {
 }
 
 impl<'m> LineContent<'m> {
-    /// Text of the line, if it has one.
+    /// Text of the row, if it has one.
     pub fn body(&self) -> Option<MessageBody<'m>> {
         match *self {
             LineContent::Message(message, delivery) => Some(MessageBody {
@@ -282,7 +282,7 @@ mod tests {
         let mut model = Model::default();
         let mut found = Conversation::new(1);
         found.last_number = last;
-        found.handed = last;
+        found.received = last;
         found.spans.add(1, last);
         let messages =
             (last - held + 1..=last).map(|number| (number, Message { number, sender: 2, ..Message::default() }));
@@ -296,7 +296,7 @@ mod tests {
     #[test]
     fn distant_message_is_fetched_with_context() {
         let (mut model, mut chat) = long(10_000, 200);
-        let gap = Some(Line::Gap { after: 0, before: 9_801 });
+        let gap = Some(RowId::Gap { after: 0, before: 9_801 });
         for number in [1, 5_000, 9_800] {
             assert_eq!(chat.at(&model, number), gap, "{number}");
         }
@@ -308,10 +308,10 @@ mod tests {
         let found = model.conversations.get_mut(&1).unwrap();
         found.messages.extend(numbers.iter().map(|&number| (number, Message { number, ..Message::default() })));
         chat.arrived(found, 5_150, &numbers, true);
-        assert_eq!(chat.at(&model, 5_000), Some(Line::Message(5_000)));
+        assert_eq!(chat.at(&model, 5_000), Some(RowId::Message(5_000)));
         assert_eq!(chat.needed_for(&model, 5_000), None);
-        assert_eq!(chat.at(&model, 4_000), Some(Line::Gap { after: 0, before: 4_950 }));
-        assert_eq!(chat.at(&model, 7_000), Some(Line::Gap { after: 5_149, before: 9_801 }));
+        assert_eq!(chat.at(&model, 4_000), Some(RowId::Gap { after: 0, before: 4_950 }));
+        assert_eq!(chat.at(&model, 7_000), Some(RowId::Gap { after: 5_149, before: 9_801 }));
     }
 
     #[test]
@@ -321,6 +321,6 @@ mod tests {
         chat.arrived(found, 5_150, &[], true);
         assert!(chat.loaded.covers(4_950, 5_149));
         assert_eq!(chat.needed_for(&model, 5_000), None);
-        assert_eq!(chat.at(&model, 5_000), Some(Line::Gap { after: 0, before: 4_950 }));
+        assert_eq!(chat.at(&model, 5_000), Some(RowId::Gap { after: 0, before: 4_950 }));
     }
 }

@@ -22,7 +22,7 @@ use wire::names::Pattern;
 use crate::model::{LinkState, Model, Person, is_orphaned, only};
 
 pub use chat::Chat;
-use chat::{Line, LineContent};
+use chat::{LineContent, RowId};
 pub use drafts::Drafts;
 pub use login::{LoginField, LoginForm};
 pub use msg::{Cmd, Msg, Purpose, Setting};
@@ -67,10 +67,10 @@ pub struct App {
     /// State of the settings page.
     pub settings: Settings,
     /// Open confirmation prompt.
-    pub question: Option<Confirmation>,
+    pub prompt: Option<Confirmation>,
     /// Time of the last prompt, or of the last count of messages that would be lost with the account. In milliseconds
     /// since 1970.
-    asked_ms: u64,
+    prompted_ms: u64,
     /// Error that belongs to no field.
     pub notice: Option<String>,
     /// True if the window has focus.
@@ -146,7 +146,7 @@ impl Confirmation {
     }
 
     /// Text of the prompt, and of the button that confirms it.
-    pub fn words(&self) -> (String, &'static str) {
+    pub fn texts(&self) -> (String, &'static str) {
         match self {
             Self::Delete(numbers) => {
                 (format!("Delete {} for everybody?", strings::count(numbers.len() as u64, "message")), "Delete")
@@ -170,7 +170,7 @@ impl Confirmation {
     }
 }
 
-/// Line of the list in the sidebar.
+/// Row of the list in the sidebar.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Listed<'a> {
     /// Conversation, by its id.
@@ -206,7 +206,7 @@ impl App {
     /// Part on top of everything else; `None` if there is only the list.
     pub fn on_top(&self) -> Option<Top> {
         match () {
-            () if self.question.is_some() => Some(Top::Confirmation),
+            () if self.prompt.is_some() => Some(Top::Confirmation),
             () if self.notice.is_some() => Some(Top::Notice),
             () if self.server.is_some() && self.is_started => Some(Top::Server),
             () if self.is_selecting() => Some(Top::Selecting),
@@ -217,9 +217,9 @@ impl App {
     }
 
     /// Opens a prompt, and stores the time.
-    fn ask(&mut self, question: Confirmation) {
-        self.question = Some(question);
-        self.asked_ms = self.now_ms;
+    fn open_prompt(&mut self, prompt: Confirmation) {
+        self.prompt = Some(prompt);
+        self.prompted_ms = self.now_ms;
     }
 
     /// Page that is shown now.
@@ -247,24 +247,24 @@ impl App {
         self.chat.as_ref().is_some_and(|chat| chat.selecting)
     }
 
-    /// Content of a line in the open conversation; `None` if the line does not exist any more.
-    pub fn shown(&self, line: Line) -> Option<LineContent<'_>> {
+    /// Content of a row in the open conversation; `None` if the row does not exist any more.
+    pub fn shown(&self, row_id: RowId) -> Option<LineContent<'_>> {
         let (model, id) = (&self.model, self.chat.as_ref()?.id);
-        Some(match line {
-            Line::Message(number) => {
+        Some(match row_id {
+            RowId::Message(number) => {
                 let message = model.conversations.get(&id)?.messages.get(&number).filter(|message| !message.deleted)?;
                 LineContent::Message(message, (message.sender == model.me()).then(|| model.delivery(id, number)))
             }
-            Line::Outgoing(key) => {
+            RowId::Outgoing(key) => {
                 let outgoing = model.outbox.get(&key)?;
                 LineContent::Outgoing(outgoing, model.outgoing_delivery(outgoing))
             }
-            Line::Gap { .. } => LineContent::Gap,
-            Line::Backlog { .. } => LineContent::Backlog(model.conversations.get(&id)?.unheld),
+            RowId::Gap { .. } => LineContent::Gap,
+            RowId::Backlog { .. } => LineContent::Backlog(model.conversations.get(&id)?.unheld),
         })
     }
 
-    /// Lines of the list in the sidebar.
+    /// Rows of the list in the sidebar.
     pub fn listed(&self) -> Vec<Listed<'_>> {
         let text = self.search.text.trim();
         let mut listed = Vec::new();

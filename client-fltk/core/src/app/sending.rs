@@ -54,7 +54,7 @@ pub(super) fn put_back(app: &mut App, conversation: u64, text: &str, why: &str) 
 /// Asks whether a text that is too long for one message is to be sent in parts. It stays in the field until then.
 pub(super) fn ask_for_parts(app: &mut App, conversation: u64) {
     if app.chat.as_ref().is_some_and(|chat| chat.id == conversation) {
-        app.ask(Confirmation::Parts(parts(app.drafts.of(conversation)).len()));
+        app.open_prompt(Confirmation::Parts(parts(app.drafts.of(conversation)).len()));
     }
 }
 
@@ -155,10 +155,10 @@ mod tests {
         update(&mut app, Msg::Typed { conversation: CHAT, text: text.clone() }, NOW);
         assert!(long_draft(app.drafts.of(CHAT)).unwrap().contains("4 parts"));
         let cmds = update(&mut app, Msg::SendLong(CHAT), NOW);
-        assert_eq!((sent(&cmds), &app.question), (Vec::new(), &Some(Confirmation::Parts(4))));
+        assert_eq!((sent(&cmds), &app.prompt), (Vec::new(), &Some(Confirmation::Parts(4))));
         // The text is still there if the user decides against it.
         update(&mut app, Msg::Back, NOW);
-        assert_eq!((app.drafts.of(CHAT), &app.question), (&*text, &None));
+        assert_eq!((app.drafts.of(CHAT), &app.prompt), (&*text, &None));
         update(&mut app, Msg::SendLong(CHAT), NOW);
         let cmds = update(&mut app, Msg::Confirm, NOW);
         let parts: Vec<_> = sent(&cmds).into_iter().map(|(_, text)| text).collect();

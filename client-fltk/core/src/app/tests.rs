@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 use wire::v2::Code;
 
-use super::chat::Line;
+use super::chat::RowId;
 use super::drafts::SAVE_AFTER_MS;
 use super::*;
 use crate::command::{Answer, Command, Failure};
@@ -371,12 +371,12 @@ fn deletes_only_own_messages_after_confirmation() {
     }
     update(&mut app, Msg::Toggle(2), NOW);
     update(&mut app, Msg::DeleteSelected, NOW);
-    assert_eq!(app.question, Some(Confirmation::Delete(vec![3])));
+    assert_eq!(app.prompt, Some(Confirmation::Delete(vec![3])));
     let cmds = update(&mut app, Msg::Confirm, NOW + CONFIRM_DELAY_MS);
     assert_eq!(commands(&cmds), [&Command::delete(CHAT, vec![3])]);
-    assert!(!app.chat.as_ref().unwrap().selecting && app.question.is_none());
+    assert!(!app.chat.as_ref().unwrap().selecting && app.prompt.is_none());
     update(&mut app, Msg::DeleteOne(1), NOW);
-    assert!(app.question.is_none() && app.notice.is_some(), "somebody else's");
+    assert!(app.prompt.is_none() && app.notice.is_some(), "somebody else's");
     // Messages that were deleted are not chosen any more.
     update(&mut app, Msg::Toggle(3), NOW);
     receive(&mut app, vec![Delta::Deleted { conversation: CHAT, number: 3 }]);
@@ -388,9 +388,9 @@ fn back_closes_prompt_then_selection_then_conversation() {
     let mut app = opened(2);
     update(&mut app, Msg::Toggle(1), NOW);
     update(&mut app, Msg::Clear, NOW);
-    assert!(app.question.is_some());
+    assert!(app.prompt.is_some());
     update(&mut app, Msg::Back, NOW);
-    assert!(app.question.is_none() && app.chat.as_ref().unwrap().selecting);
+    assert!(app.prompt.is_none() && app.chat.as_ref().unwrap().selecting);
     update(&mut app, Msg::Back, NOW);
     assert!(!app.chat.as_ref().unwrap().selecting);
     update(&mut app, Msg::Back, NOW);
@@ -469,7 +469,7 @@ fn refused_message_can_be_edited() {
     let refusal = Refusal { code: Code::PeerGone, text: "gone".into() };
     let outgoing = Outgoing { key: 3, seq: 0, write, created_ms: NOW, state: WriteState::Refused(refusal) };
     receive(&mut app, vec![Delta::Queued(outgoing)]);
-    assert_eq!(app.chat.as_ref().unwrap().last(&app.model), Some(Line::Outgoing(3)));
+    assert_eq!(app.chat.as_ref().unwrap().last(&app.model), Some(RowId::Outgoing(3)));
     // The text goes after the one that was begun. It is a draft before the message is given up.
     update(&mut app, typed("well"), NOW);
     let cmds = update(&mut app, Msg::Rewrite(3), NOW);
@@ -481,12 +481,12 @@ fn refused_message_can_be_edited() {
 #[test]
 fn backlog_is_fetched_only_on_request() {
     let mut app = app();
-    receive(&mut app, vec![Delta::Conversation(Summary { behind: true, ..summary(&[ME, BO], 9, 9) })]);
-    let next = Delta::Message { conversation: CHAT, message: message(1, BO), way: MessageSource::Next { after: 0 } };
+    receive(&mut app, vec![Delta::Conversation(Summary { backlog: true, ..summary(&[ME, BO], 9, 9) })]);
+    let next = Delta::Message { conversation: CHAT, message: message(1, BO), source: MessageSource::Next { after: 0 } };
     receive(&mut app, vec![next, Delta::Next { conversation: CHAT, last: 1, more: true }]);
     update(&mut app, Msg::Open(CHAT), NOW);
     let chat = app.chat.as_ref().unwrap();
-    assert_eq!(chat.below(&app.model, Line::Message(1)), Some(Line::Backlog { after: 1, before: 10 }));
+    assert_eq!(chat.below(&app.model, RowId::Message(1)), Some(RowId::Backlog { after: 1, before: 10 }));
     let cmds = update(&mut app, Msg::Next, NOW);
     assert_eq!(commands(&cmds), [&Command::Next { conversation: CHAT }]);
     assert!(update(&mut app, Msg::Next, NOW).is_empty(), "one at a time");
@@ -520,7 +520,7 @@ fn eviction_keeps_viewport_and_newest_messages() {
         assert_eq!(chat.loaded.covers(number, number), held.contains(&number), "{number}");
     }
     let lowest = *held.first().unwrap();
-    assert_eq!(chat.above(&app.model, Line::Message(lowest)), Some(Line::Gap { after: 0, before: lowest }));
+    assert_eq!(chat.above(&app.model, RowId::Message(lowest)), Some(RowId::Gap { after: 0, before: lowest }));
 }
 
 #[test]
@@ -531,32 +531,32 @@ fn history_page_fills_its_gap() {
     update(&mut app, Msg::Open(CHAT), NOW);
     let chat = app.chat.as_mut().unwrap();
     chat.loaded = Spans::from_ranges([(801, 1_000)]);
-    assert_eq!(chat.above(&app.model, Line::Message(801)), Some(Line::Gap { after: 0, before: 801 }));
+    assert_eq!(chat.above(&app.model, RowId::Message(801)), Some(RowId::Gap { after: 0, before: 801 }));
     let messages: Vec<_> = (601..=800).rev().map(|number| message(number, BO)).collect();
-    let fetched = |message| Delta::Message { conversation: CHAT, message, way: MessageSource::History };
+    let fetched = |message| Delta::Message { conversation: CHAT, message, source: MessageSource::History };
     receive(&mut app, messages.iter().cloned().map(fetched).collect());
     let answer = Answer::Messages { conversation: CHAT, messages, more: true, stale: false };
     update(&mut app, Msg::Answered(Purpose::History { conversation: CHAT, before: 801 }, Ok(answer)), NOW);
     let chat = app.chat.as_ref().unwrap();
-    assert_eq!(chat.above(&app.model, Line::Message(801)), Some(Line::Message(800)));
-    assert_eq!(chat.above(&app.model, Line::Message(601)), Some(Line::Gap { after: 0, before: 601 }));
+    assert_eq!(chat.above(&app.model, RowId::Message(801)), Some(RowId::Message(800)));
+    assert_eq!(chat.above(&app.model, RowId::Message(601)), Some(RowId::Gap { after: 0, before: 601 }));
 }
 
 proptest! {
-    /// The lines from the last one up and from the first one down are the same, whatever is held, deleted or missing.
+    /// The rows from the last one up and from the first one down are the same, whatever is held, deleted or missing.
     #[test]
     fn walking_up_and_down_visits_the_same_rows(
         held in proptest::collection::btree_map(1_u64..40, any::<bool>(), 0..30),
         ranges in proptest::collection::vec((1_u64..40, 0_u64..10), 0..6),
         cleared in 0_u64..10,
-        behind in any::<bool>(),
+        backlog in any::<bool>(),
     ) {
         let mut app = app();
         receive(&mut app, vec![Delta::Conversation(summary(&[ME, BO], 40, 0))]);
         update(&mut app, Msg::Open(CHAT), NOW);
         let found = app.model.conversations.get_mut(&CHAT).unwrap();
         found.cleared = cleared;
-        (found.behind, found.handed) = (behind, 20);
+        (found.backlog, found.received) = (backlog, 20);
         let messages = held.iter().filter(|(number, _)| **number > cleared);
         found.messages = messages
             .map(|(&number, &deleted)| (number, Message { deleted, ..message(number, BO) }))
@@ -567,16 +567,16 @@ proptest! {
         let chat = app.chat.as_mut().unwrap();
         chat.loaded = spans;
         let chat = &*chat;
-        let up: Vec<_> = std::iter::successors(chat.last(&app.model), |line| chat.above(&app.model, *line)).collect();
-        let shown = |lines: &[Line]| -> Vec<u64> {
-            lines.iter().filter_map(|line| match line { Line::Message(number) => Some(*number), _ => None }).collect()
+        let up: Vec<_> = std::iter::successors(chat.last(&app.model), |row| chat.above(&app.model, *row)).collect();
+        let shown = |rows: &[RowId]| -> Vec<u64> {
+            rows.iter().filter_map(|row| match row { RowId::Message(number) => Some(*number), _ => None }).collect()
         };
         let mut numbers = shown(&up);
         numbers.reverse();
         let expected: Vec<_> = held.iter().filter(|(number, deleted)| **number > cleared && !**deleted).map(|(number, _)| *number).collect();
         prop_assert_eq!(&numbers, &expected);
         if let Some(&first) = up.last() {
-            let down: Vec<_> = std::iter::successors(Some(first), |line| chat.below(&app.model, *line)).collect();
+            let down: Vec<_> = std::iter::successors(Some(first), |row| chat.below(&app.model, *row)).collect();
             prop_assert_eq!(shown(&down), expected);
             prop_assert!(down.len() <= up.len() + 1);
         }

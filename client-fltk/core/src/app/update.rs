@@ -42,7 +42,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
                 cmds.extend(ask_again(app));
             }
         }
-        Msg::Answered(of, outcome) => cmds.extend(answered(app, of, outcome)),
+        Msg::Answered(purpose, outcome) => cmds.extend(answered(app, purpose, outcome)),
         Msg::Broken(why) => app.broken = Some(strings::sentence(&why)),
         Msg::Tick => {}
         Msg::Focus(has) => app.has_focus = has,
@@ -99,7 +99,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::Escape if app.on_top() == Some(Top::Chat) => {}
         Msg::Escape => cmds.extend(back(app)),
         Msg::Uncover => {
-            app.question = None;
+            app.prompt = None;
             app.chat = None;
         }
         Msg::Find => {
@@ -137,7 +137,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::Revoke(device) => cmds.push(Cmd::Ask(Command::Revoke { device }, Purpose::Devices)),
         Msg::LogOut => {
             let waiting = app.model.outbox.values().filter(|one| one.write.is_send()).count();
-            app.ask(Confirmation::LogOut { waiting, kept: app.model.orphaned().count() });
+            app.open_prompt(Confirmation::LogOut { waiting, kept: app.model.orphaned().count() });
         }
         Msg::DeleteAccount { password } if password.is_empty() => {
             app.settings.show_result(Setting::Account, false, "Enter your password.");
@@ -162,7 +162,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         msg => cmds.extend(in_chat(app, msg)),
     }
     if app.page() != page {
-        app.question = None;
+        app.prompt = None;
         app.notice = None;
         app.login.error = None;
         app.login.waiting = false;
@@ -189,7 +189,7 @@ fn changed(app: &mut App, deltas: &[Delta]) {
         app.chat = None;
         app.drafts = Drafts::default();
         app.tab = Tab::Chats;
-        app.question = None;
+        app.prompt = None;
         app.search = Search::default();
         app.settings = Settings { theme: app.settings.theme, ..Settings::default() };
     }
@@ -211,7 +211,7 @@ fn changed(app: &mut App, deltas: &[Delta]) {
     // A user who has written here, on any device, has seen the new messages.
     let me = app.model.me();
     for delta in deltas {
-        if let Delta::Message { conversation, message, way: crate::model::MessageSource::Stream } = delta
+        if let Delta::Message { conversation, message, source: crate::model::MessageSource::Stream } = delta
             && *conversation == chat.id
             && message.sender == me
         {
@@ -246,7 +246,7 @@ fn open(app: &mut App, id: u64) -> Vec<Cmd> {
     if !app.search.text.is_empty() {
         cmds.extend(end_search(app));
     }
-    app.question = None;
+    app.prompt = None;
     app.notice = None;
     if app.chat.as_ref().is_some_and(|chat| chat.id == id) {
         cmds.push(Cmd::FocusFirst);
@@ -263,7 +263,7 @@ fn open(app: &mut App, id: u64) -> Vec<Cmd> {
 /// Leaves the part of the window that is on top.
 fn back(app: &mut App) -> Option<Cmd> {
     match app.on_top() {
-        Some(Top::Confirmation) => app.question = None,
+        Some(Top::Confirmation) => app.prompt = None,
         Some(Top::Notice) => app.notice = None,
         Some(Top::Server) => app.server = None,
         Some(Top::Selecting) => app.chat.iter_mut().for_each(Chat::end_selection),
@@ -341,12 +341,14 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             }
         }
         Msg::Viewing { first, last } => chat.evict_distant(&mut app.model, first, last),
-        Msg::Need { before } if chat.asked.is_none() && !chat.history_unavailable => return vec![fetch(chat, before)],
-        Msg::Next if !chat.next_asked => {
-            chat.next_asked = true;
+        Msg::Need { before } if chat.fetching_before.is_none() && !chat.history_unavailable => {
+            return vec![fetch(chat, before)];
+        }
+        Msg::Next if !chat.is_fetching_next => {
+            chat.is_fetching_next = true;
             return vec![Cmd::Ask(Command::Next { conversation }, Purpose::Next(conversation))];
         }
-        Msg::Newest if !chat.loaded.covers(last, last) && chat.asked.is_none() => {
+        Msg::Newest if !chat.loaded.covers(last, last) && chat.fetching_before.is_none() => {
             return vec![fetch(chat, 0), Cmd::ShowNewest];
         }
         Msg::Newest => return vec![Cmd::ShowNewest],
@@ -377,11 +379,11 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             let own: Vec<_> = wanted.into_iter().filter(is_own).collect();
             match own.len() {
                 0 => app.notice = Some("You can only delete your own messages.".to_owned()),
-                1..=ITEMS_PER_REQUEST_MAX => app.ask(Confirmation::Delete(own)),
+                1..=ITEMS_PER_REQUEST_MAX => app.open_prompt(Confirmation::Delete(own)),
                 _ => app.notice = Some(format!("At most {ITEMS_PER_REQUEST_MAX} messages can be deleted at once.")),
             }
         }
-        Msg::Clear => app.ask(Confirmation::Clear(last)),
+        Msg::Clear => app.open_prompt(Confirmation::Clear(last)),
         Msg::Rewrite(key) => {
             if let Some(Write::Send { text, .. }) = app.model.outbox.get(&key).map(|outgoing| &outgoing.write) {
                 // The text goes after the one that was begun meanwhile.
@@ -400,25 +402,25 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
 
 /// Requests the page of history below `before`, or the newest page for 0.
 fn fetch(chat: &mut Chat, before: u64) -> Cmd {
-    chat.asked = Some(before);
+    chat.fetching_before = Some(before);
     let conversation = chat.id;
     Cmd::Ask(Command::History { conversation, before, limit: PAGE }, Purpose::History { conversation, before })
 }
 
 /// Whether the user cannot have read the prompt yet.
 fn is_too_soon(app: &App) -> bool {
-    app.now_ms < app.asked_ms.saturating_add(CONFIRM_DELAY_MS)
+    app.now_ms < app.prompted_ms.saturating_add(CONFIRM_DELAY_MS)
 }
 
 fn confirm(app: &mut App) -> Vec<Cmd> {
     // Parts of a text destroy nothing, so they may be sent as fast as somebody types.
-    let destroys = !matches!(app.question, Some(Confirmation::Parts(_)));
+    let destroys = !matches!(app.prompt, Some(Confirmation::Parts(_)));
     if destroys && is_too_soon(app) {
         return Vec::new();
     }
-    let Some(question) = app.question.take() else { return Vec::new() };
+    let Some(prompt) = app.prompt.take() else { return Vec::new() };
     let conversation = app.chat.as_ref().map_or(0, |chat| chat.id);
-    let command = match question {
+    let command = match prompt {
         Confirmation::Delete(numbers) => {
             app.chat.iter_mut().for_each(Chat::end_selection);
             Command::delete(conversation, numbers)
@@ -464,8 +466,8 @@ fn watch(app: &mut App, cmds: &mut Vec<Cmd>) {
     }
 }
 
-fn answered(app: &mut App, of: Purpose, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
-    match (of, outcome) {
+fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
+    match (purpose, outcome) {
         (Purpose::Draft(conversation), Err(_)) => app.drafts.not_saved(conversation, app.now_ms),
         // In both cases the driver has not taken the message.
         (Purpose::Sending { conversation, text }, Err(Failure::Busy(why) | Failure::LogInNeeded(why))) => {
@@ -478,7 +480,7 @@ fn answered(app: &mut App, of: Purpose, outcome: Result<Answer, Failure>) -> Vec
         (Purpose::History { conversation, before }, outcome) => history(app, conversation, before, outcome),
         (Purpose::Next(conversation), outcome) => {
             if let Some(chat) = app.chat.as_mut().filter(|chat| chat.id == conversation) {
-                chat.next_asked = false;
+                chat.is_fetching_next = false;
                 chat.refresh(&app.model);
             }
             if let Err(failure) = outcome {
@@ -511,7 +513,7 @@ fn answered(app: &mut App, of: Purpose, outcome: Result<Answer, Failure>) -> Vec
             app.settings.waiting = None;
             app.settings.result = None;
             app.settings.loss = Some(loss);
-            app.asked_ms = app.now_ms;
+            app.prompted_ms = app.now_ms;
         }
         (Purpose::CountUnread | Purpose::DeleteAccount, Err(failure)) => {
             app.settings.show_result(Setting::Account, false, refusal(&failure))
@@ -545,7 +547,7 @@ fn notice(failure: &Failure) -> Option<String> {
 
 fn history(app: &mut App, conversation: u64, before: u64, outcome: Result<Answer, Failure>) {
     let Some(chat) = app.chat.as_mut().filter(|chat| chat.id == conversation) else { return };
-    chat.asked = None;
+    chat.fetching_before = None;
     let Some(found) = app.model.conversations.get(&conversation) else { return };
     match outcome {
         Ok(Answer::Messages { messages, more, stale, .. }) => {

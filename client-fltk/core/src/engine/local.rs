@@ -214,7 +214,7 @@ impl Local {
         for message in messages.iter().cloned() {
             // Programs receive these messages as changes of the model, like all others. The disk is only written with
             // the same content.
-            self.change(Delta::Message { conversation, message, way: MessageSource::History });
+            self.change(Delta::Message { conversation, message, source: MessageSource::History });
         }
         messages.retain(|message| !message.deleted);
         let more = lowest > cleared + 1;

@@ -158,12 +158,12 @@ impl Engine {
 
     /// Time at which [`Engine::tick`] is due.
     pub fn deadline(&self) -> Option<Millis> {
-        let marks = if self.may_send_receipts() { self.sync.receipts_deadline(&self.local.model) } else { None };
+        let receipts = if self.may_send_receipts() { self.sync.receipts_deadline(&self.local.model) } else { None };
         let writes =
             if self.wire.has_capacity() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
         let probe = if self.wire.is_ready() { self.sync.probe_at } else { None };
         let session = self.wire.client.poll_timeout();
-        [session, writes, marks, probe, self.login.due_at, self.outbox.retry_at()].into_iter().flatten().min()
+        [session, writes, receipts, probe, self.login.due_at, self.outbox.retry_at()].into_iter().flatten().min()
     }
 
     /// Receipts refer to messages by number, so they wait until the node is known to have the same history.
@@ -665,12 +665,12 @@ impl Engine {
             (Purpose::Echo { conversation, number }, Some(Reply::Messages(messages))) => {
                 self.local.change_all(of_history(conversation, number + 1, 0, messages));
             }
-            (Purpose::Receipts(marks), reply) => {
+            (Purpose::Receipts(receipts), reply) => {
                 let retry_ms = if let Some(Reply::Error(error)) = reply { Some(error.retry_ms) } else { None };
                 self.sync.handle_receipts_reply(retry_ms, self.local.now());
                 let user = self.local.model.me();
-                for (conversation, marks) in marks.into_iter().filter(|_| retry_ms.is_none()) {
-                    self.local.change(Delta::Mark { conversation, user, marks });
+                for (conversation, receipts) in receipts.into_iter().filter(|_| retry_ms.is_none()) {
+                    self.local.change(Delta::Receipts { conversation, user, receipts });
                 }
             }
             (Purpose::Echo { .. } | Purpose::Watch | Purpose::Typing, _) => {}

@@ -7,7 +7,7 @@ use wire::v2::{Request, request};
 
 use super::pending::Purpose;
 use crate::limits::{MAJORITY_PROBE_MS, RECEIPT_BATCH_MS};
-use crate::model::{Model, WriteState, is_orphaned};
+use crate::model::{Model, Receipts, WriteState, is_orphaned};
 
 /// Sync state of the current session.
 #[derive(Debug, Default)]
@@ -64,7 +64,7 @@ impl SyncState {
         let due: Vec<_> = model.receipts_due().take(ITEMS_PER_REQUEST_MAX).collect();
         let marks = due
             .iter()
-            .map(|&(conversation, marks)| Mark { conversation, user: 0, delivered: marks.delivered, read: marks.read })
+            .map(|&(conversation, Receipts { delivered, read })| Mark { conversation, user: 0, delivered, read })
             .collect();
         self.receipts_in_flight = true;
         self.next_receipts_at = now.after(RECEIPT_BATCH_MS);
@@ -145,7 +145,7 @@ pub(super) fn missed(model: &Model) -> Vec<(u64, u64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Delta, Message, MessageSource, Person, Receipts, Summary};
+    use crate::model::{Delta, Message, MessageSource, Person, Summary};
 
     fn at(ms: u64) -> Millis {
         Millis::from_ms(ms)
@@ -184,7 +184,7 @@ mod tests {
         };
         let mut model = unread();
         let message = Message { id: 30, number: 5, sender: 8, ..Message::default() };
-        model.apply(&Delta::Message { conversation: 1, message, way: MessageSource::History });
+        model.apply(&Delta::Message { conversation: 1, message, source: MessageSource::History });
         assert_eq!((seen(&model, 0), seen(&model, 31)), (30, 31));
         model.apply(&Delta::Cursor { cursor: 30, synced: true });
         assert_eq!(seen(&model, 0), 0);

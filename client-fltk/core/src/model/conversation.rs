@@ -38,9 +38,9 @@ pub struct Conversation {
     /// Number up to which the user has cleared the conversation from view.
     pub cleared: u64,
     /// The conversation has a backlog: the node holds new messages back until this device requests them.
-    pub behind: bool,
+    pub backlog: bool,
     /// Number up to which messages were received in order.
-    pub handed: u64,
+    pub received: u64,
     /// Number up to which the user has read on this device. The node may not know it yet.
     pub read_here: u64,
     /// Newest message in the last summary, shortened by the node.
@@ -66,7 +66,7 @@ impl Conversation {
     /// Number up to which `user` has read, as far as the node knows.
     #[must_use]
     pub fn read_by(&self, user: u64) -> u64 {
-        self.members.get(&user).map_or(0, |marks| marks.read)
+        self.members.get(&user).map_or(0, |receipts| receipts.read)
     }
 
     /// Number up to which `me` has read, on this device or another.
@@ -85,20 +85,20 @@ impl Conversation {
     /// Whether the node has unread messages that this device has yet to request.
     #[must_use]
     pub fn has_backlog(&self) -> bool {
-        self.behind || self.unheld > 0
+        self.backlog || self.unheld > 0
     }
 
     /// Number after which the next unread messages begin, for the request `next`.
     #[must_use]
     pub fn next_after(&self, me: u64) -> u64 {
-        self.handed.max(self.read_by(me)).max(self.cleared)
+        self.received.max(self.read_by(me)).max(self.cleared)
     }
 
     /// Number of the newest message that can be marked as read. With a backlog, this is the last one delivered in
     /// order.
     #[must_use]
     pub fn readable(&self) -> u64 {
-        if self.has_backlog() { self.handed } else { self.last_number }
+        if self.has_backlog() { self.received } else { self.last_number }
     }
 
     /// Newest known message that is not deleted.
@@ -116,12 +116,12 @@ impl Conversation {
     /// deleted account are not waited for, unless there is nobody else.
     pub(super) fn delivery(&self, number: u64, me: u64, is_gone: impl Fn(u64) -> bool) -> Delivery {
         let others = || self.members.iter().filter(|&(&user, _)| user != me);
-        let awaited = others().filter(|&(&user, _)| !is_gone(user)).map(|(_, marks)| match marks {
-            _ if marks.read >= number => Delivery::Read,
-            _ if marks.delivered >= number => Delivery::Delivered,
+        let awaited = others().filter(|&(&user, _)| !is_gone(user)).map(|(_, receipts)| match receipts {
+            _ if receipts.read >= number => Delivery::Read,
+            _ if receipts.delivered >= number => Delivery::Delivered,
             _ => Delivery::Stored,
         });
-        let is_read_by_all = others().all(|(_, marks)| marks.read >= number);
+        let is_read_by_all = others().all(|(_, receipts)| receipts.read >= number);
         awaited.min().unwrap_or(if is_read_by_all { Delivery::Read } else { Delivery::Stored })
     }
 
@@ -132,7 +132,7 @@ impl Conversation {
         if self.members.len() == 1 {
             return None;
         }
-        let mut received = self.messages.range(..=self.handed).rev();
+        let mut received = self.messages.range(..=self.received).rev();
         let newest = received.find(|(_, message)| message.sender != me && !message.deleted);
         let delivered = newest.map_or(0, |(&number, _)| number);
         let due = Receipts {
@@ -142,7 +142,7 @@ impl Conversation {
         (due != Receipts::default()).then_some(due)
     }
 
-    pub(super) fn message(&mut self, message: Message, way: MessageSource, me: u64) {
+    pub(super) fn message(&mut self, message: Message, source: MessageSource, me: u64) {
         let number = message.number;
         if number == 0 || number <= self.cleared {
             return;
@@ -158,20 +158,20 @@ impl Conversation {
             self.messages.insert(number, message);
         }
         self.last_number = self.last_number.max(number);
-        match way {
+        match source {
             MessageSource::Stream => {
                 let before = if (1..number).contains(&self.announced) { self.announced } else { number - 1 };
                 self.announced = self.announced.max(number);
                 // In a first sync the summary comes before the messages that it counts, which come in order too.
-                if self.behind {
+                if self.backlog {
                     self.spans.add(number, number);
                 } else {
-                    self.handed = self.handed.max(number);
+                    self.received = self.received.max(number);
                     self.spans.add(before + 1, number);
                 }
             }
             MessageSource::Next { after } => {
-                self.handed = self.handed.max(number);
+                self.received = self.received.max(number);
                 self.spans.add(after + 1, number);
             }
             MessageSource::History => self.spans.add(number, number),
@@ -193,31 +193,31 @@ impl Conversation {
         }
     }
 
-    pub(super) fn mark(&mut self, user: u64, marks: Receipts) {
+    pub(super) fn raise_receipts(&mut self, user: u64, receipts: Receipts) {
         let known = self.members.entry(user).or_default();
-        *known = known.max(marks);
+        *known = known.max(receipts);
     }
 
     pub(super) fn summary(&mut self, summary: &Summary, me: u64) {
-        let members = summary.members.iter().map(|(person, marks)| {
-            (person.user, self.members.get(&person.user).map_or(*marks, |known| known.max(*marks)))
+        let members = summary.members.iter().map(|(person, receipts)| {
+            (person.user, self.members.get(&person.user).map_or(*receipts, |known| known.max(*receipts)))
         });
         self.members = members.collect();
         self.clear(summary.cleared);
         self.last_number = self.last_number.max(summary.last_number);
         self.announced = self.announced.max(summary.last_number);
-        self.behind = summary.behind;
+        self.backlog = summary.backlog;
         self.preview.clone_from(&summary.newest);
         self.unheld = summary.unread.saturating_sub(self.held_unread(self.read_by(me), me));
         if !self.has_backlog() {
-            self.handed = self.handed.max(summary.last_number);
+            self.received = self.received.max(summary.last_number);
         }
     }
 
     pub(super) fn next_done(&mut self, last: u64, more: bool) {
-        self.handed = self.handed.max(last);
+        self.received = self.received.max(last);
         if !more {
-            self.behind = false;
+            self.backlog = false;
             self.unheld = 0;
         }
     }

@@ -35,7 +35,7 @@ pub struct Summary {
     /// Number up to which the user has cleared the conversation from view.
     pub cleared: u64,
     /// The conversation has a backlog: the node holds new messages back until this device requests them.
-    pub behind: bool,
+    pub backlog: bool,
     /// Newest message that is not deleted, shortened by the node.
     pub newest: Option<Message>,
 }
@@ -43,8 +43,8 @@ pub struct Summary {
 impl From<&item::Conversation<'_>> for Summary {
     fn from(summary: &item::Conversation<'_>) -> Self {
         let members = summary.members.iter().map(|member| {
-            let marks = Receipts { delivered: member.delivered, read: member.read };
-            (Person::from(&member.person), Receipts::default().max(marks))
+            let receipts = Receipts { delivered: member.delivered, read: member.read };
+            (Person::from(&member.person), Receipts::default().max(receipts))
         });
         Self {
             conversation: summary.conversation,
@@ -52,7 +52,7 @@ impl From<&item::Conversation<'_>> for Summary {
             last_number: summary.last_number,
             unread: summary.unread,
             cleared: summary.cleared,
-            behind: summary.behind,
+            backlog: summary.behind,
             newest: summary.newest.as_ref().map(Message::from),
         }
     }
@@ -81,7 +81,7 @@ pub enum Delta {
         /// Message to add.
         message: Message,
         /// How the message arrived.
-        way: MessageSource,
+        source: MessageSource,
     },
     /// Marks a message as deleted.
     Deleted {
@@ -91,13 +91,13 @@ pub enum Delta {
         number: u64,
     },
     /// Raises the receipts of a member.
-    Mark {
+    Receipts {
         /// Id of the conversation.
         conversation: u64,
         /// User id of the member.
         user: u64,
         /// New receipts; 0 changes nothing.
-        marks: Receipts,
+        receipts: Receipts,
     },
     /// Reports that this device knows everything about the numbers from `first` to `last`.
     Covered {
@@ -191,16 +191,16 @@ impl Delta {
     /// Makes the change for a message that was pushed or synchronized.
     #[must_use]
     pub fn streamed(message: &item::Message<'_>) -> Self {
-        Self::Message { conversation: message.conversation, message: message.into(), way: MessageSource::Stream }
+        Self::Message { conversation: message.conversation, message: message.into(), source: MessageSource::Stream }
     }
 
     fn deleted(deleted: &item::Deleted) -> Self {
         Self::Deleted { conversation: deleted.conversation, number: deleted.number }
     }
 
-    fn mark(mark: &item::Mark) -> Self {
-        let marks = Receipts { delivered: mark.delivered, read: mark.read };
-        Self::Mark { conversation: mark.conversation, user: mark.user, marks }
+    fn receipts(mark: &item::Mark) -> Self {
+        let receipts = Receipts { delivered: mark.delivered, read: mark.read };
+        Self::Receipts { conversation: mark.conversation, user: mark.user, receipts }
     }
 }
 
@@ -217,7 +217,7 @@ pub fn of_changes(changes: &reply::Changes<'_>) -> Vec<Delta> {
     deltas.extend(changes.people.iter().map(|person| Delta::Person(person.into())));
     deltas.extend(changes.messages.iter().map(Delta::streamed));
     deltas.extend(changes.deleted.iter().map(Delta::deleted));
-    deltas.extend(changes.marks.iter().map(Delta::mark));
+    deltas.extend(changes.marks.iter().map(Delta::receipts));
     deltas.extend(changes.conversations.iter().map(|summary| Delta::Conversation(summary.into())));
     deltas.extend(changes.records.iter().map(|record| Delta::Record(record.into())));
     deltas.push(Delta::Cursor { cursor: changes.cursor, synced: !changes.more });
@@ -231,7 +231,7 @@ pub fn of_event(event: &Event<'_>, now_ms: u64) -> Vec<Delta> {
     match event {
         Event::Message(message) => vec![Delta::streamed(message), cursor(message.id)],
         Event::Deleted(deleted) => vec![Delta::deleted(deleted), cursor(deleted.id)],
-        Event::Mark(moved) => vec![Delta::mark(&moved.mark), cursor(moved.id)],
+        Event::Mark(moved) => vec![Delta::receipts(&moved.mark), cursor(moved.id)],
         Event::Update(changes) => of_changes(changes),
         Event::Typing(typing) => vec![Delta::Typing {
             conversation: typing.conversation,
@@ -270,7 +270,7 @@ pub fn of_history(conversation: u64, before: u64, newest: u64, messages: &reply:
     deltas
 }
 
-fn of_messages(conversation: u64, messages: &reply::Messages<'_>, way: MessageSource) -> Vec<Delta> {
+fn of_messages(conversation: u64, messages: &reply::Messages<'_>, source: MessageSource) -> Vec<Delta> {
     let messages = messages.messages.iter();
-    messages.map(|message| Delta::Message { conversation, message: message.into(), way }).collect()
+    messages.map(|message| Delta::Message { conversation, message: message.into(), source }).collect()
 }

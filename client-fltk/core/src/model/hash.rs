@@ -29,10 +29,10 @@ impl Model {
             hash.number(conversation.cleared);
             hash.number(conversation.unread(self.me()));
             hash.number(conversation.members.len() as u64);
-            for (&user, marks) in &conversation.members {
+            for (&user, receipts) in &conversation.members {
                 hash.number(user);
-                hash.number(marks.delivered);
-                hash.number(marks.read);
+                hash.number(receipts.delivered);
+                hash.number(receipts.read);
                 // The user's own names are part of the account.
                 if user != self.me()
                     && let Some(person) = self.people.get(&user)

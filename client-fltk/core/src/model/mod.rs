@@ -18,7 +18,7 @@
 //!
 //! # Invariants
 //!
-//! * A conversation holds no message up to `cleared`, and `handed <= last_number`.
+//! * A conversation holds no message up to `cleared`, and `received <= last_number`.
 //! * `read_here` may be above the user's read receipt until the node has confirmed it.
 //! * Receipts and numbers only increase, so applying a change is idempotent.
 
@@ -257,13 +257,15 @@ impl Model {
             Delta::Conversation(summary) => self.summary(summary),
             Delta::Opened(summary) if self.conversations.contains_key(&summary.conversation) => {}
             Delta::Opened(summary) => self.summary(summary),
-            Delta::Message { conversation, message, way } => self.message(*conversation, message, *way),
+            Delta::Message { conversation, message, source } => self.message(*conversation, message, *source),
             Delta::Deleted { conversation, number } => {
                 let me = self.me();
                 self.conversation(*conversation).deleted(*number, me);
                 self.remove_confirmed(|stored| stored == (*conversation, *number));
             }
-            Delta::Mark { conversation, user, marks } => self.conversation(*conversation).mark(*user, *marks),
+            Delta::Receipts { conversation, user, receipts } => {
+                self.conversation(*conversation).raise_receipts(*user, *receipts)
+            }
             Delta::Covered { conversation, first, last } => {
                 self.conversation(*conversation).spans.add(*first, *last);
                 self.remove_confirmed(|(id, number)| id == *conversation && (*first..=*last).contains(&number));
@@ -359,12 +361,12 @@ impl Model {
         self.remove_confirmed(|(conversation, number)| conversation == id && number <= upto);
     }
 
-    fn message(&mut self, conversation: u64, message: &Message, way: MessageSource) {
+    fn message(&mut self, conversation: u64, message: &Message, source: MessageSource) {
         let me = self.me();
         let held = Message { seq: 0, ..message.clone() };
-        self.conversation(conversation).message(held, way, me);
+        self.conversation(conversation).message(held, source, me);
         if let Some(previous) = self.typing.get_mut(&(conversation, message.sender))
-            && way == MessageSource::Stream
+            && source == MessageSource::Stream
         {
             // A message ends its sender's typing indicator.
             *previous = 0;

@@ -95,13 +95,14 @@ impl Conversation {
         let messages = messages.map(|(number, message)| (number, Message { sender: user(message.sender), ..message }));
         let last = self.last_number;
         let all_read = Receipts { delivered: last, read: last };
-        let members = self.members.into_iter().map(|(id, marks)| (user(id), if id == me { all_read } else { marks }));
+        let members =
+            self.members.into_iter().map(|(id, receipts)| (user(id), if id == me { all_read } else { receipts }));
         let kept = Self {
             id: orphan(self.id, range),
             members: members.collect(),
             last_number: last,
             cleared: self.cleared,
-            handed: last,
+            received: last,
             read_here: last,
             announced: last,
             messages: messages.collect(),
@@ -115,11 +116,11 @@ impl Conversation {
     fn join(&mut self, later: Self) {
         let is_new = self.messages.is_empty();
         self.cleared = if is_new { later.cleared } else { self.cleared.min(later.cleared) };
-        for number in [&mut self.last_number, &mut self.handed, &mut self.read_here, &mut self.announced] {
+        for number in [&mut self.last_number, &mut self.received, &mut self.read_here, &mut self.announced] {
             *number = (*number).max(later.last_number);
         }
-        for (user, marks) in later.members {
-            self.mark(user, marks);
+        for (user, receipts) in later.members {
+            self.raise_receipts(user, receipts);
         }
         for (number, message) in later.messages {
             self.messages.entry(number).or_insert(message);

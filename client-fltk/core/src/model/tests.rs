@@ -36,11 +36,11 @@ pub(crate) fn message(number: u64, sender: u64) -> Message {
 }
 
 pub(crate) fn streamed(number: u64, sender: u64) -> Delta {
-    Delta::Message { conversation: CHAT, message: message(number, sender), way: MessageSource::Stream }
+    Delta::Message { conversation: CHAT, message: message(number, sender), source: MessageSource::Stream }
 }
 
 pub(crate) fn read(user: u64, number: u64) -> Delta {
-    Delta::Mark { conversation: CHAT, user, marks: Receipts { delivered: 0, read: number } }
+    Delta::Receipts { conversation: CHAT, user, receipts: Receipts { delivered: 0, read: number } }
 }
 
 fn deleted(number: u64) -> Delta {
@@ -136,15 +136,15 @@ fn summary_and_messages_are_not_double_counted() {
 fn backlog_is_fetched_page_by_page() {
     let mut model = model();
     model.apply_all(&[streamed(1, BO), streamed(2, BO)]);
-    model.apply(&Delta::Conversation(Summary { behind: true, ..summary(&[ME, BO], 6, 6) }));
+    model.apply(&Delta::Conversation(Summary { backlog: true, ..summary(&[ME, BO], 6, 6) }));
     let state = |model: &Model| {
         let found = &model.conversations[&CHAT];
-        (model.unread(CHAT), found.handed, found.readable(), found.has_backlog(), found.next_after(ME))
+        (model.unread(CHAT), found.received, found.readable(), found.has_backlog(), found.next_after(ME))
     };
     assert_eq!(state(&model), (6, 2, 2, true, 2));
     // The newest messages are in the backlog. They show as a gap, and only summaries are pushed.
     assert_eq!((numbers(&model), gaps(&model)), (vec![1, 2], vec![(2, 7)]));
-    model.apply(&Delta::Conversation(Summary { behind: true, ..summary(&[ME, BO], 7, 7) }));
+    model.apply(&Delta::Conversation(Summary { backlog: true, ..summary(&[ME, BO], 7, 7) }));
     assert_eq!(state(&model), (7, 2, 2, true, 2));
     // The user has read the messages that were received.
     model.apply(&Delta::ReadHere { conversation: CHAT, upto: 2 });
@@ -163,9 +163,9 @@ fn backlog_is_fetched_page_by_page() {
 fn viewing_history_does_not_consume_the_backlog() {
     let mut model = model();
     model.apply(&streamed(1, BO));
-    model.apply(&Delta::Conversation(Summary { behind: true, ..summary(&[ME, BO], 9, 9) }));
+    model.apply(&Delta::Conversation(Summary { backlog: true, ..summary(&[ME, BO], 9, 9) }));
     model.apply_all(&of_history(CHAT, 0, 9, &page(&[9, 8], true)));
-    assert_eq!((model.unread(CHAT), model.conversations[&CHAT].handed), (9, 1));
+    assert_eq!((model.unread(CHAT), model.conversations[&CHAT].received), (9, 1));
     assert_eq!((numbers(&model), gaps(&model)), (vec![1, 8, 9], vec![(1, 8)]));
     // Messages that were received in order get a delivery receipt. Those viewed in the history do not.
     assert_eq!(model.receipts_due().collect::<Vec<_>>(), [(CHAT, Receipts { delivered: 1, read: 0 })]);
@@ -198,13 +198,13 @@ fn history_closes_gaps_even_where_messages_were_deleted() {
 
 #[test]
 fn delivery_status_requires_all_recipients() {
-    let check = |users: &[u64], marks: &[(u64, u64, u64)], expected| {
+    let check = |users: &[u64], receipts: &[(u64, u64, u64)], expected| {
         let mut model = model();
         model.apply_all(&[Delta::Conversation(summary(users, 0, 0)), streamed(5, ME)]);
-        for &(user, delivered, read) in marks {
-            model.apply(&Delta::Mark { conversation: CHAT, user, marks: Receipts { delivered, read } });
+        for &(user, delivered, read) in receipts {
+            model.apply(&Delta::Receipts { conversation: CHAT, user, receipts: Receipts { delivered, read } });
         }
-        assert_eq!(model.delivery(CHAT, 5), expected, "{users:?} {marks:?}");
+        assert_eq!(model.delivery(CHAT, 5), expected, "{users:?} {receipts:?}");
     };
     check(&[ME, BO], &[], Delivery::Stored);
     check(&[ME, BO], &[(BO, 4, 4), (ME, 5, 5)], Delivery::Stored);
@@ -231,7 +231,7 @@ fn echo_moves_a_message_from_the_outbox_into_the_conversation() {
     let own = |number, seq| Delta::Message {
         conversation: CHAT,
         message: Message { seq, text: "x".into(), ..message(number, ME) },
-        way: MessageSource::Stream,
+        source: MessageSource::Stream,
     };
     let rows = |model: &Model| {
         assert!(gaps(model).is_empty());
@@ -442,7 +442,7 @@ fn other_message_with_same_sequence_number_leaves_outbox_intact() {
     let mut model = model();
     model.apply(&queued(1, 11, Target::Conversation(CHAT), WriteState::Sent));
     let message = Message { seq: 11, ..message(1, ME) };
-    model.apply(&Delta::Message { conversation: CHAT, message, way: MessageSource::Stream });
+    model.apply(&Delta::Message { conversation: CHAT, message, source: MessageSource::Stream });
     assert_eq!(model.outbox.len(), 1);
 }
 

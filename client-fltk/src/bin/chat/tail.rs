@@ -135,8 +135,8 @@ impl Tail<'_> {
                 let text = format!("      #{number} with {title} was deleted");
                 self.out.either(&json::deleted(*conversation, *number), &text);
             }
-            Delta::Mark { conversation, user, marks } if self.out.json && self.is_followed(*conversation) => {
-                self.out.object(&json::mark(*conversation, *user, marks.delivered, marks.read));
+            Delta::Receipts { conversation, user, receipts } if self.out.json && self.is_followed(*conversation) => {
+                self.out.object(&json::mark(*conversation, *user, receipts.delivered, receipts.read));
             }
             // The new history gives the same numbers to other messages.
             Delta::OrphanHistory => self.shown.clear(),

@@ -224,8 +224,8 @@ impl Program {
             Event::Model(model) => self.handle(Msg::Started(model)),
             Event::Changed(deltas) => self.handle(Msg::Changed(deltas)),
             Event::Answer { ticket, outcome } => {
-                if let Some(of) = self.purposes.remove(&ticket) {
-                    self.handle(Msg::Answered(of, outcome));
+                if let Some(purpose) = self.purposes.remove(&ticket) {
+                    self.handle(Msg::Answered(purpose, outcome));
                 }
             }
             Event::Queued { .. } => {}
@@ -238,11 +238,11 @@ impl Program {
         let cmds = update(&mut self.app.borrow_mut(), msg, now_ms);
         for cmd in cmds {
             match cmd {
-                Cmd::Ask(command, of) => match self.driver.as_ref().map(|driver| driver.send(command)) {
-                    Some(Ok(ticket)) => _ = self.purposes.insert(ticket, of),
+                Cmd::Ask(command, purpose) => match self.driver.as_ref().map(|driver| driver.send(command)) {
+                    Some(Ok(ticket)) => _ = self.purposes.insert(ticket, purpose),
                     Some(Err(error @ SendError::Busy)) => {
                         let failure = Failure::Busy(error.to_string());
-                        self.posted.borrow_mut().push_back(Msg::Answered(of, Err(failure)));
+                        self.posted.borrow_mut().push_back(Msg::Answered(purpose, Err(failure)));
                     }
                     // The driver has reported why it ended, or there never was one.
                     Some(Err(SendError::Ended)) | None => {}

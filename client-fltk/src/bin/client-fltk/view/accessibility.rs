@@ -60,7 +60,7 @@ pub(super) struct AccessibleText<F> {
 
 impl<F: Fn(&App) -> Option<String> + 'static> AccessibleText<F> {
     /// Adds a text for screen readers, at the place of `widget`.
-    pub(super) fn join(ui: &Ui, widget: &Widget, role: Role, is_live_region: bool, words: F) {
+    pub(super) fn add(ui: &Ui, widget: &Widget, role: Role, is_live_region: bool, words: F) {
         ui.add_accessible(widget, Self { widget: widget.clone(), role, is_live_region, words });
     }
 }

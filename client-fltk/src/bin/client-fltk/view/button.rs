@@ -75,7 +75,7 @@ impl Button {
     }
 
     /// Changes the text, and draws nothing if it is the same.
-    pub(super) fn say(&mut self, label: &str) {
+    pub(super) fn set_text(&mut self, label: &str) {
         if self.0.label() != label {
             toolkit::label(&mut self.0, label);
             self.0.redraw();
@@ -88,7 +88,7 @@ impl Button {
     }
 
     /// Width that the button needs for its text, in pixels.
-    pub(super) fn wanted(&self) -> i32 {
+    pub(super) fn text_width(&self) -> i32 {
         BOLD.width(&self.0.label()).ceil() as i32 + 36
     }
 }

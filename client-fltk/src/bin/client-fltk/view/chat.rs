@@ -68,7 +68,7 @@ pub(super) struct Chat {
     foot: Widget,
     pub(super) composer: Composer,
     /// Conversation that the text in the composer is for.
-    of: Rc<Cell<u64>>,
+    recipient: Rc<Cell<u64>>,
     send: Button,
     confirm: Button,
     cancel: Button,
@@ -84,8 +84,8 @@ impl Chat {
             let id = app.chat.as_ref()?.id;
             Some(format!("{}, {}", app.model.title(id), app.presence(id)))
         };
-        AccessibleText::join(ui, &head, Role::Heading, false, heading);
-        AccessibleText::join(ui, &head, Role::Status, true, App::newest_message);
+        AccessibleText::add(ui, &head, Role::Heading, false, heading);
+        AccessibleText::add(ui, &head, Role::Status, true, App::newest_message);
         let back = Button::new(ui, Style::Link, "‹ Back", || Msg::Back);
         let select = Button::new(ui, Style::Quiet, "Select", || Msg::StartSelection(None));
         let copy = Button::new(ui, Style::Quiet, "Copy", || Msg::CopySelected);
@@ -98,29 +98,27 @@ impl Chat {
             more.set_callback(move |_| show_menu(&ui, &menu));
         }
         let banner = canvas(ui, draw_banner);
-        AccessibleText::join(ui, &banner, Role::Status, true, |app| strings::banner(&app.model, app.now_ms));
+        AccessibleText::add(ui, &banner, Role::Status, true, |app| strings::banner(&app.model, app.now_ms));
         let reconnect =
             Button::with_state(ui, Style::Link, "Retry", |app| offer(app).map_or(Msg::Tick, |(_, msg)| msg));
         let timeline = Timeline::new(ui, frames);
         let to_new = Button::new(ui, Style::Plain, "↑ First new", || Msg::FirstNew);
         let to_newest = Button::new(ui, Style::Plain, "↓ Newest", || Msg::Newest);
         let typing = canvas(ui, draw_typing);
-        AccessibleText::join(ui, &typing, Role::Status, true, |app| notice(app).map(Cow::into_owned));
+        AccessibleText::add(ui, &typing, Role::Status, true, |app| notice(app).map(Cow::into_owned));
         let foot = canvas(ui, draw_foot);
-        AccessibleText::join(ui, &foot, Role::Alert, true, |app| {
-            app.question.as_ref().map(|question| question.words().0)
-        });
+        AccessibleText::add(ui, &foot, Role::Alert, true, |app| app.prompt.as_ref().map(|prompt| prompt.texts().0));
         let mut composer = Composer::new(ui);
-        let of = Rc::new(Cell::new(0));
+        let recipient = Rc::new(Cell::new(0));
         {
-            let (ui, of) = (ui.clone(), Rc::clone(&of));
-            composer.on_change(move |text| ui.post(Msg::Typed { conversation: of.get(), text }));
+            let (ui, recipient) = (ui.clone(), Rc::clone(&recipient));
+            composer.on_change(move |text| ui.post(Msg::Typed { conversation: recipient.get(), text }));
         }
         let sent = {
-            let (composer, of) = (RefCell::new(composer.clone()), Rc::clone(&of));
+            let (composer, recipient) = (RefCell::new(composer.clone()), Rc::clone(&recipient));
             move || match composer.borrow_mut().take() {
-                Some(text) => Msg::Send { conversation: of.get(), text },
-                None => Msg::SendLong(of.get()),
+                Some(text) => Msg::Send { conversation: recipient.get(), text },
+                None => Msg::SendLong(recipient.get()),
             }
         };
         {
@@ -136,7 +134,7 @@ impl Chat {
                 match keys::in_composer(is_empty) {
                     Some(InComposer::Send) => ui.post(sent()),
                     Some(InComposer::Messages) => timeline.clone().focus(),
-                    Some(InComposer::Page(pages)) => timeline.clone().turn_page(pages),
+                    Some(InComposer::Page(pages)) => timeline.clone().scroll_pages(pages),
                     None => return false,
                 }
                 ui.post(Msg::Tick);
@@ -178,7 +176,7 @@ impl Chat {
             typing,
             foot,
             composer,
-            of,
+            recipient,
             send,
             confirm,
             cancel,
@@ -201,7 +199,7 @@ impl Chat {
         let app = ui.app();
         let newest = !self.timeline.is_at_newest() && app.chat.is_some();
         let unread = app.chat.as_ref().map_or(0, |chat| app.model.unread(chat.id));
-        self.to_newest.say(&match unread {
+        self.to_newest.set_text(&match unread {
             0 => "↓ Newest".to_owned(),
             unread => format!("↓ {unread} new"),
         });
@@ -242,7 +240,7 @@ impl Chat {
         let banner = strings::banner(&app.model, app.now_ms);
         let offer = offer(app);
         if let Some((label, _)) = &offer {
-            self.reconnect.say(label);
+            self.reconnect.set_text(label);
         }
         if let Some(words) = &banner {
             let height = paint::height_of_lines(words, banner_width(w), SMALL) + 2 * sizes::BANNER_EDGE;
@@ -252,21 +250,21 @@ impl Chat {
         }
         show(&mut self.banner, banner.is_some());
         show(&mut *self.reconnect, banner.is_some() && offer.is_some());
-        let question = app.question.as_ref().filter(|question| question.is_of_chat());
-        let has_prompt = question.is_some() && is_open;
-        if let Some(question) = question {
-            self.confirm.say(question.words().1);
+        let prompt = app.prompt.as_ref().filter(|prompt| prompt.is_of_chat());
+        let has_prompt = prompt.is_some() && is_open;
+        if let Some(prompt) = prompt {
+            self.confirm.set_text(prompt.texts().1);
         }
         // Each button has the width it needs, but at most half of the window.
         let half = (w - 50) / 2;
-        let (confirm, cancel) = (self.confirm.wanted().max(90).min(half), 90.min(half));
-        let send = self.send.wanted().max(70);
+        let (confirm, cancel) = (self.confirm.text_width().max(90).min(half), 90.min(half));
+        let send = self.send.text_width().max(70);
         let beside = w - 50 - send;
         let has_send = beside >= FIELD_MIN;
         let field = if has_send { beside } else { w - 40 };
         let lines = self.composer_lines(field);
-        let above = match question {
-            Some(question) if PLAIN.width(&question.words().0) > f64::from(w - 60 - confirm - cancel) => PROMPT,
+        let above = match prompt {
+            Some(prompt) if PLAIN.width(&prompt.texts().0) > f64::from(w - 60 - confirm - cancel) => PROMPT,
             _ => 0,
         };
         let foot = if is_open { FOOT + (lines - 1) * Composer::line() + above } else { 0 };
@@ -324,7 +322,7 @@ impl Chat {
 
     /// Fills and focuses the composer.
     pub(super) fn write(&mut self, conversation: u64, text: &str) {
-        self.of.set(conversation);
+        self.recipient.set(conversation);
         self.composer.set_value(text);
         self.composer.focus();
     }
@@ -432,8 +430,8 @@ fn draw_foot(foot: &Widget, ui: &Ui) {
     let rect = Rect::of(foot);
     paint::fill(rect, palette.surface);
     paint::horizontal(rect.x, rect.y, rect.w, palette.line);
-    if let Some(question) = app.question.as_ref().filter(|question| question.is_of_chat()) {
-        let words = question.words().0;
+    if let Some(prompt) = app.prompt.as_ref().filter(|prompt| prompt.is_of_chat()) {
+        let words = prompt.texts().0;
         let buttons = 46 + 2 * 13;
         // The prompt gets its own line if it fits.
         let (width, height) = match rect.h > buttons && rect.h - buttons >= PROMPT {

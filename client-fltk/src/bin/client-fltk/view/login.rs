@@ -96,8 +96,8 @@ fn is_held(app: &App) -> bool {
 
 /// Text under the title, and whether it is an error.
 fn head(app: &App) -> (String, bool) {
-    if let Some(question) = &app.question {
-        return (question.words().0, true);
+    if let Some(prompt) = &app.prompt {
+        return (prompt.texts().0, true);
     }
     let what = || if app.login.is_signup { "Create account" } else { "Log in" }.to_owned();
     match app.why_login_unavailable() {
@@ -110,8 +110,8 @@ impl LoginPage {
     pub(super) fn new(ui: &Ui) -> Self {
         let group = super::begin_group(FrameType::NoBox);
         let page = canvas(ui, draw);
-        AccessibleText::join(ui, &page, Role::Heading, false, |app| Some(format!("Samira. {}", head(app).0)));
-        AccessibleText::join(ui, &page, Role::Status, true, |app| {
+        AccessibleText::add(ui, &page, Role::Heading, false, |app| Some(format!("Samira. {}", head(app).0)));
+        AccessibleText::add(ui, &page, Role::Status, true, |app| {
             app.login.error.as_ref().map(|(_, error)| error.clone())
         });
         let mut username = Field::new(ui, FieldKind::Line, "").named("Username");
@@ -127,7 +127,7 @@ impl LoginPage {
         let send = Button::new(ui, Style::Primary, "Log in", form);
         let switch = Button::new(ui, Style::Link, "Sign up", || Msg::SwitchLoginForm);
         let read = Button::new(ui, Style::Link, "Read offline", || Msg::ReadOffline);
-        let forget = |app: &App| if app.question.is_some() { Msg::Confirm } else { Msg::LogOut };
+        let forget = |app: &App| if app.prompt.is_some() { Msg::Confirm } else { Msg::LogOut };
         let forget = Button::with_state(ui, Style::Link, "Delete data…", forget);
         let server = Button::new(ui, Style::Link, "Change server", || Msg::ChangeServer);
         super::end_group(&group);
@@ -142,9 +142,9 @@ impl LoginPage {
         self.nickname.place(x, nickname + LABEL, w, FIELD);
         self.password.place(x, password + LABEL, w, FIELD);
         self.send.resize(x, send + 4, w, FIELD);
-        let switch = self.switch.wanted();
+        let switch = self.switch.text_width();
         self.switch.resize(x + (w + 110 - switch) / 2, send + 54, switch, 30);
-        let (read, forget) = (self.read.wanted(), self.forget.wanted());
+        let (read, forget) = (self.read.text_width(), self.forget.text_width());
         self.read.resize(x, send + 54, read, 30);
         self.forget.resize(x + w - forget, send + 54, forget, 30);
         self.server.resize(x + w - 112, send + 116, 112, 28);
@@ -158,7 +158,7 @@ impl LoginPage {
         self.nickname.sync(ui, false);
         self.password.sync(ui, wrong(LoginField::Password));
         self.nickname.shown(login.is_signup);
-        self.send.say(match (login.is_signup, login.waiting) {
+        self.send.set_text(match (login.is_signup, login.waiting) {
             (_, true) if app.why_login_unavailable().is_some() => "Waiting for a server…",
             (true, false) => "Sign up",
             (true, true) => "Signing up…",
@@ -166,12 +166,12 @@ impl LoginPage {
             (false, true) => "Logging in…",
         });
         self.send.enable(!login.waiting);
-        self.switch.say(if login.is_signup { "Log in" } else { "Sign up" });
+        self.switch.set_text(if login.is_signup { "Log in" } else { "Sign up" });
         let is_held = is_held(&app);
         show(&mut *self.switch, !is_held);
         show(&mut *self.read, is_held);
         show(&mut *self.forget, is_held);
-        self.forget.say(if app.question.is_some() { "Delete now" } else { "Delete data…" });
+        self.forget.set_text(if app.prompt.is_some() { "Delete now" } else { "Delete data…" });
         self.page.redraw();
     }
 
@@ -215,9 +215,9 @@ fn draw(page: &Widget, ui: &Ui) {
         paint::lines(error, (x, top + LABEL + FIELD + 2), w, SMALL, palette.danger_text);
     }
     if !is_held(&app) {
-        let question = if login.is_signup { "Have an account?" } else { "No account yet?" };
-        let width = PLAIN.width(question).ceil() as i32;
-        paint::line(question, Rect::new(x + (w - 70 - width) / 2, send + 54, width + 4, 30), PLAIN, palette.text_dim);
+        let prompt = if login.is_signup { "Have an account?" } else { "No account yet?" };
+        let width = PLAIN.width(prompt).ceil() as i32;
+        paint::line(prompt, Rect::new(x + (w - 70 - width) / 2, send + 54, width + 4, 30), PLAIN, palette.text_dim);
     }
     paint::horizontal(x, send + 104, w, palette.line);
     let server = Rect::new(x, send + 116, w - 120, 28);

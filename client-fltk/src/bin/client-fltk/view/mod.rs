@@ -2,7 +2,7 @@
 //! themselves, but report what the user has done ([`Ui::post`]).
 //!
 //! [`shell`] has the window, and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`] and [`settings`]
-//! are its parts, made of [`button`] and [`field`]. [`timeline`] and [`list`] draw their own lines. [`keys`] says
+//! are its parts, made of [`button`] and [`field`]. [`timeline`] and [`list`] draw their own rows. [`keys`] says
 //! what each key does, and [`accessibility`] describes everything to screen readers.
 
 mod accessibility;

@@ -34,11 +34,11 @@ impl Server {
     pub(super) fn new(ui: &Ui) -> Self {
         let group = super::begin_group(FrameType::NoBox);
         let page = canvas(ui, draw);
-        AccessibleText::join(ui, &page, Role::Heading, false, |app| {
+        AccessibleText::add(ui, &page, Role::Heading, false, |app| {
             Some(if app.broken.is_some() { BROKEN } else { ASK }.to_owned())
         });
         let wrong = |app: &App| app.broken.clone().or_else(|| app.server.clone());
-        AccessibleText::join(ui, &page, Role::Status, true, wrong);
+        AccessibleText::add(ui, &page, Role::Status, true, wrong);
         let mut link = Field::new(ui, FieldKind::Line, "samira://HOST:PORT#PIN").named("Client link");
         let send = link.with_button(ui, Style::Primary, "Connect", Msg::Connect);
         let back = Button::new(ui, Style::Link, "Back", || Msg::Back);

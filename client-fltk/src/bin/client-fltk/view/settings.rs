@@ -100,8 +100,8 @@ impl Settings {
         scroll.set_scrollbar_size(10);
         scroll.scrollbar().set_linesize(WHEEL);
         let page = canvas(ui, draw);
-        AccessibleText::join(ui, &page, Role::Heading, false, |app| Some(format!("Settings. {}", known_as(app))));
-        AccessibleText::join(ui, &page, Role::Status, true, |app| {
+        AccessibleText::add(ui, &page, Role::Heading, false, |app| Some(format!("Settings. {}", known_as(app))));
+        AccessibleText::add(ui, &page, Role::Status, true, |app| {
             app.settings.result.as_ref().map(|(.., result)| result.clone())
         });
         let mut nickname = Field::new(ui, FieldKind::Line, "").named("Nickname");
@@ -127,7 +127,7 @@ impl Settings {
         let revoke = (0..DEVICES_MAX).map(revoke).collect();
         let theme = |theme, label| (theme, Button::new(ui, Style::Choice, label, move || Msg::Theme(theme)));
         let themes = [theme(Theme::Dark, "Dark"), theme(Theme::Light, "Light"), theme(Theme::Contrast, "Contrast")];
-        let log_out = Button::with_state(ui, Style::Plain, "Log out", |app| match app.question {
+        let log_out = Button::with_state(ui, Style::Plain, "Log out", |app| match app.prompt {
             Some(Confirmation::LogOut { .. }) => Msg::Confirm,
             _ => Msg::LogOut,
         });
@@ -192,10 +192,10 @@ impl Settings {
         for (theme, button) in &mut self.themes {
             button.set_value(app.settings.theme == *theme);
         }
-        let is_leaving = matches!(app.question, Some(Confirmation::LogOut { .. }));
-        self.log_out.say(if is_leaving { "Yes, log out" } else { "Log out" });
+        let is_leaving = matches!(app.prompt, Some(Confirmation::LogOut { .. }));
+        self.log_out.set_text(if is_leaving { "Yes, log out" } else { "Log out" });
         show(&mut *self.stay, is_leaving);
-        self.delete.say(if app.settings.loss.is_some() { "Delete forever" } else { "Delete account…" });
+        self.delete.set_text(if app.settings.loss.is_some() { "Delete forever" } else { "Delete account…" });
         self.delete.enable(app.settings.waiting != Some(Setting::Account));
         self.save_nickname.enable(app.settings.waiting != Some(Setting::Nickname));
         self.save_limit.enable(app.settings.waiting != Some(Setting::ViewLimit));
@@ -304,8 +304,8 @@ fn known_as(app: &App) -> String {
 
 /// Explanation of a logout, or the prompt that confirms it.
 fn leaving(app: &App) -> String {
-    match &app.question {
-        Some(question @ Confirmation::LogOut { .. }) => question.words().0,
+    match &app.prompt {
+        Some(prompt @ Confirmation::LogOut { .. }) => prompt.texts().0,
         _ => "Deletes local data. The servers keep your messages.".to_owned(),
     }
 }

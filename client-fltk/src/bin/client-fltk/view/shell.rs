@@ -252,7 +252,7 @@ fn key(ui: &Ui, is_narrow: bool, composer: &mut Composer) -> bool {
             let is_chat = match ui.app().on_top() {
                 // Focus moves from the list or the messages to the composer.
                 Some(Top::Chat) => is_main,
-                Some(Top::Confirmation) => ui.app().question.as_ref().is_some_and(Confirmation::is_of_chat),
+                Some(Top::Confirmation) => ui.app().prompt.as_ref().is_some_and(Confirmation::is_of_chat),
                 _ => false,
             };
             if is_chat {

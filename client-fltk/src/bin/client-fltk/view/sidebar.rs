@@ -34,7 +34,7 @@ impl Sidebar {
     pub(super) fn new(ui: &Ui) -> Self {
         let group = super::begin_group(FrameType::FlatBox);
         let head = canvas(ui, draw_head);
-        AccessibleText::join(ui, &head, Role::Heading, false, |app| {
+        AccessibleText::add(ui, &head, Role::Heading, false, |app| {
             let nickname = &app.model.account.as_ref()?.nickname;
             Some(format!("{nickname}, {}", strings::status(&app.model)))
         });

@@ -13,7 +13,7 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
-use client_core::app::chat::{Line, LineContent, PAGE};
+use client_core::app::chat::{LineContent, PAGE, RowId};
 use client_core::app::{App, Msg};
 use fltk::menu::MenuButton;
 use fltk::prelude::*;
@@ -23,7 +23,7 @@ use super::Ui;
 use crate::frames::Frames;
 use crate::look::paint::Rect;
 use accessibility::AccessibleTimeline;
-use layout::{Cache, HOLE, Row};
+use layout::{Cache, GAP, Row};
 
 /// Pixels that one turn of the wheel scrolls.
 const WHEEL: i32 = 60;
@@ -44,8 +44,8 @@ enum Anchor {
     /// The newest message is visible, whatever comes.
     #[default]
     Newest,
-    /// The top of this line is so many pixels below the top of the window.
-    At(Line, i32),
+    /// The top of this row is so many pixels below the top of the window.
+    At(RowId, i32),
     /// The message of that number is at the top, or whatever is in its place.
     Number(u64),
 }
@@ -64,8 +64,8 @@ struct TimelineState {
     anchor: Anchor,
     rows: Vec<Row>,
     cache: Cache,
-    /// Line that has focus.
-    cursor: Option<Line>,
+    /// Row that has focus.
+    cursor: Option<RowId>,
     /// Distance from the top of the scroll bar's thumb to the mouse that drags it.
     dragged: Option<i32>,
     hover: Option<(i32, i32)>,
@@ -81,7 +81,7 @@ struct TimelineState {
 /// Text selection between two positions in a message. `from` is where it started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct TextSelection {
-    line: Line,
+    row_id: RowId,
     from: usize,
     to: usize,
 }
@@ -89,7 +89,7 @@ struct TextSelection {
 /// Position in the text of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Pressed {
-    line: Line,
+    row_id: RowId,
     at: usize,
 }
 
@@ -100,7 +100,7 @@ impl TextSelection {
 
     /// The selected text, if its message still exists.
     fn text(&self, app: &App) -> Option<String> {
-        let text = app.shown(self.line)?.body()?.text.get(self.range())?;
+        let text = app.shown(self.row_id)?.body()?.text.get(self.range())?;
         (!text.is_empty()).then(|| text.to_owned())
     }
 }
@@ -133,7 +133,7 @@ impl Timeline {
         state.cursor = None;
         state.anchor = match app.chat.as_ref().and_then(|chat| chat.new_from) {
             // Leave space above it for the new-messages divider and a few older messages.
-            Some(number) => Anchor::At(Line::Message(number), 140),
+            Some(number) => Anchor::At(RowId::Message(number), 140),
             None => Anchor::Newest,
         };
         self.widget.redraw();
@@ -149,13 +149,13 @@ impl Timeline {
     }
 
     /// Scrolls by a number of windows.
-    pub(super) fn turn_page(&mut self, pages: i32) {
+    pub(super) fn scroll_pages(&mut self, pages: i32) {
         let h = self.widget.h();
         self.state.borrow_mut().scroll((h - h / 8) * pages);
         self.widget.redraw();
     }
 
-    /// Lays out the lines in view. Returns requests for what is missing, and a report of what was seen.
+    /// Lays out the rows in view. Returns requests for what is missing, and a report of what was seen.
     pub(super) fn sync(&mut self, ui: &Ui) -> Vec<Msg> {
         let app = ui.app();
         super::paint_menu(&mut self.menu, ui.palette());
@@ -203,28 +203,28 @@ impl TimelineState {
                 && let Some(gap) = chat.at(&app.model, number)
             {
                 // The message is far from everything in memory. A gap is shown until it has come.
-                self.rows = vec![self.cache.row(app, gap, None, h / 2 - HOLE)];
+                self.rows = vec![self.cache.row(app, gap, None, h / 2 - GAP)];
                 self.fits = false;
                 return;
             }
-            self.anchor = chat.at(&app.model, number).map_or(Anchor::Newest, |line| Anchor::At(line, 0));
+            self.anchor = chat.at(&app.model, number).map_or(Anchor::Newest, |row_id| Anchor::At(row_id, 0));
         }
-        // The line may not exist any more, because a gap was filled, or a message was stored or deleted.
-        if let Anchor::At(line, top) = self.anchor
-            && app.shown(line).is_none_or(|found| matches!(found, LineContent::Gap | LineContent::Backlog(_)))
+        // The row may not exist any more, because a gap was filled, or a message was stored or deleted.
+        if let Anchor::At(row_id, top) = self.anchor
+            && app.shown(row_id).is_none_or(|found| matches!(found, LineContent::Gap | LineContent::Backlog(_)))
         {
-            let near = match line {
-                Line::Message(number) => chat.at(&app.model, number),
+            let near = match row_id {
+                RowId::Message(number) => chat.at(&app.model, number),
                 // The view stays at the lower end of the gap.
-                Line::Gap { before, after } | Line::Backlog { before, after } => {
+                RowId::Gap { before, after } | RowId::Backlog { before, after } => {
                     chat.at(&app.model, before.saturating_sub(1).max(after))
                 }
-                Line::Outgoing(_) => None,
+                RowId::Outgoing(_) => None,
             };
-            self.anchor = near.map_or(Anchor::Newest, |line| Anchor::At(line, top));
+            self.anchor = near.map_or(Anchor::Newest, |row_id| Anchor::At(row_id, top));
         }
         let (start, top) = match self.anchor {
-            Anchor::At(line, top) => (Some(line), top),
+            Anchor::At(row_id, top) => (Some(row_id), top),
             _ => (chat.last(&app.model), 0),
         };
         let Some(start) = start else {
@@ -236,64 +236,64 @@ impl TimelineState {
         let mut rows = self.spread(app, start, top, h);
         let bottom = h - FOOT;
         let ends = |rows: &[Row]| (rows.first().map_or(0, |row| row.top), rows.last().map_or(0, |row| row.top + row.h));
-        let is_last = |rows: &[Row]| rows.last().is_some_and(|row| chat.below(&app.model, row.line).is_none());
-        let is_first = |rows: &[Row]| rows.first().is_some_and(|row| chat.above(&app.model, row.line).is_none());
+        let is_last = |rows: &[Row]| rows.last().is_some_and(|row| chat.below(&app.model, row.id).is_none());
+        let is_first = |rows: &[Row]| rows.first().is_some_and(|row| chat.above(&app.model, row.id).is_none());
         // The newest message must not be above the bottom of the window.
         let (_, end) = ends(&rows);
         if matches!(self.anchor, Anchor::Newest) || (is_last(&rows) && end < bottom) {
             let shift = bottom - end;
             rows.iter_mut().for_each(|row| row.top += shift);
-            let last = rows.last().map_or((start, top), |row| (row.line, row.top));
+            let last = rows.last().map_or((start, top), |row| (row.id, row.top));
             rows = self.spread(app, last.0, last.1, h);
         }
         // The first message must not be below the top of the window, unless all of them fit.
         let (begin, end) = ends(&rows);
         if is_first(&rows) && begin > 0 && end > bottom {
             let shift = begin.min(end - bottom);
-            let first = rows.first().map_or((start, top), |row| (row.line, row.top - shift));
+            let first = rows.first().map_or((start, top), |row| (row.id, row.top - shift));
             rows = self.spread(app, first.0, first.1, h);
         }
         let (begin, end) = ends(&rows);
         self.fits = is_first(&rows) && is_last(&rows) && end - begin <= bottom;
         self.anchor = match rows.iter().find(|row| row.top + row.h > 0) {
             _ if is_last(&rows) && end <= bottom => Anchor::Newest,
-            Some(row) => Anchor::At(row.line, row.top),
+            Some(row) => Anchor::At(row.id, row.top),
             None => Anchor::Newest,
         };
         self.rows = rows;
     }
 
-    /// Lays out the lines around `start`, half a window farther than what is visible. So missing messages are fetched
+    /// Lays out the rows around `start`, half a window farther than what is visible. So missing messages are fetched
     /// before they come into view, and a jump does not wait for many that nobody looks at.
-    fn spread(&mut self, app: &App, start: Line, top: i32, h: i32) -> Vec<Row> {
+    fn spread(&mut self, app: &App, start: RowId, top: i32, h: i32) -> Vec<Row> {
         let Some(chat) = &app.chat else { return Vec::new() };
         let mut above = Vec::new();
-        let (mut line, mut y) = (start, top);
+        let (mut row_id, mut y) = (start, top);
         while y > -h / 2
-            && let Some(next) = chat.above(&app.model, line)
+            && let Some(next) = chat.above(&app.model, row_id)
         {
             let row = self.cache.row(app, next, chat.above(&app.model, next), 0);
             y -= row.h;
             above.push(Row { top: y, ..row });
-            line = next;
-            if row.is_hole() {
+            row_id = next;
+            if row.is_gap() {
                 break;
             }
         }
         above.reverse();
         let first = self.cache.row(app, start, chat.above(&app.model, start), top);
-        let (mut line, mut y, mut hole) = (start, top + first.h, first.is_hole() && top > 0);
+        let (mut row_id, mut y, mut gap) = (start, top + first.h, first.is_gap() && top > 0);
         let mut rows = above;
         rows.push(first);
         while y < h + h / 2
-            && !hole
-            && let Some(next) = chat.below(&app.model, line)
+            && !gap
+            && let Some(next) = chat.below(&app.model, row_id)
         {
-            let row = self.cache.row(app, next, Some(line), y);
+            let row = self.cache.row(app, next, Some(row_id), y);
             y += row.h;
-            hole = row.is_hole() && matches!(row.line, Line::Gap { .. });
+            gap = row.is_gap() && matches!(row.id, RowId::Gap { .. });
             rows.push(row);
-            line = next;
+            row_id = next;
         }
         rows
     }
@@ -303,16 +303,17 @@ impl TimelineState {
         let Some(chat) = &app.chat else { return Vec::new() };
         let mut wants = Vec::new();
         if let Anchor::Number(number) = self.anchor {
-            let before =
-                chat.needed_for(&app.model, number).filter(|_| chat.asked.is_none() && !chat.history_unavailable);
+            let before = chat
+                .needed_for(&app.model, number)
+                .filter(|_| chat.fetching_before.is_none() && !chat.history_unavailable);
             return before.map(|before| Msg::Need { before }).into_iter().collect();
         }
-        let gap = self.rows.iter().find_map(|row| match row.line {
-            Line::Gap { after, before } => Some((row, after, before)),
+        let gap = self.rows.iter().find_map(|row| match row.id {
+            RowId::Gap { after, before } => Some((row, after, before)),
             _ => None,
         });
         if let Some((row, after, before)) = gap
-            && chat.asked.is_none()
+            && chat.fetching_before.is_none()
             && !chat.history_unavailable
         {
             // The fetched messages are next to those that the user looks at.
@@ -339,7 +340,7 @@ impl TimelineState {
     fn scroll(&mut self, by: i32) {
         let row = self.rows.iter().find(|row| row.top + row.h > 0).or(self.rows.last());
         let Some(row) = row else { return };
-        self.anchor = Anchor::At(row.line, row.top - by);
+        self.anchor = Anchor::At(row.id, row.top - by);
     }
 
     /// Top and height of the scroll bar's thumb; `None` if everything is visible.
@@ -355,8 +356,8 @@ impl TimelineState {
         let (first, last) = match (numbers.first(), numbers.last()) {
             _ if let Anchor::Number(number) = self.anchor => (number, number),
             (Some(first), Some(last)) => (*first, *last),
-            _ => match self.rows.iter().find(|row| row.top + row.h > 0)?.line {
-                Line::Gap { after, before } | Line::Backlog { after, before } => (after, before),
+            _ => match self.rows.iter().find(|row| row.top + row.h > 0)?.id {
+                RowId::Gap { after, before } | RowId::Backlog { after, before } => (after, before),
                 _ => (found.last_number, found.last_number),
             },
         };
@@ -389,18 +390,18 @@ impl TimelineState {
         Some((row, bubble.contains(x, y)))
     }
 
-    /// Moves focus to the line above or below, and scrolls it into view.
+    /// Moves focus to the row above or below, and scrolls it into view.
     fn step(&mut self, app: &App, down: bool, h: i32) {
         let Some(chat) = &app.chat else { return };
-        let in_sight = |row: &&Row| row.top + row.h > 0 && row.top < h && !row.is_hole();
+        let in_sight = |row: &&Row| row.top + row.h > 0 && row.top < h && !row.is_gap();
         let next = match self.cursor {
-            Some(line) if down => chat.below(&app.model, line),
-            Some(line) => chat.above(&app.model, line),
-            None => self.rows.iter().rev().find(in_sight).map(|row| row.line),
+            Some(row_id) if down => chat.below(&app.model, row_id),
+            Some(row_id) => chat.above(&app.model, row_id),
+            None => self.rows.iter().rev().find(in_sight).map(|row| row.id),
         };
         let Some(next) = next else { return };
         self.cursor = Some(next);
-        let row = self.rows.iter().find(|row| row.line == next).map(|row| (row.top, row.h));
+        let row = self.rows.iter().find(|row| row.id == next).map(|row| (row.top, row.h));
         match row {
             Some((top, _)) if top < 0 => self.anchor = Anchor::At(next, 8),
             Some((top, height)) if top + height > h => self.anchor = Anchor::At(next, (h - height - 8).min(8)),

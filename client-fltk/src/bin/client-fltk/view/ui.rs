@@ -54,12 +54,12 @@ impl Ui {
     }
 }
 
-/// Numbers for the nodes of one part: its own, and those of its lines.
+/// Numbers for the nodes of one part: its own, and those of its rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct NodeIds(u64);
 
 impl NodeIds {
-    /// Bits for the number of a line. An id has 53 at most, also one that this device gave out, and a line's kind has two.
+    /// Bits for the number of a row. An id has at most 53, even an orphaned one, and the kind of row has two.
     pub(super) const BITS: u32 = 56;
 
     pub(super) fn nth(at: usize) -> Self {
@@ -71,12 +71,12 @@ impl NodeIds {
         NodeId(self.0)
     }
 
-    /// Node of a line. `number` has to stay the same while other lines come and go.
+    /// Node of a row. `number` has to stay the same while other rows come and go.
     pub(super) fn line(self, number: u64) -> NodeId {
         NodeId(self.0 | ((number + 1) & ((1 << Self::BITS) - 1)))
     }
 
-    /// Number of the line that a node belongs to; `None` if it is the part itself.
+    /// Number of the row that a node belongs to; `None` if it is the part itself.
     pub(super) fn line_of(self, node: NodeId) -> Option<u64> {
         (node.0 ^ self.0).checked_sub(1)
     }
@@ -87,12 +87,12 @@ pub(super) trait Accessible {
     /// Adds the nodes of the part, its own first.
     fn nodes(&self, app: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>);
 
-    /// Line that has focus, while the part has it; `None` if that is the part itself.
+    /// Row that has focus, while the part has it; `None` if that is the part itself.
     fn cursor(&self, _app: &App) -> Option<u64> {
         None
     }
 
-    /// Carries out an action that a screen reader asks for. `line` is one of the part's lines, or `None` for the part
+    /// Carries out an action that a screen reader asks for. `line` is one of the part's rows, or `None` for the part
     /// itself.
     fn act(&self, _ui: &Ui, _line: Option<u64>, _action: Action, _text: Option<&str>) {}
 }

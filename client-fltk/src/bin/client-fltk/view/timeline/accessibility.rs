@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::app::chat::{Line, LineContent};
+use client_core::app::chat::{LineContent, RowId};
 use client_core::app::{App, Msg, strings};
 use fltk::prelude::*;
 use fltk::widget::Widget;
@@ -20,19 +20,19 @@ pub(super) struct AccessibleTimeline {
     pub(super) state: Rc<RefCell<TimelineState>>,
 }
 
-/// Number for the node of a line, which stays the same while other lines come and go.
-fn number(line: Line) -> u64 {
-    match line {
-        Line::Message(number) => number << 2,
-        Line::Outgoing(key) => key << 2 | 1,
-        Line::Gap { after, .. } => after << 2 | 2,
-        Line::Backlog { after, .. } => after << 2 | 3,
+/// Number for the node of a row, which stays the same while other rows come and go.
+fn number(row_id: RowId) -> u64 {
+    match row_id {
+        RowId::Message(number) => number << 2,
+        RowId::Outgoing(key) => key << 2 | 1,
+        RowId::Gap { after, .. } => after << 2 | 2,
+        RowId::Backlog { after, .. } => after << 2 | 3,
     }
 }
 
-/// Text of a line for screen readers.
-fn accessible_label(app: &App, line: Line) -> Option<String> {
-    let found = app.shown(line)?;
+/// Text of a row for screen readers.
+fn accessible_label(app: &App, row_id: RowId) -> Option<String> {
+    let found = app.shown(row_id)?;
     let Some(body) = found.body() else {
         return Some(match found {
             LineContent::Backlog(count) => format!("{count} more unread. Enter shows the next"),
@@ -55,17 +55,17 @@ impl Accessible for AccessibleTimeline {
         nodes.push((ids.whole(), node_of(&self.widget, Role::List, "Messages")));
         let mut children = Vec::new();
         let in_sight = |top: i32, h: i32| top + h > 0 && top < self.widget.h();
-        for row in state.rows.iter().filter(|row| in_sight(row.top, row.h) || state.cursor == Some(row.line)) {
-            let Some(words) = accessible_label(app, row.line) else { continue };
+        for row in state.rows.iter().filter(|row| in_sight(row.top, row.h) || state.cursor == Some(row.id)) {
+            let Some(words) = accessible_label(app, row.id) else { continue };
             let mut node = node_at(Role::ListItem, &words, (x, y + row.top, row.w, row.h));
-            if let Line::Message(number) = row.line {
+            if let RowId::Message(number) = row.id {
                 let is_chosen = app.chat.as_ref().is_some_and(|chat| chat.selected.contains(&number));
                 node.set_selected(is_chosen);
             }
             node.add_action(Action::Focus);
             node.add_action(Action::Click);
-            children.push(ids.line(number(row.line)));
-            nodes.push((ids.line(number(row.line)), node));
+            children.push(ids.line(number(row.id)));
+            nodes.push((ids.line(number(row.id)), node));
         }
         nodes[own].1.set_children(children);
         nodes[own].1.add_action(Action::Focus);
@@ -75,16 +75,16 @@ impl Accessible for AccessibleTimeline {
         self.state.borrow().cursor.map(number)
     }
 
-    fn act(&self, ui: &Ui, line: Option<u64>, action: Action, _: Option<&str>) {
-        let found = self.state.borrow().rows.iter().map(|row| row.line).find(|&row| Some(number(row)) == line);
+    fn act(&self, ui: &Ui, row_id: Option<u64>, action: Action, _: Option<&str>) {
+        let found = self.state.borrow().rows.iter().map(|row| row.id).find(|&row| Some(number(row)) == row_id);
         match (action, found) {
             (Action::Focus, found) => {
                 let _ = self.widget.clone().take_focus();
                 self.state.borrow_mut().cursor = found;
                 ui.post(Msg::Tick);
             }
-            (Action::Click, Some(Line::Backlog { .. })) => ui.post(Msg::Next),
-            (Action::Click, Some(Line::Message(number))) if ui.app().is_selecting() => ui.post(Msg::Toggle(number)),
+            (Action::Click, Some(RowId::Backlog { .. })) => ui.post(Msg::Next),
+            (Action::Click, Some(RowId::Message(number))) if ui.app().is_selecting() => ui.post(Msg::Toggle(number)),
             _ => {}
         }
     }

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use client_core::app::chat::{Line, LineContent};
+use client_core::app::chat::{LineContent, RowId};
 use client_core::app::{App, Msg, strings};
 use client_core::command::Command;
 use client_core::model::WriteState;
@@ -87,7 +87,7 @@ pub(super) fn handle(
 fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: i32, y: i32) {
     let mut state = state.borrow_mut();
     let app = ui.app();
-    let over = state.at(x, y).filter(|(_, on)| *on).map(|(row, _)| row.line);
+    let over = state.at(x, y).filter(|(_, on)| *on).map(|(row, _)| row.id);
     let is_link = state
         .at(x, y)
         .is_some_and(|(row, _)| row.backlog(x, y).is_some() || state.cache.link(&app, row, x, y).is_some());
@@ -96,8 +96,8 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
         Some(_) if !app.is_selecting() => Cursor::Insert,
         _ => Cursor::Default,
     });
-    let exact = over.and_then(|line| {
-        let body = app.shown(line)?.body()?;
+    let exact = over.and_then(|row_id| {
+        let body = app.shown(row_id)?.body()?;
         Some(match body.delivery {
             Some(delivery) => format!("{}, {}", strings::exact(body.time_ms), strings::delivery(delivery)),
             None => strings::exact(body.time_ms),
@@ -113,11 +113,11 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
 }
 
 fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32, y: i32) {
-    let (line, caret, backlog) = {
+    let (row_id, caret, backlog) = {
         let state = state.borrow();
         let app = ui.app();
         let Some((row, on)) = state.at(x, y) else { return };
-        (on.then_some(row.line), state.cache.caret(&app, row, x, y), row.backlog(x, y))
+        (on.then_some(row.id), state.cache.caret(&app, row, x, y), row.backlog(x, y))
     };
     match backlog {
         Some(true) => return ui.post(Msg::Next),
@@ -129,28 +129,28 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
         state.borrow_mut().text_selection = None;
         ui.post(Msg::Tick);
     }
-    let Some(line) = line else { return };
+    let Some(row_id) = row_id else { return };
     let is_selecting = ui.app().is_selecting();
     if app::event_mouse_button() == app::MouseButton::Right {
-        state.borrow_mut().cursor = Some(line);
-        let text_selection = text_selection.filter(|selection| selection.line == line);
-        return show_menu(ui, menu, line, text_selection.and_then(|selection| selection.text(&ui.app())));
+        state.borrow_mut().cursor = Some(row_id);
+        let text_selection = text_selection.filter(|selection| selection.row_id == row_id);
+        return show_menu(ui, menu, row_id, text_selection.and_then(|selection| selection.text(&ui.app())));
     }
-    match line {
-        Line::Message(number) if is_selecting => ui.post(Msg::Toggle(number)),
-        Line::Outgoing(_) if ui.app().shown(line).is_some_and(|found| found.is_refused()) => {
-            show_menu(ui, menu, line, None)
+    match row_id {
+        RowId::Message(number) if is_selecting => ui.post(Msg::Toggle(number)),
+        RowId::Outgoing(_) if ui.app().shown(row_id).is_some_and(|found| found.is_refused()) => {
+            show_menu(ui, menu, row_id, None)
         }
         _ => {
             let mut state = state.borrow_mut();
             state.cursor = None;
             let Some(at) = caret else { return };
             if !app::event_clicks() {
-                state.pressed = Some(Pressed { line, at });
+                state.pressed = Some(Pressed { row_id, at });
                 return;
             }
             let app = ui.app();
-            state.text_selection = word(&app, line, at);
+            state.text_selection = word(&app, row_id, at);
             if let Some(text) = state.text_selection.and_then(|selection| selection.text(&app)) {
                 toolkit::select(&text);
             }
@@ -159,22 +159,22 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
 }
 
 /// Finds the word at a position of a message.
-fn word(app: &App, line: Line, at: usize) -> Option<TextSelection> {
-    let text = app.shown(line)?.body()?.text;
+fn word(app: &App, row_id: RowId, at: usize) -> Option<TextSelection> {
+    let text = app.shown(row_id)?.body()?.text;
     let word = word_at(text, at);
-    Some(TextSelection { line, from: word.start, to: word.end })
+    Some(TextSelection { row_id, from: word.start, to: word.end })
 }
 
 /// Selects the text between the mouse-down position and the current one, within one message.
-fn extend_selection(state: &mut TimelineState, app: &App, Pressed { line, at }: Pressed, (x, y): (i32, i32), h: i32) {
+fn extend_selection(state: &mut TimelineState, app: &App, Pressed { row_id, at }: Pressed, (x, y): (i32, i32), h: i32) {
     if !(0..h).contains(&y) {
         state.scroll(if y < 0 { -DRAG } else { DRAG });
     }
-    let row = state.rows.iter().find(|row| row.line == line);
+    let row = state.rows.iter().find(|row| row.id == row_id);
     if let Some(to) = row.and_then(|row| state.cache.caret(app, row, x, y)) {
         // Ignore small mouse jitter.
         let is_begun = state.text_selection.is_some() || to != at;
-        state.text_selection = is_begun.then_some(TextSelection { line, from: at, to });
+        state.text_selection = is_begun.then_some(TextSelection { row_id, from: at, to });
     }
 }
 
@@ -186,14 +186,14 @@ fn released(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
         return toolkit::select(&text);
     }
     let state = state.borrow();
-    let link = state.at(x, y).filter(|(row, on)| *on && row.line == pressed.line);
+    let link = state.at(x, y).filter(|(row, on)| *on && row.id == pressed.row_id);
     if let Some(address) = link.and_then(|(row, _)| state.cache.link(&ui.app(), row, x, y)) {
         ui.post(Msg::OpenUrl(address));
     }
 }
 
 /// Shows the menu of a message.
-fn show_menu(ui: &Ui, menu: &MenuButton, line: Line, text_selection: Option<String>) {
+fn show_menu(ui: &Ui, menu: &MenuButton, row_id: RowId, text_selection: Option<String>) {
     let mut menu = menu.clone();
     menu.clear();
     let mut add = |label: &str, msg: Msg| add_to_menu(&mut menu, ui, label, msg);
@@ -202,7 +202,7 @@ fn show_menu(ui: &Ui, menu: &MenuButton, line: Line, text_selection: Option<Stri
     }
     {
         let app = ui.app();
-        match app.shown(line) {
+        match app.shown(row_id) {
             Some(LineContent::Message(message, delivery)) => {
                 add("Copy", Msg::Copy(message.text.0.clone()));
                 add("Select", Msg::StartSelection(Some(message.number)));
@@ -229,7 +229,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
     let h = widget.h();
     let cursor = state.borrow().cursor;
     let number = match cursor {
-        Some(Line::Message(number)) => Some(number),
+        Some(RowId::Message(number)) => Some(number),
         _ => None,
     };
     let is_selecting = ui.app().is_selecting();
@@ -240,7 +240,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
         InMessages::Up => state.borrow_mut().step(&ui.app(), false, h),
         InMessages::Down => {
             let app = ui.app();
-            if cursor.zip(app.chat.as_ref()).is_some_and(|(line, chat)| chat.below(&app.model, line).is_none()) {
+            if cursor.zip(app.chat.as_ref()).is_some_and(|(row_id, chat)| chat.below(&app.model, row_id).is_none()) {
                 // FLTK then moves focus to the composer.
                 return false;
             }
@@ -253,7 +253,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
             _ => ui.post(Msg::DeleteSelected),
         },
         InMessages::Menu => match cursor {
-            Some(line) => show_menu(ui, menu, line, None),
+            Some(row_id) => show_menu(ui, menu, row_id, None),
             None => return false,
         },
         InMessages::Select => match number {
@@ -262,7 +262,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
         },
         InMessages::Copy => {
             let app = ui.app();
-            let text = number.and_then(|number| Some(app.shown(Line::Message(number))?.body()?.text.to_owned()));
+            let text = number.and_then(|number| Some(app.shown(RowId::Message(number))?.body()?.text.to_owned()));
             let text_selection = state.borrow().text_selection.and_then(|selection| selection.text(&app));
             match text_selection.or(text) {
                 _ if is_selecting => ui.post(Msg::CopySelected),

@@ -1,8 +1,8 @@
-//! Height of each line, and the positions of its parts.
+//! Height of each row, and the positions of its parts.
 
 use std::collections::HashMap;
 
-use client_core::app::chat::{Line, LineContent, MessageBody};
+use client_core::app::chat::{LineContent, MessageBody, RowId};
 use client_core::app::{App, strings};
 use client_core::model::{Delivery, WriteState};
 
@@ -20,11 +20,11 @@ pub(super) const BUBBLE_Y: i32 = 8;
 /// Space between a text and the time on the same line.
 const META_GAP: i32 = 14;
 
-/// Heights of the line for a day, the line above the first new message, a name above a message, and a gap.
+/// Heights of the date divider, the divider above the first new message, a name above a message, and a gap.
 pub(super) const DAY: i32 = 36;
 pub(super) const NEW: i32 = 36;
 pub(super) const NAME: i32 = 20;
-pub(super) const HOLE: i32 = 56;
+pub(super) const GAP: i32 = 56;
 
 /// Width below which the narrow layout is used.
 const NARROW: i32 = 560;
@@ -32,14 +32,14 @@ const NARROW: i32 = 560;
 /// Milliseconds within which messages of one person are drawn close together.
 const TOGETHER_MS: u64 = 5 * 60 * 1000;
 
-/// One line of the window. All positions but `top` are relative to `top`.
+/// One row of the timeline. All positions but `top` are relative to `top`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Row {
-    pub(super) line: Line,
+    pub(super) id: RowId,
     /// Distance from the top of the window.
     pub(super) top: i32,
     pub(super) h: i32,
-    /// True if a day begins, whose line is at the top.
+    /// True if a day begins, whose divider is at the top.
     pub(super) day: bool,
     /// True if this is the first new message.
     pub(super) new: bool,
@@ -49,26 +49,26 @@ pub(super) struct Row {
     pub(super) bubble: Rect,
     /// Place of the time in the bubble, as its left edge and the top of its line.
     pub(super) meta: (i32, i32),
-    /// Width of the whole line.
+    /// Width of the whole row.
     pub(super) w: i32,
 }
 
 impl Row {
     pub(super) fn number(&self) -> Option<u64> {
-        match self.line {
-            Line::Message(number) => Some(number),
+        match self.id {
+            RowId::Message(number) => Some(number),
             _ => None,
         }
     }
 
     /// Whether messages are missing here.
-    pub(super) fn is_hole(&self) -> bool {
-        matches!(self.line, Line::Gap { .. } | Line::Backlog { .. })
+    pub(super) fn is_gap(&self) -> bool {
+        matches!(self.id, RowId::Gap { .. } | RowId::Backlog { .. })
     }
 
     /// Hit-tests the buttons of a backlog row: true for the next messages, false for the newest.
     pub(super) fn backlog(&self, x: i32, y: i32) -> Option<bool> {
-        if !matches!(self.line, Line::Backlog { .. }) {
+        if !matches!(self.id, RowId::Backlog { .. }) {
             return None;
         }
         let [next, newest] = self.buttons();
@@ -98,7 +98,7 @@ impl Row {
 #[derive(Default)]
 pub(super) struct Cache {
     width: i32,
-    blocks: HashMap<Line, (usize, Block)>,
+    blocks: HashMap<RowId, (usize, Block)>,
 }
 
 impl Cache {
@@ -114,17 +114,17 @@ impl Cache {
     }
 
     /// Lines of a message, if it was laid out.
-    pub(super) fn block(&self, line: Line) -> Option<&Block> {
-        self.blocks.get(&line).map(|(_, block)| block)
+    pub(super) fn block(&self, row_id: RowId) -> Option<&Block> {
+        self.blocks.get(&row_id).map(|(_, block)| block)
     }
 
-    /// Lays out one line. `above` is the line before it.
-    pub(super) fn row(&mut self, app: &App, line: Line, above: Option<Line>, top: i32) -> Row {
+    /// Lays out one row. `above` is the row before it.
+    pub(super) fn row(&mut self, app: &App, row_id: RowId, above: Option<RowId>, top: i32) -> Row {
         let id = app.chat.as_ref().map_or(0, |chat| chat.id);
         let mut row = Row {
-            line,
+            id: row_id,
             top,
-            h: HOLE,
+            h: GAP,
             day: false,
             new: false,
             name: false,
@@ -132,7 +132,7 @@ impl Cache {
             meta: (0, 0),
             w: self.width,
         };
-        let Some(found) = app.shown(line) else { return row };
+        let Some(found) = app.shown(row_id) else { return row };
         let Some(body) = found.body() else { return row };
         let before = above.and_then(|above| app.shown(above)?.body());
         row.day = before.is_none_or(|before| strings::is_other_day(before.time_ms, body.time_ms));
@@ -149,12 +149,12 @@ impl Cache {
         if self.blocks.len() >= CACHED_MAX {
             self.clear();
         }
-        let fresh = self.blocks.get(&line).is_some_and(|(length, _)| *length == body.text.len());
+        let fresh = self.blocks.get(&row_id).is_some_and(|(length, _)| *length == body.text.len());
         if !fresh {
             let block = lay_out(body.text, f64::from(inner), |text| PLAIN.width(text));
-            self.blocks.insert(line, (body.text.len(), block));
+            self.blocks.insert(row_id, (body.text.len(), block));
         }
-        let block = &self.blocks[&line].1;
+        let block = &self.blocks[&row_id].1;
         let meta = meta_width(&found, body);
         let last = block.lines.last().map_or(0.0, |line| line.width).ceil() as i32;
         let is_rtl = block.lines.last().is_some_and(|line| line.is_rtl);
@@ -198,8 +198,8 @@ impl Cache {
     }
 
     fn laid_out<'a>(&'a self, app: &'a App, row: &Row) -> Option<(&'a str, &'a Block)> {
-        let (length, block) = self.blocks.get(&row.line)?;
-        let text = app.shown(row.line)?.body()?.text;
+        let (length, block) = self.blocks.get(&row.id)?;
+        let text = app.shown(row.id)?.body()?.text;
         // The text may have changed since it was laid out.
         (text.len() == *length).then_some((text, block))
     }

@@ -1,6 +1,6 @@
-//! Drawing of the lines in view.
+//! Drawing of the rows in view.
 
-use client_core::app::chat::{Line, LineContent, MessageBody};
+use client_core::app::chat::{LineContent, MessageBody, RowId};
 use client_core::app::{App, strings};
 use fltk::draw;
 use fltk::prelude::*;
@@ -52,7 +52,7 @@ impl TimelineState {
 
     fn row(&self, row: &Row, app: &App, window: Rect, palette: &Palette, has_focus: bool) {
         let Some(chat) = &app.chat else { return };
-        let Some(found) = app.shown(row.line) else { return };
+        let Some(found) = app.shown(row.id) else { return };
         let mut y = window.y + row.top;
         let body = match &found {
             LineContent::Gap => {
@@ -74,7 +74,7 @@ impl TimelineState {
             y += DAY;
         }
         if row.new {
-            new_line(&format!("{} new", chat.new_count.max(1)), window, y + 10, palette);
+            divider(&format!("{} new", chat.new_count.max(1)), window, y + 10, palette);
             y += NEW;
         }
         if let Some(sender) = body.by.filter(|_| row.name) {
@@ -86,17 +86,17 @@ impl TimelineState {
             true => (palette.bubble_out, palette.text_dim_out, palette.link_out),
             false => (palette.bubble_in, palette.text_dim, palette.accent),
         };
-        let is_chosen = matches!(row.line, Line::Message(number) if chat.selected.contains(&number));
+        let is_chosen = matches!(row.id, RowId::Message(number) if chat.selected.contains(&number));
         if chat.selecting && is_chosen {
             paint::fill(Rect::new(window.x, bubble.y - 2, window.w, bubble.h + 4), palette.selected);
         }
         paint::rounded(bubble, sizes::BUBBLE_RADIUS, ground);
-        if is_chosen || (has_focus && self.cursor == Some(row.line)) {
+        if is_chosen || (has_focus && self.cursor == Some(row.id)) {
             paint::rounded_line(bubble, sizes::BUBBLE_RADIUS, 2, palette.accent);
         }
-        if let Some(block) = self.cache.block(row.line) {
+        if let Some(block) = self.cache.block(row.id) {
             let baseline = PLAIN.baseline(sizes::LINE);
-            let selection = self.text_selection.filter(|selection| selection.line == row.line);
+            let selection = self.text_selection.filter(|selection| selection.row_id == row.id);
             let selected = selection.map_or(0..0, |selection| selection.range());
             let lines = block.lines.iter().zip((0..).map(|at| bubble.y + BUBBLE_Y + at * sizes::LINE));
             // Most lines of a long message are outside the window.
@@ -152,7 +152,7 @@ fn meta(row: &Row, found: &LineContent<'_>, body: MessageBody<'_>, bubble: Rect,
 }
 
 /// Draws a line across the window, with a few words in it.
-fn new_line(words: &str, window: Rect, y: i32, palette: &Palette) {
+fn divider(words: &str, window: Rect, y: i32, palette: &Palette) {
     let width = SMALL.width(words).ceil() as i32;
     let (left, right) = (window.x + 20, window.x + window.w - 20);
     let middle = (left + right) / 2;
@@ -169,7 +169,7 @@ fn backlog(row: &Row, count: u64, app: &App, window: Rect, palette: &Palette) {
     let y = window.y + row.top;
     paint::centered(&text, Rect::new(window.x, y, window.w, 22), SMALL, palette.text_dim);
     let limit = app.model.account.as_ref().map_or(0, |account| account.view_limit);
-    let asked = app.chat.as_ref().is_some_and(|chat| chat.next_asked);
+    let asked = app.chat.as_ref().is_some_and(|chat| chat.is_fetching_next);
     let next = match (asked, limit) {
         (true, _) => "Loading…".to_owned(),
         (_, 1) => "Show next".to_owned(),
