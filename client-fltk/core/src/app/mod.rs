@@ -19,10 +19,10 @@ pub mod update;
 
 use wire::names::Pattern;
 
-use crate::model::{LinkState, Model, Person, is_orphaned};
+use crate::model::{LinkState, Model, Person, is_orphaned, only};
 
 pub use chat::Chat;
-use chat::{Line, LineContent};
+use chat::{LineContent, RowId};
 pub use drafts::Drafts;
 pub use login::{LoginField, LoginForm};
 pub use msg::{Cmd, Msg, Purpose, Setting};
@@ -31,6 +31,9 @@ pub use update::update;
 
 /// Interval between typing notifications.
 const TYPING_REPEAT_MS: u64 = 3_000;
+
+/// Milliseconds between two checks whether somebody still types.
+const TYPING_POLL_MS: u64 = 1_000;
 
 /// Delay before a prompt can be confirmed. Its button may appear under the second click of a double click.
 const CONFIRM_DELAY_MS: u64 = 400;
@@ -64,10 +67,10 @@ pub struct App {
     /// State of the settings page.
     pub settings: Settings,
     /// Open confirmation prompt.
-    pub question: Option<Confirmation>,
+    pub prompt: Option<Confirmation>,
     /// Time of the last prompt, or of the last count of messages that would be lost with the account. In milliseconds
     /// since 1970.
-    asked_ms: u64,
+    prompted_ms: u64,
     /// Error that belongs to no field.
     pub notice: Option<String>,
     /// True if the window has focus.
@@ -143,7 +146,7 @@ impl Confirmation {
     }
 
     /// Text of the prompt, and of the button that confirms it.
-    pub fn words(&self) -> (String, &'static str) {
+    pub fn texts(&self) -> (String, &'static str) {
         match self {
             Self::Delete(numbers) => {
                 (format!("Delete {} for everybody?", strings::count(numbers.len() as u64, "message")), "Delete")
@@ -153,13 +156,13 @@ impl Confirmation {
             Self::LogOut { waiting: 0, kept: 0 } => {
                 ("Log out and delete all data on this device?".to_owned(), "Log out")
             }
-            Self::LogOut { waiting, kept } => {
-                let waiting = format!("{} not sent yet", strings::count(*waiting as u64, "message"));
-                let kept = format!("{} only on this device", strings::count(*kept as u64, "conversation"));
-                let lost = match self {
-                    Self::LogOut { waiting: 0, .. } => kept,
-                    Self::LogOut { kept: 0, .. } => waiting,
-                    _ => format!("{waiting} and {kept}"),
+            &Self::LogOut { waiting, kept } => {
+                let unsent = format!("{} not sent yet", strings::count(waiting as u64, "message"));
+                let local = format!("{} only on this device", strings::count(kept as u64, "conversation"));
+                let lost = match (waiting, kept) {
+                    (0, _) => local,
+                    (_, 0) => unsent,
+                    _ => format!("{unsent} and {local}"),
                 };
                 (format!("{lost} would be lost. Log out anyway?"), "Log out")
             }
@@ -167,7 +170,7 @@ impl Confirmation {
     }
 }
 
-/// Line of the list in the sidebar.
+/// Row of the list in the sidebar.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Listed<'a> {
     /// Conversation, by its id.
@@ -203,7 +206,7 @@ impl App {
     /// Part on top of everything else; `None` if there is only the list.
     pub fn on_top(&self) -> Option<Top> {
         match () {
-            () if self.question.is_some() => Some(Top::Confirmation),
+            () if self.prompt.is_some() => Some(Top::Confirmation),
             () if self.notice.is_some() => Some(Top::Notice),
             () if self.server.is_some() && self.is_started => Some(Top::Server),
             () if self.is_selecting() => Some(Top::Selecting),
@@ -214,9 +217,9 @@ impl App {
     }
 
     /// Opens a prompt, and stores the time.
-    fn ask(&mut self, question: Confirmation) {
-        self.question = Some(question);
-        self.asked_ms = self.now_ms;
+    fn open_prompt(&mut self, prompt: Confirmation) {
+        self.prompt = Some(prompt);
+        self.prompted_ms = self.now_ms;
     }
 
     /// Page that is shown now.
@@ -244,24 +247,24 @@ impl App {
         self.chat.as_ref().is_some_and(|chat| chat.selecting)
     }
 
-    /// Content of a line in the open conversation; `None` if the line does not exist any more.
-    pub fn shown(&self, line: Line) -> Option<LineContent<'_>> {
+    /// Content of a row in the open conversation; `None` if the row does not exist any more.
+    pub fn shown(&self, row_id: RowId) -> Option<LineContent<'_>> {
         let (model, id) = (&self.model, self.chat.as_ref()?.id);
-        Some(match line {
-            Line::Message(number) => {
+        Some(match row_id {
+            RowId::Message(number) => {
                 let message = model.conversations.get(&id)?.messages.get(&number).filter(|message| !message.deleted)?;
                 LineContent::Message(message, (message.sender == model.me()).then(|| model.delivery(id, number)))
             }
-            Line::Outgoing(key) => {
+            RowId::Outgoing(key) => {
                 let outgoing = model.outbox.get(&key)?;
                 LineContent::Outgoing(outgoing, model.outgoing_delivery(outgoing))
             }
-            Line::Gap { .. } => LineContent::Gap,
-            Line::Backlog { .. } => LineContent::Backlog(model.conversations.get(&id)?.unheld),
+            RowId::Gap { .. } => LineContent::Gap,
+            RowId::Backlog { .. } => LineContent::Backlog(model.conversations.get(&id)?.unheld),
         })
     }
 
-    /// Lines of the list in the sidebar.
+    /// Rows of the list in the sidebar.
     pub fn listed(&self) -> Vec<Listed<'_>> {
         let text = self.search.text.trim();
         let mut listed = Vec::new();
@@ -276,13 +279,7 @@ impl App {
         }
         let me = self.model.me();
         let known = |person: &Person| {
-            self.tab != Tab::People
-                && listed.iter().any(|line| match line {
-                    Listed::Conversation(id) => {
-                        self.model.conversation_with(person.user).is_some_and(|one| one.id == *id)
-                    }
-                    _ => false,
-                })
+            self.model.conversation_with(person.user).is_some_and(|one| listed.contains(&Listed::Conversation(one.id)))
         };
         let people = self.search.people.iter().filter(|person| person.user != me && !known(person));
         let people: Vec<_> = people.map(Listed::Person).collect();
@@ -337,9 +334,7 @@ impl App {
     pub fn peer(&self, conversation: u64) -> Option<&Person> {
         let me = self.model.me();
         let members = &self.model.conversations.get(&conversation)?.members;
-        let mut others = members.keys().filter(|&&user| user != me);
-        let (user, more) = (others.next()?, others.next());
-        more.is_none().then(|| self.model.people.get(user)).flatten()
+        self.model.people.get(only(members.keys().filter(|&&user| user != me))?)
     }
 
     /// Text under the name of a conversation, with the presence of the other member.
@@ -384,6 +379,3 @@ impl App {
         next.min(self.drafts.due_in_ms(self.now_ms).unwrap_or(next))
     }
 }
-
-/// Milliseconds between two checks whether somebody still types.
-const TYPING_POLL_MS: u64 = 1_000;

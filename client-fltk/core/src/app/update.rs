@@ -7,8 +7,8 @@ use wire::v2::Code;
 
 use super::chat::PAGE;
 use super::{
-    App, CONFIRM_DELAY_MS, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Setting, TYPING_REPEAT_MS,
-    Tab, Top, conversations, sending, strings,
+    App, CONFIRM_DELAY_MS, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Search, Setting, Settings,
+    TYPING_REPEAT_MS, Tab, Top, conversations, sending, strings,
 };
 use crate::command::{Answer, Command, Failure, Password};
 use crate::model::{Delta, LinkState, Write, is_orphaned};
@@ -42,7 +42,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
                 cmds.extend(ask_again(app));
             }
         }
-        Msg::Answered(of, outcome) => cmds.extend(answered(app, of, outcome)),
+        Msg::Answered(purpose, outcome) => cmds.extend(answered(app, purpose, outcome)),
         Msg::Broken(why) => app.broken = Some(strings::sentence(&why)),
         Msg::Tick => {}
         Msg::Focus(has) => app.has_focus = has,
@@ -81,11 +81,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             app.search.text = text;
             cmds.extend(search(app));
         }
-        Msg::MorePeople => {
-            let skip = app.search.people.len() as u64;
-            let serial = app.search.serial;
-            cmds.push(ask_people(app, skip, serial));
-        }
+        Msg::MorePeople => cmds.push(ask_people(app)),
         Msg::Open(id) => cmds.extend(open(app, id)),
         Msg::Step(step) => {
             let ids = conversations::in_order(&app.model);
@@ -103,7 +99,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::Escape if app.on_top() == Some(Top::Chat) => {}
         Msg::Escape => cmds.extend(back(app)),
         Msg::Uncover => {
-            app.question = None;
+            app.prompt = None;
             app.chat = None;
         }
         Msg::Find => {
@@ -117,17 +113,13 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::FailedLoginsSeen => app.model.failed_logins = 0,
         Msg::Copy(text) => cmds.push(Cmd::Copy(text)),
         Msg::OpenUrl(address) => cmds.push(Cmd::OpenUrl(address)),
-        Msg::Nickname(nickname) => {
-            let nickname = nickname.trim().to_owned();
-            if nickname.is_empty() {
-                app.settings.show_result(Setting::Nickname, false, "Enter a nickname.");
-            } else {
-                cmds.push(setting(app, Setting::Nickname, Command::nickname(&nickname)));
-            }
-        }
+        Msg::Nickname(nickname) => match nickname.trim() {
+            "" => app.settings.show_result(Setting::Nickname, false, "Enter a nickname."),
+            nickname => cmds.push(setting(app, Setting::Nickname, Command::nickname(nickname))),
+        },
         Msg::ViewLimit(text) => match text.trim().parse::<u32>() {
-            Ok(limit) if (1..=VIEW_LIMIT_MAX).contains(&limit) => {
-                cmds.push(setting(app, Setting::ViewLimit, Command::view_limit(u64::from(limit))));
+            Ok(limit @ 1..=VIEW_LIMIT_MAX) => {
+                cmds.push(setting(app, Setting::ViewLimit, Command::view_limit(limit.into())))
             }
             _ => app.settings.show_result(
                 Setting::ViewLimit,
@@ -145,7 +137,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::Revoke(device) => cmds.push(Cmd::Ask(Command::Revoke { device }, Purpose::Devices)),
         Msg::LogOut => {
             let waiting = app.model.outbox.values().filter(|one| one.write.is_send()).count();
-            app.ask(Confirmation::LogOut { waiting, kept: app.model.orphaned().count() });
+            app.open_prompt(Confirmation::LogOut { waiting, kept: app.model.orphaned().count() });
         }
         Msg::DeleteAccount { password } if password.is_empty() => {
             app.settings.show_result(Setting::Account, false, "Enter your password.");
@@ -170,7 +162,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         msg => cmds.extend(in_chat(app, msg)),
     }
     if app.page() != page {
-        app.question = None;
+        app.prompt = None;
         app.notice = None;
         app.login.error = None;
         app.login.waiting = false;
@@ -197,9 +189,9 @@ fn changed(app: &mut App, deltas: &[Delta]) {
         app.chat = None;
         app.drafts = Drafts::default();
         app.tab = Tab::Chats;
-        app.question = None;
-        app.search = super::Search::default();
-        app.settings = super::Settings { theme: app.settings.theme, ..super::Settings::default() };
+        app.prompt = None;
+        app.search = Search::default();
+        app.settings = Settings { theme: app.settings.theme, ..Settings::default() };
     }
     let was_orphaned = deltas.iter().any(|delta| matches!(delta, Delta::OrphanHistory));
     if was_orphaned {
@@ -219,7 +211,7 @@ fn changed(app: &mut App, deltas: &[Delta]) {
     // A user who has written here, on any device, has seen the new messages.
     let me = app.model.me();
     for delta in deltas {
-        if let Delta::Message { conversation, message, way: crate::model::MessageSource::Stream } = delta
+        if let Delta::Message { conversation, message, source: crate::model::MessageSource::Stream } = delta
             && *conversation == chat.id
             && message.sender == me
         {
@@ -254,7 +246,7 @@ fn open(app: &mut App, id: u64) -> Vec<Cmd> {
     if !app.search.text.is_empty() {
         cmds.extend(end_search(app));
     }
-    app.question = None;
+    app.prompt = None;
     app.notice = None;
     if app.chat.as_ref().is_some_and(|chat| chat.id == id) {
         cmds.push(Cmd::FocusFirst);
@@ -271,7 +263,7 @@ fn open(app: &mut App, id: u64) -> Vec<Cmd> {
 /// Leaves the part of the window that is on top.
 fn back(app: &mut App) -> Option<Cmd> {
     match app.on_top() {
-        Some(Top::Confirmation) => app.question = None,
+        Some(Top::Confirmation) => app.prompt = None,
         Some(Top::Notice) => app.notice = None,
         Some(Top::Server) => app.server = None,
         Some(Top::Selecting) => app.chat.iter_mut().for_each(Chat::end_selection),
@@ -302,18 +294,16 @@ fn ask_again(app: &mut App) -> Vec<Cmd> {
 }
 
 fn search(app: &mut App) -> Option<Cmd> {
-    app.search.serial += 1;
-    app.search.failure = None;
-    app.search.people.clear();
-    app.search.total = 0;
-    app.search.waiting = app.tab == Tab::People || !app.search.text.trim().is_empty();
-    let serial = app.search.serial;
-    app.search.waiting.then(|| ask_people(app, 0, serial))
+    let text = std::mem::take(&mut app.search.text);
+    let waiting = app.tab == Tab::People || !text.trim().is_empty();
+    app.search = Search { text, waiting, serial: app.search.serial + 1, ..Search::default() };
+    waiting.then(|| ask_people(app))
 }
 
-fn ask_people(app: &App, skip: u64, serial: u64) -> Cmd {
-    let text = app.search.text.trim();
-    let pattern = match text {
+/// Requests the next page of the current search.
+fn ask_people(app: &App) -> Cmd {
+    let (skip, serial) = (app.search.people.len() as u64, app.search.serial);
+    let pattern = match app.search.text.trim() {
         "" => String::new(),
         text if text.contains(['*', '?']) => text.to_owned(),
         text => format!("*{text}*"),
@@ -340,33 +330,28 @@ fn password_error(old: &str, new: &str, again: &str) -> Option<&'static str> {
 fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
     let Some(chat) = &mut app.chat else { return Vec::new() };
     let conversation = chat.id;
+    let found = app.model.conversations.get(&conversation);
+    let (messages, last) = (found.map(|found| &found.messages), found.map_or(0, |found| found.last_number));
     match msg {
         Msg::Seen(upto) => {
-            let Some(found) = app.model.conversations.get(&conversation) else { return Vec::new() };
+            let Some(found) = found else { return Vec::new() };
             let upto = upto.min(found.readable());
             if app.has_focus && upto > found.read(app.model.me()) {
                 return vec![Cmd::Ask(Command::MarkRead { conversation, upto }, Purpose::Nothing)];
             }
         }
         Msg::Viewing { first, last } => chat.evict_distant(&mut app.model, first, last),
-        Msg::Need { before } if chat.asked.is_none() && !chat.history_unavailable => {
-            chat.asked = Some(before);
-            let command = Command::History { conversation, before, limit: PAGE };
-            return vec![Cmd::Ask(command, Purpose::History { conversation, before })];
+        Msg::Need { before } if chat.fetching_before.is_none() && !chat.history_unavailable => {
+            return vec![fetch(chat, before)];
         }
-        Msg::Next if !chat.next_asked => {
-            chat.next_asked = true;
+        Msg::Next if !chat.is_fetching_next => {
+            chat.is_fetching_next = true;
             return vec![Cmd::Ask(Command::Next { conversation }, Purpose::Next(conversation))];
         }
-        Msg::Newest => {
-            let last = app.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
-            if !chat.loaded.covers(last, last) && chat.asked.is_none() {
-                chat.asked = Some(0);
-                let command = Command::History { conversation, before: 0, limit: PAGE };
-                return vec![Cmd::Ask(command, Purpose::History { conversation, before: 0 }), Cmd::ShowNewest];
-            }
-            return vec![Cmd::ShowNewest];
+        Msg::Newest if !chat.loaded.covers(last, last) && chat.fetching_before.is_none() => {
+            return vec![fetch(chat, 0), Cmd::ShowNewest];
         }
+        Msg::Newest => return vec![Cmd::ShowNewest],
         Msg::FirstNew => return vec![Cmd::ShowNew],
         Msg::StartSelection(first) => {
             chat.selecting = true;
@@ -379,7 +364,6 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             }
         }
         Msg::CopySelected => {
-            let messages = app.model.conversations.get(&conversation).map(|found| &found.messages);
             let texts: Vec<_> = chat.selected.iter().filter_map(|number| Some(&*messages?.get(number)?.text)).collect();
             let text = texts.join("\n");
             chat.end_selection();
@@ -387,7 +371,6 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
         }
         Msg::DeleteSelected | Msg::DeleteOne(_) => {
             let me = app.model.me();
-            let messages = app.model.conversations.get(&conversation).map(|found| &found.messages);
             let is_own = |number: &u64| messages.and_then(|all| all.get(number)).is_some_and(|one| one.sender == me);
             let wanted = match msg {
                 Msg::DeleteOne(number) => vec![number],
@@ -396,14 +379,11 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             let own: Vec<_> = wanted.into_iter().filter(is_own).collect();
             match own.len() {
                 0 => app.notice = Some("You can only delete your own messages.".to_owned()),
-                1..=ITEMS_PER_REQUEST_MAX => app.ask(Confirmation::Delete(own)),
+                1..=ITEMS_PER_REQUEST_MAX => app.open_prompt(Confirmation::Delete(own)),
                 _ => app.notice = Some(format!("At most {ITEMS_PER_REQUEST_MAX} messages can be deleted at once.")),
             }
         }
-        Msg::Clear => {
-            let last = app.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
-            app.ask(Confirmation::Clear(last));
-        }
+        Msg::Clear => app.open_prompt(Confirmation::Clear(last)),
         Msg::Rewrite(key) => {
             if let Some(Write::Send { text, .. }) = app.model.outbox.get(&key).map(|outgoing| &outgoing.write) {
                 // The text goes after the one that was begun meanwhile.
@@ -420,20 +400,27 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
     Vec::new()
 }
 
+/// Requests the page of history below `before`, or the newest page for 0.
+fn fetch(chat: &mut Chat, before: u64) -> Cmd {
+    chat.fetching_before = Some(before);
+    let conversation = chat.id;
+    Cmd::Ask(Command::History { conversation, before, limit: PAGE }, Purpose::History { conversation, before })
+}
+
 /// Whether the user cannot have read the prompt yet.
 fn is_too_soon(app: &App) -> bool {
-    app.now_ms < app.asked_ms.saturating_add(CONFIRM_DELAY_MS)
+    app.now_ms < app.prompted_ms.saturating_add(CONFIRM_DELAY_MS)
 }
 
 fn confirm(app: &mut App) -> Vec<Cmd> {
     // Parts of a text destroy nothing, so they may be sent as fast as somebody types.
-    let destroys = !matches!(app.question, Some(Confirmation::Parts(_)));
+    let destroys = !matches!(app.prompt, Some(Confirmation::Parts(_)));
     if destroys && is_too_soon(app) {
         return Vec::new();
     }
-    let Some(question) = app.question.take() else { return Vec::new() };
+    let Some(prompt) = app.prompt.take() else { return Vec::new() };
     let conversation = app.chat.as_ref().map_or(0, |chat| chat.id);
-    let command = match question {
+    let command = match prompt {
         Confirmation::Delete(numbers) => {
             app.chat.iter_mut().for_each(Chat::end_selection);
             Command::delete(conversation, numbers)
@@ -479,24 +466,21 @@ fn watch(app: &mut App, cmds: &mut Vec<Cmd>) {
     }
 }
 
-fn answered(app: &mut App, of: Purpose, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
-    match (of, outcome) {
+fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
+    match (purpose, outcome) {
         (Purpose::Draft(conversation), Err(_)) => app.drafts.not_saved(conversation, app.now_ms),
         // In both cases the driver has not taken the message.
         (Purpose::Sending { conversation, text }, Err(Failure::Busy(why) | Failure::LogInNeeded(why))) => {
             return sending::put_back(app, conversation, &text, &why);
         }
-        (Purpose::Sending { .. }, Ok(_))
-        | (Purpose::Draft(_), Ok(_))
-        | (Purpose::Nothing, _)
-        | (Purpose::ReportFailure, Ok(_))
-        | (Purpose::Login, Ok(_)) => {}
+        (Purpose::Sending { .. } | Purpose::Draft(_) | Purpose::ReportFailure | Purpose::Login, Ok(_))
+        | (Purpose::Nothing, _) => {}
         (Purpose::Login, Err(failure)) => app.login.refused(&failure),
         (Purpose::Opening, Ok(Answer::Opened(id))) => return open(app, id),
         (Purpose::History { conversation, before }, outcome) => history(app, conversation, before, outcome),
         (Purpose::Next(conversation), outcome) => {
             if let Some(chat) = app.chat.as_mut().filter(|chat| chat.id == conversation) {
-                chat.next_asked = false;
+                chat.is_fetching_next = false;
                 chat.refresh(&app.model);
             }
             if let Err(failure) = outcome {
@@ -515,19 +499,11 @@ fn answered(app: &mut App, of: Purpose, outcome: Result<Answer, Failure>) -> Vec
             }
         }
         (Purpose::People { .. }, _) => {}
-        (Purpose::Setting(setting), Ok(_)) => {
-            app.settings.show_result(
-                setting,
-                true,
-                match setting {
-                    Setting::Password => "Changed. Other devices have to log in again.",
-                    _ => "Saved.",
-                },
-            );
-            if setting == Setting::Password {
-                return vec![Cmd::ClearSettings, Cmd::Ask(Command::Devices, Purpose::Devices)];
-            }
+        (Purpose::Setting(Setting::Password), Ok(_)) => {
+            app.settings.show_result(Setting::Password, true, "Changed. Other devices have to log in again.");
+            return vec![Cmd::ClearSettings, Cmd::Ask(Command::Devices, Purpose::Devices)];
         }
+        (Purpose::Setting(setting), Ok(_)) => app.settings.show_result(setting, true, "Saved."),
         (Purpose::Setting(setting), Err(failure)) => app.settings.show_result(setting, false, refusal(&failure)),
         (Purpose::Devices, Ok(Answer::Devices(devices))) => app.settings.devices = devices,
         (Purpose::Devices, Ok(_)) => return vec![Cmd::Ask(Command::Devices, Purpose::Devices)],
@@ -537,7 +513,7 @@ fn answered(app: &mut App, of: Purpose, outcome: Result<Answer, Failure>) -> Vec
             app.settings.waiting = None;
             app.settings.result = None;
             app.settings.loss = Some(loss);
-            app.asked_ms = app.now_ms;
+            app.prompted_ms = app.now_ms;
         }
         (Purpose::CountUnread | Purpose::DeleteAccount, Err(failure)) => {
             app.settings.show_result(Setting::Account, false, refusal(&failure))
@@ -571,7 +547,7 @@ fn notice(failure: &Failure) -> Option<String> {
 
 fn history(app: &mut App, conversation: u64, before: u64, outcome: Result<Answer, Failure>) {
     let Some(chat) = app.chat.as_mut().filter(|chat| chat.id == conversation) else { return };
-    chat.asked = None;
+    chat.fetching_before = None;
     let Some(found) = app.model.conversations.get(&conversation) else { return };
     match outcome {
         Ok(Answer::Messages { messages, more, stale, .. }) => {

@@ -156,13 +156,9 @@ impl Shell {
             Cmd::FocusFirst => self.focus(),
             Cmd::FocusSearch => self.sidebar.search.focus(),
             Cmd::ClearSettings => self.settings.clear(&self.ui),
-            Cmd::Attention(wanted) => {
-                let window = self.window.os_id();
-                self.attention.want(window, *wanted);
-            }
-            Cmd::ShowChat => self.chat.timeline.show_chat(&self.ui.app()),
+            Cmd::Attention(wanted) => self.attention.want(self.window.os_id(), *wanted),
+            Cmd::ShowChat | Cmd::ShowNew => self.chat.timeline.show_first_new(&self.ui.app()),
             Cmd::ShowNewest => self.chat.timeline.show_newest(),
-            Cmd::ShowNew => self.chat.timeline.show_new(&self.ui.app()),
             Cmd::Ask(..) | Cmd::Connect(_) | Cmd::Copy(_) | Cmd::OpenUrl(_) | Cmd::SaveTheme(_) => {}
         }
     }
@@ -256,7 +252,7 @@ fn key(ui: &Ui, is_narrow: bool, composer: &mut Composer) -> bool {
             let is_chat = match ui.app().on_top() {
                 // Focus moves from the list or the messages to the composer.
                 Some(Top::Chat) => is_main,
-                Some(Top::Confirmation) => ui.app().question.as_ref().is_some_and(Confirmation::is_of_chat),
+                Some(Top::Confirmation) => ui.app().prompt.as_ref().is_some_and(Confirmation::is_of_chat),
                 _ => false,
             };
             if is_chat {
