@@ -223,7 +223,7 @@ impl Chat {
 }
 
 /// Content of a row in the window.
-pub enum LineContent<'m> {
+pub enum RowContent<'m> {
     /// Message of the conversation. Own messages come with their delivery status.
     Message(&'m Message, Option<Delivery>),
     /// Pending message, with its delivery status.
@@ -247,29 +247,29 @@ pub struct MessageBody<'m> {
     pub delivery: Option<Delivery>,
 }
 
-impl<'m> LineContent<'m> {
+impl<'m> RowContent<'m> {
     /// Text of the row, if it has one.
     pub fn body(&self) -> Option<MessageBody<'m>> {
         match *self {
-            LineContent::Message(message, delivery) => Some(MessageBody {
+            RowContent::Message(message, delivery) => Some(MessageBody {
                 text: &message.text,
                 time_ms: message.time_ms,
                 by: delivery.is_none().then_some(message.sender),
                 delivery,
             }),
-            LineContent::Outgoing(outgoing, delivery) => match &outgoing.write {
+            RowContent::Outgoing(outgoing, delivery) => match &outgoing.write {
                 Write::Send { text, .. } => {
                     Some(MessageBody { text, time_ms: outgoing.created_ms, by: None, delivery: Some(delivery) })
                 }
                 _ => None,
             },
-            LineContent::Gap | LineContent::Backlog(_) => None,
+            RowContent::Gap | RowContent::Backlog(_) => None,
         }
     }
 
     /// Whether the message was refused. It stays visible until the user decides what to do with it.
     pub fn is_refused(&self) -> bool {
-        matches!(self, LineContent::Outgoing(outgoing, _) if matches!(outgoing.state, WriteState::Refused(_)))
+        matches!(self, RowContent::Outgoing(outgoing, _) if matches!(outgoing.state, WriteState::Refused(_)))
     }
 }
 

@@ -22,7 +22,7 @@ use wire::names::Pattern;
 use crate::model::{LinkState, Model, Person, is_orphaned, only};
 
 pub use chat::Chat;
-use chat::{LineContent, RowId};
+use chat::{RowContent, RowId};
 pub use drafts::Drafts;
 pub use login::{LoginField, LoginForm};
 pub use msg::{Cmd, Msg, Purpose, Setting};
@@ -248,19 +248,19 @@ impl App {
     }
 
     /// Content of a row in the open conversation; `None` if the row does not exist any more.
-    pub fn shown(&self, row_id: RowId) -> Option<LineContent<'_>> {
+    pub fn shown(&self, row_id: RowId) -> Option<RowContent<'_>> {
         let (model, id) = (&self.model, self.chat.as_ref()?.id);
         Some(match row_id {
             RowId::Message(number) => {
                 let message = model.conversations.get(&id)?.messages.get(&number).filter(|message| !message.deleted)?;
-                LineContent::Message(message, (message.sender == model.me()).then(|| model.delivery(id, number)))
+                RowContent::Message(message, (message.sender == model.me()).then(|| model.delivery(id, number)))
             }
             RowId::Outgoing(key) => {
                 let outgoing = model.outbox.get(&key)?;
-                LineContent::Outgoing(outgoing, model.outgoing_delivery(outgoing))
+                RowContent::Outgoing(outgoing, model.outgoing_delivery(outgoing))
             }
-            RowId::Gap { .. } => LineContent::Gap,
-            RowId::Backlog { .. } => LineContent::Backlog(model.conversations.get(&id)?.unheld),
+            RowId::Gap { .. } => RowContent::Gap,
+            RowId::Backlog { .. } => RowContent::Backlog(model.conversations.get(&id)?.unheld),
         })
     }
 

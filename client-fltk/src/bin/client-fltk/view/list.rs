@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::app::chat::LineContent;
+use client_core::app::chat::RowContent;
 use client_core::app::conversations::is_pinned;
 use client_core::app::{App, Listed, Msg, Tab, strings};
 use client_core::model::{Delivery, LinkState};
@@ -351,13 +351,13 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
     }
     let (left, mut right) = (rect.x + 64, rect.x + rect.w - sizes::PAD);
     let last = match app.model.outgoing(id).last() {
-        Some(outgoing) => Some(LineContent::Outgoing(outgoing, Delivery::Queued)),
+        Some(outgoing) => Some(RowContent::Outgoing(outgoing, Delivery::Queued)),
         None => found.newest().map(|message| {
             let is_own = message.sender == app.model.me();
-            LineContent::Message(message, is_own.then(|| app.model.delivery(id, message.number)))
+            RowContent::Message(message, is_own.then(|| app.model.delivery(id, message.number)))
         }),
     };
-    let body = last.as_ref().and_then(LineContent::body);
+    let body = last.as_ref().and_then(RowContent::body);
     let mut name_right = right;
     if let Some(body) = body.filter(|body| body.time_ms > 0) {
         let time = strings::short(body.time_ms, app.now_ms);

@@ -13,7 +13,7 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
-use client_core::app::chat::{LineContent, PAGE, RowId};
+use client_core::app::chat::{PAGE, RowContent, RowId};
 use client_core::app::{App, Msg};
 use fltk::menu::MenuButton;
 use fltk::prelude::*;
@@ -211,7 +211,7 @@ impl TimelineState {
         }
         // The row may not exist any more, because a gap was filled, or a message was stored or deleted.
         if let Anchor::At(row_id, top) = self.anchor
-            && app.shown(row_id).is_none_or(|found| matches!(found, LineContent::Gap | LineContent::Backlog(_)))
+            && app.shown(row_id).is_none_or(|found| matches!(found, RowContent::Gap | RowContent::Backlog(_)))
         {
             let near = match row_id {
                 RowId::Message(number) => chat.at(&app.model, number),

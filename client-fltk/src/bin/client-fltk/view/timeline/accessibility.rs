@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::app::chat::{LineContent, RowId};
+use client_core::app::chat::{RowContent, RowId};
 use client_core::app::{App, Msg, strings};
 use fltk::prelude::*;
 use fltk::widget::Widget;
@@ -35,7 +35,7 @@ fn accessible_label(app: &App, row_id: RowId) -> Option<String> {
     let found = app.shown(row_id)?;
     let Some(body) = found.body() else {
         return Some(match found {
-            LineContent::Backlog(count) => format!("{count} more unread. Enter shows the next"),
+            RowContent::Backlog(count) => format!("{count} more unread. Enter shows the next"),
             _ => "Older messages are not loaded yet".to_owned(),
         });
     };

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use client_core::app::chat::{LineContent, RowId};
+use client_core::app::chat::{RowContent, RowId};
 use client_core::app::{App, Msg, strings};
 use client_core::command::Command;
 use client_core::model::WriteState;
@@ -203,14 +203,14 @@ fn show_menu(ui: &Ui, menu: &MenuButton, row_id: RowId, text_selection: Option<S
     {
         let app = ui.app();
         match app.shown(row_id) {
-            Some(LineContent::Message(message, delivery)) => {
+            Some(RowContent::Message(message, delivery)) => {
                 add("Copy", Msg::Copy(message.text.0.clone()));
                 add("Select", Msg::StartSelection(Some(message.number)));
                 if delivery.is_some() {
                     add("Delete for everybody…", Msg::DeleteOne(message.number));
                 }
             }
-            Some(found @ LineContent::Outgoing(outgoing, _)) => {
+            Some(found @ RowContent::Outgoing(outgoing, _)) => {
                 if let Some(body) = found.body() {
                     add("Copy", Msg::Copy(body.text.to_owned()));
                 }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use client_core::app::chat::{LineContent, MessageBody, RowId};
+use client_core::app::chat::{MessageBody, RowContent, RowId};
 use client_core::app::{App, strings};
 use client_core::model::{Delivery, WriteState};
 
@@ -206,14 +206,14 @@ impl Cache {
 }
 
 /// Label after the delivery icon of a sent message.
-pub(super) fn state_word(found: &LineContent<'_>) -> &'static str {
+pub(super) fn state_word(found: &RowContent<'_>) -> &'static str {
     match found {
-        LineContent::Outgoing(outgoing, delivery) => match (&outgoing.state, delivery) {
+        RowContent::Outgoing(outgoing, delivery) => match (&outgoing.state, delivery) {
             (WriteState::Refused(_), _) => "not sent",
             (WriteState::Queued | WriteState::Sent, _) => "queued",
             (_, delivery) => word(*delivery),
         },
-        LineContent::Message(_, Some(delivery)) => word(*delivery),
+        RowContent::Message(_, Some(delivery)) => word(*delivery),
         _ => "",
     }
 }
@@ -228,7 +228,7 @@ fn word(delivery: Delivery) -> &'static str {
 }
 
 /// Width of a message's time, delivery icon and label.
-fn meta_width(found: &LineContent<'_>, body: MessageBody<'_>) -> i32 {
+fn meta_width(found: &RowContent<'_>, body: MessageBody<'_>) -> i32 {
     let mut width = SMALL.width(&strings::clock(body.time_ms)).ceil() as i32;
     if body.delivery.is_some() {
         width += 4 + DELIVERY_WIDTH;

@@ -1,6 +1,6 @@
 //! Drawing of the rows in view.
 
-use client_core::app::chat::{LineContent, MessageBody, RowId};
+use client_core::app::chat::{MessageBody, RowContent, RowId};
 use client_core::app::{App, strings};
 use fltk::draw;
 use fltk::prelude::*;
@@ -55,7 +55,7 @@ impl TimelineState {
         let Some(found) = app.shown(row.id) else { return };
         let mut y = window.y + row.top;
         let body = match &found {
-            LineContent::Gap => {
+            RowContent::Gap => {
                 let text = if chat.history_unavailable {
                     "Older messages are not on this device. They load when the connection is back."
                 } else {
@@ -64,7 +64,7 @@ impl TimelineState {
                 let rect = Rect::new(window.x + 20, y, window.w - 40, row.h);
                 return paint::paragraph(text, rect, SMALL, palette.text_dim);
             }
-            LineContent::Backlog(count) => return backlog(row, *count, app, window, palette),
+            RowContent::Backlog(count) => return backlog(row, *count, app, window, palette),
             found => found.body(),
         };
         let Some(body) = body else { return };
@@ -131,7 +131,7 @@ fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), (plain, 
 }
 
 /// Draws the time of a message, and its delivery status.
-fn meta(row: &Row, found: &LineContent<'_>, body: MessageBody<'_>, bubble: Rect, dim: Rgb, palette: &Palette) {
+fn meta(row: &Row, found: &RowContent<'_>, body: MessageBody<'_>, bubble: Rect, dim: Rgb, palette: &Palette) {
     let (mut x, y) = (bubble.x + row.meta.0, bubble.y + row.meta.1 + 1);
     let clock = strings::clock(body.time_ms);
     let baseline = y + SMALL.baseline(sizes::LINE);
