@@ -1,6 +1,6 @@
 //! Channels between the poll thread (mio) and the async threads (tokio), which communicate nowhere else.
 //!
-//! A [`Turn`] carries everything that one iteration of the poll loop has read to the service, in one allocation.
+//! An [`InputBatch`] carries everything that one iteration of the poll loop has read to the service, in one allocation.
 //! Batches of replies and events go back to the transport, with one wake-up per batch.
 
 use std::collections::{HashMap, HashSet};
@@ -31,12 +31,12 @@ pub use crate::origin::{ConnId, ConnKey, Origin};
 /// its caller continues from the cursor.
 const GRPC_EVENTS_WAITING_BYTES_MAX: usize = 8 << 20;
 
-/// Frames and other events that one turn of the poll loop has collected.
+/// Frames and other events that one pass of the poll loop has collected.
 #[derive(Debug, Default)]
-pub struct Turn {
-    /// Bytes of all frames of this turn.
+pub struct InputBatch {
+    /// Bytes of all frames of this batch.
     pub bytes: Vec<u8>,
-    /// Events of this turn, in the order in which they happened.
+    /// Events of this batch, in the order in which they happened.
     pub events: Vec<Event>,
     /// Memory reserved for replies that closed connections never read. It is released after the events; otherwise it
     /// could be granted to a request of another closed connection.
@@ -116,7 +116,7 @@ pub enum Event {
     Frame {
         /// Id of the connection or call.
         conn: ConnId,
-        /// Range of the frame in [`Turn::bytes`].
+        /// Range of the frame in [`InputBatch::bytes`].
         range: Range<usize>,
     },
     /// The received bytes are not a valid frame. Reading stops; the service replies and closes the connection.

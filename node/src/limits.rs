@@ -208,26 +208,26 @@ pub const PUSHED_BYTES_MAX: usize = 16 << 20;
 /// the largest handshake message.
 pub const TLS_RECORD_BYTES_MAX: usize = 5 + (16 << 10) + 2048;
 
-/// Bytes read from one connection per turn. The shared read buffer has this size, plus space for a partial TLS record.
-pub const READ_BYTES_PER_TURN: usize = 64 << 10;
+/// Bytes read from one connection per pass. The shared read buffer has this size, plus space for a partial TLS record.
+pub const READ_BYTES_PER_PASS: usize = 64 << 10;
 
-/// Frames of one connection that the service gets in one turn. A request takes some 5 µs of the service's thread. With
-/// all 500 open requests of 25 clients in one turn, others waited 130 ms.
-pub const FRAMES_PER_TURN: usize = 64;
+/// Frames of one connection that the service gets in one pass. A request takes some 5 µs of the service's thread. With
+/// all 500 open requests of 25 clients in one pass, others waited 130 ms.
+pub const FRAMES_PER_PASS: usize = 64;
 
-/// Unauthenticated connections served per turn of the poll loop. At about 10 µs each they add 3 ms to a turn, and a
-/// logged-in user's message waits for one turn.
-pub const UNAUTHENTICATED_PER_TURN: usize = 256;
+/// Unauthenticated connections served per pass of the poll loop. At about 10 µs each they add 3 ms to a pass, and a
+/// logged-in user's message waits for one pass.
+pub const UNAUTHENTICATED_PER_PASS: usize = 256;
 
 /// Listen backlog. The system may allow less (`net.core.somaxconn`).
 pub const ACCEPT_QUEUE: i32 = 4096;
 
-/// TLS handshakes that go on in one turn of the poll loop. Others wait for the next turn, and all other connections are
+/// TLS handshakes that go on in one pass of the poll loop. Others wait for the next pass, and all other connections are
 /// served before it.
 ///
-/// One handshake costs the poll thread 0.2 ms with a P-256 key, and several times as much with the P-384 key of an earlier
-/// release. A reply to somebody who is logged in waits for at most this many.
-pub const HANDSHAKES_PER_TURN: usize = 4;
+/// One handshake costs the poll thread 0.2 ms with a P-256 key, and several times as much with a P-384 key from a
+/// pre-release backup. A reply to somebody who is logged in waits for at most this many.
+pub const HANDSHAKES_PER_PASS: usize = 4;
 
 /// Connections that will be refused, and whose codec must be known first so that they can read the refusal. Further
 /// ones are closed at once.
@@ -274,7 +274,7 @@ const _: () = assert!(
 );
 const _: () = assert!(
     BUFFERED_BYTES_MAX >= 8 * (OUTBOX_BYTES_MAX + wire::limits::REQUEST_BYTES_MAX),
-    "a few greedy clients must not use up what is meant for all"
+    "a few clients must not use up what is meant for all"
 );
 
 /// Lifetime of a join code, unless the operator sets another one.
@@ -288,7 +288,7 @@ pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 
 // ---- service -----------------------------------------------------------------------------------------------
 
-/// Bytes of requests that one connection may have waiting for their turn, for example behind a read. Further ones are
+/// Bytes of requests that one connection may have queued, for example behind a read. Further ones are
 /// refused as busy. The transport bounds the number of such requests, and this their size.
 pub const SESSION_QUEUE_BYTES_MAX: usize = 2 << 20;
 

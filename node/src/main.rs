@@ -19,7 +19,7 @@ use node::cluster::export::export;
 use node::config::args::{AccountCommand, AdminCommand, CaCommand, Cli, MembersCommand, RunArgs, RunningNode};
 use node::config::resolved::{Config, data_dir};
 use node::env::Clock;
-use node::operator::admin::{self, AccountFound, AskError, Barrier, LoggedOut, Request, Rotated, Status};
+use node::operator::admin::{self, AccountName, AskError, Barrier, LoggedOut, Request, Rotated, Status};
 use node::operator::{commands, confirm, doctor, manual, remote, report};
 use node::os::{arguments, terminal};
 use node::{run, storage, telemetry};
@@ -141,7 +141,7 @@ fn administer(command: AdminCommand) -> Outcome {
             show(node.json, &restored, report::restored)
         }
         AdminCommand::Recover { plan: true, node, .. } => {
-            show(node.json, &recover::plan(&usable_data_dir(node.data_dir)?)?, report::held)
+            show(node.json, &recover::plan(&usable_data_dir(node.data_dir)?)?, report::recovery_plan)
         }
         AdminCommand::Recover { node, trust_data, yes, .. } => {
             let directory = usable_data_dir(node.data_dir)?;
@@ -186,7 +186,7 @@ fn administer(command: AdminCommand) -> Outcome {
             ask_and_show(&node, &Request::ResetPassword { account }, report::password_reset)
         }
         AdminCommand::Account { command: AccountCommand::Delete { account, yes, node } } => {
-            let found: AccountFound = ask(&node, &Request::FindAccount { account })?;
+            let found: AccountName = ask(&node, &Request::FindAccount { account })?;
             confirm::ask(&confirm::account_deletion(&terminal::sanitize_fields(&found).account), yes)?;
             ask_and_show(&node, &Request::DeleteAccount { account: found.account }, report::account_deleted)
         }

@@ -47,9 +47,8 @@ const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// which loses nothing that was acknowledged.
 const SHUTDOWN_TIMEOUT: Duration = DRAIN_TIMEOUT.saturating_mul(2);
 
-/// Turns of the poll loop that wait for the service. When the queue is full the poll thread waits, and so do the
-/// clients.
-const TURNS_MAX: usize = 64;
+/// Input batches that wait for the service. When the queue is full the poll thread waits, and so do the clients.
+const INPUT_BATCHES_MAX: usize = 64;
 
 /// Batches of write outcomes that wait for the service.
 const COMPLETIONS_MAX: usize = 64;
@@ -58,7 +57,7 @@ const COMPLETIONS_MAX: usize = 64;
 const QUERY_THREADS: usize = 2;
 
 /// Capacity of the queue from calls to the service. Each open call reserves a slot for its close event.
-const GRPC_TURNS_MAX: usize = 4 * GRPC_CALLS_MAX;
+const GRPC_INPUT_BATCHES_MAX: usize = 4 * GRPC_CALLS_MAX;
 
 /// Errors that keep a node from starting, or that end it while it runs.
 #[derive(Debug, thiserror::Error)]
@@ -71,7 +70,7 @@ pub enum RunError {
     Identity(#[from] IdentityError),
     /// The node can neither bootstrap a cluster nor join one.
     #[error(transparent)]
-    Begin(#[from] BootstrapError),
+    Bootstrap(#[from] BootstrapError),
     /// Consensus did not start.
     #[error(transparent)]
     Consensus(#[from] raft::StartError),
@@ -148,7 +147,7 @@ pub enum RunError {
     },
     /// The databases are missing or damaged, and automatic rejoin is disabled.
     #[error(
-        "{damage}; with `--heal false` this server does not rejoin. Start it once without that flag to rejoin automatically, if the \
+        "{damage}; with `--auto-rejoin false` this server does not rejoin. Start it once without that flag to rejoin automatically, if the \
          other servers have a majority. Otherwise recover from one of them: `node recover --plan` shows what each holds"
     )]
     RejoinDisabled {
@@ -174,9 +173,9 @@ pub enum RunError {
 impl RunError {
     /// Whether this node was removed from its cluster, so that restarting it is of no use.
     pub fn is_removal(&self) -> bool {
-        matches!(self, RunError::Removed(_) | RunError::Begin(BootstrapError::Removed(_)))
+        matches!(self, RunError::Removed(_) | RunError::Bootstrap(BootstrapError::Removed(_)))
             || matches!(self, RunError::Superseded { .. })
-            || matches!(self, RunError::Begin(BootstrapError::Refused(JoinRefusal::Removed)))
+            || matches!(self, RunError::Bootstrap(BootstrapError::Refused(JoinRefusal::Removed)))
             || matches!(self, RunError::RejoinFailed { source, .. } if matches!(**source, BootstrapError::Forgotten { .. }))
     }
 
@@ -186,7 +185,7 @@ impl RunError {
         matches!(
             self,
             RunError::Fenced(_)
-                | RunError::Begin(BootstrapError::Identity(IdentityError::Stale { .. }))
+                | RunError::Bootstrap(BootstrapError::Identity(IdentityError::Stale { .. }))
                 | RunError::Consensus(raft::StartError::Log(log_store::OpenError::Older { .. }))
         )
     }
@@ -194,7 +193,7 @@ impl RunError {
     /// Whether the databases were found missing or damaged at the start.
     fn is_loss(&self) -> bool {
         match self {
-            RunError::Begin(BootstrapError::Identity(error)) => error.is_lost_database(),
+            RunError::Bootstrap(BootstrapError::Identity(error)) => error.is_lost_database(),
             RunError::Consensus(error) => error.is_damage(),
             _ => false,
         }
@@ -259,7 +258,7 @@ pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunEr
             Err(error) => error,
         };
         if let RunError::Failed { reason, is_damage: true } = &ended
-            && config.heal
+            && config.auto_rejoin
         {
             // Parts of this process still use the databases and the ports, so a new process has to rejoin.
             let noted = rejoin::note_damage(&config.data_dir, &without_advice(reason.clone()));
@@ -270,24 +269,24 @@ pub async fn run_until(config: Config, mut signals: Signals) -> Result<(), RunEr
             return Err(ended);
         }
         let why = without_advice(causes(&ended));
-        if !config.heal {
+        if !config.auto_rejoin {
             return Err(RunError::RejoinDisabled { damage: why });
         }
-        let report = |progress: Progress| say(config.log, &Notice::Beginning(progress));
-        let healed = tokio::select! {
-            healed = rejoin(&config, Entropy::system(), &why, report) => healed,
+        let report = |progress: Progress| say(config.log, &Notice::Progress(progress));
+        let rejoined = tokio::select! {
+            rejoined = rejoin(&config, Entropy::system(), &why, report) => rejoined,
             signal = signals.stop() => {
                 tracing::info!(signal, "stopped before it had rejoined");
                 return Ok(());
             }
         };
-        if let Ok(Some(sockets)) = healed {
+        if let Ok(Some(sockets)) = rejoined {
             bound = Some(sockets);
             continue;
         }
         // The next start opens the databases as they are.
         rejoin::forget_damage(&config.data_dir);
-        return Err(match healed {
+        return Err(match rejoined {
             Err(source) => RunError::RejoinFailed { damage: why, source: Box::new(source) },
             Ok(_) => ended,
         });
@@ -305,29 +304,29 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
     }
     let data = Arc::new(DataDir::open(&config.data_dir, entropy)?);
     rejoin::finish(&data)?;
-    if config.heal
+    if config.auto_rejoin
         && let Some(found) = rejoin::noted_damage(&data)
     {
         return Err(raft::StartError::Damaged(found).into());
     }
     let bound = bound.map_or_else(|| listen::bind(config.listen), Ok)?;
     let Bound { tcp: listener, udp: socket, address: listen } = bound;
-    let asked_back = socket.try_clone().map_err(|source| ListenError { address: listen, protocol: "UDP", source })?;
+    let probe_socket = socket.try_clone().map_err(|source| ListenError { address: listen, protocol: "UDP", source })?;
     // Opened before this node can become a member, so that a wrong address does not leave one behind.
-    let watched = config
+    let admin_http = config
         .admin_http
         .map(|address| monitoring::bind(address).map_err(|source| RunError::Monitoring { address, source }));
-    let watched = watched.transpose()?;
+    let admin_http = admin_http.transpose()?;
     let serial_links = serial::SerialLinks::bind(&config.serial)?;
-    let report = |progress: Progress| say(config.log, &Notice::Beginning(progress));
+    let report = |progress: Progress| say(config.log, &Notice::Progress(progress));
     let identity = tokio::select! {
-        begun = bootstrap_or_join(&config, &data, listen, asked_back, report) => Arc::new(begun?),
+        begun = bootstrap_or_join(&config, &data, listen, probe_socket, report) => Arc::new(begun?),
         signal = signals.stop() => {
             tracing::info!(signal, "stopped before it was a member");
             return Ok(Next::Exit);
         }
     };
-    let sockets = Sockets { listen, listener, socket, watched, serial_links };
+    let sockets = Sockets { listen, listener, socket, admin_http, serial_links };
     serve(config, signals, (clock, entropy), data, identity, sockets).await
 }
 
@@ -338,7 +337,7 @@ struct Sockets {
     listener: std::net::TcpListener,
     socket: std::net::UdpSocket,
     /// Listener of `--admin-http`.
-    watched: Option<tokio::net::TcpListener>,
+    admin_http: Option<tokio::net::TcpListener>,
     serial_links: serial::SerialLinks,
 }
 
@@ -351,7 +350,7 @@ async fn serve(
     identity: Arc<Identity>,
     sockets: Sockets,
 ) -> Result<Next, RunError> {
-    let Sockets { listen, listener, socket, watched, serial_links } = sockets;
+    let Sockets { listen, listener, socket, admin_http, serial_links } = sockets;
     let (completed, completions) = mpsc::channel(COMPLETIONS_MAX);
     let (gossip_tx, gossip_rx) = mpsc::channel(GOSSIP_BATCHES_MAX);
     let (effects, applied) = service::applied_queue();
@@ -383,7 +382,7 @@ async fn serve(
     let queries =
         Queries::start(&data.file("state.db"), QUERY_THREADS, fault_latch.clone())?.beside(consensus.apply.clone());
 
-    let (turned, turns) = mpsc::channel(TURNS_MAX);
+    let (to_service, turns) = mpsc::channel(INPUT_BATCHES_MAX);
     let tls = setup::client_server(chains.clone())?;
     let (handover, handed_over) = mpsc::channel(GRPC_HANDED_OVER_MAX);
     let leadership = consensus.leadership.clone();
@@ -394,8 +393,8 @@ async fn serve(
         http2: Some(handover),
         ..transport::Config::new(clock, tls)
     };
-    let (transport, replies) = transport::start(transport_config, listener, turned)?;
-    let (called, calls) = mpsc::channel(GRPC_TURNS_MAX);
+    let (transport, replies) = transport::start(transport_config, listener, to_service)?;
+    let (called, calls) = mpsc::channel(GRPC_INPUT_BATCHES_MAX);
     let call_replies = CallReplies::default();
     let answers = bridge::answers();
     let node_names = service::NodeNames { cluster: identity.cluster_id.clone(), node: identity.name.clone() };
@@ -419,7 +418,7 @@ async fn serve(
         clock,
         entropy,
         queries: queries.clone(),
-        turns: called.clone(),
+        batches: called.clone(),
         replies: call_replies.clone(),
     };
     serial_links.serve(parts).map_err(RunError::Thread)?;
@@ -456,11 +455,11 @@ async fn serve(
         managed,
         chains,
         schedule,
-        admin_http: watched.as_ref().and_then(|listener| listener.local_addr().ok()),
+        admin_http: admin_http.as_ref().and_then(|listener| listener.local_addr().ok()),
         leaving: AtomicBool::new(false),
     };
     let running = Arc::new(running);
-    if let Some(listener) = watched {
+    if let Some(listener) = admin_http {
         monitoring::serve(listener, running.clone());
     }
     supervise(transport, service, grpc, running, listen, &fault_latch, signals).await
@@ -478,11 +477,11 @@ async fn supervise(
 ) -> Result<Next, RunError> {
     let admin_error = |source| RunError::Admin { directory: running.data.path().to_owned(), source };
     let administered = admin::serve(running.data.path(), running.clone()).map_err(admin_error)?;
-    let greeting = tokio::spawn(running.clone().greet(listen));
+    let banner = tokio::spawn(running.clone().print_banner(listen));
     tokio::spawn(running.clone().ping_watchdog());
 
     let end = wait_for_end(&running, fault_latch, &mut service, signals).await;
-    greeting.abort();
+    banner.abort();
     let stopping_since = running.clock.now();
     let end = match end {
         Err(error) => {

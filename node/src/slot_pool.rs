@@ -13,9 +13,9 @@ use crate::origin::ConnId;
 #[derive(Debug, Clone)]
 pub enum Holder {
     /// A connection that the poll thread serves and closes itself.
-    Here(ConnId),
+    PollThread(ConnId),
     /// Notifies the task that serves the connection.
-    Elsewhere(Arc<Notify>),
+    Task(Arc<Notify>),
 }
 
 /// Shared pool of connection slots of one kind. Clones share it.
@@ -46,7 +46,7 @@ pub struct HeldSlots {
 }
 
 impl HeldSlots {
-    /// Wraps slots that are already acquired. `displaced` is the `Notify` in their [`Holder::Elsewhere`]; `counter` is
+    /// Wraps slots that are already acquired. `displaced` is the `Notify` in their [`Holder::Task`]; `counter` is
     /// incremented until this value is dropped.
     pub fn new(held: Vec<(SlotPool, SlotId)>, displaced: Arc<Notify>, counter: Option<Arc<AtomicUsize>>) -> HeldSlots {
         if let Some(counter) = &counter {

@@ -59,18 +59,12 @@ where
 /// # Errors
 /// The text explains to an operator how a filter is written.
 pub fn choose(filter: &str) -> Result<(), String> {
-    if filter == "default" {
-        return change_to(DEFAULT_FILTER.parse().expect("the default is a filter"));
-    }
+    let filter = if filter == "default" { DEFAULT_FILTER } else { filter };
     // A word that is not a level would name a module, and hide all others.
     if let Some(word) = filter.split(',').find(|part| !part.contains('=') && part.parse::<LevelFilter>().is_err()) {
         return Err(format!("{word:?} is not a log level: choose error, warn, info, debug, trace, off or default"));
     }
     let filter = filter.parse::<Targets>().map_err(|error| format!("{error}; write it like info,node::quic=debug"))?;
-    change_to(filter)
-}
-
-fn change_to(filter: Targets) -> Result<(), String> {
     let change = CHANGE.get().ok_or("this process does not log")?;
     change(filter).map_err(|error| error.to_string())
 }

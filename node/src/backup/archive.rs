@@ -55,7 +55,6 @@ pub struct Manifest {
     /// Id of the server that made the backup.
     pub node: u64,
     /// Name of that server, which a restored one gets too.
-    #[serde(default)]
     pub name: Option<String>,
     /// Id of the cluster.
     pub cluster_id: String,
@@ -79,10 +78,8 @@ pub struct Manifest {
     /// Names of the members.
     pub members: Vec<String>,
     /// Number of messages. Pre-release backups lack it.
-    #[serde(default)]
     pub messages: Option<u64>,
     /// The message that was stored last, by which another history with the same log indexes is recognised.
-    #[serde(default)]
     pub last_message: Option<MessageStamp>,
     /// Whether no majority confirmed that the state was up to date.
     #[serde(default)]
@@ -392,8 +389,7 @@ pub fn manifest(file: &Path) -> Result<Manifest, BackupError> {
         let Some(tail_at) = end.checked_sub(tail.len() as u64) else { return Ok(None) };
         backup.seek(SeekFrom::Start(tail_at))?;
         backup.read_exact(&mut tail)?;
-        let [length @ .., _, _, _, _, _, _, _, _, _, _, _, _, _, _, _, _] = tail;
-        let length = u64::from_be_bytes(length);
+        let length = u64::from_be_bytes(*tail.first_chunk().expect("24 bytes"));
         if !tail.ends_with(MAGIC) || length > MANIFEST_BYTES_MAX || length > tail_at {
             return Ok(None);
         }

@@ -76,14 +76,12 @@ impl Survivor {
     /// Opens the directory of a stopped server. With `trusted`, a log that lacks entries is accepted as it is.
     fn open(directory: &Path, trusted: bool) -> Result<Survivor, BackupError> {
         // A missing directory would otherwise be made.
-        let path = directory.join("node.json");
-        match path.try_exists() {
-            Ok(true) => {}
-            Ok(false) => return Err(IdentityError::Nobody { path: directory.to_owned() }.into()),
-            Err(source) => return Err(IdentityError::File { path, source }.into()),
+        let (path, nobody) = (directory.join("node.json"), || IdentityError::Nobody { path: directory.to_owned() });
+        if !path.try_exists().map_err(|source| IdentityError::File { path, source })? {
+            return Err(nobody().into());
         }
         let data = DataDir::open(directory, Entropy::system())?;
-        let identity = data.identity()?.ok_or_else(|| IdentityError::Nobody { path: directory.to_owned() })?;
+        let identity = data.identity()?.ok_or_else(nobody)?;
         let (log_path, state_path) = (data.file("log.db"), data.file("state.db"));
         let damaged = |error: storage::fault::Damage| BackupError::Log(error.into());
         storage::check_files(&log_path, &state_path).map_err(damaged)?;
@@ -189,10 +187,7 @@ pub fn recover(
         state.apply(entries.iter().map(storage::raft_log::entry::LogEntry::as_wire))?;
     }
     // A server that has never voted does not keep the key, and one that was removed has deleted it.
-    let new = match data.ca()? {
-        Some(_) => None,
-        None => Some(Ca::generate(&identity.cluster_id)?),
-    };
+    let new = data.ca()?.is_none().then(|| Ca::generate(&identity.cluster_id)).transpose()?;
     let successor = Successor {
         member: Member { id: identity.node, address: identity.address.clone(), name: identity.name.clone() },
         key: data.key()?,

@@ -149,7 +149,7 @@ pub fn restore(
     }
     // The clock of a new machine may be wrong, and a restore is always later than its backup.
     let restored_ms = Some(Clock::system().unix_ms().max(manifest.time_ms.saturating_add(1)));
-    data.keep(&Identity { founder: false, begun: true, restored_ms, former_pins, superseded, ..identity })?;
+    data.keep(&Identity { bootstrapped: false, begun: true, restored_ms, former_pins, superseded, ..identity })?;
     undo.0 = None;
     chown_to_directory_owner(data.path())?;
     Ok(Restored {

@@ -1,6 +1,5 @@
 //! Startup as a member: bootstrap a new cluster, join an existing one, or restart.
 
-use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -248,14 +247,12 @@ pub async fn bootstrap_or_join(
         data.finish_ca_rotation()?;
         // The code often stays in a service's unit file after the node has joined. One that cannot be read any more is
         // not needed.
-        let code = config.join_code.as_ref().and_then(CodeSource::at_hand);
+        let code = config.join_code.as_ref().and_then(CodeSource::without_prompt);
         if let Some(code) = code
             && !data.knows_pin(&identity, code.pin)?
         {
-            return Err(BootstrapError::CodeOfAnother {
-                found: identity.cluster_id,
-                directory: data.path().to_owned(),
-            });
+            let (found, directory) = (identity.cluster_id, data.path().to_owned());
+            return Err(BootstrapError::CodeOfAnother { found, directory });
         }
         if config.named && config.name != identity.name {
             let (name, given) = (&identity.name, &config.name);
@@ -366,15 +363,9 @@ pub(super) async fn join(
                 cluster_name,
                 address,
                 advertise: advertise.cloned(),
-                founder: false,
-                begun: false,
-                removed_by: None,
-                recovered: false,
-                restored_ms: None,
-                superseded: BTreeSet::new(),
-                stale: None,
                 former_pins,
                 known_peers: known_peers.keys.into_iter().map(|(node, key)| (node, Fingerprint(key))).collect(),
+                ..Identity::default()
             };
             data.save_cross_signatures(known_peers.cross_signature.into_iter().collect())?;
             data.admitted(&identity, &ca, &CertificateDer::from(certificate))?;

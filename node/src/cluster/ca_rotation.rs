@@ -7,14 +7,13 @@
 //! files alone show what is left to do.
 
 use std::fs;
-use std::io;
 
 use chat_state::state::KnownCa;
 use rcgen::{KeyPair, PublicKeyData as _};
 use rustls::pki_types::CertificateDer;
 use wire::replication::command::CaStage;
 
-use super::identity::{DataDir, Identity, IdentityError, certificate_pem};
+use super::identity::{DataDir, Identity, IdentityError, certificate_pem, remove_if_exists};
 use crate::trust::ca::{Ca, CaError};
 use crate::trust::certificate;
 use crate::trust::chains::Credentials;
@@ -211,10 +210,7 @@ impl DataDir {
 
     /// Pin of the key in a file; `None` if the file is missing or damaged.
     fn key_pin(&self, name: &str) -> Option<Pin> {
-        self.file(name)
-            .exists()
-            .then(|| self.key_pair(name).ok())?
-            .map(|key| Pin::of_key(&key.subject_public_key_info()))
+        self.key_pair(name).ok().map(|key| Pin::of_key(&key.subject_public_key_info()))
     }
 
     fn slot_of(&self, pin: Pin) -> Result<Option<CaSlot>, IdentityError> {
@@ -228,12 +224,8 @@ impl DataDir {
 
     fn clear_next(&self) -> Result<(), IdentityError> {
         for name in [CaSlot::Next.node(), CaSlot::Next.key(), CaSlot::Next.ca()] {
-            match fs::remove_file(self.file(name)) {
-                Err(source) if source.kind() != io::ErrorKind::NotFound => {
-                    return Err(IdentityError::File { path: self.file(name), source });
-                }
-                _ => {}
-            }
+            let path = self.file(name);
+            remove_if_exists(&path).map_err(|source| IdentityError::File { path, source })?;
         }
         Ok(())
     }
@@ -247,8 +239,7 @@ impl DataDir {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::identity::Names;
-    use crate::env::Entropy;
+    use crate::cluster::identity::tests::bootstrapped;
 
     fn known(certificate: &[u8], stage: CaStage) -> KnownCa {
         KnownCa { certificate: certificate.to_vec(), stage }
@@ -257,10 +248,7 @@ mod tests {
     #[test]
     fn ca_files_follow_every_rotation_stage_and_survive_a_crash() {
         use CaStage::{Adopted, Offered, Sole};
-        let directory = tempfile::tempdir().unwrap();
-        let data = DataDir::open(directory.path(), Entropy::system()).unwrap();
-        let names = Names { node: "a", cluster: "lab", address: "h:1".into(), advertise: None };
-        let identity = data.bootstrap(names).unwrap();
+        let (_directory, data, identity) = bootstrapped();
         let (first, old) = (data.credentials(&identity).unwrap().ca.to_vec(), data.pin().unwrap());
         let pins = |known: &[KnownCa]| -> Vec<Pin> {
             let all = data.all_credentials(&identity, known).unwrap();

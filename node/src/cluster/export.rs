@@ -8,7 +8,7 @@ use rustls::pki_types::pem::PemObject;
 use serde::{Deserialize, Serialize};
 
 use super::identity::{Identity, IdentityError};
-use crate::trust::certificate::{cluster_name, has_name, pinned_name};
+use crate::trust::certificate::{cluster_name, pinned_name};
 use crate::trust::fingerprint::Pin;
 
 /// Everything that a client needs to check a node's certificate.
@@ -51,40 +51,33 @@ pub fn export(directory: &Path) -> Result<Exported, IdentityError> {
     };
     let damaged = |name: &str, reason: String| IdentityError::Damaged { path: directory.join(name), reason };
     let identity = identity(directory)?;
-    let exported = |ca: &str, node: &str, two: bool| -> Result<Exported, IdentityError> {
+    let exported = |ca: &str, is_rotating: bool| -> Result<Exported, IdentityError> {
         let certificate = read(ca)?;
-        let parse = |pem: &str| CertificateDer::from_pem_slice(pem.as_bytes()).ok();
-        let pin = parse(&certificate).and_then(|found| Pin::of_certificate(&found));
+        let pin = CertificateDer::from_pem_slice(certificate.as_bytes()).ok().and_then(|it| Pin::of_certificate(&it));
         let pin = pin.ok_or_else(|| damaged(ca, "no certificate".into()))?;
-        // With the pinned name as SNI, a server presents its certificate from that CA. Certificates of earlier releases
-        // lack this name.
-        let pinned = pinned_name(pin, &identity.cluster_id);
-        let is_pinned = two && parse(&read(node)?).is_some_and(|node| has_name(&node, &pinned));
-        let server_name = if is_pinned { pinned } else { cluster_name(&identity.cluster_id) };
+        // With the pinned name as SNI, a server presents its certificate from that CA.
+        let id = &identity.cluster_id;
+        let server_name = if is_rotating { pinned_name(pin, id) } else { cluster_name(id) };
         let cluster = identity.cluster_name.clone();
         Ok(Exported { cluster, server_name, pin: pin.to_string(), certificate, second: None })
     };
     // A CA is active here only when this node has a certificate of it.
     if !directory.join("next-node.crt").exists() {
-        return exported("ca.crt", "node.crt", false);
+        return exported("ca.crt", false);
     }
-    let second = exported("next-ca.crt", "next-node.crt", true)?;
-    Ok(Exported { second: Some(Box::new(second)), ..exported("ca.crt", "node.crt", true)? })
+    let second = exported("next-ca.crt", true)?;
+    Ok(Exported { second: Some(Box::new(second)), ..exported("ca.crt", true)? })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::identity::{DataDir, Names};
-    use crate::env::Entropy;
+    use crate::cluster::identity::tests::bootstrapped;
 
     #[test]
     fn exports_certificate_without_key_while_the_node_runs() {
-        let directory = tempfile::tempdir().unwrap();
-        assert!(matches!(export(directory.path()), Err(IdentityError::Nobody { .. })));
-        let data = DataDir::open(directory.path(), Entropy::system()).unwrap();
-        let names = Names { node: "a", cluster: "lab", address: "h:1".into(), advertise: None };
-        let identity = data.bootstrap(names).unwrap();
+        assert!(matches!(export(tempfile::tempdir().unwrap().path()), Err(IdentityError::Nobody { .. })));
+        let (directory, data, identity) = bootstrapped();
         let exported = export(directory.path()).unwrap();
         assert_eq!(exported.cluster, "lab");
         assert_eq!(exported.server_name, format!("{}.samira", identity.cluster_id));

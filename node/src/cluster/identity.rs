@@ -183,7 +183,7 @@ pub struct DataDir {
 }
 
 /// Content of `node.json`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity {
     /// Id of the node. It is random and never reused: a wiped node is a new node.
     pub node: u64,
@@ -198,7 +198,8 @@ pub struct Identity {
     /// The address, if an operator chose it (`--advertise`). It is kept for starts without that flag.
     pub advertise: Option<String>,
     /// Whether this node bootstrapped the cluster, and so must initialise the log if that has not happened yet.
-    pub founder: bool,
+    #[serde(rename = "founder")]
+    pub bootstrapped: bool,
     /// Whether the databases have been created.
     ///
     /// From then on they hold acknowledged votes and entries. A node that has lost its databases must not take part
@@ -399,15 +400,8 @@ impl DataDir {
             cluster_name: names.cluster.to_owned(),
             address: names.address,
             advertise: names.advertise,
-            founder: true,
-            begun: false,
-            removed_by: None,
-            recovered: false,
-            restored_ms: None,
-            superseded: BTreeSet::new(),
-            stale: None,
-            known_peers: BTreeMap::new(),
-            former_pins: Vec::new(),
+            bootstrapped: true,
+            ..Identity::default()
         })
     }
 
@@ -483,7 +477,6 @@ impl DataDir {
         match fs::read(&path) {
             Ok(bytes) => match wire::replication::decode::<CrossSignatures>(&bytes) {
                 Ok(cross_signatures) => Ok(cross_signatures.all),
-                // The members cross-sign this node again when they are asked.
                 Err(error) => {
                     tracing::warn!(%error, path = %path.display(), "cannot decode the cross-signatures; requesting new ones");
                     Ok(Vec::new())
@@ -686,10 +679,7 @@ impl DataDir {
         let (path, temporary) = (self.file(name), self.file(&format!("{name}.new")));
         let write = || {
             // A file left over from a crash may have another mode.
-            match fs::remove_file(&temporary) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-                _ => {}
-            }
+            remove_if_exists(&temporary)?;
             let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&temporary)?;
             file.write_all(content)?;
             file.sync_all()?;
@@ -700,6 +690,11 @@ impl DataDir {
     }
 }
 
+/// Deletes a file. One that is missing is no error.
+pub(crate) fn remove_if_exists(path: &Path) -> io::Result<()> {
+    fs::remove_file(path).or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}
+
 pub(super) fn certificate_pem(certificate: &CertificateDer<'_>) -> String {
     let text = data_encoding::BASE64.encode(certificate);
     let lines: Vec<&str> = (0..text.len()).step_by(64).map(|at| &text[at..text.len().min(at + 64)]).collect();
@@ -707,19 +702,25 @@ pub(super) fn certificate_pem(certificate: &CertificateDer<'_>) -> String {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
     use crate::trust::certificate::is_node;
 
-    fn names() -> Names<'static> {
+    pub(crate) fn names() -> Names<'static> {
         Names { node: "a", cluster: "lab", address: "h:1".into(), advertise: None }
+    }
+
+    /// Bootstraps a cluster in a temporary directory.
+    pub(crate) fn bootstrapped() -> (tempfile::TempDir, DataDir, Identity) {
+        let directory = tempfile::tempdir().unwrap();
+        let data = DataDir::open(directory.path(), Entropy::system()).unwrap();
+        let identity = data.bootstrap(names()).unwrap();
+        (directory, data, identity)
     }
 
     #[test]
     fn first_and_joining_node_get_certificates_from_one_ca() {
-        let (first, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let first = DataDir::open(first.path(), Entropy::system()).unwrap();
-        let identity = first.bootstrap(names()).unwrap();
+        let ((_directory, first, identity), second) = (bootstrapped(), tempfile::tempdir().unwrap());
         assert_eq!(first.identity().unwrap().as_ref(), Some(&identity));
         let credentials = first.credentials(&identity).unwrap();
         assert!(is_node(&credentials.certificate, identity.node, &identity.cluster_id));
@@ -731,7 +732,7 @@ mod tests {
         let ca = first.ca().unwrap().unwrap();
         let certificate = ca.sign(&csr, node, &identity.cluster_id).unwrap();
         assert!(ca.sign(&csr[..csr.len() - 1], node, &identity.cluster_id).is_err());
-        let joined = Identity { node, name: "b".into(), founder: false, ..identity.clone() };
+        let joined = Identity { node, name: "b".into(), bootstrapped: false, ..identity.clone() };
         second.admitted(&joined, ca.certificate(), &certificate).unwrap();
         assert_eq!(second.pin().unwrap(), first.pin().unwrap());
         assert!(second.ca().unwrap().is_none());
@@ -767,12 +768,9 @@ mod tests {
 
     #[test]
     fn key_files_have_mode_0600() {
-        use std::os::unix::fs::PermissionsExt;
-        let directory = tempfile::tempdir().unwrap();
-        let data = DataDir::open(directory.path(), Entropy::system()).unwrap();
-        data.bootstrap(names()).unwrap();
+        let (_directory, data, _) = bootstrapped();
         for name in ["node.key", "ca.key", "node.json"] {
-            assert_eq!(fs::metadata(data.file(name)).unwrap().permissions().mode() & 0o777, 0o600, "{name}");
+            assert_eq!(fs::metadata(data.file(name)).unwrap().mode() & 0o777, 0o600, "{name}");
         }
     }
 }

@@ -224,7 +224,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::cluster::identity::Names;
+    use crate::cluster::identity::tests::{bootstrapped, names};
 
     fn files(directory: &Path) -> BTreeMap<String, Vec<u8>> {
         let entries = fs::read_dir(directory).unwrap().map(Result::unwrap);
@@ -235,7 +235,7 @@ mod tests {
     #[test]
     fn databases_on_another_disk_move_with_their_links() {
         let (directory, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let (data, lost_dir) = (directory.path().join("data"), directory.path().join("aside"));
+        let (data, lost_dir) = (directory.path().join("data"), directory.path().join("lost"));
         fs::create_dir(&data).unwrap();
         fs::create_dir(&lost_dir).unwrap();
         std::os::unix::fs::symlink(elsewhere.path().join("state.db"), data.join("state.db")).unwrap();
@@ -247,15 +247,11 @@ mod tests {
 
     #[test]
     fn identity_swap_completes_after_a_crash_at_any_step() {
-        let entropy = Entropy::system();
-        let names = || Names { node: "a", cluster: "lab", address: "h:1".into(), advertise: None };
         for crash_after in 0..20 {
-            let directory = tempfile::tempdir().unwrap();
-            let data = DataDir::open(directory.path(), entropy).unwrap();
-            let old = data.bootstrap(names()).unwrap();
+            let (_directory, data, old) = bootstrapped();
             fs::write(data.file("log.db"), "damaged").unwrap();
             let before = files(data.path());
-            let staged = DataDir::open(&data.file(STAGED), entropy).unwrap();
+            let staged = DataDir::open(&data.file(STAGED), Entropy::system()).unwrap();
             let new = staged.bootstrap(names()).unwrap();
             let after = files(staged.path());
             drop(staged);

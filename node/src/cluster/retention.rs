@@ -34,13 +34,11 @@ impl DataDir {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::env::Entropy;
+    use crate::cluster::identity::tests::bootstrapped;
 
     #[test]
     fn only_a_confirmation_shortens_the_retention() {
-        let directory = tempfile::tempdir().unwrap();
-        let data = DataDir::open(directory.path(), Entropy::system()).unwrap();
+        let (_directory, data, _) = bootstrapped();
         let steps = [(30, false, 0), (30, true, 30), (3, false, 30), (90, false, 90), (30, false, 90), (0, false, 0)];
         for (days, is_confirmed, expected) in steps.into_iter().chain([(90, false, 0)]) {
             assert_eq!(data.record_retention(days, is_confirmed).unwrap(), expected, "{days} {is_confirmed}");

@@ -45,7 +45,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         account_quota,
         backups,
         admin_http,
-        heal,
+        auto_rejoin,
         trust_data,
         test_cluster_version: _,
         log,
@@ -99,7 +99,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("account-quota", account_quota.map_or(Size::Off, Size::Bytes).to_string()),
         ("backup-dir", backups),
         ("admin-http", admin_http.map_or_else(none, |address| address.to_string())),
-        ("heal", heal.to_string()),
+        ("auto-rejoin", auto_rejoin.to_string()),
         ("trust-data", trust_data.to_string()),
         ("log", written(log)),
     ];

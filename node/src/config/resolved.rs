@@ -13,8 +13,7 @@ use super::serial::Serial;
 use super::size::Size;
 use super::time::Time;
 use crate::causes::causes;
-use crate::fairness::rate::Rate;
-use crate::fairness::rate::Rates;
+use crate::fairness::rate::{Rate, Rates};
 use crate::host::{is_host_port, is_link_local, valid_name};
 use crate::limits::{DEVICE_DAYS_MIN, MAX_CLIENTS_DEFAULT};
 use crate::trust::join_code::JoinCode;
@@ -99,7 +98,7 @@ pub struct Config {
     /// Address for monitoring over HTTP, which only this machine can reach.
     pub admin_http: Option<SocketAddr>,
     /// Whether to rejoin automatically when the databases are lost.
-    pub heal: bool,
+    pub auto_rejoin: bool,
     /// Whether to start although the data looks like an older copy.
     pub trust_data: bool,
     /// Highest cluster version that this server supports. Only tests set it, to emulate an older release.
@@ -153,7 +152,7 @@ pub enum CodeSource {
 
 impl CodeSource {
     /// The code, unless somebody would have to type it or the file holds none.
-    pub fn at_hand(&self) -> Option<JoinCode> {
+    pub fn without_prompt(&self) -> Option<JoinCode> {
         match self {
             CodeSource::File(path) if path.as_os_str() == "-" => None,
             source => source.code().ok(),
@@ -214,11 +213,8 @@ impl Config {
         let backups = BackupPlan::resolve(&mut args, &mut file)?;
         let admin_http = args.admin_http.or(file.admin_http).map(loopback).transpose()?;
         let listen = args.listen.or(file.listen).unwrap_or_else(|| format!("[::]:{PORT_DEFAULT}"));
-        let listen = listen
-            .to_socket_addrs()
-            .ok()
-            .and_then(|mut found| found.next())
-            .ok_or(ConfigError::Listen { value: listen })?;
+        let resolved = listen.to_socket_addrs().ok().and_then(|mut found| found.next());
+        let listen = resolved.ok_or(ConfigError::Listen { value: listen })?;
         let advertise = args.advertise.or(file.advertise);
         let peers = args.peers.or(file.peers).unwrap_or_default();
         let name = args.name.or(file.name);
@@ -282,14 +278,10 @@ impl Config {
                 requests: args.request_rate.or(file.request_rate).unwrap_or(REQUEST_RATE),
             },
             disk_reserve: args.disk_reserve.or(file.disk_reserve).map(|size| size.bytes().unwrap_or(0)),
-            account_quota: args
-                .account_quota
-                .or(file.account_quota)
-                .unwrap_or(Size::Bytes(ACCOUNT_QUOTA_BYTES))
-                .bytes(),
+            account_quota: args.account_quota.or(file.account_quota).map_or(Some(ACCOUNT_QUOTA_BYTES), Size::bytes),
             backups,
             admin_http,
-            heal: args.heal.or(file.heal).unwrap_or(true),
+            auto_rejoin: args.auto_rejoin.or(file.auto_rejoin).unwrap_or(true),
             trust_data: args.trust_data,
             test_cluster_version: args.test_cluster_version,
             log: args.log.or(file.log).unwrap_or(LogFormat::Pretty),

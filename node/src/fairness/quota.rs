@@ -1,7 +1,7 @@
 //! Per-subnet quotas on shared resources, such as in-flight calls and their bytes.
 //!
 //! The rule is that of [`reservation`](super::reservation), without a queue: a subnet may hold as much as is still
-//! free. One greedy subnet is therefore capped at half, and capacity remains for others.
+//! free. One subnet is therefore capped at half, and capacity remains for others.
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -89,14 +89,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn greedy_group_leaves_capacity_for_others() {
+    fn one_group_leaves_capacity_for_others() {
         let quota = FairQuota::new(100);
-        let greedy: Vec<_> = std::iter::from_fn(|| quota.take(1, 1)).collect();
-        assert_eq!(greedy.len(), 50);
+        let first: Vec<_> = std::iter::from_fn(|| quota.take(1, 1)).collect();
+        assert_eq!(first.len(), 50);
         let other: Vec<_> = std::iter::from_fn(|| quota.take(2, 1)).collect();
         assert_eq!(other.len(), 25);
         assert!(quota.take(3, 1).is_some());
-        drop((greedy, other));
+        drop((first, other));
         let mut share = quota.take(1, 40).unwrap();
         assert!(!share.resize(70) && share.resize(50) && share.resize(1));
         assert!(quota.take(1, 98).is_some(), "what was given back is free");

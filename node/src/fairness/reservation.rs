@@ -4,12 +4,12 @@
 //! Without reservations, a client that sends requests and never reads would fill the node's memory with replies.
 //!
 //! There are no fixed shares. A subnet may hold as much as is still free, and a connection as much as its subnet may
-//! still take. A greedy subnet is therefore capped at half of the memory. Shared-memory switches use the same rule
+//! still take. One subnet is therefore capped at half of the memory. Shared-memory switches use the same rule
 //! ("dynamic thresholds", Choudhury and Hahne 1998).
 //!
 //! The first reply of a connection has a higher threshold: its subnet may hold [`FIRST_SHARE`] times what is free.
 //! Otherwise clients that never read would lock out everybody behind the same address. Counting these replies, one
-//! greedy subnet is capped at three quarters of the memory, and two at three sevenths each.
+//! subnet is capped at three quarters of the memory, and two at three sevenths each.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -219,31 +219,31 @@ mod tests {
     }
 
     #[test]
-    fn greedy_subnet_is_capped_at_three_quarters() {
+    fn one_subnet_is_capped_at_three_quarters() {
         let memory = memory(1000);
-        let greedy: Vec<_> = (0..100u8).filter_map(|turn| now(&memory, 1, turn, 100)).collect();
-        assert_eq!(greedy.len(), 23, "three quarters of it");
-        let second: Vec<_> = (0..100u8).filter_map(|turn| now(&memory, 2, turn, 100)).collect();
+        let flood: Vec<_> = (0..100u8).filter_map(|key| now(&memory, 1, key, 100)).collect();
+        assert_eq!(flood.len(), 23, "three quarters of it");
+        let second: Vec<_> = (0..100u8).filter_map(|key| now(&memory, 2, key, 100)).collect();
         assert_eq!(second.len(), 6, "three quarters of the rest");
         assert!(now(&memory, 3, 1, 100).is_some());
-        drop((greedy, second));
+        drop((flood, second));
         assert_eq!(memory.bytes(), 0);
         assert!(now(&memory, 1, 1, MAX).is_some(), "all of it for one, while nobody else wants any");
     }
 
     #[test]
-    fn greedy_connection_does_not_starve_its_subnet() {
+    fn flooding_connection_does_not_starve_its_subnet() {
         let memory = memory(1000);
-        let greedy: Vec<_> = (0..100).filter_map(|_| now(&memory, 1, 1, 100)).collect();
-        assert_eq!(greedy.len(), 10, "a third: as much as its network may still take");
+        let flood: Vec<_> = (0..100).filter_map(|_| now(&memory, 1, 1, 100)).collect();
+        assert_eq!(flood.len(), 10, "a third: as much as its network may still take");
         assert!(now(&memory, 1, 2, 500).is_some());
     }
 
     #[test]
-    fn many_greedy_connections_do_not_starve_their_subnet() {
+    fn many_flooding_connections_do_not_starve_their_subnet() {
         let memory = memory(1000);
-        let greedy: Vec<_> = (0..200u8).filter_map(|turn| now(&memory, 1, turn % 10, 100)).collect();
-        assert!(greedy.len() > 10, "each has more than one");
+        let flood: Vec<_> = (0..200u8).filter_map(|key| now(&memory, 1, key % 10, 100)).collect();
+        assert!(flood.len() > 10, "each has more than one");
         assert!(now(&memory, 1, 99, 500).is_some());
     }
 

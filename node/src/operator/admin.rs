@@ -24,7 +24,7 @@ use tokio::sync::Semaphore;
 use wire::replication::entry::Member;
 
 use crate::backup::schedule::BackupStatus;
-use crate::cluster::identity::{ADMIN_SOCKET, LOCK};
+use crate::cluster::identity::{ADMIN_SOCKET, LOCK, remove_if_exists};
 use crate::config::listed::Setting;
 use crate::limits::{ADMIN_TIMEOUT, GONE_AFTER};
 use crate::raft::election::leader::Quorum;
@@ -56,7 +56,6 @@ pub enum Request {
     /// A new join code. The answer is a [`NewCode`].
     JoinCode {
         /// Seconds for which the code is valid, [`JOIN_CODE_LIFETIME`](crate::limits::JOIN_CODE_LIFETIME) if absent.
-        #[serde(default)]
         valid_s: Option<u64>,
     },
     /// Members of the cluster. The answer is [`Members`].
@@ -71,7 +70,6 @@ pub enum Request {
         finish: bool,
         /// [`Rotated::pin`] of an answer that had [`Rotated::waits_for`]. With it the request asks for progress and
         /// starts no other change.
-        #[serde(default)]
         replaces: Option<String>,
     },
     /// Changes the log filter until the process ends. The answer is a [`Logged`].
@@ -82,7 +80,6 @@ pub enum Request {
     /// Reloads the configuration. The answer is a [`Reloaded`].
     Reload {
         /// [`Unconfirmed::days`] of an earlier answer, once the operator has confirmed it.
-        #[serde(default)]
         confirmed_days: Option<u32>,
     },
     /// Read barrier: waits until `state.db` has everything that was acknowledged. The answer is a [`Barrier`].
@@ -92,12 +89,12 @@ pub enum Request {
         /// User name of the account.
         account: String,
     },
-    /// Lookup of an account, which changes nothing. The answer is an [`AccountFound`].
+    /// Lookup of an account, which changes nothing. The answer is an [`AccountName`].
     FindAccount {
         /// User name of the account.
         account: String,
     },
-    /// Deletion of an account. The answer is an [`AccountDeleted`].
+    /// Deletion of an account. The answer is an [`AccountName`].
     DeleteAccount {
         /// User name of the account.
         account: String,
@@ -144,13 +141,10 @@ pub struct Status {
     #[serde(flatten)]
     pub passwords: LoginFailureCounts,
     /// Connections refused since the start, at the connection limit or because they were not encrypted.
-    #[serde(default)]
     pub clients_refused: u64,
     /// Connections evicted for others since the start, mostly unauthenticated ones.
-    #[serde(default)]
     pub clients_displaced: u64,
     /// Lines of the log that were dropped since the start, because standard error or standard output was blocked.
-    #[serde(default)]
     pub log_lines_dropped: u64,
     /// Address at which others reach this node.
     pub address: String,
@@ -177,13 +171,10 @@ pub struct Status {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin_http: Option<SocketAddr>,
     /// Warnings for an operator about things that still work.
-    #[serde(default)]
     pub warnings: Vec<String>,
     /// Running servers with this cluster's id and a different history. Each also has a warning.
-    #[serde(default)]
     pub forks: Vec<Fork>,
     /// Id of the leader, hexadecimal. Two members may have one name, but never one id.
-    #[serde(default)]
     pub leader_id: Option<String>,
     /// Numbers of servers that vote, are needed and are reached.
     #[serde(flatten)]
@@ -228,10 +219,8 @@ pub struct MemberStatus {
     #[serde(default, rename = "trouble", skip_serializing_if = "Option::is_none")]
     pub fault: Option<String>,
     /// Milliseconds by which the member's clock is ahead of the answering node's, at the last comparison.
-    #[serde(default)]
     pub clock_ahead_ms: Option<i64>,
     /// A fault of the member in words, with the next step.
-    #[serde(default)]
     pub note: Option<String>,
 }
 
@@ -309,7 +298,6 @@ pub struct MemberRemoved {
     /// Number of servers that vote now.
     pub voters: u32,
     /// Whether it is the server that was asked.
-    #[serde(default)]
     pub itself: bool,
 }
 
@@ -374,17 +362,10 @@ pub struct PasswordReset {
     pub password: String,
 }
 
-/// Answer to the lookup of an account.
+/// Answer to the lookup or the deletion of an account.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AccountFound {
+pub struct AccountName {
     /// Exact user name of the account.
-    pub account: String,
-}
-
-/// Answer to the deletion of an account.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AccountDeleted {
-    /// User name that the account had.
     pub account: String,
 }
 
@@ -438,18 +419,14 @@ impl Served {
 /// The system's error when the socket cannot be created.
 pub fn serve<A: Administration>(directory: &Path, administration: Arc<A>) -> io::Result<Served> {
     let path = directory.join(ADMIN_SOCKET);
-    match std::fs::remove_file(&path) {
-        // The directory's lock is held, so a socket there is left from an earlier process.
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        _ => {}
-    }
+    // The directory's lock is held, so a socket there is left from an earlier process.
+    remove_if_exists(&path)?;
     let listener = UnixListener::bind(&path)?;
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o600))?;
     let slots = Arc::new(Semaphore::new(ADMIN_CONNECTIONS_MAX));
     let served = Served { slots: slots.clone() };
     tokio::spawn(async move {
-        loop {
-            let Ok(slot) = slots.clone().acquire_owned().await else { return };
+        while let Ok(slot) = slots.clone().acquire_owned().await {
             match listener.accept().await {
                 Ok((stream, _)) => {
                     let administration = administration.clone();
@@ -639,13 +616,13 @@ mod tests {
     fn answer_size_is_bounded() {
         let directory = tempfile::tempdir().unwrap();
         let listener = std::os::unix::net::UnixListener::bind(directory.path().join(ADMIN_SOCKET)).unwrap();
-        let talker = std::thread::spawn(move || {
+        let sender = std::thread::spawn(move || {
             let (mut socket, _) = listener.accept().unwrap();
             while socket.write_all(&[b'x'; 65536]).is_ok() {}
         });
         let error = ask::<Status>(directory.path(), &Request::Status).unwrap_err();
         assert!(matches!(error, AskError::NoAnswer { .. }), "{error}");
-        talker.join().unwrap();
+        sender.join().unwrap();
     }
 
     #[test]

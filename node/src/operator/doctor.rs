@@ -63,13 +63,8 @@ impl Examination {
 /// Checks the server in a data directory, its machine, and its connectivity to the other servers.
 pub fn examine(directory: &Path) -> Examination {
     let mut findings = Findings(Vec::new());
-    let status = match admin::ask::<Status>(directory, &Request::Status) {
-        Ok(status) => Some(status),
-        Err(error) => {
-            findings.add("server", Err(causes(&error)));
-            None
-        }
-    };
+    let status = admin::ask::<Status>(directory, &Request::Status);
+    let status = status.inspect_err(|error| findings.add("server", Err(causes(error)))).ok();
     if let Some(status) = &status {
         findings.of_cluster(status);
         let members = admin::ask::<Members>(directory, &Request::Members).map_err(|error| causes(&error));
@@ -96,14 +91,12 @@ impl Findings {
     }
 
     fn of_cluster(&mut self, status: &Status) {
-        self.add(
-            "majority",
-            match (&status.waiting_for, &status.quorum.warning) {
-                (Some(waits), _) => Err(waits.clone()),
-                (None, Some(warning)) => Err(warning.clone()),
-                (None, None) => Ok(format!("{} of {} voters are reached", status.quorum.reached, status.quorum.voters)),
-            },
-        );
+        let majority = match (&status.waiting_for, &status.quorum.warning) {
+            (Some(waits), _) => Err(waits.clone()),
+            (None, Some(warning)) => Err(warning.clone()),
+            (None, None) => Ok(format!("{} of {} voters are reached", status.quorum.reached, status.quorum.voters)),
+        };
+        self.add("majority", majority);
         self.add(
             "release",
             match status.cluster_version {
@@ -179,27 +172,20 @@ impl Findings {
     fn of_disk(&mut self, directory: &Path) {
         if let Some(disk) = free_space::disk(directory) {
             let text = format!("{} of {} MiB are free", disk.free >> 20, disk.bytes >> 20);
-            self.add(
-                "space",
-                match disk.free > 2 * disk.default_reserve() {
-                    true => Ok(text),
-                    false => {
-                        Err(format!("{text}: free some, because a server with a nearly full disk stores no messages"))
-                    }
-                },
-            );
+            let advice = "free some, because a server with a nearly full disk stores no messages";
+            let is_enough = disk.free > 2 * disk.default_reserve();
+            self.add("space", if is_enough { Ok(text) } else { Err(format!("{text}: {advice}")) });
         }
-        self.add(
-            "flushes",
-            match fsync_latency(directory) {
-                Ok(time) if time < DOCTOR_FSYNC_SLOW => Ok(format!("fsync takes {:.1} ms", time.as_secs_f64() * 1e3)),
-                Ok(time) => Err(format!(
-                    "fsync takes {:.0} ms, which delays every write. Check for other I/O on this disk",
-                    time.as_secs_f64() * 1e3
-                )),
-                Err(error) => Err(format!("cannot write in {}: {error}", directory.display())),
-            },
-        );
+        let ms = |time: Duration| time.as_secs_f64() * 1e3;
+        let fsync = match fsync_latency(directory) {
+            Ok(time) if time < DOCTOR_FSYNC_SLOW => Ok(format!("fsync takes {:.1} ms", ms(time))),
+            Ok(time) => Err(format!(
+                "fsync takes {:.0} ms, which delays every write. Check for other I/O on this disk",
+                ms(time)
+            )),
+            Err(error) => Err(format!("cannot write in {}: {error}", directory.display())),
+        };
+        self.add("fsync", fsync);
     }
 }
 

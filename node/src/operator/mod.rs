@@ -8,16 +8,16 @@
 //! * [`doctor`]: health checks with remedies.
 //! * [`monitoring`], [`metrics`]: HTTP liveness, readiness and Prometheus endpoints.
 //! * [`manual`]: man pages, completions and an example configuration.
-//! * [`notice`], [`greeting`]: start-up notices and the banner.
+//! * [`notice`], [`banner`]: start-up notices and the banner.
 //! * [`compaction`]: scheduled restarts that compact the database.
 //! * [`report`]: text output of the admin commands.
 
 pub mod admin;
+pub mod banner;
 pub mod commands;
 mod compaction;
 pub mod confirm;
 pub mod doctor;
-pub mod greeting;
 pub mod manual;
 mod metrics;
 pub mod monitoring;

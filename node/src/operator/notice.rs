@@ -8,14 +8,14 @@ use serde_json::{Value, json};
 
 use crate::cluster::bootstrap::Progress;
 use crate::config::args::LogFormat;
-use crate::operator::greeting::Greeting;
+use crate::operator::banner::Banner;
 use crate::os::terminal;
 
 /// A message for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Notice {
     /// Progress in bootstrapping or joining a cluster.
-    Beginning(Progress),
+    Progress(Progress),
     /// The node takes connections of clients.
     Ready {
         /// Name of this server.
@@ -35,7 +35,7 @@ pub enum Notice {
         missing: String,
     },
     /// The start is complete.
-    Started(Box<Greeting>),
+    Started(Box<Banner>),
 }
 
 impl Notice {
@@ -43,26 +43,26 @@ impl Notice {
     fn text(&self) -> String {
         let shown = Path::display;
         match self {
-            Notice::Beginning(Progress::Bootstrapped { cluster_id, directory }) => format!(
+            Notice::Progress(Progress::Bootstrapped { cluster_id, directory }) => format!(
                 "BOOTSTRAPPED A NEW CLUSTER, id {cluster_id}: {} was empty, and no --peers were given.\n  \
                  If this server belongs to a cluster that exists already: stop it now, move this directory away, and see \
                  whether the right disk is mounted and the right --data-dir is given.\n  \
                  To keep a later start from bootstrapping another one, add to its unit: --expect-cluster {cluster_id}\n",
                 shown(directory)
             ),
-            Notice::Beginning(Progress::Replaces { id, name, address }) => format!(
+            Notice::Progress(Progress::Replaces { id, name, address }) => format!(
                 "This server takes the place of {name} (id {id}) at {address}, which nobody reaches: that one never comes back.\n"
             ),
-            Notice::Beginning(Progress::Lost { why }) => format!(
+            Notice::Progress(Progress::Lost { why }) => format!(
                 "THE DATA OF THIS SERVER IS LOST: {why}.\n  It rejoins its cluster automatically, as soon as a majority without it \
                  answers. Nothing is deleted.\n"
             ),
-            Notice::Beginning(Progress::Rejoined { lost_dir }) => format!(
+            Notice::Progress(Progress::Rejoined { lost_dir }) => format!(
                 "REJOINED: the other servers are sending their data. The old files are in {}: delete them when nobody \
                  misses anything.\n",
                 shown(lost_dir)
             ),
-            Notice::Beginning(Progress::Joining { missing }) => {
+            Notice::Progress(Progress::Joining { missing }) => {
                 format!("waiting for a server to join through; {missing}\n")
             }
             Notice::Ready { name, address, role, cluster_id, directory } => format!(
@@ -70,27 +70,27 @@ impl Notice {
                 shown(directory)
             ),
             Notice::Waiting { missing } => format!("waiting: {missing}\n"),
-            Notice::Started(greeting) => greeting.text(),
+            Notice::Started(banner) => banner.text(),
         }
     }
 
     fn json(&self) -> Value {
         match self {
-            Notice::Beginning(Progress::Bootstrapped { cluster_id, directory }) => {
-                json!({ "event": "founded", "cluster_id": cluster_id, "data_dir": directory })
+            Notice::Progress(Progress::Bootstrapped { cluster_id, directory }) => {
+                json!({ "event": "bootstrapped", "cluster_id": cluster_id, "data_dir": directory })
             }
-            Notice::Beginning(Progress::Replaces { id, name, address }) => {
+            Notice::Progress(Progress::Replaces { id, name, address }) => {
                 json!({ "event": "replaces", "id": id, "name": name, "address": address })
             }
-            Notice::Beginning(Progress::Lost { why }) => json!({ "event": "lost", "why": why }),
-            Notice::Beginning(Progress::Rejoined { lost_dir }) => json!({ "event": "healed", "aside": lost_dir }),
-            Notice::Beginning(Progress::Joining { missing }) => json!({ "event": "joining", "missing": missing }),
+            Notice::Progress(Progress::Lost { why }) => json!({ "event": "lost", "why": why }),
+            Notice::Progress(Progress::Rejoined { lost_dir }) => json!({ "event": "rejoined", "lost_dir": lost_dir }),
+            Notice::Progress(Progress::Joining { missing }) => json!({ "event": "joining", "missing": missing }),
             Notice::Ready { name, address, role, cluster_id, directory } => json!({
                 "event": "ready", "name": name, "address": address, "role": role, "cluster_id": cluster_id,
                 "data_dir": directory,
             }),
             Notice::Waiting { missing } => json!({ "event": "waiting", "missing": missing }),
-            Notice::Started(greeting) => greeting.json(),
+            Notice::Started(banner) => banner.json(),
         }
     }
 }
@@ -112,14 +112,14 @@ mod tests {
     fn every_notice_has_a_text_and_a_json_form() {
         let directory = PathBuf::from("/srv/samira");
         let notices = [
-            Notice::Beginning(Progress::Bootstrapped {
+            Notice::Progress(Progress::Bootstrapped {
                 cluster_id: "0123456789abcdef".into(),
                 directory: directory.clone(),
             }),
-            Notice::Beginning(Progress::Replaces { id: "0f".into(), name: "n2".into(), address: "h:1".into() }),
-            Notice::Beginning(Progress::Joining { missing: "h:1: no answer".into() }),
-            Notice::Beginning(Progress::Lost { why: "log.db is missing".into() }),
-            Notice::Beginning(Progress::Rejoined { lost_dir: directory.clone() }),
+            Notice::Progress(Progress::Replaces { id: "0f".into(), name: "n2".into(), address: "h:1".into() }),
+            Notice::Progress(Progress::Joining { missing: "h:1: no answer".into() }),
+            Notice::Progress(Progress::Lost { why: "log.db is missing".into() }),
+            Notice::Progress(Progress::Rejoined { lost_dir: directory.clone() }),
             Notice::Ready {
                 name: "n1".into(),
                 address: ([127, 0, 0, 1], 5555).into(),

@@ -92,16 +92,11 @@ pub fn ask(address: &str) -> Result<PublicStatus, RemoteError> {
             _ => error.to_string(),
         },
     };
-    let mut refused = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
-    let places = address.to_socket_addrs().map_err(unreached)?;
-    let socket = places.into_iter().find_map(|place| match TcpStream::connect_timeout(&place, REMOTE_TIMEOUT) {
-        Ok(socket) => Some(socket),
-        Err(error) => {
-            refused = error;
-            None
-        }
-    });
-    let socket = socket.ok_or_else(|| unreached(refused))?;
+    let mut socket = Err(io::Error::new(io::ErrorKind::NotFound, "the name has no address"));
+    for resolved in address.to_socket_addrs().map_err(unreached)? {
+        socket = socket.or_else(|_| TcpStream::connect_timeout(&resolved, REMOTE_TIMEOUT));
+    }
+    let socket = socket.map_err(unreached)?;
     let unknown = |error: io::Error| RemoteError::Unknown { address: address.to_owned(), reason: error.to_string() };
     let mut tls = UnverifiedTls::new(socket, REMOTE_TIMEOUT)?;
     let status = greet(tls.stream()).map_err(unknown)?;
@@ -134,19 +129,12 @@ fn greet(mut stream: impl Read + Write) -> io::Result<PublicStatus> {
         return Err(foreign());
     }
     let ahead = i128::from(welcome.time_ms) - i128::from(clock.unix_ms());
+    let member = |&Node { name, address, leader }| PublicMember { name: name.into(), address: address.into(), leader };
     Ok(PublicStatus {
         name: welcome.node.to_owned(),
         cluster_id: welcome.cluster.to_owned(),
         pin: String::new(),
-        members: welcome
-            .nodes
-            .iter()
-            .map(|node| PublicMember {
-                name: node.name.to_owned(),
-                address: node.address.to_owned(),
-                leader: node.leader,
-            })
-            .collect(),
+        members: welcome.nodes.iter().map(member).collect(),
         clock_ahead_ms: i64::try_from(ahead).unwrap_or(i64::MAX),
     })
 }

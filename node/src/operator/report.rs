@@ -9,7 +9,7 @@ use crate::backup::archive::Manifest;
 use crate::backup::destination::is_on_data_disk;
 use crate::backup::recover::{Recovered, RecoveryPlan};
 use crate::backup::restore::Restored;
-use crate::backup::schedule::{BackupStatus, ON_DATA_DISK};
+use crate::backup::schedule::{BackupStatus, CompletedBackup, ON_DATA_DISK};
 use crate::causes::causes;
 use crate::cluster::export::Exported;
 use crate::config::listed::{Setting, settings, unknown_variables};
@@ -17,7 +17,7 @@ use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::env::utc;
 use crate::operator::admin::{
-    AccountDeleted, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus, Members, NewCode, PasswordReset,
+    AccountName, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus, Members, NewCode, PasswordReset,
     QuorumStatus, Reloaded, Rotated, Status, Unconfirmed,
 };
 use crate::operator::remote::{PublicMember, PublicStatus};
@@ -77,19 +77,10 @@ pub fn status(status: &Status) -> String {
     for warning in status.warnings.iter().filter(|warning| !beside.contains(warning)) {
         fact("WARNING", warning.clone());
     }
-    fact(
-        "log",
-        format!(
-            "last {}, committed {}, applied {}",
-            index(status.last_log),
-            index(status.committed),
-            index(status.applied)
-        ),
-    );
-    fact(
-        "state",
-        format!("{} at {}", &status.state_hash[..status.state_hash.len().min(16)], index(status.state_hash_at)),
-    );
+    let [last, committed, applied] = [status.last_log, status.committed, status.applied].map(index);
+    fact("log", format!("last {last}, committed {committed}, applied {applied}"));
+    let hash = &status.state_hash[..status.state_hash.len().min(16)];
+    fact("state", format!("{hash} at {}", index(status.state_hash_at)));
     let clients = match (status.clients_refused, status.clients_displaced) {
         (0, 0) => status.clients.to_string(),
         (refused, displaced) => {
@@ -104,20 +95,10 @@ pub fn status(status: &Status) -> String {
         fact("passwords", format!("{wrong} were wrong since the start{more}"));
     }
     if let Some(BackupStatus { newest, .. }) = &status.backups {
-        fact(
-            "backup",
-            newest.as_ref().map_or_else(
-                || "none yet".to_owned(),
-                |newest| {
-                    format!(
-                        "{}, {:.1} MB, {}",
-                        moment(newest.time_ms),
-                        newest.bytes as f64 / 1e6,
-                        newest.file.display()
-                    )
-                },
-            ),
-        );
+        let describe = |CompletedBackup { file, time_ms, bytes }: &CompletedBackup| {
+            format!("{}, {:.1} MB, {}", moment(*time_ms), *bytes as f64 / 1e6, file.display())
+        };
+        fact("backup", newest.as_ref().map_or_else(|| "none yet".to_owned(), describe));
     }
     if status.log_lines_dropped > 0 {
         fact("logging", format!("{} lines were dropped because the output was blocked", status.log_lines_dropped));
@@ -274,14 +255,9 @@ pub fn rotated(rotated: &Rotated, same_server: &str) -> String {
 }
 
 /// Output of `node join-code`.
-pub fn join_code(code: &NewCode) -> String {
-    format!(
-        "{}\n\nOn the next machine, within {}:\n  node --peers {} --join-code {}",
-        code.code,
-        Time(Duration::from_secs(code.expires_in_s)),
-        code.peers,
-        code.code
-    )
+pub fn join_code(NewCode { code, expires_in_s, peers }: &NewCode) -> String {
+    let lifetime = Time(Duration::from_secs(*expires_in_s));
+    format!("{code}\n\nOn the next machine, within {lifetime}:\n  node --peers {peers} --join-code {code}")
 }
 
 /// Output of `node backup` and `node restore --check`, for a backup in `file`.
@@ -360,10 +336,10 @@ pub fn restored(restored: &Restored) -> String {
 }
 
 /// Output of `node recover --plan`.
-pub fn held(held: &RecoveryPlan) -> String {
-    let RecoveryPlan { name, cluster, term, index, data_dir, .. } = held;
-    let newest = held.newest_message_ms.map_or_else(|| "none".to_owned(), moment);
-    let advice = match held.recovered {
+pub fn recovery_plan(plan: &RecoveryPlan) -> String {
+    let RecoveryPlan { name, cluster, term, index, data_dir, .. } = plan;
+    let newest = plan.newest_message_ms.map_or_else(|| "none".to_owned(), moment);
+    let advice = match plan.recovered {
         true => {
             "This server was recovered already, so its term and its last entry are new. Do not compare them with those of the \
              others: compare the newest messages."
@@ -376,7 +352,7 @@ pub fn held(held: &RecoveryPlan) -> String {
     format!(
         "{name} of cluster {cluster} ({})\n  term            {term}\n  last entry      {index}\n  newest message  {newest}\n\n{advice} \
          Copy its directory first, and let it go on alone:\n  node recover --data-dir {}",
-        held.members.join(", "),
+        plan.members.join(", "),
         data_dir.display()
     )
 }
@@ -421,7 +397,7 @@ pub fn password_reset(reset: &PasswordReset) -> String {
 }
 
 /// Output of `node account delete`.
-pub fn account_deleted(deleted: &AccountDeleted) -> String {
+pub fn account_deleted(deleted: &AccountName) -> String {
     format!("The account {} is deleted. Its messages stay in the conversations of others.", deleted.account)
 }
 

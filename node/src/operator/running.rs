@@ -8,13 +8,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use wire::replication::command::{CaStage, Command, Outcome};
+use wire::replication::entry::Member;
 
 use super::admin::{
-    AccountDeleted, AccountFound, Administration, Barrier, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved,
-    MemberStatus, Members, NewCode, PasswordReset, Reloaded, Request, Rotated, Status, Unconfirmed, WriteChecked,
-    to_line,
+    AccountName, Administration, Barrier, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus,
+    Members, NewCode, PasswordReset, Reloaded, Request, Rotated, Status, Unconfirmed, WriteChecked, to_line,
 };
-use super::greeting::{Greeting, client_link};
+use super::banner::{Banner, client_link};
 use super::metrics::{self, Measured};
 use super::monitoring::{Condition, Monitored};
 use super::notice::{Notice, say};
@@ -84,10 +84,10 @@ impl Administration for RunningNode {
                 to_line(reset.map(|(account, password)| PasswordReset { account, password: password.to_string() }))
             }
             Request::FindAccount { account } => {
-                to_line(accounts.find_account(&account).await.map(|(_, account)| AccountFound { account }))
+                to_line(accounts.find_account(&account).await.map(|(_, account)| AccountName { account }))
             }
             Request::DeleteAccount { account } => {
-                to_line(accounts.delete_account_of(&account).await.map(|account| AccountDeleted { account }))
+                to_line(accounts.delete_account_of(&account).await.map(|account| AccountName { account }))
             }
             Request::LogoutAll { confirm } => {
                 to_line(accounts.log_out_all(confirm).await.map(|devices| LoggedOut { devices }))
@@ -272,13 +272,13 @@ impl Monitored for RunningNode {
     async fn readiness(&self) -> Vec<Condition> {
         let leadership = &self.consensus.leadership;
         let condition = |name, failure| Condition { name, failure };
-        let unled = (!self.consensus.is_current().await).then(|| leadership.waiting_for());
+        let no_leader = (!self.consensus.is_current().await).then(|| leadership.waiting_for());
         let waits = self.consensus.rollback_guard.waits_for();
         let full = (!self.consensus.space.has_free_space() || leadership.is_paused())
             .then(|| self.consensus.space.warnings(leadership).join("; "));
         let leaving = self.leaving.load(Relaxed).then(|| "this server is stopping".to_owned());
         vec![
-            condition("majority", unled),
+            condition("majority", no_leader),
             condition("vote", waits),
             condition("disk", full),
             condition("stay", leaving),
@@ -296,20 +296,17 @@ impl Monitored for RunningNode {
         Ok(metrics::text(&self.status().await?, &measured))
     }
 }
-
 impl RunningNode {
     fn member_list(&self) -> Vec<MemberStatus> {
         let leadership = &self.consensus.leadership;
         self.consensus.clocks.look_again();
-        let members = leadership.members().into_iter();
-        members
-            .map(|(member, voter)| {
-                let unreached_for = leadership.unreached_for(member.id);
-                let ahead_ms = self.consensus.clocks.ahead_ms(member.id);
-                let fault = self.consensus.rollback_guard.fault(member.id);
-                MemberStatus { fault, ..MemberStatus::new(member, voter, unreached_for, ahead_ms) }
-            })
-            .collect()
+        let status = |(member, voter): (Member, bool)| {
+            let unreached_for = leadership.unreached_for(member.id);
+            let ahead_ms = self.consensus.clocks.ahead_ms(member.id);
+            let fault = self.consensus.rollback_guard.fault(member.id);
+            MemberStatus { fault, ..MemberStatus::new(member, voter, unreached_for, ahead_ms) }
+        };
+        leadership.members().into_iter().map(status).collect()
     }
 
     /// Pings the systemd watchdog, if it is enabled, for as long as Raft responds.
@@ -324,10 +321,10 @@ impl RunningNode {
     }
 
     /// Prints the state of the node after its start. While no majority answers, it prints the missing servers first.
-    pub async fn greet(self: Arc<Self>, listen: SocketAddr) {
+    pub async fn print_banner(self: Arc<Self>, listen: SocketAddr) {
         let leadership = &self.consensus.leadership;
         // A restarted node remembers the leader from before. Only an answered read shows that there is a leader now.
-        let led = self.consensus.is_current().await;
+        let has_leader = self.consensus.is_current().await;
         self.say(&Notice::Ready {
             name: self.identity.name.clone(),
             address: listen,
@@ -336,9 +333,9 @@ impl RunningNode {
             directory: self.data.path().to_owned(),
         });
         systemd::notify("READY=1");
-        if !led {
+        if !has_leader {
             self.say(&Notice::Waiting { missing: leadership.waiting_for() });
-            self.report_until_led().await;
+            self.report_until_leader().await;
         }
         self.wait_for_links().await;
         // Only a person at a terminal is shown a code. Many people may read a journal, and whoever needs a code can
@@ -348,25 +345,22 @@ impl RunningNode {
         let members = leadership.members();
         let (role, term) = leadership.role();
         let leader = leadership.leader().and_then(|id| members.iter().find(|(member, _)| member.id == id));
-        let interfaces = if listen.ip().is_unspecified() { interfaces() } else { Vec::new() };
+        let mut interfaces = if listen.ip().is_unspecified() { interfaces() } else { Vec::new() };
+        // A socket on 0.0.0.0 takes no connections over IPv6.
+        interfaces.retain(|ip| listen.is_ipv6() || ip.is_ipv4());
         let ports: Vec<u16> =
             members.iter().filter_map(|(member, _)| member.address.rsplit_once(':')?.1.parse().ok()).collect();
         let removed = self.consensus.roster().removed;
-        let greeting = Greeting {
+        let banner = Banner {
             name: self.identity.name.clone(),
             cluster: self.identity.cluster_name.clone(),
             listen,
-            interfaces: interfaces
-                .into_iter()
-                // A socket on 0.0.0.0 takes no connections over IPv6.
-                .filter(|ip| listen.is_ipv6() || ip.is_ipv4())
-                .map(|ip| SocketAddr::new(ip, listen.port()))
-                .collect(),
+            interfaces: interfaces.into_iter().map(|ip| SocketAddr::new(ip, listen.port())).collect(),
             address: self.consensus.address(),
             role: (role.to_owned(), term),
             leader: leader.map(|(member, _)| (member.name.clone(), member.address.clone())),
             warning: leadership.quorum_when_joined(|id| removed.contains_key(&id)).warning(),
-            founded: self.identity.founder && !self.identity.begun,
+            bootstrapped: self.identity.bootstrapped && !self.identity.begun,
             cluster_id: self.identity.cluster_id.clone(),
             data_dir: self.data.path().to_owned(),
             pin: self.pin().map(|pin| pin.to_string()).unwrap_or_default(),
@@ -374,7 +368,7 @@ impl RunningNode {
             join_code,
             next_port: listen::free_port(listen, &ports),
         };
-        self.say(&Notice::Started(Box::new(greeting)));
+        self.say(&Notice::Started(Box::new(banner)));
     }
 
     /// The pin that new clients and servers need.
@@ -415,7 +409,7 @@ impl RunningNode {
     }
 
     /// Prints the missing servers whenever they change, until a majority answers.
-    async fn report_until_led(&self) {
+    async fn report_until_leader(&self) {
         let mut printed = self.consensus.leadership.waiting_for();
         while !self.consensus.is_current().await {
             let missing = self.consensus.leadership.waiting_for();

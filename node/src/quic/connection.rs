@@ -4,7 +4,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quinn::{ConnectError, Connection, ConnectionError, TransportConfig, VarInt};
+use quinn::crypto::rustls::QuicClientConfig;
+use quinn::{ClientConfig, ConnectError, Connection, ConnectionError, TransportConfig, VarInt};
 use rustls::pki_types::CertificateDer;
 
 use super::congestion::Bounded;
@@ -30,8 +31,7 @@ pub(super) mod close {
     /// One of the two nodes lacks entries that it has acknowledged.
     pub(in crate::quic) const ROLLED_BACK: u32 = 4;
     /// Both ends have one key, and this end was restored from a backup. The reason is the time of the restoration:
-    /// milliseconds since 1970, in eight bytes, big-endian. Code 5 meant the same, but earlier releases obey it
-    /// unconditionally and delete their CA key, so it is not sent any more.
+    /// milliseconds since 1970, in eight bytes, big-endian. Code 5 is unused.
     pub(in crate::quic) const RESTORED: u32 = 6;
     /// `node recover` or `node restore` at this end has removed the other node. Unlike [`REMOVED`], no majority of the
     /// old cluster has agreed to that.
@@ -41,15 +41,13 @@ pub(super) mod close {
 impl HelloRejection {
     /// Closes the connection with the code and the reason for the other side.
     pub(super) fn close(self, connection: &Connection) {
-        match self {
+        let (code, reason) = match self {
             HelloRejection::RolledBack => {
-                connection
-                    .close(VarInt::from_u32(close::ROLLED_BACK), b"one side lacks entries that it has acknowledged");
+                (close::ROLLED_BACK, "one side lacks entries that it has acknowledged".into())
             }
-            HelloRejection::Clone(first) => {
-                connection.close(VarInt::from_u32(close::CLONE), first.to_string().as_bytes());
-            }
-        }
+            HelloRejection::Clone(first) => (close::CLONE, first.to_string()),
+        };
+        connection.close(VarInt::from_u32(code), reason.as_bytes());
     }
 }
 
@@ -61,6 +59,13 @@ pub(super) fn certificate_of(connection: &Connection) -> Option<CertificateDer<'
 /// Public key that the other end of a connection has proven.
 pub(super) fn key_of(connection: &Connection) -> Option<Fingerprint> {
     Fingerprint::of_certificate(&certificate_of(connection)?)
+}
+
+/// Adds the settings of [`transport`] to those of TLS.
+pub(super) fn client_config(tls: QuicClientConfig) -> ClientConfig {
+    let mut config = ClientConfig::new(Arc::new(tls));
+    config.transport_config(Arc::new(transport()));
+    config
 }
 
 pub(super) fn transport() -> TransportConfig {

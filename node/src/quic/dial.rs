@@ -94,32 +94,28 @@ where
     let mut steps = JoinSet::new();
     for candidate in candidates {
         let candidate = candidate.clone();
-        match literal(&candidate) {
-            Some(address) => drop(steps.spawn(async move { DialEvent::Found(candidate, Ok(vec![address])) })),
-            None => drop(steps.spawn(async move {
-                let found = resolve(&candidate).await;
-                DialEvent::Found(candidate, found)
-            })),
-        }
+        steps.spawn(async move {
+            let found = resolve(&candidate).await;
+            DialEvent::Found(candidate, found)
+        });
     }
     let mut waiting = VecDeque::new();
     let mut known = Vec::new();
     let mut errors = Vec::new();
     let mut in_flight = 0_usize;
+    let mut is_due = false;
     loop {
-        if in_flight == 0
-            && let Some(next) = waiting.pop_front()
+        if (std::mem::take(&mut is_due) || in_flight == 0)
+            && let Some(address) = waiting.pop_front()
         {
-            begin(&mut steps, next, &attempt);
+            let trying = attempt(address);
+            steps.spawn(async move { DialEvent::Tried(address, trying.await) });
             in_flight += 1;
         }
         let step = tokio::select! {
             step = steps.join_next() => step,
             () = tokio::time::sleep(DIAL_STAGGER), if !waiting.is_empty() => {
-                if let Some(next) = waiting.pop_front() {
-                    begin(&mut steps, next, &attempt);
-                    in_flight += 1;
-                }
+                is_due = true;
                 continue;
             }
         };
@@ -139,22 +135,10 @@ where
             Some(Ok(DialEvent::Tried(address, Err(error)))) => {
                 in_flight -= 1;
                 errors.push(format!("{address}: {error}"));
-                if let Some(next) = waiting.pop_front() {
-                    begin(&mut steps, next, &attempt);
-                    in_flight += 1;
-                }
+                is_due = true;
             }
         }
     }
-}
-
-fn begin<T, F>(steps: &mut JoinSet<DialEvent<T>>, address: SocketAddr, attempt: &impl Fn(SocketAddr) -> F)
-where
-    T: Send + 'static,
-    F: Future<Output = io::Result<T>> + Send + 'static,
-{
-    let trying = attempt(address);
-    drop(steps.spawn(async move { DialEvent::Tried(address, trying.await) }));
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use wire::replication::rpc::Hello;
 
 use super::address_book::Arrivals;
 use super::connection::{
-    CLOSED, NOT_A_MEMBER_YET, certificate_of, close, explain_connect_error, is_alpn_mismatch, is_closed, transport,
+    CLOSED, NOT_A_MEMBER_YET, certificate_of, client_config, close, explain_connect_error, is_alpn_mismatch, is_closed,
 };
 use super::dial;
 use super::handshakes::Handshakes;
@@ -42,11 +42,10 @@ pub(super) struct Dialler {
 
 impl Dialler {
     pub(super) async fn connect_joiner(&self, address: &str, config: QuicClientConfig) -> io::Result<Connection> {
-        let mut client = quinn::ClientConfig::new(Arc::new(config));
-        client.transport_config(Arc::new(transport()));
+        let client = client_config(config);
         let endpoint = self.endpoint.clone();
         let attempt = move |remote| {
-            let connecting = endpoint.connect_with(client.clone(), remote, "newcomer.samira");
+            let connecting = endpoint.connect_with(client.clone(), remote, certificate::JOINING_NODE_NAME);
             async move {
                 connecting.map_err(explain_connect_error)?.await.map_err(|error| {
                     // A member accepts no probes, and another joining node has another key. Either way the wrong server

@@ -7,7 +7,7 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use quinn::crypto::rustls::{HandshakeData, QuicClientConfig};
+use quinn::crypto::rustls::HandshakeData;
 use quinn::{Connection, EndpointConfig, Incoming, RecvStream, VarInt};
 use quinn_proto::HashedConnectionIdGenerator;
 use rustls::pki_types::CertificateDer;
@@ -19,11 +19,11 @@ use wire::replication::rpc::{CrossSignatures, Datagram, Hello, KnownAddress, Pee
 use wire::replication::{decode, encode};
 
 use super::address_book::Arrivals;
-use super::connection::{STARTING, certificate_of, close, transport};
+use super::connection::{STARTING, certificate_of, client_config, close, transport};
 use super::dial;
 use super::dialler::Dialler;
 use super::fork_probe::{self, ForkProbe, Received};
-use super::frame::{encode_frame, read_frame, read_message, write_frame};
+use super::frame::{encode_frame, expect_message, read_frame, read_message, write_frame};
 use super::handshakes::{HandshakeSlot, unless_displaced};
 use super::incarnations::{HelloRejection, PeerRegistry};
 use super::peer::{self, Peer};
@@ -46,13 +46,10 @@ const LINKS_CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Flow-control window of an unauthenticated peer: two join requests.
 const UNAUTHENTICATED_WINDOW_BYTES: u32 = 32 << 10;
 
-const _: () = assert!(
-    UNAUTHENTICATED_WINDOW_BYTES as usize >= 2 * wire::limits::JOIN_FRAME_BYTES_MAX,
-    "two join requests must fit"
-);
+const _: () = assert!(UNAUTHENTICATED_WINDOW_BYTES as usize >= 2 * JOIN_FRAME_BYTES_MAX, "two join requests must fit");
 
 /// Timeout for the cross-signatures that follow the hello of an unknown node, immediately or, on a bad link, a few
-/// round trips later. Earlier releases send none, and wait for [`DIAL_TIMEOUT`].
+/// round trips later. It is shorter than [`DIAL_TIMEOUT`], for which the other side waits.
 const CROSS_SIGNATURES_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// QUIC handshakes from one network in which no member is. They run on the thread of Raft, and the bound on concurrent
@@ -157,7 +154,7 @@ pub enum EndpointError {
 /// The other members as this node dials them, and its end of all links.
 #[derive(Debug)]
 pub struct Peers {
-    dialler: Arc<Dialler>,
+    pub(super) dialler: Arc<Dialler>,
     peers: Mutex<HashMap<u64, Arc<Peer>>>,
     /// Last working addresses from before this process started, by node id.
     reached_before: OnceLock<BTreeMap<u64, SocketAddr>>,
@@ -263,11 +260,6 @@ impl Peers {
         Ok(received)
     }
 
-    /// Connects to a server that is no member yet.
-    pub(super) async fn dial_joiner(&self, address: &str, config: QuicClientConfig) -> io::Result<Connection> {
-        self.dialler.connect_joiner(address, config).await
-    }
-
     /// Stops dialling all peers but those to `keep`.
     pub fn retain(&self, keep: impl Fn(u64) -> bool) {
         self.lock().retain(|&id, _| keep(id));
@@ -300,15 +292,11 @@ fn endpoint(socket: UdpSocket, secret: &[u8], server: Option<quinn::ServerConfig
     // Both are derived from a secret that survives restarts. A peer with a connection to an earlier process of this
     // node then learns at its first packet that the connection is gone. Otherwise it would wait for the idle timeout.
     let key = |purpose: &[u8]| Sha256::new().chain_update(purpose).chain_update(secret).finalize();
-    let reset = ring_hmac(&key(b"stateless reset"));
+    let reset = Arc::new(ring::hmac::Key::new(ring::hmac::HMAC_SHA256, &key(b"stateless reset")));
     let ids = u64::from_be_bytes(key(b"connection ids")[..8].try_into().expect("eight bytes"));
     let mut config = EndpointConfig::new(reset);
     config.cid_generator(move || Box::new(HashedConnectionIdGenerator::from_key(ids)));
     quinn::Endpoint::new(config, server, socket, Arc::new(quinn::TokioRuntime))
-}
-
-fn ring_hmac(key: &[u8]) -> Arc<dyn quinn::crypto::HmacKey> {
-    Arc::new(ring::hmac::Key::new(ring::hmac::HMAC_SHA256, key))
 }
 
 /// Starts to accept and to dial, as an admitted node. `chains` are the certificates for those who connect.
@@ -330,10 +318,8 @@ pub fn start<H: Handler>(
         .max_concurrent_bidi_streams(VarInt::from_u32(1))
         .receive_window(VarInt::from_u32(UNAUTHENTICATED_WINDOW_BYTES));
     server.transport_config(Arc::new(unauthenticated)).max_incoming(HANDSHAKES_MAX);
-    let mut client = quinn::ClientConfig::new(Arc::new(setup::peer_client(credentials)?));
-    client.transport_config(Arc::new(transport()));
-    let mut fork_client = quinn::ClientConfig::new(Arc::new(setup::fork_client(credentials)?));
-    fork_client.transport_config(Arc::new(transport()));
+    let client = client_config(setup::node_client(credentials, ALPN_PEER)?);
+    let fork_client = client_config(setup::node_client(credentials, ALPN_FORK)?);
     socket.set_nonblocking(true)?;
     let changed = Arc::new(watch::Sender::new(()));
     let dialler = Dialler {
@@ -423,7 +409,7 @@ async fn serve<H: Handler>(
         reject(&connection, &Admission::Unknown);
         return Ok(());
     };
-    let (mut send, hello, mut more) = tokio::time::timeout(DIAL_TIMEOUT, greeted(&connection)).await??;
+    let (mut send, hello, mut more) = tokio::time::timeout(DIAL_TIMEOUT, accept_hello(&connection)).await??;
     if let Some(restored_ms) = us.registry.restored_ms().filter(|_| us.has_own_key(&connection)) {
         connection.close(VarInt::from_u32(close::RESTORED), &restored_ms.to_be_bytes());
         return Ok(());
@@ -506,10 +492,9 @@ async fn answer_datagrams<H: Handler>(handler: Arc<H>, connection: Connection, f
 }
 
 /// Accepts the first stream of a connection and reads the hello, which is its first frame.
-async fn greeted(connection: &Connection) -> io::Result<(quinn::SendStream, Hello, RecvStream)> {
+async fn accept_hello(connection: &Connection) -> io::Result<(quinn::SendStream, Hello, RecvStream)> {
     let (send, mut recv) = connection.accept_bi().await?;
-    let hello = read_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?;
-    Ok((send, hello.ok_or(io::ErrorKind::UnexpectedEof)?, recv))
+    Ok((send, expect_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?, recv))
 }
 
 async fn serve_stream<H: Handler>(
@@ -541,8 +526,7 @@ async fn serve_joiner<H: Handler>(
     handler: &H,
 ) -> io::Result<()> {
     let (mut send, mut recv) = connection.accept_bi().await?;
-    let request = read_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?;
-    let request: JoinRequest = request.ok_or(io::ErrorKind::UnexpectedEof)?;
+    let request: JoinRequest = expect_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?;
     let (joiner, csr) = (request.member.id, request.csr.clone());
     let permit = permits.acquire().await.map_err(io::Error::other)?;
     let reply = handler.join(unmapped(connection.remote_address()), request).await;

@@ -14,7 +14,7 @@ use wire::replication::rpc::Incarnation;
 
 use super::connection::{certificate_of, explain_connect_error};
 use super::dialler::Dialler;
-use super::frame::{encode_frame, read_message, write_frame};
+use super::frame::{encode_frame, expect_message, write_frame};
 use crate::host::unmapped;
 use crate::trust::certificate;
 
@@ -70,6 +70,6 @@ async fn receive(us: &Dialler, connection: &Connection, stream: &mut quinn::Recv
     let (Some(node), Some(certificate)) = (us.member_at(connection), certificate_of(connection)) else {
         return Err(io::Error::other("not a server of this cluster"));
     };
-    let probe = read_message(stream, JOIN_FRAME_BYTES_MAX).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
+    let probe = expect_message(stream, JOIN_FRAME_BYTES_MAX).await?;
     Ok(Received { node, certificate, address: unmapped(connection.remote_address()), probe })
 }

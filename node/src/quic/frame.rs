@@ -33,6 +33,14 @@ pub async fn read_message<T: DeserializeOwned>(stream: &mut RecvStream, bytes_ma
     frame.map(|frame| decode(frame).map_err(io::Error::other)).transpose()
 }
 
+/// Reads a message that has to come.
+///
+/// # Errors
+/// As for [`read_message`], or the stream ended before the message.
+pub async fn expect_message<T: DeserializeOwned>(stream: &mut RecvStream, bytes_max: usize) -> io::Result<T> {
+    Ok(read_message(stream, bytes_max).await?.ok_or(io::ErrorKind::UnexpectedEof)?)
+}
+
 /// Reads the content of one frame into `buffer`. `None` when the stream ended between frames.
 ///
 /// # Errors

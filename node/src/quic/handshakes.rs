@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_is_linked_although_its_own_address_floods() {
+    fn member_connects_despite_a_flood_from_its_own_address() {
         let all = Arc::new(Handshakes::default());
         let mut other = [all.take(address(1), true).unwrap()];
         let mut flood: Vec<_> = (0..10 * HANDSHAKES_MAX).map(|_| all.take(address(3), true).unwrap()).collect();

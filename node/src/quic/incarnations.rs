@@ -87,7 +87,7 @@ pub(super) enum HelloRejection {
 #[derive(Debug, Default)]
 pub(super) struct Incarnations {
     /// Serializes registrations, so that two incarnations of one node cannot race.
-    turn: tokio::sync::Mutex<()>,
+    registering: tokio::sync::Mutex<()>,
     links: Mutex<HashMap<u64, Vec<(Incarnation, Connection)>>>,
 }
 
@@ -120,7 +120,7 @@ impl Incarnations {
         hello: &Hello,
         connection: &Connection,
     ) -> Result<Registration, HelloRejection> {
-        let _turn = self.turn.lock().await;
+        let _registering = self.registering.lock().await;
         let address = unmapped(connection.remote_address());
         let check = registry.check_hello(hello, address);
         if check != HelloCheck::Known {

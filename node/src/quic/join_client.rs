@@ -11,7 +11,7 @@ use rustls::pki_types::CertificateDer;
 use wire::limits::PEER_FRAME_BYTES_MAX;
 use wire::replication::join::{CaCertificates, JoinReply, JoinRequest, KnownPeers};
 
-use super::connection::{close_when_silent, explain_connect_error, is_alpn_mismatch, transport};
+use super::connection::{client_config, close_when_silent, explain_connect_error, is_alpn_mismatch};
 use super::dial;
 use super::frame::{encode_frame, read_message, write_frame};
 use crate::limits::{FATAL_EXIT_DELAY, JOIN_TIMEOUT, ROUND_TRIP_MAX};
@@ -37,8 +37,7 @@ pub(super) struct Reached {
 /// # Errors
 /// The node cannot be reached, or its CA is not the pinned one.
 pub(super) async fn reach(address: &str, pin: Pin) -> Result<Reached, JoinError> {
-    let mut client = quinn::ClientConfig::new(Arc::new(setup::join_client(pin)?));
-    client.transport_config(Arc::new(transport()));
+    let client = client_config(setup::join_client(pin)?);
     // A name may lead to several servers. One of another cluster ends its own attempt and no other.
     let wrong = Arc::new(Mutex::new(None));
     let seen = wrong.clone();

@@ -15,15 +15,14 @@ use tokio::sync::{Notify, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 use wire::limits::PEER_FRAME_BYTES_MAX;
-use wire::replication::decode;
-use wire::replication::encode;
 use wire::replication::rpc::{Datagram, Hello, PeerReply, PeerRequest};
+use wire::replication::{decode, encode};
 
 use super::address_book::AddressBook;
 use super::connection::{CLOSED, NOT_A_MEMBER_YET, close_when_silent, is_starting, key_of};
 use super::dial;
 use super::dialler::Dialler;
-use super::frame::{encode_frame, read_frame, read_message, write_frame};
+use super::frame::{encode_frame, expect_message, read_frame, write_frame};
 use super::incarnations::{KeyCheck, Registration, answers_now, close_as_dead};
 use super::link_stats::LinkStats;
 use crate::env::Clock;
@@ -97,13 +96,21 @@ pub enum CallError {
 pub struct Peer {
     clock: Clock,
     id: u64,
-    addresses: Arc<watch::Sender<AddressBook>>,
+    shared: Arc<Shared>,
     connection: watch::Receiver<Option<Connection>>,
-    stats: Arc<LinkStats>,
-    lost: Arc<Mutex<Instant>>,
-    arrived: Arc<Notify>,
     streams: Mutex<HashMap<Lane, Stream>>,
     dialling: AbortHandle,
+}
+
+/// State that a [`Peer`] shares with its dialling task.
+#[derive(Debug)]
+struct Shared {
+    addresses: watch::Sender<AddressBook>,
+    stats: LinkStats,
+    /// End of the last link, or the time at which dialling began.
+    lost: Mutex<Instant>,
+    /// Notified when the peer has dialled this node.
+    arrived: Notify,
 }
 
 impl Drop for Peer {
@@ -125,15 +132,12 @@ impl Peer {
     pub(super) fn new(dialler: Arc<Dialler>, id: u64, address: &str, reached: Option<SocketAddr>) -> Self {
         let mut addresses = AddressBook::listed(address);
         addresses.reached = reached;
-        let addresses = Arc::new(watch::Sender::new(addresses));
         let (connected, connection) = watch::channel(None);
-        let (arrived, stats) = (Arc::new(Notify::new()), Arc::new(LinkStats::default()));
-        let clock = dialler.clock;
-        let lost = Arc::new(Mutex::new(clock.now()));
-        let keep =
-            keep_connected(dialler, id, addresses.clone(), arrived.clone(), connected, stats.clone(), lost.clone());
-        let dialling = tokio::spawn(keep).abort_handle();
-        Peer { clock, id, addresses, connection, stats, lost, arrived, streams: Mutex::default(), dialling }
+        let (clock, addresses) = (dialler.clock, watch::Sender::new(addresses));
+        let lost = Mutex::new(clock.now());
+        let shared = Arc::new(Shared { addresses, stats: LinkStats::default(), lost, arrived: Notify::new() });
+        let dialling = tokio::spawn(keep_connected(dialler, id, shared.clone(), connected)).abort_handle();
+        Peer { clock, id, shared, connection, streams: Mutex::default(), dialling }
     }
 
     /// Node id of the peer.
@@ -148,15 +152,15 @@ impl Peer {
 
     /// Measurements of the link to the peer.
     pub fn stats(&self) -> &LinkStats {
-        &self.stats
+        &self.shared.stats
     }
 
     /// Round trip to the peer, as last measured.
     pub fn round_trip(&self) -> Duration {
         if let Some(connection) = &*self.connection.borrow() {
-            self.stats.measured(connection.rtt());
+            self.shared.stats.measured(connection.rtt());
         }
-        self.stats.round_trip()
+        self.shared.stats.round_trip()
     }
 
     /// STREAM frames sent on the current connection, including retransmissions. It grows while the peer acknowledges.
@@ -174,7 +178,7 @@ impl Peer {
 
     /// Time since the last link ended, or since dialling began; `None` while a link is open.
     pub fn unreached_for(&self) -> Option<Duration> {
-        let lost = *self.lost.lock().expect("nobody panics while holding this lock");
+        let lost = *self.shared.lost.lock().expect("nobody panics while holding this lock");
         (!self.is_connected()).then(|| self.clock.now() - lost)
     }
 
@@ -187,12 +191,12 @@ impl Peer {
 
     /// Records that the peer has dialled this node, so that the next attempt to reach it begins at once.
     pub fn arrived(&self) {
-        self.arrived.notify_one();
+        self.shared.arrived.notify_one();
     }
 
     /// Replaces the address in the list of members.
     pub fn set_address(&self, address: &str) {
-        self.addresses.send_if_modified(|addresses| {
+        self.shared.addresses.send_if_modified(|addresses| {
             let changed = addresses.listed != address;
             if changed {
                 address.clone_into(&mut addresses.listed);
@@ -203,7 +207,7 @@ impl Peer {
 
     /// Replaces the address at which the member `reporter` reaches this peer; `None` if it does not reach it.
     pub fn note_address(&self, reporter: u64, address: Option<&str>) {
-        self.addresses.send_if_modified(|addresses| addresses.report(reporter, address));
+        self.shared.addresses.send_if_modified(|addresses| addresses.report(reporter, address));
     }
 
     /// Public key that the peer has proven over the present link.
@@ -247,7 +251,7 @@ impl Peer {
 
     /// Address of the present or the last link, and the one in the list of members. Names are not looked up.
     pub fn known_addresses(&self) -> Vec<SocketAddr> {
-        let addresses = self.addresses.borrow();
+        let addresses = self.shared.addresses.borrow();
         let listed = crate::host::literal(&addresses.listed).filter(|listed| addresses.reached != Some(*listed));
         addresses.reached.into_iter().chain(listed).collect()
     }
@@ -268,12 +272,11 @@ impl Peer {
     pub async fn call_with_content(
         &self,
         request: &PeerRequest<'_>,
-        content: impl std::io::Read,
+        mut content: impl std::io::Read,
         chunk_bytes: usize,
         timeout: Duration,
     ) -> Result<PeerReply, CallError> {
         let frame = encode_frame(request);
-        let mut content = content;
         self.exchange(Lane::Snapshot, timeout, async |stream| {
             write_frame(&mut stream.send, &frame).await?;
             let mut chunk = vec![0; chunk_bytes];
@@ -354,18 +357,15 @@ fn is_stop(error: &io::Error) -> bool {
 async fn keep_connected(
     dialler: Arc<Dialler>,
     id: u64,
-    addresses: Arc<watch::Sender<AddressBook>>,
-    arrived: Arc<Notify>,
+    shared: Arc<Shared>,
     connected: watch::Sender<Option<Connection>>,
-    stats: Arc<LinkStats>,
-    lost: Arc<Mutex<Instant>>,
 ) {
+    let Shared { addresses, stats, lost, arrived } = &*shared;
     let mut known = addresses.subscribe();
     let mut backoff = DIAL_BACKOFF_MIN;
     let (mut last_error, mut new) = (String::new(), true);
     loop {
-        let dialled = dial_concurrently(&dialler, id, &mut known, &arrived).await;
-        match dialled {
+        match dial_concurrently(&dialler, id, &mut known, arrived).await {
             Ok(((connection, registration), address)) => {
                 stats.measured(connection.rtt());
                 tracing::info!(peer = format_args!("{id:016x}"), %address, "connected");
@@ -378,7 +378,7 @@ async fn keep_connected(
                 connected.send_replace(Some(connection.clone()));
                 dialler.changed.send_replace(());
                 let reason = tokio::select! {
-                    reason = read_datagrams(&connection, &stats, dialler.clock) => reason,
+                    reason = read_datagrams(&connection, stats, dialler.clock) => reason,
                     // On a high-latency link, lost packets take some round trips to be repeated.
                     () = close_when_silent(&connection, 6 * connection.rtt()) => ConnectionError::TimedOut,
                 };
@@ -405,7 +405,7 @@ async fn keep_connected(
         tokio::select! {
             () = tokio::time::sleep(backoff) => backoff = (backoff * 2).min(DIAL_BACKOFF_MAX),
             () = arrived.notified() => backoff = DIAL_BACKOFF_MIN,
-            changed = known.changed() => if changed.is_err() { return },
+            _ = known.changed() => {}
         }
     }
 }
@@ -444,7 +444,7 @@ async fn dial_concurrently(
             if attempts.len() < DIALS_MAX {
                 let dialler = dialler.clone();
                 attempts.spawn(async move {
-                    let attempt = |remote| dial(dialler.clone(), id, remote);
+                    let attempt = |remote| with_dial_timeout(dial(dialler.clone(), id, remote));
                     dial::first(&candidates, attempt).await
                 });
             }
@@ -456,16 +456,13 @@ async fn dial_concurrently(
             }
         }
     };
-    tokio::time::timeout(DIAL_TIMEOUT, many).await.unwrap_or_else(|_| Err(no_answer()))
+    with_dial_timeout(many).await
 }
 
 async fn dial(dialler: Arc<Dialler>, id: u64, remote: SocketAddr) -> io::Result<(Connection, Registration)> {
-    let attempt = async {
-        let connection = dialler.connect_peer(id, remote).await?;
-        let registration = greeted(&dialler, id, &connection).await?;
-        Ok((connection, registration))
-    };
-    tokio::time::timeout(DIAL_TIMEOUT, attempt).await.unwrap_or_else(|_| Err(no_answer()))
+    let connection = dialler.connect_peer(id, remote).await?;
+    let registration = authenticate(&dialler, id, &connection).await?;
+    Ok((connection, registration))
 }
 
 /// Returns the id of the member that answers at an address.
@@ -473,21 +470,22 @@ pub(super) async fn visit(dialler: Arc<Dialler>, remote: SocketAddr) -> io::Resu
     let attempt = async {
         let connection = dialler.connect_any(remote).await?;
         let id = dialler.member_at(&connection).ok_or_else(|| io::Error::other("its certificate names no server"))?;
-        let _registration = greeted(&dialler, id, &connection).await?;
+        let _registration = authenticate(&dialler, id, &connection).await?;
         Ok(id)
     };
-    tokio::time::timeout(DIAL_TIMEOUT, attempt).await.unwrap_or_else(|_| Err(no_answer()))
+    with_dial_timeout(attempt).await
 }
 
-fn no_answer() -> io::Error {
-    io::Error::new(io::ErrorKind::TimedOut, "no answer (UDP)")
+async fn with_dial_timeout<T>(attempt: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    let no_answer = |_| io::Error::new(io::ErrorKind::TimedOut, "no answer (UDP)");
+    tokio::time::timeout(DIAL_TIMEOUT, attempt).await.map_err(no_answer)?
 }
 
-/// Exchanges hellos over a new connection. If it is closed instead, the reason may concern this node.
-async fn greeted(dialler: &Dialler, id: u64, connection: &Connection) -> io::Result<Registration> {
+/// Checks the peer's key and exchanges hellos. If the connection is closed instead, the reason may concern this node.
+async fn authenticate(dialler: &Dialler, id: u64, connection: &Connection) -> io::Result<Registration> {
     if dialler.has_own_key(connection) {
         // Such a hello is never answered. Only the reason for the refusal is of interest.
-        let _ = greet(dialler, dialler.node, connection, KeyCheck::Unknown).await;
+        let _ = exchange_hellos(dialler, dialler.node, connection, KeyCheck::Unknown).await;
         if let Some(reason) = connection.close_reason() {
             dialler.ended_by_own_key(connection.remote_address(), &reason);
         }
@@ -498,30 +496,34 @@ async fn greeted(dialler: &Dialler, id: u64, connection: &Connection) -> io::Res
         // Nothing from an impostor is believed, not even its reason for closing.
         return Err(io::Error::other(WRONG_SERVER));
     }
-    let greeted = greet(dialler, id, connection, key_check).await;
+    let registration = exchange_hellos(dialler, id, connection, key_check).await;
     if key_check == KeyCheck::Unknown {
-        return greeted;
+        return registration;
     }
-    if let (Err(_), Some(reason)) = (&greeted, connection.close_reason()) {
+    if let (Err(_), Some(reason)) = (&registration, connection.close_reason()) {
         dialler.ended(id, connection.remote_address(), &reason);
         if is_starting(&reason) {
             return Err(io::Error::other(NOT_A_MEMBER_YET));
         }
     }
-    greeted
+    registration
 }
 
 /// Sends this node's hello and checks the answer.
 ///
 /// An unknown node may be a member that this node has not learnt of yet. It learns this node's address from the
 /// connection, and its hello is ignored.
-async fn greet(dialler: &Dialler, id: u64, connection: &Connection, key_check: KeyCheck) -> io::Result<Registration> {
+async fn exchange_hellos(
+    dialler: &Dialler,
+    id: u64,
+    connection: &Connection,
+    key_check: KeyCheck,
+) -> io::Result<Registration> {
     let (mut send, mut recv) = connection.open_bi().await?;
     write_frame(&mut send, &encode_frame(&dialler.registry.hello(id))).await?;
     // A member that knows this node stops reading after the hello.
     let _ = write_frame(&mut send, &encode_frame(&dialler.registry.cross_signatures())).await;
-    let answer = read_message(&mut recv, wire::limits::JOIN_FRAME_BYTES_MAX).await?;
-    let answer: Hello = answer.ok_or(io::ErrorKind::UnexpectedEof)?;
+    let answer: Hello = expect_message(&mut recv, wire::limits::JOIN_FRAME_BYTES_MAX).await?;
     if answer.node != id {
         return Err(io::Error::other(format!("node {:016x} answered", answer.node)));
     }

@@ -21,13 +21,13 @@ use wire::replication::join::{Probe, ProbeReply};
 use super::connection::transport;
 use super::dial;
 use super::endpoint::{EndpointError, Peers};
-use super::frame::{encode_frame, read_message, write_frame};
+use super::frame::{encode_frame, expect_message, write_frame};
 use super::join_client::reach;
 use crate::limits::{JOIN_CONNECTIONS_MAX, PROBE_BACK_TIMEOUT, PROBE_TIMEOUT};
 use crate::trust::fingerprint::Pin;
 use crate::trust::setup;
 
-/// Reasons why cannot admit a joining node under its address.
+/// Reasons why the reachability check of a joining node failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ProbeError {
     /// The leader does not reach the joining node. The text names the protocol and the error.
@@ -44,7 +44,7 @@ impl Peers {
     /// One of the two does not reach the other.
     pub async fn probe(&self, address: &str, key: Pin, leader: &str) -> Result<(), ProbeError> {
         let (udp, tcp) =
-            tokio::join!(self.ask_back(address, key, leader), timeout(PROBE_TIMEOUT, accepts_tcp(address)));
+            tokio::join!(self.probe_over_udp(address, key, leader), timeout(PROBE_TIMEOUT, accepts_tcp(address)));
         let failed = udp?;
         match tcp {
             Ok(Ok(())) => {}
@@ -54,10 +54,10 @@ impl Peers {
         failed.map_or(Ok(()), |error| Err(ProbeError::OneWay(error)))
     }
 
-    async fn ask_back(&self, address: &str, key: Pin, leader: &str) -> Result<Option<String>, ProbeError> {
+    async fn probe_over_udp(&self, address: &str, key: Pin, leader: &str) -> Result<Option<String>, ProbeError> {
         let unreached = |error: &dyn std::fmt::Display| ProbeError::Unreached(format!("over UDP: {error}"));
         let config = setup::probe_client(key).map_err(|error| unreached(&error))?;
-        let dialled = timeout(PROBE_TIMEOUT, self.dial_joiner(address, config)).await;
+        let dialled = timeout(PROBE_TIMEOUT, self.dialler.connect_joiner(address, config)).await;
         let connection = dialled.map_err(|_| unreached(&"no answer"))?.map_err(|error| unreached(&error))?;
         // The joining node's attempt to reach the leader takes part of this time.
         let answer = timeout(PROBE_TIMEOUT, ask(&connection, leader)).await;
@@ -69,8 +69,7 @@ impl Peers {
 async fn ask(connection: &Connection, leader: &str) -> io::Result<Option<String>> {
     let (mut send, mut recv) = connection.open_bi().await?;
     write_frame(&mut send, &encode_frame(&Probe { leader: leader.to_owned() })).await?;
-    let reply = read_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?;
-    let reply: ProbeReply = reply.ok_or(io::ErrorKind::UnexpectedEof)?;
+    let reply: ProbeReply = expect_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?;
     Ok(reply.failed.map(|text| text.chars().filter(|c| !c.is_control()).take(200).collect()))
 }
 
@@ -129,7 +128,7 @@ async fn answer_all(endpoint: quinn::Endpoint, ca_pin: Pin) {
 async fn answer(incoming: quinn::Incoming, ca_pin: Pin) -> io::Result<()> {
     let connection = incoming.await?;
     let (mut send, mut recv) = connection.accept_bi().await?;
-    let probe: Probe = read_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
+    let probe: Probe = expect_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?;
     let failed = match timeout(PROBE_BACK_TIMEOUT, reach(&probe.leader, ca_pin)).await {
         Ok(Ok(_)) => None,
         Ok(Err(error)) => Some(error.to_string()),

@@ -289,7 +289,7 @@ async fn start_raft(
         .await
         .map_err(|error| raft_error(&error))?;
     network.know(&raft);
-    if identity.founder && !identity.begun && !raft.is_initialized().await.map_err(|error| raft_error(&error))? {
+    if identity.bootstrapped && !identity.begun && !raft.is_initialized().await.map_err(|error| raft_error(&error))? {
         let members = BTreeMap::from([(me.id, Peer::from_member(me))]);
         raft.initialize(members).await.map_err(|error| raft_error(&error))?;
     }

@@ -11,7 +11,7 @@ use wire::frame::Splitter;
 use wire::limits::{IDLE_TIMEOUT_MS_MAX, PIPELINE_MAX, SERIAL_SEGMENT_BYTES_MAX};
 use wire::samira2::PREFACE;
 
-use crate::bridge::{CallReplies, ConnId, ConnKey, Event, Origin, Outgoing, OutgoingKind, Turn};
+use crate::bridge::{CallReplies, ConnId, ConnKey, Event, InputBatch, Origin, Outgoing, OutgoingKind};
 use crate::env::{Clock, Entropy};
 use crate::fairness::network::Network;
 use crate::storage::Queries;
@@ -32,7 +32,7 @@ pub struct Parts {
     /// Threads that read the keys of devices.
     pub queries: Queries,
     /// Requests to the service.
-    pub turns: mpsc::Sender<Turn>,
+    pub batches: mpsc::Sender<InputBatch>,
     /// Replies and events from the service.
     pub replies: CallReplies,
 }
@@ -45,7 +45,7 @@ pub(super) struct Connection<'p> {
     parts: &'p Parts,
     conn: ConnId,
     /// Reserved channel capacity for the close event, so that it is never lost.
-    end: Option<mpsc::Permit<'p, Turn>>,
+    end: Option<mpsc::Permit<'p, InputBatch>>,
     frames: mpsc::Receiver<Outgoing>,
     /// Whether the service has sent its last frame.
     pub(super) is_closed: bool,
@@ -73,7 +73,7 @@ impl<'p> Connection<'p> {
         let connection = Connection {
             parts,
             conn,
-            end: Some(parts.turns.reserve().await.ok()?),
+            end: Some(parts.batches.reserve().await.ok()?),
             frames: parts.replies.expect(conn, network, true, SERIAL_FRAMES_MAX).frames,
             is_closed: false,
             preface: &PREFACE,
@@ -87,8 +87,8 @@ impl<'p> Connection<'p> {
             login_by: Some(now + SERIAL_LOGIN_TIMEOUT),
         };
         parts
-            .turns
-            .send(Turn { events: vec![Event::SerialOpened { conn, origin, device }], ..Turn::default() })
+            .batches
+            .send(InputBatch { events: vec![Event::SerialOpened { conn, origin, device }], ..InputBatch::default() })
             .await
             .ok()?;
         Some(connection)
@@ -114,7 +114,7 @@ impl<'p> Connection<'p> {
             let rest = self.received.split_off(len);
             let bytes = std::mem::replace(&mut self.received, rest);
             let events = vec![Event::Frame { conn: self.conn, range: 0..len }];
-            self.parts.turns.send(Turn { bytes, events, ..Turn::default() }).await.ok()?;
+            self.parts.batches.send(InputBatch { bytes, events, ..InputBatch::default() }).await.ok()?;
         }
         Some(())
     }
@@ -177,7 +177,7 @@ impl Drop for Connection<'_> {
     fn drop(&mut self) {
         self.parts.replies.forget(self.conn);
         if let Some(end) = self.end.take() {
-            end.send(Turn { events: vec![Event::Closed { conn: self.conn }], ..Turn::default() });
+            end.send(InputBatch { events: vec![Event::Closed { conn: self.conn }], ..InputBatch::default() });
         }
     }
 }

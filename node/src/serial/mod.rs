@@ -93,7 +93,7 @@ impl SerialLinks {
         }
         std::thread::Builder::new()
             .name("serial".into())
-            .spawn(move || runtime.block_on(parts.turns.closed()))
+            .spawn(move || runtime.block_on(parts.batches.closed()))
             .map(drop)
     }
 }

@@ -59,9 +59,9 @@ use self::legacy::Legacy;
 use self::sessions::{Session, Sessions};
 use self::v2::V2;
 use self::work::{Client, SessionTicket};
-use crate::bridge::{Answers, CallReplies, ConnId, Event, Origin, Outgoing, Replies, Security, Turn};
+use crate::bridge::{Answers, CallReplies, ConnId, Event, InputBatch, Origin, Outgoing, Replies, Security};
 use crate::env::{Clock, Entropy};
-use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_TURN};
+use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_PASS};
 use crate::raft::Consensus;
 use crate::raft::election::leader::Leadership;
 use crate::raft::io::gossip::Received;
@@ -110,9 +110,9 @@ pub struct Parts {
 #[derive(Debug)]
 pub struct Inputs {
     /// Frames and other events of client sockets.
-    pub turns: mpsc::Receiver<Turn>,
+    pub turns: mpsc::Receiver<InputBatch>,
     /// Frames and other events of gRPC calls.
-    pub called: mpsc::Receiver<Turn>,
+    pub called: mpsc::Receiver<InputBatch>,
     /// Outcomes of writes.
     pub completions: mpsc::Receiver<Vec<Completion>>,
     /// Effects of applied entries.
@@ -294,7 +294,7 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                 }
                 turn = turns.recv() => match turn {
                     Some(turn) => {
-                        was_long = turn.events.len() >= FRAMES_PER_TURN;
+                        was_long = turn.events.len() >= FRAMES_PER_PASS;
                         self.turn(turn);
                     }
                     None => return,
@@ -325,8 +325,8 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
         }
     }
 
-    fn turn(&mut self, turn: Turn) {
-        let Turn { mut bytes, events, untaken } = turn;
+    fn turn(&mut self, turn: InputBatch) {
+        let InputBatch { mut bytes, events, untaken } = turn;
         self.v2.note_time(self.backend.clock.monotonic());
         // A client that has already ended its connection does not wait for the answers to its last frames.
         let left: BTreeSet<ConnId> = events.iter().filter_map(Event::end_of).collect();

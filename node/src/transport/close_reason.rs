@@ -1,7 +1,5 @@
 //! Reasons for which a connection is closed.
 
-use super::outbox::Overflow;
-
 /// Reason for which a connection is closed.
 #[derive(Debug, PartialEq, Eq, Clone, Copy)]
 pub(super) enum CloseReason {
@@ -33,10 +31,4 @@ pub(super) enum CloseReason {
     MemoryFull,
     /// The server stops.
     Stopping,
-}
-
-impl From<Overflow> for CloseReason {
-    fn from(Overflow: Overflow) -> CloseReason {
-        CloseReason::OutboxFull
-    }
 }

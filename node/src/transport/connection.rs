@@ -2,8 +2,8 @@
 //!
 //! [`Phase`] shows the lifecycle of a connection. The data path is the same in every phase:
 //!
-//! * Input: [`Connection::read`] takes bytes from the socket, `decrypt` opens the records of TLS, and `hand_on` gives
-//!   the plaintext to the phase. The first bytes are sniffed, and later ones are split into frames for the service.
+//! * Input: [`Connection::read`] takes bytes from the socket, `decrypt` opens TLS records, and `handle_plaintext` gives
+//!   the result to the phase. The first bytes are sniffed, and later ones are split into frames for the service.
 //! * Output: [`Connection::send`] encrypts a message and queues it, and `flush` writes the queue to the socket.
 //!
 //! Invariants:
@@ -27,12 +27,12 @@ use super::handshake_queue::{HandshakeQueue, Ticket};
 use super::listener::{Admission, ConnectionKind, Incoming};
 use super::outbox::Outbox;
 use super::phase::{InputBuffer, Phase};
-use super::refusal::{CloseMessage, Refusal};
+use super::refusal::{Refusal, encode_close};
 use super::sniff::{Layer, Sniffed, sniff};
 use super::tls::{Tls, wants_http2};
-use crate::bridge::{AnswerMemory, ConnId, Event, HandedOver, Outgoing, OutgoingKind, Security, Turn};
+use crate::bridge::{AnswerMemory, ConnId, Event, HandedOver, InputBatch, Outgoing, OutgoingKind, Security};
 use crate::limits::{
-    BYE_TIMEOUT, FRAME_TIMEOUT, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, READ_BYTES_PER_TURN,
+    BYE_TIMEOUT, FRAME_TIMEOUT, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, READ_BYTES_PER_PASS,
     TLS_RECORD_BYTES_MAX,
 };
 use crate::slot_pool::HeldSlots;
@@ -41,33 +41,30 @@ use crate::slot_pool::HeldSlots;
 /// unread bytes would reset the connection, and could destroy the last reply on its way.
 const LINGER: Duration = Duration::from_secs(1);
 
-/// Resources of the poll loop that a connection uses during its turn.
+/// Resources of the poll loop that a connection uses while it is served.
 pub(super) struct Io<'a> {
     /// Time at the beginning of this pass of the loop.
     pub(super) now: Instant,
-    /// Turn that collects frames and events for the service.
-    pub(super) turn: &'a mut Turn,
-    /// Connection limits and admission policy.
+    /// Collects frames and events for the service.
+    pub(super) batch: &'a mut InputBatch,
     pub(super) admission: &'a mut Admission,
-    /// Configuration for connections with TLS.
     pub(super) tls: &'a Arc<rustls::ServerConfig>,
     /// Whether HTTP/2 is served by the gRPC thread.
     pub(super) serves_http2: bool,
     /// Number of TLS handshakes that may still continue in this pass of the loop.
     pub(super) handshakes_left: &'a mut usize,
-    /// Connections that wait to begin their TLS handshake.
     pub(super) handshakes: &'a mut HandshakeQueue,
 }
 
-/// State of an open connection after its turn.
+/// State of an open connection after it was served.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Pumped {
     /// The connection waits for the next event.
     Idle,
-    /// The connection has used up its byte budget and needs another turn.
+    /// The connection has used up its byte budget and needs another pass.
     More,
     /// The connection speaks HTTP/2 and must be handed over, see [`Connection::into_handed_over`].
-    Elsewhere,
+    HandedOver,
 }
 
 /// Receiving side of a socket.
@@ -90,7 +87,7 @@ enum Permit {
     NotRequested,
     /// The ClientHello waits in the queue. Nothing more is read meanwhile.
     Queued(Ticket),
-    /// The ClientHello is answered in the next turn.
+    /// The ClientHello is answered in the next pass.
     Granted,
     /// The handshake has begun.
     Used,
@@ -109,11 +106,11 @@ pub(super) struct LoopState {
 
 #[derive(Debug)]
 pub(super) struct Connection {
-    id: ConnId,
-    peer: SocketAddr,
-    kind: ConnectionKind,
+    pub(super) id: ConnId,
+    pub(super) peer: SocketAddr,
+    pub(super) kind: ConnectionKind,
     phase: Phase,
-    socket: TcpStream,
+    pub(super) socket: TcpStream,
     receiving: Receiving,
     writable: bool,
     /// Whether the poller has reported the end of the client's input, which may not be read yet.
@@ -122,7 +119,7 @@ pub(super) struct Connection {
     tls: Option<Box<Tls>>,
     outbox: Outbox,
     /// Whether the service knows the connection, and must be notified when it is closed.
-    announced: bool,
+    pub(super) announced: bool,
     pub(super) noted: LoopState,
 }
 
@@ -160,28 +157,8 @@ impl Connection {
         Some(HandedOver { socket: self.socket.into(), peer: self.peer, read, secure, refused, slots })
     }
 
-    pub(super) fn id(&self) -> ConnId {
-        self.id
-    }
-
-    pub(super) fn peer(&self) -> SocketAddr {
-        self.peer
-    }
-
     pub(super) fn incoming(&self) -> Incoming {
         Incoming { conn: self.id, address: self.peer.ip() }
-    }
-
-    pub(super) fn kind(&self) -> ConnectionKind {
-        self.kind
-    }
-
-    pub(super) fn announced(&self) -> bool {
-        self.announced
-    }
-
-    pub(super) fn socket(&mut self) -> &mut TcpStream {
-        &mut self.socket
     }
 
     /// Heap bytes that the connection holds.
@@ -190,7 +167,7 @@ impl Connection {
         records + self.phase.buffered_bytes() + self.outbox.bytes()
     }
 
-    /// Records readiness from the poller. Returns `true` if the connection needs a turn.
+    /// Records readiness from the poller. Returns `true` if the connection has work.
     pub(super) fn handle_readiness(&mut self, event: &Readiness) -> bool {
         let readable = event.is_readable() || event.is_read_closed();
         self.writable |= event.is_writable();
@@ -208,7 +185,7 @@ impl Connection {
         if let Permit::Queued(ticket) = self.permit { Some(ticket) } else { None }
     }
 
-    /// Lets the queued TLS handshake begin in the next turn. The client has until `until` for its first whole frame,
+    /// Lets the queued TLS handshake begin in the next pass. The client has until `until` for its first whole frame,
     /// because the wait was not its fault.
     pub(super) fn grant_handshake(&mut self, until: Instant) {
         self.permit = Permit::Granted;
@@ -275,8 +252,8 @@ impl Connection {
     /// Returns `false` if the reason cannot be sent; the caller must remove the connection then.
     pub(super) fn send_close_reason(&mut self, reason: CloseReason, now: Instant) -> bool {
         let codec = self.phase.exchange().and_then(|exchange| exchange.dialect);
-        let (Some(codec), Some(message)) = (codec, CloseMessage::of(reason)) else { return false };
-        if self.send(message.encode(codec), None, now).is_err() {
+        let Some(message) = codec.and_then(|codec| encode_close(codec, reason)) else { return false };
+        if self.send(message, None, now).is_err() {
             return false;
         }
         self.drain(now);
@@ -336,13 +313,13 @@ impl Connection {
         let had_ended = self.receiving == Receiving::Ended;
         self.flush(io.now)?;
         if self.permit == Permit::Granted {
-            self.hand_on(&[], io)?;
+            self.handle_plaintext(&[], io)?;
         }
         let more = self.read(scratch, io)?;
         self.flush(io.now)?;
         let has_ended = self.receiving == Receiving::Ended;
         match &self.phase {
-            Phase::HandedOver { .. } => return Ok(Pumped::Elsewhere),
+            Phase::HandedOver { .. } => return Ok(Pumped::HandedOver),
             Phase::Draining { .. } if self.outbox.is_empty() => {
                 if has_ended || self.socket.shutdown(Shutdown::Write).is_err() {
                     return Err(CloseReason::Finished);
@@ -362,7 +339,7 @@ impl Connection {
                 return Err(CloseReason::EndOfInput);
             }
             Phase::Open(_) | Phase::Answering(_) if has_ended && !had_ended => {
-                io.turn.events.push(Event::Ended { conn: self.id });
+                io.batch.events.push(Event::Ended { conn: self.id });
             }
             _ => {}
         }
@@ -372,12 +349,12 @@ impl Connection {
     /// Reads until the socket is empty, this side reads no more, or the budget is used up. Returns `true` in the last
     /// case.
     fn read(&mut self, scratch: &mut [u8], io: &mut Io<'_>) -> Result<bool, CloseReason> {
-        self.phase.begin_turn();
+        self.phase.begin_pass();
         if self.phase.reads(self.outbox.bytes()) {
-            // Whole frames may be left from the last turn, or from a time when the pipeline was full.
-            self.phase.split(&[], self.id, io.turn);
+            // Whole frames may be left from the last pass, or from a time when the pipeline was full.
+            self.phase.split(&[], self.id, io.batch);
         }
-        let mut budget = READ_BYTES_PER_TURN;
+        let mut budget = READ_BYTES_PER_PASS;
         let mut more = loop {
             let is_queued = self.handshake_ticket().is_some();
             if is_queued || !self.phase.reads(self.outbox.bytes()) || self.receiving != Receiving::Ready {
@@ -415,7 +392,7 @@ impl Connection {
 
     /// Decrypts bytes from the socket if the client uses TLS. They follow the space left for a partial record.
     fn decrypt(&mut self, bytes: &mut [u8], io: &mut Io<'_>) -> Result<(), CloseReason> {
-        let Some(tls) = &mut self.tls else { return self.hand_on(bytes, io) };
+        let Some(tls) = &mut self.tls else { return self.handle_plaintext(bytes, io) };
         let was_established = tls.is_established();
         let received = tls.receive(bytes);
         if !received.answer.is_empty() {
@@ -427,7 +404,7 @@ impl Connection {
         if received.closed {
             self.receiving = Receiving::Ended;
         }
-        self.hand_on(&received.plain, io)?;
+        self.handle_plaintext(&received.plain, io)?;
         if let Some(error) = received.failed {
             tracing::debug!(peer = %self.peer, %error, "TLS failed");
             self.drain(io.now);
@@ -436,7 +413,7 @@ impl Connection {
     }
 
     /// Gives plaintext to the phase that it belongs to. Phases that expect none discard it.
-    fn hand_on(&mut self, plain: &[u8], io: &mut Io<'_>) -> Result<(), CloseReason> {
+    fn handle_plaintext(&mut self, plain: &[u8], io: &mut Io<'_>) -> Result<(), CloseReason> {
         if let Phase::Sniffing { first, .. } = &mut self.phase {
             let first = first.take(plain);
             return self.sniff(first, io);
@@ -444,7 +421,7 @@ impl Connection {
         if let Some(exchange) = self.phase.exchange() {
             exchange.last_received = io.now;
         }
-        self.phase.split(plain, self.id, io.turn);
+        self.phase.split(plain, self.id, io.batch);
         Ok(())
     }
 
@@ -464,7 +441,7 @@ impl Connection {
                     self.permit = Permit::Queued(io.handshakes.push(self.peer.ip().into(), self.id.slot));
                     self.phase.keep_first(first);
                 }
-                Some(true) if io.serves_http2 => self.leave(first, Security::Tls, io)?,
+                Some(true) if io.serves_http2 => self.begin_handover(first, Security::Tls, io)?,
                 _ => {
                     self.permit = Permit::Used;
                     self.tls = Some(Tls::new(io.tls.clone()).map_err(|error| {
@@ -475,7 +452,7 @@ impl Connection {
                     self.decrypt(&mut first.into_owned(), io)?;
                 }
             },
-            Sniffed::Http2 if io.serves_http2 => self.leave(first, self.security(), io)?,
+            Sniffed::Http2 if io.serves_http2 => self.begin_handover(first, self.security(), io)?,
             Sniffed::Http2 | Sniffed::Refused => return Err(CloseReason::Unrecognised),
             Sniffed::Watcher => {
                 self.kind = io.admission.watch(self.incoming(), self.kind).ok_or(CloseReason::Unrecognised)?;
@@ -487,7 +464,7 @@ impl Connection {
     }
 
     /// Marks the connection for the gRPC thread, unless it must be closed without an answer.
-    fn leave(&mut self, first: Cow<'_, [u8]>, secure: Security, io: &mut Io<'_>) -> Result<(), CloseReason> {
+    fn begin_handover(&mut self, first: Cow<'_, [u8]>, secure: Security, io: &mut Io<'_>) -> Result<(), CloseReason> {
         self.kind = io.admission.decide(self.incoming(), self.kind, secure).ok_or(CloseReason::Unrecognised)?;
         self.phase = Phase::HandedOver { read: first.into_owned(), secure };
         Ok(())
@@ -509,10 +486,10 @@ impl Connection {
             self.drain(io.now);
             return Ok(());
         }
-        io.turn.events.push(Event::Opened { conn: self.id, codec, peer: self.peer, secure, asks_for_v2 });
+        io.batch.events.push(Event::Opened { conn: self.id, codec, peer: self.peer, secure, asks_for_v2 });
         self.announced = true;
         self.phase.open(codec, io.now);
-        self.phase.split(frames, self.id, io.turn);
+        self.phase.split(frames, self.id, io.batch);
         Ok(())
     }
 
@@ -539,13 +516,13 @@ impl Connection {
             Some(tls) => tls.encrypt(&message),
             None => message,
         };
-        Ok(self.outbox.push(bytes, held, now)?)
+        self.outbox.push(bytes, held, now)
     }
 
     fn flush(&mut self, now: Instant) -> Result<(), CloseReason> {
         if self.writable && !self.outbox.is_empty() {
-            let flushed = self.outbox.flush(&mut self.socket, now).map_err(|_| CloseReason::Reset)?;
-            self.writable = !flushed.blocked;
+            self.outbox.flush(&mut self.socket, now).map_err(|_| CloseReason::Reset)?;
+            self.writable = self.outbox.is_empty();
         }
         Ok(())
     }

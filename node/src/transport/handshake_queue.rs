@@ -1,8 +1,8 @@
 //! Fair queue of connections whose ClientHello waits for an answer.
 //!
-//! The answer costs a key exchange and a signature, while a client can replay one ClientHello for free. So networks take
-//! turns, and each has a rate limit. A network above its rate is delayed and not refused, because it may be a whole school
-//! behind one NAT address. The connection limit bounds the queue.
+//! The answer costs a key exchange and a signature, while a client can replay one ClientHello for free. So subnets are
+//! served round-robin, and each has a rate limit. One above its rate is delayed and not refused, because it may be a
+//! whole school behind one NAT address. The connection limit bounds the queue.
 
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -26,7 +26,7 @@ pub(super) struct HandshakeQueue {
     /// Slots of the connections. No inner map is empty.
     waiting: BTreeMap<Network, BTreeMap<Ticket, u32>>,
     arrivals: u32,
-    /// Network that had the last turn.
+    /// Network that was served last.
     last: Option<Network>,
     rates: TokenBuckets<Network>,
 }
@@ -36,7 +36,6 @@ impl HandshakeQueue {
         HandshakeQueue { waiting: BTreeMap::new(), arrivals: 0, last: None, rates: TokenBuckets::new(HANDSHAKE_RATE) }
     }
 
-    /// Queues the connection in `slot`.
     pub(super) fn push(&mut self, network: Network, slot: u32) -> Ticket {
         self.arrivals = self.arrivals.wrapping_add(1);
         self.waiting.entry(network).or_default().insert(Ticket(self.arrivals), slot);
@@ -115,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_that_has_left_costs_nothing() {
+    fn removed_connections_do_not_use_up_the_rate() {
         let (mut queue, now) = (HandshakeQueue::new(), Clock::system().monotonic());
         for slot in 0..5000 {
             let ticket = queue.push(SCHOOL, slot);

@@ -10,8 +10,8 @@ use rustix::net::sockopt;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::sync::Notify;
 
-use super::Members;
 use super::refusal::Refusal;
+use super::{Config, Members};
 use crate::bridge::{ConnId, Security};
 use crate::config::args::Plaintext;
 use crate::fairness::connection_slots::{Bounds, Full, SlotId};
@@ -49,28 +49,24 @@ pub(super) struct Admission {
     http2: SlotPool,
     refused: SlotPool,
     watchers: SlotPool,
-    /// Numbers of clients and refused connections on the poll thread.
-    here: Here,
-    /// Number of clients on the gRPC thread.
-    elsewhere: Arc<AtomicUsize>,
-    displaced: Displaced,
+    /// Clients on the poll thread.
+    pub(super) client_count: usize,
+    /// Refused connections on the poll thread that are still open.
+    refused_count: usize,
+    /// Clients on the gRPC thread.
+    grpc_clients: Arc<AtomicUsize>,
+    pub(super) displaced: Displaced,
     /// Number of connections that were refused since the start.
-    refusals: u64,
-}
-
-#[derive(Debug, Default)]
-struct Here {
-    clients: usize,
-    refused: usize,
+    pub(super) refusals: u64,
 }
 
 /// Connections that were evicted for others.
 #[derive(Debug, Default)]
-struct Displaced {
-    /// Connections on the poll thread that are still open.
-    here: Vec<ConnId>,
+pub(super) struct Displaced {
+    /// Connections on the poll thread that are still open, and must be closed at once.
+    pub(super) to_close: Vec<ConnId>,
     /// Number of displaced clients and watchers since the start.
-    count: u64,
+    pub(super) count: u64,
 }
 
 impl Displaced {
@@ -87,8 +83,8 @@ impl Displaced {
 
     fn end(&mut self, holder: Option<Holder>) {
         match holder {
-            Some(Holder::Here(conn)) => self.here.push(conn),
-            Some(Holder::Elsewhere(notice)) => notice.notify_one(),
+            Some(Holder::PollThread(conn)) => self.to_close.push(conn),
+            Some(Holder::Task(notice)) => notice.notify_one(),
             None => {}
         }
     }
@@ -97,9 +93,7 @@ impl Displaced {
 /// Connection that asks for a slot.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Incoming {
-    /// Id of the connection.
     pub(super) conn: ConnId,
-    /// Address of the client.
     pub(super) address: IpAddr,
 }
 
@@ -121,46 +115,25 @@ pub(super) enum ConnectionKind {
 }
 
 impl Admission {
-    /// Creates the slot pools. `elsewhere` is the number of clients on the gRPC thread.
-    pub(super) fn new(plaintext: Plaintext, max_clients: usize, members: Members, elsewhere: Arc<AtomicUsize>) -> Self {
+    pub(super) fn new(config: &Config, grpc_clients: Arc<AtomicUsize>) -> Self {
         let pool = |slots_max: usize| SlotPool::new(Bounds { slots_max, share: slots_max.div_ceil(NETWORK_SHARE) });
         Self {
-            plaintext,
-            members,
-            clients: pool(max_clients),
+            plaintext: config.plaintext,
+            members: config.members.clone(),
+            clients: pool(config.max_clients),
             http2: pool(GRPC_CONNECTIONS_MAX),
             refused: pool(REFUSED_WAITING_MAX),
             watchers: pool(WATCHERS_MAX),
-            here: Here::default(),
-            elsewhere,
+            client_count: 0,
+            refused_count: 0,
+            grpc_clients,
             displaced: Displaced::default(),
             refusals: 0,
         }
     }
 
-    /// Number of clients on the poll thread.
-    pub(super) fn clients(&self) -> usize {
-        self.here.clients
-    }
-
-    /// Number of connections that were refused since the start.
-    pub(super) fn refusals(&self) -> u64 {
-        self.refusals
-    }
-
-    /// Number of connections evicted since the start.
-    pub(super) fn displacements(&self) -> u64 {
-        self.displaced.count
-    }
-
-    /// Whether only watchers are left.
     pub(super) fn has_only_watchers(&self) -> bool {
-        self.here.clients == 0 && self.here.refused == 0
-    }
-
-    /// Takes an evicted connection, which must be closed at once.
-    pub(super) fn next_displaced(&mut self) -> Option<ConnId> {
-        self.displaced.here.pop()
+        self.client_count == 0 && self.refused_count == 0
     }
 
     /// Gives a new connection a slot. Returns `None` if it must be closed without an answer.
@@ -197,7 +170,7 @@ impl Admission {
     ///
     /// Returns `None` if there are too many watchers already.
     pub(super) fn watch(&mut self, who: Incoming, kind: ConnectionKind) -> Option<ConnectionKind> {
-        let slot = self.displaced.acquire(&self.watchers, who.network(), Holder::Here(who.conn)).ok()?;
+        let slot = self.displaced.acquire(&self.watchers, who.network(), Holder::PollThread(who.conn)).ok()?;
         if self.members.include(who.address) {
             self.watchers.lock().note_login(slot, true);
         }
@@ -216,14 +189,14 @@ impl Admission {
     /// its slot, and a client also needs an HTTP/2 slot.
     pub(super) fn hand_over(&mut self, who: Incoming, kind: ConnectionKind) -> (HeldSlots, Option<Refusal>) {
         let notice = Arc::new(Notify::new());
-        let holder = || Holder::Elsewhere(notice.clone());
+        let holder = || Holder::Task(notice.clone());
         let (pool, slot, counter, mut refusal) = match kind {
             ConnectionKind::Client(slot) => {
-                self.here.clients -= 1;
-                (&self.clients, slot, Some(self.elsewhere.clone()), None)
+                self.client_count -= 1;
+                (&self.clients, slot, Some(self.grpc_clients.clone()), None)
             }
             ConnectionKind::Refused(refusal, slot) => {
-                self.here.refused -= 1;
+                self.refused_count -= 1;
                 (&self.refused, slot, None, Some(refusal))
             }
             // The input of a watcher is discarded, so a watcher is never handed over.
@@ -244,28 +217,28 @@ impl Admission {
     pub(super) fn leave(&mut self, kind: ConnectionKind) {
         match kind {
             ConnectionKind::Client(slot) => {
-                self.here.clients -= 1;
+                self.client_count -= 1;
                 self.clients.lock().leave(slot);
             }
             ConnectionKind::Watcher(slot) => self.watchers.lock().leave(slot),
             ConnectionKind::Refused(_, slot) => {
-                self.here.refused -= 1;
+                self.refused_count -= 1;
                 self.refused.lock().leave(slot);
             }
         }
     }
 
     fn admit_client(&mut self, who: Incoming) -> Result<ConnectionKind, Full> {
-        let slot = self.displaced.acquire(&self.clients, who.network(), Holder::Here(who.conn))?;
-        self.here.clients += 1;
+        let slot = self.displaced.acquire(&self.clients, who.network(), Holder::PollThread(who.conn))?;
+        self.client_count += 1;
         Ok(ConnectionKind::Client(slot))
     }
 
     fn refuse(&mut self, who: Incoming, refusal: Refusal) -> Result<ConnectionKind, Full> {
         self.refusals += 1;
-        let (slot, displaced) = self.refused.lock().take(who.network(), Holder::Here(who.conn))?;
+        let (slot, displaced) = self.refused.lock().take(who.network(), Holder::PollThread(who.conn))?;
         self.displaced.end(displaced);
-        self.here.refused += 1;
+        self.refused_count += 1;
         Ok(ConnectionKind::Refused(refusal, slot))
     }
 }
@@ -279,7 +252,7 @@ pub(super) enum AfterError {
     Next,
     /// The process or the system has no descriptors or memory left. Another attempt at once would spin, because the
     /// connection still waits.
-    Pause,
+    Backoff,
 }
 
 /// Returns the reaction to an error of `accept`.
@@ -300,27 +273,22 @@ pub(super) fn after_accept_error(error: &io::Error) -> AfterError {
                 | Errno::OPNOTSUPP
                 | Errno::NETUNREACH,
             ) => AfterError::Next,
-            _ => AfterError::Pause,
+            _ => AfterError::Backoff,
         },
     }
-}
-
-/// Lengthens the queue of connections that wait to be accepted beyond the 128 of the standard library. After a failover
-/// all clients of a node arrive at once. A client that finds the queue full retries only after a second.
-///
-/// # Errors
-/// The error of the system; the queue then keeps its length.
-pub(super) fn lengthen_backlog(listener: &TcpListener) -> io::Result<()> {
-    // A second `listen` on the same socket only changes the length of the queue.
-    Ok(rustix::net::listen(listener, ACCEPT_QUEUE)?)
 }
 
 /// Enables TCP keep-alive to detect dead clients, such as a closed laptop or a pulled cable, and bounds the kernel send
 /// buffer. Accepted connections inherit the settings of the listening socket.
 ///
+/// Also raises the listen backlog above the standard library's 128. After a failover all clients of a node arrive at
+/// once, and one that finds the backlog full retries only after a second.
+///
 /// # Errors
 /// The error of the system. Dead clients then keep their slots until data is sent to them.
 pub(super) fn set_options(listener: &TcpListener) -> io::Result<()> {
+    // A second `listen` on the same socket only changes the backlog.
+    rustix::net::listen(listener, ACCEPT_QUEUE)?;
     sockopt::set_socket_send_buffer_size(listener, CLIENT_SEND_BUFFER_BYTES)?;
     sockopt::set_socket_keepalive(listener, true)?;
     sockopt::set_tcp_keepidle(listener, CLIENT_KEEP_ALIVE)?;
@@ -371,7 +339,8 @@ mod tests {
     impl Fixture {
         fn new(plaintext: Plaintext, max_clients: usize) -> Fixture {
             let members = Members::new(|address| address == THERE);
-            Fixture { admission: Admission::new(plaintext, max_clients, members, Arc::default()), next: 0 }
+            let config = Config { plaintext, max_clients, members, ..crate::transport::tests::config() };
+            Fixture { admission: Admission::new(&config, Arc::default()), next: 0 }
         }
 
         fn enter(&mut self, address: IpAddr) -> (Incoming, ConnectionKind) {
@@ -381,7 +350,7 @@ mod tests {
         }
 
         fn displaced(&mut self) -> Vec<u32> {
-            std::iter::from_fn(|| self.admission.next_displaced()).map(|conn| conn.slot).collect()
+            std::iter::from_fn(|| self.admission.displaced.to_close.pop()).map(|conn| conn.slot).collect()
         }
     }
 
@@ -396,8 +365,8 @@ mod tests {
             let (who, kind) = fixture.enter(HERE);
             let decided = fixture.admission.decide(who, kind, security).unwrap();
             assert_eq!(refusal(decided), expected, "{plaintext:?} {security:?}");
-            assert_eq!(fixture.admission.clients(), usize::from(expected.is_none()));
-            assert_eq!(fixture.admission.refusals(), u64::from(expected.is_some()));
+            assert_eq!(fixture.admission.client_count, usize::from(expected.is_none()));
+            assert_eq!(fixture.admission.refusals, u64::from(expected.is_some()));
         };
         check(Plaintext::Loopback, Security::Loopback, None);
         check(Plaintext::Loopback, Security::Plain, Some(Refusal::PlaintextRemote));
@@ -416,7 +385,7 @@ mod tests {
         let mut watch = |from| {
             let (who, kind) = fixture.enter(from);
             let watcher = fixture.admission.watch(who, kind);
-            assert_eq!(fixture.admission.clients(), usize::from(watcher.is_none()));
+            assert_eq!(fixture.admission.client_count, usize::from(watcher.is_none()));
             (watcher, fixture.displaced())
         };
         for _ in 0..WATCHERS_MAX {
@@ -436,12 +405,12 @@ mod tests {
         for number in 0..2 * REFUSED_WAITING_MAX {
             let (who, anonymous) = fixture.enter(HERE);
             let decided = fixture.admission.decide(who, anonymous, Security::Plain).unwrap();
-            assert_eq!((refusal(decided), fixture.admission.clients()), (Some(Refusal::PlaintextRemote), 0));
+            assert_eq!((refusal(decided), fixture.admission.client_count), (Some(Refusal::PlaintextRemote), 0));
             // The oldest refused connection is evicted.
             let gone = number.checked_sub(REFUSED_WAITING_MAX).map(|first| first as u32);
             assert_eq!(fixture.displaced(), Vec::from_iter(gone));
         }
-        assert_eq!(fixture.admission.displacements(), 0, "they were refused, and are counted there");
+        assert_eq!(fixture.admission.displaced.count, 0, "they were refused, and are counted there");
     }
 
     #[test]
@@ -456,7 +425,7 @@ mod tests {
         assert_eq!(refusal(refused), Some(Refusal::PlaintextRemote), "the reason that stays");
         fixture.admission.leave(first);
         let second = fixture.admission.decide(who, refused, Security::Tls).unwrap();
-        assert_eq!((refusal(second), fixture.admission.clients()), (None, 1));
+        assert_eq!((refusal(second), fixture.admission.client_count), (None, 1));
         fixture.admission.leave(second);
         assert!(fixture.admission.has_only_watchers());
     }
@@ -466,7 +435,7 @@ mod tests {
         let mut fixture = Fixture::new(Plaintext::Loopback, 2);
         let (who, kind) = fixture.enter(HERE);
         let (channel, refusal) = fixture.admission.hand_over(who, kind);
-        assert_eq!((refusal, fixture.admission.clients()), (None, 0));
+        assert_eq!((refusal, fixture.admission.client_count), (None, 0));
         let (_, known) = fixture.enter(HERE);
         fixture.admission.note_login(known, true);
         let mut displaced = Box::pin(channel.displaced());
@@ -476,7 +445,7 @@ mod tests {
         assert!(look() && fixture.displaced().is_empty());
         drop(displaced);
         drop(channel);
-        assert_eq!(fixture.admission.displacements(), 1);
+        assert_eq!(fixture.admission.displaced.count, 1);
         fixture.enter(THERE);
         assert_eq!(fixture.displaced(), [2], "its slot was reassigned once");
     }
@@ -488,7 +457,7 @@ mod tests {
         check(Errno::CONNABORTED, AfterError::Next);
         check(Errno::HOSTUNREACH, AfterError::Next);
         for error in [Errno::MFILE, Errno::NFILE, Errno::NOBUFS, Errno::NOMEM, Errno::BADF] {
-            check(error, AfterError::Pause);
+            check(error, AfterError::Backoff);
         }
     }
 

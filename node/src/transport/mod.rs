@@ -2,7 +2,7 @@
 //!
 //! Reading order:
 //!
-//! * [`poll_loop`](self): waits for readiness and gives each connection its turn.
+//! * [`poll_loop`](self): waits for readiness and schedules the connections.
 //! * `connection`: moves the bytes of one socket.
 //! * `phase`: the connection state machine, with the deadlines of each phase.
 //! * `tls`: encrypts and decrypts, if the client uses TLS.
@@ -14,7 +14,7 @@
 //! * `close_reason`: reasons for which a connection is closed.
 //! * `table`: finds a connection by slot and generation.
 //!
-//! Each pass of the loop sends its input to the service as one [`bridge::Turn`], and replies return through
+//! Each pass of the loop sends its input to the service as one [`bridge::InputBatch`], and replies return through
 //! [`bridge::Replies`]. The transport knows frames, but never decodes the messages in them.
 //!
 //! Every bound is a named constant, in [`crate::limits`] or beside its only user.
@@ -121,6 +121,12 @@ pub struct StartError {
     source: io::Error,
 }
 
+impl StartError {
+    fn at(step: &'static str) -> impl FnOnce(io::Error) -> StartError {
+        move |source| StartError { step, source }
+    }
+}
+
 /// State that the poll thread shares with its handle.
 #[derive(Debug, Default)]
 struct PollShared {
@@ -131,7 +137,7 @@ struct PollShared {
     refused: AtomicU64,
     displaced: AtomicU64,
     buffered_bytes: AtomicUsize,
-    turns: AtomicUsize,
+    passes: AtomicUsize,
     /// Set once to stop the thread. The value is the time that this may take.
     stop: OnceLock<Duration>,
 }
@@ -164,8 +170,8 @@ impl Stats {
     }
 
     /// Number of passes of the poll loop since the start, which does not change while every client is idle.
-    pub fn turns(&self) -> usize {
-        self.shared.turns.load(Relaxed)
+    pub fn passes(&self) -> usize {
+        self.shared.passes.load(Relaxed)
     }
 }
 
@@ -181,7 +187,7 @@ pub struct TransportHandle {
 
 /// Starts the poll thread on a listening socket.
 ///
-/// Turns go to `to_service`. While this channel is full the thread blocks, which applies backpressure to all clients.
+/// Input goes to `to_service`. While this channel is full the thread blocks, which applies backpressure to all clients.
 /// The thread ends when the receiver is dropped.
 ///
 /// # Errors
@@ -189,11 +195,8 @@ pub struct TransportHandle {
 pub fn start(
     config: Config,
     listener: std::net::TcpListener,
-    to_service: mpsc::Sender<bridge::Turn>,
+    to_service: mpsc::Sender<bridge::InputBatch>,
 ) -> Result<(TransportHandle, Replies), StartError> {
-    fn at(step: &'static str) -> impl FnOnce(io::Error) -> StartError {
-        move |source| StartError { step, source }
-    }
     let max_clients = listener::clients_within(listener::raise_file_limit(), config.max_clients);
     if max_clients < config.max_clients {
         tracing::warn!(
@@ -203,23 +206,12 @@ pub fn start(
         );
     }
     let config = Config { max_clients, ..config };
-    if let Err(error) = listener::lengthen_backlog(&listener) {
-        tracing::warn!(%error, "cannot enlarge the listen backlog");
-    }
     if let Err(error) = listener::set_options(&listener) {
-        tracing::warn!(%error, "cannot set TCP keep-alive or the send buffer size");
+        tracing::warn!(%error, "cannot set the listen backlog, TCP keep-alive or the send buffer size");
     }
-    let address = listener.local_addr().map_err(at("local address"))?;
-    listener.set_nonblocking(true).map_err(at("non-blocking mode"))?;
-    let mut listener = mio::net::TcpListener::from_std(listener);
-    let poll = mio::Poll::new().map_err(at("poller"))?;
-    poll.registry()
-        .register(&mut listener, poll_loop::LISTENER, mio::Interest::READABLE)
-        .map_err(at("registering the listening socket"))?;
-    let waker = mio::Waker::new(poll.registry(), poll_loop::WAKER).map_err(at("waker"))?;
-    let replies = Replies::new(waker);
-    let shared = Arc::new(PollShared::default());
-    let poll_loop = poll_loop::PollLoop::new(config, shared.clone(), poll, listener, to_service, replies.clone());
+    let address = listener.local_addr().map_err(StartError::at("local address"))?;
+    let poll_loop = poll_loop::PollLoop::new(config, listener, to_service)?;
+    let (shared, replies) = (poll_loop.shared.clone(), poll_loop.replies.clone());
     let thread = thread::Builder::new()
         .name("transport".into())
         .spawn(move || {
@@ -227,7 +219,7 @@ pub fn start(
                 tracing::error!(%error, "the poll thread ends");
             }
         })
-        .map_err(at("thread"))?;
+        .map_err(StartError::at("thread"))?;
     Ok((TransportHandle { address, shared, replies: replies.clone(), thread }, replies))
 }
 

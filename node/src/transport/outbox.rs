@@ -11,6 +11,7 @@ use std::collections::VecDeque;
 use std::io::{self, IoSlice, Write};
 use std::time::Instant;
 
+use super::close_reason::CloseReason;
 use crate::bridge::AnswerMemory;
 use crate::limits::OUTBOX_BYTES_MAX;
 
@@ -35,26 +36,12 @@ struct Piece {
     held: Option<AnswerMemory>,
 }
 
-/// Error when more than [`OUTBOX_BYTES_MAX`] would wait for the client.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Overflow;
-
-/// Result of a flush.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Flushed {
-    /// Number of bytes that the writer has taken.
-    pub(super) written: usize,
-    /// Whether the writer would block now.
-    pub(super) blocked: bool,
-}
-
 impl Outbox {
-    /// Number of bytes that are not written yet.
+    /// Bytes not written yet.
     pub(super) fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// Whether everything is written.
     pub(super) fn is_empty(&self) -> bool {
         self.bytes == 0
     }
@@ -67,10 +54,10 @@ impl Outbox {
     /// Queues one reply with the memory reserved for it. An empty reply is ignored.
     ///
     /// # Errors
-    /// [`Overflow`] when the reply does not fit; the queue is then unchanged.
-    pub(super) fn push(&mut self, reply: Vec<u8>, held: Option<AnswerMemory>, now: Instant) -> Result<(), Overflow> {
+    /// [`CloseReason::OutboxFull`] if more than [`OUTBOX_BYTES_MAX`] would wait. The queue is then unchanged.
+    pub(super) fn push(&mut self, reply: Vec<u8>, held: Option<AnswerMemory>, now: Instant) -> Result<(), CloseReason> {
         if reply.len() > OUTBOX_BYTES_MAX - self.bytes {
-            return Err(Overflow);
+            return Err(CloseReason::OutboxFull);
         }
         if !reply.is_empty() {
             self.bytes += reply.len();
@@ -86,12 +73,11 @@ impl Outbox {
     }
 
     /// Writes until the outbox is empty or the writer would block. A single reply goes out in one `write`, and several
-    /// are joined by `writev`.
+    /// are joined by `writev`. The outbox is not empty afterwards only if the writer would block.
     ///
     /// # Errors
     /// Errors of the writer, except `WouldBlock` and `Interrupted`. A writer that takes nothing gives `WriteZero`.
-    pub(super) fn flush(&mut self, to: &mut impl Write, now: Instant) -> io::Result<Flushed> {
-        let mut written = 0;
+    pub(super) fn flush(&mut self, to: &mut impl Write, now: Instant) -> io::Result<()> {
         while let Some(first) = self.pieces.front() {
             let result = if self.pieces.len() == 1 {
                 to.write(&first.bytes[self.head..])
@@ -107,18 +93,13 @@ impl Outbox {
             };
             match result {
                 Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-                Ok(taken) => {
-                    written += taken;
-                    self.advance(taken, now);
-                }
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    return Ok(Flushed { written, blocked: true });
-                }
+                Ok(taken) => self.advance(taken, now),
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(error),
             }
         }
-        Ok(Flushed { written, blocked: false })
+        Ok(())
     }
 
     fn advance(&mut self, taken: usize, now: Instant) {
@@ -134,11 +115,6 @@ impl Outbox {
         if self.pieces.is_empty() {
             *self = Self::default();
         }
-    }
-
-    #[cfg(test)]
-    pub(super) fn holds_heap(&self) -> bool {
-        self.pieces.capacity() != 0
     }
 }
 
@@ -196,12 +172,12 @@ mod tests {
     }
 
     #[test]
-    fn several_replies_leave_in_one_call_and_free_the_queue() {
+    fn short_queue_is_written_in_one_call_and_freed() {
         let mut outbox = filled(&[b"one", b"", b"two", b"three"]);
         let mut to = Slow::new(100, 100);
-        assert_eq!(outbox.flush(&mut to, now()).unwrap(), Flushed { written: 11, blocked: false });
+        outbox.flush(&mut to, now()).unwrap();
         assert_eq!((to.got.as_slice(), to.calls), (b"onetwothree".as_slice(), 1));
-        assert!(outbox.is_empty() && !outbox.holds_heap());
+        assert!(outbox.is_empty() && outbox.pieces.capacity() == 0);
     }
 
     #[test]
@@ -210,11 +186,8 @@ mod tests {
             for capacity in 0..=11 {
                 let mut outbox = filled(&[b"one", b"two", b"three"]);
                 let mut to = Slow::new(capacity, chunk);
-                assert_eq!(
-                    outbox.flush(&mut to, now()).unwrap(),
-                    Flushed { written: capacity, blocked: capacity < 11 }
-                );
-                assert_eq!(outbox.bytes(), 11 - capacity);
+                outbox.flush(&mut to, now()).unwrap();
+                assert_eq!((to.got.len(), outbox.bytes()), (capacity, 11 - capacity));
                 to.capacity = 11;
                 outbox.flush(&mut to, now()).unwrap();
                 assert_eq!(to.got, b"onetwothree", "chunk {chunk} capacity {capacity}");
@@ -223,11 +196,8 @@ mod tests {
     }
 
     #[test]
-    fn more_replies_than_one_call_takes_all_leave() {
-        let mut outbox = Outbox::default();
-        for _ in 0..3 * WRITE_PIECES_MAX {
-            outbox.push(b"ab".to_vec(), None, now()).unwrap();
-        }
+    fn long_queue_is_written_in_several_calls() {
+        let mut outbox = filled(&[b"ab".as_slice(); 3 * WRITE_PIECES_MAX]);
         let mut to = Slow::new(usize::MAX, usize::MAX);
         outbox.flush(&mut to, now()).unwrap();
         assert_eq!(to.got, b"ab".repeat(3 * WRITE_PIECES_MAX));
@@ -235,25 +205,17 @@ mod tests {
     }
 
     #[test]
-    fn the_bound_holds_at_n_and_fails_at_n_plus_one() {
+    fn accepts_the_limit_and_rejects_one_byte_more() {
         let mut outbox = filled(&[b"x"]);
-        assert_eq!(outbox.push(vec![0; OUTBOX_BYTES_MAX], None, now()), Err(Overflow));
+        assert_eq!(outbox.push(vec![0; OUTBOX_BYTES_MAX], None, now()), Err(CloseReason::OutboxFull));
         assert_eq!(outbox.push(vec![0; OUTBOX_BYTES_MAX - 1], None, now()), Ok(()));
-        assert_eq!(outbox.push(vec![0], None, now()), Err(Overflow));
+        assert_eq!(outbox.push(vec![0], None, now()), Err(CloseReason::OutboxFull));
         assert_eq!(outbox.bytes(), OUTBOX_BYTES_MAX);
     }
 
     #[test]
-    fn a_writer_that_takes_nothing_is_an_error() {
-        struct Zero;
-        impl Write for Zero {
-            fn write(&mut self, _: &[u8]) -> io::Result<usize> {
-                Ok(0)
-            }
-            fn flush(&mut self) -> io::Result<()> {
-                Ok(())
-            }
-        }
-        assert_eq!(filled(&[b"x"]).flush(&mut Zero, now()).unwrap_err().kind(), io::ErrorKind::WriteZero);
+    fn zero_length_write_is_an_error() {
+        let mut full: &mut [u8] = &mut [];
+        assert_eq!(filled(&[b"x"]).flush(&mut full, now()).unwrap_err().kind(), io::ErrorKind::WriteZero);
     }
 }

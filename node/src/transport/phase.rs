@@ -26,9 +26,9 @@ use wire::codec::Codec;
 use wire::frame::Splitter;
 
 use super::close_reason::CloseReason;
-use crate::bridge::{ConnId, Event, Outgoing, Security, Turn};
+use crate::bridge::{ConnId, Event, InputBatch, Outgoing, Security};
 use crate::limits::{
-    FRAMES_PER_TURN, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, OUTBOX_BYTES_PAUSE, PIPELINE_FRAMES_MAX, PIPELINE_FRAMES_RESUME,
+    FRAMES_PER_PASS, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, OUTBOX_BYTES_PAUSE, PIPELINE_FRAMES_MAX, PIPELINE_FRAMES_RESUME,
     REFUSED_BACKOFF, REFUSED_BACKOFF_MAX,
 };
 
@@ -74,10 +74,10 @@ impl Phase {
         }
     }
 
-    /// Begins a turn, in which the service may get [`FRAMES_PER_TURN`] frames of this connection.
-    pub(super) fn begin_turn(&mut self) {
+    /// Begins a pass, in which the service may get [`FRAMES_PER_PASS`] frames of this connection.
+    pub(super) fn begin_pass(&mut self) {
         if let Phase::Open(open) = self {
-            open.frames_left = FRAMES_PER_TURN;
+            open.frames_left = FRAMES_PER_PASS;
         }
     }
 
@@ -127,10 +127,10 @@ impl Phase {
     }
 
     /// Hands the whole frames of an open connection to the service. Bytes that are no frame end its input.
-    pub(super) fn split(&mut self, fresh: &[u8], conn: ConnId, turn: &mut Turn) {
+    pub(super) fn split(&mut self, fresh: &[u8], conn: ConnId, batch: &mut InputBatch) {
         let Phase::Open(open) = self else { return };
-        if let Err(error) = open.split(fresh, conn, turn) {
-            turn.events.push(Event::Malformed { conn, error });
+        if let Err(error) = open.split(fresh, conn, batch) {
+            batch.events.push(Event::Malformed { conn, error });
             open.exchange.unanswered += 1;
             self.end_input();
         }
@@ -181,7 +181,7 @@ pub(super) struct Open {
     unused: InputBuffer,
     /// End of the time for the rest of an incomplete frame or record.
     frame_deadline: Option<Instant>,
-    /// Number of frames that the service may still get in this turn.
+    /// Number of frames that the service may still get in this pass.
     frames_left: usize,
 }
 
@@ -203,12 +203,12 @@ impl Open {
             splitter: Splitter::new(codec),
             unused: InputBuffer::default(),
             frame_deadline: None,
-            frames_left: FRAMES_PER_TURN,
+            frames_left: FRAMES_PER_PASS,
         }
     }
 
-    /// Adds complete frames to the turn, up to the limits of the turn and the pipeline, and buffers the rest.
-    fn split(&mut self, fresh: &[u8], conn: ConnId, turn: &mut Turn) -> Result<(), DecodeError> {
+    /// Adds complete frames to the batch, up to the limits of the pass and the pipeline, and buffers the rest.
+    fn split(&mut self, fresh: &[u8], conn: ConnId, batch: &mut InputBatch) -> Result<(), DecodeError> {
         let bytes = self.unused.take(fresh);
         let mut used = 0;
         while used < bytes.len() && self.exchange.unanswered < PIPELINE_FRAMES_MAX && self.frames_left > 0 {
@@ -222,9 +222,9 @@ impl Open {
                 }
                 break;
             };
-            let start = turn.bytes.len();
-            turn.bytes.extend_from_slice(&rest[..end]);
-            turn.events.push(Event::Frame { conn, range: start..turn.bytes.len() });
+            let start = batch.bytes.len();
+            batch.bytes.extend_from_slice(&rest[..end]);
+            batch.events.push(Event::Frame { conn, range: start..batch.bytes.len() });
             self.exchange.handle_frame();
             self.frame_deadline = None;
             self.frames_left -= 1;
@@ -234,7 +234,7 @@ impl Open {
         Ok(())
     }
 
-    /// Whether the turn has ended before the input, of which the socket may have `more`.
+    /// Whether the pass has ended before the input, of which the socket may have `more`.
     pub(super) fn is_cut_short(&self, more: bool) -> bool {
         self.frames_left == 0 && (more || self.has_unused())
     }

@@ -1,11 +1,11 @@
-//! Loop of the poll thread: readiness, turns and deadlines of all client sockets.
+//! Loop of the poll thread: readiness, scheduling and deadlines of all client sockets.
 //!
-//! Each pass of [`PollLoop::turn`] does this, in order:
+//! Each pass of [`PollLoop::run_once`] does this, in order:
 //!
 //! 1. wait for readiness, replies or a deadline;
 //! 2. queue the replies that have arrived;
 //! 3. accept new connections;
-//! 4. give each connection with work its turn, within a byte budget. Unauthenticated connections come last, and only a
+//! 4. serve each connection that has work, within a byte budget. Unauthenticated connections come last, and only a
 //!    limited number, so that a flood of them delays nobody;
 //! 5. begin a few of the TLS handshakes that wait in the [`HandshakeQueue`];
 //! 6. close connections whose deadline has passed;
@@ -24,7 +24,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use mio::net::TcpListener;
-use mio::{Events, Interest, Poll, Token};
+use mio::{Events, Interest, Poll, Token, Waker};
 use tokio::sync::mpsc;
 
 use super::close_reason::CloseReason;
@@ -32,33 +32,33 @@ use super::connection::{Connection, Io, Pumped};
 use super::handshake_queue::HandshakeQueue;
 use super::listener::{Admission, AfterError, Incoming, after_accept_error};
 use super::table::Table;
-use super::{Config, PollShared};
-use crate::bridge::{Event, Outgoing, Queue, Replies, Turn};
+use super::{Config, PollShared, StartError};
+use crate::bridge::{Event, InputBatch, Outgoing, Queue, Replies};
 use crate::fairness::network::Network;
 use crate::host::unmapped;
 use crate::limits::{
-    BUFFERED_BYTES_MAX, BUFFERED_BYTES_RESUME, BUFFERED_BYTES_TIGHT, HANDSHAKES_PER_TURN, READ_BYTES_PER_TURN,
-    STALL_TIMEOUT_TIGHT, TLS_RECORD_BYTES_MAX, UNAUTHENTICATED_PER_TURN,
+    BUFFERED_BYTES_MAX, BUFFERED_BYTES_RESUME, BUFFERED_BYTES_TIGHT, HANDSHAKES_PER_PASS, READ_BYTES_PER_PASS,
+    STALL_TIMEOUT_TIGHT, TLS_RECORD_BYTES_MAX, UNAUTHENTICATED_PER_PASS,
 };
 
 /// Backoff before accepting again after the process or the system ran out of file descriptors or memory.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(500);
 
-/// Frames and other events at which a turn is handed to the service although more connections are ready. Everybody else's
-/// requests wait for as long as one turn takes, which is a millisecond.
-const TURN_EVENTS_MAX: usize = 256;
+/// Events at which a batch is sent to the service although more connections are ready. All other requests wait while
+/// the service handles one batch, which takes a millisecond.
+const BATCH_EVENTS_MAX: usize = 256;
 
-/// Bytes of frames at which a turn is handed to the service although more connections are ready.
-const TURN_BYTES_MAX: usize = 1 << 20;
+/// Bytes of frames at which a batch is sent to the service although more connections are ready.
+const BATCH_BYTES_MAX: usize = 1 << 20;
 
-/// Connections accepted before those already open have their turn.
-const ACCEPTS_PER_TURN: usize = 256;
+/// Connections accepted per pass, before the open ones are served.
+const ACCEPTS_PER_PASS: usize = 256;
 
 /// Interval between scans for clients that read nothing, under memory pressure.
 const MEMORY_PRESSURE_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-pub(super) const LISTENER: Token = Token(usize::MAX);
-pub(super) const WAKER: Token = Token(usize::MAX - 1);
+const LISTENER: Token = Token(usize::MAX);
+const WAKER: Token = Token(usize::MAX - 1);
 
 /// Maximum readiness events per poll: one for each connection at the default limit, so that a user's event does not
 /// wait behind those of a flood.
@@ -67,9 +67,8 @@ const EVENTS_PER_POLL: usize = 16_384;
 /// State of the poll thread.
 pub(super) struct PollLoop {
     config: Config,
-    shared: Arc<PollShared>,
+    pub(super) shared: Arc<PollShared>,
     poll: Poll,
-    /// Buffer for readiness events.
     events: Events,
     /// Listening socket; `None` once the server stops.
     listener: Option<TcpListener>,
@@ -94,37 +93,28 @@ pub(super) struct PollLoop {
     buffered_bytes: usize,
     /// Time of the next search for clients that do not read; `None` while little memory is held.
     stall_check_at: Option<Instant>,
-    turn: Turn,
-    to_service: mpsc::Sender<Turn>,
-    replies: Replies,
+    batch: InputBatch,
+    to_service: mpsc::Sender<InputBatch>,
+    pub(super) replies: Replies,
     stop_at: Option<Instant>,
 }
 
-/// Decision about another pass.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum Flow {
-    /// The loop goes on.
-    Continue,
-    /// The loop ends, because the server stops or the service is gone.
-    Stop,
-}
-
 impl PollLoop {
+    /// Creates the poller, and registers `listener` with it.
     pub(super) fn new(
         config: Config,
-        shared: Arc<PollShared>,
-        poll: Poll,
-        listener: TcpListener,
-        to_service: mpsc::Sender<Turn>,
-        replies: Replies,
-    ) -> Self {
-        Self {
-            admission: Admission::new(
-                config.plaintext,
-                config.max_clients,
-                config.members.clone(),
-                shared.grpc_clients.clone(),
-            ),
+        listener: std::net::TcpListener,
+        to_service: mpsc::Sender<InputBatch>,
+    ) -> Result<Self, StartError> {
+        listener.set_nonblocking(true).map_err(StartError::at("non-blocking mode"))?;
+        let mut listener = TcpListener::from_std(listener);
+        let poll = Poll::new().map_err(StartError::at("poller"))?;
+        let registered = poll.registry().register(&mut listener, LISTENER, Interest::READABLE);
+        registered.map_err(StartError::at("registering the listening socket"))?;
+        let replies = Replies::new(Waker::new(poll.registry(), WAKER).map_err(StartError::at("waker"))?);
+        let shared = Arc::new(PollShared::default());
+        Ok(Self {
+            admission: Admission::new(&config, shared.grpc_clients.clone()),
             config,
             shared,
             poll,
@@ -137,35 +127,35 @@ impl PollLoop {
             ready: VecDeque::new(),
             unauthenticated: VecDeque::new(),
             deadlines: BTreeSet::new(),
-            scratch: vec![0; READ_BYTES_PER_TURN + TLS_RECORD_BYTES_MAX].into_boxed_slice(),
+            scratch: vec![0; READ_BYTES_PER_PASS + TLS_RECORD_BYTES_MAX].into_boxed_slice(),
             handshakes_left: 0,
             handshakes: HandshakeQueue::new(),
             buffered_bytes: 0,
             stall_check_at: None,
-            turn: Turn::default(),
+            batch: InputBatch::default(),
             to_service,
             replies,
             stop_at: None,
-        }
+        })
     }
 
     /// Runs until the handle stops the thread or the service is gone.
     pub(super) fn run(mut self) -> io::Result<()> {
-        while self.turn()? == Flow::Continue {}
+        while self.run_once()? {}
         Ok(())
     }
 
-    /// Makes one pass of the loop.
+    /// Makes one pass of the loop. Returns `false` once the server has stopped or the service is gone.
     ///
     /// # Errors
     /// The error of a poller that fails. No client can cause this.
-    pub(super) fn turn(&mut self) -> io::Result<Flow> {
+    pub(super) fn run_once(&mut self) -> io::Result<bool> {
         let timeout = self.timeout();
         match self.poll.poll(&mut self.events, timeout) {
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(Flow::Continue),
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(true),
             result => result?,
         }
-        self.shared.turns.fetch_add(1, Relaxed);
+        self.shared.passes.fetch_add(1, Relaxed);
         let now = self.config.clock.monotonic();
         self.note_readiness();
         self.note_stop(now);
@@ -179,20 +169,20 @@ impl PollLoop {
             }
         }
         self.accept(now);
-        self.handshakes_left = HANDSHAKES_PER_TURN;
-        let (known, unauthenticated) = (self.ready.len(), self.unauthenticated.len().min(UNAUTHENTICATED_PER_TURN));
-        for place in 0..known + unauthenticated {
-            let queue = if place < known { &mut self.ready } else { &mut self.unauthenticated };
+        self.handshakes_left = HANDSHAKES_PER_PASS;
+        let (known, unauthenticated) = (self.ready.len(), self.unauthenticated.len().min(UNAUTHENTICATED_PER_PASS));
+        for position in 0..known + unauthenticated {
+            let queue = if position < known { &mut self.ready } else { &mut self.unauthenticated };
             let Some(slot) = queue.pop_front() else { continue };
             self.serve(slot, now);
-            let is_full = self.turn.bytes.len() >= TURN_BYTES_MAX || self.turn.events.len() >= TURN_EVENTS_MAX;
-            if is_full && !self.hand_over() {
-                return Ok(Flow::Stop);
+            let is_full = self.batch.bytes.len() >= BATCH_BYTES_MAX || self.batch.events.len() >= BATCH_EVENTS_MAX;
+            if is_full && !self.send_batch() {
+                return Ok(false);
             }
         }
         // Requests that were just read must not wait for the handshakes.
-        if !self.hand_over() {
-            return Ok(Flow::Stop);
+        if !self.send_batch() {
+            return Ok(false);
         }
         self.begin_handshakes(now);
         self.expire(now);
@@ -200,9 +190,9 @@ impl PollLoop {
         if self.stop_at.is_some_and(|at| at <= now) {
             self.close_at_shutdown_timeout(now);
         }
-        let service_lives = self.hand_over();
+        let has_service = self.send_batch();
         let done = self.stop_at.is_some_and(|at| at <= now || self.admission.has_only_watchers());
-        Ok(if done || !service_lives { Flow::Stop } else { Flow::Continue })
+        Ok(has_service && !done)
     }
 
     /// Returns how long the poller may sleep; `None` means until the next event.
@@ -256,7 +246,7 @@ impl PollLoop {
         if let Some(logged_in) = outgoing.logged_in
             && connection.note_login(logged_in)
         {
-            self.admission.note_login(connection.kind(), logged_in);
+            self.admission.note_login(connection.kind, logged_in);
         }
         match connection.handle_outgoing(outgoing, now) {
             Ok(()) => {
@@ -276,7 +266,7 @@ impl PollLoop {
         if !self.accept_ready || self.accept_after.is_some() {
             return;
         }
-        for _ in 0..ACCEPTS_PER_TURN {
+        for _ in 0..ACCEPTS_PER_PASS {
             let Some(listener) = &self.listener else { return };
             match listener.accept() {
                 Ok((socket, peer)) => {
@@ -305,7 +295,7 @@ impl PollLoop {
                         return;
                     }
                     AfterError::Next => {}
-                    AfterError::Pause => {
+                    AfterError::Backoff => {
                         if !std::mem::replace(&mut self.starved, true) {
                             tracing::warn!(%error, "cannot accept connections: out of file descriptors or memory");
                         }
@@ -318,8 +308,8 @@ impl PollLoop {
     }
 
     fn register(&self, connection: &mut Connection) -> io::Result<()> {
-        let token = Token(connection.id().slot as usize);
-        let socket = connection.socket();
+        let token = Token(connection.id.slot as usize);
+        let socket = &mut connection.socket;
         // Each reply is a whole message in one write, so waiting for more data would only delay it.
         socket.set_nodelay(true)?;
         self.poll.registry().register(socket, token, Interest::READABLE | Interest::WRITABLE)
@@ -335,7 +325,7 @@ impl PollLoop {
         let Some(connection) = self.table.at(slot) else { return };
         let mut io = Io {
             now,
-            turn: &mut self.turn,
+            batch: &mut self.batch,
             admission: &mut self.admission,
             tls: &self.config.tls,
             serves_http2: self.config.http2.is_some(),
@@ -348,7 +338,7 @@ impl PollLoop {
                 self.after_change(slot);
                 self.schedule(slot);
             }
-            Ok(Pumped::Elsewhere) => self.hand_on(slot),
+            Ok(Pumped::HandedOver) => self.hand_over(slot),
             Err(reason) => self.remove(slot, reason),
         }
         self.close_evicted(now);
@@ -357,7 +347,7 @@ impl PollLoop {
     /// Closes evicted connections. Their last message gets no extra time, because many such connections would use up
     /// descriptors.
     fn close_evicted(&mut self, now: Instant) {
-        while let Some(conn) = self.admission.next_displaced() {
+        while let Some(conn) = self.admission.displaced.to_close.pop() {
             if self.table.get(conn).is_some_and(|it| it.send_close_reason(CloseReason::Displaced, now)) {
                 self.serve(conn.slot, now);
             }
@@ -398,7 +388,7 @@ impl PollLoop {
                 let Some(connection) = self.table.at(slot).filter(|connection| connection.noted.bytes > 0) else {
                     continue;
                 };
-                let (all, connections) = networks.entry(connection.peer().ip().into()).or_default();
+                let (all, connections) = networks.entry(connection.peer.ip().into()).or_default();
                 *all += connection.noted.bytes;
                 connections.push((connection.noted.bytes, slot));
             }
@@ -433,11 +423,11 @@ impl PollLoop {
     }
 
     /// Hands a connection over to the gRPC thread.
-    fn hand_on(&mut self, slot: u32) {
+    fn hand_over(&mut self, slot: u32) {
         let Some(connection) = self.detach(slot) else { return };
-        let (place, refusal) = self.admission.hand_over(connection.incoming(), connection.kind());
-        let peer = connection.peer();
-        let handed_over = connection.into_handed_over(place, refusal);
+        let (slots, refusal) = self.admission.hand_over(connection.incoming(), connection.kind);
+        let peer = connection.peer;
+        let handed_over = connection.into_handed_over(slots, refusal);
         let handover = self.config.http2.as_ref().zip(handed_over);
         let is_taken = handover.is_some_and(|(handover, connection)| handover.try_send(connection).is_ok());
         if !is_taken {
@@ -448,9 +438,9 @@ impl PollLoop {
 
     /// Updates the numbers that other threads can read.
     fn publish(&self) {
-        self.shared.clients.store(self.admission.clients(), Relaxed);
-        self.shared.refused.store(self.admission.refusals(), Relaxed);
-        self.shared.displaced.store(self.admission.displacements(), Relaxed);
+        self.shared.clients.store(self.admission.client_count, Relaxed);
+        self.shared.refused.store(self.admission.refusals, Relaxed);
+        self.shared.displaced.store(self.admission.displaced.count, Relaxed);
         self.shared.buffered_bytes.store(self.buffered_bytes, Relaxed);
     }
 
@@ -458,12 +448,12 @@ impl PollLoop {
     fn detach(&mut self, slot: u32) -> Option<Box<Connection>> {
         let mut connection = self.table.remove(slot)?;
         // Closing the socket also deregisters it, so an error here changes nothing.
-        let _ = self.poll.registry().deregister(connection.socket());
+        let _ = self.poll.registry().deregister(&mut connection.socket);
         if let Some(at) = connection.noted.deadline {
             self.deadlines.remove(&(at, slot));
         }
         if let Some(ticket) = connection.handshake_ticket() {
-            self.handshakes.remove(connection.peer().ip().into(), ticket);
+            self.handshakes.remove(connection.peer.ip().into(), ticket);
         }
         self.buffered_bytes -= connection.noted.bytes;
         Some(connection)
@@ -481,12 +471,12 @@ impl PollLoop {
 
     fn remove(&mut self, slot: u32, reason: CloseReason) {
         let Some(mut connection) = self.detach(slot) else { return };
-        tracing::debug!(peer = %connection.peer(), ?reason, "connection closed");
+        tracing::debug!(peer = %connection.peer, ?reason, "connection closed");
         connection.send_close_notify();
-        self.admission.leave(connection.kind());
-        if connection.announced() {
-            self.turn.events.push(Event::Closed { conn: connection.id() });
-            self.turn.untaken.extend(connection.into_memory());
+        self.admission.leave(connection.kind);
+        if connection.announced {
+            self.batch.events.push(Event::Closed { conn: connection.id });
+            self.batch.untaken.extend(connection.into_memory());
         }
         self.publish();
         // A descriptor is free again, so the next `accept` need not wait.
@@ -513,11 +503,11 @@ impl PollLoop {
     }
 
     /// Sends the input to the service, blocking while the channel is full. Returns `false` if the service is gone.
-    fn hand_over(&mut self) -> bool {
-        if self.turn.events.is_empty() {
+    fn send_batch(&mut self) -> bool {
+        if self.batch.events.is_empty() {
             return true;
         }
-        self.to_service.blocking_send(std::mem::take(&mut self.turn)).is_ok()
+        self.to_service.blocking_send(std::mem::take(&mut self.batch)).is_ok()
     }
 
     fn note_stop(&mut self, now: Instant) {
@@ -550,10 +540,10 @@ impl PollLoop {
     }
 }
 
-/// Queues a connection for its turn, unless it waits for one already.
+/// Adds a connection to its ready queue, unless it is there already.
 fn enqueue(connection: &mut Connection, ready: &mut VecDeque<u32>, unauthenticated: &mut VecDeque<u32>) {
     if !std::mem::replace(&mut connection.noted.scheduled, true) {
         let queue = if connection.is_logged_in() { ready } else { unauthenticated };
-        queue.push_back(connection.id().slot);
+        queue.push_back(connection.id.slot);
     }
 }

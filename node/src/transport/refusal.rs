@@ -68,35 +68,19 @@ fn encode_bye(codec: Codec, code: Code, text: &str) -> Vec<u8> {
     out
 }
 
-/// Reason that a v2 client receives when its connection is closed. The legacy dialect has no such message, so its
-/// clients only see the end.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct CloseMessage {
-    code: Code,
-    text: &'static str,
-}
-
-impl CloseMessage {
-    /// Returns the message for a reason. Returns `None` if the client has caused the end itself, or reads no more.
-    pub(super) fn of(reason: CloseReason) -> Option<Self> {
-        let (code, text) = match reason {
-            CloseReason::Stopping => (Code::Stopping, "this server stops: go to another one"),
-            CloseReason::Silent => (Code::Silent, "nothing came from this client for too long"),
-            CloseReason::FrameTimeout => (Code::Silent, "a request from this client did not become whole in time"),
-            CloseReason::NoLogin => (Code::NotLoggedIn, "nobody has logged in here in time: connect again to log in"),
-            CloseReason::Displaced => {
-                (Code::Busy, "this server is full, and this seat goes to somebody who has come to log in")
-            }
-            CloseReason::OutboxFull => (Code::Busy, "more waits for this client than may: it reads too slowly"),
-            _ => return None,
-        };
-        Some(CloseMessage { code, text })
-    }
-
-    /// Encodes the message as one frame.
-    pub(super) fn encode(self, codec: Codec) -> Vec<u8> {
-        encode_bye(codec, self.code, self.text)
-    }
+/// Encodes the `bye` event that tells a v2 client why its connection is closed; the legacy dialect has no such message.
+/// Returns `None` if the client has caused the close itself, or no longer reads.
+pub(super) fn encode_close(codec: Codec, reason: CloseReason) -> Option<Vec<u8>> {
+    let (code, text) = match reason {
+        CloseReason::Stopping => (Code::Stopping, "this server stops: go to another one"),
+        CloseReason::Silent => (Code::Silent, "nothing came from this client for too long"),
+        CloseReason::FrameTimeout => (Code::Silent, "a request from this client did not become whole in time"),
+        CloseReason::NoLogin => (Code::NotLoggedIn, "nobody has logged in here in time: connect again to log in"),
+        CloseReason::Displaced => (Code::Busy, "connection limit reached: evicted for a new connection"),
+        CloseReason::OutboxFull => (Code::Busy, "more waits for this client than may: it reads too slowly"),
+        _ => return None,
+    };
+    Some(encode_bye(codec, code, text))
 }
 
 #[cfg(test)]

@@ -4,15 +4,13 @@
 use super::connection::Connection;
 use crate::bridge::ConnId;
 
-/// Place for one connection. The connection is boxed, so that an empty slot costs only 16 bytes after a burst of
-/// clients.
+/// The connection is boxed, so that an empty slot costs only 16 bytes after a burst of clients.
 #[derive(Debug, Default)]
 struct Slot {
     generation: u32,
     connection: Option<Box<Connection>>,
 }
 
-/// Table of all connections, with a list of the free slots.
 #[derive(Debug, Default)]
 pub(super) struct Table {
     slots: Vec<Slot>,
@@ -22,17 +20,14 @@ pub(super) struct Table {
 impl Table {
     /// Id that the next [`Table::insert`] uses.
     pub(super) fn next_id(&self) -> ConnId {
-        match self.free.last() {
-            Some(&slot) => ConnId { slot, generation: self.slots[slot as usize].generation },
-            None => {
-                ConnId { slot: u32::try_from(self.slots.len()).expect("fewer descriptors than 2^32"), generation: 0 }
-            }
-        }
+        let end = || u32::try_from(self.slots.len()).expect("fewer descriptors than 2^32");
+        let slot = self.free.last().copied().unwrap_or_else(end);
+        ConnId { slot, generation: self.slots.get(slot as usize).map_or(0, |slot| slot.generation) }
     }
 
     /// Adds a connection under its own id. Panics unless this is [`Table::next_id`].
     pub(super) fn insert(&mut self, connection: Connection) {
-        let id = connection.id();
+        let id = connection.id;
         assert_eq!(id, self.next_id(), "a connection is entered under the id it was made for");
         if self.free.pop().is_none() {
             self.slots.push(Slot::default());
@@ -47,7 +42,7 @@ impl Table {
 
     /// Returns the connection with this id, if it is still open.
     pub(super) fn get(&mut self, id: ConnId) -> Option<&mut Connection> {
-        self.at(id.slot).filter(|connection| connection.id() == id)
+        self.at(id.slot).filter(|connection| connection.id == id)
     }
 
     /// Removes a connection and frees its slot.

@@ -22,9 +22,8 @@ use super::connection::Connection;
 use super::poll_loop::PollLoop;
 use super::refusal::Refusal;
 use super::*;
-use crate::bridge::{ConnId, Event, Outgoing, Turn};
-use crate::cluster::identity::{DataDir, Names};
-use crate::env::Entropy;
+use crate::bridge::{ConnId, Event, InputBatch, Outgoing};
+use crate::cluster::identity::tests::bootstrapped;
 use crate::limits::{
     CLIENT_DEAD_AFTER, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES, OUTBOX_BYTES_MAX,
     REFUSED_WAITING_MAX,
@@ -46,7 +45,7 @@ fn now() -> Instant {
     Clock::system().monotonic()
 }
 
-fn config() -> Config {
+pub(super) fn config() -> Config {
     Config {
         handshake_timeout: WAIT_TIMEOUT,
         stall_timeout: WAIT_TIMEOUT,
@@ -63,10 +62,8 @@ struct Cluster {
 
 fn cluster() -> &'static Cluster {
     static CLUSTER: LazyLock<Cluster> = LazyLock::new(|| {
-        let directory = tempfile::tempdir().unwrap();
-        let data = DataDir::open(directory.path(), Entropy::system()).unwrap();
-        let names = Names { node: "a", cluster: "lab", address: "h:1".into(), advertise: None };
-        let credentials = data.credentials(&data.bootstrap(names).unwrap()).unwrap();
+        let (_directory, data, identity) = bootstrapped();
+        let credentials = data.credentials(&identity).unwrap();
         let server = client_server(Chains::new(std::slice::from_ref(&credentials)).unwrap()).unwrap();
         Cluster { ca: credentials.ca, id: credentials.cluster_id, server }
     });
@@ -90,17 +87,27 @@ impl Server {
 
     fn answering(config: Config, answer: Answer) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let (to_service, turns) = mpsc::channel(4);
+        let (to_service, batches) = mpsc::channel(4);
         let (handle, replies) = start(config, listener, to_service).unwrap();
-        let service = thread::spawn(move || echo(turns, &replies, answer));
+        let service = thread::spawn(move || echo(batches, &replies, answer));
         Self { stats: handle.stats(), address: handle.address(), handle: Some(handle), service: Some(service) }
     }
 
     fn client(&self) -> TcpStream {
-        let client = TcpStream::connect(self.address).unwrap();
-        client.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-        client.set_write_timeout(Some(WAIT_TIMEOUT)).unwrap();
-        client.set_nodelay(true).unwrap();
+        connect(self.address)
+    }
+
+    /// Connects a client and sends `bytes`.
+    fn client_with(&self, bytes: &[u8]) -> TcpStream {
+        let mut client = self.client();
+        client.write_all(bytes).unwrap();
+        client
+    }
+
+    /// Connects a client whose first request is answered, so that it counts as logged in.
+    fn logged_in_client(&self) -> TcpStream {
+        let mut client = self.client();
+        round_trip(&mut client, SAMIRA_REQUEST);
         client
     }
 
@@ -111,27 +118,35 @@ impl Server {
     }
 }
 
-fn echo(mut turns: mpsc::Receiver<Turn>, replies: &Replies, answer: Answer) -> Vec<&'static str> {
+fn connect(address: SocketAddr) -> TcpStream {
+    let client = TcpStream::connect(address).unwrap();
+    client.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+    client.set_write_timeout(Some(WAIT_TIMEOUT)).unwrap();
+    client.set_nodelay(true).unwrap();
+    client
+}
+
+fn echo(mut batches: mpsc::Receiver<InputBatch>, replies: &Replies, answer: Answer) -> Vec<&'static str> {
     let mut seen = Vec::new();
-    while let Some(turn) = turns.blocking_recv() {
-        let mut batch = Vec::new();
-        for event in turn.events {
+    while let Some(batch) = batches.blocking_recv() {
+        let mut outgoing = Vec::new();
+        for event in batch.events {
             match event {
                 Event::Opened { .. } | Event::Called { .. } | Event::SerialOpened { .. } => seen.push("opened"),
                 Event::Frame { conn, range } => {
                     seen.push("frame");
-                    let asked = &turn.bytes[range];
-                    batch.push(Outgoing::reply(conn, answer(asked)).noting_login(asked != LOGOUT_REQUEST));
+                    let asked = &batch.bytes[range];
+                    outgoing.push(Outgoing::reply(conn, answer(asked)).noting_login(asked != LOGOUT_REQUEST));
                 }
                 Event::Malformed { conn, .. } => {
                     seen.push("malformed");
-                    batch.push(Outgoing::reply(conn, b"bad".to_vec()).closing(true));
+                    outgoing.push(Outgoing::reply(conn, b"bad".to_vec()).closing(true));
                 }
                 Event::Ended { .. } => seen.push("ended"),
                 Event::Closed { .. } => seen.push("closed"),
             }
         }
-        replies.send(batch);
+        replies.send(outgoing);
     }
     seen
 }
@@ -144,13 +159,13 @@ fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
     }
 }
 
-fn expect(client: &mut TcpStream, expected: &[u8]) {
+fn expect(client: &mut impl Read, expected: &[u8]) {
     let mut got = vec![0; expected.len()];
     client.read_exact(&mut got).unwrap();
-    assert!(got == expected, "{} bytes differ from what was sent", got.len());
+    assert!(got == expected, "{} bytes differ from what was expected", got.len());
 }
 
-fn round_trip(client: &mut TcpStream, request: &[u8]) {
+fn round_trip(client: &mut (impl Read + Write), request: &[u8]) {
     client.write_all(request).unwrap();
     expect(client, request);
 }
@@ -161,6 +176,15 @@ fn rest(client: &mut TcpStream) -> Vec<u8> {
     match client.read_to_end(&mut got) {
         Err(error) if error.kind() != ErrorKind::ConnectionReset => panic!("not closed: {error}"),
         _ => got,
+    }
+}
+
+/// Decodes the code of a frame that holds a `bye` event.
+#[track_caller]
+fn bye_code(codec: Codec, frame: &[u8]) -> v2::Code {
+    match codec.decode(wire::frame::body(codec, &mut frame.to_vec())).unwrap() {
+        FromNode::Event(Some(v2::Event::Bye(bye))) => bye.code,
+        other => panic!("{other:?}"),
     }
 }
 
@@ -209,13 +233,11 @@ fn samira_2_begins_with_a_preface_on_both_sides() {
     let server = Server::start(config());
     let request = samira2_request();
     let all = [&PREFACE[..], &request, &request].concat();
-    let mut client = server.client();
-    client.write_all(&all).unwrap();
+    let mut client = server.client_with(&all);
     expect(&mut client, &all);
     round_trip(&mut client, &request);
     for cut in 1..all.len() {
-        let mut client = server.client();
-        client.write_all(&all[..cut]).unwrap();
+        let mut client = server.client_with(&all[..cut]);
         if cut >= PREFACE.len() {
             // The preface is answered before the first frame.
             expect(&mut client, &PREFACE);
@@ -232,8 +254,7 @@ fn samira_2_begins_with_a_preface_on_both_sides() {
     // A partial preface is no frame, so the handshake timeout applies.
     let server = Server::start(Config { handshake_timeout: Duration::from_millis(100), ..config() });
     for part in [&PREFACE[..3], &PREFACE] {
-        let mut client = server.client();
-        client.write_all(part).unwrap();
+        let mut client = server.client_with(part);
         assert_eq!(rest(&mut client), if part.len() == PREFACE.len() { part } else { b"" });
     }
 }
@@ -241,27 +262,19 @@ fn samira_2_begins_with_a_preface_on_both_sides() {
 #[test]
 fn samira2_client_is_refused_in_samira2() {
     let server = Server::start(Config { plaintext: Plaintext::Off, ..config() });
-    let mut client = server.client();
-    client.write_all(&PREFACE).unwrap();
+    let mut client = server.client_with(&PREFACE);
     let sent = rest(&mut client);
     let (preface, frame) = sent.split_at(PREFACE.len());
     assert_eq!(preface, PREFACE);
-    let mut frame = frame.to_vec();
-    let body = wire::frame::body(Codec::Samira2, &mut frame);
-    match Codec::Samira2.decode(body).unwrap() {
-        FromNode::Event(Some(v2::Event::Bye(bye))) => assert_eq!(bye.code, v2::Code::PlaintextRefused),
-        other => panic!("{other:?}"),
-    }
+    assert_eq!(bye_code(Codec::Samira2, frame), v2::Code::PlaintextRefused);
 }
 
 #[test]
 fn trailing_line_feed_does_not_start_a_frame() {
     let mut rig = Rig::new();
-    let mut client = TcpStream::connect(rig.address).unwrap();
-    client.write_all(b" {}\r\n").unwrap();
-    rig.turn_until(frame);
+    let (_client, _) = rig.request(b" {}\r\n");
     rig.settle();
-    assert_eq!((rig.poll_loop.timeout(), rig.shared.buffered_bytes.load(Relaxed)), (None, 0));
+    assert_eq!((rig.poll_loop.timeout(), rig.buffered_bytes()), (None, 0));
 }
 
 #[test]
@@ -279,7 +292,7 @@ fn pipelined_requests_are_answered_in_order() {
 }
 
 #[test]
-fn a_request_of_the_largest_size_passes_and_one_byte_more_is_malformed() {
+fn accepts_the_largest_request_and_rejects_a_larger_one() {
     let server = Server::start(config());
     let largest = json_of(wire::limits::REQUEST_BYTES_MAX);
     let mut client = server.client();
@@ -295,13 +308,12 @@ fn a_request_of_the_largest_size_passes_and_one_byte_more_is_malformed() {
 }
 
 /// Bytes above the bound, enough that the request does not end in the segment that crosses the bound.
-const READ_SLACK: usize = 2 * crate::limits::READ_BYTES_PER_TURN;
+const READ_SLACK: usize = 2 * crate::limits::READ_BYTES_PER_PASS;
 
 #[test]
 fn half_closed_client_still_gets_its_replies() {
     let server = Server::start(config());
-    let mut client = server.client();
-    client.write_all(br#"{"a":1}{"b":2}"#).unwrap();
+    let mut client = server.client_with(br#"{"a":1}{"b":2}"#);
     client.shutdown(Shutdown::Write).unwrap();
     assert_eq!(rest(&mut client), br#"{"a":1}{"b":2}"#);
     wait_until("the client has left", || server.stats.clients() == 0);
@@ -311,8 +323,7 @@ fn half_closed_client_still_gets_its_replies() {
 fn unknown_protocol_is_closed_without_a_reply() {
     let server = Server::start(config());
     for first in [b"GET / HTTP/1.1\r\n".as_slice(), b"\xa2SM1", b"PRI * HTTP/1.1", b"\0"] {
-        let mut client = server.client();
-        client.write_all(first).unwrap();
+        let mut client = server.client_with(first);
         assert_eq!(rest(&mut client), b"", "{first:02x?}");
     }
     assert_eq!(server.stop(), [""; 0], "the service saw no connection");
@@ -321,10 +332,8 @@ fn unknown_protocol_is_closed_without_a_reply() {
 #[test]
 fn malformed_input_is_answered_in_order_and_closes_only_its_connection() {
     let server = Server::start(config());
-    let mut other = server.client();
-    round_trip(&mut other, SAMIRA_REQUEST);
-    let mut client = server.client();
-    client.write_all(br#"{"a":1}]]]]{"b":2}"#).unwrap();
+    let mut other = server.logged_in_client();
+    let mut client = server.client_with(br#"{"a":1}]]]]{"b":2}"#);
     assert_eq!(rest(&mut client), br#"{"a":1}bad"#);
     round_trip(&mut other, SAMIRA_REQUEST);
 }
@@ -332,10 +341,8 @@ fn malformed_input_is_answered_in_order_and_closes_only_its_connection() {
 #[test]
 fn reset_connection_releases_its_slot() {
     let server = Server::start(config());
-    let mut other = server.client();
-    round_trip(&mut other, SAMIRA_REQUEST);
-    let mut client = server.client();
-    client.write_all(br#"{"a":1}"#).unwrap();
+    let mut other = server.logged_in_client();
+    let client = server.client_with(br#"{"a":1}"#);
     client.set_nonblocking(true).unwrap();
     wait_until("the reply is there", || client.peek(&mut [0]).is_ok());
     // Closing a socket with an unread reply resets the connection.
@@ -347,11 +354,9 @@ fn reset_connection_releases_its_slot() {
 #[test]
 fn client_over_the_limit_is_refused_in_its_own_codec() {
     let server = Server::start(Config { max_clients: 1, ..config() });
-    let mut first = server.client();
-    round_trip(&mut first, SAMIRA_REQUEST);
+    let mut first = server.logged_in_client();
     for (request, codec) in [(SAMIRA_REQUEST, Codec::Samira1), (br#"{"client_id":"b"}"#.as_slice(), Codec::Json)] {
-        let mut surplus = server.client();
-        surplus.write_all(request).unwrap();
+        let mut surplus = server.client_with(request);
         assert_eq!(rest(&mut surplus), Refusal::Capacity.encode(codec));
     }
     round_trip(&mut first, SAMIRA_REQUEST);
@@ -363,8 +368,7 @@ fn client_over_the_limit_is_refused_in_its_own_codec() {
 #[test]
 fn pending_refused_connections_are_bounded() {
     let server = Server::start(Config { max_clients: 1, ..config() });
-    let mut first = server.client();
-    round_trip(&mut first, SAMIRA_REQUEST);
+    let mut first = server.logged_in_client();
     let mut waiting: Vec<_> = (0..=REFUSED_WAITING_MAX).map(|_| server.client()).collect();
     assert_eq!(rest(&mut waiting[0]), b"", "closed before it sent anything");
     drop(waiting);
@@ -374,8 +378,7 @@ fn pending_refused_connections_are_bounded() {
 #[test]
 fn unauthenticated_connections_are_evicted_at_the_connection_limit() {
     let server = Server::start(Config { max_clients: 3, ..config() });
-    let mut first = server.client();
-    round_trip(&mut first, SAMIRA_REQUEST);
+    let mut first = server.logged_in_client();
     let mut unauthenticated = [server.client(), server.client()];
     unauthenticated.iter_mut().for_each(|anonymous| round_trip(anonymous, LOGOUT_REQUEST));
     let mut new_clients = [server.client(), server.client()];
@@ -384,8 +387,7 @@ fn unauthenticated_connections_are_evicted_at_the_connection_limit() {
         round_trip(new_client, b"{}");
     }
     assert_eq!((server.stats.clients(), server.stats.displaced(), server.stats.refused()), (3, 2, 0));
-    let mut surplus = server.client();
-    surplus.write_all(SAMIRA_REQUEST).unwrap();
+    let mut surplus = server.client_with(SAMIRA_REQUEST);
     assert_eq!(rest(&mut surplus), Refusal::Capacity.encode(Codec::Samira1));
     round_trip(&mut new_clients[0], LOGOUT_REQUEST);
     round_trip(&mut server.client(), SAMIRA_REQUEST);
@@ -409,8 +411,7 @@ fn accepted_connections_have_the_options_of_the_listener() {
 #[test]
 fn plaintext_refusal_names_the_remedy() {
     let server = Server::start(Config { plaintext: Plaintext::Off, ..config() });
-    let mut client = server.client();
-    client.write_all(br#"{"client_id":"a"}"#).unwrap();
+    let mut client = server.client_with(br#"{"client_id":"a"}"#);
     let answer: serde_json::Value = serde_json::from_slice(&rest(&mut client)).unwrap();
     assert_eq!(answer["status"], "error");
     assert!(answer["message"].as_str().unwrap().contains("start the node with --plaintext any"));
@@ -421,11 +422,9 @@ fn plaintext_refusal_names_the_remedy() {
 #[test]
 fn handshake_timeout_closes_silent_and_partial_connections() {
     let server = Server::start(Config { handshake_timeout: Duration::from_millis(100), ..config() });
-    let mut shaken = server.client();
-    round_trip(&mut shaken, SAMIRA_REQUEST);
+    let mut shaken = server.logged_in_client();
     let mut silent = server.client();
-    let mut half = server.client();
-    half.write_all(&SAMIRA_REQUEST[..20]).unwrap();
+    let mut half = server.client_with(&SAMIRA_REQUEST[..20]);
     assert_eq!(rest(&mut silent), b"");
     assert_eq!(rest(&mut half), b"");
     round_trip(&mut shaken, SAMIRA_REQUEST);
@@ -433,11 +432,14 @@ fn handshake_timeout_closes_silent_and_partial_connections() {
 }
 
 #[test]
-fn a_client_that_never_reads_is_paused_then_closed() {
+fn client_that_never_reads_gets_backpressure_and_is_closed() {
+    check_stalled_client(Server::client);
+}
+
+fn check_stalled_client<C: Read + Write>(connect: fn(&Server) -> C) {
     let config = Config { stall_timeout: Duration::from_millis(200), ..config() };
     let server = Server::answering(config, |_| vec![b'x'; wire::limits::LEGACY_REPLY_BYTES_MAX]);
-    let mut slow = server.client();
-    let mut other = server.client();
+    let (mut slow, mut other) = (connect(&server), connect(&server));
     other.write_all(b"{}").unwrap();
     expect(&mut other, &[b'x'; wire::limits::LEGACY_REPLY_BYTES_MAX]);
     // This loop ends only when the server closes, because the server reads no further than a full pipeline.
@@ -453,11 +455,9 @@ fn a_client_that_never_reads_is_paused_then_closed() {
 #[test]
 fn shutdown_delivers_pending_replies_and_closes_all_connections() {
     let server = Server::start(config());
-    let mut idle = server.client();
-    round_trip(&mut idle, SAMIRA_REQUEST);
+    let mut idle = server.logged_in_client();
     let mut silent = server.client();
-    let mut busy = server.client();
-    busy.write_all(br#"{"a":1}"#).unwrap();
+    let mut busy = server.client_with(br#"{"a":1}"#);
     wait_until("the request was read", || busy.peek(&mut [0]).is_ok());
     let seen = server.stop();
     assert_eq!(rest(&mut busy), br#"{"a":1}"#);
@@ -469,9 +469,8 @@ fn shutdown_delivers_pending_replies_and_closes_all_connections() {
 /// Poll loop that the test drives itself, with the service in the same thread.
 struct Rig {
     poll_loop: PollLoop,
-    turns: mpsc::Receiver<Turn>,
+    batches: mpsc::Receiver<InputBatch>,
     replies: Replies,
-    shared: Arc<PollShared>,
     address: SocketAddr,
 }
 
@@ -483,23 +482,82 @@ impl Rig {
     fn with(config: Config) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
-        listener.set_nonblocking(true).unwrap();
-        let mut listener = mio::net::TcpListener::from_std(listener);
-        let poll = mio::Poll::new().unwrap();
-        poll.registry().register(&mut listener, poll_loop::LISTENER, mio::Interest::READABLE).unwrap();
-        let replies = Replies::new(mio::Waker::new(poll.registry(), poll_loop::WAKER).unwrap());
-        let (to_service, turns) = mpsc::channel(64);
-        let shared = Arc::new(PollShared::default());
-        let poll_loop = PollLoop::new(config, shared.clone(), poll, listener, to_service, replies.clone());
-        Self { poll_loop, turns, replies, shared, address }
+        let (to_service, batches) = mpsc::channel(64);
+        let poll_loop = PollLoop::new(config, listener, to_service).unwrap();
+        Self { replies: poll_loop.replies.clone(), poll_loop, batches, address }
+    }
+
+    fn clients(&self) -> usize {
+        self.poll_loop.shared.clients.load(Relaxed)
+    }
+
+    fn buffered_bytes(&self) -> usize {
+        self.poll_loop.shared.buffered_bytes.load(Relaxed)
+    }
+
+    /// Makes one pass of the loop. Returns `false` once it has stopped.
+    fn step(&mut self) -> bool {
+        self.poll_loop.run_once().unwrap()
+    }
+
+    /// Makes passes until `condition` holds after one.
+    fn step_until(&mut self, what: &str, condition: impl Fn(&Rig) -> bool) {
+        wait_until(what, || {
+            self.step();
+            condition(self)
+        });
+    }
+
+    /// Sends messages of the service, and makes one pass.
+    fn deliver(&mut self, outgoing: Vec<Outgoing>) {
+        self.replies.send(outgoing);
+        self.step();
+    }
+
+    /// Delivers a message whose content is `x`, and checks that `client` receives it.
+    fn deliver_to(&mut self, client: &mut TcpStream, outgoing: Outgoing) {
+        self.deliver(vec![outgoing]);
+        expect(client, b"x");
+        self.settle();
+    }
+
+    /// Connects a client, and makes passes until the service has the first frame of `bytes`.
+    fn request(&mut self, bytes: &[u8]) -> (TcpStream, ConnId) {
+        let mut client = connect(self.address);
+        let conn = self.send(&mut client, bytes);
+        (client, conn)
+    }
+
+    /// Sends `bytes`, and makes passes until the service has a frame. Returns the connection of that frame.
+    fn send(&mut self, client: &mut TcpStream, bytes: &[u8]) -> ConnId {
+        client.write_all(bytes).unwrap();
+        self.run_until(frame)
+    }
+
+    /// Connects a client, and answers its first request.
+    fn connected(&mut self) -> (TcpStream, ConnId) {
+        let (mut client, conn) = self.request(b"{}");
+        self.deliver_to(&mut client, Outgoing::reply(conn, vec![b'x']));
+        (client, conn)
+    }
+
+    /// Takes the events that wait for the service.
+    fn take_events(&mut self) -> Vec<Event> {
+        std::iter::from_fn(|| self.batches.try_recv().ok()).flat_map(|batch| batch.events).collect()
+    }
+
+    /// Begins the shutdown, which may take `timeout`.
+    fn stop(&self, timeout: Duration) {
+        self.poll_loop.shared.stop.set(timeout).unwrap();
+        self.replies.wake();
     }
 
     /// Makes passes until the service has received an event that `wanted` selects.
-    fn turn_until<T>(&mut self, wanted: impl Fn(&Event) -> Option<T>) -> T {
+    fn run_until<T>(&mut self, wanted: impl Fn(&Event) -> Option<T>) -> T {
         loop {
-            assert_eq!(self.poll_loop.turn().unwrap(), poll_loop::Flow::Continue);
-            while let Ok(turn) = self.turns.try_recv() {
-                if let Some(found) = turn.events.iter().find_map(&wanted) {
+            assert!(self.step());
+            while let Ok(batch) = self.batches.try_recv() {
+                if let Some(found) = batch.events.iter().find_map(&wanted) {
                     return found;
                 }
             }
@@ -508,7 +566,7 @@ impl Rig {
 
     fn settle(&mut self) {
         while self.poll_loop.timeout() == Some(Duration::ZERO) {
-            self.poll_loop.turn().unwrap();
+            self.step();
         }
     }
 }
@@ -521,118 +579,102 @@ fn frame(event: &Event) -> Option<ConnId> {
 fn an_idle_server_sleeps_without_a_timeout() {
     let mut rig = Rig::new();
     assert_eq!(rig.poll_loop.timeout(), None);
-    let mut client = TcpStream::connect(rig.address).unwrap();
-    rig.poll_loop.turn().unwrap();
+    let mut client = connect(rig.address);
+    rig.step();
     assert!(rig.poll_loop.timeout().is_some(), "a silent connection has a deadline");
-    client.write_all(b"{}").unwrap();
-    let conn = rig.turn_until(frame);
+    let conn = rig.send(&mut client, b"{}");
     rig.settle();
     assert_eq!(rig.poll_loop.timeout(), None, "a connection that waits for its reply has none");
     client.write_all(b"{").unwrap();
-    wait_until("the incomplete frame is seen", || {
-        rig.poll_loop.turn().unwrap();
-        rig.poll_loop.timeout().is_some()
-    });
-    client.write_all(b"}").unwrap();
-    rig.turn_until(frame);
-    rig.replies.send(vec![Outgoing::reply(conn, vec![1])]);
-    rig.poll_loop.turn().unwrap();
+    rig.step_until("the incomplete frame is seen", |rig| rig.poll_loop.timeout().is_some());
+    rig.send(&mut client, b"}");
+    rig.deliver(vec![Outgoing::reply(conn, vec![1])]);
     rig.settle();
     assert_eq!(rig.poll_loop.timeout(), None);
-    assert_eq!(rig.shared.buffered_bytes.load(Relaxed), 0);
+    assert_eq!(rig.buffered_bytes(), 0);
 }
 
 #[test]
 fn failure_detector_connections_close_after_the_last_client() {
     let mut rig = Rig::new();
-    let mut watcher = TcpStream::connect(rig.address).unwrap();
+    let mut watcher = connect(rig.address);
     watcher.write_all(&[wire::limits::WATCH_PREFACE]).unwrap();
-    rig.poll_loop.turn().unwrap();
-    let mut client = TcpStream::connect(rig.address).unwrap();
-    client.write_all(b"{}").unwrap();
-    let conn = rig.turn_until(frame);
-    rig.shared.stop.set(WAIT_TIMEOUT).unwrap();
-    rig.replies.wake();
-    assert_eq!(rig.poll_loop.turn().unwrap(), poll_loop::Flow::Continue);
+    rig.step();
+    let (mut client, conn) = rig.request(b"{}");
+    rig.stop(WAIT_TIMEOUT);
+    assert!(rig.step());
     watcher.set_nonblocking(true).unwrap();
     assert!(watcher.read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock), "still watching");
-    rig.replies.send(vec![Outgoing::reply(conn, b"bye".to_vec())]);
-    rig.poll_loop.turn().unwrap();
+    rig.deliver(vec![Outgoing::reply(conn, b"bye".to_vec())]);
     assert_eq!(rest(&mut client), b"bye");
     drop(client);
-    wait_until("only watchers are left", || rig.poll_loop.turn().unwrap() == poll_loop::Flow::Stop);
+    wait_until("only watchers are left", || !rig.step());
     drop(rig);
     watcher.set_nonblocking(false).unwrap();
     assert_eq!(rest(&mut watcher), b"");
 }
 
 #[test]
-fn a_late_reply_never_reaches_the_next_user_of_the_slot() {
+fn late_reply_does_not_reach_the_next_connection_in_the_slot() {
     let mut rig = Rig::new();
-    let mut first = TcpStream::connect(rig.address).unwrap();
-    first.write_all(b"{}").unwrap();
-    let late = rig.turn_until(frame);
+    let (first, late) = rig.request(b"{}");
     rig.settle();
     drop(first);
-    rig.poll_loop.turn().unwrap();
+    rig.step();
     // The end of the sending side does not close a connection with an unanswered request. The reply then reaches a
     // closed socket.
     rig.replies.send(vec![Outgoing::reply(late, b"first".to_vec()).closing(true)]);
-    rig.turn_until(|event| matches!(event, Event::Closed { .. }).then_some(()));
-    let mut second = TcpStream::connect(rig.address).unwrap();
-    second.write_all(b"{}").unwrap();
-    let next = rig.turn_until(frame);
+    rig.run_until(|event| matches!(event, Event::Closed { .. }).then_some(()));
+    let (mut second, next) = rig.request(b"{}");
     assert_eq!((late.slot, late.generation + 1), (next.slot, next.generation));
-    rig.replies
-        .send(vec![Outgoing::reply(late, b"first".to_vec()).closing(true), Outgoing::reply(next, b"second".to_vec())]);
-    rig.poll_loop.turn().unwrap();
+    rig.deliver(vec![
+        Outgoing::reply(late, b"first".to_vec()).closing(true),
+        Outgoing::reply(next, b"second".to_vec()),
+    ]);
     expect(&mut second, b"second");
-}
-
-/// Makes passes until the client has received its reply of one byte.
-fn expect_while(rig: &mut Rig, client: &mut TcpStream) {
-    rig.poll_loop.turn().unwrap();
-    expect(client, b"x");
-    rig.settle();
 }
 
 #[test]
 fn outbox_overflow_closes_the_connection() {
     let mut rig = Rig::new();
-    let mut client = TcpStream::connect(rig.address).unwrap();
-    client.write_all(b"{}").unwrap();
-    let conn = rig.turn_until(frame);
+    let (_client, conn) = rig.request(b"{}");
     let half = || Outgoing::reply(conn, vec![0; OUTBOX_BYTES_MAX / 2 + 1]);
     rig.replies.send(vec![half(), half()]);
-    rig.turn_until(|event| matches!(event, Event::Closed { .. }).then_some(()));
-    assert_eq!(rig.shared.buffered_bytes.load(Relaxed), 0);
+    rig.run_until(|event| matches!(event, Event::Closed { .. }).then_some(()));
+    assert_eq!(rig.buffered_bytes(), 0);
 }
 
 #[test]
-fn a_thousand_idle_clients_cost_no_buffers_and_no_turns() {
+fn idle_clients_cost_no_buffers_and_no_loop_passes() {
+    check_idle_clients(Server::client);
+    assert!(size_of::<Connection>() <= 512, "{} bytes per connection", size_of::<Connection>());
+}
+
+fn check_idle_clients<C: Read + Write>(connect: fn(&Server) -> C) {
     let server = Server::start(config());
-    let mut clients: Vec<_> = (0..1000).map(|_| server.client()).collect();
-    for client in &mut clients {
-        round_trip(client, SAMIRA_REQUEST);
+    // Each sends its request at once, because the handshake timeout runs from the connection on.
+    let mut clients = Vec::new();
+    for _ in 0..1000 {
+        let mut client = connect(&server);
+        round_trip(&mut client, SAMIRA_REQUEST);
+        clients.push(client);
     }
     wait_until("all are idle", || server.stats.buffered_bytes() == 0);
     assert_eq!(server.stats.clients(), 1000);
-    let before = server.stats.turns();
+    let before = server.stats.passes();
     round_trip(&mut clients[500], SAMIRA_REQUEST);
-    let turns = server.stats.turns() - before;
-    assert!(turns <= 4, "one request of one client took {turns} turns");
-    assert!(size_of::<Connection>() <= 512, "{} bytes per connection", size_of::<Connection>());
+    let passes = server.stats.passes() - before;
+    assert!(passes <= 4, "one request of one client took {passes} passes");
 }
 
 #[test]
 fn poll_thread_exits_when_the_service_is_gone() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let (to_service, turns) = mpsc::channel(1);
+    let (to_service, batches) = mpsc::channel(1);
     let (handle, _replies) = start(config(), listener, to_service).unwrap();
-    drop(turns);
-    let mut client = TcpStream::connect(handle.address()).unwrap();
+    drop(batches);
+    let mut client = connect(handle.address());
     client.write_all(b"{}").unwrap();
-    client.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     assert_eq!(rest(&mut client), b"");
     assert!(TcpStream::connect(handle.address()).is_err_and(|e| e.kind() == io::ErrorKind::ConnectionRefused));
     handle.shutdown(WAIT_TIMEOUT);

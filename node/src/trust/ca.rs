@@ -12,7 +12,7 @@ use rcgen::{
 };
 use rustls::pki_types::{CertificateDer, CertificateSigningRequestDer};
 
-use crate::trust::certificate::{cluster_name, node_name, pinned_name};
+use crate::trust::certificate::{JOINING_NODE_NAME, cluster_name, node_name, pinned_name};
 use crate::trust::fingerprint::{Fingerprint, Pin};
 
 /// Failure to make a certificate.
@@ -80,7 +80,7 @@ impl Ca {
 /// Makes a P-256 key for a CA or a node.
 ///
 /// The curve is named, because rcgen's default is P-384, whose signatures cost several times as much. Keys of that
-/// curve from earlier releases stay valid.
+/// curve from pre-release backups stay valid.
 ///
 /// # Errors
 /// The random source failed.
@@ -101,7 +101,7 @@ pub fn request(key: &KeyPair) -> Result<Vec<u8>, CaError> {
 /// # Errors
 /// The key cannot sign.
 pub fn self_signed(key: &KeyPair) -> Result<CertificateDer<'static>, CaError> {
-    let params = CertificateParams::new(vec!["newcomer.samira".to_owned()])?;
+    let params = CertificateParams::new(vec![JOINING_NODE_NAME.to_owned()])?;
     Ok(params.self_signed(key)?.der().clone())
 }
 

@@ -14,6 +14,9 @@ use super::fingerprint::Pin;
 /// only mislead: a board without a battery starts in 1970, with good data.
 pub(super) const VALIDATION_TIME: UnixTime = UnixTime::since_unix_epoch(Duration::from_secs(1_767_225_600));
 
+/// Name in the self-signed certificate of a joining node. Only its key is checked.
+pub const JOINING_NODE_NAME: &str = "new-node.samira";
+
 /// Name of the whole cluster in its certificates.
 pub fn cluster_name(cluster_id: &str) -> String {
     format!("{cluster_id}.samira")
@@ -33,12 +36,7 @@ pub fn pinned_name(pin: Pin, cluster_id: &str) -> String {
 
 /// Whether a certificate is for this node of this cluster. Its issuer is not checked here.
 pub fn is_node(certificate: &CertificateDer<'_>, node: u64, cluster_id: &str) -> bool {
-    has_name(certificate, &node_name(node, cluster_id))
-}
-
-/// Whether a certificate is valid for this name.
-pub fn has_name(certificate: &CertificateDer<'_>, name: &str) -> bool {
-    let Ok(name) = ServerName::try_from(name) else { return false };
+    let Ok(name) = ServerName::try_from(node_name(node, cluster_id)) else { return false };
     EndEntityCert::try_from(certificate).is_ok_and(|parsed| parsed.verify_is_valid_for_subject_name(&name).is_ok())
 }
 

@@ -38,9 +38,7 @@ impl Fingerprint {
 
     /// The first 16 of the 32 bytes.
     pub fn pin(&self) -> Pin {
-        let mut pin = [0; 16];
-        pin.copy_from_slice(&self.0[..16]);
-        Pin(pin)
+        Pin(std::array::from_fn(|at| self.0[at]))
     }
 }
 

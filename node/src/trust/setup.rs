@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
+use rustls::ConfigBuilder;
+use rustls::client::WantsClientCert;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::time_provider::TimeProvider;
 
@@ -85,31 +87,14 @@ pub fn grpc_server(chains: Arc<Chains>) -> Result<Arc<rustls::ServerConfig>, Tls
     Ok(Arc::new(config))
 }
 
-/// Settings to dial admitted nodes. The key of the other side is checked after the handshake.
+/// Settings to dial other nodes as a member, with [`ALPN_PEER`] or [`ALPN_FORK`]. The key of the other side is checked
+/// after the handshake.
 ///
 /// # Errors
 /// The credentials do not work.
-pub fn peer_client(credentials: &Credentials) -> Result<QuicClientConfig, TlsError> {
-    node_client(credentials, ALPN_PEER)
-}
-
-/// Settings to probe an address for a fork. The other side is checked after the handshake.
-///
-/// # Errors
-/// The credentials do not work.
-pub fn fork_client(credentials: &Credentials) -> Result<QuicClientConfig, TlsError> {
-    node_client(credentials, ALPN_FORK)
-}
-
-fn node_client(credentials: &Credentials, protocol: &[u8]) -> Result<QuicClientConfig, TlsError> {
-    let mut config = rustls::ClientConfig::builder_with_details(provider(), Arc::new(NoClock))
-        .with_protocol_versions(&[&rustls::version::TLS13])?
-        .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Expected::Anybody))
-        .with_client_auth_cert(
-            vec![credentials.certificate.clone(), credentials.ca.clone()],
-            credentials.key.clone_key(),
-        )?;
+pub fn node_client(credentials: &Credentials, protocol: &[u8]) -> Result<QuicClientConfig, TlsError> {
+    let chain = vec![credentials.certificate.clone(), credentials.ca.clone()];
+    let mut config = client_builder(Expected::Anybody)?.with_client_auth_cert(chain, credentials.key.clone_key())?;
     config.alpn_protocols = vec![protocol.to_vec()];
     Ok(config.try_into()?)
 }
@@ -142,12 +127,14 @@ fn pinned_client(expected: Expected, protocols: &[&[u8]]) -> Result<QuicClientCo
     Ok(client(expected, protocols)?.try_into()?)
 }
 
+fn client_builder(expected: Expected) -> Result<ConfigBuilder<rustls::ClientConfig, WantsClientCert>, TlsError> {
+    let builder = rustls::ClientConfig::builder_with_details(provider(), Arc::new(NoClock));
+    let builder = builder.with_protocol_versions(&[&rustls::version::TLS13])?;
+    Ok(builder.dangerous().with_custom_certificate_verifier(Arc::new(expected)))
+}
+
 fn client(expected: Expected, protocols: &[&[u8]]) -> Result<rustls::ClientConfig, TlsError> {
-    let mut config = rustls::ClientConfig::builder_with_details(provider(), Arc::new(NoClock))
-        .with_protocol_versions(&[&rustls::version::TLS13])?
-        .dangerous()
-        .with_custom_certificate_verifier(Arc::new(expected))
-        .with_no_client_auth();
+    let mut config = client_builder(expected)?.with_no_client_auth();
     config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
     Ok(config)
 }

@@ -91,7 +91,7 @@ mod tests {
     fn deadline_ends_an_endless_stream() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
-        let talker = thread::spawn(move || {
+        let sender = thread::spawn(move || {
             let (mut socket, _) = listener.accept().unwrap();
             while socket.write_all(b"and then ").is_ok() {}
         });
@@ -101,6 +101,6 @@ mod tests {
         while socket.read(&mut bytes).is_ok() {}
         assert!(Clock::system().monotonic() >= until);
         drop(socket);
-        talker.join().unwrap();
+        sender.join().unwrap();
     }
 }

@@ -259,10 +259,10 @@ impl Server {
         let may_be_outdated = is_being_removed || all().iter().any(|server| server.state().joined_late);
         match error {
             _ if self.is_told_of_old_disk(error) => self.wipe(),
-            RunError::Begin(BootstrapError::Identity(IdentityError::Stale { .. })) if has_old_disk => self.wipe(),
+            RunError::Bootstrap(BootstrapError::Identity(IdentityError::Stale { .. })) if has_old_disk => self.wipe(),
             // The disk image predates the node's use of its join code.
-            RunError::Begin(BootstrapError::Refused(JoinRefusal::CodeUsed)) if has_old_disk => self.wipe(),
-            RunError::Begin(BootstrapError::Refused(refusal)) if is_transient(refusal) => {
+            RunError::Bootstrap(BootstrapError::Refused(JoinRefusal::CodeUsed)) if has_old_disk => self.wipe(),
+            RunError::Bootstrap(BootstrapError::Refused(refusal)) if is_transient(refusal) => {
                 self.state().needs_code = true
             }
             RunError::RejoinFailed { source, .. } if matches!(&**source, BootstrapError::RejoinRefused(refusal) if is_transient(refusal)) =>

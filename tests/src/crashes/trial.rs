@@ -28,7 +28,7 @@ pub(super) fn write_image(image: &Image, directory: &Path) -> Result<()> {
 pub(super) fn check(name: &str, image: &Image, acked: &Acked) -> Result<()> {
     let directory = directory();
     let mut node = Node::new(directory.path(), name);
-    node.args = vec!["--heal".into(), "false".into()];
+    node.args = vec!["--auto-rejoin".into(), "false".into()];
     write_image(image, &node.dir)?;
     // A node that has not been admitted yet must ask to join again.
     let cluster = (!image.contains_key("node.json")).then(|| Cluster::start(1));

@@ -331,7 +331,7 @@ fn with_json_logs_everything_on_standard_output_is_json() {
         if event == "started" {
             // The join code is printed only to a terminal.
             assert_eq!(value["join_code"], Value::Null, "{line}");
-            assert_eq!(value["founded"], true, "{line}");
+            assert_eq!(value["bootstrapped"], true, "{line}");
         }
         events.push(event);
         if events.last().unwrap() == "started" {
@@ -340,7 +340,7 @@ fn with_json_logs_everything_on_standard_output_is_json() {
     }
     child.kill().unwrap();
     child.wait().unwrap();
-    assert_eq!(events, ["founded", "ready", "started"]);
+    assert_eq!(events, ["bootstrapped", "ready", "started"]);
 }
 
 #[test]

@@ -69,8 +69,8 @@ fn a_backup_of_another_cluster_is_replaced_only_with_force() {
     let (lost, empty) = (Cluster::start(1), Cluster::start(1));
     write_messages(&lost.nodes[0], "ann", 3);
     let file = lost.nodes[0].dir.with_extension("backup");
-    let good = backup(&lost.nodes[0].dir, &file, &["--verify"]).unwrap();
-    let refused = backup(&empty.nodes[0].dir, &file, &["--verify"]).unwrap_err();
+    let good = backup(&lost.nodes[0].dir, &file, &[]).unwrap();
+    let refused = backup(&empty.nodes[0].dir, &file, &[]).unwrap_err();
     assert!(["another cluster", "with 3 messages", "--force"].iter().all(|text| refused.contains(text)), "{refused}");
     assert_eq!(check(&file).unwrap(), good);
     assert_eq!(backup(&empty.nodes[0].dir, &file, &["--force"]).unwrap()["messages"], 0);
@@ -163,7 +163,7 @@ fn concurrent_backups_into_one_directory_all_succeed() {
         for file in &files {
             scope.spawn(move || {
                 for _ in 0..3 {
-                    let made = backup(&node.dir, file, &["--verify"]).unwrap();
+                    let made = backup(&node.dir, file, &[]).unwrap();
                     assert_eq!(check(file).unwrap(), made);
                 }
             });

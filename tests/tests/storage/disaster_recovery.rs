@@ -79,7 +79,7 @@ fn lost_cluster_is_restored_from_a_backup() {
     fs::write(&secret, PASSPHRASE).unwrap();
     let file_name = file.to_str().unwrap();
     let from = [("--data-dir", cluster.nodes[1].dir.as_path()), ("--passphrase-file", &secret)];
-    let made = node(&["backup", file_name, "--verify", "--with-ca"], &from).unwrap();
+    let made = node(&["backup", file_name, "--with-ca"], &from).unwrap();
     assert_eq!(made["members"].as_array().unwrap().len(), 3);
     assert!(!fs::read(&file).unwrap().windows(11).any(|bytes| bytes == b"PRIVATE KEY"));
     people.say("after the backup");

@@ -171,7 +171,7 @@ fn all_servers_are_gone() {
     Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     let file = cluster.nodes[0].dir.with_extension("backup");
     let file = file.to_str().unwrap();
-    run(&["backup", file, "--verify"], &cluster.nodes[0].dir);
+    run(&["backup", file], &cluster.nodes[0].dir);
     let lost = cluster.nodes.remove(0);
     lost.kill();
     fs::remove_dir_all(&lost.dir).unwrap();

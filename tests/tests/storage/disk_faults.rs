@@ -193,7 +193,7 @@ fn corruption_is_detected_before_use() {
     load.wait_for_more(300);
     let index = cluster.follower();
     // With automatic rejoin the first fault would end the test.
-    cluster.nodes[index].args.extend(["--heal".into(), "false".into()]);
+    cluster.nodes[index].args.extend(["--auto-rejoin".into(), "false".into()]);
     let node = &cluster.nodes[index];
     node.kill();
     let (log, state) = (node.dir.join("log.db"), node.dir.join("state.db"));

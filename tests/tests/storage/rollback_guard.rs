@@ -46,7 +46,7 @@ struct Fixture {
 impl Fixture {
     fn new() -> Self {
         // Otherwise a server with corrupt data would rejoin automatically, which would hide the cause.
-        let cluster = Cluster::start_with_args(3, &["--heal", "false"]);
+        let cluster = Cluster::start_with_args(3, &["--auto-rejoin", "false"]);
         let (_, chat) = Client::with_notes(cluster.nodes[0].address(), Codec::Json, "ann").unwrap();
         cluster.settle();
         Fixture { cluster, chat, sent: Vec::new() }

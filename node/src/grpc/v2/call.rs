@@ -15,7 +15,9 @@ use wire::v2::Code;
 use wire::v2::reply::Error;
 
 use super::frames::{FromService, ToService};
-use crate::bridge::{AnswerMemory, CallFrames, CallReplies, ConnId, Event, Outgoing, OutgoingKind, Security, Turn};
+use crate::bridge::{
+    AnswerMemory, CallFrames, CallReplies, ConnId, Event, InputBatch, Outgoing, OutgoingKind, Security,
+};
 use crate::fairness::network::Network;
 use crate::fairness::quota::{FairQuota, QuotaPermit};
 use crate::grpc::caller::Caller;
@@ -35,7 +37,7 @@ const GRPC_EVENTS_WAITING_MAX: usize = 1024;
 #[derive(Debug, Clone)]
 pub struct CallPort {
     /// Requests to the service, as turns.
-    pub turns: mpsc::Sender<Turn>,
+    pub turns: mpsc::Sender<InputBatch>,
     /// Replies and events from the service.
     pub replies: CallReplies,
 }
@@ -141,7 +143,7 @@ impl Calls {
         let CallFrames { frames, closed } = self.port.replies.expect(conn, caller.origin().network, listens, capacity);
         let call = Call { port: self.port.clone(), conn, frames, closed, untaken: Untaken::default(), end: Some(end) };
         let called = Event::Called { conn, origin: caller.origin(), secure: caller.secure(), who, listens };
-        call.push(Turn { events: vec![called], ..Turn::default() })?;
+        call.push(InputBatch { events: vec![called], ..InputBatch::default() })?;
         Ok(call)
     }
 }
@@ -162,7 +164,7 @@ pub(super) struct Call {
     closed: oneshot::Receiver<Infallible>,
     untaken: Untaken,
     /// Reserved queue slot for the event that closes the connection.
-    end: Option<mpsc::OwnedPermit<Turn>>,
+    end: Option<mpsc::OwnedPermit<InputBatch>>,
 }
 
 impl Call {
@@ -178,18 +180,18 @@ impl Call {
     ///
     /// # Errors
     /// [`Code::Stopping`] when the server stops.
-    pub(super) async fn push_with_backpressure(&self, turn: Turn) -> Result<(), Status> {
+    pub(super) async fn push_with_backpressure(&self, turn: InputBatch) -> Result<(), Status> {
         self.port.turns.send(turn).await.map_err(|_| gone())
     }
 
     /// A turn with one request.
-    pub(super) fn turn(&self, id: u64, name: &'static str, request: &impl Serialize) -> Turn {
+    pub(super) fn turn(&self, id: u64, name: &'static str, request: &impl Serialize) -> InputBatch {
         let mut bytes = Vec::new();
         Codec::Samira2
             .encode_frame_to_vec(&ToService { id, name, request }, &mut bytes)
             .expect("requests hold texts, lists, bytes and numbers, which all encode");
         let range = 0..bytes.len();
-        Turn { bytes, events: vec![Event::Frame { conn: self.conn, range }], ..Turn::default() }
+        InputBatch { bytes, events: vec![Event::Frame { conn: self.conn, range }], ..InputBatch::default() }
     }
 
     /// Waits for the next reply or event; `None` when the connection is closed. The caller must have passed on the
@@ -211,7 +213,7 @@ impl Call {
         let _ = (&mut self.closed).await;
     }
 
-    fn push(&self, turn: Turn) -> Result<(), Status> {
+    fn push(&self, turn: InputBatch) -> Result<(), Status> {
         self.port.turns.try_send(turn).map_err(|error| match error {
             TrySendError::Full(_) => busy("too many calls are waiting"),
             TrySendError::Closed(_) => gone(),
@@ -223,7 +225,7 @@ impl Drop for Call {
     fn drop(&mut self) {
         self.port.replies.forget(self.conn);
         if let Some(end) = self.end.take() {
-            end.send(Turn { events: vec![Event::Closed { conn: self.conn }], ..Turn::default() });
+            end.send(InputBatch { events: vec![Event::Closed { conn: self.conn }], ..InputBatch::default() });
         }
     }
 }

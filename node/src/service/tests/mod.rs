@@ -144,7 +144,7 @@ impl Cluster for FakeCluster {
 struct Server {
     cluster: FakeCluster,
     gap: Arc<applied::Gap>,
-    turns: mpsc::Sender<Turn>,
+    turns: mpsc::Sender<InputBatch>,
     outgoing: mpsc::Receiver<Vec<Outgoing>>,
     received: HashMap<ConnId, VecDeque<Outgoing>>,
     /// Bytes of all replies and events so far, in the order in which they came.
@@ -238,7 +238,7 @@ impl Server {
 
     /// Sends one turn of the poll loop to the service.
     async fn turn(&self, events: Vec<Event>, bytes: Vec<u8>) {
-        self.turns.send(Turn { bytes, events, untaken: Vec::new() }).await.unwrap();
+        self.turns.send(InputBatch { bytes, events, untaken: Vec::new() }).await.unwrap();
     }
 
     /// Sends requests of one connection in one turn.

@@ -5,75 +5,66 @@ use crate::limits::{
     LOGIN_TIMEOUT, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, PIPELINE_FRAMES_MAX, PUSHED_BYTES_MAX,
 };
 
-/// Opens a connection to the rig, and answers its first request.
-pub(super) fn connected(rig: &mut Rig) -> (TcpStream, ConnId) {
-    let mut client = TcpStream::connect(rig.address).unwrap();
-    client.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-    client.write_all(b"{}").unwrap();
-    let conn = rig.turn_until(frame);
-    rig.replies.send(vec![Outgoing::reply(conn, vec![b'x'])]);
-    expect_while(rig, &mut client);
+/// Connects a v2 client, which gets the reason in `codec` when its connection is closed.
+fn connected_v2(rig: &mut Rig, codec: Codec) -> (TcpStream, ConnId) {
+    let (mut client, conn) = rig.connected();
+    rig.deliver_to(&mut client, Outgoing::push(conn, vec![b'x']).in_dialect(codec));
     (client, conn)
 }
 
 #[test]
 fn pushes_do_not_free_the_pipeline() {
     let mut rig = Rig::new();
-    let (mut client, conn) = connected(&mut rig);
-    client.write_all(&b"{}".repeat(2 * PIPELINE_FRAMES_MAX)).unwrap();
-    rig.turn_until(frame);
+    let (mut client, conn) = rig.connected();
+    rig.send(&mut client, &b"{}".repeat(2 * PIPELINE_FRAMES_MAX));
     rig.settle();
-    while rig.turns.try_recv().is_ok() {}
+    rig.take_events();
     // As replies, so many messages would free the whole pipeline.
-    rig.replies.send((0..PIPELINE_FRAMES_MAX).map(|_| Outgoing::push(conn, vec![b'p'])).collect());
-    rig.poll_loop.turn().unwrap();
+    rig.deliver((0..PIPELINE_FRAMES_MAX).map(|_| Outgoing::push(conn, vec![b'p'])).collect());
     rig.settle();
-    assert!(rig.turns.try_recv().is_err(), "the pipeline is as full as before");
+    assert!(rig.batches.try_recv().is_err(), "the pipeline is as full as before");
     expect(&mut client, &vec![b'p'; PIPELINE_FRAMES_MAX]);
     rig.replies.send((0..PIPELINE_FRAMES_MAX).map(|_| Outgoing::reply(conn, vec![b'r'])).collect());
-    rig.turn_until(frame);
+    rig.run_until(frame);
 }
 
 #[test]
 fn unread_pushes_close_only_the_slow_client() {
     let mut rig = Rig::new();
-    let (_idle, slow) = connected(&mut rig);
-    let (mut other, fine) = connected(&mut rig);
+    let (_idle, slow) = rig.connected();
+    let (mut other, fine) = rig.connected();
     // The kernel's buffers take some of these bytes, and the rest must exceed the bound.
     let piece = OUTBOX_PUSH_BYTES_MAX / 4;
-    let closed = |event: &Event| matches!(event, Event::Closed { conn } if *conn == slow).then_some(());
     let mut sent = 0;
     loop {
-        rig.replies.send(vec![Outgoing::push(slow, vec![0; piece]), Outgoing::push(fine, vec![b'x'])]);
+        rig.replies.send(vec![Outgoing::push(slow, vec![0; piece])]);
+        rig.deliver_to(&mut other, Outgoing::push(fine, vec![b'x']));
         sent += piece;
-        expect_while(&mut rig, &mut other);
-        assert!(rig.shared.buffered_bytes.load(Relaxed) <= OUTBOX_PUSH_BYTES_MAX);
-        let mut events = std::iter::from_fn(|| rig.turns.try_recv().ok()).flat_map(|turn| turn.events);
-        if events.any(|event| closed(&event).is_some()) {
+        assert!(rig.buffered_bytes() <= OUTBOX_PUSH_BYTES_MAX);
+        if rig.take_events().iter().any(|event| matches!(event, Event::Closed { conn } if *conn == slow)) {
             break;
         }
         assert!(sent < 256 * OUTBOX_PUSH_BYTES_MAX, "it is never closed");
     }
-    assert_eq!((rig.shared.clients.load(Relaxed), rig.shared.buffered_bytes.load(Relaxed)), (1, 0));
+    assert_eq!((rig.clients(), rig.buffered_bytes()), (1, 0));
 }
 
 #[test]
 fn lagging_client_loses_only_ephemeral_events() {
     let mut rig = Rig::new();
-    let (mut slow, conn) = connected(&mut rig);
+    let (mut slow, conn) = rig.connected();
     let piece = OUTBOX_EPHEMERAL_BYTES_MAX / 4;
     // Together these messages are larger than the kernel's buffers and the bound of pushes.
     for _ in 0..64 * OUTBOX_PUSH_BYTES_MAX / piece {
-        rig.replies.send(vec![Outgoing::ephemeral(conn, vec![b't'; piece])]);
-        rig.poll_loop.turn().unwrap();
-        assert!(rig.shared.buffered_bytes.load(Relaxed) <= OUTBOX_EPHEMERAL_BYTES_MAX);
+        rig.deliver(vec![Outgoing::ephemeral(conn, vec![b't'; piece])]);
+        assert!(rig.buffered_bytes() <= OUTBOX_EPHEMERAL_BYTES_MAX);
     }
     rig.replies.send(vec![Outgoing::push(conn, b"message".to_vec())]);
     slow.set_nonblocking(true).unwrap();
     let mut last = Vec::new();
     wait_until("the message arrives after the ephemeral events", || {
         rig.replies.wake();
-        rig.poll_loop.turn().unwrap();
+        rig.step();
         let mut some = vec![0; 1 << 20];
         match slow.read(&mut some) {
             Ok(0) => panic!("it was closed"),
@@ -82,25 +73,24 @@ fn lagging_client_loses_only_ephemeral_events() {
         }
         last.ends_with(b"message")
     });
-    assert_eq!(rig.shared.clients.load(Relaxed), 1);
+    assert_eq!(rig.clients(), 1);
 }
 
 #[test]
-fn a_push_of_the_whole_bound_fits_and_one_byte_more_does_not() {
+fn push_at_the_limit_fits_and_one_byte_more_closes_the_connection() {
     for (more, left) in [(0, 1), (1, 0)] {
         let mut rig = Rig::new();
-        let (_client, conn) = connected(&mut rig);
-        rig.replies.send(vec![Outgoing::push(conn, vec![0; OUTBOX_PUSH_BYTES_MAX + more])]);
-        rig.poll_loop.turn().unwrap();
-        assert_eq!(rig.shared.clients.load(Relaxed), left);
+        let (_client, conn) = rig.connected();
+        rig.deliver(vec![Outgoing::push(conn, vec![0; OUTBOX_PUSH_BYTES_MAX + more])]);
+        assert_eq!(rig.clients(), left);
     }
 }
 
 #[test]
 fn push_queue_is_bounded_without_dropping_replies() {
     let mut rig = Rig::new();
-    let (_slow, slow) = connected(&mut rig);
-    let (mut other, fine) = connected(&mut rig);
+    let (_slow, slow) = rig.connected();
+    let (mut other, fine) = rig.connected();
     let piece = OUTBOX_PUSH_BYTES_MAX / 2;
     for _ in 0..=PUSHED_BYTES_MAX / piece {
         rig.replies.send(vec![Outgoing::push(slow, vec![0; piece])]);
@@ -116,53 +106,47 @@ fn push_queue_is_bounded_without_dropping_replies() {
     for _ in 0..=PUSHED_BYTES_MAX / piece {
         rig.replies.send(vec![Outgoing::push(slow, vec![0; piece])]);
     }
-    rig.turn_until(|event| matches!(event, Event::Closed { conn } if *conn == slow).then_some(()));
-    rig.replies.send(vec![Outgoing::push(fine, vec![b'x'])]);
-    expect_while(&mut rig, &mut other);
+    rig.run_until(|event| matches!(event, Event::Closed { conn } if *conn == slow).then_some(()));
+    rig.deliver_to(&mut other, Outgoing::push(fine, vec![b'x']));
 }
 
 #[test]
 fn push_can_close_the_connection() {
     let mut rig = Rig::new();
-    let (mut client, conn) = connected(&mut rig);
-    rig.replies
-        .send(vec![Outgoing::push(conn, b"bye".to_vec()).closing(true), Outgoing::push(conn, b"too late".to_vec())]);
-    rig.poll_loop.turn().unwrap();
+    let (mut client, conn) = rig.connected();
+    rig.deliver(vec![Outgoing::push(conn, b"bye".to_vec()).closing(true), Outgoing::push(conn, b"too late".to_vec())]);
     assert_eq!(rest(&mut client), b"bye");
 }
 
-const SILENCE: Duration = Duration::from_secs(120);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[test]
 fn idle_timeout_closes_only_idle_connections() {
     let mut rig = Rig::new();
-    let (mut client, conn) = connected(&mut rig);
-    rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).with_idle_timeout(SILENCE)]);
+    let (mut client, conn) = rig.connected();
     let before = now();
-    expect_while(&mut rig, &mut client);
+    rig.deliver_to(&mut client, Outgoing::push(conn, vec![b'x']).with_idle_timeout(IDLE_TIMEOUT));
     let left = rig.poll_loop.timeout().expect("silence has a deadline");
-    assert!(left <= SILENCE && left > SILENCE - WAIT_TIMEOUT, "{left:?}");
+    assert!(left <= IDLE_TIMEOUT && left > IDLE_TIMEOUT - WAIT_TIMEOUT, "{left:?}");
 
     // Arriving bytes do not move the deadline, which would cost time for each of them. The time of the last byte counts
     // only once the deadline has passed.
     thread::park_timeout(Duration::from_millis(2));
-    client.write_all(b"{}").unwrap();
-    rig.turn_until(frame);
-    rig.replies.send(vec![Outgoing::reply(conn, vec![b'x'])]);
-    expect_while(&mut rig, &mut client);
-    let first = before + SILENCE;
+    rig.send(&mut client, b"{}");
+    rig.deliver_to(&mut client, Outgoing::reply(conn, vec![b'x']));
+    let first = before + IDLE_TIMEOUT;
     let received = now();
     rig.poll_loop.expire(first + Duration::from_millis(1));
-    assert_eq!(rig.shared.clients.load(Relaxed), 1, "it has spoken meanwhile");
-    // After a deadline a connection has a turn, because it may be read again.
+    assert_eq!(rig.clients(), 1, "it has spoken meanwhile");
+    // After a deadline a connection is scheduled, because it may be read again.
     rig.settle();
     assert!(
         rig.poll_loop.timeout().is_some_and(|left| left > first.saturating_duration_since(now())),
         "the deadline was renewed"
     );
 
-    rig.poll_loop.expire(received + SILENCE);
-    assert_eq!(rig.shared.clients.load(Relaxed), 0);
+    rig.poll_loop.expire(received + IDLE_TIMEOUT);
+    assert_eq!(rig.clients(), 0);
     assert_eq!(rest(&mut client), b"");
     assert_eq!(rig.poll_loop.timeout(), None);
 }
@@ -170,20 +154,17 @@ fn idle_timeout_closes_only_idle_connections() {
 #[test]
 fn idle_timeout_is_suspended_under_backpressure() {
     let mut rig = Rig::new();
-    let (mut client, conn) = connected(&mut rig);
-    rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).with_idle_timeout(SILENCE)]);
-    expect_while(&mut rig, &mut client);
-    client.write_all(&b"{}".repeat(PIPELINE_FRAMES_MAX)).unwrap();
-    rig.turn_until(frame);
+    let (mut client, conn) = rig.connected();
+    rig.deliver_to(&mut client, Outgoing::push(conn, vec![b'x']).with_idle_timeout(IDLE_TIMEOUT));
+    rig.send(&mut client, &b"{}".repeat(PIPELINE_FRAMES_MAX));
     rig.settle();
-    let later = now() + 2 * SILENCE;
+    let later = now() + 2 * IDLE_TIMEOUT;
     rig.poll_loop.expire(later);
-    assert_eq!(rig.shared.clients.load(Relaxed), 1);
-    rig.replies.send((0..PIPELINE_FRAMES_MAX).map(|_| Outgoing::reply(conn, vec![b'x'])).collect());
-    rig.poll_loop.turn().unwrap();
+    assert_eq!(rig.clients(), 1);
+    rig.deliver((0..PIPELINE_FRAMES_MAX).map(|_| Outgoing::reply(conn, vec![b'x'])).collect());
     rig.settle();
-    rig.poll_loop.expire(later + SILENCE);
-    assert_eq!(rig.shared.clients.load(Relaxed), 0);
+    rig.poll_loop.expire(later + IDLE_TIMEOUT);
+    assert_eq!(rig.clients(), 0);
 }
 
 /// Reads up to the end of the connection, checks that it begins with `before`, and returns the code of the last event.
@@ -191,39 +172,30 @@ fn idle_timeout_is_suspended_under_backpressure() {
 fn bye(client: &mut TcpStream, codec: Codec, before: &[u8]) -> v2::Code {
     let received = rest(client);
     assert!(received.starts_with(before), "{} bytes", received.len());
-    let mut frame = received[before.len()..].to_vec();
-    match codec.decode::<v2::FromNode<'_>>(wire::frame::body(codec, &mut frame)).unwrap() {
-        v2::FromNode::Event(Some(v2::Event::Bye(bye))) => bye.code,
-        other => panic!("{other:?}"),
-    }
+    bye_code(codec, &received[before.len()..])
 }
 
 #[test]
 fn v2_client_gets_bye_on_idle_timeout() {
     for codec in [Codec::Json2, Codec::Samira2] {
         let mut rig = Rig::new();
-        let (mut client, conn) = connected(&mut rig);
-        let welcome = Outgoing::push(conn, vec![b'x']).with_idle_timeout(SILENCE).in_dialect(codec);
-        rig.replies.send(vec![welcome.noting_login(true)]);
-        expect_while(&mut rig, &mut client);
-        rig.poll_loop.expire(now() + SILENCE);
-        rig.poll_loop.turn().unwrap();
+        let (mut client, conn) = rig.connected();
+        let welcome = Outgoing::push(conn, vec![b'x']).with_idle_timeout(IDLE_TIMEOUT).in_dialect(codec);
+        rig.deliver_to(&mut client, welcome.noting_login(true));
+        rig.poll_loop.expire(now() + IDLE_TIMEOUT);
+        rig.step();
         assert_eq!(bye(&mut client, codec, b""), v2::Code::Silent);
         drop(client);
-        wait_until("its slot to be free", || {
-            rig.poll_loop.turn().unwrap();
-            rig.shared.clients.load(Relaxed) == 0
-        });
+        rig.step_until("its slot to be free", |rig| rig.clients() == 0);
     }
 }
 
 #[test]
 fn v2_client_gets_bye_on_login_timeout() {
     let mut rig = Rig::new();
-    let (mut client, conn) = connected(&mut rig);
+    let (mut client, conn) = rig.connected();
     let say = |rig: &mut Rig, client: &mut TcpStream, logged_in| {
-        rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).in_dialect(Codec::Json2).noting_login(logged_in)]);
-        expect_while(rig, client);
+        rig.deliver_to(client, Outgoing::push(conn, vec![b'x']).in_dialect(Codec::Json2).noting_login(logged_in));
     };
     say(&mut rig, &mut client, false);
     let greeted = now();
@@ -234,19 +206,17 @@ fn v2_client_gets_bye_on_login_timeout() {
     );
     say(&mut rig, &mut client, true);
     rig.poll_loop.expire(greeted + 2 * LOGIN_TIMEOUT);
-    assert_eq!((rig.shared.clients.load(Relaxed), rig.poll_loop.timeout()), (1, None));
+    assert_eq!((rig.clients(), rig.poll_loop.timeout()), (1, None));
 
     say(&mut rig, &mut client, false);
-    client.write_all(b"{}").unwrap();
-    rig.turn_until(frame);
+    rig.send(&mut client, b"{}");
     let later = now() + LOGIN_TIMEOUT;
     rig.poll_loop.expire(later);
-    assert_eq!(rig.shared.clients.load(Relaxed), 1, "the server has not answered yet");
+    assert_eq!(rig.clients(), 1, "the server has not answered yet");
     say(&mut rig, &mut client, false);
-    rig.replies.send(vec![Outgoing::reply(conn, vec![b'x'])]);
-    expect_while(&mut rig, &mut client);
+    rig.deliver_to(&mut client, Outgoing::reply(conn, vec![b'x']));
     rig.poll_loop.expire(later + LOGIN_TIMEOUT);
-    rig.poll_loop.turn().unwrap();
+    rig.step();
     assert_eq!(bye(&mut client, Codec::Json2, b""), v2::Code::NotLoggedIn);
 }
 
@@ -254,59 +224,45 @@ fn v2_client_gets_bye_on_login_timeout() {
 fn v2_client_gets_bye_on_eviction() {
     for codec in [Codec::Json2, Codec::Samira2] {
         let mut rig = Rig::with(Config { max_clients: 1, ..config() });
-        let (mut client, conn) = connected(&mut rig);
-        rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).in_dialect(codec)]);
-        expect_while(&mut rig, &mut client);
-        let _new_client = TcpStream::connect(rig.address).unwrap();
-        rig.poll_loop.turn().unwrap();
+        let (mut client, _) = connected_v2(&mut rig, codec);
+        let _new_client = connect(rig.address);
+        rig.step();
         assert_eq!(bye(&mut client, codec, b""), v2::Code::Busy);
-        assert_eq!(rig.shared.clients.load(Relaxed), 1);
+        assert_eq!(rig.clients(), 1);
     }
 }
 
 #[test]
 fn legacy_client_has_no_login_timeout() {
     let mut rig = Rig::new();
-    let (_client, conn) = connected(&mut rig);
-    rig.replies.send(vec![Outgoing::push(conn, Vec::new()).noting_login(false)]);
-    rig.poll_loop.turn().unwrap();
+    let (_client, conn) = rig.connected();
+    rig.deliver(vec![Outgoing::push(conn, Vec::new()).noting_login(false)]);
     rig.settle();
     rig.poll_loop.expire(now() + 100 * LOGIN_TIMEOUT);
-    assert_eq!(rig.shared.clients.load(Relaxed), 1);
+    assert_eq!(rig.clients(), 1);
 }
 
 #[test]
 fn v2_client_gets_bye_on_shutdown() {
     let mut rig = Rig::new();
-    let (mut idle, first) = connected(&mut rig);
-    let (mut busy, second) = connected(&mut rig);
-    for (client, conn) in [(&mut idle, first), (&mut busy, second)] {
-        rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).in_dialect(Codec::Json2)]);
-        expect_while(&mut rig, client);
-    }
-    busy.write_all(b"{}").unwrap();
-    rig.turn_until(frame);
-    rig.shared.stop.set(WAIT_TIMEOUT).unwrap();
-    rig.replies.wake();
-    rig.poll_loop.turn().unwrap();
-    rig.poll_loop.turn().unwrap();
+    let (mut idle, _) = connected_v2(&mut rig, Codec::Json2);
+    let (mut busy, second) = connected_v2(&mut rig, Codec::Json2);
+    rig.send(&mut busy, b"{}");
+    rig.stop(WAIT_TIMEOUT);
+    rig.step();
+    rig.step();
     assert_eq!(bye(&mut idle, Codec::Json2, b""), v2::Code::Stopping);
-    rig.replies.send(vec![Outgoing::reply(second, b"answer".to_vec())]);
-    rig.poll_loop.turn().unwrap();
+    rig.deliver(vec![Outgoing::reply(second, b"answer".to_vec())]);
     assert_eq!(bye(&mut busy, Codec::Json2, b"answer"), v2::Code::Stopping);
 }
 
 #[test]
 fn client_with_pending_replies_gets_bye_at_the_shutdown_timeout() {
     let mut rig = Rig::new();
-    let (mut client, conn) = connected(&mut rig);
-    rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).in_dialect(Codec::Samira2)]);
-    expect_while(&mut rig, &mut client);
-    client.write_all(b"{}").unwrap();
-    rig.turn_until(frame);
-    rig.shared.stop.set(Duration::ZERO).unwrap();
-    rig.replies.wake();
-    assert_eq!(rig.poll_loop.turn().unwrap(), poll_loop::Flow::Stop);
+    let (mut client, _) = connected_v2(&mut rig, Codec::Samira2);
+    rig.send(&mut client, b"{}");
+    rig.stop(Duration::ZERO);
+    assert!(!rig.step());
     drop(rig);
     assert_eq!(bye(&mut client, Codec::Samira2, b""), v2::Code::Stopping);
 }
@@ -314,15 +270,12 @@ fn client_with_pending_replies_gets_bye_at_the_shutdown_timeout() {
 #[test]
 fn slow_reader_gets_bye_after_its_queued_output() {
     let mut rig = Rig::new();
-    let (mut client, conn) = connected(&mut rig);
-    rig.replies.send(vec![Outgoing::push(conn, vec![b'x']).in_dialect(Codec::Json2)]);
-    expect_while(&mut rig, &mut client);
+    let (mut client, conn) = connected_v2(&mut rig, Codec::Json2);
     let piece = vec![b'p'; OUTBOX_PUSH_BYTES_MAX / 4];
     let mut sent = 0;
     // The loop ends when a push does not fit. The connection then has the deadline for its last message.
     while !rig.poll_loop.timeout().is_some_and(|left| left <= crate::limits::BYE_TIMEOUT && left > Duration::ZERO) {
-        rig.replies.send(vec![Outgoing::push(conn, piece.clone())]);
-        rig.poll_loop.turn().unwrap();
+        rig.deliver(vec![Outgoing::push(conn, piece.clone())]);
         rig.settle();
         sent += piece.len();
         assert!(sent < 256 * OUTBOX_PUSH_BYTES_MAX, "it is never closed");
@@ -330,15 +283,11 @@ fn slow_reader_gets_bye_after_its_queued_output() {
     let reader = thread::spawn(move || {
         let received = rest(&mut client);
         let text = received.iter().position(|&byte| byte != b'p').expect("a goodbye");
-        let mut frame = received[text..].to_vec();
-        match Codec::Json2.decode::<v2::FromNode<'_>>(wire::frame::body(Codec::Json2, &mut frame)).unwrap() {
-            v2::FromNode::Event(Some(v2::Event::Bye(bye))) => (text, bye.code),
-            other => panic!("{other:?}"),
-        }
+        (text, bye_code(Codec::Json2, &received[text..]))
     });
     while !reader.is_finished() {
         rig.replies.wake();
-        rig.poll_loop.turn().unwrap();
+        rig.step();
     }
     assert_eq!(reader.join().unwrap(), (sent - piece.len(), v2::Code::Busy));
 }

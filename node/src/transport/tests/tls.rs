@@ -5,7 +5,7 @@ use rustls::{AlertDescription, ClientConfig, ClientConnection, RootCertStore, St
 
 use super::*;
 use crate::bridge::Security;
-use crate::limits::{FRAME_TIMEOUT, HANDSHAKES_PER_TURN, OUTBOX_PUSH_BYTES_MAX};
+use crate::limits::{FRAME_TIMEOUT, HANDSHAKES_PER_PASS, OUTBOX_PUSH_BYTES_MAX};
 use crate::trust::certificate::cluster_name;
 use crate::trust::chains::provider;
 use crate::trust::setup::ALPN_CLIENT;
@@ -33,13 +33,23 @@ impl Server {
     fn tls_client(&self) -> Stream {
         StreamOwned::new(session(&[]), self.client())
     }
+
+    /// Connects a client whose first request is answered.
+    fn served_tls_client(&self) -> Stream {
+        let mut client = self.tls_client();
+        round_trip(&mut client, b"{}");
+        client
+    }
 }
 
-fn exchange(client: &mut Stream, request: &[u8], reply: &[u8]) {
-    client.write_all(request).unwrap();
-    let mut got = vec![0; reply.len()];
-    client.read_exact(&mut got).unwrap();
-    assert!(got == reply, "{} bytes differ from what was expected", got.len());
+impl Rig {
+    /// Sends `{}` inside TLS from another thread, and makes passes until `wanted` selects an event.
+    fn tls_request<T>(&mut self, alpn: &[&[u8]], wanted: impl Fn(&Event) -> Option<T>) -> (Stream, T) {
+        let mut client = StreamOwned::new(session(alpn), connect(self.address));
+        let client = thread::spawn(move || client.write_all(b"{}").map(|()| client));
+        let found = self.run_until(wanted);
+        (client.join().unwrap().unwrap(), found)
+    }
 }
 
 /// Creates the first message of a client's handshake.
@@ -59,10 +69,10 @@ fn end(client: &mut Stream) -> io::Result<Vec<u8>> {
 fn both_codecs_are_served_inside_tls_on_the_same_port() {
     let server = Server::start(config());
     let (mut plain, mut json, mut samira) = (server.client(), server.tls_client(), server.tls_client());
-    exchange(&mut json, br#"{"client_id":"a"}"#, br#"{"client_id":"a"}"#);
-    exchange(&mut samira, SAMIRA_REQUEST, SAMIRA_REQUEST);
+    round_trip(&mut json, br#"{"client_id":"a"}"#);
+    round_trip(&mut samira, SAMIRA_REQUEST);
     round_trip(&mut plain, SAMIRA_REQUEST);
-    exchange(&mut json, br#"{"action":"x"}"#, br#"{"action":"x"}"#);
+    round_trip(&mut json, br#"{"action":"x"}"#);
     assert_eq!(json.conn.protocol_version(), Some(rustls::ProtocolVersion::TLSv1_3));
     wait_until("buffers are freed", || server.stats.buffered_bytes() == 0);
     assert_eq!(server.stats.clients(), 3);
@@ -77,18 +87,12 @@ fn opened_event_reports_security_and_alpn() {
         Event::Opened { secure, asks_for_v2, .. } => Some((*secure, *asks_for_v2)),
         _ => None,
     };
-    let mut plain = TcpStream::connect(rig.address).unwrap();
+    let mut plain = connect(rig.address);
     plain.write_all(b"{}").unwrap();
-    assert_eq!(rig.turn_until(opened), (Security::Loopback, false));
+    assert_eq!(rig.run_until(opened), (Security::Loopback, false));
     for (alpn, asks_for_v2) in [(&[][..], false), (&[b"h2".as_slice(), ALPN_CLIENT][..], true)] {
-        let (address, session) = (rig.address, session(alpn));
-        let client = thread::spawn(move || {
-            let mut client = StreamOwned::new(session, TcpStream::connect(address).unwrap());
-            client.write_all(b"{}").unwrap();
-            client
-        });
-        assert_eq!(rig.turn_until(opened), (Security::Tls, asks_for_v2));
-        let client = client.join().unwrap();
+        let (client, opened) = rig.tls_request(alpn, opened);
+        assert_eq!(opened, (Security::Tls, asks_for_v2));
         assert_eq!(client.conn.alpn_protocol(), asks_for_v2.then_some(ALPN_CLIENT));
     }
 }
@@ -111,9 +115,9 @@ fn v2_alpn_rejects_samira1() {
     assert_eq!(end(&mut client).unwrap(), b"");
     let mut client = StreamOwned::new(session(&[ALPN_CLIENT]), server.client());
     let frame = samira2_request();
-    exchange(&mut client, &[&PREFACE[..], &frame].concat(), &[&PREFACE[..], &frame].concat());
+    round_trip(&mut client, &[&PREFACE[..], &frame].concat());
     let mut client = StreamOwned::new(session(&[ALPN_CLIENT]), server.client());
-    exchange(&mut client, b"{}", b"{}");
+    round_trip(&mut client, b"{}");
     drop(client);
     assert_eq!(server.stop().iter().filter(|event| **event == "opened").count(), 2);
 }
@@ -158,10 +162,7 @@ fn tls_works_one_byte_at_a_time() {
     let server = Server::start(config());
     let mut client = StreamOwned::new(session(&[]), ByteByByte(server.client()));
     for request in [br#"{"client_id": "\"}{"}"#.as_slice(), b"{}"] {
-        client.write_all(request).unwrap();
-        let mut got = vec![0; request.len()];
-        client.read_exact(&mut got).unwrap();
-        assert_eq!(got, request);
+        round_trip(&mut client, request);
     }
     wait_until("the pieces are freed", || server.stats.buffered_bytes() == 0);
 }
@@ -188,9 +189,6 @@ fn truncated_client_hello_closes_cleanly() {
 fn invalid_tls_gets_an_alert() {
     let server = Server::start(config());
     let record = |content: &[u8]| [&[0x16, 3, 1, 0, content.len() as u8][..], content].concat();
-    let mut damaged = client_hello();
-    damaged.truncate(damaged.len() - 1);
-    damaged.push(0xff);
     let long = [&[0x16, 3, 1, 0x50, 0][..], &[0; 0x5000]].concat();
     for (bytes, alert) in [
         (record(b"\x01\x00\x00\x02\x03\x03"), Some(AlertDescription::DecodeError)),
@@ -204,8 +202,7 @@ fn invalid_tls_gets_an_alert() {
         // A client that offers TLS 1.2 and nothing newer.
         (tls12_hello(), Some(AlertDescription::ProtocolVersion)),
     ] {
-        let mut client = server.client();
-        client.write_all(&bytes).unwrap();
+        let mut client = server.client_with(&bytes);
         let sent = rest(&mut client);
         // An unencrypted alert ends the answer: record type, version, length 2, fatal, code.
         match alert {
@@ -221,12 +218,11 @@ fn invalid_tls_gets_an_alert() {
             let at = rng.usize(1..bytes.len());
             bytes[at] = rng.u8(..);
         }
-        let mut client = server.client();
-        client.write_all(&bytes).unwrap();
+        let mut client = server.client_with(&bytes);
         client.shutdown(Shutdown::Write).unwrap();
         rest(&mut client);
     }
-    exchange(&mut server.tls_client(), b"{}", b"{}");
+    round_trip(&mut server.tls_client(), b"{}");
     wait_until("all have left", || server.stats.clients() == 0);
     assert_eq!(server.stats.buffered_bytes(), 0);
     assert_eq!(server.stop(), ["opened", "frame", "closed"]);
@@ -296,24 +292,13 @@ fn megabytes_pass_both_ways_in_order() {
     socket.set_nonblocking(false).unwrap();
     let mut client = StreamOwned::new(connection, socket);
     let large = json_of(wire::limits::REQUEST_BYTES_MAX);
-    exchange(&mut client, &large, &large);
+    round_trip(&mut client, &large);
     wait_until("buffers are freed", || server.stats.buffered_bytes() == 0);
 }
 
 #[test]
-fn a_client_that_never_reads_is_paused_then_closed() {
-    let config = Config { stall_timeout: Duration::from_millis(200), ..config() };
-    let server = Server::answering(config, |_| vec![b'x'; wire::limits::LEGACY_REPLY_BYTES_MAX]);
-    let mut other = server.tls_client();
-    let reply = [b'x'; wire::limits::LEGACY_REPLY_BYTES_MAX];
-    exchange(&mut other, b"{}", &reply);
-    let mut slow = server.tls_client();
-    let requests = b"{}".repeat(1 << 20);
-    let error = (0..100).find_map(|_| slow.write_all(&requests).err()).expect("the server stops reading");
-    assert!(matches!(error.kind(), ErrorKind::ConnectionReset | ErrorKind::BrokenPipe), "{error}");
-    wait_until("only the other is left", || server.stats.clients() == 1);
-    assert_eq!(server.stats.buffered_bytes(), 0);
-    exchange(&mut other, b"{}", &reply);
+fn tls_client_that_never_reads_gets_backpressure_and_is_closed() {
+    check_stalled_client(Server::tls_client);
 }
 
 #[test]
@@ -326,8 +311,7 @@ fn close_notify_is_answered_after_the_last_reply() {
     assert_eq!(end(&mut client).unwrap(), br#"{"a":1}{"b":2}"#);
     wait_until("it has left", || server.stats.clients() == 0);
 
-    let mut idle = server.tls_client();
-    exchange(&mut idle, b"{}", b"{}");
+    let mut idle = server.served_tls_client();
     idle.conn.send_close_notify();
     idle.flush().unwrap();
     assert_eq!(end(&mut idle).unwrap(), b"");
@@ -339,8 +323,7 @@ fn server_sends_close_notify_on_close_and_shutdown() {
     let mut bad = server.tls_client();
     bad.write_all(b"{}]]]]").unwrap();
     assert_eq!(end(&mut bad).unwrap(), b"{}bad");
-    let mut idle = server.tls_client();
-    exchange(&mut idle, b"{}", b"{}");
+    let mut idle = server.served_tls_client();
     let mut busy = server.tls_client();
     busy.write_all(br#"{"a":1}"#).unwrap();
     wait_until("the request was read", || busy.sock.peek(&mut [0]).is_ok());
@@ -352,8 +335,7 @@ fn server_sends_close_notify_on_close_and_shutdown() {
 #[test]
 fn truncated_record_closes_cleanly() {
     let server = Server::start(config());
-    let mut client = server.tls_client();
-    exchange(&mut client, b"{}", b"{}");
+    let mut client = server.served_tls_client();
     client.conn.writer().write_all(b"{}").unwrap();
     let mut record = Vec::new();
     client.conn.write_tls(&mut record).unwrap();
@@ -369,8 +351,7 @@ fn truncated_record_closes_cleanly() {
 #[test]
 fn tampered_record_closes_the_connection() {
     let server = Server::start(config());
-    let mut client = server.tls_client();
-    exchange(&mut client, b"{}", b"{}");
+    let mut client = server.served_tls_client();
     client.conn.writer().write_all(b"{}").unwrap();
     let mut record = Vec::new();
     client.conn.write_tls(&mut record).unwrap();
@@ -387,39 +368,28 @@ fn supports_key_update() {
     let server = Server::start(config());
     let mut client = server.tls_client();
     for _ in 0..3 {
-        exchange(&mut client, b"{}", b"{}");
+        round_trip(&mut client, b"{}");
         client.conn.refresh_traffic_keys().unwrap();
     }
-    exchange(&mut client, b"{}", b"{}");
+    round_trip(&mut client, b"{}");
 }
 
 #[test]
 fn partial_record_times_out() {
     let mut rig = Rig::new();
-    let address = rig.address;
-    let client = thread::spawn(move || {
-        let mut client = StreamOwned::new(session(&[]), TcpStream::connect(address).unwrap());
-        client.write_all(b"{}").unwrap();
-        client
-    });
-    rig.turn_until(frame);
-    let mut client = client.join().unwrap();
+    let (mut client, _) = rig.tls_request(&[], frame);
     rig.settle();
     assert_eq!(rig.poll_loop.timeout(), None);
     client.sock.write_all(&[0x17, 3, 3]).unwrap();
-    wait_until("it is held", || {
-        rig.poll_loop.turn().unwrap();
-        rig.shared.buffered_bytes.load(Relaxed) > 0
-    });
+    rig.step_until("it is held", |rig| rig.buffered_bytes() > 0);
     rig.poll_loop.expire(now() + FRAME_TIMEOUT);
-    assert_eq!((rig.shared.clients.load(Relaxed), rig.shared.buffered_bytes.load(Relaxed)), (0, 0));
+    assert_eq!((rig.clients(), rig.buffered_bytes()), (0, 0));
 }
 
 #[test]
-fn half_open_handshakes_are_closed_in_time_and_hold_nobody_up() {
+fn half_open_handshakes_time_out_without_blocking_others() {
     let server = Server::start(Config { handshake_timeout: Duration::from_millis(500), ..config() });
-    let mut served = server.tls_client();
-    exchange(&mut served, b"{}", b"{}");
+    let mut served = server.served_tls_client();
     let hello = client_hello();
     let mut silent: Vec<_> = (0..300)
         .map(|i| {
@@ -429,24 +399,24 @@ fn half_open_handshakes_are_closed_in_time_and_hold_nobody_up() {
             client
         })
         .collect();
-    exchange(&mut served, b"{}", b"{}");
-    exchange(&mut server.tls_client(), b"{}", b"{}");
+    round_trip(&mut served, b"{}");
+    round_trip(&mut server.tls_client(), b"{}");
     for client in &mut silent {
         rest(client);
     }
-    exchange(&mut served, b"{}", b"{}");
+    round_trip(&mut served, b"{}");
     wait_until("only one is left", || server.stats.clients() == 1);
     assert_eq!(server.stats.buffered_bytes(), 0);
 }
 
 #[test]
-fn handshakes_per_turn_are_bounded() {
+fn handshakes_per_pass_are_bounded() {
     let mut rig = Rig::new();
     let hello = client_hello();
-    let mut clients: Vec<_> = (0..3 * HANDSHAKES_PER_TURN).map(|_| TcpStream::connect(rig.address).unwrap()).collect();
+    let mut clients: Vec<_> = (0..3 * HANDSHAKES_PER_PASS).map(|_| connect(rig.address)).collect();
     // The loop accepts all clients before any of them sends data.
-    while rig.shared.clients.load(Relaxed) < clients.len() {
-        rig.poll_loop.turn().unwrap();
+    while rig.clients() < clients.len() {
+        rig.step();
     }
     for client in &mut clients {
         client.write_all(&hello).unwrap();
@@ -455,9 +425,9 @@ fn handshakes_per_turn_are_bounded() {
     let answered = |clients: &[TcpStream]| clients.iter().filter(|client| client.peek(&mut [0]).is_ok()).count();
     let mut before = 0;
     while before < clients.len() {
-        rig.poll_loop.turn().unwrap();
+        rig.step();
         let after = answered(&clients);
-        assert!(after - before <= HANDSHAKES_PER_TURN, "{} in one turn", after - before);
+        assert!(after - before <= HANDSHAKES_PER_PASS, "{} in one pass", after - before);
         before = after;
     }
 }
@@ -465,17 +435,15 @@ fn handshakes_per_turn_are_bounded() {
 #[test]
 fn plaintext_off_means_tls_only() {
     let server = Server::start(Config { plaintext: Plaintext::Off, ..config() });
-    exchange(&mut server.tls_client(), b"{}", b"{}");
-    let mut plain = server.client();
-    plain.write_all(b"{}").unwrap();
+    round_trip(&mut server.tls_client(), b"{}");
+    let mut plain = server.client_with(b"{}");
     assert_eq!(rest(&mut plain), Refusal::PlaintextOff.encode(Codec::Json));
 }
 
 #[test]
 fn client_over_the_limit_is_refused_inside_tls() {
     let server = Server::start(Config { max_clients: 1, ..config() });
-    let mut first = server.tls_client();
-    exchange(&mut first, b"{}", b"{}");
+    let _first = server.served_tls_client();
     let mut surplus = server.tls_client();
     surplus.write_all(SAMIRA_REQUEST).unwrap();
     assert_eq!(end(&mut surplus).unwrap(), Refusal::Capacity.encode(Codec::Samira1));
@@ -489,39 +457,18 @@ fn client_over_the_limit_is_refused_inside_tls() {
 #[test]
 fn push_overflow_closes_a_tls_client() {
     let mut rig = Rig::new();
-    let address = rig.address;
-    let client = thread::spawn(move || {
-        let mut client = StreamOwned::new(session(&[]), TcpStream::connect(address).unwrap());
-        client.write_all(b"{}").unwrap();
-        client
-    });
-    let conn = rig.turn_until(frame);
-    let _client = client.join().unwrap();
+    let (_client, conn) = rig.tls_request(&[], frame);
     let piece = OUTBOX_PUSH_BYTES_MAX / 4;
     let mut pieces = 0;
-    while rig.shared.clients.load(Relaxed) == 1 {
-        rig.replies.send(vec![Outgoing::push(conn, vec![0; piece])]);
-        rig.poll_loop.turn().unwrap();
+    while rig.clients() == 1 {
+        rig.deliver(vec![Outgoing::push(conn, vec![0; piece])]);
         pieces += 1;
         assert!(pieces < 1024, "it is never closed");
     }
-    assert_eq!(rig.shared.buffered_bytes.load(Relaxed), 0);
+    assert_eq!(rig.buffered_bytes(), 0);
 }
 
 #[test]
-fn a_thousand_idle_clients_inside_tls_hold_no_buffers() {
-    let server = Server::start(config());
-    let mut clients = Vec::new();
-    for _ in 0..1000 {
-        // The time for a handshake runs from the connection on.
-        let mut client = server.tls_client();
-        exchange(&mut client, b"{}", b"{}");
-        clients.push(client);
-    }
-    wait_until("all are idle", || server.stats.buffered_bytes() == 0);
-    assert_eq!(server.stats.clients(), 1000);
-    let before = server.stats.turns();
-    exchange(&mut clients[500], b"{}", b"{}");
-    let turns = server.stats.turns() - before;
-    assert!(turns <= 4, "one request of one client took {turns} turns");
+fn idle_tls_clients_cost_no_buffers_and_no_loop_passes() {
+    check_idle_clients(Server::tls_client);
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 /// Facts about a node that has started.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Greeting {
+pub struct Banner {
     /// Name of this node.
     pub name: String,
     /// Name of the cluster.
@@ -25,7 +25,7 @@ pub struct Greeting {
     /// Warning for an operator while the cluster can lose no server.
     pub warning: Option<String>,
     /// Whether this start bootstrapped the cluster.
-    pub founded: bool,
+    pub bootstrapped: bool,
     /// Id of the cluster.
     pub cluster_id: String,
     /// Data directory of this node.
@@ -40,8 +40,8 @@ pub struct Greeting {
     pub next_port: Option<u16>,
 }
 
-impl Greeting {
-    /// The greeting as text. Each line ends with a line feed.
+impl Banner {
+    /// The banner as text. Each line ends with a line feed.
     pub fn text(&self) -> String {
         let mut lines = vec![format!("Samira server {} of cluster {}", self.name, self.cluster)];
         let mut fact = |what: &str, value: String| lines.push(format!("  {what:<14}{value}"));
@@ -50,13 +50,8 @@ impl Greeting {
             fact("reached at", address.to_string());
         }
         fact("role", format!("{}, term {}", self.role.0, self.role.1));
-        fact(
-            "leader",
-            match &self.leader {
-                Some((name, address)) => format!("{name} at {address}"),
-                None => "none yet".to_owned(),
-            },
-        );
+        let leader = self.leader.as_ref().map(|(name, address)| format!("{name} at {address}"));
+        fact("leader", leader.unwrap_or_else(|| "none yet".to_owned()));
         fact("protocols", "SAMIRA/2, JSON/2, SAMIRA/1, JSON, gRPC; TLS".to_owned());
         fact("data", self.data_dir.display().to_string());
         fact("client link", client_link(&self.address, &self.pin));
@@ -87,13 +82,13 @@ impl Greeting {
         lines.join("\n") + "\n"
     }
 
-    /// The greeting as a JSON object, for programs.
+    /// The banner as a JSON object, for programs.
     pub fn json(&self) -> Value {
         let leader = self.leader.as_ref();
         json!({
             "event": "started", "name": self.name, "cluster": self.cluster, "cluster_id": self.cluster_id,
-            "founded": self.founded, "listen": self.listen, "interfaces": self.interfaces, "address": self.address,
-            "role": self.role.0, "term": self.role.1, "leader": leader.map(|(name, _)| name),
+            "bootstrapped": self.bootstrapped, "listen": self.listen, "interfaces": self.interfaces,
+            "address": self.address, "role": self.role.0, "term": self.role.1, "leader": leader.map(|(name, _)| name),
             "leader_address": leader.map(|(_, address)| address), "data_dir": self.data_dir,
             "client_link": client_link(&self.address, &self.pin), "warning": self.warning, "join_code": self.join_code,
         })
@@ -119,8 +114,8 @@ fn shell_word(word: &str) -> String {
 mod tests {
     use super::*;
 
-    fn greeting() -> Greeting {
-        Greeting {
+    fn banner() -> Banner {
+        Banner {
             name: "alpha".into(),
             cluster: "lab".into(),
             listen: ([0, 0, 0, 0], 5555).into(),
@@ -129,7 +124,7 @@ mod tests {
             role: ("leader".into(), 1),
             leader: Some(("alpha".into(), "192.168.1.5:5555".into())),
             warning: None,
-            founded: true,
+            bootstrapped: true,
             cluster_id: "0123456789abcdef".into(),
             data_dir: "/srv/samira".into(),
             pin: "abcdefghijklmnopqrstuvwxyz".into(),
@@ -156,12 +151,12 @@ To add one on this machine, run in another terminal:
   node --listen 0.0.0.0:5556 --data-dir samira-data-5556 --peers 192.168.1.5:5555 --join-code abcdefghijklmnopqrstuvwxyz-aaaaaaaaaaaaaaaa
 The code lets one server in, within 15 minutes; `node join-code` makes another.
 ";
-        assert_eq!(greeting().text(), expected);
+        assert_eq!(banner().text(), expected);
     }
 
     #[test]
     fn loopback_server_prints_only_the_local_join_command() {
-        let local = Greeting { listen: ([127, 0, 0, 1], 5555).into(), interfaces: Vec::new(), ..greeting() }.text();
+        let local = Banner { listen: ([127, 0, 0, 1], 5555).into(), interfaces: Vec::new(), ..banner() }.text();
         assert!(!local.contains("next machine"), "{local}");
         assert!(local.contains("--listen 127.0.0.1:5556"), "{local}");
     }
@@ -169,7 +164,7 @@ The code lets one server in, within 15 minutes; `node join-code` makes another.
     #[test]
     fn a_warning_is_shown_and_a_missing_code_is_not_printed() {
         let warning = Some("two servers survive no failure at all".to_owned());
-        let text = Greeting { warning, join_code: None, leader: None, ..greeting() }.text();
+        let text = Banner { warning, join_code: None, leader: None, ..banner() }.text();
         assert!(text.contains("WARNING       two") && text.contains("none yet"), "{text}");
         assert!(!text.contains("--join-code") && text.contains("`node join-code --data-dir /srv/samira`"), "{text}");
     }
