@@ -54,6 +54,7 @@ enum Task {
     /// Inject power loss after every disk operation of a node, and check that it restarts without data loss
     Crashes(cargo::ForwardedArgs),
     /// Run DoS attacks on a local cluster, and measure the impact on other clients
+    #[command(alias = "siege")]
     Dos(cargo::ForwardedArgs),
     /// Do a rolling restart of a local cluster, and measure the impact on clients
     Rolling(cargo::ForwardedArgs),

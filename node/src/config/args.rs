@@ -96,6 +96,7 @@ pub enum AdminCommand {
         command: AccountCommand,
     },
     /// Export or rotate the cluster's certificate authority (CA)
+    #[command(alias = "authority")]
     Ca {
         /// Command for the cluster's CA.
         #[command(subcommand)]
@@ -110,7 +111,7 @@ pub enum AdminCommand {
         #[command(flatten)]
         node: RunningNode,
         /// Include the CA key, encrypted, so that client links stay valid after a restore
-        #[arg(long, requires = "passphrase_file")]
+        #[arg(long, alias = "with-authority", requires = "passphrase_file")]
         with_ca: bool,
         /// File with the passphrase for that key; `-` reads it from standard input
         #[arg(long, value_name = "FILE", requires = "with_ca")]
@@ -118,6 +119,9 @@ pub enum AdminCommand {
         /// Replace FILE even if it is a backup of another cluster, or has data or keys that the new one lacks
         #[arg(long)]
         force: bool,
+        /// Has no effect, because every backup is checked. Existing scripts give it.
+        #[arg(long, hide = true)]
+        verify: bool,
     },
     /// Restore a backup as a new server that others can join. All servers of the old cluster must be permanently gone
     Restore {
@@ -134,7 +138,7 @@ pub enum AdminCommand {
         #[arg(long, value_name = "FILE", conflicts_with = "new_ca")]
         passphrase_file: Option<PathBuf>,
         /// Create a new CA even if the backup contains the old one: all clients then need a new link
-        #[arg(long)]
+        #[arg(long, alias = "new-authority")]
         new_ca: bool,
         /// Check the backup, and the passphrase if it is given, and restore nothing
         #[arg(long, conflicts_with_all = ["name", "new_ca"])]
@@ -414,7 +418,7 @@ pub struct RunArgs {
     #[arg(long, env = "SAMIRA_ADMIN_HTTP", value_name = "ADDR:PORT")]
     pub admin_http: Option<String>,
     /// Whether a server whose databases are lost or damaged rejoins its cluster automatically [default: true]
-    #[arg(long, env = "SAMIRA_AUTO_REJOIN", value_name = "BOOL")]
+    #[arg(long, alias = "heal", env = "SAMIRA_AUTO_REJOIN", value_name = "BOOL")]
     pub auto_rejoin: Option<bool>,
     /// Start although the data directory looks like an older copy, and give up what it lacks of what this server has
     /// acknowledged. Only when nothing newer is left

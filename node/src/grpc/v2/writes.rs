@@ -12,7 +12,7 @@ use wire::v2::Code;
 
 use super::call::{Call, gone};
 use super::frames::FromService;
-use crate::bridge::Turn;
+use crate::bridge::InputBatch;
 use crate::grpc::status::{coded, refusal};
 use crate::limits::GRPC_WRITES_IN_FLIGHT_MAX;
 
@@ -68,7 +68,7 @@ pub(super) async fn stream_writes(
 macro_rules! encode {
     ($($name:ident: $variant:ident => $call:ident,)+) => {
         /// Returns the sequence number of a write, and its frame as the request `id`.
-        fn encode(call: &Call, id: u64, write: &Write) -> (u64, Turn) {
+        fn encode(call: &Call, id: u64, write: &Write) -> (u64, InputBatch) {
             match write {
                 $(Write::$call(write) => (write.seq, call.turn(id, stringify!($name), write)),)+
             }
