@@ -36,15 +36,25 @@ struct ConversationSummary<'m>(&'m Conversation);
 impl fmt::Debug for ConversationSummary<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Conversation {
-            id, members, last_number, cleared, behind, handed, read_here, spans, unheld, announced, ..
+            id,
+            members,
+            last_number,
+            cleared,
+            backlog,
+            received,
+            read_here,
+            spans,
+            unheld,
+            announced,
+            ..
         } = self.0;
         f.debug_struct("Conversation")
             .field("id", id)
             .field("members", members)
             .field("last_number", last_number)
             .field("cleared", cleared)
-            .field("behind", behind)
-            .field("handed", handed)
+            .field("backlog", backlog)
+            .field("received", received)
             .field("read_here", read_here)
             .field("spans", spans)
             .field("unheld", unheld)
