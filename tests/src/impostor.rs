@@ -351,7 +351,7 @@ impl StolenKeys {
         let requests = [
             PeerRequest::Forward { runs: vec![run] },
             PeerRequest::ReadIndex,
-            PeerRequest::CaKey,
+            PeerRequest::CaKey { pin: None },
             PeerRequest::PreVote { last_log_id: None, dead: None },
             PeerRequest::Reaches { node: 7 },
             PeerRequest::Remove { node: claimed, by: "thief" },

@@ -301,7 +301,7 @@ impl AnswerParts {
                 Some(index) => PeerReply::ReadIndex { index },
                 None => self.not_leader(),
             },
-            PeerRequest::CaKey => match self.admission.ca_key_for(from) {
+            PeerRequest::CaKey { pin } => match self.admission.ca_key_for(from, pin.map(Pin)) {
                 Some(pem) => PeerReply::CaKey { pem },
                 None => PeerReply::Failed { reason: "not a voter, or the key is not here".into() },
             },
@@ -310,8 +310,8 @@ impl AnswerParts {
                 Ok(request) => PeerReply::Join { reply: encode(&self.admission.admit(&self.raft, request).await) },
                 Err(_) => PeerReply::Join { reply: encode(&JoinReply::Refused(JoinRefusal::BadRequest)) },
             },
-            PeerRequest::StateHashes { hashes: places } => {
-                self.received_hashes.note(from, places);
+            PeerRequest::StateHashes { hashes } => {
+                self.received_hashes.note(from, hashes);
                 PeerReply::Done
             }
             PeerRequest::Gossip { events } => {
@@ -319,11 +319,8 @@ impl AnswerParts {
                 let _ = self.gossip_sink.try_send((from, events));
                 PeerReply::Done
             }
-            PeerRequest::DiskLow { low } => {
+            PeerRequest::Disk { low, fsync_ms } => {
                 self.space.note(from, low, &self.leadership);
-                PeerReply::Done
-            }
-            PeerRequest::DiskSlow { fsync_ms } => {
                 if let Some(peer) = self.leadership.peers().find(from) {
                     let latency = fsync_ms.map(|ms| Duration::from_millis(ms.into()));
                     peer.stats().note_slow_fsync(latency, self.leadership.clock().now());
@@ -347,10 +344,6 @@ impl AnswerParts {
                 self.leadership.peers().note_addresses(from, &plausible.collect::<Vec<_>>());
                 PeerReply::Done
             }
-            PeerRequest::CaKeyByPin { pin } => match self.admission.ca_key_by_pin_for(from, Pin(pin)) {
-                Some(pem) => PeerReply::CaKey { pem },
-                None => PeerReply::Failed { reason: "not a voter, or the key is not here".into() },
-            },
             PeerRequest::Resign if self.leadership.leader() == Some(from) => {
                 failover::take_over(self.candidate.clone(), from);
                 PeerReply::Done

@@ -244,7 +244,6 @@ fn peer_requests() {
     let events = vec![
         GossipEvent::Typing { conversation: 3, user: 7, on: true, audience: vec![7, 8] },
         GossipEvent::LoginFailed { account: 71, network, device: 0 },
-        GossipEvent::LoginSucceeded { account: 71, network, device: 12 },
         GossipEvent::Notified { account: 71 },
     ];
     for (name, request) in [
@@ -258,16 +257,15 @@ fn peer_requests() {
         ("peer_request_state_hashes", PeerRequest::StateHashes { hashes: vec![(256, HASH), (300, HASH)] }),
         ("peer_request_gossip", PeerRequest::Gossip { events }),
         ("peer_request_read_index", PeerRequest::ReadIndex),
-        ("peer_request_ca_key", PeerRequest::CaKey),
+        ("peer_request_ca_key", PeerRequest::CaKey { pin: Some(ADDRESS) }),
         ("peer_request_announce", PeerRequest::Announce { member: member() }),
         ("peer_request_join", PeerRequest::Join { request: b"\x01\x02" }),
         ("peer_request_pre_vote", PeerRequest::PreVote { last_log_id: Some(LOG_ID), dead: Some(LOG_ID.node) }),
         ("peer_request_reaches", PeerRequest::Reaches { node: LOG_ID.node }),
         ("peer_request_clock", PeerRequest::Clock),
-        ("peer_request_ca_key_by_pin", PeerRequest::CaKeyByPin { pin: ADDRESS }),
         ("peer_request_resign", PeerRequest::Resign),
         ("peer_request_settings", PeerRequest::Settings(settings())),
-        ("peer_request_disk_slow", PeerRequest::DiskSlow { fsync_ms: Some(250) }),
+        ("peer_request_disk", PeerRequest::Disk { low: true, fsync_ms: Some(250) }),
         ("peer_request_cross_sign", PeerRequest::CrossSign { request: b"\x30\x82" }),
         ("peer_request_remove", PeerRequest::Remove { node: 0x1122_3344_5566_7788, by: "alpha" }),
     ] {

@@ -103,8 +103,12 @@ pub enum PeerRequest<'a> {
     },
     /// Asks for the log index that a replica must have applied before it answers a read that begins now.
     ReadIndex,
-    /// Asks for the private key of the cluster's CA. Only voters receive it.
-    CaKey,
+    /// Asks for the private key of a CA. Only voters receive it. The reply is [`PeerReply::CaKey`].
+    CaKey {
+        /// Pin of the CA: the first half of the SHA-256 of its public key. `None` means the only CA of a cluster that
+        /// has never rotated it.
+        pin: Option<[u8; 16]>,
+    },
     /// Announces a new address of the sender.
     Announce {
         /// The sender as it wants to be listed.
@@ -160,26 +164,18 @@ pub enum PeerRequest<'a> {
         #[serde(borrow)]
         request: &'a [u8],
     },
-    /// Reports that the sender is low on disk space, or no longer is. The reply is [`PeerReply::Done`].
-    DiskLow {
-        /// Whether the disk is low.
+    /// Reports the state of the sender's disk. The reply is [`PeerReply::Done`].
+    Disk {
+        /// Whether the disk is low on free space.
         low: bool,
-    },
-    /// Asks for the private key of one CA. Only voters receive it. The answer is [`PeerReply::CaKey`].
-    CaKeyByPin {
-        /// Pin of the CA: the first half of the SHA-256 of its public key.
-        pin: [u8; 16],
+        /// Current fsync latency in milliseconds if the disk is slow, otherwise `None`.
+        fsync_ms: Option<u32>,
     },
     /// Leader transfer: the leader is about to stop, and the receiver starts an election immediately. The reply is
     /// [`PeerReply::Done`].
     Resign,
     /// Carries the sender's settings, and asks for the receiver's. The answer is [`PeerReply::Settings`].
     Settings(ClusterSettings),
-    /// Reports that fsync is slow on the sender's disk, or fast again. The answer is [`PeerReply::Done`].
-    DiskSlow {
-        /// Current fsync latency in milliseconds; `None` if the disk is not slow any more.
-        fsync_ms: Option<u32>,
-    },
 }
 
 /// Settings of one node that should be the same on all nodes.
@@ -233,7 +229,7 @@ pub enum GossipEvent {
         /// Ids of the conversation's members.
         audience: Vec<u64>,
     },
-    /// A login failed with a wrong password. Nodes of earlier releases cannot decode a request that contains this.
+    /// A login failed with a wrong password.
     LoginFailed {
         /// Number that is computed from the name of the account. No account of that name needs to exist.
         account: u64,
@@ -242,29 +238,11 @@ pub enum GossipEvent {
         /// Id of the account's device that sent the password; 0 if unknown.
         device: u64,
     },
-    /// Somebody has logged in. Only earlier releases send this, and it is ignored.
-    LoginSucceeded {
-        /// Number of the account, as in [`GossipEvent::LoginFailed`].
-        account: u64,
-        /// Network of the client, as in [`GossipEvent::LoginFailed`].
-        network: [u8; 16],
-        /// Id of the device; 0 for none.
-        device: u64,
-    },
-    /// The owner of an account was notified of all wrong passwords so far. Nodes of earlier releases cannot decode a
-    /// request that contains this.
+    /// The owner of an account was notified of all wrong passwords so far.
     Notified {
         /// Number of the account, as in [`GossipEvent::LoginFailed`].
         account: u64,
     },
-}
-
-impl GossipEvent {
-    /// Whether the event is about presence or typing, so that earlier releases can decode it.
-    #[must_use]
-    pub const fn is_presence_or_typing(&self) -> bool {
-        !matches!(self, Self::LoginFailed { .. } | Self::LoginSucceeded { .. } | Self::Notified { .. })
-    }
 }
 
 /// Reply of a node to a [`PeerRequest`].
@@ -296,7 +274,7 @@ pub enum PeerReply {
         /// Log index up to which entries must be applied.
         index: u64,
     },
-    /// Answers [`PeerRequest::CaKey`] and [`PeerRequest::CaKeyByPin`].
+    /// Answers [`PeerRequest::CaKey`].
     CaKey {
         /// Private key, PEM. Never logged.
         pem: String,

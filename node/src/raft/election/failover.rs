@@ -135,7 +135,7 @@ async fn watch(candidate: Candidate, peer: u64) {
                 Err(_) => {}
             }
         }
-        pause(leadership, peer).await;
+        wait_before_redial(leadership, peer).await;
     }
 }
 
@@ -156,7 +156,7 @@ async fn moved(leadership: &Leadership, peer: u64, address: SocketAddr) {
 }
 
 /// Waits before a member is tried again: until it is linked again, or for [`WATCH_RETRY_INTERVAL`].
-async fn pause(leadership: &Leadership, peer: u64) {
+async fn wait_before_redial(leadership: &Leadership, peer: u64) {
     let away = leadership.peers().find(peer).filter(|link| !link.is_connected());
     let back = async {
         match &away {
@@ -215,7 +215,6 @@ async fn hand_over(raft: &Raft, leadership: &Leadership, timeout: Duration) {
         let mut asked: JoinSet<_> = peers
             .map(|peer| async move { peer.call(Lane::Vote, &PeerRequest::Resign, timeout).await.is_ok() })
             .collect();
-        // An earlier release does not know the request. It notices the end of the process instead.
         while asked.join_next().await.is_some() {}
         leadership.led_by_another(me).await;
     };
@@ -241,11 +240,11 @@ async fn campaign(candidate: &Candidate, dead: u64) {
     let members = leadership.members();
     let survivors: Vec<u64> =
         members.iter().filter(|(member, voter)| *voter && member.id != dead).map(|(member, _)| member.id).collect();
-    let Some(turn) = survivors.iter().position(|&id| id == leadership.node()) else { return };
+    let Some(rank) = survivors.iter().position(|&id| id == leadership.node()) else { return };
     if candidate.still_follows(dead).await && !candidate.elect().await {
         return;
     }
-    let steps = u32::try_from(survivors.len() + turn).unwrap_or(u32::MAX);
+    let steps = u32::try_from(survivors.len() + rank).unwrap_or(u32::MAX);
     for round in 0..FAST_ELECTION_ROUNDS {
         // Each round waits twice as long as the one before, because an election takes longer on a busy machine.
         if led_by_another(leadership, dead, FAST_ELECTION_STEP * steps * (1 << round) + 2 * leadership.round_trip())

@@ -1,4 +1,4 @@
-//! Gossip between nodes: presence, typing, logins and failed logins. It is best effort: not logged, not retried, and
+//! Gossip between nodes: presence, typing and failed logins. It is best effort: not logged, not retried, and
 //! dropped when a queue is full.
 
 use std::sync::Arc;
@@ -46,10 +46,7 @@ async fn send_batches(leadership: Leadership, mut batches: mpsc::Receiver<Vec<Go
         while let Ok(more) = batches.try_recv() {
             events.extend(more);
         }
-        // Sent apart, so that a node of an earlier release, which cannot decode these, still gets the others.
-        let others = events.extract_if(.., |event| !event.is_presence_or_typing()).collect();
         send_to_all(&leadership, events).await;
-        send_to_all(&leadership, others).await;
     }
 }
 

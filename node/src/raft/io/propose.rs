@@ -451,7 +451,7 @@ mod tests {
     #[test]
     fn epoch_is_not_reused_after_a_rollback() {
         let now = 1_700_000_000;
-        // Epochs of releases that counted by one, and of a node that never wrote.
+        // A node that never wrote, and epochs far below the clock.
         for old in [0, 1, 77] {
             assert!(next_epoch(old, 0, now, 0) > old);
             assert!(next_epoch(old, 0, 0, 0) > old, "with a clock at 1970");

@@ -25,6 +25,7 @@ use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
 use crate::raft::io::propose::Proposer;
 use crate::storage::tables::roster::Roster;
+use crate::trust::ca::Ca;
 use crate::trust::chains::Chains;
 use crate::trust::fingerprint::Pin;
 
@@ -221,15 +222,19 @@ impl Rotator {
 /// Whether a voter has the private key of the CA with this pin. Without a pin, the first and only CA is meant.
 pub(in crate::raft) async fn holds_key(leadership: &Leadership, data: &DataDir, node: u64, pin: Option<Pin>) -> bool {
     if node == leadership.node() {
-        let ca = pin.map_or_else(|| data.ca(), |pin| data.ca_with_pin(pin));
-        return ca.is_ok_and(|ca| ca.is_some());
+        return local_ca(data, pin).is_some();
     }
     key_from(leadership, node, pin).await.is_some()
 }
 
+/// The CA with this pin, or the first CA without one. `None` if its key is not here or cannot be read.
+pub(super) fn local_ca(data: &DataDir, pin: Option<Pin>) -> Option<Ca> {
+    pin.map_or_else(|| data.ca(), |pin| data.ca_with_pin(pin)).ok()?
+}
+
 async fn key_from(leadership: &Leadership, node: u64, pin: Option<Pin>) -> Option<String> {
     let peer = leadership.peers().find(node).filter(|peer| peer.is_connected())?;
-    let request = pin.map_or(PeerRequest::CaKey, |pin| PeerRequest::CaKeyByPin { pin: pin.0 });
+    let request = PeerRequest::CaKey { pin: pin.map(|pin| pin.0) };
     match peer.call(Lane::Control, &request, CALL_TIMEOUT).await {
         Ok(PeerReply::CaKey { pem }) => Some(pem),
         _ => None,
@@ -250,7 +255,7 @@ pub(in crate::raft) async fn follow(rotator: Rotator) {
         {
             tracing::warn!(error, "cannot load the new certificates; still serving the previous ones");
         }
-        if receive(&leadership, &data, &missing, known.is_empty()).await {
+        if receive(&leadership, &data, &missing).await {
             continue;
         }
         let again = async {
@@ -267,9 +272,7 @@ pub(in crate::raft) async fn follow(rotator: Rotator) {
 }
 
 /// Fetches missing keys from the other voters. Returns true if one was received.
-///
-/// `first` means that the key is that of the first and only CA, which earlier releases can send too.
-async fn receive(leadership: &Leadership, data: &DataDir, missing: &[Pin], first: bool) -> bool {
+async fn receive(leadership: &Leadership, data: &DataDir, missing: &[Pin]) -> bool {
     let members = leadership.members();
     if !members.iter().any(|(member, voter)| member.id == leadership.node() && *voter) {
         return false;
@@ -277,7 +280,7 @@ async fn receive(leadership: &Leadership, data: &DataDir, missing: &[Pin], first
     let mut received = false;
     for &pin in missing {
         for (member, _) in members.iter().filter(|(member, voter)| *voter && member.id != leadership.node()) {
-            let Some(pem) = key_from(leadership, member.id, (!first).then_some(pin)).await else { continue };
+            let Some(pem) = key_from(leadership, member.id, Some(pin)).await else { continue };
             match data.save_ca_key(&pem) {
                 Ok(true) => {
                     received = true;

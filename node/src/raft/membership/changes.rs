@@ -13,6 +13,7 @@ use wire::replication::entry::Member;
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest};
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
+use super::ca_rotation::local_ca;
 use super::key_distribution::key_of_member;
 use crate::cluster::ca_rotation::pin_of;
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
@@ -152,7 +153,7 @@ impl MemberAdmission {
         let member = members.iter().find(|(member, _)| member.id == joiner.id);
         let known = self.leadership.rollback_guard().keys().of(joiner.id);
         let known = known.or_else(|| key_of_member(&self.leadership, joiner.id));
-        // A voter without a recorded key was admitted by an earlier release. A learner may be repeating its request.
+        // Without a known key, a voter's id cannot be claimed. A learner may be repeating its request.
         if known.map_or_else(|| member.is_none_or(|(_, voter)| !voter), |known| known == *key) {
             return Ok(());
         }
@@ -174,16 +175,9 @@ impl MemberAdmission {
         self.data.has_cross_signed(node)
     }
 
-    /// Private key of the first CA as PEM; `None` unless `node` votes.
-    pub(in crate::raft) fn ca_key_for(&self, node: u64) -> Option<String> {
-        let ca = self.votes(node).then(|| self.data.ca().ok())??;
-        Some(ca?.key_pem())
-    }
-
-    /// Private key of the CA with this pin as PEM; `None` unless `node` votes.
-    pub(in crate::raft) fn ca_key_by_pin_for(&self, node: u64, pin: Pin) -> Option<String> {
-        let ca = self.votes(node).then(|| self.data.ca_with_pin(pin).ok())??;
-        Some(ca?.key_pem())
+    /// Private key, as PEM, of the CA with this pin, or of the first CA without one. `None` unless `node` votes.
+    pub(in crate::raft) fn ca_key_for(&self, node: u64, pin: Option<Pin>) -> Option<String> {
+        self.votes(node).then(|| local_ca(&self.data, pin))?.map(|ca| ca.key_pem())
     }
 
     /// Certificates of the active CAs, which sign joining nodes.

@@ -125,9 +125,8 @@ impl Keys {
     }
 
     /// Whether a node is a member, as far as this node has applied or was told when it joined. A recorded key alone
-    /// does not show that: a join may have stopped halfway, and earlier releases recorded any key that a peer
-    /// forwarded. A removed node does not count, or its thief could answer at its old address and tell others that they
-    /// were removed.
+    /// does not show that: a join may have stopped halfway. A removed node does not count, or its thief could answer
+    /// at its old address and tell others that they were removed.
     fn is_listed(&self, node: u64) -> bool {
         let roster = self.roster.borrow();
         let is_known_peer = self.known_peers.contains_key(&node) && !roster.removed.contains_key(&node);

@@ -191,7 +191,7 @@ impl Remover {
     /// Returns once a member refuses this node as removed while it reaches no majority.
     ///
     /// After a real removal every member closes its link, and repeats the refusal at each redial. A single member that
-    /// contradicts a live majority is not obeyed: an earlier release refuses in this way after `node recover`.
+    /// contradicts a live majority is not obeyed.
     async fn refused_without_majority(&self) -> String {
         let mut refusals = self.leadership.peers().removals();
         loop {

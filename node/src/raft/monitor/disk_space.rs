@@ -95,8 +95,7 @@ impl Reports {
         (self.low || self.slow).then_some(DISK_REPORT_INTERVAL)
     }
 
-    /// Reports the state of this disk when it has changed, over each new link, and as [`Self::repeat_after`]
-    /// says. An earlier release answers that it does not know a request.
+    /// Reports the state of this disk when it has changed, over each new link, and as [`Self::repeat_after`] says.
     fn send(&mut self, leadership: &Leadership, low: bool) {
         let (now, fsync) = (leadership.clock().now(), leadership.fsync_latency().slow());
         let fsync_ms = fsync.map(|latency| u32::try_from(latency.as_millis()).unwrap_or(u32::MAX));
@@ -114,7 +113,7 @@ impl Reports {
             let Some(peer) = leadership.peers().find(member.id) else { continue };
             let Some((_, link)) = peer.link() else { continue };
             let is_current = |&(sent_over, at): &(usize, Instant)| {
-                !has_changed && sent_over == link && repeat_after.is_none_or(|pause| now - at < pause)
+                !has_changed && sent_over == link && repeat_after.is_none_or(|interval| now - at < interval)
             };
             let sent = before.sent.get(&member.id).copied().filter(is_current).unwrap_or_else(|| {
                 tokio::spawn(report(peer, low, fsync_ms));
@@ -126,10 +125,8 @@ impl Reports {
 }
 
 async fn report(peer: Arc<Peer>, low: bool, fsync_ms: Option<u32>) {
-    for request in [PeerRequest::DiskLow { low }, PeerRequest::DiskSlow { fsync_ms }] {
-        // Reports are repeated, so a lost one has no lasting effect.
-        let _ = peer.call(Lane::Control, &request, CALL_TIMEOUT).await;
-    }
+    // Reports are repeated, so a lost one has no lasting effect.
+    let _ = peer.call(Lane::Control, &PeerRequest::Disk { low, fsync_ms }, CALL_TIMEOUT).await;
 }
 
 /// Whether a disk is low. It stays low until a quarter more than the reserve is free, so that single messages do not
@@ -255,10 +252,10 @@ impl Space {
             }
             // Nothing wakes this task when a report expires, or when the members or the leader change.
             let is_any_low = low || self.lock().others.keys().any(|&node| leadership.reaches(node));
-            let pause = if is_any_low { DISK_CHECK_INTERVAL_MIN } else { check_interval(left, reserve) };
-            let pause = reports.repeat_after(self.0.clock.now()).map_or(pause, |repeat| repeat.min(pause));
+            let interval = if is_any_low { DISK_CHECK_INTERVAL_MIN } else { check_interval(left, reserve) };
+            let interval = reports.repeat_after(self.0.clock.now()).map_or(interval, |repeat| repeat.min(interval));
             tokio::select! {
-                () = tokio::time::sleep(pause) => {}
+                () = tokio::time::sleep(interval) => {}
                 () = self.0.reported.notified() => {}
                 Ok(()) = links.changed() => {}
             }
