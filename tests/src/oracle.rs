@@ -74,7 +74,7 @@ impl WriteOutcome {
 
 /// A writer and the number of one of its messages. A writer's numbers rise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Turn {
+pub struct SendOrder {
     /// Number of the writer, who uses one connection at a time.
     pub writer: usize,
     /// Number of the message, in the order of sending.
@@ -87,7 +87,7 @@ struct Attempt {
     began: Instant,
     ended: Instant,
     outcome: WriteOutcome,
-    turn: Option<Turn>,
+    order: Option<SendOrder>,
 }
 
 /// Bits of a message id that the legacy protocol carries. Ids exceed them after the first change of leader (ADR 45).
@@ -122,7 +122,7 @@ impl Ledger {
     pub fn record(&self, text: &str, send: impl FnOnce() -> Call<()>) -> Call<()> {
         let began = now();
         let result = send();
-        self.keep(text, Attempt { began, ended: now(), outcome: WriteOutcome::by(&result), turn: None });
+        self.keep(text, Attempt { began, ended: now(), outcome: WriteOutcome::by(&result), order: None });
         result
     }
 
@@ -130,8 +130,8 @@ impl Ledger {
     ///
     /// # Panics
     /// When the text was used before.
-    pub fn note(&self, text: &str, turn: Turn, began: Instant, outcome: WriteOutcome) {
-        self.keep(text, Attempt { began, ended: now(), outcome, turn: Some(turn) });
+    pub fn note(&self, text: &str, order: SendOrder, began: Instant, outcome: WriteOutcome) {
+        self.keep(text, Attempt { began, ended: now(), outcome, order: Some(order) });
     }
 
     fn keep(&self, text: &str, attempt: Attempt) {
@@ -320,7 +320,7 @@ impl Replica {
         let mut latest: HashMap<(i64, usize), u64> = HashMap::new();
         for row in &self.messages {
             let stored = attempts.get(&row.text).filter(|attempt| attempt.outcome == WriteOutcome::Stored);
-            let Some(Turn { writer, number }) = stored.and_then(|attempt| attempt.turn) else { continue };
+            let Some(SendOrder { writer, number }) = stored.and_then(|attempt| attempt.order) else { continue };
             if let Some(before) = latest.insert((row.conversation, writer), number) {
                 assert!(before < number, "{name}: `{}` comes behind number {before} of the same writer", row.text);
             }
@@ -433,7 +433,7 @@ mod tests {
             .zip(outcome)
             .map(|(i, (text, outcome))| {
                 let (began, ended) = (at(2 * i), at(2 * i + 1));
-                ((*text).into(), Attempt { began, ended, outcome: *outcome, turn: None })
+                ((*text).into(), Attempt { began, ended, outcome: *outcome, order: None })
             })
             .collect()
     }
@@ -503,7 +503,7 @@ mod tests {
         let check = |numbers: [u64; 2], writers: [usize; 2]| {
             let mut attempts = attempts(&[("a", WriteOutcome::Stored), ("b", WriteOutcome::Stored)]);
             for ((text, number), writer) in ["a", "b"].into_iter().zip(numbers).zip(writers) {
-                attempts.get_mut(text).unwrap().turn = Some(Turn { writer, number });
+                attempts.get_mut(text).unwrap().order = Some(SendOrder { writer, number });
             }
             catch_unwind(AssertUnwindSafe(|| replica(&["a", "b"]).check_writers("n", &attempts))).is_ok()
         };

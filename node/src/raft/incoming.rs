@@ -106,12 +106,12 @@ pub(super) struct SnapshotGate {
     files: Arc<StateFiles>,
     /// Latest term in which a snapshot was sent. Every snapshot of that term notifies.
     newest: watch::Sender<u64>,
-    turn: Mutex<()>,
+    receiving: Mutex<()>,
 }
 
 impl SnapshotGate {
     pub(super) fn new(files: Arc<StateFiles>) -> Self {
-        SnapshotGate { files, newest: watch::Sender::new(0), turn: Mutex::new(()) }
+        SnapshotGate { files, newest: watch::Sender::new(0), receiving: Mutex::new(()) }
     }
 
     /// Waits until this snapshot may be received. The receiver is notified when another one displaces it.
@@ -121,7 +121,7 @@ impl SnapshotGate {
             *newest == term
         });
         let displaced = self.newest.subscribe();
-        (self.turn.lock().await, displaced)
+        (self.receiving.lock().await, displaced)
     }
 }
 
@@ -135,7 +135,7 @@ pub(super) async fn snapshot(
     mut content: Content<'_>,
 ) -> PeerReply {
     trace_hooks::emit(Step::SnapshotSent);
-    let (_turn, displaced) = gate.enter(vote.term).await;
+    let (_receiving, displaced) = gate.enter(vote.term).await;
     let received = receive(&gate.files, &header, &mut content, displaced).await;
     // If the disk is full, this text appears in the status, so that an operator frees space.
     let full =

@@ -455,7 +455,7 @@ impl Consensus {
             reads: reads.clone(),
             data: data.clone(),
             roster,
-            turn: Arc::default(),
+            in_progress: Arc::default(),
         };
         server.fill(AnswerParts {
             clocks: clocks.clone(),

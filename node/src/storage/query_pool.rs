@@ -68,7 +68,7 @@ struct Queue {
 }
 
 struct PoolState {
-    turns: FairQueue<Network, ConnNumber, QueryJob>,
+    queue: FairQueue<Network, ConnNumber, QueryJob>,
     closed: bool,
 }
 
@@ -91,7 +91,7 @@ impl Queries {
     /// # Errors
     /// [`OpenError`] if the database cannot be opened, or a thread cannot be started.
     pub fn start(path: &Path, threads: usize, fault_latch: FaultLatch) -> Result<Queries, OpenError> {
-        let state = Mutex::new(PoolState { turns: FairQueue::new(BOUNDS), closed: false });
+        let state = Mutex::new(PoolState { queue: FairQueue::new(BOUNDS), closed: false });
         let handle = Handle(Arc::new(Queue { state, changed: Condvar::new() }));
         for number in 0..threads {
             let reader = StateReader::open(path)?;
@@ -169,7 +169,7 @@ impl Queries {
             return job(&reader.lock().unwrap());
         }
         let (network, connection) = self.queue_key;
-        let displaced = self.handle.0.lock().turns.push(network, connection, job);
+        let displaced = self.handle.0.lock().queue.push(network, connection, job);
         self.handle.0.changed.notify_one();
         drop(displaced);
     }
@@ -179,11 +179,11 @@ fn serve(reader: &StateReader, queue: &Queue) {
     lower_thread_priority(QUERY_NICE);
     let mut state = queue.lock();
     loop {
-        if let Some((network, connection, job)) = state.turns.begin() {
+        if let Some((network, connection, job)) = state.queue.begin() {
             drop(state);
             job(reader);
             state = queue.lock();
-            state.turns.done(network, connection);
+            state.queue.done(network, connection);
         } else if state.closed {
             return;
         } else {
@@ -263,8 +263,8 @@ mod tests {
         let (order, done) = std::sync::mpsc::channel();
         let ask = |last: u8, connection, name: &'static str| {
             let order = order.clone();
-            let asker = queries.for_connection(Network::V4([127, 0, 0, last]), connection);
-            asker.push(Box::new(move |_| order.send(name).unwrap()));
+            let requester = queries.for_connection(Network::V4([127, 0, 0, last]), connection);
+            requester.push(Box::new(move |_| order.send(name).unwrap()));
         };
         for _ in 0..3 {
             ask(1, 1, "heavy");

@@ -102,7 +102,7 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
         Kind::DeviceMoves => device.machine.sever_connections(),
         Kind::DeviceVanishes => device.power_cycle(rng.u32(1..SLICES_MAX), time),
         Kind::OldProfile => device.roll_back_profile(time),
-        Kind::Join => Server::add("newcomer", CLUSTER_VERSION).mark_late_join(),
+        Kind::Join => Server::add("new-node", CLUSTER_VERSION).mark_late_join(),
         Kind::Removal => drop(thread::spawn(move || server.remove())),
         Kind::WipedDisk => down(&|| server.wipe()),
         Kind::LostDatabases => down(&|| server.lose_databases()),

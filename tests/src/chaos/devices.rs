@@ -12,7 +12,7 @@ use super::pass;
 use super::workload::{Shared, Workload};
 use crate::cluster::Cluster;
 use crate::device::Device;
-use crate::oracle::{Turn, WriteOutcome};
+use crate::oracle::{SendOrder, WriteOutcome};
 use crate::{WAIT_TIMEOUT, now};
 
 /// Each of these people writes to the next one.
@@ -57,7 +57,7 @@ fn write(person: usize, mut device: Device, mut rng: Rng, shared: &Shared) {
             }
         };
         assert!(matches!(answer, Ok(Answer::Stored { .. })), "`{text}` is not stored: {answer:?}");
-        shared.ledger.note(&text, Turn { writer: person, number }, began, WriteOutcome::Stored);
+        shared.ledger.note(&text, SendOrder { writer: person, number }, began, WriteOutcome::Stored);
         shared.of_devices.fetch_add(1, Relaxed);
         if is_last {
             return;

@@ -25,7 +25,7 @@ use super::pace::{AckTracker, Gate};
 use super::{Violations, pass};
 use crate::legacy_client::{CallError, Client};
 use crate::now;
-use crate::oracle::{Ledger, Turn, WriteOutcome};
+use crate::oracle::{Ledger, SendOrder, WriteOutcome};
 
 /// Pipeline depths, assigned to the writers round-robin.
 const WINDOWS: [usize; 4] = [1, 8, 1, 32];
@@ -191,19 +191,19 @@ fn second(pair: usize) -> String {
 
 impl Shared {
     /// Address of the next node to try.
-    fn address(&self, turn: &mut usize) -> SocketAddr {
+    fn address(&self, next_node: &mut usize) -> SocketAddr {
         let addresses = self.addresses.read().unwrap_or_else(PoisonError::into_inner);
-        *turn += 1;
-        addresses[*turn % addresses.len()]
+        *next_node += 1;
+        addresses[*next_node % addresses.len()]
     }
 
     /// A connection that `try_to` makes to the first node that serves. Returns `None` if the client must stop.
-    fn connect<T>(&self, turn: &mut usize, mut try_to: impl FnMut(SocketAddr) -> Option<T>) -> Option<T> {
+    fn connect<T>(&self, next_node: &mut usize, mut try_to: impl FnMut(SocketAddr) -> Option<T>) -> Option<T> {
         loop {
             if !self.gate.pass() {
                 return None;
             }
-            if let Some(conn) = try_to(self.address(turn)) {
+            if let Some(conn) = try_to(self.address(next_node)) {
                 return Some(conn);
             }
             pass(RECONNECT_BACKOFF);
@@ -257,10 +257,10 @@ struct Lost;
 
 impl Writer {
     fn run(mut self) {
-        let mut turn = self.id;
+        let mut next_node = self.id;
         let shared = self.shared.clone();
         loop {
-            let conn = shared.connect(&mut turn, |address| {
+            let conn = shared.connect(&mut next_node, |address| {
                 let mut client = Client::logged_in(address, self.codec, &self.me).ok()?;
                 let chat = client.start_chat(&self.me, &self.peer).ok()?;
                 Some(WriterConnection { client, chat, shown: VecDeque::new(), count: 0, asked: now(), unsure: false })
@@ -286,9 +286,9 @@ impl Writer {
         }
     }
 
-    fn text(&mut self) -> (String, Turn) {
+    fn text(&mut self) -> (String, SendOrder) {
         self.next += 1;
-        (format!("{}.{}", self.id, self.next), Turn { writer: self.id, number: self.next })
+        (format!("{}.{}", self.id, self.next), SendOrder { writer: self.id, number: self.next })
     }
 
     fn counts(&self) -> Option<&Counts> {
@@ -306,13 +306,13 @@ impl Writer {
         let began = now();
         let mut fine = conn.client.send_bytes(&bytes).map_err(CallError::from);
         let mut refused = false;
-        for (text, turn) in &texts {
+        for (text, order) in &texts {
             let answer = match &fine {
                 Ok(()) => conn.client.receive_outcome(),
                 Err(_) => Err(CallError::Io(std::io::ErrorKind::BrokenPipe.into())),
             };
             let outcome = WriteOutcome::by(&answer);
-            self.shared.ledger.note(text, *turn, began, outcome);
+            self.shared.ledger.note(text, *order, began, outcome);
             match answer {
                 Ok(()) => {
                     self.shared.acks.record_ack();
@@ -329,7 +329,7 @@ impl Writer {
 
     /// Closes the connection in the middle of a request, or directly after it.
     fn abort_request(&mut self, conn: &mut WriterConnection) -> Result<(), Lost> {
-        let (text, turn) = self.text();
+        let (text, order) = self.text();
         let bytes = conn.client.encode_send(&conn.chat, &self.me, &text);
         let began = now();
         let whole = self.rng.bool();
@@ -339,7 +339,7 @@ impl Writer {
         }
         // The outcome is the same whether the bytes arrive or not.
         let _ = conn.client.send_bytes(&bytes[..end]);
-        self.shared.ledger.note(&text, turn, began, if whole { WriteOutcome::Unknown } else { WriteOutcome::Refused });
+        self.shared.ledger.note(&text, order, began, if whole { WriteOutcome::Unknown } else { WriteOutcome::Refused });
         Err(Lost)
     }
 
@@ -431,10 +431,11 @@ impl Writer {
 /// Compares the unread count of the pair's second person with the acknowledged messages, on one node after the other.
 fn check_unread_counts(pair: usize, mut rng: Rng, shared: &Shared) {
     let me = second(pair);
-    let mut turn = pair;
+    let mut next_node = pair;
     loop {
         let codec = Codec::LEGACY[rng.usize(..Codec::LEGACY.len())];
-        let Some(mut client) = shared.connect(&mut turn, |address| Client::logged_in(address, codec, &me).ok()) else {
+        let Some(mut client) = shared.connect(&mut next_node, |address| Client::logged_in(address, codec, &me).ok())
+        else {
             return;
         };
         for _ in 0..rng.usize(10..30) {
@@ -463,10 +464,10 @@ fn check_unread_counts(pair: usize, mut rng: Rng, shared: &Shared) {
 
 /// Creates accounts and deletes some of them.
 fn churn_accounts(mut rng: Rng, shared: &Shared) {
-    let mut turn = 0;
+    let mut next_node = 0;
     for number in 0.. {
         let codec = Codec::LEGACY[number % Codec::LEGACY.len()];
-        let Some(mut client) = shared.connect(&mut turn, |address| Client::connect(address, codec).ok()) else {
+        let Some(mut client) = shared.connect(&mut next_node, |address| Client::connect(address, codec).ok()) else {
             return;
         };
         let name = format!("guest{number}");

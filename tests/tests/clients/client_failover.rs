@@ -14,7 +14,7 @@ use client_core::link::Link;
 use client_core::model::Target;
 use tests::cluster::Cluster;
 use tests::device::{Device, link};
-use tests::oracle::{self, Ledger, Turn, WriteOutcome};
+use tests::oracle::{self, Ledger, SendOrder, WriteOutcome};
 use tests::{now, wait_until};
 
 /// Number of writers. Each shares a conversation with the writer before and one with the writer after, so every
@@ -96,7 +96,7 @@ fn write(writer: usize, directory: &Path, link: Link, ledger: &Ledger, stop: &At
             let Some(Pending { text, number, began }) = pending.remove(&ticket) else { continue };
             match outcome {
                 Ok(Answer::Stored { conversation, number: place }) => {
-                    ledger.note(&text, Turn { writer, number }, began, WriteOutcome::Stored);
+                    ledger.note(&text, SendOrder { writer, number }, began, WriteOutcome::Stored);
                     stored.insert(text, (conversation, place));
                 }
                 other => panic!("{} number {number} was not stored: {other:?}", name(writer)),

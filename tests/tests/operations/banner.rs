@@ -103,10 +103,10 @@ fn startup_banner_matches_the_goldens() {
     first.set_address(([0, 0, 0, 0], 0).into());
     first.on_terminal = true;
     cluster.start_node(first, None);
-    check("founder.txt", &cluster.nodes[0], &[]);
+    check("first.txt", &cluster.nodes[0], &[]);
 
     join_by_banner(&mut cluster, "beta");
-    check("joiner.txt", &cluster.nodes[1], &[(&cluster.nodes[0], "FOUNDER-PORT")]);
+    check("joiner.txt", &cluster.nodes[1], &[(&cluster.nodes[0], "FIRST-PORT")]);
 
     // With two servers a joining node prints a warning, with three it does not, even before they are voters.
     join_by_banner(&mut cluster, "gamma");

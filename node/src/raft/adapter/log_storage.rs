@@ -1,4 +1,4 @@
-//! openraft's log storage over [`storage::log`](crate::storage::raft_log::log_store).
+//! openraft's log storage over [`log_store`](crate::storage::raft_log::log_store).
 //!
 //! The newest entries are also kept in memory. Followers that keep up are served from there, and an entry can be read
 //! as soon as the log thread has received it. Older entries are read from the file, so an entry leaves the memory only
@@ -9,7 +9,7 @@
 //!
 //! openraft reads all entries between applied and committed at once, and queues them for the apply thread. After a long
 //! absence these are many. So entries carry their content only up to [`crate::limits::APPLY_BYTES_MAX`]. The content of
-//! the others is read again when their turn comes ([`super::state_machine`]).
+//! the others is read again when they are applied ([`super::state_machine`]).
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -637,7 +637,7 @@ mod tests {
         // Nothing is applied yet, so the budget is still used up.
         let again = log.try_get_log_entries(0..ENTRIES).await.unwrap();
         assert!(held(&again) < 64 << 10, "{}", held(&again));
-        // The turn of the entries without content has come.
+        // Apply has reached the entries without content.
         let content = log.content_of(first_left, ENTRIES).await.unwrap();
         assert!(held(&content) <= APPEND_BYTES_MAX && content[0] == entry(first_left));
         log.applied(ENTRIES - 1);

@@ -176,12 +176,12 @@ enum Ended {
 enum CallTimeout {
     /// The call ends at this moment.
     Until(Instant),
-    /// The call goes on as long as data moves, with pauses of at most this length.
+    /// The call goes on as long as data moves, with idle periods of at most this length.
     WhileMoving(Duration),
 }
 
 impl Link {
-    /// Converts to openraft's errors: unreachable (openraft pauses before the next attempt), timed out, or anything
+    /// Converts to openraft's errors: unreachable (openraft backs off before the next attempt), timed out, or anything
     /// else.
     fn error(&self, ended: Ended, action: RPCTypes, option: &RPCOption) -> RpcError {
         match ended {
@@ -262,13 +262,13 @@ impl Link {
             match timeout {
                 CallTimeout::Until(end) if now >= end => return Err(Ended::TimedOut),
                 CallTimeout::Until(_) => {}
-                CallTimeout::WhileMoving(pause) => {
+                CallTimeout::WhileMoving(idle_timeout) => {
                     if self.peer.stats().has_newer_sender(self.number) {
                         return Err(Ended::Replaced);
                     }
                     if self.peer.moved() != moved {
                         (moved, moved_at) = (self.peer.moved(), now);
-                    } else if now - moved_at >= pause {
+                    } else if now - moved_at >= idle_timeout {
                         // A connection can live on while its streams are stuck. Each further call would wait for
                         // nothing too.
                         self.peer.redial();
@@ -503,7 +503,7 @@ impl RaftNetwork<TypeConfig> for Link {
             let higher = self.heartbeat_while_paused(&vote, None).await;
             return higher.map(SnapshotResponse::new).map_err(StreamingError::Unreachable);
         }
-        let (pause, refused) = (self.snapshot_backoff, AtomicBool::new(false));
+        let (backoff, refused) = (self.snapshot_backoff, AtomicBool::new(false));
         let transfer = async {
             let file = tokio::task::spawn_blocking(move || snapshot.snapshot.into_file())
                 .await
@@ -540,7 +540,7 @@ impl RaftNetwork<TypeConfig> for Link {
             let result = transfer.await;
             if result.is_err() {
                 // openraft tries again at once, and each attempt reads the whole state.
-                tokio::time::sleep(pause).await;
+                tokio::time::sleep(backoff).await;
             }
             result
         };
@@ -552,7 +552,7 @@ impl RaftNetwork<TypeConfig> for Link {
             self.settle().await;
         }
         self.snapshot_backoff =
-            if refused.load(Relaxed) { (pause * 2).min(SNAPSHOT_BACKOFF_MAX) } else { SNAPSHOT_BACKOFF_MIN };
+            if refused.load(Relaxed) { (backoff * 2).min(SNAPSHOT_BACKOFF_MAX) } else { SNAPSHOT_BACKOFF_MIN };
         result
     }
 

@@ -330,7 +330,7 @@ impl Leadership {
     }
 
     /// Returns at the next change, or after `at_most`.
-    pub async fn pause(&self, at_most: Duration) {
+    pub async fn changed_within(&self, at_most: Duration) {
         let mut next = self.clone();
         next.changes.mark_unchanged();
         // In both cases the caller looks again.

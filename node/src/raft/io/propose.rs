@@ -93,7 +93,7 @@ pub enum ProposeError {
     Stopping,
 }
 
-/// Writes that wait for their turn, already packed into runs.
+/// Queued writes, already packed into runs.
 #[derive(Debug, Default)]
 struct Queue {
     runs: VecDeque<Packed>,
@@ -266,10 +266,10 @@ impl ProposerTask {
         self.writer.epoch = next_epoch(self.writer.epoch, self.leap, unix_s, u32::from_be_bytes(random));
         self.next_seq = 1;
         let (done, synced) = oneshot::channel();
-        let tell = Box::new(move |result| {
+        let done = Box::new(move |result| {
             let _ = done.send(result);
         });
-        self.store.put(Value::Epoch, encode(&self.writer.epoch), tell);
+        self.store.put(Value::Epoch, encode(&self.writer.epoch), done);
         synced.await.map_err(std::io::Error::other)?
     }
 
@@ -344,7 +344,7 @@ impl ProposerTask {
                 }
                 Ok(_) if self.proposer.clock.now() < deadline => {
                     // There is no leader, or it is not ready yet.
-                    self.leadership.pause(LEADER_RETRY_INTERVAL).await;
+                    self.leadership.changed_within(LEADER_RETRY_INTERVAL).await;
                 }
                 _ => {
                     let missing = self.leadership.missing();

@@ -197,7 +197,7 @@ impl Rotator {
             if let Err(reason) = done {
                 tracing::debug!(reason, "the CA rotation is waiting");
             }
-            leadership.pause(MEMBERSHIP_CHECK_INTERVAL).await;
+            leadership.changed_within(MEMBERSHIP_CHECK_INTERVAL).await;
         }
     }
 
@@ -261,7 +261,7 @@ pub(in crate::raft) async fn follow(rotator: Rotator) {
         let again = async {
             match missing.is_empty() {
                 true => std::future::pending().await,
-                false => leadership.pause(MEMBERSHIP_CHECK_INTERVAL).await,
+                false => leadership.changed_within(MEMBERSHIP_CHECK_INTERVAL).await,
             }
         };
         tokio::select! {

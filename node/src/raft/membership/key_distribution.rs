@@ -48,7 +48,7 @@ pub(in crate::raft) async fn note(mut leadership: Leadership, proposer: Proposer
         }
         if refused {
             // This node no longer leads.
-            leadership.pause(MEMBERSHIP_CHECK_INTERVAL).await;
+            leadership.changed_within(MEMBERSHIP_CHECK_INTERVAL).await;
             continue;
         }
         tokio::select! {

@@ -42,7 +42,7 @@ pub(in crate::raft) struct Remover {
     pub(in crate::raft) data: Arc<DataDir>,
     pub(in crate::raft) roster: watch::Receiver<Roster>,
     /// Held from the check of a removal until it is applied, so that the next check knows of it.
-    pub(in crate::raft) turn: Arc<Mutex<()>>,
+    pub(in crate::raft) in_progress: Arc<Mutex<()>>,
 }
 
 impl Remover {
@@ -67,7 +67,7 @@ impl Remover {
                 Ok(Some(Ok(voters))) => return Ok(RemovedMember { member, voters }),
                 Ok(Some(Err(reason))) => return Err(reason),
                 Ok(None) if self.leadership.clock().now() < deadline => {
-                    self.leadership.pause(MEMBERSHIP_CHECK_INTERVAL).await;
+                    self.leadership.changed_within(MEMBERSHIP_CHECK_INTERVAL).await;
                 }
                 Ok(None) | Err(_) => {
                     return Err(format!(
@@ -125,7 +125,7 @@ impl Remover {
     /// On the leader, removes a member and returns the number of voters left. `None` if this node does not lead any
     /// more, or the removal takes too long.
     pub(in crate::raft) async fn remove_as_leader(&self, node: u64, by: &str) -> Option<Result<u32, String>> {
-        let turn = self.turn.lock().await;
+        let in_progress = self.in_progress.lock().await;
         // A new leader may not have applied the removals of the one before.
         if self.reads.barrier().await == Freshness::Stale || !self.leadership.has_leader_role() {
             return None;
@@ -147,7 +147,7 @@ impl Remover {
                 Err(error) => return Some(Err(error.to_string())),
             }
         }
-        drop(turn);
+        drop(in_progress);
         let mut roster = self.roster.clone();
         tokio::select! {
             biased;

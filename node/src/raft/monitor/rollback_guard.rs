@@ -319,7 +319,7 @@ impl RollbackGuard {
         }
         Some(format!(
             "this data directory was moved here, or is a copy. This server votes again once it has heard that it lacks \
-             nothing of what it has promised, from {}: start what of these is down. If one of them is gone for good and \
+             nothing of what it has acknowledged, from {}: start what of these is down. If one of them is gone for good and \
              this is the newest data of this server, start it once with --trust-data",
             away.join(" and ")
         ))

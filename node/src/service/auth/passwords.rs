@@ -515,7 +515,7 @@ mod tests {
     }
 
     #[test]
-    fn greedy_connection_delays_only_itself() {
+    fn busy_connection_delays_only_itself() {
         let connected = Arc::new(());
         let order = order(|ask| {
             for name in 0..400 {

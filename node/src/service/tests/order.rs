@@ -55,7 +55,7 @@ fn a_login_in_the_middle_of_a_pipeline_takes_effect_in_order() {
 }
 
 #[test]
-fn a_thousand_requests_in_one_turn_are_answered_in_order() {
+fn a_thousand_requests_in_one_batch_are_answered_in_order() {
     run(async {
         let mut server = Server::start().await;
         let alice = server.join("alice").await;
@@ -92,7 +92,7 @@ fn queue_overflow_is_answered_as_busy_in_order() {
         requests.extend(std::iter::repeat_n(say("alice", "alice_bob", &text), fitting + 10));
         requests.push(chats("alice"));
         server.send(alice, &requests).await;
-        // A reply on another connection proves that the service has handled the turn.
+        // A reply on another connection proves that the service has handled the batch.
         let probe = server.connect(Codec::Json).await;
         server.ask(probe, chats("nobody")).await;
         server.release();

@@ -353,18 +353,18 @@ fn backpressure_blocks_only_the_slow_connection() {
     run(async {
         for codec in CODECS {
             let mut server = Server::start().await;
-            let greedy = server.sign_up(codec, "greedy").await.client;
+            let slow = server.sign_up(codec, "slow").await.client;
             let other = server.sign_up(codec, "other").await.client;
             let asked: Vec<Value> = (0..20).map(|id| json!({"id": 100 + id, "account": {}})).collect();
-            server.send_frames(greedy, &asked).await;
+            server.send_frames(slow, &asked).await;
             for _ in 0..20 {
                 assert_eq!(server.request(other, "account", json!({})).await["profile"]["username"], "other");
             }
-            let waiting = &server.received[&greedy.conn];
+            let waiting = &server.received[&slow.conn];
             assert_eq!(waiting.len(), ANSWERS_PER_CONNECTION_MAX);
             // A client that reads its answers receives all of them.
             for _ in 0..20 {
-                assert_eq!(server.frame(greedy).await["profile"]["username"], "greedy");
+                assert_eq!(server.frame(slow).await["profile"]["username"], "slow");
             }
         }
     });

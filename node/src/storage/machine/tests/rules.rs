@@ -237,18 +237,18 @@ fn ca_rotation_follows_its_stages_and_an_offer_can_be_replaced() {
     let known = |m: &Machine| -> Vec<(Vec<u8>, CaStage)> {
         m.db.roster().known_cas.iter().map(|known| (known.certificate.clone(), known.stage)).collect()
     };
-    let out_of_turn = refused(Refusal::CaStageConflict);
-    assert_eq!(m.apply(set(b"b", CaStage::Offered)), out_of_turn, "before the first CA is recorded");
+    let conflict = refused(Refusal::CaStageConflict);
+    assert_eq!(m.apply(set(b"b", CaStage::Offered)), conflict, "before the first CA is recorded");
     assert_eq!(m.apply(set(b"a", CaStage::Sole)), Outcome::Done);
-    assert_eq!(m.apply(set(b"b", CaStage::Sole)), out_of_turn);
-    assert_eq!(m.apply(set(b"b", CaStage::Adopted)), out_of_turn);
+    assert_eq!(m.apply(set(b"b", CaStage::Sole)), conflict);
+    assert_eq!(m.apply(set(b"b", CaStage::Adopted)), conflict);
     assert_eq!(m.apply(set(b"b", CaStage::Offered)), Outcome::Done);
     // The node with the key of the first offer is gone.
     assert_eq!(m.apply(set(b"c", CaStage::Offered)), Outcome::Done);
-    assert_eq!(m.apply(set(b"b", CaStage::Adopted)), out_of_turn);
+    assert_eq!(m.apply(set(b"b", CaStage::Adopted)), conflict);
     assert_eq!(m.apply(set(b"c", CaStage::Adopted)), Outcome::Done);
     assert_eq!(m.apply(set(b"c", CaStage::Adopted)), Outcome::Done, "idempotent");
-    assert_eq!(m.apply(set(b"d", CaStage::Offered)), out_of_turn);
+    assert_eq!(m.apply(set(b"d", CaStage::Offered)), conflict);
     assert_eq!(known(&m), [(b"a".to_vec(), CaStage::Sole), (b"c".to_vec(), CaStage::Adopted)]);
     assert_eq!(m.apply(set(b"c", CaStage::Sole)), Outcome::Done);
     assert_eq!(known(&m), [(b"c".to_vec(), CaStage::Sole)]);

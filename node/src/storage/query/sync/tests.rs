@@ -200,7 +200,7 @@ struct Fixture {
     machine: Machine,
     reader: StateReader,
     effects: Arc<Mutex<Vec<Effect>>>,
-    _directory: TempDir,
+    directory: TempDir,
 }
 
 impl Fixture {
@@ -223,7 +223,7 @@ impl Fixture {
         }
         // This is the first change. Without any, a device that has everything looks like one that has nothing.
         machine.write(2, ops::view_limit(7));
-        Fixture { machine, reader: StateReader::open(&path).unwrap(), effects, _directory: directory }
+        Fixture { machine, reader: StateReader::open(&path).unwrap(), effects, directory }
     }
 
     fn step(&mut self, step: &Step) {
@@ -257,23 +257,23 @@ proptest! {
     fn single_sync_chunked_sync_and_live_effects_agree(
         before in steps(0..40), after in steps(0..40), limits in prop::collection::vec(1..9usize, 1..4),
     ) {
-        let mut world = Fixture::new();
-        before.iter().for_each(|step| world.step(step));
+        let mut fixture = Fixture::new();
+        before.iter().for_each(|step| fixture.step(step));
         let mut at_once = DeviceData::default();
-        at_once.sync(&world.reader, u32::MAX, &[usize::MAX], || panic!("it fits one chunk"));
+        at_once.sync(&fixture.reader, u32::MAX, &[usize::MAX], || panic!("it fits one chunk"));
         let mut in_chunks = DeviceData::default();
-        in_chunks.sync(&world.reader, u32::MAX, &limits, || {});
+        in_chunks.sync(&fixture.reader, u32::MAX, &limits, || {});
         prop_assert_eq!(&at_once, &in_chunks, "first sync");
 
         let mut live = at_once.clone();
-        world.effects();
+        fixture.effects();
         for step in &after {
-            world.step(step);
+            fixture.step(step);
             // As in a session, each effect is applied before the next transaction.
-            world.effects().iter().for_each(|effect| live.effect(&world.reader, effect));
+            fixture.effects().iter().for_each(|effect| live.effect(&fixture.reader, effect));
         }
-        at_once.sync(&world.reader, u32::MAX, &[usize::MAX], || panic!("it fits one chunk"));
-        in_chunks.sync(&world.reader, u32::MAX, &limits, || {});
+        at_once.sync(&fixture.reader, u32::MAX, &[usize::MAX], || panic!("it fits one chunk"));
+        in_chunks.sync(&fixture.reader, u32::MAX, &limits, || {});
         prop_assert_eq!(&at_once, &in_chunks);
         live.cursor = at_once.cursor;
         prop_assert_eq!(&at_once, &live);
@@ -283,19 +283,19 @@ proptest! {
     fn sync_with_concurrent_writes_loses_and_duplicates_nothing(
         before in steps(0..40), between in steps(1..20), limits in prop::collection::vec(1..4usize, 1..4),
     ) {
-        let mut world = Fixture::new();
-        before.iter().for_each(|step| world.step(step));
+        let mut fixture = Fixture::new();
+        before.iter().for_each(|step| fixture.step(step));
         let mut live = DeviceData::default();
-        live.sync(&world.reader, u32::MAX, &[usize::MAX], || panic!("it fits one chunk"));
-        world.effects();
+        live.sync(&fixture.reader, u32::MAX, &[usize::MAX], || panic!("it fits one chunk"));
+        fixture.effects();
 
-        let reader = StateReader::open(&world._directory.path().join("state.db")).unwrap();
+        let reader = StateReader::open(&fixture.directory.path().join("state.db")).unwrap();
         let mut in_chunks = DeviceData::default();
         let mut coming = between.iter();
-        in_chunks.sync(&reader, u32::MAX, &limits, || coming.next().into_iter().for_each(|step| world.step(step)));
+        in_chunks.sync(&reader, u32::MAX, &limits, || coming.next().into_iter().for_each(|step| fixture.step(step)));
         in_chunks.sync(&reader, u32::MAX, &limits, || {});
         // Messages that were read during the first sync are in the live effects, but not in the sync.
-        for effect in world.effects() {
+        for effect in fixture.effects() {
             live.effect(&reader, &effect);
         }
         for (conversation, view) in &live.conversations {
@@ -318,9 +318,9 @@ proptest! {
     fn the_view_limit_holds_over_all_chunks(
         before in steps(20..80), view_limit in 0..12u32, limits in prop::collection::vec(1..9usize, 1..4),
     ) {
-        let mut world = Fixture::new();
-        before.iter().for_each(|step| world.step(step));
-        let reader = &world.reader;
+        let mut fixture = Fixture::new();
+        before.iter().for_each(|step| fixture.step(step));
+        let reader = &fixture.reader;
         let mut at_once = DeviceData::default();
         at_once.sync(reader, view_limit, &[usize::MAX], || panic!("it fits one chunk"));
         let mut in_chunks = DeviceData::default();
@@ -353,39 +353,39 @@ proptest! {
 
 #[test]
 fn cursor_from_another_history_triggers_a_resync() {
-    let mut world = Fixture::new();
-    world.step(&Step::Send(2, ME));
-    let chunk = world.reader.sync(ME, &SyncFrom::cursor(1000, 9), 100, false).unwrap();
+    let mut fixture = Fixture::new();
+    fixture.step(&Step::Send(2, ME));
+    let chunk = fixture.reader.sync(ME, &SyncFrom::cursor(1000, 9), 100, false).unwrap();
     assert!(chunk.resync && !chunk.more);
     assert_eq!((chunk.conversations.len(), chunk.messages.len(), chunk.next.cursor), (1, 1, 3));
-    assert!(!world.reader.sync(ME, &SyncFrom::cursor(3, 9), 100, false).unwrap().resync);
+    assert!(!fixture.reader.sync(ME, &SyncFrom::cursor(3, 9), 100, false).unwrap().resync);
     // A state that may be old may end before the cursor. Its answer is empty, and the cursor stays.
     let from = SyncFrom::cursor(4, 9);
-    let chunk = world.reader.sync(ME, &from, 100, true).unwrap();
+    let chunk = fixture.reader.sync(ME, &from, 100, true).unwrap();
     assert!(!chunk.resync && !chunk.more && chunk.conversations.is_empty() && chunk.messages.is_empty());
     assert_eq!(chunk.next, from);
 }
 
 #[test]
 fn settings_of_other_users_are_not_synced() {
-    let mut world = Fixture::new();
-    world.step(&Step::Send(2, ME));
+    let mut fixture = Fixture::new();
+    fixture.step(&Step::Send(2, ME));
     let mut from = SyncFrom::cursor(0, 9);
-    let mut people = |world: &Fixture| {
-        let chunk = world.reader.sync(ME, &from, 100, false).unwrap();
+    let mut people = |fixture: &Fixture| {
+        let chunk = fixture.reader.sync(ME, &from, 100, false).unwrap();
         from = chunk.next;
         chunk.people.len()
     };
-    people(&world);
-    world.step(&Step::ViewLimit(2, 9));
-    assert_eq!(people(&world), 0);
-    world.step(&Step::Nickname(2, "Bobby".into()));
-    assert_eq!(people(&world), 1);
+    people(&fixture);
+    fixture.step(&Step::ViewLimit(2, 9));
+    assert_eq!(people(&fixture), 0);
+    fixture.step(&Step::Nickname(2, "Bobby".into()));
+    assert_eq!(people(&fixture), 1);
 }
 
 #[test]
 fn records_sync_in_change_order_and_count_against_the_limit() {
-    let mut world = Fixture::new();
+    let mut fixture = Fixture::new();
     // The fixture has used change number 1. The last step deletes the first record.
     for step in [
         Step::Record(ME, 0, 7, 1),
@@ -395,11 +395,11 @@ fn records_sync_in_change_order_and_count_against_the_limit() {
         Step::Record(ME, 0, 8, 4),
         Step::Record(ME, 0, 7, 0),
     ] {
-        world.step(&step);
+        fixture.step(&step);
     }
     let record = |table: &str, key, value| Record { table: table.into(), key, value };
     let all = [record("sounds", 7, 2), record("colours", 8, 4), record("colours", 7, 0)];
-    let sync = |from: &SyncFrom, limit| world.reader.sync(ME, from, limit, false).unwrap();
+    let sync = |from: &SyncFrom, limit| fixture.reader.sync(ME, from, limit, false).unwrap();
 
     let first = sync(&SyncFrom::cursor(1, 9), 2);
     assert_eq!((&first.records[..], first.next.cursor, first.more), (&all[..1], 5, true));
@@ -415,32 +415,32 @@ fn records_sync_in_change_order_and_count_against_the_limit() {
 
 #[test]
 fn cursor_in_a_skipped_range_triggers_a_resync() {
-    let mut world = Fixture::new();
-    world.step(&Step::Send(2, ME));
+    let mut fixture = Fixture::new();
+    fixture.step(&Step::Send(2, ME));
     let resync =
-        |world: &Fixture, cursor| world.reader.sync(ME, &SyncFrom::cursor(cursor, 9), 100, false).unwrap().resync;
-    assert_eq!(world.machine.apply(Command::SkipNumbers { gap_id: [0; 16] }), Outcome::Done);
-    let chunk = world.reader.sync(ME, &SyncFrom::cursor(3, 9), 100, false).unwrap();
+        |fixture: &Fixture, cursor| fixture.reader.sync(ME, &SyncFrom::cursor(cursor, 9), 100, false).unwrap().resync;
+    assert_eq!(fixture.machine.apply(Command::SkipNumbers { gap_id: [0; 16] }), Outcome::Done);
+    let chunk = fixture.reader.sync(ME, &SyncFrom::cursor(3, 9), 100, false).unwrap();
     assert!(!chunk.resync && !chunk.more);
     // A device that has everything now has a valid cursor, before the next change and after it.
-    assert!(!resync(&world, chunk.next.cursor));
-    world.step(&Step::Send(2, ME));
-    assert!(!resync(&world, chunk.next.cursor) && !resync(&world, chunk.next.cursor + 1));
-    assert!(resync(&world, 4) && resync(&world, chunk.next.cursor - 1));
+    assert!(!resync(&fixture, chunk.next.cursor));
+    fixture.step(&Step::Send(2, ME));
+    assert!(!resync(&fixture, chunk.next.cursor) && !resync(&fixture, chunk.next.cursor + 1));
+    assert!(resync(&fixture, 4) && resync(&fixture, chunk.next.cursor - 1));
 }
 
 #[test]
 fn chunk_fits_in_one_reply() {
-    let mut world = Fixture::new();
+    let mut fixture = Fixture::new();
     let text = "x".repeat(40 << 10);
     for _ in 0..10 {
-        let sent = world.machine.write(2, ops::send_to(NAMES[0], &text));
+        let sent = fixture.machine.write(2, ops::send_to(NAMES[0], &text));
         assert!(matches!(sent, Outcome::Sent { .. }));
     }
     let mut from = SyncFrom::cursor(0, 100);
     let mut sizes = Vec::new();
     loop {
-        let chunk = world.reader.sync(ME, &from, 100, false).unwrap();
+        let chunk = fixture.reader.sync(ME, &from, 100, false).unwrap();
         sizes.push(chunk.messages.len());
         from = chunk.next;
         if !chunk.more {
@@ -448,49 +448,49 @@ fn chunk_fits_in_one_reply() {
         }
     }
     assert_eq!(sizes, [4, 4, 2]);
-    let handed = world.reader.history(ME, 1, Span::Before(u64::MAX), 100, 100).unwrap().unwrap();
+    let handed = fixture.reader.history(ME, 1, Span::Before(u64::MAX), 100, 100).unwrap().unwrap();
     assert_eq!((handed.messages.len(), handed.more, handed.messages[0].number), (4, true, 10));
 }
 
 #[test]
 fn history_respects_the_unread_limit_and_the_cleared_view() {
-    let mut world = Fixture::new();
+    let mut fixture = Fixture::new();
     for step in [Step::Send(2, ME), Step::Send(ME, 2), Step::Send(2, ME), Step::Send(2, ME), Step::Send(ME, 2)] {
-        world.step(&step);
+        fixture.step(&step);
     }
     let numbers = |span, unread_max| {
-        let handed = world.reader.history(ME, 1, span, 10, unread_max).unwrap().unwrap();
+        let handed = fixture.reader.history(ME, 1, span, 10, unread_max).unwrap().unwrap();
         (handed.messages.iter().map(|message| message.number).collect::<Vec<_>>(), handed.more, handed.unread)
     };
     assert_eq!(numbers(Span::After(0), 2), (vec![1, 2, 3], true, 1));
     assert_eq!(numbers(Span::Before(5), 1), (vec![4], true, 2));
     assert_eq!(numbers(Span::Before(u64::MAX), 9), (vec![5, 4, 3, 2, 1], false, 0));
-    world.step(&Step::Clear(ME, 1, 3));
-    let handed = world.reader.history(ME, 1, Span::After(0), 10, 0).unwrap().unwrap();
+    fixture.step(&Step::Clear(ME, 1, 3));
+    let handed = fixture.reader.history(ME, 1, Span::After(0), 10, 0).unwrap().unwrap();
     assert_eq!((handed.messages.len(), handed.more, handed.unread, handed.last_number), (0, true, 1, 5));
     assert_eq!(handed.change, 9, "a limit, the conversation, five messages, a receipt and a view");
-    assert_eq!(world.reader.history(3, 1, Span::After(0), 10, 0).unwrap(), None, "not hers");
-    assert_eq!(world.reader.next(3, 1, 0, 500, 9).unwrap(), None);
-    let summary = world.reader.summary(ME, 1).unwrap().unwrap();
+    assert_eq!(fixture.reader.history(3, 1, Span::After(0), 10, 0).unwrap(), None, "not hers");
+    assert_eq!(fixture.reader.next(3, 1, 0, 500, 9).unwrap(), None);
+    let summary = fixture.reader.summary(ME, 1).unwrap().unwrap();
     assert_eq!((summary.unread, summary.cleared, summary.newest.unwrap().number), (1, 3, 5));
-    assert_eq!(world.reader.summary(3, 1).unwrap(), None);
+    assert_eq!(fixture.reader.summary(3, 1).unwrap(), None);
 }
 
 #[test]
 fn conversations_are_sorted_by_newest_message_with_empty_ones_last() {
-    let mut world = Fixture::new();
+    let mut fixture = Fixture::new();
     for step in [Step::Open(ME, 3), Step::Send(ME, 2), Step::Send(ME, ME), Step::Send(2, ME), Step::Open(ME, 4)] {
-        world.step(&step);
+        fixture.step(&step);
     }
     let ids = |skip, count| {
-        let (summaries, more) = world.reader.summaries(ME, skip, count).unwrap();
+        let (summaries, more) = fixture.reader.summaries(ME, skip, count).unwrap();
         (summaries.iter().map(|summary| summary.conversation).collect::<Vec<_>>(), more)
     };
     assert_eq!(ids(0, 10), (vec![2, 3, 4, 1], false));
     assert_eq!(ids(1, 2), (vec![3, 4], true));
     assert_eq!(ids(9, 2), (vec![], false));
-    let (summaries, _) = world.reader.summaries(ME, 0, 10).unwrap();
+    let (summaries, _) = fixture.reader.summaries(ME, 0, 10).unwrap();
     assert_eq!(summaries[0].newest.as_ref().unwrap().number, 2);
     assert_eq!(summaries[1].members.len(), 1, "a notebook");
-    assert_eq!(world.reader.unread_total(ME).unwrap(), 1);
+    assert_eq!(fixture.reader.unread_total(ME).unwrap(), 1);
 }
