@@ -276,8 +276,8 @@ mod tests {
         check(&io::Error::from(io::ErrorKind::TimedOut), None);
     }
 
-    #[test]
-    fn only_the_first_fault_is_latched() {
+    #[tokio::test]
+    async fn only_the_first_fault_is_latched() {
         let fault_latch = FaultLatch::default();
         assert_eq!(fault_latch.reason(), None);
         fault_latch.raise_if_disk("a query failed", &sqlite(rusqlite::ffi::SQLITE_BUSY));
@@ -286,7 +286,6 @@ mod tests {
         fault_latch.raise("cannot write state.db", &sqlite(rusqlite::ffi::SQLITE_IOERR));
         let reason = fault_latch.reason().unwrap();
         assert!(reason.starts_with("cannot write log.db: ") && reason.ends_with(FULL), "{reason}");
-        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        assert_eq!(runtime.block_on(fault_latch.raised()), Fault { reason, cause: Cause::Storage });
+        assert_eq!(fault_latch.raised().await, Fault { reason, cause: Cause::Storage });
     }
 }

@@ -197,27 +197,28 @@ mod tests {
     use super::*;
     use crate::storage::machine::state::StateDb;
 
-    #[test]
-    fn queries_run_concurrently_and_stop_with_the_last_handle() {
+    fn pool(threads: usize) -> (tempfile::TempDir, StateDb, Queries) {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
-        let _db = StateDb::open(&path).unwrap();
-        let queries = Queries::start(&path, 2, FaultLatch::default()).unwrap();
-        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        runtime.block_on(async {
-            // The first query waits for the second, so only two threads can answer both.
-            let (first_tx, first_rx) = std::sync::mpsc::channel();
-            let first = queries.run(move |_| Ok(first_rx.recv().is_ok()));
-            let other = queries.for_connection(Network::V4([127, 0, 0, 1]), 1);
-            let second = other.run(move |reader| {
-                let applied = reader.applied()?;
-                first_tx.send(()).map_err(|_| QueryError::Busy)?;
-                Ok(applied)
-            });
-            let (first, second) = tokio::join!(first, second);
-            assert!(first.unwrap());
-            assert_eq!(second.unwrap(), None);
+        let db = StateDb::open(&path).unwrap();
+        (directory, db, Queries::start(&path, threads, FaultLatch::default()).unwrap())
+    }
+
+    #[tokio::test]
+    async fn queries_run_concurrently_and_stop_with_the_last_handle() {
+        let (_directory, _db, queries) = pool(2);
+        // The first query waits for the second, so only two threads can answer both.
+        let (first_tx, first_rx) = std::sync::mpsc::channel();
+        let first = queries.run(move |_| Ok(first_rx.recv().is_ok()));
+        let other = queries.for_connection(Network::V4([127, 0, 0, 1]), 1);
+        let second = other.run(move |reader| {
+            let applied = reader.applied()?;
+            first_tx.send(()).map_err(|_| QueryError::Busy)?;
+            Ok(applied)
         });
+        let (first, second) = tokio::join!(first, second);
+        assert!(first.unwrap());
+        assert_eq!(second.unwrap(), None);
     }
 
     /// Keeps a thread busy until the returned sender is dropped.
@@ -232,33 +233,23 @@ mod tests {
         free
     }
 
-    #[test]
-    fn full_queue_sheds_load() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("state.db");
-        let _db = StateDb::open(&path).unwrap();
-        let queries = Queries::start(&path, 1, FaultLatch::default()).unwrap();
+    #[tokio::test]
+    async fn full_queue_sheds_load() {
+        let (_directory, _db, queries) = pool(1);
         let free = kept_busy(&queries);
         for _ in 0..QUEUE_MAX {
             queries.push(Box::new(|_| {}));
         }
-        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        assert!(matches!(runtime.block_on(queries.run(|reader| reader.applied())), Err(QueryError::Busy)));
+        assert!(matches!(queries.run(|reader| reader.applied()).await, Err(QueryError::Busy)));
         let other = queries.for_connection(Network::V4([127, 0, 0, 1]), 1);
-        let asked = async {
-            let answer = other.run(|reader| reader.applied());
-            drop(free);
-            answer.await
-        };
-        assert!(runtime.block_on(asked).is_ok(), "a query of the heaviest client is evicted");
+        let answer = other.run(|reader| reader.applied());
+        drop(free);
+        assert!(answer.await.is_ok(), "a query of the heaviest client is evicted");
     }
 
     #[test]
     fn busy_connection_delays_only_itself() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("state.db");
-        let _db = StateDb::open(&path).unwrap();
-        let queries = Queries::start(&path, 1, FaultLatch::default()).unwrap();
+        let (_directory, _db, queries) = pool(1);
         let free = kept_busy(&queries);
         let (order, done) = std::sync::mpsc::channel();
         let ask = |last: u8, connection, name: &'static str| {

@@ -319,8 +319,8 @@ impl RollbackGuard {
         }
         Some(format!(
             "this data directory was moved here, or is a copy. This server votes again once it has heard that it lacks \
-             nothing of what it has acknowledged, from {}: start what of these is down. If one of them is gone for good and \
-             this is the newest data of this server, start it once with --trust-data",
+             nothing of what it has acknowledged, from {}: start what of these is down. If one of them is gone for \
+             good and this is the newest data of this server, start it once with --trust-data",
             away.join(" and ")
         ))
     }
@@ -545,7 +545,6 @@ impl PeerRegistry for RollbackGuard {
 #[cfg(test)]
 mod tests {
     use std::fs;
-    use std::path::Path;
 
     use openraft::storage::RaftLogStorage as _;
 
@@ -568,8 +567,9 @@ mod tests {
     }
 
     /// Starts node 1 from a copy of its directory, with an empty log.
-    async fn copied(directory: &Path, clock: Clock) -> RollbackGuard {
-        let [original, copy] = ["original", "copy"].map(|name| directory.join(name));
+    async fn copied(clock: Clock) -> (tempfile::TempDir, RollbackGuard) {
+        let directory = tempfile::tempdir().unwrap();
+        let [original, copy] = ["original", "copy"].map(|name| directory.path().join(name));
         fs::create_dir(&original).unwrap();
         fs::create_dir(&copy).unwrap();
         let first = LogStore::open(&original.join("log.db"), FaultLatch::default()).unwrap();
@@ -586,13 +586,12 @@ mod tests {
         let log = RaftLog::open(store.clone(), 1).unwrap();
         let (_, roster) = watch::channel(Roster::default());
         let keys = Keys::new((1, Fingerprint([1; 32])), CertificateDer::from(Vec::new()), roster, BTreeMap::new());
-        RollbackGuard::new(clock, keys, "n1".into(), store, log, VOTERS.map(member).into(), false)
+        (directory, RollbackGuard::new(clock, keys, "n1".into(), store, log, VOTERS.map(member).into(), false))
     }
 
     #[tokio::test]
     async fn late_append_from_a_deposed_leader_is_not_a_divergence() {
-        let directory = tempfile::tempdir().unwrap();
-        let node = copied(directory.path(), Clock::system()).await;
+        let (_directory, node) = copied(Clock::system()).await;
         let leader = |term, node| Vote { term, node, committed: true };
         let mut log = node.0.log.clone();
         log.save_vote(&vote_in(leader(4, 2))).await.unwrap();
@@ -604,8 +603,7 @@ mod tests {
 
     #[tokio::test]
     async fn copied_directory_rejects_a_leader_older_than_a_known_log() {
-        let directory = tempfile::tempdir().unwrap();
-        let node = copied(directory.path(), Clock::system()).await;
+        let (_directory, node) = copied(Clock::system()).await;
         let leader = |term| Vote { term, node: 3, committed: true };
         assert!(!node.is_deposed(leader(2)));
         assert!(node.note(&hello(2, Some(LogId { term: 4, node: 2, index: 9 }))).await);
@@ -614,8 +612,7 @@ mod tests {
 
     #[tokio::test]
     async fn unseen_voter_does_not_lower_the_cluster_version() {
-        let directory = tempfile::tempdir().unwrap();
-        let node = copied(directory.path(), Clock::system()).await;
+        let (_directory, node) = copied(Clock::system()).await;
         assert!(node.note(&hello(2, at(9))).await);
         assert_eq!(node.cluster_version(VOTERS), cluster_version());
         let older = cluster_version() - 1;
@@ -625,8 +622,7 @@ mod tests {
 
     #[tokio::test]
     async fn only_a_hello_to_this_process_proves_that_a_voter_is_older() {
-        let directory = tempfile::tempdir().unwrap();
-        let node = copied(directory.path(), Clock::system()).await;
+        let (_directory, node) = copied(Clock::system()).await;
         node.set_members(&VOTERS.map(|id| (Member { id, address: String::new(), name: String::new() }, true)));
         let (newest, older) = (cluster_version(), Hello { cluster_version: cluster_version() - 1, ..hello(3, at(9)) });
         let record =
@@ -639,9 +635,8 @@ mod tests {
 
     #[tokio::test]
     async fn clone_warning_lasts_while_the_clone_retries() {
-        let directory = tempfile::tempdir().unwrap();
         let clock = Clock::manual(0);
-        let guard = copied(directory.path(), clock).await;
+        let (_directory, guard) = copied(clock).await;
         let [first, second] = ["192.0.2.1:5555", "192.0.2.2:5555"].map(|address| address.parse().unwrap());
         for _ in 0..3 {
             guard.cloned(&hello(2, None), first, second);
@@ -654,8 +649,7 @@ mod tests {
 
     #[tokio::test]
     async fn copied_directory_votes_only_for_the_longest_known_log() {
-        let directory = tempfile::tempdir().unwrap();
-        let node = copied(directory.path(), Clock::system()).await;
+        let (_directory, node) = copied(Clock::system()).await;
         assert!(!node.may_vote(VOTERS, at(9)), "no member has sent its hello");
         // No member has an acknowledged index for this node, because none was persisted in time.
         assert!(node.note(&hello(2, at(9))).await);
@@ -665,8 +659,7 @@ mod tests {
         assert!(!node.may_vote(VOTERS, at(5)) && !node.may_vote(VOTERS, None), "node 2 has more");
         assert!(node.waits_for().is_some_and(|text| text.contains("another server has more")));
         // A copy that has everything that the others have votes like any node.
-        let elsewhere = tempfile::tempdir().unwrap();
-        let whole = copied(elsewhere.path(), Clock::system()).await;
+        let (_elsewhere, whole) = copied(Clock::system()).await;
         assert!(whole.note(&hello(2, None)).await && whole.note(&hello(3, None)).await);
         assert!(whole.may_vote(VOTERS, None) && whole.waits_for().is_none());
     }

@@ -424,10 +424,6 @@ mod tests {
     use super::*;
     use crate::service::auth::login_throttle::{AccountHash, AttemptSource, LoginThrottle};
 
-    fn block_on<F: Future>(future: F) -> F::Output {
-        tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap().block_on(future)
-    }
-
     fn attempt() -> LoginAttempt {
         LoginThrottle::new(Clock::system(), Entropy::system())
             .attempt(AccountHash::of("alice"), AttemptSource { origin: Origin::NODE, device: 0 })
@@ -446,35 +442,33 @@ mod tests {
         free
     }
 
-    #[test]
-    fn passwords_are_zeroized() {
+    #[tokio::test]
+    async fn passwords_are_zeroized() {
         let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         let digest = "0123456789abcdef".repeat(4);
         let at = digest.as_ptr().addr() as u64;
         let memory = std::fs::File::open("/proc/self/mem").unwrap();
-        block_on(passwords.hash(digest.clone())).unwrap();
+        passwords.hash(digest.clone()).await.unwrap();
         let mut found = [0; 64];
         memory.read_exact_at(&mut found, at).unwrap();
         assert_eq!(found, digest.as_bytes(), "this one is still in use");
-        block_on(passwords.hash(digest)).unwrap();
+        passwords.hash(digest).await.unwrap();
         memory.read_exact_at(&mut found, at).unwrap();
         // The allocator overwrites the beginning of freed memory with its own data.
         assert_ne!(&found[16..], &b"0123456789abcdef".repeat(3)[..]);
     }
 
-    #[test]
-    fn only_the_right_password_verifies() {
+    #[tokio::test]
+    async fn only_the_right_password_verifies() {
         let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
-        block_on(async {
-            let hash = passwords.hash("secret".into()).await.unwrap();
-            assert!(hash.starts_with("$argon2id$v=19$m=9216,t=4,p=1$"), "{hash}");
-            assert_ne!(hash, passwords.hash("secret".into()).await.unwrap(), "salts differ");
-            assert_eq!(passwords.verify(attempt(), "secret".into(), Some(hash.clone())).await, Ok(true));
-            assert_eq!(passwords.verify(attempt(), "Secret".into(), Some(hash)).await, Ok(false));
-            assert_eq!(passwords.verify(attempt(), "secret".into(), None).await, Ok(false));
-            let damaged = passwords.verify(attempt(), "secret".into(), Some("damaged".into()));
-            assert_eq!(damaged.await, Err(PasswordError::Failed));
-        });
+        let hash = passwords.hash("secret".into()).await.unwrap();
+        assert!(hash.starts_with("$argon2id$v=19$m=9216,t=4,p=1$"), "{hash}");
+        assert_ne!(hash, passwords.hash("secret".into()).await.unwrap(), "salts differ");
+        assert_eq!(passwords.verify(attempt(), "secret".into(), Some(hash.clone())).await, Ok(true));
+        assert_eq!(passwords.verify(attempt(), "Secret".into(), Some(hash)).await, Ok(false));
+        assert_eq!(passwords.verify(attempt(), "secret".into(), None).await, Ok(false));
+        let damaged = passwords.verify(attempt(), "secret".into(), Some("damaged".into()));
+        assert_eq!(damaged.await, Err(PasswordError::Failed));
     }
 
     /// A client with a connection of its own.
@@ -556,11 +550,11 @@ mod tests {
         assert_eq!(order[..3], [0, 1000, 1]);
     }
 
-    #[test]
-    fn a_job_that_has_not_begun_by_its_deadline_is_dropped() {
+    #[tokio::test]
+    async fn a_job_that_has_not_begun_by_its_deadline_is_dropped() {
         let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         let _free = kept_busy(&passwords.handle.0);
-        let answer = block_on(async { passwords.run(&Requester::NODE, passwords.clock.now(), |_| Ok(())).await });
+        let answer = passwords.run(&Requester::NODE, passwords.clock.now(), |_| Ok(())).await;
         assert_eq!(answer, Err(PasswordError::Busy));
         assert!(passwords.handle.0.lock().jobs.is_empty());
     }
@@ -594,34 +588,32 @@ mod tests {
         );
     }
 
-    #[test]
-    fn concurrent_guesses_do_not_overtake_the_throttle() {
+    #[tokio::test]
+    async fn concurrent_guesses_do_not_overtake_the_throttle() {
         let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         // The clock of the throttle stands still, and clients that have left do not wait for it.
         let (login_throttle, passwords) =
             (LoginThrottle::new(Clock::manual(0), Entropy::system()), passwords.while_connected(&Arc::new(())));
         let attempt =
             login_throttle.attempt(AccountHash::of("alice"), AttemptSource { origin: Origin::NODE, device: 0 });
-        let answers = block_on(async {
-            let mut attempts = tokio::task::JoinSet::new();
-            for _ in 0..PASSWORDS_PER_CONNECTION_MAX {
-                let (passwords, attempt) = (passwords.clone(), attempt.clone());
-                attempts.spawn(async move { passwords.verify(attempt, "guess".into(), None).await });
-            }
-            attempts.join_all().await
-        });
+        let mut attempts = tokio::task::JoinSet::new();
+        for _ in 0..PASSWORDS_PER_CONNECTION_MAX {
+            let (passwords, attempt) = (passwords.clone(), attempt.clone());
+            attempts.spawn(async move { passwords.verify(attempt, "guess".into(), None).await });
+        }
+        let answers = attempts.join_all().await;
         let refused = answers.iter().filter(|answer| matches!(answer, Err(PasswordError::Throttled(_)))).count();
         assert_eq!((login_throttle.counts().wrong, login_throttle.counts().refused, refused), (5, 3, 3), "{answers:?}");
     }
 
-    #[test]
-    fn a_full_queue_is_busy() {
+    #[tokio::test]
+    async fn a_full_queue_is_busy() {
         let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         let queue = &passwords.handle.0;
         let _free = kept_busy(queue);
         for _ in 0..PASSWORDS_PER_CONNECTION_MAX {
             queue.push(Box::new(|_| {}), Requester::NODE).unwrap();
         }
-        assert_eq!(block_on(passwords.verify(attempt(), "x".into(), None)), Err(PasswordError::Busy));
+        assert_eq!(passwords.verify(attempt(), "x".into(), None).await, Err(PasswordError::Busy));
     }
 }

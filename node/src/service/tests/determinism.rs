@@ -37,15 +37,13 @@ async fn scenario(seed: u64) -> Sent {
     (server.sent, hash)
 }
 
-#[test]
-fn the_same_requests_give_the_same_bytes() {
-    run(async {
-        let (first, again, other) = (scenario(1).await, scenario(1).await, scenario(2).await);
-        assert!(first.0.len() > 40, "{}", first.0.len());
-        for (at, ((conn, bytes), same)) in first.0.iter().zip(&again.0).enumerate() {
-            assert_eq!((conn, bytes), (&same.0, &same.1), "frame {at}: {}", String::from_utf8_lossy(bytes));
-        }
-        assert_eq!(first, again);
-        assert_ne!(first.1, other.1, "another seed makes other device ids and salts");
-    });
+#[tokio::test]
+async fn the_same_requests_give_the_same_bytes() {
+    let (first, again, other) = (scenario(1).await, scenario(1).await, scenario(2).await);
+    assert!(first.0.len() > 40, "{}", first.0.len());
+    for (at, ((conn, bytes), same)) in first.0.iter().zip(&again.0).enumerate() {
+        assert_eq!((conn, bytes), (&same.0, &same.1), "frame {at}: {}", String::from_utf8_lossy(bytes));
+    }
+    assert_eq!(first, again);
+    assert_ne!(first.1, other.1, "another seed makes other device ids and salts");
 }

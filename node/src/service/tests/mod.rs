@@ -158,19 +158,18 @@ struct Server {
 
 impl Server {
     async fn start() -> Server {
-        Server::start_with(true).await
-    }
-
-    async fn start_with(signup_open: bool) -> Server {
-        Server::start_as(signup_open, Rates::OFF, Quota::default()).await
+        Server::start_at(Rates::OFF).await
     }
 
     async fn start_at(rates: Rates) -> Server {
-        Server::start_as(true, rates, Quota::default()).await
+        Server::start_from(None, true, rates, Quota::default()).await
     }
 
-    async fn start_as(signup_open: bool, rates: Rates, quota: Quota) -> Server {
-        Server::start_from(None, signup_open, rates, quota).await
+    /// Starts a service on which alice and bob have signed up, each on a legacy connection.
+    async fn with_alice_and_bob() -> (Server, Client, Client) {
+        let mut server = Server::start().await;
+        let (alice, bob) = (server.join("alice").await, server.join("bob").await);
+        (server, alice, bob)
     }
 
     /// Starts a service, deterministic if there is a `seed`: its clock is frozen, and its queries run on the thread of
@@ -224,6 +223,19 @@ impl Server {
 
     fn with<T>(&self, look: impl FnOnce(&mut Inner) -> T) -> T {
         look(&mut self.cluster.inner.lock().unwrap())
+    }
+
+    /// Number of writes that the service has submitted so far.
+    fn proposals(&self) -> usize {
+        self.with(|inner| inner.submitted)
+    }
+
+    fn set_freshness(&self, freshness: Freshness) {
+        self.with(|inner| inner.freshness = freshness);
+    }
+
+    fn reader(&self) -> StateReader {
+        StateReader::open(&self.directory.path().join("state.db")).unwrap()
     }
 
     /// Keeps writes from being applied until [`Server::release`].
@@ -287,11 +299,16 @@ impl Server {
         self.connect_from(Ipv4Addr::LOCALHOST, codec).await
     }
 
-    async fn connect_from(&mut self, address: Ipv4Addr, codec: Codec) -> Client {
+    /// Opens a connection without sending anything on it.
+    async fn open(&mut self, address: Ipv4Addr, codec: Codec) -> Client {
         let conn = ConnId { slot: self.next_slot, generation: 0 };
         self.next_slot += 1;
-        let client = Client { conn, codec };
         self.turn(vec![opened_from(address, conn, codec)], Vec::new()).await;
+        Client { conn, codec }
+    }
+
+    async fn connect_from(&mut self, address: Ipv4Addr, codec: Codec) -> Client {
+        let client = self.open(address, codec).await;
         let hello = json!({"client_id": "test", "message": "connection_request"});
         let welcome = json!({"status": "connected", "message": "Successfully connected as test"});
         assert_eq!(self.ask(client, hello).await, welcome);
@@ -301,16 +318,14 @@ impl Server {
     /// Opens a connection and signs up on it.
     async fn join(&mut self, name: &str) -> Client {
         let client = self.connect(Codec::Json).await;
-        let request = json!({"action": "signup", "username": name, "nickname": name, "password": PASSWORD});
-        assert_eq!(self.ask(client, request).await, done());
+        assert_eq!(self.ask(client, signup(name)).await, done());
         client
     }
 
     /// Returns the texts of a conversation that are not deleted, newest first.
     fn texts(&self, conversation: u64) -> Vec<String> {
-        let reader = StateReader::open(&self.directory.path().join("state.db")).unwrap();
         let all = Page { messages_max: 1000, text_chars_max: 1000, bytes_max: usize::MAX };
-        let messages = reader.newest(conversation, 0..u64::MAX, all).unwrap();
+        let messages = self.reader().newest(conversation, 0..u64::MAX, all).unwrap();
         messages.into_iter().map(|message| message.text).collect()
     }
 
@@ -363,6 +378,22 @@ fn chats(name: &str) -> Value {
     json!({"action": "get_chats", "user_id": name})
 }
 
+fn signup(name: &str) -> Value {
+    json!({"action": "signup", "username": name, "nickname": name, "password": PASSWORD})
+}
+
+fn start_chat(me: &str, other: &str) -> Value {
+    json!({"action": "start_chat", "current_user": me, "other_user": other})
+}
+
+fn delete_messages(name: &str, chat: &str, positions: Value) -> Value {
+    json!({"action": "delete_messages", "chat_id": chat, "message_indices": positions, "current_user": name})
+}
+
+fn delete_user(name: &str) -> Value {
+    json!({"action": "delete_user", "username": name})
+}
+
 fn login(name: &str) -> Value {
     json!({"action": "login", "username": name, "password": PASSWORD})
 }
@@ -383,9 +414,4 @@ fn contents(reply: &Value) -> Vec<&str> {
 /// Returns the read flags of a `get_messages` reply.
 fn flags(reply: &Value) -> Vec<u64> {
     reply["messages"].as_array().unwrap().iter().map(|message| message["read"].as_u64().unwrap()).collect()
-}
-
-/// Runs a test on the same kind of runtime as in production.
-fn run<F: Future<Output = ()>>(test: F) {
-    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(test);
 }

@@ -17,89 +17,77 @@ impl Server {
             inner.machine.run(writer, 1, std::slice::from_ref(command)).remove(0)
         })
     }
+}
 
-    pub(super) fn reader(&self) -> StateReader {
-        StateReader::open(&self.directory.path().join("state.db")).unwrap()
+#[tokio::test]
+async fn a_new_password_ends_every_session_with_its_next_request() {
+    let mut server = Server::start().await;
+    let first = server.join("alice").await;
+    let mut sessions = vec![first];
+    for codec in [Codec::Samira1, Codec::Json, Codec::Samira1, Codec::Json] {
+        let client = server.connect(codec).await;
+        assert_eq!(server.ask(client, login("alice")).await["error_message"], "");
+        sessions.push(client);
     }
+    assert_eq!(server.reader().devices(1).unwrap().len(), 1, "one device for all that are here");
+    server.elsewhere(&as_operator(1, ops::set_password("other")));
+    let requests = [
+        chats("alice"),
+        say("alice", "alice_alice", "x"),
+        delete_user("alice"),
+        messages("alice", "alice_alice"),
+        json!({"action": "save_settings", "username": "alice", "message_limit": "9"}),
+    ];
+    for (client, request) in sessions.into_iter().zip(requests) {
+        assert_eq!(server.ask(client, request.clone()).await["error_message"], ENDED, "{request}");
+        assert_eq!(server.ask(client, request).await["error_message"], "Please log in first.");
+    }
+    let alice = server.reader().profile(1).unwrap().unwrap();
+    assert_eq!((&*alice.username, alice.view_limit), ("alice", 6));
 }
 
-#[test]
-fn a_new_password_ends_every_session_with_its_next_request() {
-    run(async {
-        let mut server = Server::start().await;
-        let first = server.join("alice").await;
-        let mut sessions = vec![first];
-        for codec in [Codec::Samira1, Codec::Json, Codec::Samira1, Codec::Json] {
-            let client = server.connect(codec).await;
-            assert_eq!(server.ask(client, login("alice")).await["error_message"], "");
-            sessions.push(client);
-        }
-        assert_eq!(server.reader().devices(1).unwrap().len(), 1, "one device for all that are here");
-        server.elsewhere(&as_operator(1, ops::set_password("other")));
-        let requests = [
-            chats("alice"),
-            say("alice", "alice_alice", "x"),
-            json!({"action": "delete_user", "username": "alice"}),
-            messages("alice", "alice_alice"),
-            json!({"action": "save_settings", "username": "alice", "message_limit": "9"}),
-        ];
-        for (client, request) in sessions.into_iter().zip(requests) {
-            assert_eq!(server.ask(client, request.clone()).await["error_message"], ENDED, "{request}");
-            assert_eq!(server.ask(client, request).await["error_message"], "Please log in first.");
-        }
-        let alice = server.reader().profile(1).unwrap().unwrap();
-        assert_eq!((&*alice.username, alice.view_limit), ("alice", 6));
-    });
+#[tokio::test]
+async fn in_flight_write_of_a_revoked_session_is_refused_on_apply() {
+    let mut server = Server::start().await;
+    let alice = server.join("alice").await;
+    server.hold();
+    server.send(alice, &[say("alice", "alice_alice", "too late")]).await;
+    while server.with(|inner| inner.held.as_ref().is_some_and(VecDeque::is_empty)) {
+        tokio::task::yield_now().await;
+    }
+    let device = server.reader().devices(1).unwrap()[0].device;
+    assert_eq!(server.elsewhere(&command(Auth::Device { device }, ops::revoke(device))), Outcome::Done);
+    server.release();
+    assert_eq!(server.reply(alice).await, refused(ENDED));
+    assert_eq!(server.say(alice, "alice", "alice_alice", "x").await, refused("Please log in first."));
 }
 
-#[test]
-fn in_flight_write_of_a_revoked_session_is_refused_on_apply() {
-    run(async {
-        let mut server = Server::start().await;
-        let alice = server.join("alice").await;
-        server.hold();
-        server.send(alice, &[say("alice", "alice_alice", "too late")]).await;
-        while server.with(|inner| inner.held.as_ref().is_some_and(VecDeque::is_empty)) {
-            tokio::task::yield_now().await;
-        }
-        let device = server.reader().devices(1).unwrap()[0].device;
-        assert_eq!(server.elsewhere(&command(Auth::Device { device }, ops::revoke(device))), Outcome::Done);
-        server.release();
-        assert_eq!(server.reply(alice).await, refused(ENDED));
-        assert_eq!(server.say(alice, "alice", "alice_alice", "x").await, refused("Please log in first."));
-    });
+#[tokio::test]
+async fn a_session_is_listed_with_its_address() {
+    let mut server = Server::start().await;
+    server.join("alice").await;
+    let devices = server.reader().devices(1).unwrap();
+    assert_eq!(devices.iter().map(|device| &*device.name).collect::<Vec<_>>(), ["legacy client at 127.0.0.1"]);
 }
 
-#[test]
-fn a_session_is_listed_with_its_address() {
-    run(async {
-        let mut server = Server::start().await;
-        server.join("alice").await;
-        let devices = server.reader().devices(1).unwrap();
-        assert_eq!(devices.iter().map(|device| &*device.name).collect::<Vec<_>>(), ["legacy client at 127.0.0.1"]);
-    });
-}
-
-#[test]
-fn login_checked_against_an_old_password_fails() {
-    run(async {
-        let mut server = Server::start().await;
-        server.join("alice").await;
-        let old = password_digest(&server.reader().password_hash(1).unwrap().unwrap());
-        let client = server.connect(Codec::Json).await;
-        // The existing device is revoked, so that the login has to add a new one.
-        let device = server.reader().devices(1).unwrap()[0].device;
-        server.elsewhere(&command(Auth::Device { device }, ops::revoke(device)));
-        server.hold();
-        server.send(client, &[login("alice")]).await;
-        while server.with(|inner| inner.held.as_ref().is_some_and(VecDeque::is_empty)) {
-            tokio::time::sleep(std::time::Duration::from_millis(1)).await;
-        }
-        server.elsewhere(&as_operator(1, ops::set_password("other")));
-        server.release();
-        assert_eq!(server.reply(client).await["error_message"], "Invalid username or password.");
-        let late = command(Auth::Password { user: 1, digest: old }, ops::login_legacy(5, "x"));
-        assert_eq!(server.elsewhere(&late), Outcome::Refused(Refusal::PasswordChanged));
-        assert!(server.reader().devices(1).unwrap().is_empty());
-    });
+#[tokio::test]
+async fn login_checked_against_an_old_password_fails() {
+    let mut server = Server::start().await;
+    server.join("alice").await;
+    let old = password_digest(&server.reader().password_hash(1).unwrap().unwrap());
+    let client = server.connect(Codec::Json).await;
+    // The existing device is revoked, so that the login has to add a new one.
+    let device = server.reader().devices(1).unwrap()[0].device;
+    server.elsewhere(&command(Auth::Device { device }, ops::revoke(device)));
+    server.hold();
+    server.send(client, &[login("alice")]).await;
+    while server.with(|inner| inner.held.as_ref().is_some_and(VecDeque::is_empty)) {
+        tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+    }
+    server.elsewhere(&as_operator(1, ops::set_password("other")));
+    server.release();
+    assert_eq!(server.reply(client).await["error_message"], "Invalid username or password.");
+    let late = command(Auth::Password { user: 1, digest: old }, ops::login_legacy(5, "x"));
+    assert_eq!(server.elsewhere(&late), Outcome::Refused(Refusal::PasswordChanged));
+    assert!(server.reader().devices(1).unwrap().is_empty());
 }

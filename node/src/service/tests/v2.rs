@@ -50,10 +50,7 @@ impl Server {
     }
 
     pub(super) async fn greet(&mut self, codec: Codec) -> Client {
-        let conn = ConnId { slot: self.next_slot, generation: 0 };
-        self.next_slot += 1;
-        let client = Client { conn, codec };
-        self.turn(vec![opened(conn, codec)], Vec::new()).await;
+        let client = self.open(Ipv4Addr::LOCALHOST, codec).await;
         let welcome = self.request(client, "hello", json!({"samira": 2})).await;
         assert_eq!(welcome["welcome"]["samira"], 2);
         client
@@ -101,344 +98,306 @@ pub(super) fn code(reply: &Value) -> u64 {
     reply["error"]["code"].as_u64().unwrap_or_default()
 }
 
-#[test]
-fn unread_messages_are_counted_over_all_conversations() {
-    run(async {
-        for codec in CODECS {
-            let mut server = Server::start().await;
-            let [mut ann, mut bob] = [server.sign_up(codec, "ann").await, server.sign_up(codec, "bob").await];
-            let cai = server.sign_up(codec, "cai").await;
-            for text in ["one", "two"] {
-                server.send_text(&mut ann, "cai", text).await;
-                server.send_text(&mut bob, "cai", text).await;
-            }
-            let counted = server.request(cai.client, "unread", json!({})).await;
-            assert_eq!(counted["unread"]["count"], 4, "{counted}");
-            let nothing = server.request(ann.client, "unread", json!({})).await;
-            assert_eq!(nothing["unread"], json!({}));
-        }
-    });
-}
-
-#[test]
-fn a_text_is_stored_with_line_feeds_and_without_controls() {
-    run(async {
-        for codec in CODECS {
-            let mut server = Server::start().await;
-            let mut alice = server.sign_up(codec, "alice").await;
-            let sent = server.send_text(&mut alice, "alice", "a\r\n\tb\nc").await;
-            assert_eq!(sent["sent"]["number"], 1, "{sent}");
-            let long = "x".repeat(MESSAGE_TEXT_BYTES_MAX + 1);
-            for wrong in ["", " \n\t\u{3000}", "\r\n", "a\0", "a\rb", "\x1b[2J", "\u{7f}", "a\u{85}", "\u{9b}2J", &long]
-            {
-                let refused = server.send_text(&mut alice, "alice", wrong).await;
-                assert_eq!(code(&refused), 200, "{codec:?} {wrong:?}: {refused}");
-                assert!(refused["error"]["text"].as_str().unwrap().starts_with("a message "), "{refused}");
-            }
-            // Each refusal has used up its sequence number and nothing else.
-            let sent = server.send_text(&mut alice, "alice", "after").await;
-            assert_eq!(sent["sent"]["number"], 2);
-            assert_eq!(server.texts(1), ["after", "a\n\tb\nc"]);
-            alice.seq += 1;
-            let nickname = json!({"nickname": "a\u{85}b", "seq": alice.seq});
-            let refused = server.request(alice.client, "nickname", nickname).await;
-            assert_eq!(code(&refused), 205, "{refused}");
-            let anonymous = server.greet(codec).await;
-            let login = json!({"username": "alice", "password": PASSWORD, "device_name": "a\u{9b}b"});
-            let refused = server.request(anonymous, "login", login).await;
-            assert_eq!(code(&refused), 205, "{refused}");
-        }
-    });
-}
-
-#[test]
-fn legacy_dialect_validates_texts_the_same_way() {
-    run(async {
-        for codec in [Codec::Json, Codec::Samira1] {
-            let mut server = Server::start().await;
-            let mut ask = server.connect(codec).await;
-            ask.codec = codec;
-            // Only the text is compared, because SAMIRA/1 encodes `true` and `false` as 1 and 0.
-            let error_text = |reply: Value| reply["error_message"].as_str().unwrap().to_owned();
-            for name in ["alice", "bob"] {
-                let signup = json!({"action": "signup", "username": name, "nickname": name, "password": PASSWORD});
-                server.ask(ask, signup).await;
-            }
-            server.ask(ask, login("alice")).await;
-            let control = |found| {
-                format!(
-                    "The message contains a control character; only line breaks and tabs are allowed. It is {found}."
-                )
-            };
-            for (text, expected) in [
-                ("a\r\n\tb\n", ""),
-                (" \r\n\t", "Missing required fields."),
-                ("", "Missing required fields."),
-                ("a\0b", &*control("U+0000 (null) at position 2")),
-                ("a\rb", &*control("U+000D (carriage return) at position 2")),
-                ("\u{9b}2J", &*control("U+009B at position 1")),
-                ("\u{7f}", &*control("U+007F (delete) at position 1")),
-            ] {
-                let reply = server.say(ask, "alice", "alice_bob", text).await;
-                assert_eq!(error_text(reply), expected, "{codec:?} {text:?}");
-            }
-            assert_eq!(server.texts(1), ["a\n\tb\n"]);
-        }
-    });
-}
-
-#[test]
-fn unknown_and_deleted_names_give_the_same_error() {
-    run(async {
-        for codec in CODECS {
-            let mut server = Server::start().await;
-            let mut alice = server.sign_up(codec, "alice").await;
-            let bob = server.sign_up(codec, "bob").await;
-            let sent = server.send_text(&mut alice, "bob", "hello").await;
-            let deletion = json!({"password": PASSWORD, "confirm": true});
-            assert_eq!(server.request(bob.client, "delete_account", deletion).await["re"], 9);
-            for name in ["carol", "bob", &"x".repeat(999)] {
-                let opened = server.request(alice.client, "open", json!({"username": name})).await;
-                let sent = server.send_text(&mut alice, name, "hello").await;
-                assert_eq!((code(&opened), code(&sent)), (207, 207), "{opened} {sent}");
-                assert_eq!(opened["error"]["text"], sent["error"]["text"]);
-            }
-            // A repeated request receives the same answer.
-            let again = json!({"username": "carol", "text": "hello", "seq": 2});
-            assert_eq!(code(&server.request(alice.client, "send", again).await), 207);
-            let settled = server.request(alice.client, "clear", json!({"seq": 2})).await;
-            assert_eq!((code(&settled), settled["error"]["text"].as_str()), (207, Some("nobody is called carol")));
-            alice.seq += 1;
-            let old = json!({"conversation": sent["sent"]["conversation"], "text": "hello?", "seq": alice.seq});
-            let refused = server.request(alice.client, "send", old).await;
-            assert_eq!(code(&refused), 209);
-            assert_eq!(refused["error"]["text"], "bob has deleted the account");
-        }
-    });
-}
-
-#[test]
-fn two_requests_in_a_frame_are_refused() {
-    run(async {
-        for codec in CODECS {
-            let mut server = Server::start().await;
-            let alice = server.sign_up(codec, "alice").await;
-            let two = json!({"id": 1, "ping": {}, "account": {}});
-            server.send_frames(alice.client, &[two]).await;
-            let (code, text) = server.bye(alice.client).await;
-            assert_eq!(code, 200);
-            assert!(text.starts_with("more than one message in a frame at byte "), "{text}");
-        }
-        // The same holds for the first frame, which decides the dialect.
+#[tokio::test]
+async fn unread_messages_are_counted_over_all_conversations() {
+    for codec in CODECS {
         let mut server = Server::start().await;
-        let client = Client { conn: ConnId { slot: 0, generation: 0 }, codec: Codec::Json2 };
-        let frame = br#"{"id":1,"hello":{"samira":2},"hello":{}}"#.to_vec();
-        let events = vec![opened(client.conn, Codec::Json), Event::Frame { conn: client.conn, range: 0..frame.len() }];
-        server.turn(events, frame).await;
-        assert_eq!(server.bye(client).await.0, 200);
-    });
+        let [mut ann, mut bob] = [server.sign_up(codec, "ann").await, server.sign_up(codec, "bob").await];
+        let cai = server.sign_up(codec, "cai").await;
+        for text in ["one", "two"] {
+            server.send_text(&mut ann, "cai", text).await;
+            server.send_text(&mut bob, "cai", text).await;
+        }
+        let counted = server.request(cai.client, "unread", json!({})).await;
+        assert_eq!(counted["unread"]["count"], 4, "{counted}");
+        let nothing = server.request(ann.client, "unread", json!({})).await;
+        assert_eq!(nothing["unread"], json!({}));
+    }
 }
 
-#[test]
-fn json_reply_to_malformed_input_ends_with_a_line_feed() {
-    run(async {
+#[tokio::test]
+async fn a_text_is_stored_with_line_feeds_and_without_controls() {
+    for codec in CODECS {
         let mut server = Server::start().await;
-        let error = wire::DecodeError { at: 0, kind: wire::DecodeErrorKind::Malformed("key") };
-        for (slot, codec) in [Codec::Json, Codec::Samira1, Codec::Json2].into_iter().enumerate() {
-            let client = Client { conn: ConnId { slot: slot as u32, generation: 0 }, codec };
-            server
-                .turn(vec![opened(client.conn, codec), Event::Malformed { conn: client.conn, error }], Vec::new())
-                .await;
-            let last = loop {
-                let outgoing = server.receive(client).await;
-                if outgoing.close {
-                    break outgoing.bytes;
-                }
-            };
-            assert_eq!(last.ends_with(b"\n"), codec != Codec::Samira1, "{codec:?}: {}", last.escape_ascii());
+        let mut alice = server.sign_up(codec, "alice").await;
+        let sent = server.send_text(&mut alice, "alice", "a\r\n\tb\nc").await;
+        assert_eq!(sent["sent"]["number"], 1, "{sent}");
+        let long = "x".repeat(MESSAGE_TEXT_BYTES_MAX + 1);
+        for wrong in ["", " \n\t\u{3000}", "\r\n", "a\0", "a\rb", "\x1b[2J", "\u{7f}", "a\u{85}", "\u{9b}2J", &long] {
+            let refused = server.send_text(&mut alice, "alice", wrong).await;
+            assert_eq!(code(&refused), 200, "{codec:?} {wrong:?}: {refused}");
+            assert!(refused["error"]["text"].as_str().unwrap().starts_with("a message "), "{refused}");
         }
-        let client = Client { conn: ConnId { slot: 9, generation: 0 }, codec: Codec::Json };
-        server.turn(vec![opened(client.conn, client.codec)], Vec::new()).await;
-        server.send(client, &[json!({"message": "connection_request"})]).await;
-        let refused = server.receive(client).await;
-        assert!(refused.close && refused.bytes.ends_with(b"\n"));
-    });
+        // Each refusal has used up its sequence number and nothing else.
+        let sent = server.send_text(&mut alice, "alice", "after").await;
+        assert_eq!(sent["sent"]["number"], 2);
+        assert_eq!(server.texts(1), ["after", "a\n\tb\nc"]);
+        alice.seq += 1;
+        let nickname = json!({"nickname": "a\u{85}b", "seq": alice.seq});
+        let refused = server.request(alice.client, "nickname", nickname).await;
+        assert_eq!(code(&refused), 205, "{refused}");
+        let anonymous = server.greet(codec).await;
+        let login = json!({"username": "alice", "password": PASSWORD, "device_name": "a\u{9b}b"});
+        let refused = server.request(anonymous, "login", login).await;
+        assert_eq!(code(&refused), 205, "{refused}");
+    }
 }
 
-#[test]
-fn bye_keeps_its_reason_with_a_request_in_flight() {
-    run(async {
-        for codec in CODECS {
-            let mut server = Server::start().await;
-            server.sign_up(codec, "alice").await;
-            let client = server.greet(codec).await;
-            let login = json!({"id": 3, "login": {"username": "alice", "password": PASSWORD}});
-            let two = json!({"id": 4, "ping": {}, "account": {}});
-            server.send_frames(client, &[login, two]).await;
-            assert_eq!(server.bye(client).await.0, 200, "the login was in flight; nobody was logged out");
-        }
-    });
-}
-
-#[test]
-fn revoked_device_receives_the_reason() {
-    run(async {
-        for codec in CODECS {
-            let mut server = Server::start().await;
-            let alice = server.sign_up(codec, "alice").await;
-            let check = async |server: &mut Server, gone: Client, why: &str| {
-                let (code, text) = server.bye(gone).await;
-                assert!(code == 104 && text.contains(why), "{code} {text}");
-            };
-
-            let phone = server.log_in(codec, "alice").await;
-            server.request(alice.client, "revoke", json!({"device": phone.device})).await;
-            check(&mut server, phone.client, "by its user").await;
-
-            let phone = server.log_in(codec, "alice").await;
-            let change = json!({"password": PASSWORD, "new_password": PASSWORD});
-            assert!(server.request(alice.client, "password", change).await["done"].is_object());
-            check(&mut server, phone.client, "the password was changed").await;
-            check(&mut server, alice.client, "the password was changed").await;
-
-            let alice = server.log_in(codec, "alice").await;
-            let phone = server.log_in(codec, "alice").await;
-            for _ in 2..DEVICES_PER_USER_MAX {
-                server.log_in(codec, "alice").await;
-            }
-            // The first device has been idle for the longest time, and `phone` for the second longest.
-            server.log_in(codec, "alice").await;
-            check(&mut server, alice.client, "made room").await;
-            server.log_in(codec, "alice").await;
-            check(&mut server, phone.client, "at most 32 devices").await;
-        }
-    });
-}
-
-#[test]
-fn account_deletion_closes_all_its_connections() {
-    run(async {
-        for codec in CODECS {
-            let mut server = Server::start().await;
-            let alice = server.sign_up(codec, "alice").await;
-            let phone = server.log_in(codec, "alice").await;
-            let reply = server.request(alice.client, "delete_account", json!({"password": PASSWORD})).await;
-            assert!(reply["lost"].is_object(), "{reply}");
-            assert!(server.request(alice.client, "ping", json!({})).await["done"].is_object(), "only asked");
-            let gone = json!({"password": PASSWORD, "confirm": true});
-            assert!(server.request(alice.client, "delete_account", gone).await["lost"].is_object());
-            for client in [alice.client, phone.client] {
-                assert_eq!(server.bye(client).await, (104, "this account was deleted".to_owned()), "{codec:?}");
-            }
-        }
-    });
-}
-
-#[test]
-fn plaintext_call_may_send_a_password_but_gets_no_token() {
-    run(async {
+#[tokio::test]
+async fn legacy_dialect_validates_texts_the_same_way() {
+    for codec in [Codec::Json, Codec::Samira1] {
         let mut server = Server::start().await;
-        let client = Client { conn: ConnId::of_call(1), codec: Codec::Samira2 };
-        let origin = Origin { network: Network::V4([127, 0, 0, 1]), connection: ConnKey::Channel(1) };
-        let called = Event::Called { conn: client.conn, origin, secure: Security::Plain, who: None, listens: false };
-        server.turn(vec![called], Vec::new()).await;
-        let session = server.request(client, "signup", json!({"username": "alice", "password": PASSWORD})).await;
-        assert_eq!(session["session"]["username"], "alice", "{session}");
-        assert!(session["session"].get("token").is_none());
-    });
-}
-
-#[test]
-fn backpressure_blocks_only_the_slow_connection() {
-    run(async {
-        for codec in CODECS {
-            let mut server = Server::start().await;
-            let slow = server.sign_up(codec, "slow").await.client;
-            let other = server.sign_up(codec, "other").await.client;
-            let asked: Vec<Value> = (0..20).map(|id| json!({"id": 100 + id, "account": {}})).collect();
-            server.send_frames(slow, &asked).await;
-            for _ in 0..20 {
-                assert_eq!(server.request(other, "account", json!({})).await["profile"]["username"], "other");
-            }
-            let waiting = &server.received[&slow.conn];
-            assert_eq!(waiting.len(), ANSWERS_PER_CONNECTION_MAX);
-            // A client that reads its answers receives all of them.
-            for _ in 0..20 {
-                assert_eq!(server.frame(slow).await["profile"]["username"], "slow");
-            }
+        let client = server.connect(codec).await;
+        // Only the text is compared, because SAMIRA/1 encodes `true` and `false` as 1 and 0.
+        let error_text = |reply: Value| reply["error_message"].as_str().unwrap().to_owned();
+        for name in ["alice", "bob"] {
+            server.ask(client, signup(name)).await;
         }
-    });
+        server.ask(client, login("alice")).await;
+        let control = |found| {
+            format!("The message contains a control character; only line breaks and tabs are allowed. It is {found}.")
+        };
+        for (text, expected) in [
+            ("a\r\n\tb\n", ""),
+            (" \r\n\t", "Missing required fields."),
+            ("", "Missing required fields."),
+            ("a\0b", &*control("U+0000 (null) at position 2")),
+            ("a\rb", &*control("U+000D (carriage return) at position 2")),
+            ("\u{9b}2J", &*control("U+009B at position 1")),
+            ("\u{7f}", &*control("U+007F (delete) at position 1")),
+        ] {
+            let reply = server.say(client, "alice", "alice_bob", text).await;
+            assert_eq!(error_text(reply), expected, "{codec:?} {text:?}");
+        }
+        assert_eq!(server.texts(1), ["a\n\tb\n"]);
+    }
 }
 
-#[test]
-fn closed_connection_cancels_its_queued_reads() {
-    run(async {
+#[tokio::test]
+async fn unknown_and_deleted_names_give_the_same_error() {
+    for codec in CODECS {
         let mut server = Server::start().await;
-        let gone = server.sign_up(Codec::Json2, "gone").await.client;
-        let other = server.sign_up(Codec::Json2, "other").await.client;
-        let asked: Vec<Value> = (0..20).map(|id| json!({"id": 100 + id, "account": {}})).collect();
-        server.send_frames(gone, &asked).await;
-        server.request(other, "account", json!({})).await;
-        server.turn(vec![Event::Closed { conn: gone.conn }], Vec::new()).await;
-        // Dropping the answers that wait releases their memory for other clients.
-        server.received.remove(&gone.conn);
-        for _ in 0..20 {
-            server.request(other, "account", json!({})).await;
+        let mut alice = server.sign_up(codec, "alice").await;
+        let bob = server.sign_up(codec, "bob").await;
+        let sent = server.send_text(&mut alice, "bob", "hello").await;
+        let deletion = json!({"password": PASSWORD, "confirm": true});
+        assert_eq!(server.request(bob.client, "delete_account", deletion).await["re"], 9);
+        for name in ["carol", "bob", &"x".repeat(999)] {
+            let opened = server.request(alice.client, "open", json!({"username": name})).await;
+            let sent = server.send_text(&mut alice, name, "hello").await;
+            assert_eq!((code(&opened), code(&sent)), (207, 207), "{opened} {sent}");
+            assert_eq!(opened["error"]["text"], sent["error"]["text"]);
         }
-        let late = server.received.get(&gone.conn).map_or(0, VecDeque::len);
-        assert!(late <= ANSWERS_PER_CONNECTION_MAX, "{late} of 20 were read for nobody");
-    });
+        // A repeated request receives the same answer.
+        let again = json!({"username": "carol", "text": "hello", "seq": 2});
+        assert_eq!(code(&server.request(alice.client, "send", again).await), 207);
+        let settled = server.request(alice.client, "clear", json!({"seq": 2})).await;
+        assert_eq!((code(&settled), settled["error"]["text"].as_str()), (207, Some("nobody is called carol")));
+        alice.seq += 1;
+        let old = json!({"conversation": sent["sent"]["conversation"], "text": "hello?", "seq": alice.seq});
+        let refused = server.request(alice.client, "send", old).await;
+        assert_eq!(code(&refused), 209);
+        assert_eq!(refused["error"]["text"], "bob has deleted the account");
+    }
 }
 
-#[test]
-fn empty_clear_returns_the_outcome_of_a_sequence_number() {
-    run(async {
-        for codec in CODECS {
-            let mut server = Server::start().await;
-            let mut alice = server.sign_up(codec, "alice").await;
-            let sent = server.send_text(&mut alice, "alice", "one").await;
-            assert_eq!(sent["sent"]["number"], 1);
-            assert_eq!(server.request(alice.client, "clear", json!({"seq": 1})).await, sent, "it was sent");
-            let unused = server.request(alice.client, "clear", json!({"seq": 2})).await;
-            assert_eq!(code(&unused), 208, "nothing was done: {unused}");
-            // The empty `clear` has used up the sequence number.
-            assert_eq!(server.send_text(&mut alice, "alice", "two").await, unused);
-            assert_eq!(server.texts(1), ["one"]);
-        }
-    });
-}
-
-#[test]
-fn presence_is_visible_only_to_contacts() {
-    run(async {
+#[tokio::test]
+async fn two_requests_in_a_frame_are_refused() {
+    for codec in CODECS {
         let mut server = Server::start().await;
-        let alice = server.sign_up(Codec::Json2, "alice").await;
-        let mut bob = server.sign_up(Codec::Json2, "bob").await;
-        let watched = server.request(alice.client, "watch", json!({"users": [1, 2, 3]})).await;
-        assert!(watched["done"].is_object(), "{watched}");
-        let online = async |server: &mut Server| loop {
-            let mut event = server.receive(alice.client).await;
-            let event = read(Codec::Json2, &mut event.bytes);
-            if event["presence"].is_object() {
-                break event["presence"]["user"].clone();
+        let alice = server.sign_up(codec, "alice").await;
+        let two = json!({"id": 1, "ping": {}, "account": {}});
+        server.send_frames(alice.client, &[two]).await;
+        let (code, text) = server.bye(alice.client).await;
+        assert_eq!(code, 200);
+        assert!(text.starts_with("more than one message in a frame at byte "), "{text}");
+    }
+    // The same holds for the first frame, which decides the dialect.
+    let mut server = Server::start().await;
+    let client = Client { conn: ConnId { slot: 0, generation: 0 }, codec: Codec::Json2 };
+    let frame = br#"{"id":1,"hello":{"samira":2},"hello":{}}"#.to_vec();
+    let events = vec![opened(client.conn, Codec::Json), Event::Frame { conn: client.conn, range: 0..frame.len() }];
+    server.turn(events, frame).await;
+    assert_eq!(server.bye(client).await.0, 200);
+}
+
+#[tokio::test]
+async fn json_reply_to_malformed_input_ends_with_a_line_feed() {
+    let mut server = Server::start().await;
+    let error = wire::DecodeError { at: 0, kind: wire::DecodeErrorKind::Malformed("key") };
+    for (slot, codec) in (10..).zip([Codec::Json, Codec::Samira1, Codec::Json2]) {
+        let client = Client { conn: ConnId { slot, generation: 0 }, codec };
+        server.turn(vec![opened(client.conn, codec), Event::Malformed { conn: client.conn, error }], Vec::new()).await;
+        let last = loop {
+            let outgoing = server.receive(client).await;
+            if outgoing.close {
+                break outgoing.bytes;
             }
         };
-        assert_eq!(online(&mut server).await, 1, "one knows oneself");
-        // The first message makes the two share a conversation, so no further `watch` request is needed.
-        server.send_text(&mut bob, "alice", "hello").await;
-        assert_eq!(online(&mut server).await, 2);
-    });
+        assert_eq!(last.ends_with(b"\n"), codec != Codec::Samira1, "{codec:?}: {}", last.escape_ascii());
+    }
+    let client = server.open(Ipv4Addr::LOCALHOST, Codec::Json).await;
+    server.send(client, &[json!({"message": "connection_request"})]).await;
+    let refused = server.receive(client).await;
+    assert!(refused.close && refused.bytes.ends_with(b"\n"));
 }
 
-#[test]
-fn write_above_the_cluster_version_consumes_its_number_and_gets_not_yet() {
-    run(async {
+#[tokio::test]
+async fn bye_keeps_its_reason_with_a_request_in_flight() {
+    for codec in CODECS {
         let mut server = Server::start().await;
-        let mut alice = server.sign_up(Codec::Samira2, "alice").await;
-        server.with(|inner| inner.unsupported = Some(wire::replication::op::tag_of("nickname")));
-        alice.seq += 1;
-        let reply = server.request(alice.client, "nickname", json!({"nickname": "Al", "seq": alice.seq})).await;
-        assert_eq!(reply["error"]["code"], 220, "{reply}");
-        assert_eq!(server.send_text(&mut alice, "alice", "the next write").await["sent"]["number"], 1);
-    });
+        server.sign_up(codec, "alice").await;
+        let client = server.greet(codec).await;
+        let login = json!({"id": 3, "login": {"username": "alice", "password": PASSWORD}});
+        let two = json!({"id": 4, "ping": {}, "account": {}});
+        server.send_frames(client, &[login, two]).await;
+        assert_eq!(server.bye(client).await.0, 200, "the login was in flight; nobody was logged out");
+    }
+}
+
+#[tokio::test]
+async fn revoked_device_receives_the_reason() {
+    for codec in CODECS {
+        let mut server = Server::start().await;
+        let alice = server.sign_up(codec, "alice").await;
+        let check = async |server: &mut Server, gone: Client, why: &str| {
+            let (code, text) = server.bye(gone).await;
+            assert!(code == 104 && text.contains(why), "{code} {text}");
+        };
+
+        let phone = server.log_in(codec, "alice").await;
+        server.request(alice.client, "revoke", json!({"device": phone.device})).await;
+        check(&mut server, phone.client, "by its user").await;
+
+        let phone = server.log_in(codec, "alice").await;
+        let change = json!({"password": PASSWORD, "new_password": PASSWORD});
+        assert!(server.request(alice.client, "password", change).await["done"].is_object());
+        check(&mut server, phone.client, "the password was changed").await;
+        check(&mut server, alice.client, "the password was changed").await;
+
+        let alice = server.log_in(codec, "alice").await;
+        let phone = server.log_in(codec, "alice").await;
+        for _ in 2..DEVICES_PER_USER_MAX {
+            server.log_in(codec, "alice").await;
+        }
+        // The first device has been idle for the longest time, and `phone` for the second longest.
+        server.log_in(codec, "alice").await;
+        check(&mut server, alice.client, "made room").await;
+        server.log_in(codec, "alice").await;
+        check(&mut server, phone.client, "at most 32 devices").await;
+    }
+}
+
+#[tokio::test]
+async fn account_deletion_closes_all_its_connections() {
+    for codec in CODECS {
+        let mut server = Server::start().await;
+        let alice = server.sign_up(codec, "alice").await;
+        let phone = server.log_in(codec, "alice").await;
+        let reply = server.request(alice.client, "delete_account", json!({"password": PASSWORD})).await;
+        assert!(reply["lost"].is_object(), "{reply}");
+        assert!(server.request(alice.client, "ping", json!({})).await["done"].is_object(), "only asked");
+        let gone = json!({"password": PASSWORD, "confirm": true});
+        assert!(server.request(alice.client, "delete_account", gone).await["lost"].is_object());
+        for client in [alice.client, phone.client] {
+            assert_eq!(server.bye(client).await, (104, "this account was deleted".to_owned()), "{codec:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn plaintext_call_may_send_a_password_but_gets_no_token() {
+    let mut server = Server::start().await;
+    let client = Client { conn: ConnId::of_call(1), codec: Codec::Samira2 };
+    let origin = Origin { network: Network::V4([127, 0, 0, 1]), connection: ConnKey::Channel(1) };
+    let called = Event::Called { conn: client.conn, origin, secure: Security::Plain, who: None, listens: false };
+    server.turn(vec![called], Vec::new()).await;
+    let session = server.request(client, "signup", json!({"username": "alice", "password": PASSWORD})).await;
+    assert_eq!(session["session"]["username"], "alice", "{session}");
+    assert!(session["session"].get("token").is_none());
+}
+
+#[tokio::test]
+async fn backpressure_blocks_only_the_slow_connection() {
+    for codec in CODECS {
+        let mut server = Server::start().await;
+        let slow = server.sign_up(codec, "slow").await.client;
+        let other = server.sign_up(codec, "other").await.client;
+        let asked: Vec<Value> = (0..20).map(|id| json!({"id": 100 + id, "account": {}})).collect();
+        server.send_frames(slow, &asked).await;
+        for _ in 0..20 {
+            assert_eq!(server.request(other, "account", json!({})).await["profile"]["username"], "other");
+        }
+        let waiting = &server.received[&slow.conn];
+        assert_eq!(waiting.len(), ANSWERS_PER_CONNECTION_MAX);
+        // A client that reads its answers receives all of them.
+        for _ in 0..20 {
+            assert_eq!(server.frame(slow).await["profile"]["username"], "slow");
+        }
+    }
+}
+
+#[tokio::test]
+async fn closed_connection_cancels_its_queued_reads() {
+    let mut server = Server::start().await;
+    let gone = server.sign_up(Codec::Json2, "gone").await.client;
+    let other = server.sign_up(Codec::Json2, "other").await.client;
+    let asked: Vec<Value> = (0..20).map(|id| json!({"id": 100 + id, "account": {}})).collect();
+    server.send_frames(gone, &asked).await;
+    server.request(other, "account", json!({})).await;
+    server.turn(vec![Event::Closed { conn: gone.conn }], Vec::new()).await;
+    // Dropping the answers that wait releases their memory for other clients.
+    server.received.remove(&gone.conn);
+    for _ in 0..20 {
+        server.request(other, "account", json!({})).await;
+    }
+    let late = server.received.get(&gone.conn).map_or(0, VecDeque::len);
+    assert!(late <= ANSWERS_PER_CONNECTION_MAX, "{late} of 20 were read for nobody");
+}
+
+#[tokio::test]
+async fn empty_clear_returns_the_outcome_of_a_sequence_number() {
+    for codec in CODECS {
+        let mut server = Server::start().await;
+        let mut alice = server.sign_up(codec, "alice").await;
+        let sent = server.send_text(&mut alice, "alice", "one").await;
+        assert_eq!(sent["sent"]["number"], 1);
+        assert_eq!(server.request(alice.client, "clear", json!({"seq": 1})).await, sent, "it was sent");
+        let unused = server.request(alice.client, "clear", json!({"seq": 2})).await;
+        assert_eq!(code(&unused), 208, "nothing was done: {unused}");
+        // The empty `clear` has used up the sequence number.
+        assert_eq!(server.send_text(&mut alice, "alice", "two").await, unused);
+        assert_eq!(server.texts(1), ["one"]);
+    }
+}
+
+#[tokio::test]
+async fn presence_is_visible_only_to_contacts() {
+    let mut server = Server::start().await;
+    let alice = server.sign_up(Codec::Json2, "alice").await;
+    let mut bob = server.sign_up(Codec::Json2, "bob").await;
+    let watched = server.request(alice.client, "watch", json!({"users": [1, 2, 3]})).await;
+    assert!(watched["done"].is_object(), "{watched}");
+    let online = async |server: &mut Server| loop {
+        let mut event = server.receive(alice.client).await;
+        let event = read(Codec::Json2, &mut event.bytes);
+        if event["presence"].is_object() {
+            break event["presence"]["user"].clone();
+        }
+    };
+    assert_eq!(online(&mut server).await, 1, "one knows oneself");
+    // The first message makes the two share a conversation, so no further `watch` request is needed.
+    server.send_text(&mut bob, "alice", "hello").await;
+    assert_eq!(online(&mut server).await, 2);
+}
+
+#[tokio::test]
+async fn write_above_the_cluster_version_consumes_its_number_and_gets_not_yet() {
+    let mut server = Server::start().await;
+    let mut alice = server.sign_up(Codec::Samira2, "alice").await;
+    server.with(|inner| inner.unsupported = Some(wire::replication::op::tag_of("nickname")));
+    alice.seq += 1;
+    let reply = server.request(alice.client, "nickname", json!({"nickname": "Al", "seq": alice.seq})).await;
+    assert_eq!(reply["error"]["code"], 220, "{reply}");
+    assert_eq!(server.send_text(&mut alice, "alice", "the next write").await["sent"]["number"], 1);
 }

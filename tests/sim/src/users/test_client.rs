@@ -15,7 +15,7 @@ use super::workload::{greet, think_and_continue};
 use crate::checks::accounts::{Names, Setting};
 use crate::run_outcome::{count, fail, lock, require};
 
-const ACCOUNT: &str = "probe";
+const ACCOUNT: &str = "agent";
 
 static NICKNAME: LazyLock<Mutex<Setting>> = LazyLock::new(Mutex::default);
 static NAMES: LazyLock<Mutex<Names>> = LazyLock::new(Mutex::default);

@@ -13,15 +13,11 @@ use crate::storage::query::{Page, PageMessage, StateReader};
 
 const PAGE: Page = Page { messages_max: 100, text_chars_max: 1000, bytes_max: usize::MAX };
 
-fn temp_path() -> (TempDir, PathBuf) {
+/// A state on disk with two users and three messages.
+fn with_messages() -> (TempDir, PathBuf, Machine) {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("state.db");
-    (directory, path)
-}
-
-/// A state on disk with two users and three messages.
-fn with_messages(path: &Path) -> Machine {
-    let mut machine = Machine::on(StateDb::open(path).unwrap());
+    let mut machine = Machine::on(StateDb::open(&path).unwrap());
     let alice = machine.signup("alice");
     machine.signup("bob");
     for text in ["one", "two", "three"] {
@@ -30,7 +26,7 @@ fn with_messages(path: &Path) -> Machine {
     let member = Member { id: 9, address: "h:1".into(), name: "n".into() };
     let membership = Membership { configs: vec![vec![9]], nodes: vec![member] };
     machine.payload(Payload::Membership(membership)).unwrap();
-    machine
+    (directory, path, machine)
 }
 
 fn texts(reader: &StateReader) -> Vec<String> {
@@ -39,8 +35,7 @@ fn texts(reader: &StateReader) -> Vec<String> {
 
 #[test]
 fn state_survives_reopening() {
-    let (_directory, path) = temp_path();
-    let machine = with_messages(&path);
+    let (_directory, path, machine) = with_messages();
     let before = (machine.db.applied(), machine.db.membership(), machine.db.state_hash());
     drop(machine);
     let db = StateDb::open(&path).unwrap();
@@ -54,8 +49,7 @@ fn state_survives_reopening() {
 
 #[test]
 fn a_message_can_be_deleted_before_it_has_a_row() {
-    let (_directory, path) = temp_path();
-    let mut machine = with_messages(&path);
+    let (_directory, path, mut machine) = with_messages();
     let chat = Chat::Legacy("alice_bob");
     let send = |text| as_device(1, ops::send(chat, text));
     let delete = as_device(1, ops::delete(chat, vec![4]));
@@ -65,8 +59,7 @@ fn a_message_can_be_deleted_before_it_has_a_row() {
 
 #[test]
 fn page_respects_its_byte_limit() {
-    let (_directory, path) = temp_path();
-    let _machine = with_messages(&path);
+    let (_directory, path, _machine) = with_messages();
     let reader = StateReader::open(&path).unwrap();
     let read = |bytes_max| {
         let page = Page { bytes_max, ..PAGE };
@@ -82,8 +75,7 @@ fn page_respects_its_byte_limit() {
 
 #[test]
 fn checkpoint_is_durable_despite_a_concurrent_reader() {
-    let (_directory, path) = temp_path();
-    let mut machine = with_messages(&path);
+    let (_directory, path, mut machine) = with_messages();
     let mut checkpointer = Checkpointer::open(&path).unwrap();
     assert_eq!(checkpointer.checkpoint().unwrap().applied, machine.db.applied());
     // A reader with an old state blocks a full checkpoint, but the data must still be durable.
@@ -103,8 +95,7 @@ fn checkpoint_is_durable_despite_a_concurrent_reader() {
 
 #[test]
 fn snapshot_is_consistent_and_installs_over_another_state() {
-    let (directory, path) = temp_path();
-    let source = with_messages(&path);
+    let (directory, path, source) = with_messages();
     let copy = directory.path().join("copy.db");
     assert_eq!(copy_to(&path, &copy).unwrap(), source.db.progress);
 
@@ -139,8 +130,7 @@ fn snapshot_is_consistent_and_installs_over_another_state() {
 
 #[test]
 fn read_transaction_is_isolated_from_a_snapshot_install() {
-    let (directory, path) = temp_path();
-    with_messages(&path);
+    let (directory, path, _) = with_messages();
     let copy = directory.path().join("copy.db");
     copy_to(&path, &copy).unwrap();
     let other_path = directory.path().join("other.db");
@@ -161,8 +151,7 @@ fn read_transaction_is_isolated_from_a_snapshot_install() {
 
 #[test]
 fn snapshot_contains_no_deleted_text() {
-    let (directory, path) = temp_path();
-    let mut machine = with_messages(&path);
+    let (directory, path, mut machine) = with_messages();
     let secret = "a text that shall be gone";
     machine.write(1, ops::send(Chat::Legacy("alice_bob"), secret));
     machine.write(1, ops::delete(Chat::Legacy("alice_bob"), vec![4]));
@@ -175,8 +164,7 @@ fn snapshot_contains_no_deleted_text() {
 
 #[test]
 fn invalid_snapshot_is_rejected_and_changes_nothing() {
-    let (directory, path) = temp_path();
-    let mut machine = with_messages(&path);
+    let (directory, path, mut machine) = with_messages();
     let before = machine.db.state_hash();
     let copy = directory.path().join("copy.db");
     copy_to(&path, &copy).unwrap();
@@ -206,8 +194,7 @@ fn invalid_snapshot_is_rejected_and_changes_nothing() {
 
 #[test]
 fn wal_stays_bounded_under_constant_load() {
-    let (_directory, path) = temp_path();
-    let mut machine = with_messages(&path);
+    let (_directory, _, mut machine) = with_messages();
     machine.db.start_checkpoint_thread(FaultLatch::default()).unwrap();
     let text = "x".repeat(60_000);
     let commands = vec![as_device(1, ops::send(Chat::Legacy("alice_bob"), &text)); 10];
@@ -230,8 +217,7 @@ fn wal_stays_bounded_under_constant_load() {
 
 #[test]
 fn queries_use_indexes() {
-    let (_directory, path) = temp_path();
-    let machine = with_messages(&path);
+    let (_directory, _, machine) = with_messages();
     let plan = |query: &str| -> Vec<String> {
         let mut statement = machine.db.connection.prepare(&format!("EXPLAIN QUERY PLAN {query}")).unwrap();
         statement.query_map([], |row| row.get(3)).unwrap().collect::<Result<_, _>>().unwrap()

@@ -3,24 +3,10 @@
 use wire::limits::ADDRESSES_PER_USER_MAX;
 use wire::replication::command::{Outcome, Refusal};
 
-use super::{Machine, as_operator, ops, with_password};
-use crate::storage::machine::state::StateDb;
-use crate::storage::query::StateReader;
+use super::{ALICE, BOB, Machine, as_operator, ops, two_accounts, with_password};
 
-const ALICE: u64 = 1;
-const BOB: u64 = 2;
 const HERE: [u8; 16] = [1; 16];
 const THERE: [u8; 16] = [2; 16];
-
-/// A machine with alice and bob, and a reader of its state.
-fn on_disk() -> (tempfile::TempDir, Machine, StateReader) {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("state.db");
-    let mut machine = Machine::on(StateDb::open(&path).unwrap());
-    assert_eq!((machine.add_account("alice"), machine.add_account("bob")), (ALICE, BOB));
-    let reader = StateReader::open(&path).unwrap();
-    (directory, machine, reader)
-}
 
 fn bind(machine: &mut Machine, user: u64, address: [u8; 16], for_ms: u64) -> Outcome {
     machine.apply(with_password(user, ops::bind(address, for_ms)))
@@ -28,7 +14,7 @@ fn bind(machine: &mut Machine, user: u64, address: [u8; 16], for_ms: u64) -> Out
 
 #[test]
 fn address_binding_lasts_until_it_expires() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = two_accounts();
     let until = m.time_ms() + 5000;
     assert_eq!(bind(&mut m, ALICE, HERE, 5000), Outcome::Done);
     assert_eq!(bind(&mut m, BOB, HERE, 1_000_000), Outcome::Done);
@@ -56,7 +42,7 @@ fn address_binding_lasts_until_it_expires() {
 
 #[test]
 fn password_change_and_account_deletion_unbind_addresses() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = two_accounts();
     bind(&mut m, ALICE, HERE, 9000);
     bind(&mut m, BOB, HERE, 9000);
     m.apply(as_operator(ALICE, ops::set_password("new")));
@@ -68,7 +54,7 @@ fn password_change_and_account_deletion_unbind_addresses() {
 
 #[test]
 fn binding_that_expires_first_is_evicted() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = two_accounts();
     let address = |number: usize| [number as u8; 16];
     for number in 0..=ADDRESSES_PER_USER_MAX {
         // The permission of the second address ends first.
@@ -86,6 +72,6 @@ fn binding_that_expires_first_is_evicted() {
 
 #[test]
 fn rejects_a_duration_that_overflows() {
-    let (_directory, mut m, _) = on_disk();
+    let (_directory, mut m, _) = two_accounts();
     assert_eq!(bind(&mut m, ALICE, HERE, u64::MAX), Outcome::Refused(Refusal::Malformed));
 }

@@ -9,41 +9,25 @@ use wire::replication::command::{Command, Outcome, Refusal, Writer};
 use wire::replication::entry::Payload;
 use wire::replication::op::{Auth, RawOp};
 
-use super::{Machine, anonymous, as_operator, command, encode_batch, encode_run, ops, with_password};
+use super::{
+    ALICE, BOB, Machine, anonymous, as_operator, command, encode_batch, encode_run, ops, refused, two_accounts,
+    with_password,
+};
 use crate::storage::machine::state::StateDb;
 use crate::storage::query::StateReader;
 
 const PHONE: u64 = u64::MAX - 5;
-const ALICE: u64 = 1;
-const BOB: u64 = 2;
-
-fn refused(refusal: Refusal) -> Outcome {
-    Outcome::Refused(refusal)
-}
 
 fn hash(number: u8) -> [u8; 32] {
     [number; 32]
 }
 
 /// Signs up alice, with a phone whose token is 0, and bob.
-fn people(mut m: Machine) -> Machine {
-    assert_eq!((m.add_account("alice"), m.add_account("bob")), (ALICE, BOB));
+fn with_phone() -> (tempfile::TempDir, Machine, StateReader) {
+    let (directory, mut m, reader) = two_accounts();
     let add = with_password(ALICE, ops::add_device(PHONE, "phone", Some(hash(0))));
     assert_eq!(m.apply(add), Outcome::DeviceAdded { device: PHONE });
-    m
-}
-
-fn pair() -> Machine {
-    people(Machine::new())
-}
-
-/// A machine on disk, with a reader of its state. Its directory allows a test to open the state again.
-fn on_disk() -> (tempfile::TempDir, Machine, StateReader) {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("state.db");
-    let machine = people(Machine::on(StateDb::open(&path).unwrap()));
-    let reader = StateReader::open(&path).unwrap();
-    (directory, machine, reader)
+    (directory, m, reader)
 }
 
 fn by(m: &mut Machine, device: u64, seq: u64, op: &EncodedOp) -> Outcome {
@@ -61,7 +45,7 @@ fn sent(number: u64) -> Outcome {
 
 #[test]
 fn device_writes_are_idempotent() {
-    let mut m = pair();
+    let (_directory, mut m, _reader) = with_phone();
     assert_eq!(by(&mut m, PHONE, 2, &to_bob("b")), refused(Refusal::DeviceSequenceGap));
     assert_eq!(by(&mut m, PHONE, 0, &to_bob("b")), refused(Refusal::DeviceSequenceGap));
     assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
@@ -75,7 +59,7 @@ fn device_writes_are_idempotent() {
 
 #[test]
 fn different_write_with_a_used_number_is_refused() {
-    let mut m = pair();
+    let (_directory, mut m, _reader) = with_phone();
     let (delete, to) = (|number| ops::delete(Chat::Id(1), vec![number]), ops::send_to);
     let writes = [to("bob", "a"), to("bob", "b"), to("alice", "a"), delete(9), ops::view_limit(3)];
     let outcomes: Vec<_> = (1..).zip(&writes).map(|(seq, write)| by(&mut m, PHONE, seq, write)).collect();
@@ -95,7 +79,7 @@ fn different_write_with_a_used_number_is_refused() {
 
 #[test]
 fn retries_are_answered_within_an_entry_across_entries_and_after_a_restart() {
-    let (directory, mut m, _reader) = on_disk();
+    let (directory, mut m, _reader) = with_phone();
     let a = to_bob("a");
     let write = |seq| a.command(Auth::Sequenced { device: PHONE, seq });
     let outcomes = m.run(Writer { device: 77, epoch: 1 }, 1, &[write(1), write(1), write(2), write(2), write(4)]);
@@ -113,7 +97,7 @@ fn retries_are_answered_within_an_entry_across_entries_and_after_a_restart() {
 
 #[test]
 fn only_recent_outcomes_of_a_long_entry_are_cached() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = with_phone();
     let a = to_bob("a");
     let node = Writer { device: 77, epoch: 1 };
     let runs: Vec<Vec<Command<'_>>> = (0..3u64)
@@ -135,7 +119,7 @@ fn only_recent_outcomes_of_a_long_entry_are_cached() {
 
 #[test]
 fn forbidden_write_consumes_its_sequence_number() {
-    let mut m = pair();
+    let (_directory, mut m, _reader) = with_phone();
     let forbidden = [
         ops::void(),
         ops::delete_account(),
@@ -178,7 +162,7 @@ fn forbidden_write_consumes_its_sequence_number() {
 fn op_above_the_cluster_version_of_its_entry_is_treated_as_unknown() {
     let op = to_bob("a");
     let hashes = [op.raw(), RawOp { tag: u16::MAX, ..op.raw() }].map(|raw| {
-        let mut m = pair();
+        let (_directory, mut m, _reader) = with_phone();
         let writes = [1, 2].map(|seq| Command::Write { auth: Auth::Sequenced { device: PHONE, seq }, op: raw });
         let batch = encode_run(op.raw().since() - 1, m.time_ms(), Writer { device: 77, epoch: 1 }, &writes);
         let outcomes = m.payload(Payload::Batch(&batch)).unwrap().outcomes.remove(0);
@@ -191,7 +175,7 @@ fn op_above_the_cluster_version_of_its_entry_is_treated_as_unknown() {
 
 #[test]
 fn device_limit_is_enforced_and_ids_are_not_reused() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = with_phone();
     fn add(user: u64, device: u64, name: &str, token: Option<u8>) -> Command<'static> {
         with_password(user, ops::add_device(device, name, token.map(hash)))
     }
@@ -229,7 +213,7 @@ fn device_limit_is_enforced_and_ids_are_not_reused() {
 
 #[test]
 fn login_as_existing_device_keeps_its_sequence_and_drops_its_tokens() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = with_phone();
     assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
     fn login(user: u64, device: u64, token: u8) -> Command<'static> {
         with_password(user, ops::login_device(device, "phone", Some(hash(token))))
@@ -260,7 +244,7 @@ const RESUMED: Outcome = Outcome::Resumed { user: ALICE };
 
 #[test]
 fn token_is_valid_until_its_successor_is_used() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = with_phone();
     let seen = reader.device(PHONE).unwrap().unwrap().seen_ms;
     assert_eq!(resume(&mut m, 0, 1), RESUMED);
     assert!(reader.device(PHONE).unwrap().unwrap().seen_ms > seen);
@@ -282,7 +266,7 @@ fn token_is_valid_until_its_successor_is_used() {
 #[test]
 fn token_reuse_logs_the_device_out() {
     for reused in [0, 1] {
-        let (_directory, mut m, reader) = on_disk();
+        let (_directory, mut m, reader) = with_phone();
         assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
         resume(&mut m, 0, 1);
         resume(&mut m, 0, 2);
@@ -298,7 +282,7 @@ fn token_reuse_logs_the_device_out() {
 /// The request was delayed in transit while its sender moved on.
 #[test]
 fn delayed_resume_is_not_treated_as_token_theft() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = with_phone();
     let resume_as = |m: &mut Machine, old, new, incarnation: u8| resume_in(m, old, new, Some(100 + incarnation));
     assert_eq!(resume_as(&mut m, 0, 1, 1), RESUMED);
     assert_eq!(resume_as(&mut m, 1, 2, 1), RESUMED);
@@ -309,7 +293,7 @@ fn delayed_resume_is_not_treated_as_token_theft() {
     assert_eq!(resume_as(&mut m, 101, 5, 1), refused(Refusal::TokenUnknown));
     // A thief with a copy of the token has a different incarnation, or sends none.
     for thief in [2, 1] {
-        let (_directory, mut m, reader) = on_disk();
+        let (_directory, mut m, reader) = with_phone();
         assert_eq!(resume_as(&mut m, 0, 1, 1), RESUMED);
         assert_eq!(resume_as(&mut m, 1, 2, 1), RESUMED);
         let stolen = if thief == 1 { resume(&mut m, 0, 3) } else { resume_as(&mut m, 0, 3, thief) };
@@ -317,7 +301,7 @@ fn delayed_resume_is_not_treated_as_token_theft() {
         assert!(reader.device(PHONE).unwrap().unwrap().revoked);
     }
     // A client restart begins a new incarnation, and the previous one is forgotten.
-    let (_directory, mut m, _reader) = on_disk();
+    let (_directory, mut m, _reader) = with_phone();
     for (old, incarnation) in [(0, 1), (1, 2), (2, 2)] {
         assert_eq!(resume_as(&mut m, old, old + 1, incarnation), RESUMED);
     }
@@ -326,7 +310,7 @@ fn delayed_resume_is_not_treated_as_token_theft() {
 
 #[test]
 fn stored_tokens_are_bounded() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = with_phone();
     let role = |token: usize| reader.token_role(PHONE, &hash(token as u8)).unwrap();
     for lost in 1..=PENDING_TOKENS_MAX + 1 {
         assert_eq!(resume(&mut m, 0, lost as u8), RESUMED);
@@ -347,7 +331,7 @@ fn stored_tokens_are_bounded() {
 
 #[test]
 fn reuse_of_a_forgotten_token_is_detected_by_its_family() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = with_phone();
     let in_family = |m: &mut Machine, old: u8, new: u8, incarnation: u8, family: u8| {
         m.apply(anonymous(ops::resume(PHONE, old, new, Some(incarnation), family)))
     };
@@ -365,7 +349,7 @@ fn reuse_of_a_forgotten_token_is_detected_by_its_family() {
 
 #[test]
 fn log_out_all_ends_every_device_token_and_bound_address() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = with_phone();
     m.apply(with_password(ALICE, ops::login_legacy(10, "legacy")));
     // Bob has no device.
     m.apply(with_password(BOB, ops::bind([1; 16], 1 << 40)));
@@ -379,7 +363,7 @@ fn log_out_all_ends_every_device_token_and_bound_address() {
 
 #[test]
 fn devices_are_logged_out_by_their_owner_and_by_a_new_password() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = with_phone();
     for device in [10, 11, 12] {
         m.apply(with_password(ALICE, ops::add_device(device, "d", None)));
     }
@@ -409,7 +393,7 @@ fn devices_are_logged_out_by_their_owner_and_by_a_new_password() {
 
 #[test]
 fn logged_out_devices_are_pruned() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = with_phone();
     let rows = || (0..1000).filter(|&id| reader.device(id).unwrap().is_some_and(|device| device.revoked)).count();
     // They are pruned oldest first, until only the newest are left.
     for device in 100..200 {

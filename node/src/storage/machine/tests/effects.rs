@@ -7,11 +7,9 @@ use chat_state::resolve::Chat;
 use chat_state::state::Revocation;
 use wire::replication::entry::{Membership, Payload};
 
-use super::{Machine, START_MS, as_device, device_of, ops, with_password};
+use super::{ALICE, BOB, Machine, START_MS, as_device, device_of, ops, with_password};
 use crate::storage::machine::state::{StateDb, copy_to};
 
-const ALICE: u64 = 1;
-const BOB: u64 = 2;
 const CAROL: u64 = 3;
 
 /// A machine with three people, the reports that it sends, and the audience of the reports.

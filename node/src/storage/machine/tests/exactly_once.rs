@@ -10,13 +10,6 @@ use super::{Machine, WRITER, as_device, as_operator, encode_commands, ops};
 
 const PHONE: Writer = Writer { device: u64::MAX, epoch: 3 };
 
-fn pair() -> Machine {
-    let mut machine = Machine::new();
-    machine.signup("alice");
-    machine.signup("bob");
-    machine
-}
-
 fn texts(texts: &[&'static str]) -> Vec<Command<'static>> {
     texts.iter().map(|text| as_device(1, ops::send(Chat::Legacy("alice_bob"), text))).collect()
 }
@@ -37,7 +30,7 @@ fn all_refused(outcomes: &[Outcome], refusal: Refusal) -> bool {
 
 #[test]
 fn retried_run_is_answered_but_not_applied_again() {
-    let mut m = pair();
+    let (mut m, _) = Machine::with_users(["alice", "bob"]);
     let run = texts(&["a", "b", "c"]);
     let first = m.run(PHONE, 1, &run);
     assert_eq!(numbers(&first), [1, 2, 3]);
@@ -51,7 +44,7 @@ fn retried_run_is_answered_but_not_applied_again() {
 
 #[test]
 fn retry_returns_the_cached_refusal() {
-    let mut m = pair();
+    let (mut m, _) = Machine::with_users(["alice", "bob"]);
     let run = [as_operator(99, ops::delete_account()), as_operator(2, ops::delete_account())];
     let first = m.run(PHONE, 1, &run);
     assert_eq!(first, [Outcome::Refused(Refusal::NoSuchUser), Outcome::Done]);
@@ -60,7 +53,7 @@ fn retry_returns_the_cached_refusal() {
 
 #[test]
 fn gaps_are_refused_and_change_nothing() {
-    let mut m = pair();
+    let (mut m, _) = Machine::with_users(["alice", "bob"]);
     assert!(all_refused(&m.run(PHONE, 2, &texts(&["b", "c"])), Refusal::SequenceGap));
     assert_eq!(numbers(&m.run(PHONE, 1, &texts(&["a"]))), [1]);
     assert!(all_refused(&m.run(PHONE, 3, &texts(&["c"])), Refusal::SequenceGap));
@@ -71,7 +64,7 @@ fn gaps_are_refused_and_change_nothing() {
 
 #[test]
 fn higher_epoch_resets_the_sequence_and_fences_the_lower() {
-    let mut m = pair();
+    let (mut m, _) = Machine::with_users(["alice", "bob"]);
     let next = Writer { epoch: PHONE.epoch + 1, ..PHONE };
     assert_eq!(numbers(&m.run(PHONE, 1, &texts(&["a"]))), [1]);
     assert_eq!(numbers(&m.run(next, 1, &texts(&["b"]))), [2]);
@@ -87,7 +80,7 @@ fn higher_epoch_resets_the_sequence_and_fences_the_lower() {
 
 #[test]
 fn outcome_cache_is_bounded() {
-    let mut m = pair();
+    let (mut m, _) = Machine::with_users(["alice", "bob"]);
     assert_eq!(numbers(&m.run(PHONE, 1, &texts(&["first"; 3]))), [1, 2, 3]);
     let many = texts(&["more"; OUTCOMES_KEPT]);
     assert_eq!(m.run(PHONE, 4, &many).len(), OUTCOMES_KEPT);
@@ -101,7 +94,7 @@ fn outcome_cache_is_bounded() {
 
 #[test]
 fn undecodable_command_is_refused_with_the_rest_of_its_run() {
-    let mut m = pair();
+    let (mut m, _) = Machine::with_users(["alice", "bob"]);
     let mut commands = encode_commands(&texts(&["good"]));
     commands.extend([0xff; 3]);
     commands.extend(encode_commands(&texts(&["behind"])));
@@ -116,7 +109,7 @@ fn undecodable_command_is_refused_with_the_rest_of_its_run() {
 
 #[test]
 fn oversized_run_is_refused_whole() {
-    let mut m = pair();
+    let (mut m, _) = Machine::with_users(["alice", "bob"]);
     let before = m.run(WRITER, 99, &[]);
     assert!(before.is_empty());
     let run = Run { writer: PHONE, first_seq: 1, count: u32::MAX, commands: &[] };

@@ -16,7 +16,8 @@ use std::collections::BTreeMap;
 
 use chat_state::features::accounts::password_digest;
 use chat_state::op::EncodedOp;
-use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, Writer};
+use tempfile::TempDir;
+use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Refusal, Run, Writer};
 use wire::replication::encode;
 use wire::replication::entry::{Entry, LogId, Payload};
 use wire::replication::op::{Auth, RawOp};
@@ -24,6 +25,11 @@ use wire::v2::request::REQUESTS;
 use wire::v2::rule::Effect;
 
 use crate::storage::machine::state::{AppliedEntry, ApplyError, StateDb};
+use crate::storage::query::StateReader;
+
+/// Ids of the first two accounts.
+const ALICE: u64 = 1;
+const BOB: u64 = 2;
 
 /// Writer for tests in which the writer does not matter.
 pub(crate) const WRITER: Writer = Writer { device: 1, epoch: 1 };
@@ -61,6 +67,17 @@ pub(crate) fn as_operator(user: u64, op: EncodedOp) -> Command<'static> {
 
 pub(crate) fn anonymous(op: EncodedOp) -> Command<'static> {
     command(Auth::Anonymous, op)
+}
+
+fn refused(refusal: Refusal) -> Outcome {
+    Outcome::Refused(refusal)
+}
+
+/// A machine on disk with the accounts of alice and bob, who have no devices, and a reader of its state.
+fn two_accounts() -> (TempDir, Machine, StateReader) {
+    let (directory, mut machine, reader) = Machine::on_disk();
+    assert_eq!((machine.add_account("alice"), machine.add_account("bob")), (ALICE, BOB));
+    (directory, machine, reader)
 }
 
 /// Encodes commands as a run carries them.
@@ -113,6 +130,21 @@ impl Machine {
 
     pub(crate) fn on(db: StateDb) -> Machine {
         Machine { db, next_index: 0, next_seq: 1, last_seqs: BTreeMap::new(), ahead_ms: 0 }
+    }
+
+    /// An empty state in the file `state.db` of a new directory, and a reader of it.
+    pub(crate) fn on_disk() -> (TempDir, Machine, StateReader) {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("state.db");
+        let machine = Machine::on(StateDb::open(&path).unwrap());
+        (directory, machine, StateReader::open(&path).unwrap())
+    }
+
+    /// A state in memory in which these users have signed up, and their ids.
+    pub(crate) fn with_users<const N: usize>(names: [&str; N]) -> (Machine, [u64; N]) {
+        let mut machine = Machine::new();
+        let ids = names.map(|name| machine.signup(name));
+        (machine, ids)
     }
 
     pub(crate) fn time_ms(&self) -> u64 {

@@ -51,8 +51,7 @@ fn confusable_name_is_refused() {
 
 #[test]
 fn name_of_a_deleted_account_stays_reserved_by_log_time() {
-    let mut m = Machine::new();
-    m.signup("alice");
+    let (mut m, _) = Machine::with_users(["alice"]);
     register(&mut m, "bob");
     m.write(1, ops::send_to("bob", "to the first bob"));
     m.apply(as_operator(2, ops::delete_account()));
@@ -70,8 +69,7 @@ fn name_of_a_deleted_account_stays_reserved_by_log_time() {
 
 #[test]
 fn a_message_for_an_account_never_reaches_the_next_owner_of_its_name() {
-    let mut m = Machine::new();
-    m.signup("alice");
+    let (mut m, _) = Machine::with_users(["alice"]);
     register(&mut m, "bob");
     let to = |id| ops::send_to_account(id, "x");
     assert_eq!(m.write(1, to(2)), Outcome::Sent { conversation: 1, number: 1, id: 2 });
@@ -86,8 +84,7 @@ fn a_message_for_an_account_never_reaches_the_next_owner_of_its_name() {
 
 #[test]
 fn recipient_is_found_by_exact_name_or_unique_key() {
-    let mut m = Machine::new();
-    m.signup("alice");
+    let (mut m, _) = Machine::with_users(["alice"]);
     register(&mut m, "Bob");
     let mut to = |name| m.write(1, ops::send_to(name, "x"));
     assert!(matches!(to("BOB"), Outcome::Sent { conversation: 1, .. }));

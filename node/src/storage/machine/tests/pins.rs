@@ -5,16 +5,13 @@ use chat_state::op::EncodedOp;
 use wire::replication::command::{Outcome, Refusal};
 
 use super::{Machine, ops};
-use crate::storage::machine::state::StateDb;
 
 #[test]
 fn members_pin_for_themselves_and_a_repeat_changes_nothing() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("state.db");
-    let mut m = Machine::on(StateDb::open(&path).unwrap());
+    let (directory, mut m, _reader) = Machine::on_disk();
     let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| m.signup(name));
     m.write(alice, ops::open("bob"));
-    let db = rusqlite::Connection::open(&path).unwrap();
+    let db = rusqlite::Connection::open(directory.path().join("state.db")).unwrap();
     let refused = Outcome::Refused(Refusal::NoSuchConversation);
     // The rows are `owner:value@change number`.
     for (user, conversation, pinned, outcome, rows) in [

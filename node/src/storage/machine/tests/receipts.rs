@@ -7,18 +7,12 @@ use chat_state::resolve::Chat;
 use wire::limits::{ITEMS_PER_REQUEST_MAX, NAME_CHARS_MAX, NAME_RESERVATION_MS};
 use wire::replication::command::{Outcome, Refusal};
 
-use super::{Machine, as_device, as_operator, ops};
-use crate::storage::machine::state::StateDb;
+use super::{ALICE, BOB, Machine, as_device, as_operator, ops};
 use crate::storage::query::StateReader;
-
-const ALICE: u64 = 1;
-const BOB: u64 = 2;
 
 /// Alice has sent bob three messages. Carol is in no conversation.
 fn with_messages() -> (tempfile::TempDir, Machine, StateReader) {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("state.db");
-    let mut m = Machine::on(StateDb::open(&path).unwrap());
+    let (directory, mut m, reader) = Machine::on_disk();
     for name in ["alice", "bob", "carol"] {
         m.signup(name);
     }
@@ -26,7 +20,7 @@ fn with_messages() -> (tempfile::TempDir, Machine, StateReader) {
         let sent = m.write(ALICE, ops::send_to("bob", "x"));
         assert_eq!(sent, Outcome::Sent { conversation: 1, number, id: number + 1 });
     }
-    (directory, m, StateReader::open(&path).unwrap())
+    (directory, m, reader)
 }
 
 /// Bob's delivery and read receipts, and the last change number.

@@ -5,11 +5,7 @@ use chat_state::resolve::Chat;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS, VIEW_LIMIT_MAX};
 use wire::replication::command::{CaStage, Command, Outcome, Refusal};
 
-use super::{Machine, anonymous, as_device, as_operator, ops};
-
-fn refused(refusal: Refusal) -> Outcome {
-    Outcome::Refused(refusal)
-}
+use super::{Machine, anonymous, as_device, as_operator, ops, refused};
 
 fn gone(name: &str) -> Outcome {
     refused(Refusal::PeerGone { name: name.into() })
@@ -42,8 +38,7 @@ fn account_ids_are_not_reused() {
 
 #[test]
 fn message_numbers_are_per_conversation_and_ids_are_global() {
-    let mut m = Machine::new();
-    let (alice, bob, carol) = (m.signup("alice"), m.signup("bob"), m.signup("carol"));
+    let (mut m, [alice, bob, carol]) = Machine::with_users(["alice", "bob", "carol"]);
     // A new conversation takes a number from the same counter.
     assert_eq!(send(&mut m, alice, "alice_bob", "1"), sent(1, 1, 2));
     assert_eq!(send(&mut m, carol, "alice_carol", "2"), sent(2, 1, 4));
@@ -57,8 +52,7 @@ fn message_numbers_are_per_conversation_and_ids_are_global() {
 
 #[test]
 fn numbers_of_deleted_messages_are_not_reused() {
-    let mut m = Machine::new();
-    let (alice, bob) = (m.signup("alice"), m.signup("bob"));
+    let (mut m, [alice, bob]) = Machine::with_users(["alice", "bob"]);
     for text in ["1", "2", "3"] {
         send(&mut m, alice, "alice_bob", text);
     }
@@ -76,8 +70,7 @@ fn numbers_of_deleted_messages_are_not_reused() {
 
 #[test]
 fn stored_legacy_id_wins_and_a_collision_gets_a_suffix() {
-    let mut m = Machine::new();
-    let (a_b, c, a, b_c) = (m.signup("a_b"), m.signup("c"), m.signup("a"), m.signup("b_c"));
+    let (mut m, [a_b, c, a, b_c]) = Machine::with_users(["a_b", "c", "a", "b_c"]);
     assert_eq!(open(&mut m, a_b, "c"), (1, "a_b_c".into()));
     assert_eq!(open(&mut m, a, "b_c"), (2, "a_b_c~2".into()));
     assert_eq!(open(&mut m, c, "a_b"), (1, "a_b_c".into()));
@@ -91,10 +84,7 @@ fn stored_legacy_id_wins_and_a_collision_gets_a_suffix() {
 
 #[test]
 fn ambiguous_legacy_id_prefers_canonical_order() {
-    let mut m = Machine::new();
-    let x = m.signup("x");
-    m.signup("x_y");
-    m.signup("y_x");
+    let (mut m, [x, _, _]) = Machine::with_users(["x", "x_y", "y_x"]);
     // The text can be read as x + y_x or as x_y + x, and only the first is in order.
     assert_eq!(send(&mut m, x, "x_y_x", "1"), sent(1, 1, 2));
     assert_eq!(open(&mut m, x, "y_x"), (1, "x_y_x".into()));
@@ -103,8 +93,7 @@ fn ambiguous_legacy_id_prefers_canonical_order() {
 
 #[test]
 fn send_to_a_missing_account_is_refused() {
-    let mut m = Machine::new();
-    let (alice, bob) = (m.signup("alice"), m.signup("bob"));
+    let (mut m, [alice, bob]) = Machine::with_users(["alice", "bob"]);
     assert_eq!(send(&mut m, alice, "alice_nobody", "x"), gone("nobody"));
     assert_eq!(m.write(alice, ops::open("nobody")), gone("nobody"));
     assert_eq!(send(&mut m, alice, "bob", "x"), refused(Refusal::NoSuchConversation));
@@ -121,8 +110,7 @@ fn send_to_a_missing_account_is_refused() {
 
 #[test]
 fn reused_name_is_a_different_account() {
-    let mut m = Machine::new();
-    let (alice, bob) = (m.signup("alice"), m.signup("bob"));
+    let (mut m, [alice, bob]) = Machine::with_users(["alice", "bob"]);
     send(&mut m, alice, "alice_bob", "to the first bob");
     m.apply(as_operator(bob, ops::delete_account()));
     m.later_than(m.time_ms() + NAME_RESERVATION_MS);
@@ -135,8 +123,7 @@ fn reused_name_is_a_different_account() {
 
 #[test]
 fn a_notebook_has_one_member() {
-    let mut m = Machine::new();
-    let x = m.signup("x");
+    let (mut m, [x]) = Machine::with_users(["x"]);
     assert_eq!(send(&mut m, x, "x_x", "note"), sent(1, 1, 2));
     assert_eq!(open(&mut m, x, "x"), (1, "x_x".into()));
     assert_eq!(m.write(x, ops::mark(1, 1, 1)), Outcome::Done);
@@ -144,9 +131,7 @@ fn a_notebook_has_one_member() {
 
 #[test]
 fn bounds_are_checked_again_at_apply() {
-    let mut m = Machine::new();
-    let alice = m.signup("alice");
-    m.signup("bob");
+    let (mut m, [alice, _]) = Machine::with_users(["alice", "bob"]);
     let signup = |username: &str, password_hash: &str| anonymous(Signup::with_keys(username, "n", password_hash));
     assert_eq!(m.apply(signup("", "h")), refused(Refusal::Malformed));
     assert_eq!(m.apply(signup(&"x".repeat(65), "h")), refused(Refusal::Malformed));
@@ -167,8 +152,7 @@ fn bounds_are_checked_again_at_apply() {
 
 #[test]
 fn read_receipt_is_capped_at_the_last_message() {
-    let mut m = Machine::new();
-    let (alice, bob, carol) = (m.signup("alice"), m.signup("bob"), m.signup("carol"));
+    let (mut m, [alice, bob, carol]) = Machine::with_users(["alice", "bob", "carol"]);
     send(&mut m, alice, "alice_bob", "x");
     let mark = |m: &mut Machine, user, upto| m.write(user, ops::mark(1, upto, upto));
     assert_eq!(mark(&mut m, bob, u64::MAX), Outcome::Done);
@@ -294,8 +278,7 @@ fn first_recorded_node_key_cannot_be_changed() {
 
 #[test]
 fn skip_numbers_is_idempotent_per_gap_id() {
-    let mut m = Machine::new();
-    let (alice, bob) = (m.signup("alice"), m.signup("bob"));
+    let (mut m, [alice, bob]) = Machine::with_users(["alice", "bob"]);
     assert_eq!(send(&mut m, alice, "alice_bob", "1"), sent(1, 1, 2));
     for _ in 0..2 {
         assert_eq!(m.apply(Command::SkipNumbers { gap_id: [0; 16] }), Outcome::Done);

@@ -6,24 +6,11 @@ use wire::limits::DEVICE_SEEN_MS;
 use wire::replication::command::{Command, Outcome, Refusal};
 use wire::replication::op::Auth;
 
-use super::{Machine, PASSWORD_HASH, anonymous, as_operator, command, ops, with_password};
-use crate::storage::machine::state::StateDb;
+use super::{ALICE, BOB, Machine, PASSWORD_HASH, anonymous, as_operator, command, ops, two_accounts, with_password};
 use crate::storage::query::StateReader;
 
-const ALICE: u64 = 1;
-const BOB: u64 = 2;
 const HERE: &str = "legacy client at 192.0.2.1";
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
-
-/// A machine with alice and bob, and a reader of its state.
-fn on_disk() -> (tempfile::TempDir, Machine, StateReader) {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("state.db");
-    let mut machine = Machine::on(StateDb::open(&path).unwrap());
-    assert_eq!((machine.add_account("alice"), machine.add_account("bob")), (ALICE, BOB));
-    let reader = StateReader::open(&path).unwrap();
-    (directory, machine, reader)
-}
 
 fn enter(machine: &mut Machine, user: u64, device: u64, name: &str) -> Outcome {
     machine.apply(with_password(user, ops::login_legacy(device, name)))
@@ -35,7 +22,7 @@ fn say(machine: &mut Machine, device: u64) -> Outcome {
 
 #[test]
 fn a_session_writes_until_its_device_is_logged_out() {
-    let (_directory, mut m, _) = on_disk();
+    let (_directory, mut m, _) = two_accounts();
     let gone = Outcome::Refused(Refusal::DeviceGone);
     assert_eq!(say(&mut m, 7), gone);
     for end in
@@ -47,7 +34,7 @@ fn a_session_writes_until_its_device_is_logged_out() {
         assert_eq!(say(&mut m, 7), gone);
         // The id of the device never comes back.
         assert_eq!(enter(&mut m, ALICE, 7, HERE), Outcome::Refused(Refusal::DeviceExists));
-        m = on_disk().1;
+        m = two_accounts().1;
     }
     enter(&mut m, ALICE, 7, HERE);
     m.apply(as_operator(ALICE, ops::delete_account()));
@@ -90,7 +77,7 @@ fn each_op_accepts_only_its_credentials() {
 
 #[test]
 fn password_change_invalidates_writes_authorized_by_the_old_one() {
-    let (_directory, mut m, _) = on_disk();
+    let (_directory, mut m, _) = two_accounts();
     let delete = |user, hash| command(Auth::Password { user, digest: password_digest(hash) }, ops::delete_account());
     m.apply(as_operator(ALICE, ops::set_password("new")));
     assert_eq!(m.apply(delete(ALICE, PASSWORD_HASH)), Outcome::Refused(Refusal::PasswordChanged));
@@ -101,7 +88,7 @@ fn password_change_invalidates_writes_authorized_by_the_old_one() {
 
 #[test]
 fn legacy_clients_at_one_address_share_a_device() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = two_accounts();
     assert_eq!(enter(&mut m, ALICE, 7, HERE), Outcome::DeviceAdded { device: 7 });
     let first = reader.device(7).unwrap().unwrap().seen_ms;
     assert_eq!(enter(&mut m, ALICE, 8, HERE), Outcome::DeviceAdded { device: 7 });
@@ -122,7 +109,7 @@ fn legacy_clients_at_one_address_share_a_device() {
 
 #[test]
 fn unused_device_expires_by_the_leaders_clock() {
-    let (_directory, mut m, reader) = on_disk();
+    let (_directory, mut m, reader) = two_accounts();
     let unused_ms = 90 * DAY_MS;
     let token = |byte| Some([byte; 32]);
     for (device, byte) in [(7, 1), (8, 2)] {

@@ -204,7 +204,8 @@ struct Fixture {
 }
 
 impl Fixture {
-    fn new() -> Fixture {
+    /// Signs up all users, and applies `steps`.
+    fn after(steps: &[Step]) -> Fixture {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
         let mut db = StateDb::open(&path).unwrap();
@@ -223,7 +224,9 @@ impl Fixture {
         }
         // This is the first change. Without any, a device that has everything looks like one that has nothing.
         machine.write(2, ops::view_limit(7));
-        Fixture { machine, reader: StateReader::open(&path).unwrap(), effects, directory }
+        let mut fixture = Fixture { machine, reader: StateReader::open(&path).unwrap(), effects, directory };
+        steps.iter().for_each(|step| fixture.step(step));
+        fixture
     }
 
     fn step(&mut self, step: &Step) {
@@ -257,8 +260,7 @@ proptest! {
     fn single_sync_chunked_sync_and_live_effects_agree(
         before in steps(0..40), after in steps(0..40), limits in prop::collection::vec(1..9usize, 1..4),
     ) {
-        let mut fixture = Fixture::new();
-        before.iter().for_each(|step| fixture.step(step));
+        let mut fixture = Fixture::after(&before);
         let mut at_once = DeviceData::default();
         at_once.sync(&fixture.reader, u32::MAX, &[usize::MAX], || panic!("it fits one chunk"));
         let mut in_chunks = DeviceData::default();
@@ -283,8 +285,7 @@ proptest! {
     fn sync_with_concurrent_writes_loses_and_duplicates_nothing(
         before in steps(0..40), between in steps(1..20), limits in prop::collection::vec(1..4usize, 1..4),
     ) {
-        let mut fixture = Fixture::new();
-        before.iter().for_each(|step| fixture.step(step));
+        let mut fixture = Fixture::after(&before);
         let mut live = DeviceData::default();
         live.sync(&fixture.reader, u32::MAX, &[usize::MAX], || panic!("it fits one chunk"));
         fixture.effects();
@@ -318,8 +319,7 @@ proptest! {
     fn the_view_limit_holds_over_all_chunks(
         before in steps(20..80), view_limit in 0..12u32, limits in prop::collection::vec(1..9usize, 1..4),
     ) {
-        let mut fixture = Fixture::new();
-        before.iter().for_each(|step| fixture.step(step));
+        let fixture = Fixture::after(&before);
         let reader = &fixture.reader;
         let mut at_once = DeviceData::default();
         at_once.sync(reader, view_limit, &[usize::MAX], || panic!("it fits one chunk"));
@@ -353,8 +353,7 @@ proptest! {
 
 #[test]
 fn cursor_from_another_history_triggers_a_resync() {
-    let mut fixture = Fixture::new();
-    fixture.step(&Step::Send(2, ME));
+    let fixture = Fixture::after(&[Step::Send(2, ME)]);
     let chunk = fixture.reader.sync(ME, &SyncFrom::cursor(1000, 9), 100, false).unwrap();
     assert!(chunk.resync && !chunk.more);
     assert_eq!((chunk.conversations.len(), chunk.messages.len(), chunk.next.cursor), (1, 1, 3));
@@ -368,8 +367,7 @@ fn cursor_from_another_history_triggers_a_resync() {
 
 #[test]
 fn settings_of_other_users_are_not_synced() {
-    let mut fixture = Fixture::new();
-    fixture.step(&Step::Send(2, ME));
+    let mut fixture = Fixture::after(&[Step::Send(2, ME)]);
     let mut from = SyncFrom::cursor(0, 9);
     let mut people = |fixture: &Fixture| {
         let chunk = fixture.reader.sync(ME, &from, 100, false).unwrap();
@@ -385,18 +383,15 @@ fn settings_of_other_users_are_not_synced() {
 
 #[test]
 fn records_sync_in_change_order_and_count_against_the_limit() {
-    let mut fixture = Fixture::new();
     // The fixture has used change number 1. The last step deletes the first record.
-    for step in [
+    let fixture = Fixture::after(&[
         Step::Record(ME, 0, 7, 1),
         Step::Record(ME, 1, 7, 2),
         Step::Record(2, 0, 7, 3),
         Step::ViewLimit(ME, 9),
         Step::Record(ME, 0, 8, 4),
         Step::Record(ME, 0, 7, 0),
-    ] {
-        fixture.step(&step);
-    }
+    ]);
     let record = |table: &str, key, value| Record { table: table.into(), key, value };
     let all = [record("sounds", 7, 2), record("colours", 8, 4), record("colours", 7, 0)];
     let sync = |from: &SyncFrom, limit| fixture.reader.sync(ME, from, limit, false).unwrap();
@@ -415,8 +410,7 @@ fn records_sync_in_change_order_and_count_against_the_limit() {
 
 #[test]
 fn cursor_in_a_skipped_range_triggers_a_resync() {
-    let mut fixture = Fixture::new();
-    fixture.step(&Step::Send(2, ME));
+    let mut fixture = Fixture::after(&[Step::Send(2, ME)]);
     let resync =
         |fixture: &Fixture, cursor| fixture.reader.sync(ME, &SyncFrom::cursor(cursor, 9), 100, false).unwrap().resync;
     assert_eq!(fixture.machine.apply(Command::SkipNumbers { gap_id: [0; 16] }), Outcome::Done);
@@ -431,7 +425,7 @@ fn cursor_in_a_skipped_range_triggers_a_resync() {
 
 #[test]
 fn chunk_fits_in_one_reply() {
-    let mut fixture = Fixture::new();
+    let mut fixture = Fixture::after(&[]);
     let text = "x".repeat(40 << 10);
     for _ in 0..10 {
         let sent = fixture.machine.write(2, ops::send_to(NAMES[0], &text));
@@ -454,10 +448,13 @@ fn chunk_fits_in_one_reply() {
 
 #[test]
 fn history_respects_the_unread_limit_and_the_cleared_view() {
-    let mut fixture = Fixture::new();
-    for step in [Step::Send(2, ME), Step::Send(ME, 2), Step::Send(2, ME), Step::Send(2, ME), Step::Send(ME, 2)] {
-        fixture.step(&step);
-    }
+    let mut fixture = Fixture::after(&[
+        Step::Send(2, ME),
+        Step::Send(ME, 2),
+        Step::Send(2, ME),
+        Step::Send(2, ME),
+        Step::Send(ME, 2),
+    ]);
     let numbers = |span, unread_max| {
         let handed = fixture.reader.history(ME, 1, span, 10, unread_max).unwrap().unwrap();
         (handed.messages.iter().map(|message| message.number).collect::<Vec<_>>(), handed.more, handed.unread)
@@ -478,10 +475,13 @@ fn history_respects_the_unread_limit_and_the_cleared_view() {
 
 #[test]
 fn conversations_are_sorted_by_newest_message_with_empty_ones_last() {
-    let mut fixture = Fixture::new();
-    for step in [Step::Open(ME, 3), Step::Send(ME, 2), Step::Send(ME, ME), Step::Send(2, ME), Step::Open(ME, 4)] {
-        fixture.step(&step);
-    }
+    let fixture = Fixture::after(&[
+        Step::Open(ME, 3),
+        Step::Send(ME, 2),
+        Step::Send(ME, ME),
+        Step::Send(2, ME),
+        Step::Open(ME, 4),
+    ]);
     let ids = |skip, count| {
         let (summaries, more) = fixture.reader.summaries(ME, skip, count).unwrap();
         (summaries.iter().map(|summary| summary.conversation).collect::<Vec<_>>(), more)
