@@ -68,7 +68,7 @@ struct Queue {
 }
 
 struct PoolState {
-    turns: FairQueue<Network, ConnNumber, QueryJob>,
+    queue: FairQueue<Network, ConnNumber, QueryJob>,
     closed: bool,
 }
 
@@ -91,7 +91,7 @@ impl Queries {
     /// # Errors
     /// [`OpenError`] if the database cannot be opened, or a thread cannot be started.
     pub fn start(path: &Path, threads: usize, fault_latch: FaultLatch) -> Result<Queries, OpenError> {
-        let state = Mutex::new(PoolState { turns: FairQueue::new(BOUNDS), closed: false });
+        let state = Mutex::new(PoolState { queue: FairQueue::new(BOUNDS), closed: false });
         let handle = Handle(Arc::new(Queue { state, changed: Condvar::new() }));
         for number in 0..threads {
             let reader = StateReader::open(path)?;
@@ -169,7 +169,7 @@ impl Queries {
             return job(&reader.lock().unwrap());
         }
         let (network, connection) = self.queue_key;
-        let displaced = self.handle.0.lock().turns.push(network, connection, job);
+        let displaced = self.handle.0.lock().queue.push(network, connection, job);
         self.handle.0.changed.notify_one();
         drop(displaced);
     }
@@ -179,11 +179,11 @@ fn serve(reader: &StateReader, queue: &Queue) {
     lower_thread_priority(QUERY_NICE);
     let mut state = queue.lock();
     loop {
-        if let Some((network, connection, job)) = state.turns.begin() {
+        if let Some((network, connection, job)) = state.queue.begin() {
             drop(state);
             job(reader);
             state = queue.lock();
-            state.turns.done(network, connection);
+            state.queue.done(network, connection);
         } else if state.closed {
             return;
         } else {
@@ -197,27 +197,28 @@ mod tests {
     use super::*;
     use crate::storage::machine::state::StateDb;
 
-    #[test]
-    fn queries_run_concurrently_and_stop_with_the_last_handle() {
+    fn pool(threads: usize) -> (tempfile::TempDir, StateDb, Queries) {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
-        let _db = StateDb::open(&path).unwrap();
-        let queries = Queries::start(&path, 2, FaultLatch::default()).unwrap();
-        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        runtime.block_on(async {
-            // The first query waits for the second, so only two threads can answer both.
-            let (first_tx, first_rx) = std::sync::mpsc::channel();
-            let first = queries.run(move |_| Ok(first_rx.recv().is_ok()));
-            let other = queries.for_connection(Network::V4([127, 0, 0, 1]), 1);
-            let second = other.run(move |reader| {
-                let applied = reader.applied()?;
-                first_tx.send(()).map_err(|_| QueryError::Busy)?;
-                Ok(applied)
-            });
-            let (first, second) = tokio::join!(first, second);
-            assert!(first.unwrap());
-            assert_eq!(second.unwrap(), None);
+        let db = StateDb::open(&path).unwrap();
+        (directory, db, Queries::start(&path, threads, FaultLatch::default()).unwrap())
+    }
+
+    #[tokio::test]
+    async fn queries_run_concurrently_and_stop_with_the_last_handle() {
+        let (_directory, _db, queries) = pool(2);
+        // The first query waits for the second, so only two threads can answer both.
+        let (first_tx, first_rx) = std::sync::mpsc::channel();
+        let first = queries.run(move |_| Ok(first_rx.recv().is_ok()));
+        let other = queries.for_connection(Network::V4([127, 0, 0, 1]), 1);
+        let second = other.run(move |reader| {
+            let applied = reader.applied()?;
+            first_tx.send(()).map_err(|_| QueryError::Busy)?;
+            Ok(applied)
         });
+        let (first, second) = tokio::join!(first, second);
+        assert!(first.unwrap());
+        assert_eq!(second.unwrap(), None);
     }
 
     /// Keeps a thread busy until the returned sender is dropped.
@@ -232,39 +233,29 @@ mod tests {
         free
     }
 
-    #[test]
-    fn full_queue_sheds_load() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("state.db");
-        let _db = StateDb::open(&path).unwrap();
-        let queries = Queries::start(&path, 1, FaultLatch::default()).unwrap();
+    #[tokio::test]
+    async fn full_queue_sheds_load() {
+        let (_directory, _db, queries) = pool(1);
         let free = kept_busy(&queries);
         for _ in 0..QUEUE_MAX {
             queries.push(Box::new(|_| {}));
         }
-        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        assert!(matches!(runtime.block_on(queries.run(|reader| reader.applied())), Err(QueryError::Busy)));
+        assert!(matches!(queries.run(|reader| reader.applied()).await, Err(QueryError::Busy)));
         let other = queries.for_connection(Network::V4([127, 0, 0, 1]), 1);
-        let asked = async {
-            let answer = other.run(|reader| reader.applied());
-            drop(free);
-            answer.await
-        };
-        assert!(runtime.block_on(asked).is_ok(), "a query of the heaviest client is evicted");
+        let answer = other.run(|reader| reader.applied());
+        drop(free);
+        assert!(answer.await.is_ok(), "a query of the heaviest client is evicted");
     }
 
     #[test]
     fn busy_connection_delays_only_itself() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("state.db");
-        let _db = StateDb::open(&path).unwrap();
-        let queries = Queries::start(&path, 1, FaultLatch::default()).unwrap();
+        let (_directory, _db, queries) = pool(1);
         let free = kept_busy(&queries);
         let (order, done) = std::sync::mpsc::channel();
         let ask = |last: u8, connection, name: &'static str| {
             let order = order.clone();
-            let asker = queries.for_connection(Network::V4([127, 0, 0, last]), connection);
-            asker.push(Box::new(move |_| order.send(name).unwrap()));
+            let requester = queries.for_connection(Network::V4([127, 0, 0, last]), connection);
+            requester.push(Box::new(move |_| order.send(name).unwrap()));
         };
         for _ in 0..3 {
             ask(1, 1, "heavy");
