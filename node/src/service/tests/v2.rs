@@ -25,7 +25,7 @@ impl Server {
             client.codec.encode_frame_to_vec(frame, &mut bytes).unwrap();
             events.push(Event::Frame { conn: client.conn, range: from..bytes.len() });
         }
-        self.turn(events, bytes).await;
+        self.send_batch(events, bytes).await;
     }
 
     /// Waits for the next frame with content on a connection.
@@ -217,7 +217,7 @@ async fn two_requests_in_a_frame_are_refused() {
     let client = Client { conn: ConnId { slot: 0, generation: 0 }, codec: Codec::Json2 };
     let frame = br#"{"id":1,"hello":{"samira":2},"hello":{}}"#.to_vec();
     let events = vec![opened(client.conn, Codec::Json), Event::Frame { conn: client.conn, range: 0..frame.len() }];
-    server.turn(events, frame).await;
+    server.send_batch(events, frame).await;
     assert_eq!(server.bye(client).await.0, 200);
 }
 
@@ -227,7 +227,9 @@ async fn json_reply_to_malformed_input_ends_with_a_line_feed() {
     let error = wire::DecodeError { at: 0, kind: wire::DecodeErrorKind::Malformed("key") };
     for (slot, codec) in (10..).zip([Codec::Json, Codec::Samira1, Codec::Json2]) {
         let client = Client { conn: ConnId { slot, generation: 0 }, codec };
-        server.turn(vec![opened(client.conn, codec), Event::Malformed { conn: client.conn, error }], Vec::new()).await;
+        server
+            .send_batch(vec![opened(client.conn, codec), Event::Malformed { conn: client.conn, error }], Vec::new())
+            .await;
         let last = loop {
             let outgoing = server.receive(client).await;
             if outgoing.close {
@@ -311,7 +313,7 @@ async fn plaintext_call_may_send_a_password_but_gets_no_token() {
     let client = Client { conn: ConnId::of_call(1), codec: Codec::Samira2 };
     let origin = Origin { network: Network::V4([127, 0, 0, 1]), connection: ConnKey::Channel(1) };
     let called = Event::Called { conn: client.conn, origin, secure: Security::Plain, who: None, listens: false };
-    server.turn(vec![called], Vec::new()).await;
+    server.send_batch(vec![called], Vec::new()).await;
     let session = server.request(client, "signup", json!({"username": "alice", "password": PASSWORD})).await;
     assert_eq!(session["session"]["username"], "alice", "{session}");
     assert!(session["session"].get("token").is_none());
@@ -345,7 +347,7 @@ async fn closed_connection_cancels_its_queued_reads() {
     let asked: Vec<Value> = (0..20).map(|id| json!({"id": 100 + id, "account": {}})).collect();
     server.send_frames(gone, &asked).await;
     server.request(other, "account", json!({})).await;
-    server.turn(vec![Event::Closed { conn: gone.conn }], Vec::new()).await;
+    server.send_batch(vec![Event::Closed { conn: gone.conn }], Vec::new()).await;
     // Dropping the answers that wait releases their memory for other clients.
     server.received.remove(&gone.conn);
     for _ in 0..20 {
@@ -400,4 +402,7 @@ async fn write_above_the_cluster_version_consumes_its_number_and_gets_not_yet() 
     let reply = server.request(alice.client, "nickname", json!({"nickname": "Al", "seq": alice.seq})).await;
     assert_eq!(reply["error"]["code"], 220, "{reply}");
     assert_eq!(server.send_text(&mut alice, "alice", "the next write").await["sent"]["number"], 1);
+    // Under the number of that message, it must not be acknowledged as a retry.
+    let reply = server.request(alice.client, "nickname", json!({"nickname": "Al", "seq": alice.seq})).await;
+    assert_eq!(reply["error"]["code"], 219, "{reply}");
 }

@@ -42,7 +42,7 @@ use chat_state::effect::{Applied, Audience, Effect};
 use chat_state::state::Revocation;
 use wire::DecodeError;
 use wire::frame;
-use wire::replication::command::Outcome;
+use wire::replication::command::{Outcome, Refusal};
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::{Identity, Server, Step};
 use wire::v2::event::{self, Nodes};
@@ -165,6 +165,10 @@ impl<C: Cluster> V2<C> {
                     (Ok(_), Some(Rejection { code: Code::DiskFull | Code::QuotaReached, .. })) => {
                         self.used_numbers.note(device, seq);
                         Err(Rejection::new(Code::Undecided, "it is not known whether it is stored: send it again"))
+                    }
+                    // The number belongs to a write that has another kind of reply than this one could have.
+                    (Ok(Reply::Sent(_) | Reply::Removed(_)), Some(Rejection { code: Code::NotYet, .. })) => {
+                        Err(Rejection::from(&Refusal::NumberTaken))
                     }
                     (answer, _) => answer,
                 };
