@@ -11,7 +11,7 @@ use super::wire::Wire;
 use crate::command::{Answer, Command, Failure, ListedDevice, Password, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, PENDING_MAX};
 use crate::model::delta::{of_history, of_next};
-use crate::model::{Delta, LinkState, Message, Model, Person, Receipts, Refusal, Summary, Target};
+use crate::model::{Delta, LinkState, Message, Model, Person, Receipts, Refusal, Summary, Target, Write};
 
 /// Requests and commands that the node has not answered.
 #[derive(Debug, Default)]
@@ -218,7 +218,8 @@ pub(super) fn has_long_field(command: &Command) -> bool {
     let fields: [&str; 2] = match command {
         Command::SignUp { username, nickname, .. } => [username, nickname],
         Command::LogIn { username, .. } | Command::OpenConversation { username } => [username, ""],
-        Command::Send { to: Target::Username(username), .. } => [username, ""],
+        Command::Send { to: Target::Username(username), .. }
+        | Command::Write(Write::Send { to: Target::Username(username), .. }) => [username, ""],
         Command::Users { pattern, .. } => [pattern, ""],
         _ => return false,
     };
