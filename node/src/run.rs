@@ -382,7 +382,7 @@ async fn serve(
     let queries =
         Queries::start(&data.file("state.db"), QUERY_THREADS, fault_latch.clone())?.beside(consensus.apply.clone());
 
-    let (to_service, turns) = mpsc::channel(INPUT_BATCHES_MAX);
+    let (to_service, batches) = mpsc::channel(INPUT_BATCHES_MAX);
     let tls = setup::client_server(chains.clone())?;
     let (handover, handed_over) = mpsc::channel(GRPC_HANDED_OVER_MAX);
     let leadership = consensus.leadership.clone();
@@ -411,7 +411,7 @@ async fn serve(
         answers: answers.clone(),
         policy: service::Policy::from(&config),
     };
-    let inputs = service::Inputs { turns, called: calls, completions, applied, gossip_rx };
+    let inputs = service::Inputs { batches, called: calls, completions, applied, gossip_rx };
     let service::Started { task: service, legacy_calls, verifier, managed } =
         service::start(parts, inputs).map_err(RunError::Thread)?;
     let parts = serial::Parts {
@@ -427,7 +427,7 @@ async fn serve(
         handed_over,
         tls: setup::grpc_server(chains.clone())?,
         legacy_calls,
-        calls: grpc::CallPort { turns: called, replies: call_replies },
+        calls: grpc::CallPort { batches: called, replies: call_replies },
         verifier,
         leadership: consensus.leadership.clone(),
         node_names,

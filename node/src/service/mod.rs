@@ -1,6 +1,6 @@
 //! The client service: handles requests and sends replies and events, in the v2 and legacy dialects.
 //!
-//! One task owns all client sessions. Turns of the poll thread, outcomes of writes, jobs that have ended, applied
+//! One task owns all client sessions. Input batches of the poll thread, outcomes of writes, jobs that have ended, applied
 //! changes, other nodes and deadlines wake the task. Each wake-up sends its replies and events as one batch. An idle
 //! connection has no task and no timer.
 //!
@@ -109,7 +109,7 @@ pub struct Parts {
 #[derive(Debug)]
 pub struct Inputs {
     /// Frames and other events of client sockets.
-    pub turns: mpsc::Receiver<InputBatch>,
+    pub batches: mpsc::Receiver<InputBatch>,
     /// Frames and other events of gRPC calls.
     pub called: mpsc::Receiver<InputBatch>,
     /// Outcomes of writes.
@@ -254,7 +254,7 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
     }
 
     async fn run(mut self, inputs: Inputs, mut leadership: Option<Leadership>) {
-        let Inputs { mut turns, mut called, mut completions, applied, mut gossip_rx } = inputs;
+        let Inputs { mut batches, mut called, mut completions, applied, mut gossip_rx } = inputs;
         let AppliedQueue { mut queue, gap, .. } = applied;
         let mut pin = self.backend.cluster.pin();
         let mut ticks = tokio::time::interval(PROCESS_STALL_CHECK_INTERVAL);
@@ -287,17 +287,17 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                     self.v2.note_time(clock.monotonic());
                     self.backend.report_refusals();
                 }
-                turn = turns.recv() => match turn {
-                    Some(turn) => {
-                        was_long = turn.events.len() >= FRAMES_PER_PASS;
-                        self.turn(turn);
+                batch = batches.recv() => match batch {
+                    Some(batch) => {
+                        was_long = batch.events.len() >= FRAMES_PER_PASS;
+                        self.handle_batch(batch);
                     }
                     None => return,
                 },
-                Some(turn) = called.recv() => {
-                    self.turn(turn);
+                Some(batch) = called.recv() => {
+                    self.handle_batch(batch);
                     while let Ok(more) = called.try_recv() {
-                        self.turn(more);
+                        self.handle_batch(more);
                     }
                 }
                 Some((node, gossip)) = gossip_rx.recv() => {
@@ -320,8 +320,8 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
         }
     }
 
-    fn turn(&mut self, turn: InputBatch) {
-        let InputBatch { mut bytes, events, untaken } = turn;
+    fn handle_batch(&mut self, batch: InputBatch) {
+        let InputBatch { mut bytes, events, untaken } = batch;
         self.v2.note_time(self.backend.clock.monotonic());
         // A client that has already ended its connection does not wait for the answers to its last frames.
         let left: BTreeSet<ConnId> = events.iter().filter_map(Event::end_of).collect();

@@ -36,8 +36,8 @@ const GRPC_EVENTS_WAITING_MAX: usize = 1024;
 /// Channels between the gRPC thread and the service.
 #[derive(Debug, Clone)]
 pub struct CallPort {
-    /// Requests to the service, as turns.
-    pub turns: mpsc::Sender<InputBatch>,
+    /// Requests to the service.
+    pub batches: mpsc::Sender<InputBatch>,
     /// Replies and events from the service.
     pub replies: CallReplies,
 }
@@ -138,7 +138,7 @@ impl Calls {
     }
 
     fn begin(&self, caller: &Caller, who: Option<Identity>, listens: bool, capacity: usize) -> Result<Call, Status> {
-        let end = self.port.turns.clone().try_reserve_owned().map_err(|_| busy("too many calls are waiting"))?;
+        let end = self.port.batches.clone().try_reserve_owned().map_err(|_| busy("too many calls are waiting"))?;
         let conn = ConnId::of_call(self.next.fetch_add(1, Ordering::Relaxed));
         let CallFrames { frames, closed } = self.port.replies.expect(conn, caller.origin().network, listens, capacity);
         let call = Call { port: self.port.clone(), conn, frames, closed, untaken: Untaken::default(), end: Some(end) };
@@ -173,19 +173,19 @@ impl Call {
     /// # Errors
     /// [`Code::Busy`] when the queue to the service is full.
     pub(super) fn send(&self, id: u64, name: &'static str, request: &impl Serialize) -> Result<(), Status> {
-        self.push(self.turn(id, name, request))
+        self.push(self.batch(id, name, request))
     }
 
-    /// Passes a turn to the service, waiting while the queue is full (backpressure).
+    /// Passes a batch to the service, waiting while the queue is full (backpressure).
     ///
     /// # Errors
     /// [`Code::Stopping`] when the server stops.
-    pub(super) async fn push_with_backpressure(&self, turn: InputBatch) -> Result<(), Status> {
-        self.port.turns.send(turn).await.map_err(|_| gone())
+    pub(super) async fn push_with_backpressure(&self, batch: InputBatch) -> Result<(), Status> {
+        self.port.batches.send(batch).await.map_err(|_| gone())
     }
 
-    /// A turn with one request.
-    pub(super) fn turn(&self, id: u64, name: &'static str, request: &impl Serialize) -> InputBatch {
+    /// A batch with one request.
+    pub(super) fn batch(&self, id: u64, name: &'static str, request: &impl Serialize) -> InputBatch {
         let mut bytes = Vec::new();
         Codec::Samira2
             .encode_frame_to_vec(&ToService { id, name, request }, &mut bytes)
@@ -213,8 +213,8 @@ impl Call {
         let _ = (&mut self.closed).await;
     }
 
-    fn push(&self, turn: InputBatch) -> Result<(), Status> {
-        self.port.turns.try_send(turn).map_err(|error| match error {
+    fn push(&self, batch: InputBatch) -> Result<(), Status> {
+        self.port.batches.try_send(batch).map_err(|error| match error {
             TrySendError::Full(_) => busy("too many calls are waiting"),
             TrySendError::Closed(_) => gone(),
         })

@@ -53,11 +53,11 @@ pub(super) async fn stream_writes(
                 }
                 Some(pb::WriteRequest { write: Some(write) }) => {
                     id += 1;
-                    let (seq, turn) = encode(&call, id, &write);
+                    let (seq, batch) = encode(&call, id, &write);
                     let length = write.encoded_len();
                     bytes += length;
                     open.insert(id, (seq, length));
-                    call.push_with_backpressure(turn).await?;
+                    call.push_with_backpressure(batch).await?;
                 }
             },
         }
@@ -70,7 +70,7 @@ macro_rules! encode {
         /// Returns the sequence number of a write, and its frame as the request `id`.
         fn encode(call: &Call, id: u64, write: &Write) -> (u64, InputBatch) {
             match write {
-                $(Write::$call(write) => (write.seq, call.turn(id, stringify!($name), write)),)+
+                $(Write::$call(write) => (write.seq, call.batch(id, stringify!($name), write)),)+
             }
         }
     };

@@ -147,7 +147,7 @@ impl Cluster for FakeCluster {
 struct Server {
     cluster: FakeCluster,
     gap: Arc<applied::Gap>,
-    turns: mpsc::Sender<InputBatch>,
+    batches: mpsc::Sender<InputBatch>,
     outgoing: mpsc::Receiver<Vec<Outgoing>>,
     received: HashMap<ConnId, VecDeque<Outgoing>>,
     /// Bytes of all replies and events so far, in the order in which they came.
@@ -205,7 +205,7 @@ impl Server {
         if seed.is_some() {
             backend.queries = Queries::on_this_thread(&path);
         }
-        let (turns, turned) = mpsc::channel(16);
+        let (batches, input) = mpsc::channel(16);
         let (send, outgoing) = mpsc::channel(65_536);
         let node_names = NodeNames { cluster: "cluster".into(), node: "alpha".into() };
         let (audience, gap) = (applied.audience.clone(), applied.gap.clone());
@@ -217,8 +217,8 @@ impl Server {
         });
         let (_, gossip_rx) = mpsc::channel(1);
         let (_, called) = mpsc::channel(1);
-        tokio::spawn(service.run(Inputs { turns: turned, called, completions, applied, gossip_rx }, None));
-        Server { cluster, gap, turns, outgoing, received: HashMap::new(), sent: Vec::new(), next_slot: 0, directory }
+        tokio::spawn(service.run(Inputs { batches: input, called, completions, applied, gossip_rx }, None));
+        Server { cluster, gap, batches, outgoing, received: HashMap::new(), sent: Vec::new(), next_slot: 0, directory }
     }
 
     fn with<T>(&self, look: impl FnOnce(&mut Inner) -> T) -> T {
@@ -252,12 +252,12 @@ impl Server {
         });
     }
 
-    /// Sends one turn of the poll loop to the service.
-    async fn turn(&self, events: Vec<Event>, bytes: Vec<u8>) {
-        self.turns.send(InputBatch { bytes, events, untaken: Vec::new() }).await.unwrap();
+    /// Sends one input batch to the service.
+    async fn send_batch(&self, events: Vec<Event>, bytes: Vec<u8>) {
+        self.batches.send(InputBatch { bytes, events, untaken: Vec::new() }).await.unwrap();
     }
 
-    /// Sends requests of one connection in one turn.
+    /// Sends requests of one connection in one batch.
     async fn send(&self, client: Client, requests: &[Value]) {
         let mut bytes = Vec::new();
         let mut events = Vec::new();
@@ -266,7 +266,7 @@ impl Server {
             client.codec.encode_to_vec(request, &mut bytes).unwrap();
             events.push(Event::Frame { conn: client.conn, range: from..bytes.len() });
         }
-        self.turn(events, bytes).await;
+        self.send_batch(events, bytes).await;
     }
 
     /// Waits for the next reply or event on a connection.
@@ -303,7 +303,7 @@ impl Server {
     async fn open(&mut self, address: Ipv4Addr, codec: Codec) -> Client {
         let conn = ConnId { slot: self.next_slot, generation: 0 };
         self.next_slot += 1;
-        self.turn(vec![opened_from(address, conn, codec)], Vec::new()).await;
+        self.send_batch(vec![opened_from(address, conn, codec)], Vec::new()).await;
         Client { conn, codec }
     }
 

@@ -103,7 +103,7 @@ async fn malformed_input_closes_the_connection() {
     let bytes = br#"{"action": 1,}"#.to_vec();
     let range = 0..bytes.len();
     let conn = alice.conn;
-    server.turn(vec![Event::Frame { conn, range: range.clone() }, Event::Frame { conn, range }], bytes).await;
+    server.send_batch(vec![Event::Frame { conn, range: range.clone() }, Event::Frame { conn, range }], bytes).await;
     server.release();
     assert_eq!(server.reply(alice).await, done());
     let mut last = server.receive(alice).await;
@@ -117,7 +117,7 @@ async fn malformed_input_closes_the_connection() {
     let bob = server.connect(Codec::Json).await;
     server.send(bob, &[login("bob"), chats("bob")]).await;
     let error = wire::DecodeError { at: 7, kind: wire::DecodeErrorKind::Utf8 };
-    server.turn(vec![Event::Malformed { conn: bob.conn, error }], Vec::new()).await;
+    server.send_batch(vec![Event::Malformed { conn: bob.conn, error }], Vec::new()).await;
     assert_eq!(server.reply(bob).await["success"], true);
     assert_eq!(server.reply(bob).await["success"], true);
     let mut last = server.receive(bob).await;
@@ -132,10 +132,10 @@ async fn closed_connection_drops_its_queued_requests() {
     server.hold();
     let requests = [say("alice", "alice_bob", "sent"), messages("alice", "alice_bob"), chats("alice")];
     server.send(alice, &requests).await;
-    server.turn(vec![Event::Closed { conn: alice.conn }], Vec::new()).await;
+    server.send_batch(vec![Event::Closed { conn: alice.conn }], Vec::new()).await;
     // The slot is reused. The new connection must receive nothing that belongs to the old one.
     let conn = ConnId { generation: 1, ..alice.conn };
-    server.turn(vec![opened(conn, Codec::Json)], Vec::new()).await;
+    server.send_batch(vec![opened(conn, Codec::Json)], Vec::new()).await;
     // A reply on another connection proves that the service has handled these events.
     server.ask(bob, chats("bob")).await;
     server.release();
