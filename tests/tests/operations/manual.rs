@@ -13,8 +13,19 @@ use wire::codec::Codec;
 
 /// Beginnings of lines that no test can run on every machine. `packages.rs` installs the package and talks to the server
 /// as systemd does, and the build is what all tests run.
-const ELSEWHERE: [&str; 8] =
-    ["apt ", "systemctl ", "samira-node ", "[Service]", "LoadCredential=", "Environment=", "cargo ", "install "];
+const ELSEWHERE: &[&str] = &[
+    "apt ",
+    "systemctl ",
+    "samira-node ",
+    "[Service]",
+    "LoadCredential=",
+    "Environment=",
+    "cargo ",
+    "install ",
+    // The first runs on a pre-release build. `storage/pre_release.rs` restores such a backup.
+    "node backup samira.backup --with-authority",
+    "node restore samira.backup",
+];
 
 /// All pages of the manual, concatenated, and the commands that have been run.
 struct Page {
