@@ -1,4 +1,4 @@
-//! Time that it takes to apply batches of short messages to a state on disk, each batch in one transaction.
+//! Benchmarks applying batches of short messages to an on-disk state, one transaction per batch.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -176,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn manual_clock_is_shared_by_its_copies() {
+    fn manual_clock_is_shared_by_its_clones() {
         let clock = Clock::manual(7);
         let (copy, start) = (clock, clock.monotonic());
         assert_eq!((copy.monotonic(), copy.unix_ms()), (start, 7));

@@ -334,7 +334,7 @@ fn serve(args: RunArgs) -> Outcome {
         Ok(Err(error)) => error.into(),
         Err(panicked) => run::RunError::Internal(panicked.to_string()).into(),
     };
-    // Nothing is cleaned up after a failure. Dropping the runtime would wait for a disk that hangs, and flush data that
+    // Nothing is cleaned up after a failure. Dropping the runtime would wait for a disk that hangs, and write data that
     // may be wrong.
     std::mem::forget(runtime);
     Err(failure)

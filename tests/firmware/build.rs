@@ -1,4 +1,4 @@
-//! Links with the script of the board.
+//! Passes the board's linker script to the linker.
 
 fn main() {
     println!("cargo::rustc-link-arg=-Tboard.x");

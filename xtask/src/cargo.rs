@@ -1,4 +1,4 @@
-//! Calls of cargo, and directories of the repository.
+//! Helpers to run cargo and locate the repository's directories.
 
 use std::ffi::{OsStr, OsString};
 use std::fs;

@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn libfuzzers_figures_are_read() {
+    fn parses_libfuzzer_statistics() {
         let mut figures = Figures::default();
         figures.read("INFO: seed corpus: files: 158 min: 1b max: 4432b total: 9b rss: 30Mb");
         assert_eq!(figures, Figures::default());
@@ -170,7 +170,7 @@ mod tests {
 
     /// Every target has a program, and every program has a target.
     #[test]
-    fn targets_and_programs_agree() {
+    fn fuzz_targets_match_their_binaries() {
         let programs = crate::cargo::files_in(&root().join("tests/fuzz/fuzz_targets")).unwrap();
         let programs: Vec<_> = programs.iter().map(|path| path.file_stem().unwrap().to_str().unwrap()).collect();
         let mut targets: Vec<_> = TARGETS.iter().map(|target| target.name).collect();

@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_command_has_a_line_about_it() {
+    fn every_command_has_a_help_summary() {
         Cli::command().debug_assert();
         for command in Cli::command().get_subcommands() {
             assert!(command.get_about().is_some(), "{}", command.get_name());

@@ -1,4 +1,4 @@
-//! Runs of other programs. In a long command each is a step, which prints its title and its time.
+//! Runs subprocesses. In a long command each is a step, which prints its title and duration.
 
 use std::path::Path;
 use std::process::Command;

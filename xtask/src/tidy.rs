@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn rejects_a_search_that_a_timestamp_can_satisfy() {
+    fn rejects_log_assertions_that_could_match_a_timestamp() {
         assert_eq!(found("tests/tests/x.rs", r#"assert!(log.contains("up") && !log.contains("120"));"#).len(), 1);
         assert!(found("tests/tests/x.rs", r#"assert!(!log.contains("error 120"));"#).is_empty());
     }

@@ -1,4 +1,4 @@
-//! What the engine needs from the storage of a profile.
+//! The storage interface that the engine needs from a profile.
 
 use wire::v2::item::Token;
 

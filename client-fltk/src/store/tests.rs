@@ -175,7 +175,7 @@ fn migration_keeps_queued_writes() {
 }
 
 #[test]
-fn records_and_pending_records_keep_all_their_bits() {
+fn records_and_pending_records_round_trip_losslessly() {
     let mut db = Db::new();
     let write = Write::new(Request::ViewLimit(Default::default()), Some(record("pending", u64::MAX, 1 << 63)));
     let applied = Outgoing { key: 1, seq: 1, write, created_ms: 7, state: WriteState::Applied };
@@ -184,7 +184,7 @@ fn records_and_pending_records_keep_all_their_bits() {
 }
 
 #[test]
-fn every_kind_of_write_survives() {
+fn every_kind_of_queued_write_survives_reopen() {
     let mut db = Db::new();
     let mut deltas = vec![account(), Delta::Draft { conversation: 3, text: "begun".into() }];
     deltas.extend(outbox_of_version_2().into_iter().map(Delta::Queued));
@@ -212,7 +212,7 @@ fn previous_devices_sequence_number_matches_no_write() {
 }
 
 #[test]
-fn covered_message_is_pruned_from_the_stored_outbox() {
+fn acked_message_leaves_the_stored_outbox_once_its_range_is_fetched() {
     let mut db = Db::new();
     let write = Write::Send { to: Target::Conversation(2), text: "x".into() };
     let queued = Outgoing { key: 2, seq: 0, write, created_ms: 7, state: WriteState::Queued };

@@ -1,4 +1,4 @@
-//! The lookups that the rules need from storage, and the only way in which they may change the state.
+//! The storage interface of the state machine: lookups, and the changes that rules may make.
 //!
 //! Every change of a row is a [`Change`], passed to storage in order. So the chained hash covers everything that
 //! happens to the state. Storage may buffer changes, such as the counters of a conversation, until its transaction

@@ -181,10 +181,10 @@ pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, 
 }
 
 /// Makes a backup like [`make`], and writes it to `output`. SQLite cannot write to a pipe, so the data directory holds
-/// a temporary copy.
+/// a temporary snapshot.
 ///
 /// # Errors
-/// [`BackupError`] if there is no node, if its state cannot be read, or if the copy or `output` cannot be written.
+/// [`BackupError`] if there is no node, if its state cannot be read, or if the snapshot or `output` cannot be written.
 pub fn stream(data: &Path, mut output: File, options: Options<'_>) -> Result<Manifest, BackupError> {
     let (part, manifest) = write(data, data, options)?;
     let mut backup = File::open(&part.path).map_err(BackupError::file(&part.path))?;

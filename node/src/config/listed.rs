@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_differs_is_listed() {
+    fn only_changed_settings_are_listed() {
         let old = Config::resolve(RunArgs::default()).unwrap();
         let new = Config { signup: Signup::Closed, ..old.clone() };
         assert_eq!(changed(&old, &old), []);

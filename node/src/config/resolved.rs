@@ -1,4 +1,4 @@
-//! The checked configuration, made of flags, environment, file and defaults.
+//! The validated configuration, merged from flags, environment, file and defaults.
 
 use std::io::{self, BufRead as _, Read as _};
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};

@@ -245,7 +245,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_incomplete_message_of_a_stream_counts() {
+    fn stream_is_charged_only_for_its_incomplete_message() {
         let message = |length: u8| [&[0, 0, 0, 0, length][..], &vec![7; usize::from(length)]].concat();
         let stream = [message(3), message(0), message(200), message(9)].concat();
         for chunk in 1..=stream.len() {

@@ -1,4 +1,4 @@
-//! Refusals as gRPC statuses, by one table for both packages. The trailers hold the code of wire.md.
+//! Maps errors to gRPC statuses for both packages. The trailers carry the error code of wire.md.
 
 use tonic::metadata::MetadataValue;
 use tonic::{Code as Grpc, Status};
@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_code_has_the_status_that_leads_to_its_remedy() {
+    fn grpc_status_matches_the_remedy_of_each_error_code() {
         for &code in Code::ALL {
             let status = status(&Error { code, text: "why", retry_ms: 7 });
             let retried = matches!(status.code(), Grpc::Unavailable | Grpc::ResourceExhausted | Grpc::Aborted);

@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_survivor_that_is_no_longer_a_member_is_told_to_join_again() {
+    fn removed_survivor_gets_advice_to_rejoin() {
         // Every answer lists only the address of server 1.
         let Declined(member) = check("-L-", Some(1)).unwrap_err();
         assert!(member.contains("Start this server normally"), "{member}");
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn the_warning_names_silent_and_running_servers() {
+    fn warning_lists_unreachable_and_running_servers() {
         let text = check("-f---", Some(1)).unwrap();
         assert!(text.contains("No answer from: n3 (h:3), n4 (h:4), n5 (h:5)."), "{text}");
         assert!(text.contains("without a majority: n2 (h:2)."), "{text}");

@@ -1,4 +1,4 @@
-//! Text that the administrative commands print.
+//! Output formatting for the administrative commands.
 
 use std::fmt::Write;
 use std::path::Path;

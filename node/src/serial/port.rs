@@ -1,4 +1,4 @@
-//! A terminal device or a socket, as bytes in both directions. All errors are those of the system.
+//! Byte stream I/O over a terminal device or a socket. All errors are OS errors.
 
 use std::io;
 use std::os::fd::OwnedFd;

@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn no_report_overtakes_one_that_was_dropped() {
+    async fn overflowed_queue_drops_effects_until_the_gap_is_handled() {
         let (Listener { notify, .. }, AppliedQueue { mut queue, gap, .. }) = applied_queue();
         (0..=EFFECTS_MAX).for_each(|_| notify(Applied::Replaced));
         while queue.try_recv().is_ok() {}

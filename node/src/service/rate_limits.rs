@@ -191,7 +191,7 @@ impl RateLimits {
         })
     }
 
-    /// Whether others are notified that `user` begins or ends typing. Repeated notices beyond [`TYPING_RATE`] are
+    /// Whether others are notified that `user` begins or ends typing. Typing events beyond [`TYPING_RATE`] are
     /// dropped, because they contain nothing new.
     pub(crate) fn allow_typing(&self, user: u64, conversation: u64, on: bool) -> bool {
         self.with(RateKind::Requests, |state, now| state.typing.take((user, conversation, on), 1, now)).is_ok()
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_conversation_counts_once() {
+    fn reopening_a_conversation_does_not_count_against_the_rate_limit() {
         let rate_limits = at(Rates { conversations: Rate::over(2, 1, 3600), ..Rates::OFF });
         for conversation in [1, 1, 2] {
             assert_eq!(rate_limits.may_open(1), Ok(()));

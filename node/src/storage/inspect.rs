@@ -35,7 +35,7 @@ impl Inspector {
         Ok(Inspector { connection: schema::open_reader(path)?, path: path.to_owned() })
     }
 
-    /// Opens a backup or another immutable copy. This takes no locks and writes nothing, so it works on read-only media
+    /// Opens an immutable backup or snapshot. This takes no locks and writes nothing, so it works on read-only media
     /// and on network file systems without locking. A pre-release state is accepted if it can be imported.
     pub fn of_copy(path: &Path) -> Result<Inspector, OpenError> {
         let connection = schema::open_any_version(path, Path::new(&schema::uri(path, "immutable=1")))?;

@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn a_state_behind_the_purged_log_is_damaged() {
+    fn state_older_than_the_purged_log_is_reported_as_corrupt() {
         let state = Path::new("state.db");
         let at = |index| Some(LogId { term: 1, node: 1, index });
         check_positions(state, None, None).unwrap();

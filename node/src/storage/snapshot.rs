@@ -141,7 +141,7 @@ impl StateFiles {
     /// A failure does not stop the node, even if the disk is full. The follower that needs the snapshot waits longer.
     ///
     /// # Errors
-    /// [`CopyError`] if the database cannot be read, or the copy cannot be written.
+    /// [`CopyError`] if the database cannot be read, or the snapshot cannot be written.
     pub fn copy(&self) -> Result<SnapshotFile, CopyError> {
         self.try_copy().inspect_err(|error| {
             let error = crate::causes::causes(error);

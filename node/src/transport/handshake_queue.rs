@@ -1,4 +1,4 @@
-//! Fair queue of connections whose ClientHello waits for an answer.
+//! Fair queue of pending TLS handshakes.
 //!
 //! The answer costs a key exchange and a signature, while a client can replay one ClientHello for free. So subnets are
 //! served round-robin, and each has a rate limit. One above its rate is delayed and not refused, because it may be a
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn a_school_behind_one_address_connects_and_fails_over_without_delay() {
+    fn many_clients_at_one_nat_address_connect_and_fail_over_without_delay() {
         let (mut queue, now) = (HandshakeQueue::new(), Clock::system().monotonic());
         for _ in 0..3 {
             (0..300).for_each(|slot| _ = queue.push(SCHOOL, slot));

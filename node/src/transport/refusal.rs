@@ -1,4 +1,4 @@
-//! Last messages to connections that the transport refuses or closes without the service.
+//! Error frames for connections that the transport refuses or closes without involving the service.
 
 use wire::codec::Codec;
 use wire::legacy::reply::{HelloReply, Status};
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_in_json_is_a_line() {
+    fn json_refusal_ends_with_a_line_feed() {
         for refusal in [Refusal::Capacity, Refusal::PlaintextRemote, Refusal::PlaintextOff] {
             for codec in [Codec::Json, Codec::Json2] {
                 let mut bytes = refusal.encode(codec);

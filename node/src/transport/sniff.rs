@@ -1,4 +1,4 @@
-//! Recognition of the protocol by the first bytes of a connection, and once more by the first bytes inside TLS.
+//! Protocol detection from the first bytes of a connection, repeated inside TLS.
 //!
 //! | first bytes | protocol |
 //! |---|---|
@@ -82,7 +82,7 @@ mod tests {
     const BY_NAME: Layer = Layer::Inside { asks_for_v2: true };
 
     #[test]
-    fn first_bytes_decide() {
+    fn protocol_is_detected_from_the_first_bytes() {
         let check = |bytes: &[u8], expected: [Sniffed; 3]| {
             assert_eq!([Layer::Outside, INSIDE, BY_NAME].map(|layer| sniff(bytes, layer)), expected, "{bytes:02x?}");
         };
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn every_other_first_byte_is_refused() {
+    fn unknown_first_byte_is_refused() {
         for byte in 0..=u8::MAX {
             if !b"{ \t\r\n\x07\x16\xa2P".contains(&byte) && byte != WATCH_PREFACE {
                 for layer in [Layer::Outside, INSIDE, BY_NAME] {

@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn code_survives_its_text_form_in_any_case() {
+    fn join_code_round_trips_case_insensitively() {
         let code = JoinCode::generate(Pin([7; 16]), Entropy::system()).unwrap();
         let text = code.to_string();
         assert_eq!(text.parse(), Ok(code.clone()));

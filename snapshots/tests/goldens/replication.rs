@@ -63,7 +63,7 @@ struct Declared<O> {
 }
 
 #[test]
-fn every_op() {
+fn ops_match_the_goldens() {
     let mut covered = Vec::new();
     macro_rules! goldens {
         ($($name:ident: $op:expr,)+) => {$(
@@ -111,7 +111,7 @@ fn every_op() {
 }
 
 #[test]
-fn every_command() {
+fn commands_match_the_goldens() {
     let write = |auth| Command::Write { auth, op: RawOp { tag: 7, bytes: b"\x09\x01" } };
     let commands = [
         ("write_sequenced", write(Auth::Sequenced { device: DEVICE, seq: 300 })),
@@ -145,14 +145,14 @@ fn every_command() {
 }
 
 #[test]
-fn batches() {
+fn batches_match_the_goldens() {
     let run = Run { writer: WRITER, first_seq: 41, count: 1, commands: b"\x01\x01\x01" };
     let batch = Batch { cluster_version: 1, time_ms: 1_795_348_800_000, runs: vec![run] };
     golden("batch", &batch, &mut Vec::new());
 }
 
 #[test]
-fn outcomes() {
+fn outcomes_match_the_goldens() {
     for (name, outcome) in [
         ("outcome_done", Outcome::Done),
         ("outcome_user_created", Outcome::UserCreated { user: 5 }),
@@ -167,7 +167,7 @@ fn outcomes() {
 }
 
 #[test]
-fn refusals() {
+fn refusals_match_the_goldens() {
     for (name, refusal) in [
         ("refusal_name_taken", Refusal::NameTaken),
         ("refusal_no_such_user", Refusal::NoSuchUser),
@@ -197,7 +197,7 @@ fn refusals() {
 }
 
 #[test]
-fn entries() {
+fn entries_match_the_goldens() {
     for (name, payload) in [
         ("entry_blank", Payload::Blank),
         ("entry_batch", Payload::Batch(b"\x01\x01")),
@@ -208,7 +208,7 @@ fn entries() {
 }
 
 #[test]
-fn hello_between_peers() {
+fn peer_handshake_matches_the_goldens() {
     owned("peer_datagram_heartbeat", &Datagram::Heartbeat { vote: VOTE, leader_commit: Some(LOG_ID) });
     owned("peer_datagram_acknowledged", &Datagram::Acknowledged { vote: VOTE });
     let hello = Hello {
@@ -226,7 +226,7 @@ fn hello_between_peers() {
 }
 
 #[test]
-fn peer_requests() {
+fn peer_requests_match_the_goldens() {
     let entries = vec![
         Entry { log_id: LOG_ID, payload: Payload::Blank },
         Entry { log_id: LogId { index: 301, ..LOG_ID }, payload: Payload::Batch(b"\x01\x01") },
@@ -279,7 +279,7 @@ fn settings() -> ClusterSettings {
 }
 
 #[test]
-fn peer_replies() {
+fn peer_replies_match_the_goldens() {
     let outcomes = vec![vec![Outcome::Done, Outcome::Refused(Refusal::NotYours)], vec![]];
     for (name, reply) in [
         ("peer_reply_vote", PeerReply::Vote { vote: VOTE, granted: true, last_log_id: None }),
@@ -308,7 +308,7 @@ fn peer_replies() {
 }
 
 #[test]
-fn joining() {
+fn join_messages_match_the_goldens() {
     owned("join_request", &JoinRequest { secret: vec![1; 16], csr: vec![0x30, 0x82], member: member(), named: true });
     let admitted = JoinReply::Admitted {
         cluster_id: "samira-0123456789abcdef".into(),

@@ -34,13 +34,13 @@ const MESSAGES: [ListedMessage<&str>; 2] = [
 ];
 
 #[test]
-fn handshake() {
+fn handshake_replies_match_the_goldens() {
     let reply = HelloReply { status: Status::Connected, message: Shown(Welcome("client-1")) };
     golden!("reply_hello", reply, HelloReply<&str>);
 }
 
 #[test]
-fn actions_without_data() {
+fn actions_without_data_match_the_goldens() {
     for name in [
         "reply_signup",
         "reply_delete_user",
@@ -55,7 +55,7 @@ fn actions_without_data() {
 }
 
 #[test]
-fn login() {
+fn login_replies_match_the_goldens() {
     let reply =
         LoginReply { success: true, error_message: "", user_id: 1, nickname: "Älice", view_limit: 6, stale: false };
     golden!("reply_login", reply, LoginReply<&str>);
@@ -63,7 +63,7 @@ fn login() {
 }
 
 #[test]
-fn get_chats() {
+fn get_chats_replies_match_the_goldens() {
     let reply = ChatsReply { success: true, chats: Items(CHATS.iter()), error_message: "", stale: false };
     golden!("reply_get_chats", reply, ChatsReply<Vec<Chat<&str>>, &str>);
     let reply = ChatsReply { stale: true, ..reply };
@@ -73,7 +73,7 @@ fn get_chats() {
 }
 
 #[test]
-fn users() {
+fn user_lists_match_the_goldens() {
     let reply = UsersReply { success: true, users: ["Quote'd", "böb"], error_message: "", stale: false };
     golden!("reply_get_all_users", reply, UsersReply<Vec<&str>, &str>);
     golden!("reply_get_users_to_display", reply, UsersReply<Vec<&str>, &str>);
@@ -82,20 +82,20 @@ fn users() {
 }
 
 #[test]
-fn get_user_message_limit() {
+fn message_limit_replies_match_the_goldens() {
     let reply = LimitReply { message_limit: Shown(6), error_message: "", stale: false };
     golden!("reply_get_user_message_limit", reply, LimitReply<&str, &str>);
     golden!("reply_get_user_message_limit_stale", LimitReply { stale: true, ..reply }, LimitReply<&str, &str>);
 }
 
 #[test]
-fn start_chat() {
+fn start_chat_replies_match_the_goldens() {
     let reply = StartChatReply { success: true, chat_id: "alice_bob", error_message: "" };
     golden!("reply_start_chat", reply, StartChatReply<&str>);
 }
 
 #[test]
-fn get_messages() {
+fn get_messages_replies_match_the_goldens() {
     let reply = MessagesReply { success: Some(true), messages: &MESSAGES, error_message: "", stale: false };
     golden!("reply_get_messages", reply, MessagesReply<Vec<ListedMessage<&str>>, &str>);
     let reply = MessagesReply { stale: true, ..reply };
@@ -112,7 +112,7 @@ const OF_HANDSHAKES: &[&str] =
     &[text::AT_CAPACITY, text::CLIENT_ID_REQUIRED, text::PLAINTEXT_OFF, text::PLAINTEXT_REMOTE];
 
 #[test]
-fn every_fixed_refusal() {
+fn fixed_refusals_match_the_goldens() {
     for (name, text) in text::ALL {
         let name = format!("error_{}", name.to_lowercase());
         if *text == text::INVALID_PAYLOAD {
@@ -129,7 +129,7 @@ fn every_fixed_refusal() {
 }
 
 #[test]
-fn every_parameterized_refusal() {
+fn parameterized_refusals_match_the_goldens() {
     golden!("error_peer_gone", Outcome::refused(Shown(PeerGone("nobody"))), Outcome<&str>);
     golden!("error_not_you", Outcome::refused(Shown(NotYou("alice"))), Outcome<&str>);
     let name = NameRefused { which: "nickname", reason: "is too long" };

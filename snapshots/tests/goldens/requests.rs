@@ -8,7 +8,7 @@ use wire::legacy::{Hello, Request};
 const PASSWORD: &str = "2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b";
 
 #[test]
-fn handshake() {
+fn handshakes_match_the_goldens() {
     golden!("request_hello", Hello::new("client-1"), Hello<'_>);
 }
 
@@ -17,7 +17,7 @@ fn check(name: &str, request: Request<'_>) {
 }
 
 #[test]
-fn account_requests() {
+fn account_requests_match_the_goldens() {
     let (username, password) = (|| "alice".into(), || PASSWORD.into());
     check("signup", Request::Signup { username: username(), nickname: "Älice 🔥".into(), password: password() });
     check("login", Request::Login { username: username(), password: password() });
@@ -31,7 +31,7 @@ fn account_requests() {
 }
 
 #[test]
-fn user_list_requests() {
+fn user_list_requests_match_the_goldens() {
     check("get_all_users", Request::GetAllUsers { exclude_username: "alice".into() });
     check("get_all_users_without_exclude_username", Request::GetAllUsers { exclude_username: Field::Missing });
     let search = |page, current_page| Request::GetUsersToDisplay {
@@ -46,7 +46,7 @@ fn user_list_requests() {
 }
 
 #[test]
-fn conversation_requests() {
+fn conversation_requests_match_the_goldens() {
     check("get_chats", Request::GetChats { user_id: "alice".into() });
     check("start_chat", Request::StartChat { current_user: "alice".into(), other_user: "bob".into() });
     let chat_ids = ChatIds::from_slice(&["alice_bob", "alice_carol"]).expect("two fit").into();
@@ -54,7 +54,7 @@ fn conversation_requests() {
 }
 
 #[test]
-fn message_requests() {
+fn message_requests_match_the_goldens() {
     let get = |chat_id| Request::GetMessages { chat_id, current_user: "bob".into() };
     check("get_messages", get("alice_bob".into()));
     check("get_messages_by_list", get(ChatKey { id: "alice_bob", in_list: true }.into()));
@@ -68,6 +68,6 @@ fn message_requests() {
 }
 
 #[test]
-fn unknown_request() {
+fn unknown_requests_match_the_goldens() {
     check("unknown", Request::Unknown);
 }

@@ -11,7 +11,7 @@ fn rows(name: &str, bytes: &[u8]) -> String {
 }
 
 #[test]
-fn packets_of_a_connection() {
+fn serial_packets_match_the_goldens() {
     let (key, now, mut out) = (LinkKey([7; 32]), Millis::default(), Packet::default());
     let (mut caller, mut listener, mut text) = (Caller::new(12, key, 1 << 32 | 1), Listener::default(), String::new());
     let mut travel = |name, bytes: &[u8]| {
@@ -34,7 +34,7 @@ fn packets_of_a_connection() {
 }
 
 #[test]
-fn record_of_a_device() {
+fn device_record_matches_the_golden() {
     let key = Key { cluster: *b"0123456789abcdef", device: 12, token: Token([0xaa; 24]), link: [7; 32] };
     let (receive, transmit, record) = (&mut [0; 512], &mut [0; 64], &mut [0; 128]);
     let mut device = Device::new(&key, Buffers { receive, transmit, record }, 5).unwrap();

@@ -237,25 +237,25 @@ fn event(name: &str, event: Event<'_>) {
 }
 
 #[test]
-fn every_request() {
+fn requests_match_the_goldens() {
     assert_eq!(requests().iter().map(Request::name).collect::<Vec<_>>(), Request::NAMES);
     requests().into_iter().for_each(|body| request(body.name(), 7, body));
 }
 
 #[test]
-fn every_reply() {
+fn replies_match_the_goldens() {
     assert_eq!(replies().iter().map(Reply::name).collect::<Vec<_>>(), Reply::NAMES);
     replies().into_iter().for_each(|body| reply(body.name(), body));
 }
 
 #[test]
-fn every_event() {
+fn events_match_the_goldens() {
     assert_eq!(events().iter().map(Event::name).collect::<Vec<_>>(), Event::NAMES);
     events().into_iter().for_each(|body| event(body.name(), body));
 }
 
 #[test]
-fn special_cases() {
+fn special_cases_match_the_goldens() {
     event("nodes_new_pin", Event::Nodes(event::Nodes { nodes: list([]), pin: "mfrggzdfmztwq2lknnwg23tpoa" }));
     let send = request::Send { username: "bob", text: UNICODE, seq: 1, ..Default::default() };
     request("send_unicode", 0, Request::Send(send));
@@ -275,7 +275,7 @@ fn special_cases() {
 }
 
 #[test]
-fn small_frames() {
+fn small_frames_match_the_goldens() {
     request(
         "hello_small",
         1,

@@ -1,4 +1,4 @@
-//! Chooses the chip by the target, and writes its memory for the linker. A debug probe loads real chips into their RAM.
+//! Selects the chip for the target and writes its linker memory layout. A debug probe loads real chips into their RAM.
 
 use std::path::PathBuf;
 use std::{env, fs, io};

@@ -157,7 +157,7 @@ fn a_full_disk_and_a_failing_one_refuse_writes() {
 }
 
 #[test]
-fn a_killed_process_closes_its_connections_and_a_machine_without_power_is_silent() {
+fn kill_closes_connections_but_power_loss_sends_nothing() {
     for (has_power, expected) in [(true, Ok(0)), (false, Err(ErrorKind::WouldBlock))] {
         simulated(0, move || {
             let (listener, machine) = (TcpListener::bind("127.0.0.1:1").unwrap(), Machine::new("other"));

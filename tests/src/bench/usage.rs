@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::now;
 
-/// Average number of cores in use, and flushes of the disk.
+/// Average number of cores in use, and cache flushes of the disk.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct Usage {
     /// Cores used by this program.
@@ -32,7 +32,7 @@ pub struct Meter {
     at_begin: Counters,
 }
 
-/// Ticks of processor time, and flushes, since the machine started.
+/// Ticks of processor time, and cache flushes, since the machine started.
 #[derive(Clone, Copy)]
 struct Counters {
     client: u64,

@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn each_kind_comes_once_before_any_comes_again() {
+    fn every_fault_kind_runs_before_any_repeats() {
         for (nodes, long) in [(3, false), (3, true), (5, true)] {
             let kinds = Schedule::new(0, nodes, long, None).unwrap().kinds;
             let names: BTreeSet<_> = kinds.iter().map(Fault::to_string).collect();

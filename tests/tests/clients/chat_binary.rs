@@ -460,7 +460,7 @@ fn no_color_turns_escape_sequences_off() {
 }
 
 #[test]
-fn tail_prints_new_messages_whose_numbers_a_lost_history_has_used() {
+fn tail_prints_messages_that_reuse_numbers_after_a_rollback() {
     let (cluster, [ann]) = signed_up(1, ["ann"]);
     let (node, copy) = (&cluster.nodes[0], tempfile::tempdir().unwrap());
     let connect = || tests::v2_client::Client::logged_in(node.address(), wire::codec::Codec::Json2, "bob").unwrap();

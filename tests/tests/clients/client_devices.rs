@@ -306,7 +306,7 @@ impl Backlog {
 }
 
 #[test]
-fn own_message_behind_a_backlog_is_shown_after_reading_elsewhere() {
+fn own_message_after_a_backlog_is_shown_after_reading_elsewhere() {
     let cluster = Cluster::start(3);
     let mut backlog = Backlog::start(&cluster);
     let conversation = backlog.conversation;

@@ -144,7 +144,7 @@ fn hotplugged_serial_port_is_served_until_the_key_is_revoked() {
 }
 
 #[test]
-fn a_board_that_postpones_answers_each_message_of_a_backlog_once() {
+fn board_with_a_full_outbox_answers_each_backlog_message_once() {
     let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
     let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
     let mut owner = Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "owner").unwrap();
@@ -183,7 +183,7 @@ fn serial_link_needs_both_the_link_key_and_the_token() {
 }
 
 #[test]
-fn waking_and_a_short_message_take_few_bytes() {
+fn wakeup_and_short_message_use_few_bytes() {
     let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
     let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
     let port = || TcpStream::connect(serial_address(&cluster.nodes[0])).unwrap();

@@ -344,7 +344,7 @@ fn with_json_logs_everything_on_standard_output_is_json() {
 }
 
 #[test]
-fn status_and_members_show_the_quorum_and_warn_at_its_edge() {
+fn status_and_members_show_the_quorum_and_warn_if_it_is_at_risk() {
     let mut cluster = Cluster::start(4);
     let leader = cluster.leader();
     let fine = cluster.nodes[leader].cli_stdout(&["status"]);

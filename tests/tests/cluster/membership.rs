@@ -1,4 +1,4 @@
-//! Servers that join a cluster, or are refused.
+//! Tests of accepted and refused joins.
 
 use tests::cluster::{Cluster, Join};
 use tests::faults::proxy::free_address;

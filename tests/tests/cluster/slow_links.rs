@@ -144,7 +144,7 @@ fn follower_catches_up_4_mb_at_100_megabits_and_survives_leader_loss() {
 }
 
 #[test]
-fn a_megabit_at_300_ms_still_writes_and_catches_up_without_an_election() {
+fn writes_and_catch_up_at_1_megabit_and_300_ms_cause_no_election() {
     let (cluster, network) = proxy::start(3);
     let (mut client, conversation) = at_the_leader(&cluster);
     let (leader, away) = (cluster.leader(), cluster.follower());

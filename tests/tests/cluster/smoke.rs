@@ -1,4 +1,4 @@
-//! A single node that starts, serves both codecs, idles and stops. If it cannot start, it reports the reason.
+//! Smoke tests of a single node: startup and its errors, both codecs, idling and shutdown.
 
 use tests::bench::usage::process_ticks;
 use tests::cluster::Cluster;
@@ -95,7 +95,7 @@ fn fragmented_request_and_half_closed_client_are_served() {
 }
 
 #[test]
-fn bad_bytes_end_only_their_own_connection() {
+fn malformed_input_closes_only_its_own_connection() {
     let mut cluster = Cluster::empty();
     let address = cluster.add_node().address();
     let mut other = Client::connect(address, Codec::Json).unwrap();

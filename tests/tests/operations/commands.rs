@@ -154,7 +154,7 @@ fn every_developer_command_in_the_migration_table_works() {
 }
 
 #[test]
-fn the_benchmark_of_growth_measures_each_size() {
+fn growth_benchmark_measures_each_size() {
     let cluster = tests::cluster::Cluster::start(3);
     for wanted in [100, 2000] {
         let row = tests::bench::growth::run(&cluster, wanted, drop).unwrap();
@@ -173,7 +173,7 @@ fn a_comparison_has_a_result_and_a_bar_for_each_load() {
 }
 
 #[test]
-fn no_row_goes_untested() {
+fn every_migration_table_row_is_tested() {
     let tested = ["start the first server", "add a replica", "start the client", "test", "benchmark", "show addresses"];
     assert_eq!(rows(), tested.len());
     assert!(tested.iter().all(|what| !row(what).is_empty()));

@@ -129,7 +129,7 @@ fn killing_the_command_leaves_no_node_behind() {
 }
 
 #[test]
-fn a_taken_port_is_explained() {
+fn port_in_use_is_reported() {
     let base_port = free_ports(29_000);
     let _taken = TcpListener::bind(("127.0.0.1", base_port + 1)).expect("it was free");
     let dir = tempfile::tempdir().expect("a temporary directory");

@@ -269,7 +269,7 @@ fn a_backup_during_a_ca_rotation_restores_both_cas() {
 }
 
 #[test]
-fn pruning_follows_the_log_and_not_the_clock() {
+fn backups_are_pruned_by_log_position_not_wall_clock() {
     let (place, mut clocks) = (tempfile::tempdir().unwrap(), Vec::new());
     let cluster = Cluster::start_prepared(1, |node| {
         clocks.push(WrongClock::under(node));

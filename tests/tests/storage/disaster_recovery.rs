@@ -256,7 +256,7 @@ fn a_backup_of_a_server_that_may_be_behind_comes_with_a_warning() {
 }
 
 #[test]
-fn a_backup_replaces_nothing_but_a_backup() {
+fn backup_overwrites_only_backup_files() {
     let cluster = Cluster::start(1);
     let dir = &cluster.nodes[0].dir;
     let backup = |file: &Path| node(&["backup", file.to_str().unwrap()], &[("--data-dir", dir)]).map(drop);
@@ -312,7 +312,7 @@ fn recover_keeps_all_data_of_the_survivor() {
 }
 
 #[test]
-fn a_running_server_is_not_recovered() {
+fn recover_refuses_a_running_server() {
     let cluster = Cluster::start(1);
     let refused = node(&["recover"], &[("--data-dir", &cluster.nodes[0].dir)]).unwrap_err();
     assert!(refused.contains("in use by another running node"), "{refused}");

@@ -69,7 +69,7 @@ fn failure_table_matches_the_tested_events() {
 }
 
 #[test]
-fn a_server_dies() {
+fn writes_resume_after_a_server_crash() {
     let cluster = Cluster::start(3);
     let load = Load::start(&cluster, 4);
     load.wait_for_more(100);
@@ -83,7 +83,7 @@ fn a_server_dies() {
 }
 
 #[test]
-fn the_disk_of_a_server_is_wiped() {
+fn writes_resume_after_a_disk_is_wiped() {
     let cluster = Cluster::start(3);
     let load = Load::start(&cluster, 4);
     let (lost, other) = (&cluster.nodes[cluster.follower()], &cluster.nodes[cluster.leader()]);
@@ -99,7 +99,7 @@ fn the_disk_of_a_server_is_wiped() {
 }
 
 #[test]
-fn the_databases_of_a_server_are_lost() {
+fn writes_resume_after_a_server_loses_its_databases() {
     let cluster = Cluster::start(3);
     let load = Load::start(&cluster, 4);
     let lost = &cluster.nodes[cluster.follower()];
@@ -114,7 +114,7 @@ fn the_databases_of_a_server_are_lost() {
 }
 
 #[test]
-fn a_disk_is_full() {
+fn writes_resume_after_a_full_disk() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 4);
     let full = cluster.leader();
@@ -130,7 +130,7 @@ fn a_disk_is_full() {
 }
 
 #[test]
-fn a_disk_is_slow() {
+fn writes_resume_after_a_slow_disk() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 4);
     let slow = cluster.leader();
@@ -147,7 +147,7 @@ fn a_disk_is_slow() {
 }
 
 #[test]
-fn two_of_three_servers_are_permanently_lost() {
+fn writes_resume_after_permanent_loss_of_two_of_three_servers() {
     let mut cluster = Cluster::start(3);
     Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     cluster.settle();
@@ -166,7 +166,7 @@ fn two_of_three_servers_are_permanently_lost() {
 }
 
 #[test]
-fn all_servers_are_gone() {
+fn writes_resume_after_loss_of_all_servers() {
     let mut cluster = Cluster::start(1);
     Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     let file = cluster.nodes[0].dir.with_extension("backup");
@@ -185,7 +185,7 @@ fn all_servers_are_gone() {
 }
 
 #[test]
-fn all_servers_get_other_addresses() {
+fn writes_resume_after_all_addresses_change() {
     let mut cluster = Cluster::start(3);
     cluster.stop();
     let began = now();
@@ -200,7 +200,7 @@ fn all_servers_get_other_addresses() {
 }
 
 #[test]
-fn a_clock_is_wrong() {
+fn writes_continue_with_a_wrong_clock() {
     let (cluster, clocks) = cluster_with_clocks(3);
     let load = Load::start(&cluster, 4);
     let (wrong, other) = (cluster.follower(), cluster.leader());
@@ -221,7 +221,7 @@ fn a_clock_is_wrong() {
 }
 
 #[test]
-fn the_network_is_partitioned() {
+fn writes_resume_after_a_network_partition() {
     let (cluster, network) = proxy::start(3);
     let load = Load::start(&cluster, 6);
     let alone = cluster.leader();
@@ -240,7 +240,7 @@ fn the_network_is_partitioned() {
 }
 
 #[test]
-fn a_machine_is_stolen() {
+fn writes_resume_after_a_machine_is_stolen() {
     let mut cluster = Cluster::start(3);
     let load = Load::start(&cluster, 4);
     let pin = |node: &Node| link(node).pin.unwrap().to_string();

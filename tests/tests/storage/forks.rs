@@ -107,7 +107,7 @@ fn a_live_majority_outlasts_a_restore_at_the_address_of_a_member() {
 }
 
 #[test]
-fn a_drill_at_the_address_of_a_member_is_a_separate_cluster() {
+fn restore_drill_at_a_member_address_is_a_separate_cluster() {
     let cluster = Cluster::start(3);
     let [a, b, _] = &cluster.nodes[..] else { unreachable!() };
     Client::signed_up(a.address(), Codec::Json, "ann").unwrap();

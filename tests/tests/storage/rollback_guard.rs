@@ -300,7 +300,7 @@ fn cold_start_detects_the_rolled_back_node() {
 }
 
 #[test]
-fn an_old_copy_stays_fenced_when_the_only_server_that_noticed_is_down() {
+fn rolled_back_node_stays_fenced_while_the_detecting_peer_is_down() {
     let mut fixture = Fixture::new();
     let newest = tempfile::tempdir().unwrap();
     let [leader, restored, late] = fixture.only_the_leader_has_all(|node, old| {
@@ -474,7 +474,7 @@ fn a_follower_that_differs_from_the_only_other_replica_stops() {
 }
 
 #[test]
-fn an_old_outcome_never_answers_a_new_write() {
+fn write_after_an_epoch_rollback_gets_no_stale_cached_outcome() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     Client::connect(node.address(), Codec::Json).unwrap().signup("ann").unwrap();
@@ -536,7 +536,7 @@ fn texts(conversation: &Conversation) -> Vec<String> {
 /// Both histories follow one snapshot and begin with an election for the same term. The device then returns to the
 /// first one, as when it moves between two forks.
 #[test]
-fn client_notices_a_rollback_of_all_servers_and_keeps_what_it_has_shown() {
+fn client_detects_a_cluster_rollback_and_keeps_local_history() {
     let (cluster, profile, all) = (Cluster::start(3), tempfile::tempdir().unwrap(), [0, 1, 2]);
     let mut ann = Device::signed_up(profile.path(), &cluster.nodes[0], "ann");
     ann.cut();

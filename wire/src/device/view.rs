@@ -1,4 +1,4 @@
-//! The part of a node's frames that a device needs. Every other key is checked and skipped, like one of a newer node.
+//! Decodes only the fields that a device needs. Other keys are validated and skipped, like unknown ones.
 
 use crate::samira2::keys;
 use crate::samira2::table::{InFrame, Input, Value};

@@ -1,4 +1,4 @@
-//! Scan for the end of a SAMIRA/1 dictionary. It counts the items that each open container still needs.
+//! Finds the end of a SAMIRA/1 dictionary. It counts the items that each open container still needs.
 
 use super::{Progress, too_long};
 use crate::error::{DecodeError, DecodeErrorKind};

@@ -1,4 +1,4 @@
-//! Scan for the end of a SAMIRA/2 frame, which the length at its front gives.
+//! Finds the end of a SAMIRA/2 frame from its length prefix.
 
 use super::{Progress, too_long};
 use crate::error::{DecodeError, DecodeErrorKind};

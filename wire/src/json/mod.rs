@@ -1,4 +1,4 @@
-//! JSON, the text codec of both dialects. Each has a writer's style of its own, and both have the same reader.
+//! JSON, the text codec of both dialects. They share the decoder and differ in output style.
 //!
 //! *Writer of the legacy dialect.* It matches the original system byte for byte. The separators are `", "` and `": "`.
 //! Text is ASCII alone, with `\uXXXX` in lowercase and surrogate pairs beyond the BMP. Floats look like Python's `repr`;

@@ -46,7 +46,7 @@ fn encoding_matches_python() {
 }
 
 #[test]
-fn the_compact_style_escapes_only_what_it_must() {
+fn compact_style_uses_minimal_escaping() {
     let text = "\u{0}\u{b}\u{1f}\u{7f}\u{80}\n\r\t\u{8}\u{c}\"\\/é🔥";
     let expected = "\"\\u0000\\u000b\\u001f\u{7f}\u{80}\\n\\r\\t\\b\\f\\\"\\\\/é🔥\"";
     assert_eq!(tests::encode(Codec::Json2, text), expected.as_bytes());
@@ -144,7 +144,7 @@ fn nesting_is_bounded() {
 }
 
 #[test]
-fn enums_take_both_forms() {
+fn unit_and_data_enum_variants_round_trip() {
     for (shape, json) in [
         (Shape::Dot, r#""Dot""#),
         (Shape::Line(7), r#"{"Line": 7}"#),

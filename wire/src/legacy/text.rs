@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_are_one_line_and_differ() {
+    fn reply_texts_are_single_line_and_unique() {
         for (index, (name, text)) in ALL.iter().enumerate() {
             assert!(!text.is_empty() && text.len() < LEGACY_REPLY_BYTES_MAX / 8, "{name}");
             assert!(!text.contains(char::is_control), "{name}");

@@ -113,7 +113,7 @@ fn name_keys_match_the_stored_ones() {
 
 proptest! {
     #[test]
-    fn a_name_finds_itself_however_it_is_typed(name in "[\\PC ]{1,20}") {
+    fn name_matches_its_equivalent_spellings(name in "[\\PC ]{1,20}") {
         let fold = found_by(&name);
         prop_assert_eq!(&found_by(&fold), &fold);
         let upper: String = name.to_uppercase();

@@ -1,4 +1,4 @@
-//! Tags, the first byte of every SAMIRA/1 value. The original system knows these alone, so none can be added.
+//! Tags, the first byte of every SAMIRA/1 value. The original system supports only these, so none can be added.
 
 /// Text: the number of its bytes as a `u32`, then UTF-8.
 pub const TEXT: u8 = 0x01;

@@ -56,7 +56,7 @@ fn keys_are_text_of_at_most_65535_bytes() {
 }
 
 #[test]
-fn enums_take_both_forms() {
+fn unit_and_data_enum_variants_round_trip() {
     for shape in [Shape::Dot, Shape::Line(7), Shape::Pair(1, true), Shape::Named { name: "n".to_string() }] {
         assert_eq!(from_slice::<Shape>(&encode(CODEC, &shape)), Ok(shape));
     }

@@ -1,4 +1,4 @@
-//! Keys of dictionaries. The names of the protocol take one byte, all other keys are text.
+//! Encoding of dictionary keys. Keys that the protocol defines take one byte; all others are sent as text.
 //!
 //! | first byte | key |
 //! |---|---|

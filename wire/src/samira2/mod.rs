@@ -1,4 +1,4 @@
-//! SAMIRA/2, the binary codec of the v2 dialect. It is as short as a format with a schema, and yet describes itself.
+//! SAMIRA/2, the binary codec of the v2 dialect. It is self-describing, yet as compact as a schema-based format.
 //!
 //! A message is one dictionary, written as its pairs alone. The pairs end where the frame ends, so the message needs
 //! neither a tag nor a count. [`tag`] lists the forms of values, and [`keys`] those of keys. As a serde format it

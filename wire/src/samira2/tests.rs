@@ -120,7 +120,7 @@ impl Serialize for Raw<'_> {
 }
 
 #[test]
-fn keys_have_one_form_each() {
+fn each_key_has_one_encoding() {
     let map = |key: &str| encode(CODEC, &BTreeMap::from([(key, ())]));
     assert_eq!(map("id"), unhex("00 a6"));
     assert_eq!(map("life"), unhex("7f a6"));
@@ -158,7 +158,7 @@ fn keys_of_older_and_newer_peers_are_understood() {
 }
 
 #[test]
-fn unknown_or_wrong_lengths_are_patched() {
+fn encoder_corrects_missing_or_wrong_length_hints() {
     /// List that announces a number of items of its own choice, right or wrong.
     struct Announced<'a>(&'a [u8], Option<usize>);
 
@@ -214,7 +214,7 @@ fn a_message_is_a_dictionary() {
 }
 
 #[test]
-fn enums_take_both_forms() {
+fn unit_and_data_enum_variants_round_trip() {
     for shape in [Shape::Line(7), Shape::Pair(1, true), Shape::Named { name: "n".to_string() }] {
         assert_eq!(from_slice::<Shape>(&encode(CODEC, &shape)), Ok(shape.clone()));
         assert_eq!(read(&message(&value(shape.clone()))), Ok(shape));

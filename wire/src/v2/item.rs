@@ -1,4 +1,4 @@
-//! Items that requests, replies and events are made of.
+//! Data types shared by requests, replies and events.
 
 use core::fmt;
 

@@ -159,7 +159,7 @@ fn nothing_is_sent_before_its_record_is_stored() {
 }
 
 #[test]
-fn a_day_of_noise_loses_and_duplicates_nothing() {
+fn a_day_of_link_noise_loses_and_duplicates_nothing() {
     let mut node = on_serial_link();
     let mut board = online(Sealed::new, &mut node);
     node.noise = 1000;

@@ -13,7 +13,7 @@ use rig::node::{Join, Process, Ready, log_path};
 use rig::wait::now;
 use rustix::process::Signal;
 
-/// Time limit from a node's start until it serves clients. A node that joins has to copy the whole state.
+/// Time limit from a node's start until it serves clients. A node that joins has to fetch the whole state.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Number of log lines that are shown when a node fails to start.

@@ -1,4 +1,4 @@
-//! Text of the table: rows for a terminal, or one line for each change.
+//! Renders the status table: rows on a terminal, otherwise one line per change.
 
 use super::node::Node;
 

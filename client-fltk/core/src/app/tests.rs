@@ -545,7 +545,7 @@ fn history_page_fills_its_gap() {
 proptest! {
     /// The rows from the last one up and from the first one down are the same, whatever is held, deleted or missing.
     #[test]
-    fn walking_up_and_down_visits_the_same_rows(
+    fn timeline_rows_are_the_same_in_both_directions(
         held in proptest::collection::btree_map(1_u64..40, any::<bool>(), 0..30),
         ranges in proptest::collection::vec((1_u64..40, 0_u64..10), 0..6),
         cleared in 0_u64..10,

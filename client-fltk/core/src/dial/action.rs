@@ -1,4 +1,4 @@
-//! The I/O that a [`Dialler`](super::Dialler) asks for, and the errors that it gets back.
+//! I/O actions of a [`Dialler`](super::Dialler), and their errors.
 
 use std::collections::VecDeque;
 

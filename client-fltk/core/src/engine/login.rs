@@ -251,12 +251,12 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_token_is_not_blamed_on_a_restore_alone() {
+    fn invalid_token_error_mentions_a_password_change() {
         assert!(logged_out(Code::BadToken, "").contains("password change"));
     }
 
     #[test]
-    fn a_password_is_kept_only_without_a_token() {
+    fn password_is_cached_only_if_login_returns_no_token() {
         for (token, expected) in [(Some(Token([1; TOKEN_BYTES])), false), (None, true)] {
             let mut login = wanted(None);
             login.logged_in(&Session { token, ..Session::default() });

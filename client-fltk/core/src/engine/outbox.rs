@@ -639,7 +639,7 @@ mod tests {
     }
 
     #[test]
-    fn request_of_a_newer_release_is_replaced_by_a_blank() {
+    fn unknown_queued_request_is_sent_as_a_no_op() {
         let (mut local, mut outbox) = with_record();
         // The key `df` is beyond the table of keys, and `90` is an empty dictionary.
         local.model.outbox.get_mut(&2).unwrap().write = Write::from_bytes(&[0xdf, 0x90], None).unwrap();

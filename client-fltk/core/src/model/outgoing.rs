@@ -244,7 +244,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn stored_message_keeps_the_name_that_is_not_sent() {
+    fn recipient_name_is_stored_but_only_the_id_is_sent() {
         let write = Write::Send { to: Target::Account { user: 9, username: "bo".into() }, text: "x".into() };
         assert_eq!(Write::from_bytes(&write.to_bytes(), None).as_ref(), Some(&write));
         let sent = request::Send { user: 9, text: "x", seq: 4, ..request::Send::default() };

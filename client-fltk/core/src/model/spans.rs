@@ -63,7 +63,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn behaves_like_a_set(steps in proptest::collection::vec((0_u64..40, 0_u64..6, any::<bool>()), 0..30)) {
+        fn matches_a_reference_set(steps in proptest::collection::vec((0_u64..40, 0_u64..6, any::<bool>()), 0..30)) {
             let (mut spans, mut set) = (Spans::default(), BTreeSet::new());
             for (first, length, cut) in steps {
                 if cut && length == 0 {

@@ -340,7 +340,7 @@ fn hash_covers_only_replicated_state() {
 }
 
 #[test]
-fn names_and_titles() {
+fn formats_display_names_and_conversation_titles() {
     let mut model = model();
     model.apply(&Delta::Conversation(summary(&[ME, BO, CY], 0, 0)));
     assert_eq!((model.title(CHAT), model.title(99)), ("U2, U3".into(), "#99".into()));

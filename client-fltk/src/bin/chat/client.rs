@@ -391,7 +391,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_parses_unambiguously() {
+    fn recipient_argument_parses_unambiguously() {
         let check = |text, expected: Option<Who<'_>>| assert_eq!(Who::parse(text).ok(), expected, "{text}");
         check("#1", Some(Who::Conversation(1)));
         check("ann", Some(Who::Person("ann")));

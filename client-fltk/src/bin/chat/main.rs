@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn times_have_units() {
+    fn duration_arguments_have_units() {
         let check =
             |text, expected: Option<u64>| assert_eq!(duration(text).ok().map(|time| time.as_millis() as u64), expected);
         check("10s", Some(10_000));

@@ -1,4 +1,4 @@
-//! Records, and the writes that carry them, through the whole driver.
+//! Driver tests of synced records and the writes that change them.
 
 use client_core::command::Command;
 use client_core::model::Record;

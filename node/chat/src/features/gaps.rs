@@ -1,4 +1,4 @@
-//! Gaps in the change numbers and ids, by which a cursor identifies its history.
+//! Rollback detection: gaps in the change numbers and ids tie a cursor to one history.
 
 use wire::replication::command::Outcome;
 

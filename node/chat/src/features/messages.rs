@@ -1,4 +1,4 @@
-//! Messages: sending, deletion and retention.
+//! Messages: sending, deletion and retention. Deleting a message leaves a tombstone, which sync passes on to clients.
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{

@@ -1,4 +1,4 @@
-//! The op that only consumes a sequence number.
+//! A no-op write, which only consumes a sequence number.
 
 use serde::{Deserialize, Serialize};
 use wire::replication::command::{Outcome, Refusal};

@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replaced_entry_counts_only_when_its_successor_is_on_disk() {
+    fn overwritten_index_is_durable_only_after_the_new_entry_is_fsynced() {
         let fsyncs = FsyncTracker::new(9);
         let append = fsyncs.begin(5);
         assert!(now(fsyncs.upto(4)).is_some());

@@ -1,4 +1,4 @@
-//! The runtime of openraft: tokio's, with two timeouts switched off.
+//! openraft's async runtime: tokio, with two timeouts disabled.
 //!
 //! openraft allows a peer one heartbeat to answer an append, and the shortest election timeout to answer a vote. It
 //! then cancels the call and sends everything again. That never ends over a link with a longer round trip, or with

@@ -3,9 +3,9 @@
 //! Building a snapshot copies nothing. It checkpoints `state.db`, after which everything that was published
 //! survives a power loss, and returns its last index. openraft may then purge the log below it.
 //!
-//! A consistent copy is made only when a follower needs the content. By then it may contain newer entries than openraft
+//! A snapshot file is made only when a follower needs the content. By then it may contain newer entries than openraft
 //! asked for, so it is sent with a header of its own. The follower is then further ahead than openraft expects. Raft
-//! allows that, because everything in the copy is committed.
+//! allows that, because everything in that file is committed.
 
 use std::sync::{Arc, Mutex};
 

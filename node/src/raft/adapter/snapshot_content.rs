@@ -17,7 +17,7 @@ impl SnapshotContent {
     /// Returns a file with the content. Blocks; [`SnapshotContent::Live`] takes as long as copying the database.
     ///
     /// # Errors
-    /// The copy could not be made.
+    /// The snapshot could not be created.
     pub fn into_file(self) -> Result<SnapshotFile, CopyError> {
         match self {
             SnapshotContent::Live(files) => files.copy(),

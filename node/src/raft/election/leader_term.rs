@@ -1,4 +1,4 @@
-//! Waits on openraft that end with the leadership term or a timeout.
+//! Waiting for openraft, cancelled by a timeout or by the end of the leadership term.
 //!
 //! openraft answers a write when it applies or truncates the entry at that index. If a snapshot replaces the entry it
 //! does neither, and the answer never comes. This happens to a leader that was partitioned, deposed and caught up by

@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_passes_after_an_undecodable_command() {
+    fn commands_after_an_undecodable_one_are_not_authorized() {
         let hidden = encode_commands(&[Command::SetNodeKey { node: 7, key: [7; 32] }]);
         assert_eq!(forward(1, &[&[0x7f], &hidden[..]].concat()), Some(Vec::new()));
     }

@@ -1,4 +1,4 @@
-//! Gaps in the numbers, by which a cursor identifies its history (docs/adr/0045).
+//! Rollback detection: proposes gaps in the change numbers, which tie a cursor to one history (docs/adr/0045).
 //!
 //! No server can tell that all data directories were rolled back to one snapshot. So every leader assumes it: its first
 //! batch begins with [`Command::SkipNumbers`], of a random length. Two histories that part anywhere then give out

@@ -419,7 +419,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_leader_keeps_its_vote_only_while_no_other_voter_would_remain() {
+    fn leader_removal_is_deferred_only_while_it_is_the_last_voter() {
         let due = |removed: &[u64], voters: &[u64]| {
             let member =
                 |id| (Member { id, name: format!("n{id}"), address: format!("n{id}:5555") }, voters.contains(&id));

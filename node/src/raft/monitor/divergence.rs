@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn only_equal_entries_are_compared_and_a_majority_decides() {
+    fn hashes_are_compared_at_the_same_index_and_the_majority_wins() {
         check(&[], None);
         check(&[(2, 256, 5), (3, 256, 5)], None);
         check(&[(2, 257, 9), (3, 512, 9)], None);

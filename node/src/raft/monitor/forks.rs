@@ -273,7 +273,7 @@ mod tests {
     use crate::env::Clock;
 
     #[test]
-    fn a_fork_is_reported_from_its_confirmation_until_it_is_silent() {
+    fn fork_is_reported_once_confirmed_and_until_it_expires() {
         let (mut sightings, start) = (Sightings::default(), Clock::system().now());
         let address = "192.0.2.1:5555".parse().unwrap();
         assert!(!sightings.record(1, address, false, start));
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_needs_no_confirmation_and_sightings_are_bounded() {
+    fn refusal_confirms_a_fork_immediately_and_fork_records_are_bounded() {
         let (mut sightings, now) = (Sightings::default(), Clock::system().now());
         let address = "192.0.2.1:5555".parse().unwrap();
         assert_eq!((0..100).filter(|&node| sightings.record(node, address, true, now)).count(), SIGHTINGS_MAX);

@@ -621,7 +621,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_hello_to_this_process_proves_that_a_voter_is_older() {
+    async fn voter_counts_as_outdated_only_after_a_handshake_since_startup() {
         let (_directory, node) = copied(Clock::system()).await;
         node.set_members(&VOTERS.map(|id| (Member { id, address: String::new(), name: String::new() }, true)));
         let (newest, older) = (cluster_version(), Hello { cluster_version: cluster_version() - 1, ..hello(3, at(9)) });

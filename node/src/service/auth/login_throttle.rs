@@ -7,7 +7,7 @@
 //! cannot take every check by being the first to ask.
 //!
 //! The delay is checked again right before hashing, on the single password thread. Otherwise a thousand concurrent
-//! guesses would all pass.
+//! attempts would all pass.
 //!
 //! Nodes gossip failed logins ([`GossipEvent`]), so the rate limit holds for the whole cluster. Nothing is stored: a
 //! node that restarts begins with full buckets.

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use crate::fairness::expiring_map::ExpiringMap;
 
 /// Logins to one account under look-alike spellings that a node checks before [`LOOK_ALIKE_WINDOW`] has to pass. That
-/// is enough for a user who mistypes the password, and keeps five nodes together below one guess a second.
+/// is enough for a user who mistypes the password, and keeps five nodes together below one attempt a second.
 const LOOK_ALIKE_LOGINS_MAX: u32 = 5;
 
 /// Time after the last counted attempt at which the count starts again.

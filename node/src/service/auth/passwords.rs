@@ -589,7 +589,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn concurrent_guesses_do_not_overtake_the_throttle() {
+    async fn concurrent_attempts_do_not_bypass_login_throttling() {
         let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         // The clock of the throttle stands still, and clients that have left do not wait for it.
         let (login_throttle, passwords) =
@@ -607,7 +607,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_full_queue_is_busy() {
+    async fn full_queue_returns_busy() {
         let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
         let queue = &passwords.handle.0;
         let _free = kept_busy(queue);

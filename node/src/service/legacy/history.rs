@@ -1,4 +1,4 @@
-//! Messages for the reply to `get_messages`.
+//! Selects the messages for a `get_messages` reply.
 //!
 //! A socket's reply holds at most 2048 bytes and a call's 4 MiB, but a conversation may have any number of messages.
 //! One request hands over at most as many unread messages as the view limit permits, oldest first. So the first reply

@@ -1,4 +1,4 @@
-//! Times as legacy clients show them.
+//! Timestamp formatting for legacy clients.
 
 use std::fmt;
 

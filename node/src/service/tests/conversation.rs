@@ -49,7 +49,7 @@ async fn two_users_exchange_messages() {
 }
 
 #[tokio::test]
-async fn chats_are_listed_newest_first_and_notebooks_not_at_all() {
+async fn chat_list_is_newest_first_and_omits_the_notebook() {
     let mut server = Server::start().await;
     let alice = server.join("alice").await;
     let (bob, carol) = (server.join("bob").await, server.join("carol").await);

@@ -56,7 +56,7 @@ async fn push_in_another_conversation_does_not_move_the_cursor_past_withheld_mes
 }
 
 #[tokio::test]
-async fn sync_in_parts_ends_although_its_cursor_stays() {
+async fn paged_sync_terminates_while_a_backlog_holds_back_the_cursor() {
     let (mut server, mut ann, bob) = Server::with_backlog(Codec::Json2).await;
     let mut notes = server.log_in(Codec::Json2, "bob").await;
     server.send_text(&mut ann, "bob", "unread").await;

@@ -42,7 +42,7 @@ async fn one_request_returns_at_most_the_view_limit_oldest_first() {
 }
 
 #[tokio::test]
-async fn history_is_filled_with_the_newest_that_fit() {
+async fn history_returns_the_newest_messages_that_fit() {
     let (mut server, alice, bob) = Server::with_alice_and_bob().await;
     let save = json!({"action": "save_settings", "username": "bob", "message_limit": 1000});
     server.ask(bob, save).await;

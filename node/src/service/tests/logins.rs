@@ -36,7 +36,7 @@ impl Server {
 }
 
 #[tokio::test]
-async fn a_class_behind_one_address_signs_up_at_once() {
+async fn signup_burst_from_one_nat_address_succeeds() {
     const PUPILS: usize = 160;
     let signups = format!("{PUPILS},1/h").parse().unwrap();
     let mut server = Server::start_at(Rates { signups, ..Rates::OFF }).await;
@@ -109,7 +109,7 @@ async fn wrong_passwords_for_other_names_do_not_affect_a_login() {
 }
 
 #[tokio::test]
-async fn the_owner_logs_in_beside_a_guesser_at_the_same_address() {
+async fn owner_logs_in_during_password_guessing_from_the_same_address() {
     let mut server = Server::start().await;
     server.create_elsewhere("alice").await;
     let guesser = server.greet(Codec::Json2).await;

@@ -53,7 +53,7 @@ async fn a_login_without_a_quorum_can_only_read_until_there_is_one() {
 }
 
 #[tokio::test]
-async fn a_session_without_a_device_ends_when_there_is_a_quorum_again() {
+async fn session_without_a_device_ends_when_quorum_returns() {
     for codec in CODECS {
         let mut server = Server::start().await;
         server.sign_up(codec, "alice").await;

@@ -1,4 +1,4 @@
-//! Replies and events as frames.
+//! Encodes replies and events as frames.
 
 use wire::replication::command::Outcome;
 use wire::v2::reply::{Count, Sent};

@@ -1,4 +1,4 @@
-//! Position of a session in the stream of changes, and the rules by which the session receives later ones.
+//! The change feed of a session: its cursor, and when later changes are pushed to it.
 //!
 //! ```text
 //!          sync requested         sent a part, more remains

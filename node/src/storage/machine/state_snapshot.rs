@@ -167,7 +167,7 @@ pub fn copy_throttled(path: &Path, copy: &Path) -> Result<(), CopyError> {
 fn copy_over(source: &Connection, copy: &Path) -> Result<Progress, CopyError> {
     let io = |source| CopyError::Io { path: copy.to_owned(), source };
     source.busy_timeout(LOCK_TIMEOUT).map_err(CopyError::Sqlite)?;
-    // `VACUUM INTO` accepts an empty file and keeps its mode, so the copy stays private.
+    // `VACUUM INTO` accepts an empty file and keeps its mode, so the snapshot stays private.
     schema::make_private(copy).map_err(io)?;
     source.execute("VACUUM INTO ?1", [copy.to_string_lossy()]).map_err(CopyError::Sqlite)?;
     File::open(copy).and_then(|file| file.sync_all()).map_err(io)?;

@@ -1,4 +1,4 @@
-//! Conversations as their members see them.
+//! Queries of a user's conversations.
 
 use rusqlite::params;
 use wire::limits::PREVIEW_BYTES_MAX;

@@ -1,4 +1,4 @@
-//! Incremental sync: the changes after a cursor (docs/adr/0012).
+//! Incremental sync: the changes after a cursor, including tombstones of deleted messages (docs/adr/0012).
 //!
 //! Each row stores the number of its last change, so the changes that a device lacks are read from the rows. A chunk
 //! holds changes in order, and never splits one. Its cursor is the number of its last change. The last chunk's cursor

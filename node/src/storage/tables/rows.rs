@@ -1,4 +1,4 @@
-//! Lookups that the writing transaction and the readers share, and the form of values in SQLite's columns.
+//! Row lookups shared by the write transaction and the readers, and the SQLite encoding of column values.
 
 use chat_state::state::{Conversation, JoinCode, MemberReceipts, User};
 use rusqlite::types::Type;

@@ -255,7 +255,7 @@ fn unknown_protocol_inside_tls_is_closed_without_a_reply() {
 }
 
 #[test]
-fn megabytes_pass_both_ways_in_order() {
+fn large_transfers_keep_their_order_in_both_directions() {
     let server = Server::start(config());
     let client = server.tls_client();
     let requests: Vec<u8> = (0..100_000).flat_map(|n| format!("{{\"n\":{n}}}").into_bytes()).collect();

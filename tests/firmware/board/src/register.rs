@@ -1,4 +1,4 @@
-//! Registers of a chip.
+//! Access to memory-mapped registers.
 
 /// Address of a register of 32 bits, from the chip's data sheet.
 pub(crate) struct Register(pub(crate) usize);

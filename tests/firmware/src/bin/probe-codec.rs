@@ -1,4 +1,4 @@
-//! Probe that reads every reply and event, and writes every request.
+//! Size probe that decodes every reply and event, and encodes every request.
 #![no_std]
 #![no_main]
 

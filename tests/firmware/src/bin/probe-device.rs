@@ -1,4 +1,4 @@
-//! Probe of codec, session and device layer, with every command.
+//! Size probe of the codec, session and device layer, with every command.
 #![no_std]
 #![no_main]
 

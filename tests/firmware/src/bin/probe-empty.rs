@@ -1,4 +1,4 @@
-//! Probe without any code of `wire`.
+//! Baseline size probe, without any code from `wire`.
 #![no_std]
 #![no_main]
 

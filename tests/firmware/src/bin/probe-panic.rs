@@ -1,4 +1,4 @@
-//! Probe with one index that may be out of range. The search for panics has to find it.
+//! Size probe with a possible out-of-bounds index, which the check for panics must detect.
 #![no_std]
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! Probe of the device layer with a serial link, a journal and the blocking loop. It is linked, but not run.
+//! Size probe of the device layer with a serial link, a journal and the blocking loop. It is linked, but not run.
 #![no_std]
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! Probe of the codec with the names of keys and faults, and of the session as a desktop uses it.
+//! Size probe of the codec with key and error names, and of the session as a desktop client uses it.
 #![no_std]
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! Target for the device layer: any bytes from a node after a good welcome.
+//! Fuzz target for the device layer: arbitrary bytes from a node after a valid welcome.
 
 use wire::codec::Codec;
 use wire::device::{Buffers, Device, Endpoint, Event, Key, Stored, To};

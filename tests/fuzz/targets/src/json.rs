@@ -1,4 +1,4 @@
-//! Target for JSON: legacy requests, and any value in comparison with `serde_json`.
+//! Fuzz target for JSON: legacy requests, and any value compared with `serde_json`.
 
 use serde_json::Value;
 use wire::codec::Codec;

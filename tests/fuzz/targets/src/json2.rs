@@ -1,4 +1,4 @@
-//! Target for JSON/2: v2 messages, and any value in comparison with `serde_json`. The target `json` covers the reader.
+//! Fuzz target for JSON/2: v2 messages, and any value compared with `serde_json`. The target `json` covers the reader.
 
 use serde_json::Value;
 use wire::codec::Codec;

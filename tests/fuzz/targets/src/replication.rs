@@ -1,4 +1,4 @@
-//! Target for the messages and log entries of nodes, with every type that is decoded from foreign bytes.
+//! Fuzz target for the messages and log entries of nodes, with every type that is decoded from foreign bytes.
 //!
 //! The first byte of the input chooses the type.
 

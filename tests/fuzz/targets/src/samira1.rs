@@ -1,4 +1,4 @@
-//! Target for SAMIRA/1: legacy requests, and any value.
+//! Fuzz target for SAMIRA/1: legacy requests, and any value.
 
 use serde_json::Value;
 use wire::codec::Codec;

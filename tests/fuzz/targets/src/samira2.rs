@@ -1,4 +1,4 @@
-//! Target for SAMIRA/2: v2 messages, and any value.
+//! Fuzz target for SAMIRA/2: v2 messages, and any value.
 
 use serde::de::IgnoredAny;
 use serde_json::Value;

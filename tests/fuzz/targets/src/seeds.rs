@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn goldens_are_read_as_they_were_written() {
+    fn golden_hexdumps_parse_to_their_original_bytes() {
         let golden = "---\nsource: x\n---\n000000  01 ff        key\n000002  2d 2d  text \"--\"\n000004  00\n";
         assert_eq!(hexdump(golden), [1, 0xff, 0x2d, 0x2d, 0]);
     }

@@ -1,4 +1,4 @@
-//! Target for the serial link. The input drives an attacker who drops, replays, reflects, modifies and forges packets.
+//! Fuzz target for the serial link. A simulated attacker drops, replays, reflects, modifies and forges packets.
 
 use wire::serial::{Caller, LinkEvent, LinkKey, Listener, Packet};
 use wire::time::Millis;

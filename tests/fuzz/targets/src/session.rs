@@ -1,4 +1,4 @@
-//! Target for the session machines of both sides, with their splitters and codecs. Whatever a peer sends, they must
+//! Fuzz target for both session state machines, with their splitters and codecs. Whatever a peer sends, they must
 //! keep their bounds.
 //!
 //! The first byte of the input chooses the codec, the side, and whether the connection is secure. The second byte

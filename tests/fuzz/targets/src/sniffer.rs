@@ -1,4 +1,4 @@
-//! Target for a whole connection, as a node sees it. The first byte chooses the codec; then come a handshake and
+//! Fuzz target for a whole connection, as a node sees it. The first byte chooses the codec; then come a handshake and
 //! requests.
 
 use wire::codec::Codec;

@@ -1,4 +1,4 @@
-//! Target for [`Splitter`], which must find the same frames however the bytes arrive.
+//! Fuzz target for [`Splitter`], which must find the same frames however the bytes arrive.
 //!
 //! The first byte of the input chooses the codec and the size bound. The second byte decides how the rest is cut.
 

@@ -57,7 +57,7 @@ seed_tests!(splitter, device, serial, json, samira1, json2, samira2, replication
 
 proptest! {
     #[test]
-    fn noise(input in proptest::collection::vec(any::<u8>(), 0..200)) {
+    fn survives_random_bytes(input in proptest::collection::vec(any::<u8>(), 0..200)) {
         for target in TARGETS {
             check(target, "noise", &input);
         }
@@ -65,7 +65,7 @@ proptest! {
 
     /// Noise from the characters of JSON gets further than noise from any bytes.
     #[test]
-    fn noise_that_looks_like_json(input in "[\u{0}-\u{7f}é🔥]?[{}\\[\\]\":,\\\\u0-9eE.+a-fIN tnrul-]{0,60}") {
+    fn survives_json_like_noise(input in "[\u{0}-\u{7f}é🔥]?[{}\\[\\]\":,\\\\u0-9eE.+a-fIN tnrul-]{0,60}") {
         for target in TARGETS {
             check(target, "noise", input.as_bytes());
         }

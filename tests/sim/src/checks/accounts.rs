@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn an_old_value_may_be_read_until_the_new_one_was_seen() {
+    fn old_value_is_allowed_only_until_the_new_one_is_observed() {
         let mut setting = Setting::default();
         let (old, new) = (setting.begin_write(at(1)), setting.begin_write(at(3)));
         setting.observed(old, at(1), at(2)).unwrap();
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_has_exactly_one_winner() {
+    fn exactly_one_signup_per_name_succeeds() {
         for (answers, is_right) in
             [([true, false], true), ([false, true], true), ([true; 2], false), ([false; 2], false)]
         {

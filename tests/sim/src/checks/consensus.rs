@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_id_ends_with_its_process() {
+    fn detects_leading_the_same_term_after_a_restart() {
         let (mut consensus, vote) = (Consensus::default(), Vote { term: 1, node: 1, committed: true });
         consensus.step(1, Step::Led(vote)).unwrap();
         consensus.step(1, Step::Began(1)).unwrap();

@@ -1,4 +1,4 @@
-//! A publisher of AMQP 0-9-1 with confirmations, for the same loop that measures Samira.
+//! An AMQP 0-9-1 producer with publisher confirms, for the closed-loop load generator.
 //!
 //! A library would bring its own threads and buffers, and their cost would count against RabbitMQ.
 

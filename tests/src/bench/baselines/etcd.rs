@@ -1,4 +1,4 @@
-//! Three members of etcd. A message is one `Put` under a new key.
+//! Baseline: a three-member etcd cluster. A message is one `Put` under a new key.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! Three nodes of RabbitMQ. A message is one persistent publication to a quorum queue, with its confirmation.
+//! Baseline: a three-node RabbitMQ cluster. A message is one persistent, confirmed publish to a quorum queue.
 
 use std::fs::{self, File};
 use std::io::{Read, Write};

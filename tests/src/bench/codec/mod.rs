@@ -249,7 +249,7 @@ mod tests {
     /// Two of the codecs have the sizes that the study reports, so the messages are the same. The v2 codec is no larger
     /// than the best of them.
     #[test]
-    fn sizes_are_those_of_the_study() {
+    fn encoded_sizes_match_the_original_size_study() {
         let rows = run(Effort { samples: 1, sample: Duration::ZERO });
         let bytes = |message: &str, codec: &str| {
             let row = rows.iter().find(|row| row.message == message && row.codec == codec);

@@ -107,7 +107,7 @@ fn key_order_duplicates_and_unknown_keys_are_tolerated() {
 }
 
 #[test]
-fn missing_null_wrong_and_empty_are_distinguished() {
+fn missing_null_mistyped_and_empty_values_are_distinguished() {
     let login = |username| Request::Login { username, password: Field::Missing };
     check(r#"{"action": "login"}"#, &login(Field::Missing));
     check(r#"{"action": "login", "username": null}"#, &login(Field::Null));
@@ -183,7 +183,7 @@ fn lists_are_bounded() {
 }
 
 #[test]
-fn list_with_a_mistyped_item_is_wrong() {
+fn list_with_a_mistyped_item_decodes_as_mistyped() {
     for list in ["[\"0\"]", "[null]", "[1, [2], 3]", "[1.5]", "7", "\"7\"", "{}"] {
         let mut bytes = ["{\"action\": \"delete_messages\", \"message_indices\": ", list, "}"].concat().into_bytes();
         let request = Codec::Json.decode_request(&mut bytes).expect("well-formed");

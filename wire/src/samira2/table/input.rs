@@ -1,4 +1,4 @@
-//! The reader of values. Its first error is kept and empties the input, so that no caller needs a path for errors.
+//! Value decoder with a sticky error: the first error empties the input, so callers need no error paths.
 //!
 //! The short paths are always inlined on machines with an operating system. Elsewhere flash is scarcer than time.
 

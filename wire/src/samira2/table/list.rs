@@ -1,4 +1,4 @@
-//! Lists: in a vector, or left in the frame that brought them.
+//! Lists, either owned in a vector or borrowed from the received frame.
 
 use core::fmt;
 

@@ -1,4 +1,4 @@
-//! Reader and writer of SAMIRA/2 that come from the table of messages, without serde (docs/adr/0036).
+//! SAMIRA/2 encoder and decoder generated from the message table, without serde (docs/adr/0036).
 //!
 //! A struct contributes the indices of its keys, and one call for each field. The loop over pairs, the skipping of
 //! unknown values and the bound on depth exist once, in [`Input`]. Bytes, values and errors are those of the serde

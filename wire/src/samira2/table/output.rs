@@ -1,4 +1,4 @@
-//! Destinations of the writer. None of them reports an error while it is written to.
+//! Output sinks for the encoder. Individual writes return no error.
 
 use crate::samira2::tag;
 

@@ -68,7 +68,7 @@ fn text_keys_need_the_name_table() {
 }
 
 #[test]
-fn a_frame_ends_within_its_bound() {
+fn split_frame_enforces_the_size_limit() {
     let split = |bytes, max| split_frame(bytes, max).map_err(|error| error.kind);
     assert_eq!(split(&[2, 7, 8, 9], 3), Ok(Some((&[7, 8][..], &[9][..]))));
     assert_eq!(split(&[2, 7], 3), Ok(None));

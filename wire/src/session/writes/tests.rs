@@ -102,7 +102,7 @@ fn permanent_refusal_does_not_block_later_writes() {
 }
 
 #[test]
-fn blank_consumes_an_unused_sequence_number() {
+fn no_op_write_consumes_an_unused_sequence_number() {
     let mut writes = writes(2);
     assert_eq!(sent(&mut writes, at(0)), [11, 12]);
     assert_eq!(answer(&mut writes, 11, Some(Code::UnknownRequest), at(0)), Disposition::Final);

@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn no_line_is_too_wide_and_nothing_is_lost() {
+    fn wrapping_respects_the_width_and_keeps_all_text() {
         let text = "The quick brown fox, jumpsoverthelazydogwithoutanyspace and バックアップは完了しました https://example.org/a/very/long/path?with=query ok".repeat(20);
         for max in [35.0, 120.0, 400.0] {
             let block = lay_out(&text, max, ten);

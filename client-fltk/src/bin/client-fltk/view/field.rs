@@ -1,4 +1,4 @@
-//! Text fields of one line, for plain text and for passwords.
+//! Single-line text and password fields.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;

@@ -1,4 +1,4 @@
-//! List in the sidebar, with conversations and people that a search has found. Only lines in view are drawn.
+//! The sidebar list of conversations and user search results. Only visible rows are drawn.
 
 use std::cell::RefCell;
 use std::rc::Rc;

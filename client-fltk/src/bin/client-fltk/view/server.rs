@@ -1,4 +1,4 @@
-//! Page for the address of a server. It also reports that the disk has failed.
+//! Page for entering a server address. It also shows local storage errors.
 
 use accesskit::Role;
 use client_core::app::{App, Msg, Page};

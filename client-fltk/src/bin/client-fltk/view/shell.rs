@@ -1,4 +1,4 @@
-//! Window of the client, and the page that it shows.
+//! The top-level window, which switches between the pages.
 
 use client_core::app::{Cmd, Confirmation, Msg, Page, Tab, Theme, Top};
 use fltk::app;

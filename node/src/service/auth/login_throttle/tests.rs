@@ -22,12 +22,12 @@ fn exhaust(table: &mut Table, target: AccountHash, source: AttemptSource, now: I
     count
 }
 
-/// Nodes on which guessers attack Alice's account as fast as they can.
+/// Nodes on which attackers try Alice's account as fast as they can.
 struct Attack {
     nodes: Vec<Table>,
     /// Waiting attempts, each with the index of its node.
     guessers: Vec<(usize, AttemptSource)>,
-    /// Whether a guesser opens a new connection after each wrong password.
+    /// Whether an attacker opens a new connection after each wrong password.
     reconnects: bool,
     now: Instant,
     checked: u64,
@@ -41,7 +41,7 @@ impl Attack {
         attack
     }
 
-    /// Index and delay of the guesser whose password is checked next.
+    /// Index and delay of the attacker whose password is checked next.
     fn next(&self) -> (usize, Duration) {
         let delays = self.guessers.iter().map(|&(node, source)| self.nodes[node].delay(alice(), source, self.now));
         delays.enumerate().min_by_key(|&(_, delay)| delay).unwrap()
@@ -62,7 +62,7 @@ impl Attack {
         }
     }
 
-    /// Time until the owner's password is checked. Guessers win ties.
+    /// Time until the owner's password is checked. Attackers win ties.
     fn wait_of(&mut self, node: usize, owner: AttemptSource) -> Duration {
         let began = self.now;
         loop {
@@ -133,7 +133,7 @@ fn a_typo_does_not_starve_the_owner() {
 }
 
 #[test]
-fn guessers_at_other_nodes_do_not_starve_this_one() {
+fn attacks_on_other_nodes_do_not_starve_local_logins() {
     let mut attack = Attack::new(3, (0..3).map(|node| (node, at(1, 1))), false);
     (0..100).for_each(|_| attack.step());
     for node in 0..3 {

@@ -1,4 +1,4 @@
-//! Devices: their writes, and the tokens with which they resume.
+//! Tests of devices: idempotent writes, token rotation and logout.
 
 use chat_state::features::devices::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
 use chat_state::op::EncodedOp;

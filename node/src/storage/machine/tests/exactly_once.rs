@@ -1,4 +1,4 @@
-//! A run that reaches the log twice takes effect once.
+//! Tests of deduplication: commands that reach the log twice are applied once.
 
 use chat_state::resolve::Chat;
 use wire::limits::{OUTCOMES_KEPT, RUN_COMMANDS_MAX};

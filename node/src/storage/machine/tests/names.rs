@@ -1,4 +1,4 @@
-//! Names with keys, as nodes propose them.
+//! Tests of normalized name keys: collisions, reservation and lookup.
 
 use chat_state::features::messages::Recipient;
 use chat_state::features::{SendMessage, SetNickname, Signup};
@@ -93,7 +93,7 @@ fn recipient_is_found_by_exact_name_or_unique_key() {
 }
 
 #[test]
-fn a_name_is_taken_exactly_if_it_finds_the_owner() {
+fn name_is_taken_if_and_only_if_it_resolves_to_an_account() {
     let names = [
         "O’Malley",
         "o'malley",
@@ -120,7 +120,7 @@ fn a_name_is_taken_exactly_if_it_finds_the_owner() {
 }
 
 #[test]
-fn an_ambiguous_name_finds_nobody() {
+fn ambiguous_name_resolves_to_no_account() {
     let mut m = Machine::new();
     assert_eq!((m.signup("Ian"), m.signup("Lan")), (1, 2));
     let to = Recipient::Name { name: "1an", fold: "1an", skeleton: "lan" };

@@ -7,7 +7,7 @@ use wire::replication::command::{Outcome, Refusal};
 use super::{Machine, ops};
 
 #[test]
-fn members_pin_for_themselves_and_a_repeat_changes_nothing() {
+fn pinning_is_per_member_and_idempotent() {
     let (directory, mut m, _reader) = Machine::on_disk();
     let [alice, bob, carol] = ["alice", "bob", "carol"].map(|name| m.signup(name));
     m.write(alice, ops::open("bob"));

@@ -108,7 +108,7 @@ fn send_to_creates_the_conversation_if_the_recipient_exists() {
 }
 
 #[test]
-fn deletions_of_every_dialect_are_numbered() {
+fn deletions_of_every_dialect_get_change_numbers() {
     let (_directory, mut m, reader) = with_messages();
     let delete = |numbers| as_device(ALICE, ops::delete(Chat::Legacy("alice_bob"), numbers));
     assert_eq!(m.apply(delete(vec![1, 3])), Outcome::Deleted { count: 2 });

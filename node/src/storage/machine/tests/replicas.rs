@@ -198,7 +198,7 @@ proptest! {
 
     /// Bytes that a broken peer could put into a run never stop the machine.
     #[test]
-    fn any_bytes_in_a_run_are_answered(bytes in prop::collection::vec(any::<u8>(), 0..200), count in 0..600u32) {
+    fn arbitrary_bytes_produce_an_outcome(bytes in prop::collection::vec(any::<u8>(), 0..200), count in 0..600u32) {
         let mut machine = Machine::new();
         let run = Run { writer: super::WRITER, first_seq: 1, count, commands: &bytes };
         let batch = encode(&Batch { cluster_version: CLUSTER_VERSION, time_ms: 0, runs: vec![run] });

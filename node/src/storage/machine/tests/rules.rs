@@ -122,7 +122,7 @@ fn reused_name_is_a_different_account() {
 }
 
 #[test]
-fn a_notebook_has_one_member() {
+fn notebook_is_a_conversation_with_one_member() {
     let (mut m, [x]) = Machine::with_users(["x"]);
     assert_eq!(send(&mut m, x, "x_x", "note"), sent(1, 1, 2));
     assert_eq!(open(&mut m, x, "x"), (1, "x_x".into()));

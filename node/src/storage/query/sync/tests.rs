@@ -1,4 +1,4 @@
-//! A device has the same data after one sync, after chunks of any size, and after live effects.
+//! Tests that a single sync, a chunked sync and live effects give a device the same data.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
