@@ -189,7 +189,7 @@ pub const REFUSED_BACKOFF: Duration = Duration::from_millis(5);
 pub const REFUSED_BACKOFF_MAX: Duration = Duration::from_secs(1);
 
 /// Outbox size at which reading from the client stops (backpressure).
-pub const OUTBOX_BYTES_PAUSE: usize = 256 << 10;
+pub const OUTBOX_BACKPRESSURE_BYTES: usize = 256 << 10;
 
 /// Bytes that may wait for one client, enough for the replies to a full pipeline. With more it is disconnected.
 pub const OUTBOX_BYTES_MAX: usize = 4 << 20;
@@ -258,7 +258,7 @@ pub const ANSWERS_PER_CONNECTION_MAX: usize = 4;
 pub const ANSWERS_WAITING_MAX: usize = 16_384;
 
 const _: () = assert!(
-    OUTBOX_PUSH_BYTES_MAX >= OUTBOX_BYTES_PAUSE + 6 * wire::limits::MESSAGE_TEXT_BYTES_MAX + 4096
+    OUTBOX_PUSH_BYTES_MAX >= OUTBOX_BACKPRESSURE_BYTES + 6 * wire::limits::MESSAGE_TEXT_BYTES_MAX + 4096
         && OUTBOX_PUSH_BYTES_MAX < OUTBOX_BYTES_MAX,
     "the longest message must fit escaped behind a paused outbox"
 );
@@ -269,7 +269,7 @@ const _: () = assert!(
 );
 const _: () = assert!(PIPELINE_FRAMES_RESUME < PIPELINE_FRAMES_MAX, "a paused connection must be able to resume");
 const _: () = assert!(
-    OUTBOX_BYTES_MAX >= OUTBOX_BYTES_PAUSE + PIPELINE_FRAMES_MAX * wire::limits::LEGACY_REPLY_BYTES_MAX,
+    OUTBOX_BYTES_MAX >= OUTBOX_BACKPRESSURE_BYTES + PIPELINE_FRAMES_MAX * wire::limits::LEGACY_REPLY_BYTES_MAX,
     "the replies to a full pipeline must fit behind a paused outbox"
 );
 const _: () = assert!(

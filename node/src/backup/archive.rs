@@ -34,7 +34,7 @@ use crate::host::valid_name;
 use crate::storage::fault::{self, DAMAGED};
 use crate::storage::import;
 use crate::storage::inspect::{Inspector, MessageStamp};
-use crate::storage::machine::state::{CopyError, OpenError, copy_throttled};
+use crate::storage::machine::state::{OpenError, StateFileError, copy_throttled};
 use crate::trust::ca::CaError;
 use crate::trust::fingerprint::Pin;
 
@@ -206,7 +206,7 @@ fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Tempora
     let mut part = Temporary::for_backup(directory, data, identity.node)?;
     destination::check_space(&state, directory)?;
     copy_throttled(&state, &part.path).map_err(|error| match error {
-        error if matches!(error, CopyError::Unusable(_)) || fault::remedy(&error) == Some(DAMAGED) => error.into(),
+        error if matches!(error, StateFileError::Unusable(_)) || fault::remedy(&error) == Some(DAMAGED) => error.into(),
         error => BackupError::write(directory)(error),
     })?;
     let unreadable =

@@ -55,7 +55,7 @@ pub enum BackupError {
     Identity(#[from] IdentityError),
     /// The state cannot be copied.
     #[error("the state cannot be copied")]
-    Copy(#[from] state::CopyError),
+    Copy(#[from] state::StateFileError),
     /// `state.db` cannot be opened.
     #[error(transparent)]
     State(#[from] state::OpenError),

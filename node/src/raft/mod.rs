@@ -104,7 +104,7 @@ pub enum StartError {
     State(#[from] state::OpenError),
     /// A snapshot that an earlier process received cannot be installed.
     #[error("cannot install the received snapshot")]
-    Received(#[from] state::CopyError),
+    Received(#[from] state::StateFileError),
     /// `log.db` and `state.db` do not fit together.
     #[error(transparent)]
     Damaged(#[from] Damage),

@@ -259,7 +259,7 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
         let mut pin = self.backend.cluster.pin();
         let mut ticks = tokio::time::interval(PROCESS_STALL_CHECK_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut uses = tokio::time::interval(DEVICE_EXPIRY_INTERVAL);
+        let mut device_expiry = tokio::time::interval(DEVICE_EXPIRY_INTERVAL);
         loop {
             let (deadline, clock) = (self.v2.deadline(), self.backend.clock);
             let mut was_long = false;
@@ -282,7 +282,7 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                 () = changed(&mut leadership) => self.v2.cluster_changed(&mut self.sessions),
                 Ok(()) = pin.changed() => self.v2.cluster_changed(&mut self.sessions),
                 () = until(deadline, clock) => self.v2.due(&mut self.sessions, clock.monotonic()),
-                _ = uses.tick() => self.backend.note_uses(self.sessions.devices().into_iter().collect()),
+                _ = device_expiry.tick() => self.backend.note_uses(self.sessions.devices().into_iter().collect()),
                 _ = ticks.tick() => {
                     self.v2.note_time(clock.monotonic());
                     self.backend.report_refusals();

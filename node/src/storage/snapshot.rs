@@ -22,14 +22,14 @@ use wire::replication::entry::{LogId, Membership};
 
 use super::fault::{self, FaultLatch};
 use super::free_space::{self, DiskFull};
-use super::machine::state::{Checkpointer, OpenError, StateDb, copy_to};
+use super::machine::state::{Checkpointer, OpenError, StateDb, write_snapshot};
 use super::machine::state_snapshot::{self, RemoveOnDrop};
 use super::machine::state_tx::Progress;
 use super::raft_log::entry::Position;
 use super::raft_log::log_store::LogStore;
 use super::schema;
 
-pub use super::machine::state::CopyError;
+pub use super::machine::state::StateFileError;
 
 /// File name prefix of outgoing snapshots, by which start-up finds those left by a crash.
 const PREFIX: &str = "snapshot-";
@@ -129,8 +129,8 @@ impl StateFiles {
     /// Makes everything published so far durable, and returns the last such entry and the members. Blocks on the disk.
     ///
     /// # Errors
-    /// [`CopyError`] if SQLite or the disk fails, which also raises a storage fault.
-    pub fn checkpoint(&self) -> Result<Position, CopyError> {
+    /// [`StateFileError`] if SQLite or the disk fails, which also raises a storage fault.
+    pub fn checkpoint(&self) -> Result<Position, StateFileError> {
         let checkpoint = self.checkpointer.lock().expect("nobody panics while holding this lock").checkpoint();
         let progress = checkpoint.inspect_err(|error| self.fault_latch.raise("cannot write state.db", error))?;
         Ok((progress.applied, (progress.membership_log_id, progress.membership)))
@@ -141,21 +141,21 @@ impl StateFiles {
     /// A failure does not stop the node, even if the disk is full. The follower that needs the snapshot waits longer.
     ///
     /// # Errors
-    /// [`CopyError`] if the database cannot be read, or the snapshot cannot be written.
-    pub fn copy(&self) -> Result<SnapshotFile, CopyError> {
+    /// [`StateFileError`] if the database cannot be read, or the snapshot cannot be written.
+    pub fn copy(&self) -> Result<SnapshotFile, StateFileError> {
         self.try_copy().inspect_err(|error| {
             let error = crate::causes::causes(error);
             tracing::error!(error, "cannot create a snapshot of state.db for a follower");
         })
     }
 
-    fn try_copy(&self) -> Result<SnapshotFile, CopyError> {
+    fn try_copy(&self) -> Result<SnapshotFile, StateFileError> {
         let path = self.directory.join(format!("{PREFIX}{}.tmp", self.counter.fetch_add(1, Ordering::Relaxed)));
         let removed = RemoveOnDrop(path.clone());
-        let progress = copy_to(&self.state, &path)?.into();
-        let io = |source| CopyError::Io { path: path.clone(), source };
+        let progress = write_snapshot(&self.state, &path)?.into();
+        let io = |source| StateFileError::Io { path: path.clone(), source };
         let (bytes, sha256) = digest(&path).map_err(io)?;
-        Ok(SnapshotFile { path, held: CopyOwner::Made { _file: removed }, progress, bytes, sha256 })
+        Ok(SnapshotFile { path, held: SnapshotOwner::Made { _file: removed }, progress, bytes, sha256 })
     }
 
     /// Prepares to receive a snapshot.
@@ -198,16 +198,16 @@ fn write_failed(fault_latch: &FaultLatch, directory: &Path, needed: u64, error: 
 
 /// Owner of a snapshot's file.
 #[derive(Debug)]
-enum CopyOwner {
+enum SnapshotOwner {
     /// An outgoing snapshot, whose file is removed on drop.
     Made { _file: RemoveOnDrop },
     /// A received snapshot. Its file stays until it is released, even across a restart.
     Kept { id: u64, arrivals: Arc<Mutex<ReceiveState>> },
 }
 
-impl Drop for CopyOwner {
+impl Drop for SnapshotOwner {
     fn drop(&mut self) {
-        if let CopyOwner::Kept { id, arrivals } = self {
+        if let SnapshotOwner::Kept { id, arrivals } = self {
             let mut arrivals = arrivals.lock().expect("nobody panics while holding this lock");
             if let Some(kept) = arrivals.kept.as_mut().filter(|kept| kept.id == *id) {
                 kept.in_use = false;
@@ -220,7 +220,7 @@ impl Drop for CopyOwner {
 #[derive(Debug)]
 pub struct SnapshotFile {
     path: PathBuf,
-    held: CopyOwner,
+    held: SnapshotOwner,
     progress: Box<Progress>,
     bytes: u64,
     sha256: [u8; 32],
@@ -230,8 +230,8 @@ impl SnapshotFile {
     /// Id of a received snapshot for [`StateFiles::release`], and `None` for an outgoing one.
     pub fn kept(&self) -> Option<u64> {
         match &self.held {
-            CopyOwner::Made { .. } => None,
-            CopyOwner::Kept { id, .. } => Some(*id),
+            SnapshotOwner::Made { .. } => None,
+            SnapshotOwner::Kept { id, .. } => Some(*id),
         }
     }
 
@@ -348,7 +348,7 @@ impl Receiving {
         let id = arrivals.last_id;
         arrivals.kept = Some(ReceivedSnapshot { id, applied: progress.applied, in_use: true });
         drop(arrivals);
-        let held = CopyOwner::Kept { id, arrivals: self.arriving.0.clone() };
+        let held = SnapshotOwner::Kept { id, arrivals: self.arriving.0.clone() };
         schema::sync_directory(&self.kept).map_err(|error| self.failed(error))?;
         Ok(SnapshotFile {
             path: self.kept.clone(),
@@ -364,8 +364,8 @@ impl Receiving {
 /// and the log is adjusted to it. Any other snapshot is removed.
 ///
 /// # Errors
-/// [`CopyError`] if the snapshot is from a newer release, or cannot be installed.
-pub fn finish_received(state: &mut StateDb, path: &Path, log: &LogStore) -> Result<(), CopyError> {
+/// [`StateFileError`] if the snapshot is from a newer release, or cannot be installed.
+pub fn finish_received(state: &mut StateDb, path: &Path, log: &LogStore) -> Result<(), StateFileError> {
     let directory = schema::directory_of(path);
     let kept = directory.join(KEPT);
     if !kept.exists() {
@@ -380,7 +380,7 @@ pub fn finish_received(state: &mut StateDb, path: &Path, log: &LogStore) -> Resu
                 // The next start needs the file again.
                 std::mem::forget(removed);
                 return Err(match fault::is_full(&error) {
-                    true => CopyError::DiskFull(DiskFull::new(directory, free_space::to_install(bytes, path))),
+                    true => StateFileError::DiskFull(DiskFull::new(directory, free_space::to_install(bytes, path))),
                     false => error,
                 });
             }
@@ -389,14 +389,14 @@ pub fn finish_received(state: &mut StateDb, path: &Path, log: &LogStore) -> Resu
         Ok(_) => {}
         Err(error @ (OpenError::Newer { .. } | OpenError::Io { .. } | OpenError::Sqlite { .. })) => {
             std::mem::forget(removed);
-            return Err(CopyError::Unusable(error));
+            return Err(StateFileError::Unusable(error));
         }
         // The snapshot is corrupt although it was fsynced. The cluster can send another one.
         Err(error) => tracing::warn!(error = crate::causes::causes(&error), "discarded a corrupt snapshot"),
     }
     if let Err(source) = log.reset_if_conflicting(state.applied()) {
         std::mem::forget(removed);
-        return Err(CopyError::Io { path: directory.join("log.db"), source });
+        return Err(StateFileError::Io { path: directory.join("log.db"), source });
     }
     Ok(())
 }

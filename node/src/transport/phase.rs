@@ -28,8 +28,8 @@ use wire::frame::Splitter;
 use super::close_reason::CloseReason;
 use crate::bridge::{ConnId, Event, InputBatch, Outgoing, Security};
 use crate::limits::{
-    FRAMES_PER_PASS, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, OUTBOX_BYTES_PAUSE, PIPELINE_FRAMES_MAX, PIPELINE_FRAMES_RESUME,
-    REFUSED_BACKOFF, REFUSED_BACKOFF_MAX,
+    FRAMES_PER_PASS, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, OUTBOX_BACKPRESSURE_BYTES, PIPELINE_FRAMES_MAX,
+    PIPELINE_FRAMES_RESUME, REFUSED_BACKOFF, REFUSED_BACKOFF_MAX,
 };
 
 /// Phase of a connection, with its state.
@@ -64,10 +64,10 @@ impl Phase {
     /// Whether input is read now, while so many bytes wait for the client.
     pub(super) fn reads(&mut self, waiting_bytes: usize) -> bool {
         if let Some(exchange) = self.exchange() {
-            exchange.update_pause(waiting_bytes);
+            exchange.update_backpressure(waiting_bytes);
         }
         match self {
-            Phase::Sniffing { .. } => waiting_bytes < OUTBOX_BYTES_PAUSE,
+            Phase::Sniffing { .. } => waiting_bytes < OUTBOX_BACKPRESSURE_BYTES,
             Phase::Open(open) => !open.exchange.paused && open.frames_left > 0,
             Phase::Lingering { .. } | Phase::Watching => true,
             Phase::Answering(_) | Phase::Draining { .. } | Phase::HandedOver { .. } => false,
@@ -312,9 +312,10 @@ impl Exchange {
         }
     }
 
-    fn update_pause(&mut self, waiting_bytes: usize) {
+    fn update_backpressure(&mut self, waiting_bytes: usize) {
         let limit = if self.paused { PIPELINE_FRAMES_RESUME + 1 } else { PIPELINE_FRAMES_MAX };
-        self.paused = self.unanswered >= limit || waiting_bytes >= OUTBOX_BYTES_PAUSE || self.slowed_until.is_some();
+        self.paused =
+            self.unanswered >= limit || waiting_bytes >= OUTBOX_BACKPRESSURE_BYTES || self.slowed_until.is_some();
     }
 
     fn silence_deadline(&self) -> (Option<Instant>, CloseReason) {

@@ -236,7 +236,7 @@ impl Cluster {
         let rng = &mut Rng::with_seed(!seed).fork();
         let nodes = nodes.unwrap_or(pick(rng, &[1, 2, 3, 3, 3, 3, 3, 3, 4, 5]));
         let cluster_version = if rng.u8(..8) == 0 { CLUSTER_VERSION - 1 } else { CLUSTER_VERSION };
-        Cluster { seed, nodes, cluster_version, scale: small_scale(rng) }
+        Cluster { seed, nodes, cluster_version, scale: small_tunables(rng) }
     }
 }
 
@@ -347,7 +347,7 @@ fn target_membership_change(faults: &mut [Fault], rng: &mut Rng) {
 }
 
 /// Tunables so small that an outage of a second or two outlasts the log.
-fn small_scale(rng: &mut Rng) -> Tunables {
+fn small_tunables(rng: &mut Rng) -> Tunables {
     let run_commands_max = pick(rng, &[1, 2, 4, 16]);
     Tunables {
         snapshot_entries: rng.u64(4..16),

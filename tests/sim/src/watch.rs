@@ -46,7 +46,7 @@ pub(crate) fn step(step: Step<'_>) {
     if let Step::Began(node) = step
         && watch.nodes.insert(machine, node).is_some_and(|before| before != node)
     {
-        fail("a server starts from its own directory: this one has joined anew, and nobody has touched its files");
+        fail("a server starts from its own directory: this one has rejoined, and nobody has touched its files");
     }
     let node = watch.nodes[&machine];
     require(watch.consensus.step(node, step));

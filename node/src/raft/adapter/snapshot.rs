@@ -15,7 +15,7 @@ use super::snapshot_content::SnapshotContent;
 use super::types::{
     LogId, StoredMembership, TypeConfig, failed, log_id_in, log_id_out, membership_out, stored_membership_in,
 };
-use crate::storage::snapshot::{CopyError, StateFiles};
+use crate::storage::snapshot::{StateFileError, StateFiles};
 use wire::replication::rpc::SnapshotHeader;
 
 /// Description of a snapshot: its last entry, its members and its name.
@@ -79,7 +79,7 @@ impl SnapshotBuilder {
     ///
     /// # Errors
     /// The checkpoint failed.
-    pub fn establish(&self) -> Result<Meta, CopyError> {
+    pub fn establish(&self) -> Result<Meta, StateFileError> {
         let (applied, membership) = self.files.checkpoint()?;
         let meta = meta(applied.map(log_id_in), stored_membership_in(membership));
         Ok(self.remember(meta))

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::storage::snapshot::{CopyError, SnapshotFile, StateFiles};
+use crate::storage::snapshot::{SnapshotFile, StateFileError, StateFiles};
 
 /// The state database, on its way from or to another node.
 #[derive(Debug)]
@@ -18,7 +18,7 @@ impl SnapshotContent {
     ///
     /// # Errors
     /// The snapshot could not be created.
-    pub fn into_file(self) -> Result<SnapshotFile, CopyError> {
+    pub fn into_file(self) -> Result<SnapshotFile, StateFileError> {
         match self {
             SnapshotContent::Live(files) => files.copy(),
             SnapshotContent::File(file) => Ok(file),

@@ -84,7 +84,7 @@ impl LeaderContact {
     }
 
     /// Records that this node stands for election.
-    pub(in crate::raft) fn record_candidacy(&self) {
+    pub(in crate::raft) fn record_campaign(&self) {
         self.lock().stood = Some(self.clock.now());
     }
 

@@ -119,7 +119,7 @@ impl Candidate {
             Ok(()) => self.raft.with_raft_state(|_| ()).await,
             Err(error) => Err(error),
         };
-        self.contact.record_candidacy();
+        self.contact.record_campaign();
         match elected {
             Ok(()) => true,
             Err(error) => {

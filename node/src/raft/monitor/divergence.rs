@@ -34,9 +34,9 @@ pub(in crate::raft) struct ReceivedHashes(Arc<Mutex<BTreeMap<u64, Vec<StateHash>
 
 impl ReceivedHashes {
     /// Replaces the hashes of the node `from`.
-    pub(in crate::raft) fn note(&self, from: u64, mut places: Vec<StateHash>) {
-        places.truncate(STATE_HASHES_KEPT + 1);
-        self.lock().insert(from, places);
+    pub(in crate::raft) fn note(&self, from: u64, mut hashes: Vec<StateHash>) {
+        hashes.truncate(STATE_HASHES_KEPT + 1);
+        self.lock().insert(from, hashes);
     }
 
     /// Index of the last entry that `node` has reported as applied.
@@ -85,8 +85,8 @@ fn compare(
             if node == me {
                 return Some(hash);
             }
-            let places = received.get(&node)?;
-            places.iter().find(|(other, _)| *other == index).map(|(_, hash)| *hash)
+            let hashes = received.get(&node)?;
+            hashes.iter().find(|(other, _)| *other == index).map(|(_, hash)| *hash)
         };
         let others: BTreeSet<u64> =
             received.keys().copied().filter(|&node| of(node).is_some_and(|other| other != hash)).collect();
@@ -128,10 +128,10 @@ pub(in crate::raft) async fn run_divergence_check(
                 let Some(peer) = leadership.peers().find(member.id).filter(|peer| peer.is_connected()) else {
                     continue;
                 };
-                let places = mine.clone();
+                let hashes = mine.clone();
                 tokio::spawn(async move {
                     // If the request is lost, the next one contains the same hashes and newer ones.
-                    let _ = peer.call(Lane::Control, &PeerRequest::StateHashes { hashes: places }, CALL_TIMEOUT).await;
+                    let _ = peer.call(Lane::Control, &PeerRequest::StateHashes { hashes }, CALL_TIMEOUT).await;
                 });
             }
         }

@@ -29,7 +29,7 @@ impl Server {
         json!({"device": session["device"], "token": session["token"]})
     }
 
-    async fn resume_anew(&mut self, token: &Value) -> Value {
+    async fn resume_on_new_connection(&mut self, token: &Value) -> Value {
         let client = self.greet(Codec::Json2).await;
         self.request(client, "resume", token.clone()).await
     }
@@ -145,16 +145,19 @@ async fn an_invalid_token_does_not_reach_the_log() {
     let before = server.proposals();
     for device in [&json!(7), &alice["device"]] {
         let began = Clock::system().monotonic();
-        assert_eq!(code(&server.resume_anew(&json!({"device": device, "token": bob["token"]})).await), 102);
+        assert_eq!(
+            code(&server.resume_on_new_connection(&json!({"device": device, "token": bob["token"]})).await),
+            102
+        );
         assert_eq!(server.proposals(), before);
         assert!(began.elapsed() >= crate::limits::AUTH_FAILURE_DELAY);
     }
     // A lagging node may not have the token yet, so its refusal is temporary.
     server.set_freshness(Freshness::Stale);
-    assert_eq!(code(&server.resume_anew(&json!({"device": 7, "token": bob["token"]})).await), 2);
+    assert_eq!(code(&server.resume_on_new_connection(&json!({"device": 7, "token": bob["token"]})).await), 2);
     server.set_freshness(Freshness::Linearizable);
     assert_eq!(server.proposals(), before);
-    assert_eq!(server.resume_anew(&alice).await["session"]["username"], "alice");
+    assert_eq!(server.resume_on_new_connection(&alice).await["session"]["username"], "alice");
 }
 
 #[tokio::test]
@@ -163,10 +166,10 @@ async fn resumes_are_rate_limited_without_hiding_token_reuse() {
     let first = server.token_of_new_account("alice").await;
     let mut token = first.clone();
     for _ in 0..2 {
-        token["token"] = server.resume_anew(&token).await["session"]["token"].take();
+        token["token"] = server.resume_on_new_connection(&token).await["session"]["token"].take();
     }
     let before = server.proposals();
-    assert_eq!(code(&server.resume_anew(&token).await), 1);
+    assert_eq!(code(&server.resume_on_new_connection(&token).await), 1);
     assert_eq!(server.proposals(), before);
-    assert_eq!(code(&server.resume_anew(&first).await), 103);
+    assert_eq!(code(&server.resume_on_new_connection(&first).await), 103);
 }

@@ -284,7 +284,7 @@ async fn revoked_device_receives_the_reason() {
         }
         // The first device has been idle for the longest time, and `phone` for the second longest.
         server.log_in(codec, "alice").await;
-        check(&mut server, alice.client, "made room").await;
+        check(&mut server, alice.client, "was replaced").await;
         server.log_in(codec, "alice").await;
         check(&mut server, phone.client, "at most 32 devices").await;
     }

@@ -54,7 +54,7 @@ impl Rejection {
                 Revocation::PasswordChanged => "the password was changed: log in with the new one".into(),
                 Revocation::AccountDeleted => "this account was deleted".into(),
                 Revocation::Evicted => Cow::Owned(format!(
-                    "an account has at most {DEVICES_PER_USER_MAX} devices: this one was silent longest, and made room for \
+                    "an account has at most {DEVICES_PER_USER_MAX} devices: this one was unused longest, and was replaced by \
                      a new one"
                 )),
                 Revocation::Unused => "nobody had used this device for long: log in".into(),
@@ -158,10 +158,9 @@ impl From<&ProposeError> for Rejection {
         match error {
             ProposeError::Overloaded => Rejection::later(Code::Busy, "too many writes are waiting", RETRY_SOON_MS),
             ProposeError::RateLimited(limited) => Rejection::from(*limited),
-            ProposeError::QuotaReached => Rejection::new(
-                Code::QuotaReached,
-                "your messages take all the room of one account: delete some of them first",
-            ),
+            ProposeError::QuotaReached => {
+                Rejection::new(Code::QuotaReached, "your storage quota is used up: delete some of your messages first")
+            }
             ProposeError::DiskFull => {
                 Rejection::new(Code::DiskFull, "the servers' disk is nearly full: ask whoever runs them")
             }

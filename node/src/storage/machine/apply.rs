@@ -13,7 +13,7 @@ use std::time::Duration;
 use wire::replication::command::Outcome;
 
 use super::commit_wait::CommitWait;
-use super::state::{ApplyError, CopyError, OpenState, StateDb};
+use super::state::{ApplyError, OpenState, StateDb, StateFileError};
 use crate::env::Clock;
 use crate::storage::fault::FaultLatch;
 use crate::storage::lower_thread_priority;
@@ -43,7 +43,7 @@ pub type Done<T> = Box<dyn FnOnce(Result<T, ApplyFailed>) + Send>;
 pub enum ApplyFailed {
     /// The snapshot could not be installed.
     #[error(transparent)]
-    Install(#[from] CopyError),
+    Install(#[from] StateFileError),
     /// The apply thread has exited after raising a storage fault.
     #[error("the apply thread is gone")]
     Gone,

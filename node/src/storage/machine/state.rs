@@ -31,7 +31,7 @@ use crate::storage::tables::usage::{Quota, Usage};
 use crate::trace_hooks::{self, Step};
 use crate::tunables::cluster_version;
 
-pub use super::state_snapshot::{Checkpointer, CopyError, check, copy_throttled, copy_to};
+pub use super::state_snapshot::{Checkpointer, StateFileError, check, copy_throttled, write_snapshot};
 pub use crate::storage::schema::OpenError;
 pub use chat_state::apply::AppliedEntry;
 
@@ -240,36 +240,36 @@ impl StateDb {
     /// finish the rest.
     ///
     /// # Errors
-    /// [`CopyError`] if SQLite or the disk fails.
-    pub fn checkpoint(&mut self) -> Result<Option<LogId>, CopyError> {
+    /// [`StateFileError`] if SQLite or the disk fails.
+    pub fn checkpoint(&mut self) -> Result<Option<LogId>, StateFileError> {
         state_snapshot::checkpoint(&self.connection, &self.path)?;
         Ok(self.progress.applied)
     }
 
-    /// Replaces the whole state with a snapshot made by [`copy_to`].
+    /// Replaces the whole state with a snapshot made by [`write_snapshot`].
     ///
     /// The snapshot is verified first, installed in one transaction, and durable when this returns. Readers on other
     /// connections keep running, and see the old content until then.
     ///
     /// # Errors
-    /// [`CopyError`] if the disk fails, or if the snapshot is corrupt, newer or unreadable. An unusable snapshot
+    /// [`StateFileError`] if the disk fails, or if the snapshot is corrupt, newer or unreadable. An unusable snapshot
     /// changes nothing.
-    pub fn install(&mut self, copy: &Path) -> Result<(), CopyError> {
-        state_snapshot::check(copy).map_err(CopyError::Unusable)?;
+    pub fn install(&mut self, copy: &Path) -> Result<(), StateFileError> {
+        state_snapshot::check(copy).map_err(StateFileError::Unusable)?;
         self.install_checked(copy)
     }
 
     /// Installs a snapshot like [`StateDb::install`], but without verifying it.
     ///
     /// # Errors
-    /// [`CopyError`], as for [`StateDb::install`].
-    pub fn install_checked(&mut self, copy: &Path) -> Result<(), CopyError> {
+    /// [`StateFileError`], as for [`StateDb::install`].
+    pub fn install_checked(&mut self, copy: &Path) -> Result<(), StateFileError> {
         state_snapshot::install(&mut self.connection, &self.path, copy)?;
-        self.progress = Progress::load_or_begin(&self.connection).map_err(CopyError::Sqlite)?;
+        self.progress = Progress::load_or_begin(&self.connection).map_err(StateFileError::Sqlite)?;
         trace_hooks::emit(Step::Installed(self.progress.applied, self.progress.state_hash));
         self.watchers.hashes.replaced(applied_hash(&self.progress));
-        self.watchers.reload_roster(&self.connection, &self.progress).map_err(CopyError::Sqlite)?;
-        self.watchers.usage.reload(&self.connection).map_err(CopyError::Sqlite)?;
+        self.watchers.reload_roster(&self.connection, &self.progress).map_err(StateFileError::Sqlite)?;
+        self.watchers.usage.reload(&self.connection).map_err(StateFileError::Sqlite)?;
         self.erase.schedule();
         if let Some(listener) = &self.watchers.listener {
             (listener.notify)(Applied::Replaced);

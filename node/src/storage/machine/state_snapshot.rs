@@ -36,7 +36,7 @@ const COPY_STEPS: i32 = 1000;
 
 /// Errors of a checkpoint, or of creating or installing a snapshot.
 #[derive(Debug, thiserror::Error)]
-pub enum CopyError {
+pub enum StateFileError {
     /// SQLite failed during the operation.
     #[error("the state database failed")]
     Sqlite(#[source] rusqlite::Error),
@@ -90,12 +90,12 @@ impl Checkpointer {
     /// there.
     ///
     /// # Errors
-    /// [`CopyError`] if SQLite or the disk fails.
-    pub fn checkpoint(&mut self) -> Result<Progress, CopyError> {
+    /// [`StateFileError`] if SQLite or the disk fails.
+    pub fn checkpoint(&mut self) -> Result<Progress, StateFileError> {
         // The progress is read first, because later commits may miss the sync.
-        let progress = Progress::load(&self.connection).map_err(CopyError::Sqlite)?;
+        let progress = Progress::load(&self.connection).map_err(StateFileError::Sqlite)?;
         checkpoint(&self.connection, &self.path)?;
-        progress.ok_or(CopyError::Sqlite(rusqlite::Error::QueryReturnedNoRows))
+        progress.ok_or(StateFileError::Sqlite(rusqlite::Error::QueryReturnedNoRows))
     }
 }
 
@@ -118,13 +118,13 @@ pub(in crate::storage) fn passive_checkpoint(connection: &Connection) -> rusqlit
 }
 
 /// Makes everything committed so far durable.
-pub(in crate::storage) fn checkpoint(connection: &Connection, path: &Path) -> Result<(), CopyError> {
-    if passive_checkpoint(connection).map_err(CopyError::Sqlite)? {
+pub(in crate::storage) fn checkpoint(connection: &Connection, path: &Path) -> Result<(), StateFileError> {
+    if passive_checkpoint(connection).map_err(StateFileError::Sqlite)? {
         return Ok(());
     }
     let path = wal_path(path);
     // SQLite holds no locks on this file, so closing this handle drops none of them.
-    File::open(&path).and_then(|wal| wal.sync_data()).map_err(|source| CopyError::Io { path, source })
+    File::open(&path).and_then(|wal| wal.sync_data()).map_err(|source| StateFileError::Io { path, source })
 }
 
 /// Writes a snapshot of the database at `path` to the new file `copy`, and returns its progress.
@@ -133,20 +133,20 @@ pub(in crate::storage) fn checkpoint(connection: &Connection, path: &Path) -> Re
 /// no deleted content.
 ///
 /// # Errors
-/// [`CopyError`] if the database cannot be read, or the copy cannot be written. The file at `copy` must not be used
+/// [`StateFileError`] if the database cannot be read, or the copy cannot be written. The file at `copy` must not be used
 /// then.
-pub fn copy_to(path: &Path, copy: &Path) -> Result<Progress, CopyError> {
-    copy_over(&schema::open_reader(path).map_err(CopyError::Unusable)?, copy)
+pub fn write_snapshot(path: &Path, copy: &Path) -> Result<Progress, StateFileError> {
+    copy_over(&schema::open_reader(path).map_err(StateFileError::Unusable)?, copy)
 }
 
-/// Like [`copy_to`], but throttled to a tenth of the disk's time, so that it hardly slows a server on the same disk. It
+/// Like [`write_snapshot`], but throttled to a tenth of the disk's time, so that it hardly slows a server on the same disk. It
 /// takes no locks on `copy`, which may be on a network share, and leaves the last fsync to the caller.
 ///
 /// # Errors
-/// As [`copy_to`].
-pub fn copy_throttled(path: &Path, copy: &Path) -> Result<(), CopyError> {
-    let io = |source| CopyError::Io { path: copy.to_owned(), source };
-    let mut source = schema::open_reader(path).map_err(CopyError::Unusable)?;
+/// As [`write_snapshot`].
+pub fn copy_throttled(path: &Path, copy: &Path) -> Result<(), StateFileError> {
+    let io = |source| StateFileError::Io { path: copy.to_owned(), source };
+    let mut source = schema::open_reader(path).map_err(StateFileError::Unusable)?;
     schema::make_private(copy).map_err(io)?;
     let (clock, written) = (Clock::system(), File::open(copy).map_err(io)?);
     let mut began = clock.monotonic();
@@ -159,20 +159,20 @@ pub fn copy_throttled(path: &Path, copy: &Path) -> Result<(), CopyError> {
         }
         false
     };
-    source.progress_handler(COPY_STEPS, Some(throttle)).map_err(CopyError::Sqlite)?;
-    source.busy_timeout(LOCK_TIMEOUT).map_err(CopyError::Sqlite)?;
-    source.execute("VACUUM INTO ?1", [schema::uri(copy, "nolock=1")]).map(drop).map_err(CopyError::Sqlite)
+    source.progress_handler(COPY_STEPS, Some(throttle)).map_err(StateFileError::Sqlite)?;
+    source.busy_timeout(LOCK_TIMEOUT).map_err(StateFileError::Sqlite)?;
+    source.execute("VACUUM INTO ?1", [schema::uri(copy, "nolock=1")]).map(drop).map_err(StateFileError::Sqlite)
 }
 
-fn copy_over(source: &Connection, copy: &Path) -> Result<Progress, CopyError> {
-    let io = |source| CopyError::Io { path: copy.to_owned(), source };
-    source.busy_timeout(LOCK_TIMEOUT).map_err(CopyError::Sqlite)?;
+fn copy_over(source: &Connection, copy: &Path) -> Result<Progress, StateFileError> {
+    let io = |source| StateFileError::Io { path: copy.to_owned(), source };
+    source.busy_timeout(LOCK_TIMEOUT).map_err(StateFileError::Sqlite)?;
     // `VACUUM INTO` accepts an empty file and keeps its mode, so the snapshot stays private.
     schema::make_private(copy).map_err(io)?;
-    source.execute("VACUUM INTO ?1", [copy.to_string_lossy()]).map_err(CopyError::Sqlite)?;
+    source.execute("VACUUM INTO ?1", [copy.to_string_lossy()]).map_err(StateFileError::Sqlite)?;
     File::open(copy).and_then(|file| file.sync_all()).map_err(io)?;
     schema::sync_directory(copy).map_err(io)?;
-    let (_, progress) = open_copy(copy).map_err(CopyError::Unusable)?;
+    let (_, progress) = open_copy(copy).map_err(StateFileError::Unusable)?;
     Ok(progress)
 }
 
@@ -220,17 +220,17 @@ pub(in crate::storage) fn check_open(copy: &Path, source: &Connection) -> Result
 }
 
 /// Replaces the content of `live` by that of `copy`, which must have been checked.
-pub(in crate::storage) fn install(live: &mut Connection, path: &Path, copy: &Path) -> Result<(), CopyError> {
-    let (source, _) = open_copy(copy).map_err(CopyError::Unusable)?;
-    live.busy_timeout(LOCK_TIMEOUT).map_err(CopyError::Sqlite)?;
+pub(in crate::storage) fn install(live: &mut Connection, path: &Path, copy: &Path) -> Result<(), StateFileError> {
+    let (source, _) = open_copy(copy).map_err(StateFileError::Unusable)?;
+    live.busy_timeout(LOCK_TIMEOUT).map_err(StateFileError::Sqlite)?;
     {
-        let backup = Backup::new(&source, live).map_err(CopyError::Sqlite)?;
+        let backup = Backup::new(&source, live).map_err(StateFileError::Sqlite)?;
         // All pages in one step are one transaction of the live database.
-        match backup.step(-1).map_err(CopyError::Sqlite)? {
+        match backup.step(-1).map_err(StateFileError::Sqlite)? {
             StepResult::Done => {}
-            _ => return Err(CopyError::Busy),
+            _ => return Err(StateFileError::Busy),
         }
     }
     // Migrate a snapshot from an older release.
-    schema::prepare_writer(path, live).map_err(CopyError::Unusable)
+    schema::prepare_writer(path, live).map_err(StateFileError::Unusable)
 }

@@ -97,7 +97,7 @@ fn checkpoint_is_durable_despite_a_concurrent_reader() {
 fn snapshot_is_consistent_and_installs_over_another_state() {
     let (directory, path, source) = with_messages();
     let copy = directory.path().join("copy.db");
-    assert_eq!(copy_to(&path, &copy).unwrap(), source.db.progress);
+    assert_eq!(write_snapshot(&path, &copy).unwrap(), source.db.progress);
 
     let other_path = directory.path().join("other.db");
     let mut other = Machine::on(StateDb::open(&other_path).unwrap());
@@ -132,7 +132,7 @@ fn snapshot_is_consistent_and_installs_over_another_state() {
 fn read_transaction_is_isolated_from_a_snapshot_install() {
     let (directory, path, _) = with_messages();
     let copy = directory.path().join("copy.db");
-    copy_to(&path, &copy).unwrap();
+    write_snapshot(&path, &copy).unwrap();
     let other_path = directory.path().join("other.db");
     let mut other = Machine::on(StateDb::open(&other_path).unwrap());
     other.signup("zoe");
@@ -156,7 +156,7 @@ fn snapshot_contains_no_deleted_text() {
     machine.write(1, ops::send(Chat::Legacy("alice_bob"), secret));
     machine.write(1, ops::delete(Chat::Legacy("alice_bob"), vec![4]));
     let copy = directory.path().join("copy.db");
-    copy_to(&path, &copy).unwrap();
+    write_snapshot(&path, &copy).unwrap();
     let bytes = std::fs::read(&copy).unwrap();
     assert!(!bytes.windows(secret.len()).any(|window| window == secret.as_bytes()));
     assert!(bytes.windows(5).any(|window| window == b"three"));
@@ -167,7 +167,7 @@ fn invalid_snapshot_is_rejected_and_changes_nothing() {
     let (directory, path, mut machine) = with_messages();
     let before = machine.db.state_hash();
     let copy = directory.path().join("copy.db");
-    copy_to(&path, &copy).unwrap();
+    write_snapshot(&path, &copy).unwrap();
     let bytes = std::fs::read(&copy).unwrap();
     let bad = directory.path().join("bad.db");
 
@@ -179,17 +179,17 @@ fn invalid_snapshot_is_rejected_and_changes_nothing() {
     for content in [&damaged[..], &bytes[..bytes.len() / 2], &empty, &noise] {
         std::fs::write(&bad, content).unwrap();
         let error = machine.db.install(&bad).unwrap_err();
-        assert!(matches!(error, CopyError::Unusable(_)), "{error:?}");
+        assert!(matches!(error, StateFileError::Unusable(_)), "{error:?}");
         assert_eq!(machine.db.state_hash(), before);
         assert_eq!(texts(&StateReader::open(&path).unwrap()), ["one", "two", "three"]);
     }
     assert!(matches!(
         machine.db.install(&directory.path().join("missing.db")),
-        Err(CopyError::Unusable(OpenError::Sqlite { .. }))
+        Err(StateFileError::Unusable(OpenError::Sqlite { .. }))
     ));
     std::fs::write(&bad, &bytes).unwrap();
     rusqlite::Connection::open(&bad).unwrap().pragma_update(None, "user_version", schema::VERSION + 1).unwrap();
-    assert!(matches!(machine.db.install(&bad), Err(CopyError::Unusable(OpenError::Newer { .. }))));
+    assert!(matches!(machine.db.install(&bad), Err(StateFileError::Unusable(OpenError::Newer { .. }))));
 }
 
 #[test]

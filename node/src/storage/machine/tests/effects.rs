@@ -8,7 +8,7 @@ use chat_state::state::Revocation;
 use wire::replication::entry::{Membership, Payload};
 
 use super::{ALICE, BOB, Machine, START_MS, as_device, device_of, ops, with_password};
-use crate::storage::machine::state::{StateDb, copy_to};
+use crate::storage::machine::state::{StateDb, write_snapshot};
 
 const CAROL: u64 = 3;
 
@@ -141,7 +141,7 @@ fn snapshot_install_is_reported() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name);
     let source = Machine::on(StateDb::open(&path("source.db")).unwrap());
-    copy_to(&path("source.db"), &path("copy.db")).unwrap();
+    write_snapshot(&path("source.db"), &path("copy.db")).unwrap();
     drop(source);
     let (mut m, reports, _audience) = watched(StateDb::open(&path("state.db")).unwrap());
     m.db.install(&path("copy.db")).unwrap();
