@@ -332,7 +332,7 @@ impl Worker {
     fn take_commands(&mut self) -> Result<(), StoreError> {
         if self.sharing.as_ref().is_some_and(Sharing::has_new_program) {
             self.dialler.reset_backoff(&mut self.engine);
-            self.engine.catch_up(self.clock.now());
+            self.engine.catch_up();
         }
         for (ticket, command) in self.sharing.iter_mut().flat_map(Sharing::take_commands) {
             self.engine.command(ticket, command, self.clock.now());

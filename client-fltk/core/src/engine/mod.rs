@@ -230,7 +230,7 @@ impl Engine {
         {
             self.ask(&request, Purpose::Watch);
         }
-        if self.wire.has_capacity() && !self.sync.is_open && self.outbox.needs_sync() {
+        if self.wire.has_capacity() && !self.sync.is_open && (self.sync.is_due || self.outbox.needs_sync()) {
             self.sync();
         }
         self.requests.pump(&mut self.wire, &self.local.model, now);
@@ -255,12 +255,10 @@ impl Engine {
         Event::Model(model)
     }
 
-    /// Starts a `sync` if there is a connection, so that a program that has just attached sees every acknowledged write.
-    pub fn catch_up(&mut self, now: Now) {
-        self.local.time = now;
-        if self.wire.is_ready() && !self.sync.is_open {
-            self.sync();
-        }
+    /// Requests a new `sync`, so that a program that has just attached sees every acknowledged write. One that is open
+    /// does not count, because it may end before the program has received the model.
+    pub fn catch_up(&mut self) {
+        self.sync.is_due = true;
     }
 
     fn ask(&mut self, request: &Request<'_>, purpose: Purpose) -> bool {
@@ -713,6 +711,7 @@ impl Engine {
         let sent = self.ask(&sync::request_for(&self.local.model, self.outbox.acknowledged), Purpose::Sync);
         self.sync.is_open = sent;
         if sent {
+            self.sync.is_due = false;
             self.outbox.sync_requested();
         }
     }

@@ -14,6 +14,8 @@ use crate::model::{Model, Receipts, WriteState, is_orphaned};
 pub(super) struct SyncState {
     /// A `sync` was sent, and its last reply has not come.
     pub(super) is_open: bool,
+    /// A `sync` is to be sent as soon as none is open.
+    pub(super) is_due: bool,
     /// A majority has confirmed a `sync` of this login, so the model and the node have the same history.
     pub(super) is_confirmed: bool,
     /// A batch of receipts is unacknowledged.
