@@ -316,7 +316,7 @@ impl Client {
             Who::Conversation(id) => self.model.conversations.get(&id),
             Who::Person(name) => self.model.direct_typed(name),
         };
-        found.ok_or_else(|| CliError::Refused(format!("there is no conversation with {who}: send something first")))
+        found.ok_or_else(|| CliError::Refused(format!("there is no conversation with {who}: send something first, or use its #NUMBER from `chat conversations`")))
     }
 }
 

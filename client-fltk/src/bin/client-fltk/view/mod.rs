@@ -100,6 +100,7 @@ fn menu() -> MenuButton {
     menu.set_frame(FrameType::NoBox);
     menu.set_menu_frame(FrameType::BorderBox);
     menu.set_text_size(sizes::TEXT);
+    fltk::app::set_menu_linespacing(14);
     menu.hide();
     menu
 }
