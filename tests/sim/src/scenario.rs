@@ -135,7 +135,7 @@ fn create_accounts(rng: &mut Rng) -> Result<Vec<Arc<Device>>> {
 fn inject_faults(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
     workload::set_workload_running(true);
     devices.iter().for_each(|device| device.choose_by(rng.fork()));
-    let visits: [(&str, fn(_, &mut Rng) -> _); _] = [
+    let visits: [(&str, workload::Visit); _] = [
         ("lee", legacy::visit),
         ("writer-1", test_client::visit_to_write),
         ("writer-2", test_client::visit_to_write),

@@ -50,8 +50,11 @@ pub(super) fn think_and_continue(rng: &mut Rng) -> bool {
     is_workload_running()
 }
 
-/// Runs `visit` against random servers while the workload is running. A visit ends at its first error.
-pub(crate) fn visit_servers(rng: &mut Rng, visit: fn(SocketAddr, &mut Rng) -> Result<()>) {
+/// A client's work on one server. It ends at its first error.
+pub(crate) type Visit = fn(SocketAddr, &mut Rng) -> Result<()>;
+
+/// Runs `visit` against random servers while the workload is running.
+pub(crate) fn visit_servers(rng: &mut Rng, visit: Visit) {
     while is_workload_running() {
         let server = pick(rng, &servers::all());
         if let Err(error) = visit(server.address(), rng) {
