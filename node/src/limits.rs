@@ -7,7 +7,7 @@ use std::time::Duration;
 /// Time that a read waits for a quorum. After it the read is answered from local state and marked stale.
 pub const STALE_AFTER: Duration = Duration::from_secs(2);
 
-/// Time that a write is held while no leader can be reached. After it the write is refused.
+/// Time that a write is held while none of this node's writes commits. After it the write is refused.
 pub const WRITE_HOLD: Duration = Duration::from_secs(10);
 
 /// How long a server keeps answering peer handshakes after a fatal error, so that its peers learn the reason.

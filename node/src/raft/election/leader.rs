@@ -533,6 +533,8 @@ impl Leadership {
             let me = members.iter().find(|(member, _)| member.id == self.node).map(|(member, _)| &member.address);
             let at = me.map_or("the address that they know", String::as_str);
             format!("this server reaches {here} of {all} servers, but too few of them reach it at {at}, UDP and TCP")
+        } else if self.leader().is_some() {
+            "the leader has not answered in time".to_owned()
         } else if away.is_empty() {
             format!("the {all} servers have not agreed on a leader yet")
         } else {

@@ -274,11 +274,14 @@ impl ProposerTask {
     }
 
     async fn run(mut self) {
+        let mut committed_at = self.proposer.clock.now();
         loop {
             self.proposer.filled.notified().await;
             while let Some(Packed { tickets, commands, since }) = self.next_run() {
                 let count = u32::try_from(tickets.len()).expect("a run's length is bounded");
-                let deadline = since + WRITE_HOLD;
+                // Waiting behind a run that has committed does not count. Otherwise the writes queued during a slow
+                // failover would time out just after the new leader has begun to commit.
+                let deadline = since.max(committed_at) + WRITE_HOLD;
                 let run = OwnedRun { writer: self.writer, first_seq: self.next_seq, count, commands };
                 let mut run = Arc::new(run);
                 let result = loop {
@@ -304,7 +307,7 @@ impl ProposerTask {
                     }
                 });
                 if result.is_ok() {
-                    self.leap = 0;
+                    (self.leap, committed_at) = (0, self.proposer.clock.now());
                     self.next_seq += u64::from(count);
                 } else if let Err(error) = self.begin_epoch().await {
                     tracing::error!(%error, "cannot begin a new epoch of writes; no write is taken any more");
