@@ -264,6 +264,10 @@ fn stamp(ms: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cluster::identity::tests::{bootstrapped, names};
+    use crate::storage::machine::state::StateDb;
+    use crate::storage::machine::tests::Machine;
+    use crate::trust::ca::Ca;
 
     fn inner(directory: &Path) -> Inner {
         let plan = BackupPlan {
@@ -288,6 +292,38 @@ mod tests {
             times.remove(surplus(&times, &plan).unwrap());
         }
         assert_eq!(times, [101 * HOUR, 102 * HOUR, 27_000]);
+    }
+
+    #[test]
+    fn pruning_keeps_backups_that_it_cannot_identify_as_its_own() {
+        let [(_own, own, identity), (_other, other, _)] = [bootstrapped(), bootstrapped()];
+        for data in [&own, &other] {
+            Machine::on(StateDb::open(&data.file("state.db")).unwrap()).signup("ann");
+        }
+        let place = tempfile::tempdir().unwrap();
+        let mut inner = Inner { data: own.path().to_owned(), ..inner(&place.path().join("a")) };
+        let secret = place.path().join("secret");
+        fs::write(&secret, "correct horse").unwrap();
+        inner.plan = BackupPlan { keep: 1, passphrase_file: Some(secret), ..inner.plan };
+        destination::make_private_directory(&inner.directory).unwrap();
+        let file = |second: u64| inner.directory.join(format!("{}{ENDING}", stamp(second * 1000)));
+        let make = |second, data: &Path, passphrase| {
+            archive::make(data, &file(second), Options { passphrase, ..Options::default() }).unwrap();
+        };
+
+        fs::write(file(1), "damaged").unwrap();
+        make(2, own.path(), Some("another passphrase"));
+        make(3, other.path(), None);
+        let another_ca = Ca::generate(&identity.cluster_id).unwrap();
+        other.keep(&other.certify(names(), &identity.cluster_id, &another_ca, None).unwrap()).unwrap();
+        make(4, other.path(), Some("correct horse"));
+        // The node's own backup is the newest, so any other that counted would be deleted in its place.
+        make(5, own.path(), Some("correct horse"));
+
+        inner.back_up(&|| true).unwrap();
+        let kinds = ["damaged", "another passphrase", "another cluster", "another CA", "own"];
+        let deleted: Vec<_> = (1..).zip(kinds).filter(|&(second, _)| !file(second).exists()).collect();
+        assert_eq!(deleted, [(5, "own")]);
     }
 
     #[test]

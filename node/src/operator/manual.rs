@@ -59,6 +59,15 @@ mod tests {
     }
 
     #[test]
+    fn an_existing_configuration_is_not_overwritten() {
+        let directory = tempfile::tempdir().unwrap();
+        let configuration = directory.path().join("server.toml");
+        fs::write(&configuration, "message_days = 365").unwrap();
+        write(directory.path(), "samira-node").unwrap();
+        assert_eq!(fs::read_to_string(configuration).unwrap(), "message_days = 365");
+    }
+
+    #[test]
     fn generated_files_use_the_program_name() {
         let directory = tempfile::tempdir().unwrap();
         write(directory.path(), "samira-node").unwrap();
