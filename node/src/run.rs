@@ -31,11 +31,11 @@ use crate::os::signals::Signals;
 use crate::os::{arguments, systemd};
 use crate::raft::monitor::forks::Fork;
 use crate::raft::{self, Consensus, Failure};
-use crate::storage::Queries;
 use crate::storage::fault::{Cause, DAMAGED, Fault, FaultLatch};
 use crate::storage::machine::state::OpenError;
 use crate::storage::raft_log::log_store;
 use crate::storage::tables::usage::Quota;
+use crate::storage::{OpenFiles, Queries};
 use crate::trust::chains::{Chains, TlsError};
 use crate::trust::setup;
 use crate::{grpc, serial, service, transport, tunables};
@@ -448,6 +448,7 @@ async fn serve(
         consensus: consensus.clone(),
         queries,
         stats,
+        open_files: OpenFiles::record(data.path()),
         data,
         identity,
         log,

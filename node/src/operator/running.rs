@@ -34,7 +34,7 @@ use crate::raft::membership::ca_rotation::Rotation;
 use crate::raft::membership::removal::RemovedMember;
 use crate::raft::monitor::forks::Fork;
 use crate::service::{AdminHandle, Policy};
-use crate::storage::{Queries, free_space};
+use crate::storage::{OpenFiles, Queries, free_space};
 use crate::telemetry;
 use crate::transport::Stats;
 use crate::trust::chains::Chains;
@@ -52,6 +52,7 @@ pub struct RunningNode {
     pub(crate) queries: Queries,
     pub(crate) stats: Stats,
     pub(crate) data: Arc<DataDir>,
+    pub(crate) open_files: OpenFiles,
     pub(crate) identity: Arc<Identity>,
     pub(crate) log: LogFormat,
     /// Settings in force.
@@ -159,6 +160,7 @@ impl RunningNode {
                 .chain(faults)
                 .chain(forks.iter().map(Fork::warning))
                 .chain((!is_published).then(|| DISK_HANGS.to_owned()))
+                .chain(self.open_files.warnings(self.data.path()))
                 .chain(self.consensus.space.warnings(leadership))
                 .chain(self.consensus.rollback_guard.older_releases())
                 .chain(self.ca_rotation_warning())

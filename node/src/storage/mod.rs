@@ -43,6 +43,7 @@ pub mod tables;
 pub use query_pool::Queries;
 pub use schema::refuse_pre_release;
 
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use wire::replication::entry::LogId;
@@ -69,6 +70,31 @@ pub fn check_files(log: &Path, state: &Path) -> Result<(), Damage> {
         return Err(Damage::new(log, "it is missing or empty, though state.db is there"));
     }
     Ok(())
+}
+
+/// Inodes of the open databases and their write-ahead logs, by file name.
+///
+/// A process keeps a deleted file open and sees no error, but everything that it writes there is gone when it ends.
+#[derive(Debug)]
+pub struct OpenFiles([(&'static str, Option<u64>); 4]);
+
+impl OpenFiles {
+    /// Records the files in the data `directory`. Both databases must be open.
+    pub fn record(directory: &Path) -> OpenFiles {
+        let inode = |name| std::fs::metadata(directory.join(name)).ok().map(|file| file.ino());
+        OpenFiles(["log.db", "log.db-wal", "state.db", "state.db-wal"].map(|name| (name, inode(name))))
+    }
+
+    /// A warning for each file that is no longer in `directory`.
+    pub fn warnings(&self, directory: &Path) -> impl Iterator<Item = String> {
+        let changed = self.0.into_iter().zip(OpenFiles::record(directory).0).filter(|(held, found)| held != found);
+        changed.map(|((name, _), _)| {
+            format!(
+                "{name} was deleted or replaced while this server ran, so what it stores is lost when it stops. If the \
+                 file was moved, put it back. Otherwise replace this server, or restore a backup if it is the only one"
+            )
+        })
+    }
 }
 
 /// Checks the two open databases against each other.

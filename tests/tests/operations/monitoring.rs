@@ -157,6 +157,23 @@ fn doctor_reports_a_hung_disk_on_another_node() {
 }
 
 #[test]
+fn doctor_reports_database_files_that_were_deleted_or_replaced() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    let reports = |file| {
+        problems(node, "warning").iter().any(|text| text.starts_with(&format!("{file} was deleted or replaced")))
+    };
+    assert!(!reports("log.db") && !reports("state.db"));
+    fs::copy(node.dir.join("log.db"), node.dir.join("copy")).unwrap();
+    fs::rename(node.dir.join("copy"), node.dir.join("log.db")).unwrap();
+    assert!(reports("log.db"));
+    for file in ["log.db-wal", "state.db", "state.db-wal"] {
+        fs::remove_file(node.dir.join(file)).unwrap();
+        assert!(reports(file), "{file}");
+    }
+}
+
+#[test]
 fn status_works_remotely_with_connect() {
     let cluster = Cluster::start(2);
     let address = cluster.nodes[1].address().to_string();
