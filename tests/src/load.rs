@@ -1,10 +1,14 @@
 //! Background write load: clients that send continuously, fail over to another node, and record every reply.
+//!
+//! The clients send at full speed while a test waits for their messages, and shortly afterwards, so that a fault meets
+//! writes in flight. At other times they pause between messages, which leaves the CPU to the nodes and to other tests.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
 use wire::codec::Codec;
 
@@ -13,11 +17,19 @@ use crate::legacy_client::Client;
 use crate::oracle::{Ledger, WriteOutcome};
 use crate::{wait_for, wait_until};
 
+/// Messages that are sent at full speed after the start, and after each [`Load::wait_for_more`].
+const BURST: usize = 100;
+
+/// Pause of a client before each message outside of a burst.
+const PAUSE: Duration = Duration::from_millis(50);
+
 /// Running clients and the replies they received.
 pub struct Load {
     /// Every message the clients tried to send, with its outcome.
     pub ledger: Arc<Ledger>,
     stop: Arc<AtomicBool>,
+    /// Messages that may still be sent without a pause.
+    burst: Arc<AtomicUsize>,
     clients: Vec<JoinHandle<()>>,
 }
 
@@ -35,13 +47,14 @@ impl Load {
         }
         let ledger = Arc::new(Ledger::default());
         let stop = Arc::new(AtomicBool::new(false));
+        let burst = Arc::new(AtomicUsize::new(BURST));
         let clients = (0..clients)
             .map(|client| {
-                let (addresses, ledger, stop) = (addresses.clone(), ledger.clone(), stop.clone());
-                thread::spawn(move || send_loop(client, &addresses, &ledger, &stop))
+                let (addresses, ledger, stop, burst) = (addresses.clone(), ledger.clone(), stop.clone(), burst.clone());
+                thread::spawn(move || send_loop(client, &addresses, &ledger, &stop, &burst))
             })
             .collect();
-        Self { ledger, stop, clients }
+        Self { ledger, stop, burst, clients }
     }
 
     /// Waits until `messages` more messages are acknowledged than now.
@@ -50,7 +63,9 @@ impl Load {
     /// When that does not happen in time.
     pub fn wait_for_more(&self, messages: usize) {
         let goal = self.ledger.count(WriteOutcome::Stored) + messages;
+        self.burst.store(usize::MAX, Relaxed);
         wait_until("further messages to be acknowledged", || self.ledger.count(WriteOutcome::Stored) >= goal);
+        self.burst.store(BURST, Relaxed);
     }
 
     /// Stops the clients; each finishes the request it has begun.
@@ -86,7 +101,7 @@ fn name(client: usize) -> String {
     format!("client{client}")
 }
 
-fn send_loop(client: usize, addresses: &[SocketAddr], ledger: &Ledger, stop: &AtomicBool) {
+fn send_loop(client: usize, addresses: &[SocketAddr], ledger: &Ledger, stop: &AtomicBool, burst: &AtomicUsize) {
     let (me, peer) = (name(client), name(client ^ 1));
     let codec = Codec::LEGACY[client % Codec::LEGACY.len()];
     let mut turn = client;
@@ -103,6 +118,9 @@ fn send_loop(client: usize, addresses: &[SocketAddr], ledger: &Ledger, stop: &At
     };
     let Some(mut at) = connect() else { return };
     for number in 0.. {
+        if burst.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_err() {
+            thread::park_timeout(PAUSE);
+        }
         if stop.load(Relaxed) {
             return;
         }

@@ -69,7 +69,7 @@ struct Call<'a> {
     range: Option<(Option<off_t>, usize)>,
     /// For a write, a function that does only the first half of it.
     half: Option<&'a dyn Fn()>,
-    /// Effect for the journal. A read has none, and that of `writev` is not recorded, because no database uses it.
+    /// Effect for the journal. That of `writev` is not recorded, because no database uses it.
     effect: Option<Effect>,
 }
 
@@ -190,16 +190,6 @@ pub unsafe extern "C" fn write(fd: c_int, bytes: *const c_void, count: size_t) -
 #[cfg_attr(not(test), unsafe(no_mangle))]
 pub unsafe extern "C" fn writev(fd: c_int, pieces: *const iovec, count: c_int) -> ssize_t {
     intercept(&write_call(fd, None, 1, &|| ()), || sys::writev(fd, pieces, count))
-}
-
-/// Replaces the function of this name in the C library.
-///
-/// # Safety
-/// The caller keeps the contract of the replaced function.
-#[cfg_attr(not(test), unsafe(no_mangle))]
-pub unsafe extern "C" fn pread64(fd: c_int, bytes: *mut c_void, count: size_t, offset: off_t) -> ssize_t {
-    let call = Call { fd, operation: Operation::Read, range: None, half: None, effect: None };
-    intercept(&call, || sys::pread(fd, bytes, count, offset))
 }
 
 /// Replaces the function of this name in the C library.

@@ -3,8 +3,8 @@
 //! Each line has one rule of the form `FILE OPERATION WHEN ACTION`.
 //!
 //! * `FILE`: a name in the watched directory, or `*` for all files.
-//! * `OPERATION`: `write` (including calls that change the length), `grow` (only writes that make the file longer),
-//!   `flush` (fsync and fdatasync) or `read`.
+//! * `OPERATION`: `write` (including calls that change the length), `grow` (only writes that make the file longer)
+//!   or `flush` (fsync and fdatasync).
 //! * `WHEN`: `3` for the third such call since the rules were last changed, `3+` for that and all later ones.
 //! * `ACTION`: one of these failures.
 //!   - `eio`, `enospc`: the call has no effect and returns this error.
@@ -23,7 +23,6 @@ use std::ffi::c_int;
 pub(crate) enum Operation {
     Write,
     Fsync,
-    Read,
 }
 
 /// Failure that replaces a call.
@@ -112,7 +111,6 @@ fn parse(line: &str) -> Option<Rule> {
         "write" => (Operation::Write, false),
         "grow" => (Operation::Write, true),
         "flush" => (Operation::Fsync, false),
-        "read" => (Operation::Read, false),
         _ => return None,
     };
     let (at, and_later) = match when.strip_suffix('+') {
@@ -163,12 +161,12 @@ mod tests {
         let mut rules = Rules::none();
         let mut match_call = |text: &str| {
             rules.read(text.as_bytes());
-            rules.match_call(b"log.db", Operation::Read, false)
+            rules.match_call(b"log.db", Operation::Fsync, false)
         };
-        assert_eq!(match_call("* read 2 eio"), None);
-        assert_eq!(match_call("* read 2 eio"), Some(("* read 2 eio at log.db".into(), Action::Fail(libc::EIO))));
-        assert_eq!(match_call("* read 2 cut-after:7"), None);
-        assert_eq!(match_call("* read 2 cut-after:7").map(|(_, action)| action), Some(Action::CutAfter(7)));
+        assert_eq!(match_call("* flush 2 eio"), None);
+        assert_eq!(match_call("* flush 2 eio"), Some(("* flush 2 eio at log.db".into(), Action::Fail(libc::EIO))));
+        assert_eq!(match_call("* flush 2 cut-after:7"), None);
+        assert_eq!(match_call("* flush 2 cut-after:7").map(|(_, action)| action), Some(Action::CutAfter(7)));
     }
 
     #[test]
