@@ -18,6 +18,7 @@ use super::{Hogs, Violations, devices, pass};
 use crate::cluster::{Cluster, Node};
 use crate::faults::clock::true_time;
 use crate::faults::proxy::{self, Network};
+use crate::history::short_log;
 use crate::netns::{Lan, can_make_machines};
 use crate::oracle::WriteOutcome;
 use crate::{now, wait_until};
@@ -106,7 +107,7 @@ fn run_on(lan: Option<&Lan>, settings: &Settings, progress: &dyn Fn(&str)) -> Ou
     let schedule = Schedule::new(rng.u64(..), settings.nodes, settings.seconds >= LONG_S, settings.only.as_deref());
     let schedule = schedule.unwrap_or_else(|names| panic!("{names}"));
     let mut network = lan.map_or_else(Network::default, |lan| Network::on_machines(lan.machines.clone()));
-    network.node_env.push(("SAMIRA_TEST_LOG_ENTRIES".into(), settings.log_entries.clone().into()));
+    network.node_env.push(short_log(&settings.log_entries));
     let (cluster, network) = proxy::start_in(network, settings.nodes);
     let addresses = cluster.nodes.iter().map(Node::address).collect();
     let mut workload = Workload::start(addresses, settings.clients, settings.rate, &mut rng, &found);

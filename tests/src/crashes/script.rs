@@ -13,6 +13,7 @@ use super::journal::{self, DiskCall};
 use super::simulated_disk::{Image, Loss, SimulatedDisk, read_image};
 use crate::cluster::{Cluster, Node, copy_files};
 use crate::faults::disk::BadDisk;
+use crate::history::short_log;
 use crate::legacy_client::Client;
 use crate::oracle::{log_ends, messages, stored_texts};
 use crate::wait_for;
@@ -196,7 +197,7 @@ impl Script {
 
     fn new_node(&self, name: &str) -> Node {
         let mut node = self.cluster.new_node(name);
-        node.env.push(("SAMIRA_TEST_LOG_ENTRIES".into(), LOG_ENTRIES.into()));
+        node.env.push(short_log(LOG_ENTRIES));
         node
     }
 

@@ -4,21 +4,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use tests::cluster::Cluster;
+use tests::history::{purge_log, short_log};
 use tests::legacy_client::{Call, Client};
 use tests::machines::at;
 use tests::netns::{Lan, Machine};
 use tests::oracle::Ledger;
 use tests::wait_until;
 use wire::codec::Codec;
-
-/// Number of entries that the others write meanwhile. It is more than their logs keep, see `LOG_ENTRIES`.
-const MISSED: u64 = 600;
-
-/// Number of connections that write these entries.
-const WRITERS: usize = 4;
-
-/// Value of `SAMIRA_TEST_LOG_ENTRIES`: entries between two checkpoints, and entries kept.
-const LOG_ENTRIES: &str = "128,256";
 
 /// Starts three nodes on the first three machines.
 fn cluster_on(lan: &Lan) -> Cluster {
@@ -28,7 +20,7 @@ fn cluster_on(lan: &Lan) -> Cluster {
         node.set_address(at(machine));
         node.machine = Some(machine.clone());
         node.env.push(("SAMIRA_PLAINTEXT".into(), "any".into()));
-        node.env.push(("SAMIRA_TEST_LOG_ENTRIES".into(), LOG_ENTRIES.into()));
+        node.env.push(short_log("64,64"));
     })
 }
 
@@ -69,26 +61,9 @@ fn leader_that_caught_up_by_snapshot_accepts_writes_when_reelected() {
     cluster.wait_new_leader(old);
     let others: Vec<usize> = (0..3).filter(|&i| i != old).collect();
 
-    let newest = || cluster.nodes[others[0]].status().and_then(|it| it.last_log).expect("it has a log");
-    let (before, enough) = (newest(), AtomicBool::new(false));
-    thread::scope(|scope| {
-        for index in 0..WRITERS {
-            let mut client = connect(outside, &lan.machines[others[0]]).unwrap();
-            let (chat, ledger, enough) = (&chat, &ledger, &enough);
-            scope.spawn(move || {
-                for number in 0..MISSED {
-                    if enough.load(Ordering::Relaxed) {
-                        break;
-                    }
-                    let text = format!("missed {index} {number}");
-                    ledger.record(&text, || client.send(chat, "ann", &text)).unwrap();
-                }
-            });
-        }
-        // Writes that arrive together share an entry, so the entries are counted.
-        wait_until("enough entries", || newest() >= before + MISSED);
-        enough.store(true, Ordering::Relaxed);
-    });
+    let mut client = connect(outside, &lan.machines[others[0]]).unwrap();
+    ledger.record("missed", || client.send(&chat, "ann", "missed")).unwrap();
+    purge_log(&[&cluster.nodes[others[0]], &cluster.nodes[others[1]]], &mut client, "ann");
     lan.reconnect(&[old]);
     wait_until("the old leader to follow", || cluster.nodes[old].status().is_some_and(|it| it.role == "follower"));
     cluster.settle();

@@ -2,14 +2,13 @@
 
 use tests::bench::usage::resident_bytes;
 use tests::cluster::Cluster;
-use tests::history::{ENTRIES_PURGED, fill, lengthen_log, short_log, writer_client};
+use tests::history::{fill, purge_log, short_log, writer_client};
 use tests::legacy_client::Client;
 use tests::load::Load;
-use tests::wait_until;
 use wire::codec::Codec;
 
 /// Number of messages in the history, unless `SAMIRA_HISTORY` is set.
-const HISTORY: usize = 20_000;
+const HISTORY: usize = 4_000;
 
 /// Maximum resident memory of a node: far more than a node needs, and far less than the size of the history.
 const RESIDENT_MAX: u64 = 96 << 20;
@@ -17,10 +16,10 @@ const RESIDENT_MAX: u64 = 96 << 20;
 #[test]
 fn empty_node_joins_by_snapshot_under_load() {
     let history = std::env::var("SAMIRA_HISTORY").ok().and_then(|count| count.parse().ok()).unwrap_or(HISTORY);
-    let mut cluster = Cluster::start_prepared(3, short_log);
+    let mut cluster = Cluster::start_prepared(3, |node| node.env.push(short_log("128,512")));
     let mut writer_client = writer_client(&cluster);
-    fill(&mut writer_client, history);
-    lengthen_log(&cluster, &mut writer_client, ENTRIES_PURGED);
+    fill(&mut writer_client, history, 100);
+    purge_log(&Vec::from_iter(&cluster.nodes), &mut writer_client, "scribe");
 
     let mut load = Load::start(&cluster, 6);
     load.wait_for_more(100);
@@ -51,8 +50,7 @@ fn empty_node_joins_by_snapshot_under_load() {
     let unread = reader.chats("reader").unwrap();
     assert_eq!(unread.len(), 1);
     assert_eq!(usize::try_from(unread[0].unread_count).unwrap(), history);
-    cluster.nodes[old].start(None);
-    wait_until("all four to be back", || cluster.running().filter_map(|node| node.status()).count() == 4);
+    cluster.restart(&[old]);
     cluster.finish();
     load.ledger.check(&cluster.nodes);
 }

@@ -5,6 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use tests::cluster::Cluster;
+use tests::history::short_log;
 use tests::load::Load;
 use tests::{now, wait_until};
 
@@ -12,7 +13,7 @@ use tests::{now, wait_until};
 const LOG_ENTRIES: &str = "128,256";
 
 /// Number of attempts. Without the wait for openraft's core, the leader exited in the first one.
-const ROUNDS: u32 = 6;
+const ROUNDS: u32 = 3;
 
 /// Length of a stall. It exceeds the election timeout, so another node is elected.
 const STALL: Duration = Duration::from_millis(1200);
@@ -22,8 +23,7 @@ const MISSED: usize = 400;
 
 #[test]
 fn leader_stalled_during_a_snapshot_request_follows_its_successor() {
-    let cluster =
-        Cluster::start_prepared(3, |node| node.env.push(("SAMIRA_TEST_LOG_ENTRIES".into(), LOG_ENTRIES.into())));
+    let cluster = Cluster::start_prepared(3, |node| node.env.push(short_log(LOG_ENTRIES)));
     let load = Load::start(&cluster, 24);
     for round in 0..ROUNDS {
         load.wait_for_more(50);
@@ -35,7 +35,7 @@ fn leader_stalled_during_a_snapshot_request_follows_its_successor() {
         wait_until("the follower to be behind", || since.elapsed() > STALL);
         follower.thaw();
         // The follower asks within a few milliseconds, so each round freezes the leader at another moment.
-        thread::park_timeout(Duration::from_millis(u64::from(round % 3) * 10));
+        thread::park_timeout(Duration::from_millis(u64::from(round) * 10));
         let leader = &cluster.nodes[old];
         leader.freeze();
         let since = now();

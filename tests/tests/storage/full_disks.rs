@@ -6,12 +6,11 @@ use std::thread::ScopedJoinHandle;
 
 use tests::cluster::{Cluster, Node};
 use tests::faults::disk::{SmallDisk, on_small_disks};
+use tests::history::delete_first;
 use tests::legacy_client::{Call, CallError, Client};
-use tests::{expect_reply, v2_client, wait_until};
+use tests::{v2_client, wait_until};
 use wire::codec::Codec;
 use wire::legacy::text;
-use wire::v2::Request;
-use wire::v2::request::{Delete, History};
 
 const DISK_MIB: u32 = 192;
 
@@ -28,7 +27,7 @@ fn warned(node: &Node) -> bool {
 }
 
 /// Sends long messages until the disk counts as full or `stop` is set, and returns the number of accepted ones.
-fn flood(address: SocketAddr, stop: &AtomicBool) -> Call<usize> {
+fn flood(address: SocketAddr, stop: &AtomicBool) -> Call<u64> {
     let mut client = Client::logged_in(address, Codec::Samira1, "flooder")?;
     let chat = client.start_chat("flooder", "flooder")?;
     let text = "x".repeat(60_000);
@@ -41,24 +40,6 @@ fn flood(address: SocketAddr, stop: &AtomicBool) -> Call<usize> {
         }
     }
     Ok(taken)
-}
-
-/// Deletes everything that the flooder has sent, with a client of the v2 dialect.
-fn delete_everything(node: &Node) {
-    let mut client = v2_client::Client::connect(node.address(), Codec::Samira2).unwrap();
-    client.log_in("flooder").unwrap();
-    let conversation = client.open("flooder").unwrap();
-    loop {
-        // This is the newest page of the remaining messages.
-        let history = History { conversation, limit: 4, ..History::default() };
-        let numbers = expect_reply!(Messages(page) => Vec::from_iter(page.messages.iter().map(|one| one.number)));
-        let numbers = client.ask(Request::History(history), numbers).unwrap();
-        if numbers.is_empty() {
-            return;
-        }
-        let delete = Delete { conversation, numbers, seq: client.take_seq() };
-        client.ask(Request::Delete(delete), expect_reply!(Removed(_) => ())).unwrap();
-    }
 }
 
 #[test]
@@ -81,7 +62,7 @@ fn client_filling_the_disks_stops_no_node_and_only_blocks_sends() {
         ann.send(&chat, "ann", "hello").unwrap();
 
         let stop = &AtomicBool::new(false);
-        let flood_all = || -> usize {
+        let flood_all = || -> u64 {
             std::thread::scope(|scope| {
                 let all: Vec<_> =
                     addresses.iter().cycle().take(FLOODERS).map(|&at| scope.spawn(move || flood(at, stop))).collect();
@@ -121,7 +102,10 @@ fn client_filling_the_disks_stops_no_node_and_only_blocks_sends() {
             again.set_limit("bob", "7").unwrap();
         }
         // The database keeps the space of deleted texts for later ones.
-        delete_everything(&cluster.nodes[0]);
+        let mut flooder = v2_client::Client::connect(addresses[0], Codec::Samira2).unwrap();
+        flooder.log_in("flooder").unwrap();
+        let conversation = flooder.open("flooder").unwrap();
+        delete_first(&mut flooder, conversation, taken);
         wait_until("sending to resume in the space of deleted texts", || ann.send(&chat, "ann", "again").is_ok());
 
         // This leaves too little free space even for the logs.

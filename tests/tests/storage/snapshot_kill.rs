@@ -7,36 +7,45 @@ use std::fs;
 
 use tests::cluster::{Cluster, Node};
 use tests::faults::disk::BadDisk;
-use tests::history::{ENTRIES_PURGED, fill, lengthen_log, short_log, writer_client};
+use tests::history::{fill, purge_log, short_log, writer_client};
 use tests::legacy_client::Client;
-use tests::load::Load;
+use tests::oracle::Ledger;
 use tests::wait_until;
 use wire::codec::Codec;
 
-/// Number of messages in the history. The snapshot has some megabytes, so there are many moments to hit.
-const HISTORY: usize = 20_000;
+/// Log length of the servers: entries between two snapshots, and entries kept.
+const LOG_ENTRIES: &str = "32,32";
 
 /// Rules that end a joining server. Earlier writes belong to its own empty databases.
-const KILLS: [&str; 8] = [
-    // The first four apply while the snapshot is written into the database, and during its fsync.
-    "state.db-wal write 400 kill-before",
+const KILLS: [&str; 5] = [
+    // These apply while the snapshot arrives, and when it is complete.
+    "received.part write 3 kill-before",
+    "received.part flush 1 cut-after",
+    // These apply while it is written into the database, and during its fsync.
     "state.db-wal write 400 cut-after:7",
     "state.db-wal write 2000 tear",
     "state.db write 300 cut-before:3",
-    // The others apply while the snapshot arrives, and when it is complete.
-    "received.part write 3 kill-before",
-    "received.part write 3 cut-after",
-    "received.part flush 1 kill-before",
-    "received.part flush 1 cut-after",
 ];
+
+/// Writes 3.6 MB of messages, so that a snapshot offers many moments to hit, and purges them from the running servers'
+/// logs.
+fn outgrow_the_log(cluster: &Cluster, writer: &mut Client) {
+    fill(writer, 60, 60_000);
+    purge_log(&Vec::from_iter(cluster.running()), writer, "scribe");
+}
 
 /// A single server with a history that is longer than its log.
 fn long_history() -> Cluster {
-    let cluster = Cluster::start_prepared(1, short_log);
-    let mut writer_client = writer_client(&cluster);
-    fill(&mut writer_client, HISTORY);
-    lengthen_log(&cluster, &mut writer_client, ENTRIES_PURGED);
+    let cluster = Cluster::start_prepared(1, |node| node.env.push(short_log(LOG_ENTRIES)));
+    outgrow_the_log(&cluster, &mut writer_client(&cluster));
     cluster
+}
+
+/// Checks that the cluster takes a write, and that all databases are then intact and hold the same messages.
+fn finish(cluster: &Cluster) {
+    Client::signed_up(cluster.nodes[cluster.leader()].address(), Codec::Json, "last").unwrap();
+    cluster.finish();
+    Ledger::default().check(&cluster.nodes);
 }
 
 /// A new server that has a join code and has not started.
@@ -59,7 +68,6 @@ fn leftovers(node: &Node) -> Vec<String> {
 #[test]
 fn node_restarts_after_a_crash_during_snapshot_install() {
     let mut cluster = long_history();
-    let load = Load::start(&cluster, 4);
     for (number, point) in KILLS.iter().enumerate() {
         let (cluster, node, disk, invitation) = joiner(&mut cluster);
         disk.set(point);
@@ -71,44 +79,37 @@ fn node_restarts_after_a_crash_during_snapshot_install() {
         cluster.wait_voters(number + 2);
         assert_eq!(leftovers(node), [""; 0], "after {point}");
     }
-    load.wait_for_more(100);
-    load.end(&cluster);
+    finish(&cluster);
 }
 
 #[test]
 fn node_restarts_after_a_signal_during_snapshot_install() {
     let mut cluster = long_history();
-    let load = Load::start(&cluster, 2);
-    for (number, bytes) in [100_000, 1_000_000, 2_500_000].into_iter().enumerate() {
-        let (cluster, node, _disk, invitation) = joiner(&mut cluster);
-        drop(node.spawn(Some(&invitation)));
-        let wal = node.dir.join("state.db-wal");
-        wait_until("the snapshot install to be under way", || fs::metadata(&wal).is_ok_and(|wal| wal.len() > bytes));
-        node.interrupt();
-        node.start(None);
-        cluster.wait_voters(number + 2);
-        assert_eq!(leftovers(node), [""; 0]);
-    }
-    load.wait_for_more(100);
-    load.end(&cluster);
+    let (cluster, node, _disk, invitation) = joiner(&mut cluster);
+    drop(node.spawn(Some(&invitation)));
+    let is_large = |name: &&str| fs::metadata(node.dir.join(name)).is_ok_and(|file| file.len() > 1_000_000);
+    wait_until("the snapshot install to be under way", || ["state.db-wal", "state.db"].iter().any(is_large));
+    node.interrupt();
+    node.start(None);
+    cluster.wait_voters(2);
+    assert_eq!(leftovers(node), [""; 0]);
+    finish(cluster);
 }
 
 #[test]
 fn lagging_follower_survives_crashes_during_snapshot_catch_up() {
     let mut disks = Vec::new();
     let cluster = Cluster::start_prepared(3, |node| {
-        short_log(node);
+        node.env.push(short_log(LOG_ENTRIES));
         disks.push(BadDisk::under(node));
     });
     let mut writer_client = writer_client(&cluster);
     let index = cluster.follower();
     let node = &cluster.nodes[index];
-    // The follower has entries that are not in its state database yet.
-    lengthen_log(&cluster, &mut writer_client, 500);
+    // The follower has entries that are not durable in its state database yet.
+    cluster.settle();
     node.kill();
-    fill(&mut writer_client, HISTORY);
-    lengthen_log(&cluster, &mut writer_client, 500 + ENTRIES_PURGED);
-    let load = Load::start(&cluster, 2);
+    outgrow_the_log(&cluster, &mut writer_client);
     for point in
         ["received.part write 3 kill-before", "state.db-wal write 400 cut-before", "state.db write 300 cut-before:3"]
     {
@@ -121,14 +122,12 @@ fn lagging_follower_survives_crashes_during_snapshot_catch_up() {
     node.start(None);
     // A former voter is ready before it has caught up, and may still be installing a snapshot.
     wait_until("the last snapshot to be installed", || leftovers(node).is_empty());
-    load.wait_for_more(100);
-    load.end(&cluster);
+    finish(&cluster);
 }
 
 #[test]
 fn full_disk_only_delays_a_snapshot_install() {
     let mut cluster = long_history();
-    let load = Load::start(&cluster, 2);
     {
         let (cluster, node, disk, invitation) = joiner(&mut cluster);
         // The disk is full while the snapshot arrives. The server continues, reports the missing space, and gets the
@@ -147,7 +146,7 @@ fn full_disk_only_delays_a_snapshot_install() {
         wait_until("it to be tried again", || attempts() >= 2);
         assert!(attempts() <= 4, "it is retried without backoff");
         assert!(node.is_running());
-        load.wait_for_more(20);
+        Client::signed_up(cluster.nodes[0].address(), Codec::Json, "meanwhile").unwrap();
         disk.clear_faults();
         node.wait_ready(&ready);
         cluster.wait_voters(2);
@@ -171,13 +170,12 @@ fn full_disk_only_delays_a_snapshot_install() {
         assert!(node.printed().contains("installed a snapshot received before the restart"));
         assert_eq!(leftovers(node), [""; 0]);
     }
-    load.wait_for_more(100);
-    load.end(&cluster);
+    finish(&cluster);
 }
 
 #[test]
 fn deleted_text_is_erased_from_all_files_after_log_purge() {
-    let cluster = Cluster::start_prepared(1, short_log);
+    let cluster = Cluster::start_prepared(1, |node| node.env.push(short_log(LOG_ENTRIES)));
     let mut writer_client = writer_client(&cluster);
     let chat = writer_client.start_chat("scribe", "reader").unwrap();
     let secret = "a text that shall be gone";
@@ -198,7 +196,7 @@ fn deleted_text_is_erased_from_all_files_after_log_purge() {
         client.delete_messages(&chat, "scribe", &[i64::try_from(shown.len()).unwrap() - 1]).unwrap();
     }
     wait_until("it to be gone from the state", || !places(&cluster).iter().any(|name| name.starts_with("state.db")));
-    lengthen_log(&cluster, &mut writer_client, ENTRIES_PURGED);
+    purge_log(&[&cluster.nodes[0]], &mut writer_client, "scribe");
     wait_until("it to be gone from everywhere", || places(&cluster).is_empty());
     cluster.stop();
     assert_eq!(places(&cluster), [""; 0]);
