@@ -60,3 +60,18 @@ fn check_messages(node: &Node, acked: &Acked) -> Result<()> {
     );
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::crashes::simulated_disk::read_image;
+
+    #[test]
+    fn a_lost_message_fails_the_trial() {
+        let cluster = Cluster::start(1);
+        cluster.stop();
+        let acked = Acked { term: 0, texts: vec!["lost".into()] };
+        let error = check("n1", &read_image(&cluster.nodes[0].dir), &acked).unwrap_err();
+        assert!(error.to_string().contains("it has acknowledged 1 messages"), "{error}");
+    }
+}

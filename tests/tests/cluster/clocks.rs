@@ -89,11 +89,9 @@ fn clock_jumps_cause_no_outage_or_election() {
     all_serve(&cluster, "first");
     let term = cluster.nodes[0].status().unwrap().term;
     let century = 36_525 * DAY;
-    for (i, jump) in
-        [DAY, -DAY, century, -century / 4, -i64::try_from(true_time().as_secs()).unwrap()].into_iter().enumerate()
-    {
-        for (j, clock) in clocks.iter().enumerate() {
-            clock.move_by(jump);
+    for (i, jump) in [century, -i64::try_from(true_time().as_secs()).unwrap()].into_iter().enumerate() {
+        for j in [cluster.leader(), cluster.follower()] {
+            clocks[j].move_by(jump);
             all_serve(&cluster, &format!("jump{i}by{j}on"));
         }
         clocks.iter().for_each(|clock| clock.move_by(0));

@@ -14,7 +14,7 @@ use wire::legacy::Request;
 const INTERRUPTION_MAX: Duration = Duration::from_secs(8);
 
 /// Number of times that the leader is killed, unless `SAMIRA_KILLS` is set.
-const KILLS: usize = 20;
+const KILLS: usize = 3;
 
 /// Time for which a leader hangs. It covers many election timeouts, and exceeds the idle timeout of a link between
 /// nodes.

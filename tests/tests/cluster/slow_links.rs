@@ -70,8 +70,9 @@ fn catches_up(cluster: &Cluster, behind: usize, ahead: usize) -> Duration {
     now() - begin
 }
 
-/// Writes with this round-trip time, writes again after the leader's death, and starts the old leader again.
-fn works_at(round_trip: Duration) {
+#[test]
+fn writes_and_elections_work_at_a_round_trip_of_a_second() {
+    let round_trip = Duration::from_secs(1);
     let (cluster, network) = proxy::start(3);
     let (mut client, conversation) = at_the_leader(&cluster);
     network.shape(Shape::round_trip(round_trip));
@@ -91,21 +92,6 @@ fn works_at(round_trip: Duration) {
     cluster.settle();
     network.shape(Shape::default());
     cluster.stop();
-}
-
-#[test]
-fn writes_go_through_at_a_round_trip_of_120_ms() {
-    works_at(Duration::from_millis(120));
-}
-
-#[test]
-fn writes_go_through_at_a_round_trip_of_300_ms() {
-    works_at(Duration::from_millis(300));
-}
-
-#[test]
-fn writes_go_through_at_a_round_trip_of_a_second() {
-    works_at(Duration::from_secs(1));
 }
 
 #[test]

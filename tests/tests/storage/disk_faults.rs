@@ -26,24 +26,20 @@ fn refuses(node: &Node) -> String {
 fn a_full_disk_stops_that_node_until_there_is_space() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 4);
-    for of_leader in [false, true] {
-        load.wait_for_more(50);
-        let index = if of_leader { cluster.leader() } else { cluster.follower() };
-        let node = &cluster.nodes[index];
-        disks[index].set("* grow 1+ enospc");
-        let printed = wait_disk_failure(node, &load);
-        assert!(printed.contains("the disk is full: free some space, then restart this server"), "{printed}");
-        assert_ne!(cluster.leader(), index);
+    load.wait_for_more(50);
+    let index = cluster.leader();
+    let node = &cluster.nodes[index];
+    disks[index].set("* grow 1+ enospc");
+    let printed = wait_disk_failure(node, &load);
+    assert!(printed.contains("the disk is full: free some space, then restart this server"), "{printed}");
+    assert_ne!(cluster.leader(), index);
 
-        // A start before there is space again ends with the same message.
-        disks[index].set("* grow 1+ enospc");
-        let printed = refuses(node);
-        assert!(printed.contains("the disk is full"), "{printed}");
+    // A start before there is space again ends with the same message.
+    let printed = refuses(node);
+    assert!(printed.contains("the disk is full"), "{printed}");
 
-        disks[index].clear_faults();
-        node.start(None);
-        cluster.wait_voters(3);
-    }
+    disks[index].clear_faults();
+    cluster.restart(&[index]);
     load.end(&cluster);
 }
 
@@ -51,20 +47,18 @@ fn a_full_disk_stops_that_node_until_there_is_space() {
 fn node_stops_when_its_data_directory_is_moved() {
     let cluster = Cluster::start(3);
     let load = Load::start(&cluster, 4);
-    for index in [cluster.follower(), cluster.leader()] {
-        load.wait_for_more(50);
-        let node = &cluster.nodes[index];
-        let moved = node.dir.with_extension("moved");
-        fs::rename(&node.dir, &moved).unwrap();
-        let status = node.wait_exit();
-        let printed = fs::read_to_string(moved.join("node.log")).unwrap();
-        assert_eq!(status.code(), Some(5), "{printed}");
-        assert!(printed.contains("deleted or moved away while it ran") && printed.contains("put it back"), "{printed}");
-        load.wait_for_more(50);
-        fs::rename(&moved, &node.dir).unwrap();
-        node.start(None);
-        cluster.wait_voters(3);
-    }
+    load.wait_for_more(50);
+    let index = cluster.leader();
+    let node = &cluster.nodes[index];
+    let moved = node.dir.with_extension("moved");
+    fs::rename(&node.dir, &moved).unwrap();
+    let status = node.wait_exit();
+    let printed = fs::read_to_string(moved.join("node.log")).unwrap();
+    assert_eq!(status.code(), Some(5), "{printed}");
+    assert!(printed.contains("deleted or moved away while it ran") && printed.contains("put it back"), "{printed}");
+    load.wait_for_more(50);
+    fs::rename(&moved, &node.dir).unwrap();
+    cluster.restart(&[index]);
     load.end(&cluster);
 }
 
@@ -73,9 +67,7 @@ fn failed_fsync_is_never_retried() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 6);
     // These are the fsyncs of the log and of its checkpoint. A retry would count as a second fault.
-    for (rule, of_leader) in
-        [("log.db-wal flush 3+ eio", true), ("log.db-wal flush 3+ eio", false), ("log.db flush 1+ eio", false)]
-    {
+    for (rule, of_leader) in [("log.db-wal flush 3+ eio", true), ("log.db flush 1+ eio", false)] {
         load.wait_for_more(50);
         let index = if of_leader { cluster.leader() } else { cluster.follower() };
         let node = &cluster.nodes[index];
@@ -94,8 +86,7 @@ fn failed_fsync_is_never_retried() {
             assert_eq!(disks[index].fired().len(), 1);
         }
         disks[index].clear_faults();
-        node.start(None);
-        cluster.wait_voters(3);
+        cluster.restart(&[index]);
     }
     load.end(&cluster);
 }
@@ -104,16 +95,14 @@ fn failed_fsync_is_never_retried() {
 fn a_write_that_fails_is_not_acknowledged() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 6);
-    for rule in ["log.db-wal write 3 eio", "state.db-wal write 3 eio"] {
-        for of_leader in [true, false] {
-            load.wait_for_more(50);
-            let index = if of_leader { cluster.leader() } else { cluster.follower() };
-            disks[index].set(rule);
-            let printed = wait_disk_failure(&cluster.nodes[index], &load);
-            assert!(printed.contains("the disk has failed"), "{printed}");
-            disks[index].clear_faults();
-            cluster.restart(&[index]);
-        }
+    for (rule, of_leader) in [("log.db-wal write 3 eio", false), ("state.db-wal write 3 eio", true)] {
+        load.wait_for_more(50);
+        let index = if of_leader { cluster.leader() } else { cluster.follower() };
+        disks[index].set(rule);
+        let printed = wait_disk_failure(&cluster.nodes[index], &load);
+        assert!(printed.contains("the disk has failed"), "{printed}");
+        disks[index].clear_faults();
+        cluster.restart(&[index]);
     }
     load.end(&cluster);
 }

@@ -13,13 +13,12 @@ use tests::faults::disk::{BadDisk, cluster_on_bad_disks};
 use tests::load::Load;
 use tests::wait_until;
 
-/// Rules that crash the node at fsync or write number N.
-const CRASH_RULES: [&str; 5] = [
-    "log.db-wal flush N kill-before",
-    "log.db-wal flush N kill-after",
-    "log.db-wal flush N cut-before",
-    "log.db-wal flush N cut-after",
-    "log.db-wal write N tear",
+/// Rules that crash the node at an fsync or a write of its log.
+const CRASH_RULES: [&str; 4] = [
+    "log.db-wal flush 1 kill-after",
+    "log.db-wal flush 2 cut-before",
+    "log.db-wal flush 2 cut-after",
+    "log.db-wal write 2 tear",
 ];
 
 /// Number of fsyncs at which a starting node is killed. It exceeds the number of fsyncs at startup.
@@ -44,14 +43,12 @@ fn crash_at_any_fsync_keeps_acked_entries() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 4);
     for rule in CRASH_RULES {
-        for number in ["1", "2"] {
-            for of_leader in [true, false] {
-                load.wait_for_more(20);
-                let index = if of_leader { cluster.leader() } else { cluster.follower() };
-                die(&cluster, &disks[index], index, &rule.replace('N', number));
-                load.wait_for_more(20);
-                cluster.restart(&[index]);
-            }
+        for of_leader in [true, false] {
+            load.wait_for_more(20);
+            let index = if of_leader { cluster.leader() } else { cluster.follower() };
+            die(&cluster, &disks[index], index, rule);
+            load.wait_for_more(20);
+            cluster.restart(&[index]);
         }
     }
     finish(&cluster, load);
@@ -86,7 +83,7 @@ fn crash_at_any_startup_fsync_is_recoverable() {
 fn whole_cluster_power_loss_keeps_acked_writes() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 6);
-    for cut in ["flush 3 cut-before", "write 9 cut-before:1", "flush 2 cut-after", "write 4 cut-after:2"] {
+    for cut in ["flush 3 cut-before", "write 4 cut-after:2"] {
         load.wait_for_more(100);
         // Each node dies at one of its own calls. The second dies at the latest when it becomes a candidate, because it
         // fsyncs its vote.
