@@ -47,7 +47,7 @@ fn writes(lan: &Lan, cluster: &Cluster, index: usize, name: &str) {
 }
 
 #[test]
-fn follower_restarts_at_a_new_address_without_an_election() {
+fn follower_and_leader_restart_at_new_addresses() {
     let Some(lan) = Lan::for_test(3) else { return };
     let mut cluster = cluster_on(&lan, 3);
     let (leader, follower) = (cluster.leader(), cluster.follower());
@@ -62,23 +62,14 @@ fn follower_restarts_at_a_new_address_without_an_election() {
     writes(&lan, &cluster, follower, "bob");
     cluster.settle();
     assert_eq!(cluster.nodes[leader].status().unwrap().term, term, "the address change caused an election");
-    cluster.stop();
-}
 
-#[test]
-fn leader_restarts_at_a_new_address() {
-    let Some(lan) = Lan::for_test(3) else { return };
-    let mut cluster = cluster_on(&lan, 3);
-    let old = cluster.leader();
-    cluster.nodes[old].kill();
-    writes(&lan, &cluster, (old + 1) % 3, "ann");
-    start_elsewhere(&lan, &mut cluster, old, &[]);
-    cluster.nodes[old].start(None);
-    let mut expected: Vec<String> = lan.machines.iter().map(|machine| at(machine).to_string()).collect();
-    expected[old] = moved(old);
+    cluster.nodes[leader].kill();
+    writes(&lan, &cluster, follower, "cyd");
+    start_elsewhere(&lan, &mut cluster, leader, &[]);
+    cluster.nodes[leader].start(None);
+    expected[leader] = moved(leader);
     wait_listed(&cluster, &expected);
-    // A new follower proves that the others watch the node at its new address.
-    writes(&lan, &cluster, old, "bob");
+    writes(&lan, &cluster, leader, "dee");
     cluster.finish();
 }
 
@@ -233,12 +224,9 @@ fn default_listener_is_dual_stack() {
     for local in [SocketAddr::from(([127, 0, 0, 1], PORT)), "[::1]:5555".parse().unwrap()] {
         lan.machines[1].run(|| Client::connect(local, Codec::Json)).unwrap();
     }
-    for far in [v4, "[fd77::1]:5555".parse().unwrap()] {
-        let far = SocketAddr::new(
-            if far.is_ipv4() { lan.machines[1].ip().into() } else { lan.machines[1].ip6().into() },
-            PORT,
-        );
-        assert!(lan.machines[2].run(|| Client::connect(far, Codec::Json)).is_err(), "{far} served without TLS");
+    for far in [at(&lan.machines[1]), (lan.machines[1].ip6(), PORT).into()] {
+        let refusal = lan.machines[2].run(|| Client::connect(far, Codec::Json)).err();
+        assert!(format!("{refusal:?}").contains("start the node with --plaintext any"), "{far}: {refusal:?}");
     }
     cluster.finish();
 }

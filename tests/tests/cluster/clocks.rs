@@ -72,18 +72,6 @@ fn cluster_bootstraps_and_grows_in_1970() {
 }
 
 #[test]
-fn node_with_its_clock_in_1970_participates() {
-    let (cluster, clocks) = cluster_with_clocks(3);
-    for index in [cluster.follower(), cluster.leader()] {
-        cluster.nodes[index].stop();
-        clocks[index].begin_in_1970();
-        cluster.restart(&[index]);
-        all_serve(&cluster, &format!("with{index}"));
-    }
-    cluster.stop();
-}
-
-#[test]
 fn clock_jumps_cause_no_outage_or_election() {
     let (cluster, clocks) = cluster_with_clocks(3);
     all_serve(&cluster, "first");

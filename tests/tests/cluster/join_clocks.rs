@@ -49,7 +49,9 @@ fn clock_skew_is_shown_in_status_and_logged_once() {
     wait_until("it to be looked at again", || status().contains("s behind"));
     let warnings = cluster.nodes[leader].printed().matches("the clocks of this server and of a peer differ").count();
     assert_eq!(warnings, 1, "{}", cluster.nodes[leader].printed());
+    clocks[follower].move_by(HOUR);
+    wait_until("the clock to be ahead", || status().contains("ahead of this server's: set them right"));
     clocks[follower].move_by(0);
-    wait_until("the clock to be right again", || !status().contains("s behind"));
+    wait_until("the clock to be right again", || !status().contains("its clock is"));
     cluster.stop();
 }

@@ -23,13 +23,15 @@ fn voters(on: &Node) -> Vec<String> {
     voters.map(|member| member["id"].as_str().unwrap().to_owned()).collect()
 }
 
-/// Kills a follower and deletes its disk. Returns the node and its id.
+/// Kills a follower and takes its directory away. Returns the node and its id.
 fn lose(cluster: &mut Cluster) -> (Node, String) {
     let lost = cluster.follower();
     let old = cluster.nodes[lost].id();
     cluster.nodes[lost].kill();
-    let lost = cluster.nodes.remove(lost);
-    fs::remove_dir_all(&lost.dir).unwrap();
+    let mut lost = cluster.nodes.remove(lost);
+    let away = lost.dir.with_extension(&old);
+    fs::rename(&lost.dir, &away).unwrap();
+    lost.dir = away;
     (lost, old)
 }
 
@@ -39,7 +41,7 @@ fn a_disk_lost_three_times_leaves_three_voters_that_survive_one_more_failure() {
     // The new node has the same name at another address, then the same name and address, then another name at the same
     // address.
     for round in 0..3 {
-        let (lost, old) = lose(&mut cluster);
+        let (mut lost, old) = lose(&mut cluster);
         let mut fresh = cluster.new_node(if round == 2 { "another" } else { &lost.name });
         if round > 0 {
             fresh.set_address(lost.address());
@@ -55,6 +57,10 @@ fn a_disk_lost_three_times_leaves_three_voters_that_survive_one_more_failure() {
         assert!(printed.contains("takes the place of") && printed.contains(&old), "{printed}");
         cluster.wait_voters(3);
         cluster.settle();
+        // The replaced node exits if its disk is found again.
+        lost.set_address(([127, 0, 0, 1], 0).into());
+        let printed = lost.fails(None, 3);
+        assert!(printed.contains("was removed from cluster"), "{printed}");
     }
     let list = cluster.nodes[0].admin("members").unwrap();
     assert_eq!(list["removed"].as_array().unwrap().len(), 3);
@@ -81,23 +87,6 @@ fn replacing_a_live_node_is_refused_without_consuming_the_code() {
     cluster.join("n3", &join);
     cluster.wait_voters(3);
     cluster.stop();
-}
-
-#[test]
-fn replaced_node_exits_when_it_returns() {
-    let mut cluster = Cluster::start(3);
-    let away = cluster.follower();
-    cluster.nodes[away].kill();
-    let away = cluster.nodes.remove(away);
-    let mut fresh = Node::new(&away.dir.join(".."), "fresh");
-    fresh.set_address(away.address());
-    cluster.start_node(fresh, Some(&cluster.nodes[0].invite()));
-    cluster.wait_voters(3);
-    let mut back = away;
-    back.set_address(([127, 0, 0, 1], 0).into());
-    let printed = back.fails(None, 3);
-    assert!(printed.contains("was removed from cluster"), "{printed}");
-    cluster.finish();
 }
 
 /// An address without a node, with a TCP listener or without.

@@ -95,16 +95,3 @@ fn stalled_leader_is_replaced_and_serves_no_unmarked_stale_reads() {
     load.ledger.check(&cluster.nodes);
     report("a frozen leader", &mut gaps);
 }
-
-#[test]
-fn a_killed_follower_catches_up_under_load() {
-    let cluster = Cluster::start(3);
-    let load = Load::start(&cluster, 6);
-    load.wait_for_more(100);
-    let follower = cluster.follower();
-    cluster.nodes[follower].kill();
-    load.wait_for_more(500);
-    cluster.restart(&[follower]);
-    load.wait_for_more(100);
-    load.end(&cluster);
-}

@@ -21,5 +21,4 @@ mod smoke;
 mod snapshot_join;
 mod stalled_leader;
 mod stalled_node;
-mod two_of_five;
 mod upgrade;

@@ -4,23 +4,11 @@ use tests::cluster::{Cluster, Join};
 use tests::faults::proxy::free_address;
 use tests::legacy_client::Client;
 use tests::load::Load;
-use tests::wait_until;
 use wire::codec::Codec;
 
 #[test]
-fn join_code_is_single_use() {
-    let mut cluster = Cluster::start(1);
-    let join = cluster.nodes[0].invite();
-    cluster.join("n2", &join);
-    cluster.wait_voters(2);
-    let printed = cluster.new_node("n3").refused(&join);
-    assert!(printed.contains("used by another server") && printed.contains("join-code"), "{printed}");
-    cluster.stop();
-}
-
-#[test]
-fn unknown_join_codes_are_refused_with_a_remedy() {
-    let (cluster, other_cluster) = (Cluster::start(1), Cluster::start(1));
+fn unknown_and_used_join_codes_are_refused_with_a_remedy() {
+    let (mut cluster, other_cluster) = (Cluster::start(1), Cluster::start(1));
     let good = cluster.nodes[0].invite();
     let (pin, secret) = good.code.split_once('-').unwrap();
 
@@ -41,30 +29,13 @@ fn unknown_join_codes_are_refused_with_a_remedy() {
     let printed = String::from_utf8_lossy(&output.stderr);
     assert!(!output.status.success() && printed.contains("--join-code"), "{printed}");
 
-    // The first code is still valid.
-    let mut cluster = cluster;
+    // The first code is still valid, but only once.
     cluster.join("n2", &good);
     cluster.wait_voters(2);
+    let printed = cluster.new_node("n3").refused(&good);
+    assert!(printed.contains("used by another server") && printed.contains("join-code"), "{printed}");
     cluster.stop();
     other_cluster.stop();
-}
-
-#[test]
-fn joining_node_waits_for_an_unavailable_peer() {
-    let mut cluster = Cluster::start(1);
-    let join = cluster.nodes[0].invite();
-    cluster.nodes[0].stop();
-    let joiner = cluster.new_node("n2");
-    let ready = joiner.spawn(Some(&join));
-    cluster.nodes.push(joiner);
-    wait_until("the joining node to report what it waits for", || {
-        let printed = cluster.nodes[1].printed();
-        printed.contains("waiting for a server to join through") && printed.contains(&join.peer)
-    });
-    cluster.nodes[0].start(None);
-    cluster.nodes[1].wait_ready(&ready);
-    cluster.wait_voters(2);
-    cluster.stop();
 }
 
 #[test]
@@ -83,6 +54,11 @@ fn joining_through_a_non_member_is_explained() {
         .wait_printed("the server there is no member of a cluster itself yet, and only a member can let others in");
     cluster.nodes[1]
         .wait_printed("no answer over UDP; see whether a server runs there, and whether a firewall lets UDP through");
+    let printed = cluster.nodes[1].printed();
+    assert!(
+        printed.contains("waiting for a server to join through") && printed.contains(&member.to_string()),
+        "{printed}"
+    );
     cluster.nodes[0].start(None);
     cluster.nodes[1].wait_ready(&ready);
     cluster.wait_voters(2);
@@ -90,7 +66,7 @@ fn joining_through_a_non_member_is_explained() {
 }
 
 #[test]
-fn nodes_join_under_load_via_a_follower_and_without_the_bootstrap_node() {
+fn cluster_grows_to_five_via_any_member_and_tolerates_two_crashes() {
     let mut cluster = Cluster::start(3);
     let load = Load::start(&cluster, 4);
     load.wait_for_more(100);
@@ -103,15 +79,13 @@ fn nodes_join_under_load_via_a_follower_and_without_the_bootstrap_node() {
     load.wait_for_more(100);
     cluster.join("n5", &cluster.nodes[1].invite());
     cluster.wait_voters(5);
+    cluster.restart(&[0]);
 
-    // Five voters tolerate that a second one dies at the same time.
-    cluster.nodes[1].kill();
+    // Five voters tolerate that two die at the same instant.
+    let pair = [cluster.leader(), cluster.follower()];
+    cluster.kill_together(&pair);
     load.wait_for_more(100);
-    let mut late = Client::connect(cluster.nodes[4].address(), Codec::Samira1).unwrap();
-    late.signup("late").unwrap();
-
-    cluster.nodes[0].start(None);
-    cluster.nodes[1].start(None);
-    cluster.wait_voters(5);
+    cluster.restart(&pair);
+    Client::signed_up(cluster.nodes[4].address(), Codec::Samira1, "late").unwrap();
     load.end(&cluster);
 }

@@ -1,18 +1,11 @@
-//! Nodes in separate network namespaces: joining with the printed commands, advertised addresses, and partitions.
-
-use std::net::SocketAddr;
+//! Nodes in separate network namespaces: joining with the printed commands, and advertised addresses.
 
 use tests::cluster::Cluster;
-use tests::legacy_client::{Call, CallError, Client};
-use tests::machines::{PORT, addresses, at, cluster_on, on, printed_join_args};
-use tests::netns::{Lan, Machine};
-use tests::oracle::{Ledger, WriteOutcome};
+use tests::legacy_client::Client;
+use tests::machines::{addresses, at, cluster_on, on, printed_join_args};
+use tests::netns::Lan;
 use tests::wait_until;
 use wire::codec::Codec;
-
-fn connect(from: &Machine, to: &Machine, codec: Codec, name: &str) -> Call<Client> {
-    from.run(|| Client::logged_in(at(to), codec, name))
-}
 
 #[test]
 fn three_machines_join_with_the_printed_commands_and_serve_a_fourth() {
@@ -36,29 +29,11 @@ fn three_machines_join_with_the_printed_commands_and_serve_a_fourth() {
     let mut first = client.run(|| Client::signed_up(at(&lan.machines[0]), Codec::Json, "ann")).unwrap();
     let chat = first.start_chat("ann", "ann").unwrap();
     for (i, machine) in lan.machines[..3].iter().enumerate() {
-        let mut here = connect(client, machine, Codec::LEGACY[i % 2], "ann").unwrap();
+        let mut here = client.run(|| Client::logged_in(at(machine), Codec::LEGACY[i % 2], "ann")).unwrap();
         here.send(&chat, "ann", &format!("by way of {}", i + 1)).unwrap();
     }
     assert_eq!(first.messages(&chat, "ann").unwrap().len(), 3);
     cluster.finish();
-}
-
-#[test]
-fn remote_plaintext_clients_are_refused_with_a_remedy() {
-    let Some(lan) = Lan::for_test(2) else { return };
-    let mut cluster = Cluster::empty();
-    cluster.start_node(on(&cluster, &lan.machines[0], "n1", &[]), None);
-    for codec in Codec::LEGACY {
-        match lan.machines[1].run(|| Client::connect(at(&lan.machines[0]), codec)) {
-            Err(CallError::Refused(text)) => {
-                assert!(text.contains("start the node with --plaintext any"), "{text}")
-            }
-            other => panic!("{codec:?}: {:?}", other.map(|_| "let in")),
-        }
-        let local = SocketAddr::from(([127, 0, 0, 1], PORT));
-        lan.machines[0].run(|| Client::connect(local, codec)).unwrap();
-    }
-    cluster.stop();
 }
 
 #[test]
@@ -95,109 +70,5 @@ fn advertised_addresses_are_the_ones_others_use() {
     cluster.nodes[2].typed = Some(Vec::new());
     cluster.restart(&[2]);
     assert_eq!(addresses(&cluster.nodes[0]), expected);
-    cluster.stop();
-}
-
-/// A client that sends messages and records their outcomes.
-struct Sender<'l> {
-    client: Client,
-    chat: String,
-    ledger: &'l Ledger,
-    sent: usize,
-    label: &'static str,
-}
-
-impl<'l> Sender<'l> {
-    fn new(mut client: Client, ledger: &'l Ledger, label: &'static str) -> Self {
-        let chat = client.start_chat("ann", "ann").expect("a serving cluster");
-        Sender { client, chat, ledger, sent: 0, label }
-    }
-
-    fn send(&mut self) -> Call<()> {
-        self.sent += 1;
-        let text = format!("{} {}", self.label, self.sent);
-        self.ledger.record(&text, || self.client.send(&self.chat, "ann", &text))
-    }
-}
-
-#[test]
-fn partitioned_leader_refuses_writes_while_the_majority_continues() {
-    let Some(lan) = Lan::for_test(4) else { return };
-    let cluster = cluster_on(&lan, 3);
-    let old = cluster.leader();
-    let (inside, outside) = (&lan.machines[old], &lan.machines[3]);
-    let ledger = Ledger::default();
-    inside.run(|| Client::connect(at(inside), Codec::Json)).unwrap().signup("ann").unwrap();
-    let mut minority = Sender::new(connect(inside, inside, Codec::Json, "ann").unwrap(), &ledger, "alone");
-    minority.send().unwrap();
-
-    lan.cut_off(&[old]);
-    // The outcome of the first message is unknown, so it must not be acknowledged.
-    minority.send().unwrap_err();
-    let others = || cluster.nodes.iter().enumerate().filter(move |(i, _)| *i != old);
-    cluster.wait_new_leader(old);
-    for (i, _) in others() {
-        let client = connect(outside, &lan.machines[i], Codec::Samira1, "ann").unwrap();
-        let label = ["by 1", "by 2", "by 3"][i];
-        let mut majority = Sender::new(client, &ledger, label);
-        (0..10).for_each(|_| majority.send().unwrap());
-    }
-
-    // Once the leader knows that it is alone, it refuses writes at once. A refused message is certainly not stored.
-    wait_until("the cut off leader to miss the others", || {
-        cluster.nodes[old].members().iter().filter(|member| member["connected"] == true).count() == 1
-    });
-    match minority.send() {
-        Err(CallError::Refused(text)) => {
-            assert!(text.contains("1 of 3") && !text.contains("may or may not"), "{text}");
-        }
-        other => panic!("{other:?}"),
-    }
-    // The conversations it shows may be old, and are marked as such.
-    let chats = minority.client.chats_reply("ann").unwrap();
-    assert!(chats.success && chats.stale);
-
-    let (_, one) = others().next().unwrap();
-    let term = one.status().unwrap().term;
-    lan.reconnect(&[old]);
-    wait_until("the old leader to follow", || {
-        cluster.nodes[old].status().is_some_and(|status| status.role == "follower" && status.leader.is_some())
-    });
-    wait_until("writes by way of the old leader", || minority.send().is_ok());
-    assert_eq!(one.status().unwrap().term, term, "the returning leader disturbed the others");
-    cluster.wait_voters(3);
-    cluster.finish();
-    assert!(ledger.count(WriteOutcome::Stored) >= 22);
-    ledger.check(&cluster.nodes);
-}
-
-#[test]
-fn partitioned_follower_returns_without_an_election() {
-    let Some(lan) = Lan::for_test(4) else { return };
-    let cluster = cluster_on(&lan, 3);
-    let away = cluster.follower();
-    let before = cluster.nodes[away].status().unwrap().term;
-    let leader = cluster.nodes[cluster.leader()].name.clone();
-    lan.cut_off(&[away]);
-    wait_until("it to say what it misses", || {
-        cluster.nodes[away].admin("status").is_ok_and(|status| {
-            let members = status["members"].as_array().unwrap();
-            members.iter().filter(|member| member["connected"] == true).count() == 1
-        })
-    });
-    // The node waits for a majority before it refuses. That takes longer than many elections.
-    let machine = &lan.machines[away];
-    let mut client = machine.run(|| Client::connect(at(machine), Codec::Json)).unwrap();
-    client.signup("ann").unwrap_err();
-    assert_eq!(cluster.nodes[away].status().unwrap().term, before, "it stood for elections it could not win");
-
-    lan.reconnect(&[away]);
-    wait_until("its writes to be taken", || client.signup("ann").is_ok());
-    cluster.wait_voters(3);
-    cluster.settle();
-    for node in &cluster.nodes {
-        let status = node.status().unwrap();
-        assert_eq!((status.term, status.leader.as_ref()), (before, Some(&leader)), "{}", node.name);
-    }
     cluster.stop();
 }

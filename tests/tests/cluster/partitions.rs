@@ -1,38 +1,32 @@
 //! One-way and two-way network partitions between nodes, while all processes and their clients keep running.
 
+use client_core::command::Command;
+use tests::device::Device;
 use tests::faults::proxy::{self, Direction};
-use tests::legacy_client::Client;
+use tests::legacy_client::{CallError, Client};
 use tests::load::Load;
+use tests::wait_until;
 use wire::codec::Codec;
 
-/// Partitions the leader under load. Another node must take over, and all nodes must agree once the partition ends.
-fn replaced(direction: Direction) {
+#[test]
+fn partitioned_leader_is_replaced_and_its_clients_fail_over() {
     let (cluster, network) = proxy::start(3);
     let load = Load::start(&cluster, 6);
-    load.wait_for_more(100);
-    let old = cluster.leader();
-    network.isolate(&cluster, old, direction);
-    cluster.wait_new_leader(old);
-    load.wait_for_more(100);
-    network.heal();
-    cluster.wait_voters(3);
-    load.wait_for_more(100);
+    for direction in [Direction::Both, Direction::Outbound, Direction::Inbound] {
+        let old = cluster.leader();
+        let stranded = (direction == Direction::Both).then(|| Device::new_user(&cluster.nodes[old], "cyd"));
+        load.wait_for_more(50);
+        network.isolate(&cluster, old, direction);
+        cluster.wait_new_leader(old);
+        if let Some(mut device) = stranded {
+            device.ask(Command::view_limit(3)).unwrap();
+        }
+        load.wait_for_more(50);
+        network.heal();
+        cluster.wait_voters(3);
+    }
+    load.wait_for_more(50);
     load.end(&cluster);
-}
-
-#[test]
-fn isolated_leader_is_replaced() {
-    replaced(Direction::Both);
-}
-
-#[test]
-fn leader_with_outbound_partition_is_replaced() {
-    replaced(Direction::Outbound);
-}
-
-#[test]
-fn leader_with_inbound_partition_is_replaced() {
-    replaced(Direction::Inbound);
 }
 
 #[test]
@@ -46,16 +40,25 @@ fn isolated_leader_acks_no_writes_and_marks_reads_stale() {
     network.isolate(&cluster, old, Direction::Both);
     let reply = bob.chats_reply("bob").unwrap();
     assert!(reply.stale && reply.chats[0].unread_count == 1, "{reply:?}");
-    client.send(&chat, "ann", "into the void").expect_err("nobody else can have stored it");
+    wait_until("the leader to miss the others", || {
+        cluster.nodes[old].members().iter().filter(|member| member["connected"] == true).count() == 1
+    });
+    // A leader that knows that it is alone appends nothing, so the outcome is certain.
+    match client.send(&chat, "ann", "into the void") {
+        Err(CallError::Refused(text)) => assert!(text.contains("1 of 3") && !text.contains("may or may not"), "{text}"),
+        other => panic!("{other:?}"),
+    }
     let other = &cluster.nodes[(old + 1) % 3];
     cluster.wait_new_leader(old);
     let mut there = Client::logged_in(other.address(), Codec::Samira1, "ann").unwrap();
     there.send(&chat, "ann", "meanwhile").unwrap();
+    let term = other.status().unwrap().term;
     network.heal();
     cluster.wait_voters(3);
+    assert_eq!(cluster.term(), term, "the returning leader disturbed the others");
     let shown = bob.messages(&chat, "bob").unwrap();
     let texts: Vec<_> = shown.iter().map(|message| message.content.as_str()).collect();
-    assert!(texts.starts_with(&["before", "meanwhile"]), "{texts:?}");
+    assert_eq!(texts, ["before", "meanwhile"]);
     cluster.finish();
 }
 

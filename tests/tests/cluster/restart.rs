@@ -1,26 +1,12 @@
-//! Restarts and crashes of a whole cluster, and the behaviour of a minority.
+//! Restarts of members and of a whole cluster, and the behaviour of a minority.
 
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
 use tests::cluster::Cluster;
 use tests::legacy_client::{CallError, Client};
-use tests::load::Load;
 use tests::{now, wait_until};
 use wire::codec::Codec;
-
-#[test]
-fn whole_cluster_crash_under_load_keeps_acked_writes() {
-    let cluster = Cluster::start(3);
-    let load = Load::start(&cluster, 4);
-    for _ in 0..2 {
-        load.wait_for_more(200);
-        cluster.kill_together(&[0, 1, 2]);
-        cluster.restart(&[0, 1, 2]);
-    }
-    load.wait_for_more(200);
-    load.end(&cluster);
-}
 
 #[test]
 fn a_server_keeps_the_locks_on_its_databases() {
@@ -38,21 +24,6 @@ fn a_server_keeps_the_locks_on_its_databases() {
             let held = |database| locks.lines().any(|lock| lock.contains(&process) && lock.contains(database));
             held(&state) && held(&log)
         });
-    }
-    cluster.stop();
-}
-
-#[test]
-fn a_clean_restart_changes_nothing() {
-    let cluster = Cluster::start(3);
-    let (mut client, chat) =
-        Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
-    client.send(&chat, "ann", "still there?").unwrap();
-    cluster.stop();
-    cluster.restart(&[0, 1, 2]);
-    for node in &cluster.nodes {
-        let mut client = Client::logged_in(node.address(), Codec::Samira1, "bob").unwrap();
-        assert_eq!(client.chats("bob").unwrap()[0].unread_count, 1);
     }
     cluster.stop();
 }

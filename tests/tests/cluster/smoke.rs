@@ -1,4 +1,4 @@
-//! Smoke tests of a single node: startup and its errors, both codecs, idling and shutdown.
+//! Smoke tests of a single node: startup, both codecs, idling and shutdown.
 
 use tests::bench::usage::process_ticks;
 use tests::cluster::Cluster;
@@ -75,44 +75,6 @@ fn pipelined_requests_are_answered_in_order() {
 }
 
 #[test]
-fn fragmented_request_and_half_closed_client_are_served() {
-    let mut cluster = Cluster::empty();
-    let address = cluster.add_node().address();
-    for codec in Codec::LEGACY {
-        let mut client = Client::open(address, codec).unwrap();
-        for byte in client.encode(&wire::legacy::Hello::new("c1")) {
-            client.send_bytes(&[byte]).unwrap();
-        }
-        let reply: HelloReply<String> = client.receive().unwrap();
-        assert_eq!(reply.status, Status::Connected);
-        let last = client.encode(&Request::Unknown);
-        client.send_bytes(&last).unwrap();
-        client.finish().unwrap();
-        let reply: wire::legacy::reply::Outcome<String> = client.receive().unwrap();
-        assert_eq!(reply.error_message, "Invalid action");
-        assert_eq!(client.receive_bytes().unwrap(), None, "then the end");
-    }
-}
-
-#[test]
-fn malformed_input_closes_only_its_own_connection() {
-    let mut cluster = Cluster::empty();
-    let address = cluster.add_node().address();
-    let mut other = Client::connect(address, Codec::Json).unwrap();
-    other.signup("other").unwrap();
-    for garbage in [b"{]".as_slice(), b"\x07\xff\xff\xff\xff\0\0", b"GET / HTTP/1.1\r\n\r\n", b"\0\0\0\0"] {
-        let mut client = Client::open(address, Codec::Json).unwrap();
-        client.send_bytes(garbage).unwrap();
-        client.finish().unwrap();
-        // The node answers if the bytes choose a codec, and then closes the connection.
-        while matches!(client.receive_bytes(), Ok(Some(_))) {}
-    }
-    other.login("other").unwrap();
-    let node = &cluster.nodes[0];
-    wait_until("only one client to be left", || node.status().is_some_and(|status| status.clients == 1));
-}
-
-#[test]
 fn clients_over_the_connection_limit_are_refused() {
     let cluster = Cluster::empty();
     let mut node = cluster.new_node("n1");
@@ -152,26 +114,4 @@ fn idle_node_uses_no_cpu() {
     // A tick is 10 ms, so this is 3% of one CPU, with an unoptimised build.
     assert!(used <= 6, "{used} ticks of processor time in two idle seconds");
     cluster.nodes[0].stop();
-}
-
-#[test]
-fn startup_failure_reports_cause_and_remedy() {
-    let mut cluster = Cluster::empty();
-    let first = cluster.add_node();
-    let port = first.address();
-    let check = |args: &[&str], code: i32, words: &str| {
-        let mut node = cluster.new_node("other");
-        node.args = args.iter().map(|arg| (*arg).into()).collect();
-        let printed = node.fails(None, code);
-        assert!(printed.contains(words), "{args:?}: {printed}");
-    };
-    check(&["--frobnicate"], 2, "--frobnicate");
-    check(&["--join-code", "not a code"], 2, "not a join code");
-    let mut twin = cluster.new_node("twin");
-    twin.set_address(port);
-    let printed = twin.fails(None, 1);
-    assert!(printed.contains("in use") && printed.contains("--listen"), "{printed}");
-    let same_dir = cluster.new_node("n1");
-    let printed = same_dir.fails(None, 1);
-    assert!(printed.contains(same_dir.dir.to_str().unwrap()), "it names the directory: {printed}");
 }

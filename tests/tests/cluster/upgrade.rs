@@ -52,10 +52,13 @@ fn rolling_upgrade_under_load() {
         assert_eq!(warnings.contains("run an older release"), known == CLUSTER_VERSION, "{warnings}");
         assert_eq!(send_newest_write(&cluster.nodes[first]), Some(Code::NotYet));
     }
-    for index in 0..3 {
-        restart_with_version(&mut cluster, index, CLUSTER_VERSION);
-        load.wait_for_more(100);
+    // The old node restarts last, so a node of the new release leads. It keeps the version that all voters support.
+    for (index, known) in [(0, CLUSTER_VERSION), (1, CLUSTER_VERSION), (2, before)] {
+        restart_with_version(&mut cluster, index, known);
+        load.wait_for_more(50);
     }
+    assert_eq!(version(&cluster.nodes[cluster.leader()]), Some(before.into()));
+    restart_with_version(&mut cluster, 2, CLUSTER_VERSION);
     wait_until("the cluster version to rise", || {
         cluster.nodes.iter().all(|node| version(node) == Some(CLUSTER_VERSION.into()))
     });

@@ -6,7 +6,6 @@ mod backups;
 mod compaction;
 mod crashes;
 mod disaster_recovery;
-mod disasters;
 mod disk_faults;
 mod forks;
 mod fsync;

@@ -12,7 +12,6 @@ use tests::legacy_client::Client;
 use tests::oracle::stored_texts;
 use tests::{wait_for, wait_until};
 use wire::codec::Codec;
-use wire::replication::command::CLUSTER_VERSION;
 
 /// Exit code for a failure.
 const FAILED: i32 = 1;
@@ -491,42 +490,6 @@ fn write_after_an_epoch_rollback_gets_no_stale_cached_outcome() {
         client.signup(name).unwrap();
         client.login(name).unwrap();
     }
-}
-
-#[test]
-fn leader_keeps_the_cluster_version_that_all_voters_support() {
-    let before = CLUSTER_VERSION - 1;
-    let mut cluster = Cluster::start_prepared(3, |node| {
-        node.env.push(("SAMIRA_TEST_CLUSTER_VERSION".into(), before.to_string().into()))
-    });
-    let old = cluster.follower();
-    for index in (0..3).filter(|&index| index != old) {
-        cluster.nodes[index].stop();
-        cluster.nodes[index].env.clear();
-        cluster.restart(&[index]);
-    }
-    if cluster.leader() == old {
-        cluster.nodes[old].stop();
-        let _ = cluster.leader();
-        cluster.restart(&[old]);
-    }
-    let leader = cluster.leader();
-    assert_ne!(leader, old);
-    let mut client = Client::connect(cluster.nodes[leader].address(), Codec::Json).unwrap();
-    client.signup("ann").unwrap();
-    cluster.settle();
-    let version = |index: usize| cluster.nodes[index].admin("status").ok()?["rule_level"].as_u64();
-    assert_eq!(version(leader), Some(before.into()));
-    assert!(cluster.nodes[old].is_running());
-    // After the last node is upgraded, all support the newer cluster version.
-    cluster.nodes[old].stop();
-    let newest = cluster.nodes[old].env.pop();
-    assert!(newest.is_some());
-    cluster.nodes[old].start(None);
-    let version = |index: usize| cluster.nodes[index].admin("status").ok()?["rule_level"].as_u64();
-    wait_until("the cluster version to rise", || version(leader) == Some(u64::from(CLUSTER_VERSION)));
-    client.signup("bob").unwrap();
-    cluster.settle();
 }
 
 fn texts(conversation: &Conversation) -> Vec<String> {
