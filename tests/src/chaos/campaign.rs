@@ -400,7 +400,10 @@ impl Campaign<'_> {
         let found = self.found.clone();
         if found.is_empty() {
             found.guard(|| {
-                self.wait_recovered();
+                let gap = self.wait_recovered();
+                if self.recovering {
+                    self.gaps.entry(WHILE_RECOVERING.into()).or_default().push(gap);
+                }
                 self.workload.stop();
                 self.cluster.settle();
                 self.entries = self.last_log();
