@@ -12,32 +12,23 @@ use wire::legacy::reply::{HelloReply, LimitReply, Status};
 const PIPELINED: usize = 3000;
 
 #[test]
-fn a_node_serves_both_codecs_and_stops_when_asked() {
-    let mut cluster = Cluster::empty();
-    let address = cluster.add_node().address();
+fn a_node_reports_ready_serves_both_codecs_and_stops_when_asked() {
+    let cluster = Cluster::empty();
+    let node = cluster.new_node("n1");
+    let fields = node.start(None);
+    for (key, value) in [("name", "n1"), ("role", "leader"), ("data_dir", node.dir.to_str().unwrap())] {
+        assert_eq!(fields.get(key).map(String::as_str), Some(value), "{key}");
+    }
+    assert!(!fields["cluster"].is_empty());
     for codec in Codec::LEGACY {
-        let mut client = Client::open(address, codec).unwrap();
+        let mut client = Client::open(node.address(), codec).unwrap();
         let reply: HelloReply<String> = client.call_raw(&wire::legacy::Hello::new("c1")).unwrap();
         assert_eq!((reply.status, reply.message.as_str()), (Status::Connected, "Successfully connected as c1"));
     }
-    let node = &cluster.nodes[0];
     let status = node.status().unwrap();
     assert_eq!((status.role.as_str(), status.leader.as_deref()), ("leader", Some("n1")));
     node.stop();
     assert!(!node.dir.join("admin.sock").exists(), "the administration socket is left behind");
-}
-
-#[test]
-fn ready_line_has_the_fields_for_scripts() {
-    let cluster = Cluster::empty();
-    let node = cluster.new_node("alpha");
-    let fields = node.start(None);
-    for (key, value) in [("name", "alpha"), ("role", "leader"), ("data_dir", node.dir.to_str().unwrap())] {
-        assert_eq!(fields.get(key).map(String::as_str), Some(value), "{key}");
-    }
-    assert!(!fields["cluster"].is_empty());
-    assert_ne!(node.address().port(), 0, "a free port was chosen and told");
-    node.stop();
 }
 
 #[test]

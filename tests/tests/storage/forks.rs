@@ -183,4 +183,6 @@ fn destructive_commands_show_their_consequences_and_need_confirmation() {
     cluster.start_together(&[0, 1]);
     cluster.wait_voters(2);
     Client::logged_in(b.address(), Codec::Json, "ann").unwrap();
+    succeeds(&["ca", "rotate"], a);
+    succeeds(&["ca", "rotate", "--finish", "--yes"], a);
 }
