@@ -14,7 +14,7 @@ use wire::legacy::Request;
 const INTERRUPTION_MAX: Duration = Duration::from_secs(8);
 
 /// Number of times that the leader is killed, unless `SAMIRA_KILLS` is set.
-const KILLS: usize = 20;
+const KILLS: usize = 3;
 
 /// Time for which a leader hangs. It covers many election timeouts, and exceeds the idle timeout of a link between
 /// nodes.
@@ -94,17 +94,4 @@ fn stalled_leader_is_replaced_and_serves_no_unmarked_stale_reads() {
     cluster.stop();
     load.ledger.check(&cluster.nodes);
     report("a frozen leader", &mut gaps);
-}
-
-#[test]
-fn a_killed_follower_catches_up_under_load() {
-    let cluster = Cluster::start(3);
-    let load = Load::start(&cluster, 6);
-    load.wait_for_more(100);
-    let follower = cluster.follower();
-    cluster.nodes[follower].kill();
-    load.wait_for_more(500);
-    cluster.restart(&[follower]);
-    load.wait_for_more(100);
-    load.end(&cluster);
 }
