@@ -1,5 +1,7 @@
 //! Builds firmware and runs it in QEMU. When a build fails, the compiler has already printed the reason.
 
+use std::collections::BTreeMap;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -34,7 +36,7 @@ pub fn output() -> PathBuf {
     root().join("target/firmware")
 }
 
-/// Path of a program that [`build_examples`] has built for QEMU: `sensor`, or `echo` in C.
+/// Path of a program that [`build_examples`] has built for QEMU: `sensor`, `thermometer`, or `echo` in C.
 ///
 /// # Panics
 /// When it is not built.
@@ -61,8 +63,9 @@ pub fn build(directory: &Path, target: &str, arguments: &[&str]) -> Result<PathB
     Ok(output().join(target).join("release"))
 }
 
-/// Builds the sensor and the static library for QEMU, and links the C example against that library.
+/// Builds the sensor, the tutorial and the static library for QEMU, and links the C example against that library.
 pub fn build_examples() -> Result<()> {
+    build(&extract_tutorial()?, EMULATED, &[])?;
     build(&sources(), EMULATED, &["--locked", "--bin", "sensor"])?;
     let built = build(&sources(), EMULATED, &["--locked", "--package", "samira"])?;
     let mut gcc = Command::new("arm-none-eabi-gcc");
@@ -71,6 +74,33 @@ pub fn build_examples() -> Result<()> {
     let status = gcc.arg(built.join("libsamira.a")).arg("-o").arg(built.join("echo")).status();
     ensure!(status.context("cannot run arm-none-eabi-gcc")?.success(), "echo.c does not build");
     Ok(())
+}
+
+/// Writes the crate `thermometer` from the code blocks of docs/embedded.md, and returns its directory. The line before
+/// each block ends with the name of its file.
+fn extract_tutorial() -> Result<PathBuf> {
+    // The tutorial compiles its key in, but only a running cluster can issue one. So the program is built with a
+    // placeholder, and prefers the `key.txt` that it finds at runtime.
+    const KEY_AT_RUNTIME: &str = r#"&Key::parse(board::read_file(c"key.txt", &mut [0; 256])).unwrap_or(KEY)"#;
+    const KEY_TEXT_BYTES: usize = 144;
+    let mut files = BTreeMap::from([("key.txt", "0".repeat(KEY_TEXT_BYTES))]);
+    let page = fs::read_to_string(root().join("docs/embedded.md"))?;
+    for pair in page.split("```").collect::<Vec<_>>().chunks_exact(2).filter(|pair| !pair[1].starts_with("sh\n")) {
+        let name = pair[0].strip_suffix("`:\n\n").and_then(|before| before.rsplit('`').next());
+        let (_, code) = pair[1].split_once('\n').context("a code block is empty")?;
+        let code = code.replace("../samira", &root().to_string_lossy()).replace("&KEY", KEY_AT_RUNTIME);
+        files.entry(name.context("a code block has no file name")?).or_default().push_str(&code);
+    }
+    let directory = output().join("tutorial");
+    fs::create_dir_all(directory.join("src"))?;
+    fs::copy(sources().join("Cargo.lock"), directory.join("Cargo.lock"))?;
+    for (name, content) in files {
+        // Cargo would rebuild after any write.
+        if !fs::read_to_string(directory.join(name)).is_ok_and(|old| old == content) {
+            fs::write(directory.join(name), content)?;
+        }
+    }
+    Ok(directory)
 }
 
 /// A command that runs `program`, with `serial` at its UART and the files in `directory`.

@@ -1,7 +1,5 @@
 //! Programs for a Cortex-M3 with 64 KiB of RAM, in QEMU, against real nodes.
 
-use std::fs;
-
 use client_core::command::Command;
 use client_core::model::Target;
 use rig::firmware;
@@ -40,26 +38,11 @@ fn a_program_in_c_chats_through_a_reset() {
     assert_eq!(alice.received.len(), 5);
 }
 
-/// Builds a crate from the guide's code blocks. The line before each block ends with the name of its file.
-///
-/// This is the only test that starts cargo: the guide compiles a key into the program, and only a cluster can issue it.
+/// Runs the program that is built from the code blocks of docs/embedded.md.
 #[test]
 fn embedded_guide_builds_a_working_sensor() {
-    let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
+    let (program, cluster) = (firmware::example("thermometer"), emulated::cluster(1));
     let mut board = Board::provisioned(&cluster.nodes[0]);
-    let page = fs::read_to_string(firmware::root().join("docs/embedded.md")).unwrap();
-    fs::create_dir(directory.path().join("src")).unwrap();
-    for pair in page.split("```").collect::<Vec<_>>().chunks_exact(2).filter(|pair| !pair[1].starts_with("sh\n")) {
-        let (_, file) =
-            pair[0].strip_suffix("`:\n\n").and_then(|before| before.rsplit_once('`')).expect("a file's name");
-        let code = pair[1].split_once('\n').unwrap().1.replace("../samira", firmware::root().to_str().unwrap());
-        let path = directory.path().join(file);
-        fs::write(&path, fs::read_to_string(&path).unwrap_or_default() + &code).unwrap();
-    }
-    fs::copy(board.directory.path().join("key.txt"), directory.path().join("key.txt")).unwrap();
-    fs::copy(firmware::sources().join("Cargo.lock"), directory.path().join("Cargo.lock")).unwrap();
-    let program = firmware::build(directory.path(), firmware::EMULATED, &[]).unwrap().join("thermometer");
-
     let mut alice = Device::signed_up(&board.directory.path().join("alice"), &cluster.nodes[0], "alice");
     board.switch_on(&program, &cluster.nodes);
     wait_text(&mut alice, "reading 1: 21 degrees", 1);
