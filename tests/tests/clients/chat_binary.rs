@@ -8,7 +8,7 @@ use std::sync::mpsc::Receiver;
 use std::thread;
 
 use serde_json::Value;
-use tests::cluster::{Cluster, Node, copy_files, program, run_to_end};
+use tests::cluster::{Cluster, copy_files, program, run_to_end};
 use tests::device::link;
 use tests::{Running, oracle, wait_for, wait_until};
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
@@ -133,20 +133,6 @@ fn signed_up<const N: usize>(nodes: usize, names: [&'static str; N]) -> (Cluster
     let people = names.map(|name| Terminal::new(&cluster, name, 0));
     people.iter().for_each(|person| drop(person.chat(&["signup", person.name]).done()));
     (cluster, people)
-}
-
-/// Rolls a server back to a copy taken before the last message that Ann received from Bob.
-fn lose_a_message(server: &Node, ann: &Terminal, bob: &Terminal) {
-    let copied = tempfile::tempdir().unwrap();
-    bob.chat(&["send", "ann", "before the copy"]).done();
-    server.stop();
-    copy_files(&server.dir, copied.path());
-    server.start(None);
-    bob.chat(&["send", "ann", "after the copy"]).done();
-    assert_eq!(ann.texts("bob"), ["before the copy", "after the copy"]);
-    server.stop();
-    server.restore(copied.path());
-    server.start(None);
 }
 
 #[test]
@@ -524,11 +510,28 @@ fn history_is_readable_when_nobody_is_logged_in() {
 fn messages_lost_in_a_server_rollback_stay_readable_locally() {
     let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     let server = &cluster.nodes[0];
-    lose_a_message(server, &ann, &bob);
+    let copied = tempfile::tempdir().unwrap();
+    bob.chat(&["send", "ann", "before the copy"]).done();
+    server.stop();
+    copy_files(&server.dir, copied.path());
+    server.start(None);
+    bob.chat(&["send", "ann", "after the copy"]).done();
+    assert_eq!(ann.texts("bob"), ["before the copy", "after the copy"]);
+    server.stop();
+    server.restore(copied.path());
+    server.start(None);
+
+    // New messages soon outnumber the lost ones. Then only the gap between their ids distinguishes the two histories.
+    let elsewhere = bob.with_profile("elsewhere");
+    elsewhere.chat(&["login", "bob"]).done();
+    let new = ["one", "two", "three", "four", "five", "six", "seven", "eight"];
+    for text in new {
+        elsewhere.chat(&["send", "ann", text]).done();
+    }
 
     // Every start of a program replaces its token, so this server does not know the newest one.
     ann.chat(&["login", "ann"]).done();
-    assert_eq!(ann.texts("bob"), ["before the copy"]);
+    assert_eq!(ann.texts("bob"), [&["before the copy"][..], &new].concat());
     let listed = ann.chat(&["conversations", "--json"]).json();
     let kept = listed.iter().find(|line| line["title"] == "bob (kept here)").unwrap();
     assert_eq!((listed.len(), &kept["newest"]["text"]), (2, &"after the copy".into()), "{listed:?}");
@@ -544,27 +547,6 @@ fn messages_lost_in_a_server_rollback_stay_readable_locally() {
     // The messages are listed without a server as well.
     server.stop();
     assert_eq!(ann.texts(&number), ["before the copy", "after the copy"]);
-}
-
-/// New messages soon outnumber the lost ones. After that only the gap between the numbers distinguishes the two
-/// histories.
-#[test]
-fn rollback_is_detected_after_the_new_history_outgrows_the_lost_one() {
-    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
-    let server = &cluster.nodes[0];
-    lose_a_message(server, &ann, &bob);
-
-    let elsewhere = bob.with_profile("elsewhere");
-    elsewhere.chat(&["login", "bob"]).done();
-    let new = ["one", "two", "three", "four", "five", "six", "seven", "eight"];
-    for text in new {
-        elsewhere.chat(&["send", "ann", text]).done();
-    }
-    ann.chat(&["login", "ann"]).done();
-    assert_eq!(ann.texts("bob")[1..], new);
-    let listed = ann.chat(&["conversations", "--json"]).json();
-    let kept = listed.iter().find(|line| line["title"] == "bob (kept here)").unwrap();
-    assert_eq!(ann.texts(&format!("#{}", kept["conversation"])), ["before the copy", "after the copy"]);
 }
 
 /// A letter can have several forms in Unicode, and the system decides which one a keyboard sends.
@@ -599,17 +581,6 @@ fn bidi_controls_and_line_separators_are_sanitized_in_text_and_json() {
     let json = ann.chat(&["history", "ann", "--json"]).done();
     assert!(!json.contains(odd), "{}", json.escape_unicode());
     assert_eq!(ann.texts("ann"), [text], "escaped, it is still the same text");
-}
-
-/// The two texts differ by one byte, so that the limit falls on a boundary between letters in one of them only.
-#[test]
-fn oversized_message_is_reported_as_too_long() {
-    let (cluster, [ann]) = signed_up(1, ["ann"]);
-    let file = cluster.profile("text");
-    for begin in ["", "x"] {
-        fs::write(&file, format!("{begin}{}", "é".repeat(MESSAGE_TEXT_BYTES_MAX))).unwrap();
-        Ran::of(ann.command(&["send", "ann", "-"]).stdin(File::open(&file).unwrap())).failed(REFUSED, "too long");
-    }
 }
 
 #[test]

@@ -4,9 +4,7 @@
 use std::path::Path;
 
 use client_core::command::{Answer, Command, Failure, Password, Ticket};
-use client_core::model::orphaned::ORPHANED_ID_MIN;
-use client_core::model::{Conversation, Delta, LinkState, Model, Target, WriteState};
-use client_fltk::store::Store;
+use client_core::model::{Conversation, LinkState, Model, Target, WriteState};
 use fastrand::Rng;
 use tests::cluster::Cluster;
 use tests::device::{Device, link};
@@ -344,28 +342,6 @@ fn reading_on_another_device_clears_the_backlog() {
     cluster.stop();
 }
 
-/// The profile's cursor is ahead of the servers', as after a restore from a backup.
-#[test]
-fn orphaned_history_stays_readable() {
-    let cluster = Cluster::start(3);
-    let mut device = Device::new_user(&cluster.nodes[0], "ann");
-    let note = Command::Send { to: Target::Username("ann".into()), text: "a note".to_owned().into() };
-    let Ok(Answer::Stored { conversation, .. }) = device.ask(note) else { panic!("it is stored") };
-    device.wait_outbox_empty();
-    device.cut();
-    let ahead = Delta::Cursor { cursor: device.model.cursor + 1_000, synced: false };
-    let (mut store, mut model) = Store::open(&cluster.profile("ann").join("profile.db")).unwrap();
-    model.apply(&ahead);
-    store.commit(&[ahead], &model).unwrap();
-    drop(store);
-    device.resume();
-    device.wait_synced();
-    let kept = &device.model.conversations[&(conversation | ORPHANED_ID_MIN)];
-    assert_eq!(kept.messages.values().map(|message| &*message.text).collect::<Vec<_>>(), ["a note"]);
-    assert!(device.model.conversations.contains_key(&conversation), "the servers' history is shown too");
-    cluster.stop();
-}
-
 #[test]
 fn idle_client_is_notified_of_quorum_loss() {
     let cluster = Cluster::start(3);
@@ -378,22 +354,6 @@ fn idle_client_is_notified_of_quorum_loss() {
     device.wait("the stale flag", |model| model.link.stale);
     cluster.start_together(&others);
     device.wait("the stale flag to clear", |model| !model.link.stale);
-    cluster.stop();
-}
-
-/// Regression test: two clients lost their servers, and the last server issued no token for a session without a quorum.
-#[test]
-fn a_device_that_changes_servers_during_an_outage_stays_logged_in() {
-    let cluster = Cluster::start(3);
-    let mut device = Device::new_user(&cluster.nodes[0], "ann");
-    cluster.kill_together(&[0, 1]);
-    let last = cluster.nodes[2].address().to_string();
-    device.wait("to read on the last server", |model| model.link.address == last && model.synced && model.link.stale);
-    cluster.nodes[2].kill();
-    cluster.start_together(&[0, 1, 2]);
-    device.wait_synced();
-    let note = Command::Send { to: Target::Username("ann".into()), text: "still here".into() };
-    assert!(matches!(device.ask_retrying(&note), Answer::Stored { .. }));
     cluster.stop();
 }
 

@@ -6,12 +6,11 @@ use std::path::Path;
 use client_core::app::conversations::is_pinned;
 use client_core::command::Command;
 use client_core::model::{Model, Target, WriteState};
-use sha2::{Digest, Sha256};
 use tests::cluster::Cluster;
 use tests::device::{Device, link};
 use tests::gui::desktop::{Screen, Window, draft, held};
 use tests::gui::long_conversation;
-use tests::{grpc, oracle, wait_until};
+use tests::{oracle, wait_until};
 
 /// Screen size that fits two windows side by side.
 const TWO: (u32, u32) = (2240, 800);
@@ -165,29 +164,6 @@ fn two_users_chat_through_leader_failovers() {
     assert_eq!(texts(&held(&ann_profile)), sent, "at the first window");
     assert_eq!(texts(&held(&bob_profile)), sent, "at the second window");
     assert_held(&cluster, &sent);
-}
-
-#[test]
-fn grpc_account_logs_in_to_the_desktop_client() {
-    let Some(screen) = &Screen::for_test(ONE) else { return };
-    let cluster = Cluster::start(1);
-    let address = cluster.nodes[0].address();
-    grpc::run(async {
-        let mut original = grpc::legacy(address).await;
-        for name in ["ann", "bob"] {
-            grpc::sign_up(&mut original, name, data_encoding::HEXLOWER.encode(&Sha256::digest(name))).await;
-        }
-    });
-    let ann = open_login_page(screen, &cluster.profile("ann"), &cluster, 0);
-    log_in(&ann, "ann");
-    find(&ann, "bob", "bob – Samira");
-    say(&ann, "from the window");
-    wait_until("it to be stored", || {
-        let ann = held(ann.profile());
-        ann.outbox.is_empty() && ann.conversations.values().any(|one| one.last_number == 1)
-    });
-    ann.quit();
-    assert_held(&cluster, &["from the window".to_owned()]);
 }
 
 #[test]

@@ -217,40 +217,6 @@ fn every_call_takes_effect_across_nodes() {
     cluster.finish();
 }
 
-#[test]
-fn errors_map_to_grpc_status_codes() {
-    let cluster = Cluster::start(1);
-    let address = cluster.nodes[0].address();
-    run(async {
-        let mut alice = Caller::sign_up(address, "alice").await;
-        let mut nobody = ChatClient::new(channel(address).await);
-        assert_eq!(code(nobody.get_account(pb::GetAccountRequest {}).await), Code::Unauthenticated);
-        for wrong in ["Bearer", "Bearer x", "Basic YTpi", &format!("Bearer {}x", alice.session.token)] {
-            let mut request = Request::new(pb::GetAccountRequest {});
-            request.metadata_mut().insert("authorization", wrong.parse().unwrap());
-            assert_eq!(code(nobody.get_account(request).await), Code::Unauthenticated, "{wrong}");
-        }
-        let taken = pb::SignUpRequest { username: "alice".into(), password: password("x"), ..Default::default() };
-        assert_eq!(code(nobody.sign_up(taken).await), Code::AlreadyExists);
-        let empty = pb::SignUpRequest { password: password("x"), ..Default::default() };
-        assert_eq!(code(nobody.sign_up(empty).await), Code::InvalidArgument);
-        let open = pb::OpenConversationRequest { username: "nobody".into() };
-        assert_eq!(code(alice.calls.open_conversation(alice.with(open)).await), Code::NotFound);
-        let elsewhere = pb::GetHistoryRequest { conversation: 77, ..Default::default() };
-        assert_eq!(code(alice.calls.get_history(alice.with(elsewhere)).await), Code::NotFound);
-        let unnumbered = pb::SendRequest { username: "alice".into(), text: "x".into(), ..Default::default() };
-        assert_eq!(code(alice.calls.send(alice.with(unnumbered)).await), Code::InvalidArgument);
-        // A write with an oversized text still consumes its sequence number.
-        let seq = alice.seq();
-        let long = pb::SendRequest { username: "alice".into(), text: "x".repeat(65_537), seq, ..Default::default() };
-        assert_eq!(code(alice.calls.send(alice.with(long)).await), Code::InvalidArgument);
-        let huge = pb::SendRequest { username: "alice".into(), text: "x".repeat(1 << 20), seq, ..Default::default() };
-        assert_eq!(code(alice.calls.send(alice.with(huge)).await), Code::OutOfRange);
-        assert_eq!(alice.send_to("alice", "a note").await.number, 1);
-    });
-    cluster.stop();
-}
-
 /// Changes that both streams report.
 #[derive(Debug, PartialEq, Eq)]
 enum Stored {

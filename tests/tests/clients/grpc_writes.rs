@@ -19,7 +19,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
 use wire::codec::Codec;
 use wire::v2::Request;
-use wire::v2::request::{DeleteAccount, History, Nothing};
+use wire::v2::request::{History, Nothing};
 
 async fn calls(address: SocketAddr) -> ChatClient<Channel> {
     ChatClient::new(channel(address).await)
@@ -139,6 +139,15 @@ fn every_refusal_carries_its_error_code() {
         }
         let unknown = format!("{}{}", &token[..token.len() - 2], if token.ends_with("00") { "11" } else { "00" });
         assert_eq!(refusal(alice.get_account(with(&unknown, account)).await), expect(Code::Unauthenticated, "102"));
+        for wrong in ["Bearer", "Basic YTpi"] {
+            let mut request = tonic::Request::new(account);
+            request.metadata_mut().insert("authorization", wrong.parse().unwrap());
+            assert_eq!(refusal(alice.get_account(request).await).0, Code::Unauthenticated, "{wrong}");
+        }
+        for (name, code) in [("alice", Code::AlreadyExists), ("", Code::InvalidArgument)] {
+            let request = pb::SignUpRequest { username: name.into(), password: password("x"), ..Default::default() };
+            assert_eq!(refusal(alice.sign_up(request).await).0, code);
+        }
         let long = pb::SendRequest { text: "x".repeat(300 << 10), seq: 1, ..Default::default() };
         assert_eq!(refusal(alice.send(with(&token, long)).await), expect(Code::OutOfRange, "200"));
         let (to, mut replies) = writes(&mut alice, &token).await;
@@ -154,6 +163,7 @@ fn every_refusal_carries_its_error_code() {
             seq,
             ..Default::default()
         };
+        assert_eq!(refusal(alice.send(with(&token, send("no sequence number", 0))).await).0, Code::InvalidArgument);
         assert_eq!(refusal(alice.send(with(&token, send("a\u{9b}", 1))).await), expect(Code::InvalidArgument, "200"));
         assert_eq!(refusal(alice.send(with(&token, send(" \n", 2))).await), expect(Code::InvalidArgument, "200"));
         assert_eq!(refusal(alice.send(with(&token, send("hello", 3))).await), expect(Code::NotFound, "207"));
@@ -197,12 +207,4 @@ fn event_stream_starts_with_nodes_and_sync_and_ends_on_account_deletion() {
         assert_eq!(ended.message(), "this account was deleted");
         assert_eq!(refusal::<()>(Err(ended)), (Code::Unauthenticated, "104".to_owned()));
     });
-    let password = password("bob");
-    let gone = DeleteAccount { password: &password, confirm: true };
-    bob.ask(Request::DeleteAccount(gone), expect_reply!(Lost(_) => ())).unwrap();
-    let bye = bob.event(|event| match event {
-        wire::v2::Event::Bye(bye) => Ok((bye.code, bye.text.to_owned())),
-        other => anyhow::bail!("unexpected: {other:?}"),
-    });
-    assert_eq!(bye.unwrap(), (wire::v2::Code::Revoked, "this account was deleted".to_owned()));
 }

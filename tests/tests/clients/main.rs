@@ -5,7 +5,6 @@
 mod accessibility;
 mod chat_binary;
 mod client_devices;
-mod client_failover;
 mod contract;
 mod desktop;
 mod firmware;

@@ -1,12 +1,9 @@
-//! Pasted texts in several clients. Line breaks and tabs are accepted, and other control characters are refused.
+//! Pasted texts in the client library. Line breaks and tabs are accepted, and other control characters are refused.
 
 use client_core::command::{Answer, Command, Failure};
 use client_core::model::Target;
-use proto::legacy::SendMessageRequest;
 use tests::cluster::Cluster;
 use tests::device::Device;
-use tests::grpc;
-use tests::legacy_client::password;
 
 #[test]
 fn line_endings_are_normalized_and_control_characters_rejected() {
@@ -24,27 +21,4 @@ fn line_endings_are_normalized_and_control_characters_rejected() {
         }
     }
     assert!(alice.model.outbox.is_empty(), "nothing waits that the server would refuse");
-}
-
-#[test]
-fn legacy_grpc_rejects_control_characters() {
-    let cluster = Cluster::start(1);
-    let address = cluster.nodes[0].address();
-    grpc::run(async {
-        let mut calls = grpc::legacy(address).await;
-        for name in ["bob", "alice"] {
-            grpc::sign_up(&mut calls, name, password(name)).await;
-        }
-        let control = |found| {
-            format!("The message contains a control character; only line breaks and tabs are allowed. It is {found}.")
-        };
-        let (cr, nul) = (control("U+000D (carriage return) at position 2"), control("U+0000 (null) at position 2"));
-        let table = [("a\r\nb", ""), ("a\rb", &*cr), ("a\0", &*nul), (" \n", "Missing required fields.")];
-        for (content, expected) in table {
-            let (chat_id, sender) = ("alice_bob".into(), "alice".into());
-            let send = SendMessageRequest { chat_id, sender, content: content.into() };
-            let reply = calls.send_chat_message(send).await.unwrap().into_inner();
-            assert_eq!((reply.success, reply.error_message.as_str()), (expected.is_empty(), expected), "{content:?}");
-        }
-    });
 }

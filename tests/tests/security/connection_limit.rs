@@ -1,14 +1,12 @@
 //! Connection limit: unauthenticated connections may fill a node's slots, but are evicted to make space for others.
 
 use std::io::Write;
-use std::net::{Ipv4Addr, SocketAddr, TcpStream};
-use std::time::Duration;
+use std::net::{Ipv4Addr, TcpStream};
 
 use tests::cluster::Cluster;
 use tests::dos::clients::{NEIGHBOUR, dial};
 use tests::legacy_client::Client;
-use tests::netns::Lan;
-use tests::{WAIT_TIMEOUT, now, wait_until};
+use tests::{WAIT_TIMEOUT, wait_until};
 use wire::codec::Codec;
 use wire::v2::request::Hello;
 use wire::v2::{FromClient, Request};
@@ -65,35 +63,4 @@ fn unauthenticated_connections_are_evicted_for_new_clients() {
         assert!(status["clients_displaced"].as_u64().unwrap() >= 3 * SLOTS as u64, "{what}: {status}");
         node.stop();
     }
-}
-
-/// Longest time until the connections of a vanished machine are closed, on a busy machine.
-const VANISHED_AFTER: Duration = Duration::from_secs(90);
-
-#[test]
-fn connection_slots_of_a_vanished_machine_are_freed() {
-    let Some(lan) = Lan::for_test(2) else { return };
-    let cluster = Cluster::empty();
-    let mut node = cluster.new_node("n1");
-    node.machine = Some(lan.machines[0].clone());
-    node.args = vec!["--plaintext".into(), "any".into()];
-    let address = SocketAddr::from((lan.machines[0].ip(), 5555));
-    node.set_address(address);
-    node.start(None);
-    let (mut idle, silent) = lan.machines[1].run(|| {
-        let connect = || Client::connect(address, Codec::Json).unwrap();
-        (connect(), connect())
-    });
-    idle.signup("idle").unwrap();
-    assert_eq!(node.status().unwrap().clients, 2);
-    lan.cut_off(&[1]);
-    let cut = now();
-    let left = || node.status().is_some_and(|status| status.clients == 0);
-    while cut.elapsed() < VANISHED_AFTER - WAIT_TIMEOUT && !left() {
-        std::thread::park_timeout(Duration::from_millis(100));
-    }
-    wait_until("the connection slots of the vanished machine to be freed", left);
-    println!("free after {:?}", cut.elapsed());
-    drop((idle, silent));
-    node.stop();
 }

@@ -205,46 +205,33 @@ fn returning_node_accepts_members_added_in_its_absence() {
 }
 
 #[test]
-fn joining_node_that_claims_a_member_id_gets_no_certificate() {
-    let mut cluster = Cluster::start(1);
-    let join = cluster.nodes[0].invite();
-    cluster.join("n2", &join);
-    cluster.wait_voters(2);
-    let victim = u64::from_str_radix(&cluster.nodes[1].id(), 16).unwrap();
-    // The code that the victim used often stays in its unit file, and the victim may ask again with that code.
-    let secret = BASE32_NOPAD_NOCASE.decode(join.code.split_once('-').unwrap().1.as_bytes()).unwrap();
-    let key = KeyPair::generate().unwrap();
-    let csr = CertificateParams::default().serialize_request(&key).unwrap().der().to_vec();
-    let member = Member { id: victim, address: cluster.nodes[1].address().to_string(), name: "n2".into() };
-    let request = frame(&encode(&JoinRequest { secret, csr, member, named: true }));
-    for to in &cluster.nodes {
-        let reply = say(to.address(), b"samira-join/3", None, &request);
-        let reply = decode::<JoinReply>(&reply[4..]).unwrap();
-        assert!(matches!(reply, JoinReply::Refused(JoinRefusal::Taken { .. })), "{reply:?}");
-    }
-    cluster.stop();
-}
-
-#[test]
-fn a_removed_node_that_replays_its_join_code_writes_no_log_entry() {
+fn replayed_join_code_is_refused_to_an_impostor_and_to_a_removed_node() {
     let mut cluster = Cluster::start(1);
     let join = cluster.nodes[0].invite();
     cluster.join("n2", &join);
     cluster.wait_voters(2);
     let id = u64::from_str_radix(&cluster.nodes[1].id(), 16).unwrap();
-    let key = KeyPair::from_pem(&std::fs::read_to_string(cluster.nodes[1].dir.join("node.key")).unwrap()).unwrap();
     let member = Member { id, address: cluster.nodes[1].address().to_string(), name: "n2".into() };
+    // The code that a node has used often stays in its unit file, and the node may ask again with that code.
+    let secret = BASE32_NOPAD_NOCASE.decode(join.code.split_once('-').unwrap().1.as_bytes()).unwrap();
+    let replay = |to: &Node, key: &KeyPair| {
+        let csr = CertificateParams::default().serialize_request(key).unwrap().der().to_vec();
+        let request = JoinRequest { secret: secret.clone(), csr, member: member.clone(), named: true };
+        say(to.address(), b"samira-join/3", None, &frame(&encode(&request)))
+    };
+    for to in &cluster.nodes {
+        let reply = decode::<JoinReply>(&replay(to, &KeyPair::generate().unwrap())[4..]).unwrap();
+        assert!(matches!(reply, JoinReply::Refused(JoinRefusal::Taken { .. })), "with another key: {reply:?}");
+    }
+
+    let key = KeyPair::from_pem(&std::fs::read_to_string(cluster.nodes[1].dir.join("node.key")).unwrap()).unwrap();
     cluster.nodes[0].remove_member("n2").unwrap();
     cluster.nodes.remove(1).wait_end();
     cluster.wait_voters(1);
     cluster.settle();
-
     let node = &cluster.nodes[0];
     let before = node.status().unwrap().last_log;
-    let secret = BASE32_NOPAD_NOCASE.decode(join.code.split_once('-').unwrap().1.as_bytes()).unwrap();
-    let csr = CertificateParams::default().serialize_request(&key).unwrap().der().to_vec();
-    let request = frame(&encode(&JoinRequest { secret, csr, member, named: true }));
-    let reply = decode::<JoinReply>(&say(node.address(), b"samira-join/3", None, &request)[4..]).unwrap();
+    let reply = decode::<JoinReply>(&replay(node, &key)[4..]).unwrap();
     assert!(matches!(reply, JoinReply::Refused(JoinRefusal::Removed)), "{reply:?}");
     assert_eq!(node.status().unwrap().last_log, before);
     cluster.stop();

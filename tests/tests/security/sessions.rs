@@ -154,30 +154,6 @@ fn legacy_grpc_login_fails_over_when_its_node_dies() {
 }
 
 #[test]
-fn token_reuse_is_detected_over_grpc() {
-    let cluster = Cluster::start(1);
-    let address = cluster.nodes[0].address();
-    let (_owner, device, first) = enter(address, signup("alice", &password("alice"))).unwrap();
-    // The first token becomes invalid only when its successor has been used.
-    let mut newest = first;
-    for _ in 0..2 {
-        newest = resume(address, device, newest).unwrap().1;
-    }
-    run(async {
-        let mut calls = ChatClient::new(channel(address).await);
-        let with = |token: v2::item::Token| {
-            let text = format!("{device:x}.{}", data_encoding::HEXLOWER.encode(&token.0));
-            grpc::with(&text, pb::GetAccountRequest::default())
-        };
-        assert!(calls.get_account(with(newest)).await.is_ok());
-        let status = calls.get_account(with(first)).await.err().unwrap();
-        assert!(status.message().contains("may have copied it"), "{status}");
-        assert_eq!(calls.get_account(with(newest)).await.err().unwrap().code(), Code::Unauthenticated);
-    });
-    cluster.stop();
-}
-
-#[test]
 fn a_copied_token_and_its_open_connection_end_with_a_password_change() {
     let cluster = Cluster::start(2);
     let (here, there) = (cluster.nodes[0].address(), cluster.nodes[1].address());

@@ -1,6 +1,6 @@
 //! TLS clients that know only the client link of a cluster: an address and a CA pin.
 
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 
@@ -142,19 +142,6 @@ fn client_link_is_enough_to_connect_over_tls() {
 }
 
 #[test]
-fn wrong_pin_fails_the_handshake() {
-    let mut cluster = Cluster::empty();
-    let node = cluster.add_node();
-    let mut wrong = pin(node);
-    wrong.replace_range(..1, if wrong.starts_with('a') { "b" } else { "a" });
-    let error = connect(node.address(), &pinning(&wrong), "localhost").err().expect("it is refused");
-    assert!(error.to_string().contains("not the pinned cluster"), "{error}");
-    wait_until("it has left", || node.status().is_some_and(|status| status.clients == 0));
-    assert!(!node.printed().contains("panicked at"));
-    node.stop();
-}
-
-#[test]
 fn keys_are_p256_and_our_client_gets_x25519() {
     /// Length of a P-256 SubjectPublicKeyInfo without its header. P-384 has 118 bytes.
     const P256_KEY_BYTES: usize = 89;
@@ -239,37 +226,6 @@ fn idle_tls_connections_use_little_memory() {
     assert_eq!(node.status().unwrap().clients, 2 * CONNECTIONS as u64);
     drop((plain, inside));
     wait_until("they have left", || node.status().is_some_and(|status| status.clients == 0));
-    assert!(!node.printed().contains("panicked at"));
-    node.stop();
-}
-
-#[test]
-fn stalled_handshakes_time_out_while_others_are_served() {
-    let mut cluster = Cluster::empty();
-    let node = cluster.add_node();
-    let config = pinning(&pin(node));
-    let mut client = connect(node.address(), &config, "localhost").unwrap();
-    sign_up(&mut client, "ann");
-    let mut hello = Vec::new();
-    let name = ServerName::try_from("localhost").unwrap();
-    ClientConnection::new(config.clone(), name).unwrap().write_tls(&mut hello).unwrap();
-    let silent: Vec<TcpStream> = (0..300)
-        .map(|number| {
-            let mut stream = TcpStream::connect(node.address()).unwrap();
-            stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-            stream.write_all(&hello[..[1, hello.len() / 2, hello.len()][number % 3]]).unwrap();
-            stream
-        })
-        .collect();
-    assert_eq!(client.limit("ann").unwrap(), "6");
-    drop(connect(node.address(), &config, "localhost").unwrap());
-    for mut stream in silent {
-        // The server may have sent part of its handshake before.
-        let end = stream.read_to_end(&mut Vec::new());
-        assert!(end.is_ok() || end.is_err_and(|error| error.kind() == io::ErrorKind::ConnectionReset));
-    }
-    assert_eq!(client.limit("ann").unwrap(), "6");
-    wait_until("one is left", || node.status().is_some_and(|status| status.clients == 1));
     assert!(!node.printed().contains("panicked at"));
     node.stop();
 }

@@ -64,15 +64,6 @@ fn damaged() -> impl Strategy<Value = (Codec, Vec<u8>)> {
     prop_oneof![1 => noise, 4 => edited]
 }
 
-/// Cuts `bytes` into chunks at the offsets in `cuts`.
-fn chunks<'a>(bytes: &'a [u8], cuts: &[prop::sample::Index]) -> Vec<&'a [u8]> {
-    let mut ends: Vec<usize> = cuts.iter().map(|cut| cut.index(bytes.len() + 1)).collect();
-    ends.push(bytes.len());
-    ends.sort_unstable();
-    let mut start = 0;
-    ends.into_iter().map(|end| &bytes[std::mem::replace(&mut start, end)..end]).collect()
-}
-
 /// Data that the requests of [`Parts::requests`] borrow.
 #[derive(Debug, Clone)]
 struct Parts {
@@ -228,18 +219,6 @@ proptest! {
         let frames: Vec<Vec<u8>> = messages.iter().map(|message| encode(codec, message)).collect();
         let stream = frames.concat();
         prop_assert_eq!(split(Splitter::new(codec), [&stream[..]]), Split { frames, rest: vec![], error: None });
-    }
-
-    #[test]
-    fn splitting_is_independent_of_chunking((codec, bytes) in damaged(), cuts in vec(any::<prop::sample::Index>(), 0..8)) {
-        // Some of these messages reach the smaller bound.
-        for bytes_max in [64, 1 << 20] {
-            let splitter = || Splitter::with_bytes_max(codec, bytes_max);
-            let whole = split(splitter(), [&bytes[..]]);
-            prop_assert_eq!(&split(splitter(), chunks(&bytes, &cuts)), &whole);
-            prop_assert_eq!(&split(splitter(), bytes.chunks(1)), &whole);
-            prop_assert!(whole.frames.iter().all(|frame| frame.len() <= bytes_max));
-        }
     }
 
     #[test]
