@@ -24,7 +24,7 @@
 //! * [`terminal`], [`python`]: a pseudo-terminal, and the Python clients.
 //! * [`origin`]: connections from several loopback addresses.
 //! * [`load`]: a background write load.
-//! * [`gui::long_conversation`]: a conversation of a million messages.
+//! * [`gui::long_conversation`]: a profile with a very long conversation.
 //!
 //! Checks and tools:
 //! * [`oracle`]: compares the replies that clients received with the database of every node.

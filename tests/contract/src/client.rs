@@ -192,6 +192,23 @@ impl Client {
         self.ask(Request::Send(send), expect_reply!(Sent(sent) => sent.number))
     }
 
+    /// Sends messages in pipelined batches, and returns the number of the last one once it is stored; 0 for no texts.
+    ///
+    /// # Errors
+    /// When the connection fails, or the node refuses the last message of a batch.
+    pub fn send_texts(&mut self, conversation: u64, texts: &[String]) -> Result<u64> {
+        const IN_FLIGHT: usize = 200;
+        let mut number = 0;
+        for (last, others) in texts.chunks(IN_FLIGHT).filter_map(<[String]>::split_last) {
+            for text in others {
+                let seq = self.take_seq();
+                self.send(Request::Send(Send { conversation, text, seq, ..Send::default() }))?;
+            }
+            number = self.send_text(conversation, last)?;
+        }
+        Ok(number)
+    }
+
     /// Skips events until the `bye` that ends the session, and returns its code and text.
     ///
     /// # Errors

@@ -101,7 +101,7 @@ pub fn run(idle: Duration) -> Result<Measured> {
     window.quit();
 
     let long = directory.path().join("long");
-    long_conversation::make(&cluster, &long, "peer0")?;
+    long_conversation::make(&cluster, &long, "peer0", 1_000_000)?;
     let newest = settled(&screen, &long, TIMELINE, open_first)?;
     let mut opens_ms = Vec::new();
     for _ in 0..OPENINGS {

@@ -14,7 +14,7 @@ use crate::cluster::Cluster;
 /// Connections, and messages in flight on each.
 const LOADS: [(usize, usize); 4] = [(1, 1), (1, 64), (1, 512), (64, 1)];
 
-/// Time of full load before each measurement.
+/// Time of full load before each measurement, unless that is shorter.
 const WARM: Duration = Duration::from_secs(1);
 
 /// A cluster of three that acknowledges a message when it is on disk at a majority.
@@ -97,7 +97,7 @@ pub fn run(
     measure: Duration,
     begins: impl Fn(usize, System),
 ) -> Result<Vec<Compared>> {
-    let plans = LOADS.map(|(connections, window)| Plan { connections, window, warm: WARM, measure });
+    let plans = LOADS.map(|(connections, window)| Plan { connections, window, warm: WARM.min(measure), measure });
     let mut results = LOADS.map(|load| Compared {
         load: match load {
             (1, window) => format!("{window} in flight"),

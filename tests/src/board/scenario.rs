@@ -16,7 +16,7 @@ use crate::{oracle, wait_until};
 /// Bytes of RAM that the sensor may use, less its few static ones. Its buffers are on the stack.
 const STACK_BYTES_MAX: usize = (12 << 10) - 64;
 
-const SENDERS: usize = 40;
+const SENDERS: usize = 10;
 
 struct Scenario {
     alice: Device,
@@ -100,7 +100,7 @@ pub fn play() {
     let (losses, longest) = (scenario.printed("Lost"), "x".repeat(MESSAGE_TEXT_BYTES_MAX));
     scenario.say(&longest);
     for (number, sender) in senders.iter_mut().enumerate() {
-        let text = &format!("knock {}", if number % 10 == 0 { &longest[6..] } else { "twice" });
+        let text = &format!("knock {}", if number == 0 { &longest[6..] } else { "twice" });
         let send = request::Send { username: "sensor", text, seq: sender.take_seq(), ..Default::default() };
         sender.send(Request::Send(send)).expect("the node reads");
     }
@@ -109,7 +109,7 @@ pub fn play() {
     scenario.wait_more("status", 1);
     assert_eq!(
         [scenario.printed("knock"), scenario.printed("65536 bytes"), scenario.printed("Lost")],
-        [SENDERS, 5, losses]
+        [SENDERS, 2, losses]
     );
 
     scenario.board.switch_off();

@@ -1,4 +1,4 @@
-//! Creates a profile with a conversation of a million messages, and scrolls through it in a real window.
+//! Creates a profile with a very long conversation, and scrolls through it in a real window.
 //!
 //! Without a window manager the window opens at a fixed position and size, so screen coordinates are known.
 
@@ -16,9 +16,6 @@ use crate::cluster::Cluster;
 use crate::device::Device;
 use crate::gui::desktop::{Area, Picture, Screen, Window};
 use crate::{WAIT_TIMEOUT, now, wait_until};
-
-/// Number of messages in the conversation.
-pub const MESSAGES: u64 = 1_000_000;
 
 /// Messages that are written to the profile in one transaction.
 const STEP: u64 = 10_000;
@@ -54,12 +51,12 @@ pub fn words(number: u64) -> String {
     if number.is_multiple_of(97) { [text; 12].join(" ") } else { format!("{text} ({number})") }
 }
 
-/// Creates an account with one conversation, whose other member is the existing user `with`. The million messages exist
+/// Creates an account with one conversation, whose other member is the existing user `with`. The `count` messages exist
 /// only in the profile; the cluster has none of them, and does not contradict.
 ///
 /// # Errors
 /// When the cluster refuses a request, or the profile cannot be written.
-pub fn make(cluster: &Cluster, profile: &Path, with: &str) -> Result<()> {
+pub fn make(cluster: &Cluster, profile: &Path, with: &str, count: u64) -> Result<()> {
     let mut device = Device::signed_up(profile, &cluster.nodes[0], "historian");
     let opened = device.ask_retrying(&Command::OpenConversation { username: with.into() });
     let Answer::Opened(conversation) = opened else { bail!("unexpected reply to the opening: {opened:?}") };
@@ -69,12 +66,12 @@ pub fn make(cluster: &Cluster, profile: &Path, with: &str) -> Result<()> {
     drop(device);
     let (mut store, mut model) = Store::open(&profile.join("profile.db"))?;
     let now_ms = Clock::start().unix_ms();
-    let receipts = Receipts { delivered: MESSAGES, read: MESSAGES };
+    let receipts = Receipts { delivered: count, read: count };
     let mut deltas: Vec<_> = [me, peer].map(|user| Delta::Receipts { conversation, user, receipts }).into();
-    for first in (1..=MESSAGES).step_by(usize::try_from(STEP)?) {
-        deltas.extend((first..first + STEP).map(|number| {
+    for first in (1..=count).step_by(usize::try_from(STEP)?) {
+        deltas.extend((first..=count.min(first + STEP - 1)).map(|number| {
             let sender = if number % 3 == 0 { me } else { peer };
-            let time_ms = now_ms - (MESSAGES - number) * 20_000;
+            let time_ms = now_ms - (count - number) * 20_000;
             let text = Text(words(number));
             // An id above the cursor would show the cluster that this device has another history.
             let message = Message { number, id: 1, sender, time_ms, text, ..Message::default() };

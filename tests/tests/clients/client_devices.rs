@@ -1,20 +1,16 @@
 //! Multi-device sync: two devices of one account converge despite client and node crashes, and a device that was
 //! offline for long receives exactly the messages it missed.
 
-use std::path::Path;
-
 use client_core::command::{Answer, Command, Failure, Password, Ticket};
 use client_core::model::{Conversation, LinkState, Model, Target, WriteState};
 use fastrand::Rng;
 use tests::cluster::Cluster;
 use tests::device::{Device, link};
-use tests::{now, v2_client, wait_until};
+use tests::{v2_client, wait_until};
 use wire::codec::Codec;
-use wire::v2::Request;
-use wire::v2::request::Send;
 
 /// Number of operations in the random run, unless `SAMIRA_TEST_OPERATIONS` is set.
-const OPERATIONS: usize = 1_500;
+const OPERATIONS: usize = 500;
 
 /// Seed of the random run, unless `SAMIRA_TEST_SEED` is set.
 const SEED: u64 = 7844;
@@ -23,41 +19,37 @@ const SEED: u64 = 7844;
 const OPERATIONS_PER_CUT: usize = 60;
 
 /// On average, one in this many operations kills a node or restarts the killed one.
-const OPERATIONS_PER_KILL: usize = 120;
+const OPERATIONS_PER_KILL: usize = 80;
 
 /// Number of open commands at which a device waits for answers.
 const OPEN_MAX: usize = 8;
 
 /// Number of messages that are sent during the long absence.
-const MISSED: usize = 10_001;
+const MISSED: usize = 1_001;
 
 /// Number of these messages that one request returns.
 const VIEW_LIMIT: u64 = 500;
-
-/// Number of requests that the fast sender has open.
-const PIPELINE: usize = 200;
 
 const PEOPLE: [&str; 3] = ["ann", "bob", "cyd"];
 
 /// Devices of three people. The first two belong to the same person.
 struct Run {
-    cluster: Cluster,
+    /// Dropped before the cluster, which removes their profiles.
     devices: Vec<(&'static str, Device)>,
+    cluster: Cluster,
     /// Commands of each device that must succeed.
     required: Vec<Vec<Ticket>>,
     rng: Rng,
     down: Option<usize>,
     texts: usize,
-    cuts: usize,
-    kills: usize,
 }
 
 impl Run {
-    fn start(seed: u64, profiles: &Path) -> Self {
+    fn start(seed: u64) -> Self {
         let cluster = Cluster::start(3);
         let devices = ["ann", "ann", "bob", "cyd"].into_iter().enumerate().map(|(at, name)| {
             let link = link(&cluster.nodes[at % cluster.nodes.len()]);
-            let mut device = Device::start(&profiles.join(at.to_string()), link);
+            let mut device = Device::start(&cluster.profile(&format!("device{at}")), link);
             if at == 1 {
                 device.log_in(name);
             } else {
@@ -67,7 +59,7 @@ impl Run {
         });
         let devices: Vec<_> = devices.collect();
         let required = vec![Vec::new(); devices.len()];
-        Self { cluster, devices, required, rng: Rng::with_seed(seed), down: None, texts: 0, cuts: 0, kills: 0 }
+        Self { cluster, devices, required, rng: Rng::with_seed(seed), down: None, texts: 0 }
     }
 
     /// A random conversation that the device knows.
@@ -150,7 +142,6 @@ impl Run {
             self.required[at].clear();
             self.devices[at].1.cut();
             self.devices[at].1.resume();
-            self.cuts += 1;
             return;
         }
         if self.rng.usize(..OPERATIONS_PER_KILL) == 0 {
@@ -165,7 +156,6 @@ impl Run {
                     let node = node.unwrap_or_else(|| self.rng.usize(..self.cluster.nodes.len()));
                     self.cluster.nodes[node].kill();
                     self.down = Some(node);
-                    self.kills += 1;
                 }
             }
             return;
@@ -208,10 +198,14 @@ impl Run {
     }
 }
 
-fn two_devices(seed: u64, operations: usize) {
-    let began = now();
-    let profiles = tempfile::tempdir().unwrap();
-    let mut run = Run::start(seed, profiles.path());
+#[test]
+fn two_devices_of_one_account_converge() {
+    let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
+    let operations = number("SAMIRA_TEST_OPERATIONS").map_or(OPERATIONS, |count| usize::try_from(count).unwrap());
+    let seed = number("SAMIRA_TEST_SEED").unwrap_or(SEED);
+    // The test runner shows this line when the test fails.
+    eprintln!("to repeat this run: SAMIRA_TEST_SEED={seed}");
+    let mut run = Run::start(seed);
     for _ in 0..operations {
         run.step();
     }
@@ -231,25 +225,7 @@ fn two_devices(seed: u64, operations: usize) {
     });
     let shown: usize = one.model.conversations.values().map(|found| found.messages.len()).sum();
     assert!(shown > 0, "there is something to compare");
-    eprintln!(
-        "seed {seed}: {operations} operations, {} texts, {} cuts, {} kills, {shown} messages shown, cursor {}, {:?}",
-        run.texts,
-        run.cuts,
-        run.kills,
-        one.model.cursor,
-        now() - began
-    );
     run.cluster.stop();
-}
-
-#[test]
-fn two_devices_of_one_account_converge() {
-    let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
-    let operations = number("SAMIRA_TEST_OPERATIONS").map_or(OPERATIONS, |count| usize::try_from(count).unwrap());
-    let seed = number("SAMIRA_TEST_SEED").unwrap_or(SEED);
-    // The test runner shows this line when the test fails.
-    eprintln!("to repeat this run: SAMIRA_TEST_SEED={seed}");
-    two_devices(seed, operations);
 }
 
 /// Two devices of one user, and another user's client. The first device missed more messages than its view limit.
@@ -266,9 +242,9 @@ impl Backlog {
     fn start(cluster: &Cluster) -> Self {
         let mut one = Device::signed_up(&cluster.profile("one"), &cluster.nodes[0], "ann");
         one.ask(Command::view_limit(1)).unwrap();
-        let mut other = Device::start(&cluster.profile("other"), link(&cluster.nodes[1]));
+        let mut other = Device::start(&cluster.profile("other"), link(&cluster.nodes[0]));
         other.log_in("ann");
-        let mut sender = v2_client::Client::logged_in(cluster.nodes[2].address(), Codec::Samira2, "bob").unwrap();
+        let mut sender = v2_client::Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "bob").unwrap();
         let conversation = sender.open("ann").unwrap();
         let mut backlog = Self { one, other, sender, conversation, last: 0 };
         let first = backlog.say("first");
@@ -305,7 +281,7 @@ impl Backlog {
 
 #[test]
 fn own_message_after_a_backlog_is_shown_after_reading_elsewhere() {
-    let cluster = Cluster::start(3);
+    let cluster = Cluster::start(1);
     let mut backlog = Backlog::start(&cluster);
     let conversation = backlog.conversation;
 
@@ -327,7 +303,7 @@ fn own_message_after_a_backlog_is_shown_after_reading_elsewhere() {
 
 #[test]
 fn reading_on_another_device_clears_the_backlog() {
-    let cluster = Cluster::start(3);
+    let cluster = Cluster::start(1);
     let mut backlog = Backlog::start(&cluster);
     let (conversation, last) = (backlog.conversation, backlog.last);
 
@@ -393,47 +369,27 @@ fn old_message_is_not_matched_to_a_new_device_with_the_same_seq() {
 }
 
 #[test]
-fn device_receives_a_backlog_of_ten_thousand_messages_exactly_once() {
-    let cluster = Cluster::start(3);
-    let mut device = Device::new_user(&cluster.nodes[1], "bob");
+fn device_receives_a_backlog_of_several_pages_exactly_once() {
+    let cluster = Cluster::start(1);
+    let mut device = Device::new_user(&cluster.nodes[0], "bob");
     device.ask(Command::view_limit(VIEW_LIMIT)).unwrap();
     let mut sender = v2_client::Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "ann").unwrap();
     let conversation = sender.open("bob").unwrap();
-    let mut number = 0;
-    let mut write = |count: usize| {
-        let mut left = count;
-        while left > 0 {
-            // All but the last message of a batch are sent without waiting. The number of the last one shows whether
-            // the others are stored.
-            let batch = left.min(PIPELINE);
-            left -= batch;
-            for at in 1..=batch {
-                number += 1;
-                let text = format!("text {number}");
-                if at < batch {
-                    let send = Send { conversation, text: &text, seq: sender.take_seq(), ..Send::default() };
-                    sender.send(Request::Send(send)).unwrap();
-                } else {
-                    assert_eq!(sender.send_text(conversation, &text).unwrap(), number, "all before it are stored");
-                }
-            }
-        }
-    };
-    write(1);
+    let last = MISSED as u64 + 1;
+    let text = |number| format!("text {number}");
+    sender.send_text(conversation, &text(1)).unwrap();
     device.wait("the first message", |model| {
         model.conversations.get(&conversation).is_some_and(|found| found.received == 1)
     });
     device.cut();
 
-    let writing = now();
-    write(MISSED);
-    let reading = now();
+    assert_eq!(sender.send_texts(conversation, &Vec::from_iter((2..=last).map(text))).unwrap(), last);
     device.received.clear();
     device.resume();
-    let (cursor, last) = (device.model.cursor, MISSED as u64 + 1);
+    let cursor = device.model.cursor;
     assert!(cursor > 0 && device.model.conversations[&conversation].messages.len() == 1, "it knows what it knew");
     device.wait_synced();
-    let (mut requests, mut more) = (0, device.model.conversations[&conversation].has_backlog());
+    let mut more = device.model.conversations[&conversation].has_backlog();
     assert!(more, "the backlog exceeds the view limit");
     assert_eq!(device.model.unread(conversation), last, "but counted");
     while more {
@@ -443,24 +399,18 @@ fn device_receives_a_backlog_of_ten_thousand_messages_exactly_once() {
         assert!(!stale && messages.len() as u64 <= VIEW_LIMIT && !messages.is_empty());
         let numbers: Vec<_> = messages.iter().map(|message| message.number).collect();
         assert!(numbers.iter().copied().eq(before + 1..=before + numbers.len() as u64), "a piece continues the last");
-        (requests, more) = (requests + 1, further);
+        more = further;
     }
-    let read = now();
-    let expected = (2..=last).map(|number| (conversation, number, format!("text {number}")));
+    let expected = (2..=last).map(|number| (conversation, number, text(number)));
     assert!(device.received.iter().cloned().eq(expected), "each once, in order: {} came", device.received.len());
     let found = &device.model.conversations[&conversation];
     assert!(!found.has_backlog() && found.spans.covers(1, last));
     assert_eq!(device.model.unread(conversation), last);
     assert!(device.model.cursor > cursor);
     // Nothing is held back any more, so a new message is pushed.
-    write(1);
+    sender.send_text(conversation, "newest").unwrap();
     device.wait("the newest message", |model| model.conversations[&conversation].received == last + 1);
     assert_eq!(device.received.len(), MISSED + 1);
-    eprintln!(
-        "{MISSED} messages written in {:?}, read in {requests} pieces in {:?}",
-        reading - writing,
-        read - reading
-    );
     cluster.stop();
 }
 

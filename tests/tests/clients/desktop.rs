@@ -26,9 +26,9 @@ fn printed_link(cluster: &Cluster, node: usize) -> String {
     link(&cluster.nodes[node]).to_string()
 }
 
-/// Opens a window on a new profile with the link of a node, and waits for its login page.
-fn open_login_page<'s>(screen: &'s Screen, profile: &Path, cluster: &Cluster, node: usize) -> Window<'s> {
-    let window = Window::open(screen, profile, &["--connect", &printed_link(cluster, node)]);
+/// Opens a window on a new profile with the link of the first node, and waits for its login page.
+fn open_login_page<'s>(screen: &'s Screen, profile: &Path, cluster: &Cluster) -> Window<'s> {
+    let window = Window::open(screen, profile, &["--connect", &printed_link(cluster, 0)]);
     window.focus();
     wait_until("the login page", || window.picture().colours() > 16);
     window
@@ -104,7 +104,7 @@ fn queued(profile: &Path) -> usize {
 }
 
 #[test]
-fn two_users_chat_through_leader_failovers() {
+fn two_users_chat_through_a_leader_failover() {
     let Some(screen) = &Screen::for_test(TWO) else { return };
     let cluster = Cluster::start(3);
     let first = cluster.leader();
@@ -135,25 +135,19 @@ fn two_users_chat_through_leader_failovers() {
     bob.press("alt+Down");
     bob.wait_title("Ann of the first window – Samira");
 
-    for (round, writer, reader, reads) in
-        [(1, &bob, &ann, "bob – Samira"), (2, &ann, &bob, "Ann of the first window – Samira")]
-    {
-        // Both clients were connected to the first leader, and find another node without help.
-        let leader = cluster.leader();
-        writer.focus();
-        for number in 1..=6 {
-            let text = format!("Round {round}, message {number}: {}", "typed while nobody leads. ".repeat(number % 3));
-            say(writer, &text);
-            sent.push(text.trim().to_owned());
-            if number == 2 {
-                cluster.nodes[leader].kill();
-            }
+    // Both clients are connected to the leader, and find another node without help.
+    for number in 1..=6 {
+        let text = format!("Message {number}: {}", "typed while nobody leads. ".repeat(number % 3));
+        say(&bob, &text);
+        sent.push(text.trim().to_owned());
+        if number == 2 {
+            cluster.nodes[first].kill();
         }
-        reader.wait_title(&format!("(6) {reads}"));
-        reader.focus();
-        reader.wait_title(reads);
-        cluster.restart(&[leader]);
     }
+    ann.wait_title("(6) bob – Samira");
+    ann.focus();
+    ann.wait_title("bob – Samira");
+    cluster.restart(&[first]);
 
     let (ann_profile, bob_profile) = (ann.profile().to_owned(), bob.profile().to_owned());
     for window in [&ann, &bob] {
@@ -169,18 +163,17 @@ fn two_users_chat_through_leader_failovers() {
 #[test]
 fn queued_messages_survive_sigkill_and_are_sent_once() {
     let Some(screen) = &Screen::for_test(ONE) else { return };
-    let cluster = Cluster::start(3);
-    let everybody = [0, 1, 2];
+    let cluster = Cluster::start(1);
     let mut bob = Device::new_user(&cluster.nodes[0], "bob");
     let profile = cluster.profile("ann");
     let mut sent = vec!["before".to_owned()];
     {
-        let ann = open_login_page(screen, &profile, &cluster, 0);
+        let ann = open_login_page(screen, &profile, &cluster);
         sign_up(&ann, "ann", "");
         find(&ann, "bob", "bob – Samira");
         say(&ann, &sent[0]);
         bob.wait("the first message", |model| model.conversations.values().any(|one| one.last_number == 1));
-        cluster.kill_together(&everybody);
+        cluster.nodes[0].kill();
         for number in 1..=3 {
             sent.push(format!("queued {number}"));
             say(&ann, &sent[number]);
@@ -200,7 +193,7 @@ fn queued_messages_survive_sigkill_and_are_sent_once() {
         ann.kill();
     }
     let ann = Window::open(screen, &profile, &[]);
-    cluster.restart(&everybody);
+    cluster.restart(&[0]);
     bob.wait("all messages", |model| model.conversations.values().any(|one| one.last_number >= 5));
     wait_until("the outbox to empty", || held(&profile).outbox.is_empty());
     bob.catch_up();
@@ -217,7 +210,7 @@ fn keystrokes_during_a_client_stall_are_not_lost() {
     let cluster = Cluster::start(1);
     let mut bob = Device::new_user(&cluster.nodes[0], "bob");
     let profile = cluster.profile("ann");
-    let ann = open_login_page(screen, &profile, &cluster, 0);
+    let ann = open_login_page(screen, &profile, &cluster);
     sign_up(&ann, "ann", "");
     find(&ann, "bob", "bob – Samira");
     let draft = || draft(&profile);
@@ -273,18 +266,20 @@ fn keystrokes_during_a_client_stall_are_not_lost() {
 }
 
 #[test]
-fn scrolls_through_a_million_messages() {
+fn scrolls_through_a_long_conversation() {
+    // Far more than the client holds in memory. `cargo xtask bench client` scrolls through a million.
+    const MESSAGES: u64 = 20_000;
     let Some(screen) = &Screen::for_test(long_conversation::SCREEN) else { return };
     let cluster = Cluster::start(1);
     Device::start(&cluster.profile("bob"), link(&cluster.nodes[0])).sign_up("bob");
     let profile = cluster.profile("historian");
-    long_conversation::make(&cluster, &profile, "bob").unwrap();
+    long_conversation::make(&cluster, &profile, "bob", MESSAGES).unwrap();
     let window = Window::open(screen, &profile, &[]);
     long_conversation::scroll_through(&window, screen, 40).unwrap();
     // The view is now at the newest message, which is the lowest one visible.
     window.press("Up");
     window.press("ctrl+c");
-    window.assert_on_clipboard(&long_conversation::words(long_conversation::MESSAGES));
+    window.assert_on_clipboard(&long_conversation::words(MESSAGES));
     // These keys leave the empty field, go to the beginning, and move up from the lowest visible message to the
     // first one.
     window.press("Up");
@@ -320,7 +315,7 @@ fn send_draft(window: &Window<'_>, title: &str) {
 #[test]
 fn complex_scripts_render_at_any_scale_and_window_width() {
     let Some(screen) = &Screen::for_test(TWO) else { return };
-    let cluster = Cluster::start(3);
+    let cluster = Cluster::start(1);
     let mut bob = Device::new_user(&cluster.nodes[0], "bob");
     // The nickname has sixty-four letters, each twice as wide as a Latin one.
     let wide = "漢字かな交じり文".repeat(8);
@@ -329,7 +324,7 @@ fn complex_scripts_render_at_any_scale_and_window_width() {
     let title = format!("{wide} – Samira");
     let profile = cluster.profile("ann");
 
-    let ann = open_login_page(screen, &profile, &cluster, 1);
+    let ann = open_login_page(screen, &profile, &cluster);
     sign_up(&ann, "ann", &"W".repeat(64));
     find(&ann, "bob", &title);
     say(&ann, "hello");
@@ -347,7 +342,7 @@ fn complex_scripts_render_at_any_scale_and_window_width() {
     ];
     let (mut sent, mut last) = (vec!["hello".to_owned()], 1);
     for (text, (arguments, size)) in hard_texts().into_iter().zip(windows) {
-        let mut device = Device::start(&profile, link(&cluster.nodes[1]));
+        let mut device = Device::start(&profile, link(&cluster.nodes[0]));
         let conversation = *device.model.conversations.keys().next().unwrap();
         device.ask(Command::Draft { conversation, text: text.as_str().into() }).unwrap();
         // Bob sends the same text, so that it is drawn for both people.
@@ -385,7 +380,7 @@ fn shortcut_pins_and_unpins_on_all_devices() {
     let cluster = Cluster::start(1);
     let mut other = Device::new_user(&cluster.nodes[0], "ann");
     let _bob = Device::new_user(&cluster.nodes[0], "bob");
-    let window = open_login_page(screen, &cluster.profile("window"), &cluster, 0);
+    let window = open_login_page(screen, &cluster.profile("window"), &cluster);
     log_in(&window, "ann");
     find(&window, "bob", "bob – Samira");
     for pinned in [true, false] {

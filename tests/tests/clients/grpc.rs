@@ -348,15 +348,14 @@ fn backlog_persists_across_paged_updates() {
         let mut alice = Caller::sign_up(address, "alice").await;
         let mut bob = Caller::sign_up(address, "bob").await;
         // A client without any data does not get the whole past, so Bob first gets a message.
-        bob.send_to("bob", "a note").await;
+        let notes = bob.send_to("bob", "a note").await.conversation;
         let cursor = bob.calls.sync(bob.with(pb::SyncRequest::default())).await.unwrap().into_inner().cursor;
         // These are more messages than the view limit, followed by more changes than fit into one update.
         for number in 0..8 {
             alice.send_to("bob", &format!("unread {number}")).await;
         }
-        for number in 0..wire::limits::MESSAGES_PER_REPLY_MAX + 10 {
-            bob.send_to("bob", &format!("note {number}")).await;
-        }
+        let texts = vec!["note".to_owned(); wire::limits::MESSAGES_PER_REPLY_MAX + 10];
+        Client::logged_in(address, Codec::Samira2, "bob").unwrap().send_texts(notes, &texts).unwrap();
         let mut events = bob.events(cursor).await;
         let mut pieces = 0;
         loop {

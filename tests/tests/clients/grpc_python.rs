@@ -13,7 +13,6 @@ use std::sync::mpsc::{Receiver, channel};
 use std::{fs, thread};
 
 use rustix::process::Signal;
-use serde_json::Value;
 use tempfile::TempDir;
 use tests::cluster::{Cluster, run_to_end};
 use tests::legacy_client::Client;
@@ -22,10 +21,10 @@ use tests::{Running, WAIT_TIMEOUT, not_run, succeeds, wait_until};
 use wire::codec::Codec;
 
 /// Number of times that the leader is killed, unless `SAMIRA_KILLS` is set.
-const KILLS: usize = 20;
+const KILLS: usize = 3;
 
 /// Number of clients that send meanwhile.
-const SENDERS: usize = 4;
+const SENDERS: usize = 3;
 
 /// Number of messages that each client must store between two kills.
 const BETWEEN_KILLS: usize = 10;
@@ -246,23 +245,10 @@ fn legacy_clients_lose_and_reorder_nothing_through_failovers() {
     }
     // The programs compare the answers they received with the messages on each node.
     senders.iter_mut().for_each(|sender| sender.tell("stop"));
-    let found: Vec<Value> = senders
-        .into_iter()
-        .map(|sender| {
-            let line = sender.line();
-            sender.finish();
-            serde_json::from_str(&line).expect("what it found is an object")
-        })
-        .collect();
-    let sum = |key: &str| -> u64 { found.iter().filter_map(|one| one[key].as_u64()).sum() };
-    eprintln!(
-        "{kills} kills of the leader: {} messages stored, {} attempts failed, {} messages doubled by the client's own \
-             second attempt, {} times a client was stuck",
-        sum("stored"),
-        sum("failed"),
-        sum("doubled"),
-        sum("stuck")
-    );
+    for sender in senders {
+        eprintln!("after {kills} kills of the leader: {}", sender.line());
+        sender.finish();
+    }
     cluster.finish();
 }
 

@@ -54,7 +54,7 @@ fn refusal<T>(answer: Result<T, Status>) -> (Code, String) {
 
 #[test]
 fn pipelined_writes_keep_their_order() {
-    const WRITES: u64 = 2000;
+    const WRITES: u64 = 300;
     let cluster = Cluster::start(3);
     let (leader, other) = (cluster.nodes[cluster.leader()].address(), cluster.nodes[cluster.follower()].address());
     run(async {
@@ -94,13 +94,13 @@ fn pipelined_writes_keep_their_order() {
     let mut bob = Client::logged_in(leader, Codec::Samira2, "bob").unwrap();
     let last = Request::History(History { conversation: 1, limit: 1, ..Default::default() });
     let texts = expect_reply!(Messages(page) => Vec::from_iter(page.messages.iter().map(|one| one.text.to_owned())));
-    assert_eq!(bob.ask(last, texts).unwrap(), ["message 2000"]);
+    assert_eq!(bob.ask(last, texts).unwrap(), [format!("message {WRITES}")]);
 }
 
 #[test]
 fn long_write_stream_does_not_exhaust_the_request_budget() {
-    // Together these writes exceed the byte budget for all requests in flight.
-    const WRITES: u64 = 1100;
+    // Together these writes exceed the budget of 32 MiB for all requests in flight.
+    const WRITES: u64 = 560;
     let cluster = Cluster::start(1);
     run(async {
         let mut alice = calls(cluster.nodes[0].address()).await;

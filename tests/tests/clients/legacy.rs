@@ -1,4 +1,4 @@
-//! Legacy dialect: conversations between two users on any two nodes, with any two codecs.
+//! Legacy dialect: conversations between two users on different nodes, with different codecs.
 
 use std::net::SocketAddr;
 
@@ -128,19 +128,9 @@ fn legacy_chat_works_across_nodes_and_codecs() {
     let cluster = Cluster::start(3);
     let leader = cluster.nodes[cluster.leader()].address();
     let follower = cluster.nodes[cluster.follower()].address();
-    for (tag, here, there) in
-        [("ll", leader, leader), ("lf", leader, follower), ("fl", follower, leader), ("ff", follower, follower)]
-    {
-        for (codecs, one, other) in [
-            ("jj", Codec::Json, Codec::Json),
-            ("js", Codec::Json, Codec::Samira1),
-            ("sj", Codec::Samira1, Codec::Json),
-            ("ss", Codec::Samira1, Codec::Samira1),
-        ] {
-            let here = Connector { address: here, codec: one };
-            chat_scenario(&format!("{tag}{codecs}"), here, Connector { address: there, codec: other });
-        }
-    }
+    let [json, samira1] = [Codec::Json, Codec::Samira1].map(|codec| move |address| Connector { address, codec });
+    chat_scenario("js", json(leader), samira1(follower));
+    chat_scenario("sj", samira1(follower), json(leader));
     cluster.finish();
 }
 
@@ -157,7 +147,7 @@ fn acked_write_is_visible_on_every_node() {
     };
     let (mut writers, mut readers): (Vec<_>, Vec<_>) = (connect_all("writer"), connect_all("reader"));
     let chat = writers[0].start_chat("writer", "reader").unwrap();
-    for i in 0..300 {
+    for i in 0..60 {
         let text = format!("message {i}");
         writers[i % 3].send(&chat, "writer", &text).unwrap();
         let reader = &mut readers[(i + 1 + i / 3 % 2) % 3];

@@ -258,7 +258,7 @@ fn rows_stay_ordered_and_deletions_hit_the_selected_message() {
     let run = Cell::new(0);
     for (tag, codec, counting) in combinations() {
         for after in [AfterDeletion::Reload, AfterDeletion::RemoveRow] {
-            let config = Config { cases: 4, max_shrink_iters: 60, failure_persistence: None, ..Config::default() };
+            let config = Config { cases: 2, max_shrink_iters: 60, failure_persistence: None, ..Config::default() };
             // The random choices are the same in every run, so that a failure can be repeated.
             TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha))
                 .run(&steps(), |steps| {

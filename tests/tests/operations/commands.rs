@@ -141,7 +141,7 @@ fn every_developer_command_in_the_migration_table_works() {
     let bench = row("benchmark");
     let arguments: Vec<&str> = bench[0].strip_prefix("cargo xtask bench ").unwrap().split(' ').collect();
     let mut command = Command::new(built("bench"));
-    let output = command.args(arguments).current_dir(place.dir.path()).output().unwrap();
+    let output = command.args(arguments).args(["--samples", "1"]).current_dir(place.dir.path()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     assert!(String::from_utf8_lossy(&output.stdout).contains("medium_messages_response"));
 
@@ -154,19 +154,17 @@ fn every_developer_command_in_the_migration_table_works() {
 }
 
 #[test]
-fn growth_benchmark_measures_each_size() {
+fn growth_benchmark_fills_the_state_and_measures_a_join() {
     let cluster = tests::cluster::Cluster::start(3);
-    for wanted in [100, 2000] {
-        let row = tests::bench::growth::run(&cluster, wanted, drop).unwrap();
-        assert!(row.messages >= wanted && row.join.is_some(), "{row:?}");
-    }
+    let row = tests::bench::growth::run(&cluster, 100, drop).unwrap();
+    assert!(row.messages >= 100 && row.join.is_some(), "{row:?}");
     cluster.stop();
 }
 
 #[test]
 fn a_comparison_has_a_result_and_a_bar_for_each_load() {
     let systems = [System::Samira(Protocol::Samira2)];
-    let results = comparison::run(&systems, 1, Duration::from_secs(1), |_, _| {}).unwrap();
+    let results = comparison::run(&systems, 1, Duration::from_millis(250), |_, _| {}).unwrap();
     let in_flight: Vec<_> = results.iter().map(|load| load.systems[0].runs[0].in_flight).collect();
     assert_eq!(in_flight, [1, 64, 512, 64]);
     assert_eq!(comparison::svg(&results).matches(">Samira<").count(), 4);

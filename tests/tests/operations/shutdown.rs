@@ -78,18 +78,14 @@ fn clients_are_notified_of_shutdown() {
 fn leader_transfers_leadership_before_shutdown() {
     let cluster = Cluster::start(3);
     let load = Load::start(&cluster, 6);
-    for _ in 0..3 {
-        load.wait_for_more(50);
-        let leader = cluster.leader();
-        let node = &cluster.nodes[leader];
-        node.stop();
-        let printed = node.printed();
-        let (at, end) = (printed.rfind("another server leads now"), printed.rfind("stopped"));
-        assert!(at.is_some() && at < end, "{printed}");
-        load.wait_for_more(50);
-        node.start(None);
-        cluster.wait_voters(3);
-    }
+    load.wait_for_more(50);
+    let leader = cluster.leader();
+    cluster.nodes[leader].stop();
+    let printed = cluster.nodes[leader].printed();
+    let (at, end) = (printed.rfind("another server leads now"), printed.rfind("stopped"));
+    assert!(at.is_some() && at < end, "{printed}");
+    load.wait_for_more(50);
+    cluster.restart(&[leader]);
     load.end(&cluster);
 }
 

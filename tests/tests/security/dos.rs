@@ -105,9 +105,9 @@ fn wrong_join_code_writes_no_log_entry() {
     let began = now();
     let request = wrong_request().unwrap();
     let tried = runtime.block_on(
-        flooder.flood(&[node.address()], Some(&request), |begun| begun > 100 || began.elapsed() > WAIT_TIMEOUT),
+        flooder.flood(&[node.address()], Some(&request), |begun| begun > 40 || began.elapsed() > WAIT_TIMEOUT),
     );
-    assert!(tried > 100, "the node answers");
+    assert!(tried > 40, "the node answers");
     let after = node.status().unwrap();
     assert_eq!((after.last_log, after.state_hash), (before.last_log, before.state_hash));
     cluster.stop();

@@ -137,6 +137,8 @@ macro_rules! round_trips {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
     #[test]
     fn messages_round_trip_in_both_codecs(message in message()) {
         let json: Value = Codec::Json.decode(&mut encode(Codec::Json, &message)).expect("JSON");

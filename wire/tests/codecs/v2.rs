@@ -141,6 +141,8 @@ proptest! {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(96))]
+
     #[test]
     fn both_codecs_decode_to_the_same_value(message in message(false)) {
         let json: Value = Codec::Json2.decode(&mut encode(Codec::Json2, &message)).expect("JSON/2");

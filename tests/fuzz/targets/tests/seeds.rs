@@ -7,6 +7,8 @@ use proptest::prelude::*;
 /// Number of offsets at which a seed is cut and damaged. Long recordings would otherwise take most of the time, and show
 /// no more than short ones.
 const OFFSETS_MAX: usize = 64;
+/// Number of offsets over all seeds of a target. The recordings have thousands of similar seeds.
+const OFFSETS_PER_TARGET: usize = 6400;
 /// Bytes of a seed up to which every bit of a place is flipped; in a longer seed it is one bit.
 const SHORT_BYTES: usize = 96;
 
@@ -17,18 +19,16 @@ fn check(target: &Target, what: &str, input: &[u8]) {
     }
 }
 
-/// Offsets in an input: all of a short one, some of a long one.
-fn offsets(len: usize) -> impl Iterator<Item = usize> {
-    (0..len).step_by(len.div_ceil(OFFSETS_MAX).max(1))
-}
-
 fn seeds_of(name: &str) {
     let target = TARGETS.iter().find(|target| target.name == name).expect("a target of this name");
     let seeds = (target.seeds)();
     assert!(seeds.len() > 20, "{} seeds", seeds.len());
-    for seed in seeds {
+    let offsets = OFFSETS_PER_TARGET.div_ceil(seeds.len()).min(OFFSETS_MAX);
+    for (index, seed) in seeds.into_iter().enumerate() {
         check(target, "a seed", &seed);
-        for at in offsets(seed.len()) {
+        // Similar seeds begin at different offsets.
+        let step = seed.len().div_ceil(offsets).max(1);
+        for at in (index % step..seed.len()).step_by(step) {
             check(target, "a cut seed", &seed[..at]);
             let mut flipped = seed.clone();
             let bits = if seed.len() <= SHORT_BYTES { 0..8 } else { at % 8..at % 8 + 1 };

@@ -42,6 +42,9 @@ enum Bench {
     Compare(compare::Args),
     /// Encoded size, encode time and decode time of the benchmark messages in every codec
     Codec {
+        /// Take the median of this many samples [default: 1001]
+        #[arg(long)]
+        samples: Option<std::num::NonZeroUsize>,
         /// Plot the results for one message to this file
         #[arg(long, value_name = "FILE")]
         svg: Option<PathBuf>,
@@ -153,7 +156,9 @@ fn main() -> Result<()> {
     let (name, mut results) = match bench {
         Bench::All(args) => return all::run(&args, json.as_deref()),
         Bench::Compare(args) => ("compare", compare::run(&args)?),
-        Bench::Codec { svg } => ("codec", codec(svg.as_deref())?),
+        Bench::Codec { samples, svg } => {
+            ("codec", codec(samples.map_or(Effort::FULL.samples, usize::from), svg.as_deref())?)
+        }
         Bench::Cluster(args) => ("cluster", cluster(&args)?),
         Bench::Failover { common, trials, fsync_ms } => {
             ("failover", failover(&common, trials, Duration::from_millis(fsync_ms))?)
@@ -305,15 +310,13 @@ fn client(idle: Duration) -> Result<Value> {
     Ok(json!(found))
 }
 
-fn codec(svg: Option<&Path>) -> Result<Value> {
+fn codec(samples: usize, svg: Option<&Path>) -> Result<Value> {
     println!(
         "Encoded into a buffer that is used again; decoded into structs whose texts borrow from the bytes, except"
     );
-    println!("with prost, which has only owned ones. Median of {} samples. Factors are relative to prost.", {
-        Effort::FULL.samples
-    });
+    println!("with prost, which has only owned ones. Median of {samples} samples. Factors are relative to prost.");
     println!("samira1 and postcard write every field; the others leave out those with their default.");
-    let rows = codec::run(Effort::FULL);
+    let rows = codec::run(Effort { samples, ..Effort::FULL });
     let mut message = "";
     for row in &rows {
         if row.message != message {
