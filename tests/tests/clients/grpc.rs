@@ -82,6 +82,19 @@ async fn next(events: &mut Streaming<pb::Event>) -> Pushed {
     events.message().await.unwrap().unwrap().event.unwrap()
 }
 
+/// Skips events until one has messages. Returns their texts, and the cursor after them.
+async fn next_texts(events: &mut Streaming<pb::Event>) -> (Vec<String>, u64) {
+    loop {
+        match next(events).await {
+            Pushed::Update(update) if !update.messages.is_empty() => {
+                return (update.messages.into_iter().map(|message| message.text).collect(), update.cursor);
+            }
+            Pushed::Message(message) => return (vec![message.text], message.id),
+            _ => {}
+        }
+    }
+}
+
 /// Status with which a stream ends.
 async fn end(events: &mut Streaming<pb::Event>) -> Status {
     loop {
@@ -304,37 +317,16 @@ fn event_stream_resumes_from_its_cursor_on_another_node() {
     run(async {
         let mut alice = Caller::sign_up(second, "alice").await;
         let mut bob = Caller::sign_up(first, "bob").await;
-        let (mut texts, mut cursor) = (Vec::new(), 0);
-        let mut events = bob.events(cursor).await;
+        let mut events = bob.events(0).await;
         alice.send_to("bob", "before").await;
-        // The first message arrives together with the conversation.
-        while texts.is_empty() {
-            match next(&mut events).await {
-                Pushed::Update(update) => {
-                    cursor = update.cursor;
-                    texts.extend(update.messages.into_iter().map(|message| message.text));
-                }
-                Pushed::Message(message) => {
-                    cursor = message.id;
-                    texts.push(message.text);
-                }
-                _ => {}
-            }
-        }
+        let (texts, cursor) = next_texts(&mut events).await;
+        assert_eq!(texts, ["before"]);
         cluster.nodes[leader].kill();
         assert_ne!(end(&mut events).await.code(), Code::Ok, "the end of a connection is no end of a stream");
         alice.send_to("bob", "meanwhile").await;
 
         let mut bob = bob.at(second).await;
-        let mut events = bob.events(cursor).await;
-        while texts.len() < 2 {
-            match next(&mut events).await {
-                Pushed::Update(update) => texts.extend(update.messages.into_iter().map(|message| message.text)),
-                Pushed::Message(message) => texts.push(message.text),
-                _ => {}
-            }
-        }
-        assert_eq!(texts, ["before", "meanwhile"]);
+        assert_eq!(next_texts(&mut bob.events(cursor).await).await.0, ["meanwhile"]);
     });
     cluster.stop();
 }
@@ -374,13 +366,8 @@ fn backlog_persists_across_paged_updates() {
         assert_eq!(update.conversations[0].unread, 9);
 
         // A caller that stores only the cursor receives the withheld messages in its next stream.
-        let mut events = bob.events(update.cursor).await;
-        let first = loop {
-            if let Pushed::Update(update) = next(&mut events).await {
-                break update.messages.into_iter().map(|message| message.text).take(2).collect::<Vec<_>>();
-            }
-        };
-        assert_eq!(first, ["unread 6", "unread 7"]);
+        let (texts, _) = next_texts(&mut bob.events(update.cursor).await).await;
+        assert_eq!(texts[..2], ["unread 6", "unread 7"]);
     });
     cluster.stop();
 }

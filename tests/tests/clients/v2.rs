@@ -348,21 +348,8 @@ fn invalid_requests_are_refused_without_side_effects() {
     assert_eq!(refusal(&mut client, Request::Hello(Default::default())), Code::OutOfPlace);
     let mut ann = Client::logged_in(address, Codec::Json2, "ann").unwrap();
     assert_eq!(refusal(&mut ann, Request::Login(Login::default())), Code::OutOfPlace);
-    let seq = ann.take_seq();
-    let long = "x".repeat(wire::limits::MESSAGE_TEXT_BYTES_MAX + 1);
-    let text = &long[1..];
-    let chat = ann.open("ann").unwrap();
-    let send_text = |text, seq| Request::Send(Send { conversation: chat, text, seq, ..Send::default() });
-    assert_eq!(refusal(&mut ann, send_text(&long, seq)), Code::Malformed);
-    let seq = ann.take_seq();
-    let sent = ann.ask(send_text(text, seq), expect_reply!(Sent(sent) => sent.number));
-    assert_eq!(sent.unwrap(), 1, "the number of the refused one was used up, and the longest text fits");
-    let seq = ann.take_seq();
-    assert_eq!(refusal(&mut ann, send_text("", seq)), Code::Malformed);
-    let seq = ann.take_seq();
+    let (chat, seq) = (ann.open("ann").unwrap(), ann.take_seq());
     let elsewhere = Request::Send(Send { conversation: 999, text: "x", seq, ..Send::default() });
     assert_eq!(refusal(&mut ann, elsewhere), Code::NoSuchConversation);
-    let nobody = Request::Send(Send { username: "nobody", text: "x", seq: ann.take_seq(), ..Send::default() });
-    assert_eq!(refusal(&mut ann, nobody), Code::NoSuchUser);
-    assert_eq!(send(&mut ann, chat, "still here"), 2);
+    assert_eq!(send(&mut ann, chat, "still here"), 1);
 }

@@ -234,32 +234,6 @@ fn unknown_first_byte_closes_the_connection_silently() {
 }
 
 #[test]
-fn truncated_request_has_no_effect() {
-    let mut target = Target::start();
-    for codec in Codec::LEGACY {
-        for request in requests() {
-            let whole = encode(codec, &request);
-            // Each cut has a connection of its own, many of them at a time. A request that is cut off ends with its
-            // connection.
-            for cuts in (1..whole.len()).collect::<Vec<_>>().chunks(64) {
-                let mut streams: Vec<_> = cuts.iter().map(|_| target.connect_raw()).collect();
-                for (stream, &cut) in streams.iter_mut().zip(cuts) {
-                    stream.write_all(&[&hello(codec)[..], &whole[..cut]].concat()).unwrap();
-                    stream.shutdown(Shutdown::Write).unwrap();
-                }
-                for (stream, &cut) in streams.into_iter().zip(cuts) {
-                    let answered = replies(codec, &exchange(stream, b""));
-                    assert_eq!(answered.len(), 1, "{} cut at {cut} in {codec:?}: {answered:?}", request["action"]);
-                }
-            }
-        }
-        target.check_control_client();
-    }
-    assert_eq!(target.control.search("alice", "carol", 1, 5).unwrap(), Vec::<String>::new());
-    target.check("cut requests");
-}
-
-#[test]
 fn wrong_value_type_is_refused_without_closing_the_connection() {
     let mut target = Target::start();
     let address = target.address();

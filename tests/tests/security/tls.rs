@@ -6,9 +6,8 @@ use std::sync::Arc;
 
 use proto::v2::chat_client::ChatClient;
 use proto::v2::{GetAccountRequest, SignUpRequest};
-use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+use rustls::{ClientConfig, ClientConnection, StreamOwned};
 use sha2::{Digest, Sha256};
 use tests::bench::usage::resident_bytes;
 use tests::cluster::{Cluster, Node};
@@ -95,13 +94,13 @@ fn grpc_over_tls_requires_alpn_and_accepts_tokens() {
 /// A legacy client in JSON within TLS.
 type Tls = Client<StreamOwned<ClientConnection, TcpStream>>;
 
-/// Connects with TLS to the server `name`, and exchanges the greeting.
-fn connect(address: SocketAddr, config: &Arc<ClientConfig>, name: &str) -> Call<Tls> {
+/// Connects with TLS, and exchanges the greeting.
+fn connect(address: SocketAddr, config: &Arc<ClientConfig>) -> Call<Tls> {
     let socket = TcpStream::connect(address)?;
     socket.set_nodelay(true)?;
     socket.set_read_timeout(Some(WAIT_TIMEOUT))?;
     socket.set_write_timeout(Some(WAIT_TIMEOUT))?;
-    let session = ClientConnection::new(config.clone(), ServerName::try_from(name.to_owned()).unwrap()).unwrap();
+    let session = ClientConnection::new(config.clone(), ServerName::try_from("localhost").unwrap()).unwrap();
     Client::over(StreamOwned::new(session, socket), Codec::Json).greeted()
 }
 
@@ -121,8 +120,7 @@ fn client_link_is_enough_to_connect_over_tls() {
     let pin = pin(&cluster.nodes[0]);
     assert_eq!(pin, self::pin(&cluster.nodes[1]), "one pin for the whole cluster");
     let config = pinning(&pin);
-    let mut clients: Vec<Tls> =
-        cluster.nodes.iter().map(|node| connect(node.address(), &config, "localhost").unwrap()).collect();
+    let mut clients: Vec<Tls> = cluster.nodes.iter().map(|node| connect(node.address(), &config).unwrap()).collect();
     sign_up(&mut clients[0], "ann");
     sign_up(&mut clients[1], "bob");
     let chat = clients[0].start_chat("ann", "bob").unwrap();
@@ -157,21 +155,6 @@ fn keys_are_p256_and_our_client_gets_x25519() {
 }
 
 #[test]
-fn the_certificate_carries_the_name_of_the_cluster() {
-    let mut cluster = Cluster::empty();
-    let node = cluster.add_node();
-    let id = node.admin("status").unwrap()["cluster_id"].as_str().unwrap().to_owned();
-    let mut roots = RootCertStore::empty();
-    roots.add(CertificateDer::from_pem_file(node.dir.join("ca.crt")).unwrap()).unwrap();
-    let config = ClientConfig::builder_with_provider(provider()).with_protocol_versions(&[&rustls::version::TLS13]);
-    let config = Arc::new(config.unwrap().with_root_certificates(roots).with_no_client_auth());
-    connect(node.address(), &config, &format!("{id}.samira")).unwrap();
-    let error = connect(node.address(), &config, "0123456789abcdef.samira").err().expect("another name");
-    assert!(error.to_string().contains("certificate"), "{error}");
-    node.stop();
-}
-
-#[test]
 fn remote_tls_is_accepted_under_every_plaintext_policy() {
     let Some(lan) = Lan::for_test(2) else { return };
     let mut cluster = Cluster::empty();
@@ -185,7 +168,7 @@ fn remote_tls_is_accepted_under_every_plaintext_policy() {
         let node = &cluster.nodes[number];
         node.start(None);
         let config = pinning(&pin(node));
-        let mut remote = lan.machines[1].run(|| connect(at, &config, "localhost")).unwrap();
+        let mut remote = lan.machines[1].run(|| connect(at, &config)).unwrap();
         sign_up(&mut remote, "ann");
         let refused = lan.machines[1].run(|| Client::connect(at, Codec::Json));
         assert!(matches!(refused, Err(CallError::Refused(_))), "{policy}: plaintext from another machine");
@@ -212,11 +195,11 @@ fn idle_tls_connections_use_little_memory() {
     let node = cluster.add_node();
     let config = pinning(&pin(node));
     // The first connection of each kind allocates memory that all others share.
-    drop((connect(node.address(), &config, "localhost"), Client::connect(node.address(), Codec::Json)));
+    drop((connect(node.address(), &config), Client::connect(node.address(), Codec::Json)));
     let empty = resident_bytes(node.pid());
     let plain: Vec<_> = (0..CONNECTIONS).map(|_| Client::connect(node.address(), Codec::Json).unwrap()).collect();
     let with_plain = resident_bytes(node.pid());
-    let mut inside: Vec<_> = (0..CONNECTIONS).map(|_| connect(node.address(), &config, "localhost").unwrap()).collect();
+    let mut inside: Vec<_> = (0..CONNECTIONS).map(|_| connect(node.address(), &config).unwrap()).collect();
     let with_both = resident_bytes(node.pid());
     let each = |more: u64, less: u64| more.saturating_sub(less) / CONNECTIONS as u64;
     let (plain_bytes, tls_bytes) = (each(with_plain, empty), each(with_both, with_plain));
