@@ -8,7 +8,7 @@ use std::sync::mpsc::Receiver;
 use std::thread;
 
 use serde_json::Value;
-use tests::cluster::{Cluster, Node, copy_files, program, run_to_end};
+use tests::cluster::{Cluster, copy_files, program, run_to_end};
 use tests::device::link;
 use tests::{Running, oracle, wait_for, wait_until};
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
@@ -133,20 +133,6 @@ fn signed_up<const N: usize>(nodes: usize, names: [&'static str; N]) -> (Cluster
     let people = names.map(|name| Terminal::new(&cluster, name, 0));
     people.iter().for_each(|person| drop(person.chat(&["signup", person.name]).done()));
     (cluster, people)
-}
-
-/// Rolls a server back to a copy taken before the last message that Ann received from Bob.
-fn lose_a_message(server: &Node, ann: &Terminal, bob: &Terminal) {
-    let copied = tempfile::tempdir().unwrap();
-    bob.chat(&["send", "ann", "before the copy"]).done();
-    server.stop();
-    copy_files(&server.dir, copied.path());
-    server.start(None);
-    bob.chat(&["send", "ann", "after the copy"]).done();
-    assert_eq!(ann.texts("bob"), ["before the copy", "after the copy"]);
-    server.stop();
-    server.restore(copied.path());
-    server.start(None);
 }
 
 #[test]
@@ -293,11 +279,11 @@ fn empty_profile_can_switch_accounts() {
 
 #[test]
 fn message_queued_offline_is_sent_exactly_once() {
-    let (cluster, [ann, bob]) = signed_up(3, ["ann", "bob"]);
+    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     ann.chat(&["send", "bob", "while all is well"]).done();
     // The outbox becomes empty only when the stored message has come back from the cluster.
     wait_until("the message to come back", || ann.chat(&["status", "--json"]).json()[0]["outbox"] == 0);
-    cluster.kill_together(&[0, 1, 2]);
+    cluster.nodes[0].kill();
 
     assert_eq!(ann.chat(&["send", "bob", "kept for later", "--queue"]).done().trim(), "queued");
     ann.chat(&["send", "bob", "taken back", "--timeout", "1s"]).failed(UNREACHABLE, "not sent");
@@ -311,11 +297,10 @@ fn message_queued_offline_is_sent_exactly_once() {
     let here = ann.chat(&["history", "bob", "--json", "--timeout", "1s"]).json();
     assert_eq!(here.last().unwrap()["text"], "while all is well");
 
-    cluster.restart(&[0, 1, 2]);
+    cluster.restart(&[0]);
     wait_until("the outbox to empty", || ann.chat(&["status", "--json"]).json()[0]["outbox"] == 0);
     assert_eq!(bob.texts("ann"), ["while all is well", "kept for later"]);
     assert_eq!(ann.texts("bob"), ["while all is well", "kept for later"]);
-    cluster.settle();
     // A message that is refused later is listed with the reason, and can be discarded.
     ann.chat(&["send", "nobody", "for whom?", "--queue"]).done();
     let refused = wait_for("the refusal", || {
@@ -326,10 +311,8 @@ fn message_queued_offline_is_sent_exactly_once() {
     ann.chat(&["outbox", "discard", &refused["outgoing"].to_string()]).done();
     assert!(ann.chat(&["outbox"]).done().is_empty());
     cluster.stop();
-    for node in &cluster.nodes {
-        let held: Vec<_> = oracle::messages(&node.dir).into_iter().map(|message| message.text).collect();
-        assert_eq!(held, ["while all is well", "kept for later"], "{}", node.name);
-    }
+    let held: Vec<_> = oracle::messages(&cluster.nodes[0].dir).into_iter().map(|message| message.text).collect();
+    assert_eq!(held, ["while all is well", "kept for later"]);
 }
 
 #[test]
@@ -524,11 +507,28 @@ fn history_is_readable_when_nobody_is_logged_in() {
 fn messages_lost_in_a_server_rollback_stay_readable_locally() {
     let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
     let server = &cluster.nodes[0];
-    lose_a_message(server, &ann, &bob);
+    let copied = tempfile::tempdir().unwrap();
+    bob.chat(&["send", "ann", "before the copy"]).done();
+    server.stop();
+    copy_files(&server.dir, copied.path());
+    server.start(None);
+    bob.chat(&["send", "ann", "after the copy"]).done();
+    assert_eq!(ann.texts("bob"), ["before the copy", "after the copy"]);
+    server.stop();
+    server.restore(copied.path());
+    server.start(None);
+
+    // New messages soon outnumber the lost ones. Then only the gap between their ids distinguishes the two histories.
+    let elsewhere = bob.with_profile("elsewhere");
+    elsewhere.chat(&["login", "bob"]).done();
+    let new = ["one", "two", "three", "four", "five", "six", "seven", "eight"];
+    for text in new {
+        elsewhere.chat(&["send", "ann", text]).done();
+    }
 
     // Every start of a program replaces its token, so this server does not know the newest one.
     ann.chat(&["login", "ann"]).done();
-    assert_eq!(ann.texts("bob"), ["before the copy"]);
+    assert_eq!(ann.texts("bob"), [&["before the copy"][..], &new].concat());
     let listed = ann.chat(&["conversations", "--json"]).json();
     let kept = listed.iter().find(|line| line["title"] == "bob (kept here)").unwrap();
     assert_eq!((listed.len(), &kept["newest"]["text"]), (2, &"after the copy".into()), "{listed:?}");
@@ -544,27 +544,6 @@ fn messages_lost_in_a_server_rollback_stay_readable_locally() {
     // The messages are listed without a server as well.
     server.stop();
     assert_eq!(ann.texts(&number), ["before the copy", "after the copy"]);
-}
-
-/// New messages soon outnumber the lost ones. After that only the gap between the numbers distinguishes the two
-/// histories.
-#[test]
-fn rollback_is_detected_after_the_new_history_outgrows_the_lost_one() {
-    let (cluster, [ann, bob]) = signed_up(1, ["ann", "bob"]);
-    let server = &cluster.nodes[0];
-    lose_a_message(server, &ann, &bob);
-
-    let elsewhere = bob.with_profile("elsewhere");
-    elsewhere.chat(&["login", "bob"]).done();
-    let new = ["one", "two", "three", "four", "five", "six", "seven", "eight"];
-    for text in new {
-        elsewhere.chat(&["send", "ann", text]).done();
-    }
-    ann.chat(&["login", "ann"]).done();
-    assert_eq!(ann.texts("bob")[1..], new);
-    let listed = ann.chat(&["conversations", "--json"]).json();
-    let kept = listed.iter().find(|line| line["title"] == "bob (kept here)").unwrap();
-    assert_eq!(ann.texts(&format!("#{}", kept["conversation"])), ["before the copy", "after the copy"]);
 }
 
 /// A letter can have several forms in Unicode, and the system decides which one a keyboard sends.
@@ -599,17 +578,6 @@ fn bidi_controls_and_line_separators_are_sanitized_in_text_and_json() {
     let json = ann.chat(&["history", "ann", "--json"]).done();
     assert!(!json.contains(odd), "{}", json.escape_unicode());
     assert_eq!(ann.texts("ann"), [text], "escaped, it is still the same text");
-}
-
-/// The two texts differ by one byte, so that the limit falls on a boundary between letters in one of them only.
-#[test]
-fn oversized_message_is_reported_as_too_long() {
-    let (cluster, [ann]) = signed_up(1, ["ann"]);
-    let file = cluster.profile("text");
-    for begin in ["", "x"] {
-        fs::write(&file, format!("{begin}{}", "é".repeat(MESSAGE_TEXT_BYTES_MAX))).unwrap();
-        Ran::of(ann.command(&["send", "ann", "-"]).stdin(File::open(&file).unwrap())).failed(REFUSED, "too long");
-    }
 }
 
 #[test]

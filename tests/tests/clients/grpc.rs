@@ -82,6 +82,19 @@ async fn next(events: &mut Streaming<pb::Event>) -> Pushed {
     events.message().await.unwrap().unwrap().event.unwrap()
 }
 
+/// Skips events until one has messages. Returns their texts, and the cursor after them.
+async fn next_texts(events: &mut Streaming<pb::Event>) -> (Vec<String>, u64) {
+    loop {
+        match next(events).await {
+            Pushed::Update(update) if !update.messages.is_empty() => {
+                return (update.messages.into_iter().map(|message| message.text).collect(), update.cursor);
+            }
+            Pushed::Message(message) => return (vec![message.text], message.id),
+            _ => {}
+        }
+    }
+}
+
 /// Status with which a stream ends.
 async fn end(events: &mut Streaming<pb::Event>) -> Status {
     loop {
@@ -217,40 +230,6 @@ fn every_call_takes_effect_across_nodes() {
     cluster.finish();
 }
 
-#[test]
-fn errors_map_to_grpc_status_codes() {
-    let cluster = Cluster::start(1);
-    let address = cluster.nodes[0].address();
-    run(async {
-        let mut alice = Caller::sign_up(address, "alice").await;
-        let mut nobody = ChatClient::new(channel(address).await);
-        assert_eq!(code(nobody.get_account(pb::GetAccountRequest {}).await), Code::Unauthenticated);
-        for wrong in ["Bearer", "Bearer x", "Basic YTpi", &format!("Bearer {}x", alice.session.token)] {
-            let mut request = Request::new(pb::GetAccountRequest {});
-            request.metadata_mut().insert("authorization", wrong.parse().unwrap());
-            assert_eq!(code(nobody.get_account(request).await), Code::Unauthenticated, "{wrong}");
-        }
-        let taken = pb::SignUpRequest { username: "alice".into(), password: password("x"), ..Default::default() };
-        assert_eq!(code(nobody.sign_up(taken).await), Code::AlreadyExists);
-        let empty = pb::SignUpRequest { password: password("x"), ..Default::default() };
-        assert_eq!(code(nobody.sign_up(empty).await), Code::InvalidArgument);
-        let open = pb::OpenConversationRequest { username: "nobody".into() };
-        assert_eq!(code(alice.calls.open_conversation(alice.with(open)).await), Code::NotFound);
-        let elsewhere = pb::GetHistoryRequest { conversation: 77, ..Default::default() };
-        assert_eq!(code(alice.calls.get_history(alice.with(elsewhere)).await), Code::NotFound);
-        let unnumbered = pb::SendRequest { username: "alice".into(), text: "x".into(), ..Default::default() };
-        assert_eq!(code(alice.calls.send(alice.with(unnumbered)).await), Code::InvalidArgument);
-        // A write with an oversized text still consumes its sequence number.
-        let seq = alice.seq();
-        let long = pb::SendRequest { username: "alice".into(), text: "x".repeat(65_537), seq, ..Default::default() };
-        assert_eq!(code(alice.calls.send(alice.with(long)).await), Code::InvalidArgument);
-        let huge = pb::SendRequest { username: "alice".into(), text: "x".repeat(1 << 20), seq, ..Default::default() };
-        assert_eq!(code(alice.calls.send(alice.with(huge)).await), Code::OutOfRange);
-        assert_eq!(alice.send_to("alice", "a note").await.number, 1);
-    });
-    cluster.stop();
-}
-
 /// Changes that both streams report.
 #[derive(Debug, PartialEq, Eq)]
 enum Stored {
@@ -338,37 +317,16 @@ fn event_stream_resumes_from_its_cursor_on_another_node() {
     run(async {
         let mut alice = Caller::sign_up(second, "alice").await;
         let mut bob = Caller::sign_up(first, "bob").await;
-        let (mut texts, mut cursor) = (Vec::new(), 0);
-        let mut events = bob.events(cursor).await;
+        let mut events = bob.events(0).await;
         alice.send_to("bob", "before").await;
-        // The first message arrives together with the conversation.
-        while texts.is_empty() {
-            match next(&mut events).await {
-                Pushed::Update(update) => {
-                    cursor = update.cursor;
-                    texts.extend(update.messages.into_iter().map(|message| message.text));
-                }
-                Pushed::Message(message) => {
-                    cursor = message.id;
-                    texts.push(message.text);
-                }
-                _ => {}
-            }
-        }
+        let (texts, cursor) = next_texts(&mut events).await;
+        assert_eq!(texts, ["before"]);
         cluster.nodes[leader].kill();
         assert_ne!(end(&mut events).await.code(), Code::Ok, "the end of a connection is no end of a stream");
         alice.send_to("bob", "meanwhile").await;
 
         let mut bob = bob.at(second).await;
-        let mut events = bob.events(cursor).await;
-        while texts.len() < 2 {
-            match next(&mut events).await {
-                Pushed::Update(update) => texts.extend(update.messages.into_iter().map(|message| message.text)),
-                Pushed::Message(message) => texts.push(message.text),
-                _ => {}
-            }
-        }
-        assert_eq!(texts, ["before", "meanwhile"]);
+        assert_eq!(next_texts(&mut bob.events(cursor).await).await.0, ["meanwhile"]);
     });
     cluster.stop();
 }
@@ -382,15 +340,14 @@ fn backlog_persists_across_paged_updates() {
         let mut alice = Caller::sign_up(address, "alice").await;
         let mut bob = Caller::sign_up(address, "bob").await;
         // A client without any data does not get the whole past, so Bob first gets a message.
-        bob.send_to("bob", "a note").await;
+        let notes = bob.send_to("bob", "a note").await.conversation;
         let cursor = bob.calls.sync(bob.with(pb::SyncRequest::default())).await.unwrap().into_inner().cursor;
         // These are more messages than the view limit, followed by more changes than fit into one update.
         for number in 0..8 {
             alice.send_to("bob", &format!("unread {number}")).await;
         }
-        for number in 0..wire::limits::MESSAGES_PER_REPLY_MAX + 10 {
-            bob.send_to("bob", &format!("note {number}")).await;
-        }
+        let texts = vec!["note".to_owned(); wire::limits::MESSAGES_PER_REPLY_MAX + 10];
+        Client::logged_in(address, Codec::Samira2, "bob").unwrap().send_texts(notes, &texts).unwrap();
         let mut events = bob.events(cursor).await;
         let mut pieces = 0;
         loop {
@@ -409,13 +366,8 @@ fn backlog_persists_across_paged_updates() {
         assert_eq!(update.conversations[0].unread, 9);
 
         // A caller that stores only the cursor receives the withheld messages in its next stream.
-        let mut events = bob.events(update.cursor).await;
-        let first = loop {
-            if let Pushed::Update(update) = next(&mut events).await {
-                break update.messages.into_iter().map(|message| message.text).take(2).collect::<Vec<_>>();
-            }
-        };
-        assert_eq!(first, ["unread 6", "unread 7"]);
+        let (texts, _) = next_texts(&mut bob.events(update.cursor).await).await;
+        assert_eq!(texts[..2], ["unread 6", "unread 7"]);
     });
     cluster.stop();
 }

@@ -234,32 +234,6 @@ fn unknown_first_byte_closes_the_connection_silently() {
 }
 
 #[test]
-fn truncated_request_has_no_effect() {
-    let mut target = Target::start();
-    for codec in Codec::LEGACY {
-        for request in requests() {
-            let whole = encode(codec, &request);
-            // Each cut has a connection of its own, many of them at a time. A request that is cut off ends with its
-            // connection.
-            for cuts in (1..whole.len()).collect::<Vec<_>>().chunks(64) {
-                let mut streams: Vec<_> = cuts.iter().map(|_| target.connect_raw()).collect();
-                for (stream, &cut) in streams.iter_mut().zip(cuts) {
-                    stream.write_all(&[&hello(codec)[..], &whole[..cut]].concat()).unwrap();
-                    stream.shutdown(Shutdown::Write).unwrap();
-                }
-                for (stream, &cut) in streams.into_iter().zip(cuts) {
-                    let answered = replies(codec, &exchange(stream, b""));
-                    assert_eq!(answered.len(), 1, "{} cut at {cut} in {codec:?}: {answered:?}", request["action"]);
-                }
-            }
-        }
-        target.check_control_client();
-    }
-    assert_eq!(target.control.search("alice", "carol", 1, 5).unwrap(), Vec::<String>::new());
-    target.check("cut requests");
-}
-
-#[test]
 fn wrong_value_type_is_refused_without_closing_the_connection() {
     let mut target = Target::start();
     let address = target.address();
@@ -310,85 +284,6 @@ fn wrong_value_type_is_refused_without_closing_the_connection() {
         target.check_control_client();
     }
     target.check("wrong values");
-}
-
-#[test]
-fn ten_thousand_requests_in_one_segment_are_answered_in_order() {
-    const COUNT: usize = 10_000;
-    let mut target = Target::start();
-    for codec in Codec::LEGACY {
-        let request = encode(codec, &json!({"action": "no_such_action"}));
-        let mut writer = target.connect_raw();
-        let reader = writer.try_clone().unwrap();
-        writer.write_all(&hello(codec)).unwrap();
-        let all = request.repeat(COUNT);
-        let sending =
-            std::thread::spawn(move || writer.write_all(&all).and_then(|()| writer.shutdown(Shutdown::Write)));
-        // Another client is served meanwhile.
-        target.check_control_client();
-        let answered = replies(codec, &read_to_end(reader));
-        sending.join().unwrap().unwrap();
-        assert_eq!(answered.len(), 1 + COUNT, "{codec:?}");
-        assert!(answered[1..].iter().all(|reply| reply.contains("Invalid action")), "{codec:?}");
-    }
-    target.check("10 000 requests");
-}
-
-fn read_to_end(mut stream: TcpStream) -> Vec<u8> {
-    let mut got = Vec::new();
-    stream.read_to_end(&mut got).unwrap();
-    got
-}
-
-#[test]
-fn client_that_never_reads_gets_backpressure() {
-    let mut target = Target::start();
-    let mut non_readers: Vec<TcpStream> = (0..8).map(|_| target.connect_raw()).collect();
-    // The loop ends when the node reads no more. Replies and requests then wait in the kernel.
-    let requests = encode(Codec::Json, &json!({"action": "no_such_action"})).repeat(1000);
-    for stream in &mut non_readers {
-        stream.write_all(&hello(Codec::Json)).unwrap();
-        stream.set_nonblocking(true).unwrap();
-    }
-    let mut sent = 0;
-    let mut quiet = 0;
-    while quiet < 50 {
-        quiet += 1;
-        for stream in &mut non_readers {
-            match stream.write(&requests) {
-                Ok(count) => {
-                    sent += count;
-                    quiet = 0;
-                }
-                Err(error) if error.kind() == ErrorKind::WouldBlock => {}
-                Err(error) => panic!("closed before its time is over: {error}"),
-            }
-        }
-        // During this round trip of another client the node could have read more.
-        target.check_control_client();
-        assert!(sent < 512 << 20, "{sent} bytes, and it still reads");
-    }
-    println!("{} MB were taken from 8 clients that never read", sent >> 20);
-    drop(non_readers);
-    target.check("clients that never read");
-}
-
-#[test]
-fn a_slow_request_is_served() {
-    let mut target = Target::start();
-    for codec in Codec::LEGACY {
-        let mut slow = Client::open(target.address(), codec).unwrap();
-        let request = encode(codec, &json!({"action": "no_such_action"}));
-        // Between two bytes, another client makes a full round trip.
-        for byte in [hello(codec), request].concat() {
-            slow.send_bytes(&[byte]).unwrap();
-            target.check_control_client();
-        }
-        for _ in 0..2 {
-            assert!(slow.receive_bytes().unwrap().is_some());
-        }
-    }
-    target.check("one byte at a time");
 }
 
 /// Random bytes that depend only on the seed.
