@@ -14,7 +14,7 @@ use super::report::Report;
 use super::schedule::{Cut, Fault, FaultStep, ProcessFault, Schedule, Victims};
 use super::watch::Watch;
 use super::workload::Workload;
-use super::{Hogs, Violations, devices, pass};
+use super::{Violations, devices, pass};
 use crate::cluster::{Cluster, Node};
 use crate::faults::clock::true_time;
 use crate::faults::proxy::{self, Network};
@@ -51,22 +51,22 @@ pub struct Settings {
     /// Determines the schedule of faults; the default comes from the clock
     #[arg(long, default_value_t = seed_from_clock(), hide_default_value = true)]
     pub seed: u64,
-    /// Duration, with --check faults or elections
+    /// Duration of the campaign
     #[arg(long, default_value_t = 60)]
     pub seconds: u64,
     /// Nodes of the cluster
     #[arg(long, default_value_t = 3, value_parser = RangedU64ValueParser::<usize>::new().range(3..=9))]
     pub nodes: usize,
-    /// Connections that write, with --check faults
+    /// Connections that write
     #[arg(long, default_value_t = 12, value_parser = RangedU64ValueParser::<usize>::new().range(1..=200))]
     pub clients: usize,
-    /// Messages per second that they send together, with --check faults
+    /// Messages per second that they send together
     #[arg(long, default_value_t = 800, value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
     pub rate: usize,
-    /// Only faults that have this in their names, with --check faults; any other text lists them
+    /// Only faults that have this in their names; any other text lists them
     #[arg(long, value_name = "TEXT")]
     pub only: Option<String>,
-    /// Entries between two checkpoints, and entries kept, with --check faults; real nodes have 4096,8192
+    /// Entries between two checkpoints, and entries kept; real nodes have 4096,8192
     #[arg(long, value_name = "N,N", default_value = LOG_ENTRIES)]
     pub log_entries: String,
 }
@@ -273,9 +273,8 @@ impl Campaign<'_> {
             }
             Fault::Hogs => {
                 self.event(&format_args!("{} for {:?}", step.fault, step.hold));
-                let hogs = Hogs::start(HOGS);
-                pass(step.hold);
-                drop(hogs);
+                let end = now() + step.hold;
+                thread::scope(|scope| (0..HOGS).for_each(|_| _ = scope.spawn(|| while now() < end {})));
                 Since::Fault
             }
         };
@@ -413,7 +412,7 @@ impl Campaign<'_> {
             self.workload.stop();
         }
         let elections = self.watch.elections();
-        let (ran, snapshots) = (self.began.elapsed(), self.snapshots_sent());
+        let snapshots = self.snapshots_sent();
         drop(self.watch);
         if found.is_empty() {
             found.guard(|| self.cluster.stop());
@@ -425,9 +424,6 @@ impl Campaign<'_> {
         found.guard(|| shared.ledger.check(&self.cluster.nodes));
         found.guard(|| shared.accounts.check(&self.cluster.nodes));
         let report = Report {
-            seed: self.settings.seed,
-            nodes: self.settings.nodes,
-            ran,
             faults: self.gaps,
             stored: shared.ledger.count(WriteOutcome::Stored),
             refused: shared.ledger.count(WriteOutcome::Refused),

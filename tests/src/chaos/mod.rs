@@ -1,4 +1,4 @@
-//! Chaos tests: campaigns of random faults against a real cluster under load, and two soak tests.
+//! Chaos tests: campaigns of random faults against a real cluster under load.
 //!
 //! * [`schedule`]: the faults with their victims and times, derived from the seed alone.
 //! * [`campaign`]: injects the faults and measures the write gaps. The longer faults have their own files: `absence`,
@@ -8,13 +8,11 @@
 //! * [`watch`]: checks Raft invariants against the live status of all nodes.
 //! * [`accounts`] and [`crate::oracle`]: compare the recorded replies with every database at the end.
 //! * [`report`]: the results of a campaign.
-//! * [`endurance`]: soak tests for spurious elections and memory leaks.
 
 mod absence;
 pub mod accounts;
 pub mod campaign;
 mod devices;
-pub mod endurance;
 mod members;
 pub mod pace;
 pub mod report;
@@ -25,10 +23,7 @@ pub mod workload;
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::thread::{self, JoinHandle};
 
 use crate::pass;
 
@@ -72,36 +67,6 @@ fn panic_text(panic: &(dyn Any + Send)) -> String {
         (Some(text), _) => text.clone(),
         (_, Some(text)) => (*text).into(),
         _ => "a panic without a message".into(),
-    }
-}
-
-/// Threads that burn CPU until this value is dropped.
-pub struct Hogs {
-    stop: Arc<AtomicBool>,
-    threads: Vec<JoinHandle<()>>,
-}
-
-impl Hogs {
-    /// Starts `count` threads.
-    pub fn start(count: usize) -> Self {
-        let stop = Arc::new(AtomicBool::new(false));
-        let hog = |stop: Arc<AtomicBool>| {
-            while !stop.load(Relaxed) {
-                std::hint::black_box(stop.as_ptr());
-            }
-        };
-        let threads = (0..count).map(|_| stop.clone()).map(|stop| thread::spawn(move || hog(stop))).collect();
-        Self { stop, threads }
-    }
-}
-
-impl Drop for Hogs {
-    fn drop(&mut self) {
-        self.stop.store(true, Relaxed);
-        for thread in self.threads.drain(..) {
-            // A result is of no interest, because the thread cannot panic.
-            let _ = thread.join();
-        }
     }
 }
 

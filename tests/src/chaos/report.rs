@@ -1,22 +1,14 @@
-//! Results of a campaign, as text and as JSON.
+//! Results of a campaign.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
-
-use serde_json::{Value, json};
 
 use super::watch::Elections;
 
 /// Results of a campaign.
 #[derive(Debug, Clone, Default)]
 pub struct Report {
-    /// Seed of the schedule.
-    pub seed: u64,
-    /// Number of nodes in the cluster.
-    pub nodes: usize,
-    /// Duration of the campaign.
-    pub ran: Duration,
     /// Write gaps, by kind of fault.
     pub faults: BTreeMap<String, Vec<Duration>>,
     /// Number of acknowledged messages.
@@ -41,50 +33,12 @@ pub struct Report {
     pub violations: Vec<String>,
 }
 
-impl Report {
-    /// The results as JSON, for scripts.
-    pub fn json(&self) -> Value {
-        let faults: Vec<_> = self
-            .faults
-            .iter()
-            .map(|(kind, gaps)| {
-                let (median, longest) = median_and_longest(gaps);
-                json!({
-                    "fault": kind, "count": gaps.len(), "median_ms": median.as_millis(), "longest_ms": longest.as_millis()
-                })
-            })
-            .collect();
-        json!({
-            "chaos": "faults",
-            "seed": self.seed,
-            "nodes": self.nodes,
-            "seconds": self.ran.as_secs(),
-            "faults": faults,
-            "messages": {
-                "acknowledged": self.stored, "refused": self.refused, "unknown": self.unknown, "deleted": self.deleted
-            },
-            "messages_of_devices": self.of_devices,
-            "accounts": self.accounts,
-            "entries": self.entries,
-            "snapshots_sent": self.snapshots,
-            "leaders": self.elections.leaders,
-            "terms_with_two_leaders": self.elections.shared_terms,
-            "term": self.elections.term,
-            "violations": self.violations,
-            "holds": self.violations.is_empty(),
-        })
-    }
-}
-
-fn median_and_longest(gaps: &[Duration]) -> (Duration, Duration) {
-    (crate::median(gaps.iter().copied()), gaps.iter().copied().max().unwrap_or_default())
-}
-
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{:<40} {:>5}  {:>10}  {:>10}", "fault", "count", "median ms", "longest ms")?;
         for (kind, gaps) in &self.faults {
-            let (median, longest) = median_and_longest(gaps);
+            let (median, longest) =
+                (crate::median(gaps.iter().copied()), gaps.iter().copied().max().unwrap_or_default());
             writeln!(f, "{kind:<40} {:>5}  {:>10}  {:>10}", gaps.len(), median.as_millis(), longest.as_millis())?;
         }
         writeln!(f, "(write gap; if a majority failed, measured from its return)")?;
@@ -111,16 +65,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn report_renders_as_text_and_json() {
+    fn report_shows_write_gaps_and_violations() {
         let gaps = [30, 10, 20].map(Duration::from_millis).to_vec();
-        let mut report = Report { seed: 7, nodes: 3, stored: 5, ..Report::default() };
+        let mut report = Report::default();
         report.faults.insert("kill the leader".into(), gaps);
         let text = report.to_string();
         assert!(text.contains("kill the leader                              3          20          30"), "{text}");
         assert!(text.ends_with("all replicas equal"));
-        let json = report.json();
-        assert_eq!(json["faults"][0]["median_ms"], 20);
-        assert_eq!(json["messages"]["acknowledged"], 5);
         report.violations.push("something lost".into());
         assert!(report.to_string().ends_with("VIOLATED\n  something lost"));
     }

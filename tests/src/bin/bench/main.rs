@@ -367,6 +367,7 @@ fn cluster(args: &ClusterArgs) -> Result<Value> {
         // The client is connected to the leader, as with the systems it is compared with. That is the best case for all
         // of them.
         let target = cluster.nodes[cluster.leader()].address();
+        let term = cluster.term();
         let row = match common.protocol {
             Protocol::Grpc => grpc_loop::run(target, &cluster.nodes, plan)?,
             protocol => closed_loop::run(protocol, target, &cluster.nodes, plan)?,
@@ -384,6 +385,9 @@ fn cluster(args: &ClusterArgs) -> Result<Value> {
             row.usage.other_cores + row.usage.stolen_cores,
             row.usage.disk_flushes_per_s.map_or_else(|| "?".into(), |flushes| format!("{flushes:.0}")),
         );
+        if cluster.term() != term {
+            println!("  there was an election during this load, although no node had failed");
+        }
         rows.push(row);
         cluster.stop();
     }
