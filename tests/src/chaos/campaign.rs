@@ -411,8 +411,7 @@ impl Campaign<'_> {
             }
             self.workload.stop();
         }
-        let elections = self.watch.elections();
-        let snapshots = self.snapshots_sent();
+        let (term, snapshots) = (self.cluster.term(), self.snapshots_sent());
         drop(self.watch);
         if found.is_empty() {
             found.guard(|| self.cluster.stop());
@@ -433,7 +432,7 @@ impl Campaign<'_> {
             accounts: shared.accounts.count(),
             entries: self.entries,
             snapshots,
-            elections,
+            term,
             violations: found.list(),
         };
         let evidence = (!report.violations.is_empty()).then(|| self.cluster.keep().to_owned());

@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use super::watch::Elections;
-
 /// Results of a campaign.
 #[derive(Debug, Clone, Default)]
 pub struct Report {
@@ -27,8 +25,8 @@ pub struct Report {
     pub entries: u64,
     /// Number of snapshots that nodes sent to each other.
     pub snapshots: usize,
-    /// Number of leaders and of terms.
-    pub elections: Elections,
+    /// Raft term at the end.
+    pub term: u64,
     /// Violations, empty if all went well.
     pub violations: Vec<String>,
 }
@@ -47,11 +45,7 @@ impl fmt::Display for Report {
             "messages: {} acknowledged ({} of devices), {} refused, {} unknown, {} deleted again; {} accounts",
             self.stored, self.of_devices, self.refused, self.unknown, self.deleted, self.accounts
         )?;
-        writeln!(
-            f,
-            "log: {} entries, {} snapshots sent; {} leaders up to term {}, {} terms with two of them",
-            self.entries, self.snapshots, self.elections.leaders, self.elections.term, self.elections.shared_terms
-        )?;
+        writeln!(f, "log: {} entries up to term {}, {} snapshots sent", self.entries, self.term, self.snapshots)?;
         if self.violations.is_empty() {
             write!(f, "result: nothing lost, duplicated or reordered; nobody logged out; all replicas equal")
         } else {
