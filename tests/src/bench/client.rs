@@ -15,7 +15,7 @@ use client_core::model::{Target, Text};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::usage::{process_ticks, resident_bytes, round, status_bytes};
+use super::usage::{milliseconds, process_ticks, resident_bytes, round, status_bytes};
 use crate::cluster::{Cluster, built};
 use crate::device::{Device, link};
 use crate::gui::desktop::{Area, Picture, Screen, Starting, Window, command};
@@ -195,7 +195,7 @@ fn until(began: Instant, screen: &Screen, area: Area, expected: &Picture) -> Res
         }
         thread::park_timeout(POLL_INTERVAL);
     }
-    Ok(round(began.elapsed().as_secs_f64() * 1e3, 1))
+    Ok(milliseconds(began.elapsed(), 1))
 }
 
 /// Use of one core, in percent, by a process that has nothing to do.

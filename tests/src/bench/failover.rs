@@ -11,17 +11,18 @@
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Mutex, PoisonError};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::Result;
 
+use super::acks::AckTracker;
+use super::usage::milliseconds;
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender};
+use crate::SetOnDrop;
 use crate::cluster::Cluster;
 use crate::faults::disk::BadDisk;
 use crate::legacy_client::{Call, Client};
-use crate::{SetOnDrop, longest_gap, now, wait_until};
 
 /// Number of workers, each with one message in flight.
 pub const WORKERS: usize = 64;
@@ -62,72 +63,49 @@ pub fn run(
 ) -> Result<Vec<f64>> {
     // A worker that times out before the fsyncs can finish would never see an acknowledgement.
     let attempt = ATTEMPT_TIMEOUT + 8 * fsync;
-    let addresses: Vec<_> = cluster.nodes.iter().map(|node| node.address()).collect();
+    let addresses = cluster.addresses();
     let mut setup = Client::connect(addresses[0], protocol.codec())?;
     for name in (0..WORKERS).map(sender).chain((0..CONVERSATIONS).map(receiver)) {
         // After the first run the names are taken, which is no fault.
         let _ = setup.signup(&name);
     }
     let voters = cluster.nodes.len();
-    let load = Load::default();
+    let (acks, stop) = (&AckTracker::default(), &AtomicBool::new(false));
     thread::scope(|scope| {
         for index in 0..WORKERS {
-            let (load, addresses) = (&load, &addresses);
-            scope.spawn(move || Worker::new(protocol, index, addresses, attempt).work(load));
+            let addresses = &addresses;
+            scope.spawn(move || Worker::new(protocol, index, addresses, attempt).work(acks, stop));
         }
         // The workers end whenever this scope is left, even by a panic.
-        let _stop = SetOnDrop(&load.stop);
+        let _stop = SetOnDrop(stop);
         (0..trials)
             .map(|_| {
-                load.run_for(AROUND);
+                acks.run_for(AROUND);
                 if !fsync.is_zero() {
                     disks.iter().for_each(|disk| disk.set(&format!("* flush 1+ slow:{}", fsync.as_millis())));
-                    load.run_for(AROUND);
+                    acks.run_for(AROUND);
                 }
                 let leader = &cluster.nodes[cluster.leader()];
-                let began = now();
+                // Gaps that ended before the fault do not count.
+                acks.take_longest_gap();
                 match fault {
                     Fault::Kill => leader.kill(),
                     Fault::Freeze => leader.freeze(),
                     Fault::Stop => leader.stop(),
                 }
-                load.wait_for_more(began);
-                load.run_for(AROUND);
-                let gap = longest_gap(load.stored().clone(), began).unwrap_or_default();
+                acks.run_for(Duration::ZERO);
+                acks.run_for(AROUND);
+                let gap = acks.take_longest_gap();
                 disks.iter().for_each(BadDisk::clear_faults);
                 match fault {
                     Fault::Kill | Fault::Stop => drop(leader.start(None)),
                     Fault::Freeze => leader.thaw(),
                 }
                 cluster.wait_voters(voters);
-                Ok(super::usage::round(gap.as_secs_f64() * 1e3, 0))
+                Ok(milliseconds(gap, 0))
             })
             .collect()
     })
-}
-
-/// State that the workers share.
-#[derive(Default)]
-struct Load {
-    stop: AtomicBool,
-    /// Instants at which messages were acknowledged.
-    stored: Mutex<Vec<Instant>>,
-}
-
-impl Load {
-    fn stored(&self) -> std::sync::MutexGuard<'_, Vec<Instant>> {
-        self.stored.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Lets the load run for `time`, and until a write is acknowledged after that.
-    fn run_for(&self, time: Duration) {
-        self.wait_for_more(now() + time);
-    }
-
-    /// Waits until a write is acknowledged after `from`.
-    fn wait_for_more(&self, from: Instant) {
-        wait_until("writes to be acknowledged", || self.stored().last().is_some_and(|&last| last > from));
-    }
 }
 
 /// A client that sends one message after the other.
@@ -157,12 +135,12 @@ impl<'a> Worker<'a> {
         Ok((client, chat))
     }
 
-    fn work(&mut self, load: &Load) {
+    fn work(&mut self, acks: &AckTracker, stop: &AtomicBool) {
         let (me, text) = (sender(self.index), "x".repeat(TEXT_BYTES));
         let nodes = self.addresses.len();
         let mut node = self.index % nodes;
         let step = if (self.index / nodes).is_multiple_of(2) { 1 } else { nodes - 1 };
-        while !load.stop.load(Relaxed) {
+        while !stop.load(Relaxed) {
             let conn = self.conns[node].take().map_or_else(|| self.connect(node), Ok);
             let sent = conn.and_then(|(mut client, chat)| {
                 client.send(&chat, &me, &text)?;
@@ -170,7 +148,7 @@ impl<'a> Worker<'a> {
             });
             match sent {
                 Ok(conn) => {
-                    load.stored().push(now());
+                    acks.record_ack();
                     self.conns[node] = Some(conn);
                 }
                 Err(_) => {

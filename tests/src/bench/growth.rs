@@ -11,7 +11,7 @@ use wire::v2::request::{History, Marks, Page, Sync, Users};
 use wire::v2::{Reply, Request};
 
 use super::closed_loop::{self, Plan};
-use super::usage::{resident_bytes, round};
+use super::usage::{milliseconds, resident_bytes, round};
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, chat_producer, receiver, sender};
 use crate::cluster::{Cluster, Node};
 use crate::v2_client::Client;
@@ -121,7 +121,7 @@ fn start_ms(node: &Node) -> f64 {
     node.stop();
     let began = now();
     node.start(None);
-    ms(began.elapsed())
+    milliseconds(began.elapsed(), 2)
 }
 
 /// Lets a blank node join while somebody writes, and removes it again.
@@ -166,11 +166,7 @@ fn percentile_ms(
         times.push(began.elapsed());
     }
     times.sort_unstable();
-    Ok(ms(times[times.len() * percent / 100]))
-}
-
-fn ms(time: Duration) -> f64 {
-    round(time.as_secs_f64() * 1e3, 2)
+    Ok(milliseconds(times[times.len() * percent / 100], 2))
 }
 
 fn log_in(node: &Node, name: &str) -> Result<Client> {

@@ -10,6 +10,7 @@ use wire::v2::Request;
 use wire::v2::request::Send;
 
 use super::TEXT_BYTES;
+use super::usage::{milliseconds, round};
 use crate::faults::proxy;
 use crate::faults::shaping::Shape;
 use crate::v2_client::Client;
@@ -95,7 +96,7 @@ fn throughput(client: &mut Client, message: Send<'_>, in_flight: usize, time: Du
     for id in pending {
         client.answer(id, expect_reply!(Sent(_) => ()))?;
     }
-    Ok(f64::from(stored) / took.as_secs_f64())
+    Ok(round(f64::from(stored) / took.as_secs_f64(), 1))
 }
 
 /// Measures one case on a fresh cluster of three nodes. `time` is the length of the throughput measurement.
@@ -125,7 +126,7 @@ pub fn run(case: Case, time: Duration) -> Result<LinkRow> {
     let applied = |node: usize| cluster.nodes[node].status().and_then(|status| status.applied);
     let goal = applied(leader).context("the leader does not answer")?;
     let caught_up = rig::wait::wait_for(CATCH_UP_TIMEOUT, || (applied(away) >= Some(goal)).then(|| back.elapsed()));
-    let catch_up_s = caught_up.context("the follower does not catch up")?.as_secs_f64();
+    let catch_up_s = round(caught_up.context("the follower does not catch up")?.as_secs_f64(), 1);
 
     let text = "x".repeat(case.message_bytes);
     let mut singles = Vec::new();
@@ -139,5 +140,5 @@ pub fn run(case: Case, time: Duration) -> Result<LinkRow> {
     let elections = cluster.term().saturating_sub(before);
     network.shape(Shape::default());
     cluster.stop();
-    Ok(LinkRow { case, writes_per_s, p50_ms: median(singles).as_secs_f64() * 1000.0, catch_up_s, elections })
+    Ok(LinkRow { case, writes_per_s, p50_ms: milliseconds(median(singles), 1), catch_up_s, elections })
 }

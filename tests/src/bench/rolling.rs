@@ -4,18 +4,18 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use client_core::command::{Answer, Command};
 use client_core::model::Target;
 use serde::Serialize;
 
-use super::usage::round;
+use super::acks::AckTracker;
+use super::usage::milliseconds;
 use crate::cluster::Cluster;
 use crate::device::Device;
-use crate::{SetOnDrop, longest_gap, now, wait_until};
+use crate::{SetOnDrop, now};
 
 /// Number of people, each with one message in flight. They are spread over all nodes.
 const PEOPLE: usize = 8;
@@ -40,72 +40,50 @@ pub struct Rolled {
     pub longest_stop_ms: f64,
 }
 
-#[derive(Default)]
-struct Load {
-    over: AtomicBool,
-    /// For each stored message the instants at which it was sent and stored.
-    stored: Mutex<Vec<(Instant, Instant)>>,
-    failed: AtomicUsize,
-}
-
 /// Restarts every node `rounds` times. A node is back and votes before the next one stops.
 pub fn run(cluster: &Cluster, rounds: usize) -> Rolled {
     let name = |person: usize| format!("person{person}");
     let people: Vec<_> = (0..PEOPLE)
         .map(|person| Device::new_user(&cluster.nodes[person % cluster.nodes.len()], &name(person)))
         .collect();
-    let start = now();
-    let load = Load::default();
-    let mut longest_stop = Duration::ZERO;
-    thread::scope(|scope| {
-        for (person, device) in people.into_iter().enumerate() {
-            let (load, peer) = (&load, name(person ^ 1));
-            scope.spawn(move || load.send_loop(device, &peer));
-        }
-        // The people stop whenever this scope is left, even by a panic.
-        let _over = SetOnDrop(&load.over);
-        for _ in 0..rounds {
-            for node in &cluster.nodes {
-                load.wait_until(now() + AROUND);
-                let began = now();
-                node.stop();
-                longest_stop = longest_stop.max(began.elapsed());
-                node.start(None);
-                cluster.wait_voters(cluster.nodes.len());
+    let (acks, failed, over) = (AckTracker::default(), AtomicUsize::new(0), AtomicBool::new(false));
+    let send_loop = |person: usize, mut device: Device| {
+        let mut longest_wait = Duration::ZERO;
+        while !over.load(Relaxed) {
+            let (sent, to) = (now(), Target::Username(name(person ^ 1)));
+            if let Ok(Answer::Stored { .. }) = device.ask(Command::Send { to, text: "are you still there?".into() }) {
+                acks.record_ack();
+                longest_wait = longest_wait.max(sent.elapsed());
+            } else {
+                failed.fetch_add(1, Relaxed);
             }
         }
-        load.wait_until(now() + AROUND);
+        longest_wait
+    };
+    let mut longest_stop = Duration::ZERO;
+    let longest_wait = thread::scope(|scope| {
+        let people = people.into_iter().enumerate();
+        let people: Vec<_> = people.map(|(person, device)| scope.spawn(move || send_loop(person, device))).collect();
+        // The people stop whenever this scope is left, even by a panic.
+        let stop = SetOnDrop(&over);
+        for node in (0..rounds).flat_map(|_| &cluster.nodes) {
+            acks.run_for(AROUND);
+            let began = now();
+            node.stop();
+            longest_stop = longest_stop.max(began.elapsed());
+            node.start(None);
+            cluster.wait_voters(cluster.nodes.len());
+        }
+        acks.run_for(AROUND);
+        drop(stop);
+        people.into_iter().map(|person| person.join().expect("a device does not panic")).max()
     });
-    let stored = load.stored().clone();
-    let ms = |time: Duration| round(time.as_secs_f64() * 1e3, 0);
     Rolled {
         restarts: rounds * cluster.nodes.len(),
-        messages: stored.len(),
-        failed: load.failed.load(Relaxed),
-        longest_wait_ms: ms(stored.iter().map(|(sent, stored)| *stored - *sent).max().unwrap_or_default()),
-        longest_gap_ms: ms(longest_gap(stored.iter().map(|(_, end)| *end), start).unwrap_or_default()),
-        longest_stop_ms: ms(longest_stop),
-    }
-}
-
-impl Load {
-    fn send_loop(&self, mut device: Device, peer: &str) {
-        while !self.over.load(Relaxed) {
-            let sent = now();
-            let send = Command::Send { to: Target::Username(peer.into()), text: "are you still there?".into() };
-            match device.ask(send) {
-                Ok(Answer::Stored { .. }) => self.stored().push((sent, now())),
-                _ => _ = self.failed.fetch_add(1, Relaxed),
-            }
-        }
-    }
-
-    fn stored(&self) -> MutexGuard<'_, Vec<(Instant, Instant)>> {
-        self.stored.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Waits until a message was stored after `time`.
-    fn wait_until(&self, time: Instant) {
-        wait_until("messages to be stored", || self.stored().last().is_some_and(|(_, stored)| *stored > time));
+        messages: acks.total(),
+        failed: failed.into_inner(),
+        longest_wait_ms: milliseconds(longest_wait.unwrap_or_default(), 0),
+        longest_gap_ms: milliseconds(acks.take_longest_gap(), 0),
+        longest_stop_ms: milliseconds(longest_stop, 0),
     }
 }

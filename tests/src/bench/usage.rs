@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
@@ -120,6 +120,11 @@ fn disk_flushes(dir: &Path) -> Option<u64> {
     let (major, minor) = (rustix::fs::major(device), rustix::fs::minor(device));
     let stat = fs::read_to_string(format!("/sys/dev/block/{major}:{minor}/stat")).ok()?;
     stat.split_whitespace().nth(15)?.parse().ok()
+}
+
+/// A time in milliseconds, with this many decimal digits.
+pub fn milliseconds(time: Duration, digits: i32) -> f64 {
+    round(time.as_secs_f64() * 1e3, digits)
 }
 
 /// Rounds to this many decimal digits.

@@ -203,7 +203,7 @@ impl Campaign<'_> {
         let goal = acks.total() + RECOVERY_ACKS * self.settings.clients;
         wait_until("writes to succeed again after a fault", || acks.total() >= goal);
         self.cluster.wait_voters(self.cluster.nodes.len());
-        let gap = acks.longest_gap();
+        let gap = acks.take_longest_gap();
         assert!(gap < GAP_MAX, "nobody could write for {gap:?}, though a majority was alive and connected");
         gap
     }

@@ -1,7 +1,7 @@
-//! A gate that pauses all clients together, and a tracker for gaps between acknowledged writes.
+//! A gate that pauses all clients together.
 
 use std::sync::{Condvar, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::{WAIT_TIMEOUT, now};
 
@@ -72,46 +72,6 @@ impl Gate {
     }
 }
 
-/// Number of acknowledged writes, and the longest time without one.
-#[derive(Debug, Default)]
-pub struct AckTracker(Mutex<AckStats>);
-
-#[derive(Debug, Default)]
-struct AckStats {
-    total: usize,
-    last: Option<Instant>,
-    longest_gap: Duration,
-}
-
-impl AckTracker {
-    /// Records that a write was acknowledged now.
-    pub fn record_ack(&self) {
-        let time = now();
-        let mut stats = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(last) = stats.last {
-            stats.longest_gap = stats.longest_gap.max(time.saturating_duration_since(last));
-        }
-        stats.last = Some(time);
-        stats.total += 1;
-    }
-
-    /// Number of acknowledged writes so far.
-    pub fn total(&self) -> usize {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).total
-    }
-
-    /// Starts a new measurement. Its first gap begins now, whenever the last write was acknowledged.
-    pub fn measure(&self) {
-        let mut stats = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        (stats.last, stats.longest_gap) = (Some(now()), Duration::ZERO);
-    }
-
-    /// The longest time between two acknowledgements since [`AckTracker::measure`].
-    pub fn longest_gap(&self) -> Duration {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).longest_gap
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
@@ -146,18 +106,5 @@ mod tests {
         wait_until("further steps", || steps.load(SeqCst) > then);
         gate.stop();
         clients.into_iter().for_each(|client| client.join().unwrap());
-    }
-
-    #[test]
-    fn write_gap_is_recorded_at_the_next_ack() {
-        let acks = AckTracker::default();
-        acks.measure();
-        assert_eq!(acks.longest_gap(), Duration::ZERO);
-        thread::park_timeout(Duration::from_millis(5));
-        acks.record_ack();
-        let gap = acks.longest_gap();
-        assert!(gap > Duration::ZERO);
-        acks.measure();
-        assert_eq!((acks.longest_gap(), acks.total()), (Duration::ZERO, 1));
     }
 }

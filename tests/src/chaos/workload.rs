@@ -21,8 +21,9 @@ use wire::codec::Codec;
 use wire::legacy::reply::ListedMessage;
 
 use super::accounts::Accounts;
-use super::pace::{AckTracker, Gate};
+use super::pace::Gate;
 use super::{Violations, pass};
+use crate::bench::acks::AckTracker;
 use crate::legacy_client::{CallError, Client};
 use crate::now;
 use crate::oracle::{Ledger, SendOrder, WriteOutcome};

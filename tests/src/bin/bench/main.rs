@@ -10,12 +10,12 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use clap::{Args, Parser, Subcommand};
+use serde::Serialize;
 use serde_json::{Value, json};
 use tests::bench::closed_loop::{self, Plan};
 use tests::bench::codec::{self, Effort};
 use tests::bench::failover::{self, Fault};
-use tests::bench::growth::{self, GrowthRow};
-use tests::bench::{Protocol, TEXT_BYTES, backup, client, connections, grpc_loop, latency, links, rolling};
+use tests::bench::{Protocol, TEXT_BYTES, backup, client, connections, growth, grpc_loop, latency, links, rolling};
 use tests::cluster::Cluster;
 use tests::dos::people;
 use tests::faults::disk::cluster_on_bad_disks;
@@ -170,6 +170,31 @@ fn main() -> Result<()> {
     json.map_or(Ok(()), |path| write_text(&path, &format!("{results}\n")))
 }
 
+/// A printed table. Its columns are keys of the JSON results, separated by spaces; `a/b` is the key `b` within `a`.
+struct Table(&'static str);
+
+impl Table {
+    /// Prints the heading.
+    fn start(columns: &'static str) -> Self {
+        let table = Self(columns);
+        table.line(str::to_owned);
+        table
+    }
+
+    fn row(&self, row: &impl Serialize) {
+        let row = json!(row);
+        self.line(|key| match row.pointer(&format!("/{key}")) {
+            None | Some(Value::Null) => "-".into(),
+            Some(value) => value.as_str().map_or_else(|| value.to_string(), str::to_owned),
+        });
+    }
+
+    fn line(&self, cell: impl Fn(&str) -> String) {
+        let cells: Vec<_> = self.0.split(' ').map(|key| format!("{:>1$}", cell(key), key.len().max(10))).collect();
+        println!("{}", cells.join(" "));
+    }
+}
+
 fn with_protocol(mut results: Value, protocol: Protocol) -> Value {
     results["protocol"] = protocol.name().into();
     results
@@ -182,13 +207,8 @@ fn latency(protocol: Protocol, measure: Duration) -> Result<Value> {
     println!("3 nodes, {}, {TEXT_BYTES}-byte messages, stored at a majority and then pushed", protocol.name());
     let cluster = Cluster::start(3);
     let found = latency::run(&cluster, protocol.codec(), measure)?;
-    println!("path          p50 µs    p99 µs    max µs  messages");
-    for row in &found.rows {
-        println!(
-            "{:<10}  {:>8.0}  {:>8.0}  {:>8.0}  {:>8}",
-            row.path, row.p50_us, row.p99_us, row.max_us, row.messages
-        );
-    }
+    let table = Table::start("path p50_us p99_us max_us messages");
+    found.rows.iter().for_each(|row| table.row(row));
     println!("16 pairs with 32 messages in flight each: {:.0} messages/s delivered", found.pairs16_msgs_per_s);
     println!("an idle pair was sent {} bytes", found.idle_bytes);
     cluster.stop();
@@ -208,36 +228,24 @@ fn rolling(rounds: usize) -> Value {
     let cluster = Cluster::start(3);
     let found = rolling::run(&cluster, rounds);
     cluster.stop();
-    println!(
-        "{} restarts: {} messages stored, {} failed; longest wait for one {} ms, longest time without any {} ms, longest \
-         stop {} ms",
-        found.restarts,
-        found.messages,
-        found.failed,
-        found.longest_wait_ms,
-        found.longest_gap_ms,
-        found.longest_stop_ms
-    );
+    Table::start("restarts messages failed longest_wait_ms longest_gap_ms longest_stop_ms").row(&found);
     json!(found)
 }
 
 fn backup(messages: u64, measure: Duration) -> Result<Value> {
     let found = backup::run(messages, measure)?;
-    println!("{} messages, a backup has {} MB; 64 messages in flight", found.messages, found.backup_mb);
-    for (what, row) in [("without a backup", &found.before), ("while backups are made", &found.during)] {
-        println!(
-            "{what:<24} {:>7.0} messages/s, p50 {:>6.2} ms, p99 {:>6.2} ms",
-            row.ops_per_s, row.p50_ms, row.p99_ms
-        );
-    }
-    println!("a backup takes {} s, a restore {} s", found.backup_s, found.restore_s);
+    println!("64 messages in flight, before and during backups");
+    Table::start("messages backup_mb backup_s restore_s").row(&found);
+    Table::start("before/ops_per_s before/p50_ms before/p99_ms during/ops_per_s during/p50_ms during/p99_ms")
+        .row(&found);
     Ok(json!(found))
 }
 
 fn growth(sizes: &[u64], accounts: usize) -> Result<Value> {
-    println!("3 nodes, {TEXT_BYTES}-byte messages; milliseconds unless noted, medians but for sending");
-    println!(
-        "messages  send p99  history     list  (unread)    login   search     sync    start  RSS MB  state MB  new server"
+    println!("3 nodes, {TEXT_BYTES}-byte messages; times are medians unless noted");
+    let table = Table::start(
+        "messages send_p99_ms history_ms list_ms list_unread_ms login_ms search_ms sync_ms start_ms rss_mb state_mb \
+         join/seconds join/send_p99_ms",
     );
     // One account sends everything, and the usual quota ends at eight million messages.
     let cluster = Cluster::start_prepared(3, |node| node.env.push(("SAMIRA_ACCOUNT_QUOTA".into(), "1000G".into())));
@@ -252,13 +260,7 @@ fn growth(sizes: &[u64], accounts: usize) -> Result<Value> {
                 eprint!("{stored} of {wanted} messages\r");
             }
         })?;
-        let GrowthRow { messages, send_p99_ms, history_ms, list_ms, list_unread_ms, login_ms, .. } = row;
-        let GrowthRow { search_ms, sync_ms, start_ms, rss_mb, state_mb, join, .. } = row;
-        let join = join.map_or_else(|| "-".into(), |join| format!("{} s, send p99 {}", join.seconds, join.send_p99_ms));
-        println!(
-            "{messages:>8} {send_p99_ms:>9.2} {history_ms:>8.2} {list_ms:>8.2} {list_unread_ms:>9.2} {login_ms:>8.1} \
-             {search_ms:>8.2} {sync_ms:>8.2} {start_ms:>8.0} {rss_mb:>7.1} {state_mb:>9.0}  {join}"
-        );
+        table.row(&row);
         rows.push(row);
     }
     cluster.stop();
@@ -267,21 +269,12 @@ fn growth(sizes: &[u64], accounts: usize) -> Result<Value> {
 
 fn links(measure: Duration) -> Result<Value> {
     println!("3 nodes, links as given between all of them; a message is acknowledged when it is on disk at a majority");
-    println!("round trip ms  Mbit/s  loss %  message B  writes/s    p50 ms  4 MiB caught up s  elections");
+    let table =
+        Table::start("round_trip_ms megabits loss_percent message_bytes writes_per_s p50_ms catch_up_s elections");
     let mut rows = Vec::new();
     for case in links::CASES {
         let row = links::run(case, measure)?;
-        println!(
-            "{:>13}  {:>6}  {:>6}  {:>9}  {:>8.1}  {:>8.1}  {:>17.1}  {:>9}",
-            case.round_trip_ms,
-            case.megabits.map_or_else(|| "-".into(), |megabits| megabits.to_string()),
-            case.loss_percent,
-            case.message_bytes,
-            row.writes_per_s,
-            row.p50_ms,
-            row.catch_up_s,
-            row.elections,
-        );
+        table.row(&row);
         rows.push(row);
     }
     Ok(json!({ "rows": rows }))
@@ -349,7 +342,10 @@ fn cluster(args: &ClusterArgs) -> Result<Value> {
         common.nodes,
         common.protocol.name()
     );
-    println!("in flight  conns   msgs/s    p50 ms    p99 ms  p99.9 ms  server cores  client  other  flushes/s");
+    let table = Table::start(
+        "in_flight connections ops_per_s p50_ms p99_ms p999_ms server_cores client_cores other_cores stolen_cores \
+         disk_flushes_per_s",
+    );
     let mut shapes: Vec<_> = args.in_flight.iter().map(|&window| (1, usize::from(window))).collect();
     if args.connections > 0 {
         shapes.push((usize::from(args.connections), 1));
@@ -372,19 +368,7 @@ fn cluster(args: &ClusterArgs) -> Result<Value> {
             Protocol::Grpc => grpc_loop::run(target, &cluster.nodes, plan)?,
             protocol => closed_loop::run(protocol, target, &cluster.nodes, plan)?,
         };
-        println!(
-            "{:>9}  {:>5}  {:>7.0}  {:>8.2}  {:>8.2}  {:>8.2}  {:>12.2}  {:>6.2}  {:>5.2}  {:>9}",
-            row.in_flight,
-            row.connections,
-            row.ops_per_s,
-            row.p50_ms,
-            row.p99_ms,
-            row.p999_ms,
-            row.usage.server_cores,
-            row.usage.client_cores,
-            row.usage.other_cores + row.usage.stolen_cores,
-            row.usage.disk_flushes_per_s.map_or_else(|| "?".into(), |flushes| format!("{flushes:.0}")),
-        );
+        table.row(&row);
         if cluster.term() != term {
             println!("  there was an election during this load, although no node had failed");
         }
