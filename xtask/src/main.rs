@@ -56,8 +56,6 @@ enum Task {
     /// Run DoS attacks on a local cluster, and measure the impact on other clients
     #[command(alias = "siege")]
     Dos(cargo::ForwardedArgs),
-    /// Do a rolling restart of a local cluster, and measure the impact on clients
-    Rolling(cargo::ForwardedArgs),
     /// Build the sensor for every board, or run it in QEMU against a cluster
     Firmware(firmware::Args),
     /// Measure flash, RAM and stack on microcontrollers, and look for panics there
@@ -101,9 +99,6 @@ fn command() -> Result<()> {
         Some(Task::Chaos(args)) => chaos::run(&args),
         Some(Task::Crashes(args)) => cargo::run_tool("crashes", false, &args.args),
         Some(Task::Dos(args)) => cargo::run_tool("dos", true, &args.args),
-        Some(Task::Rolling(cargo::ForwardedArgs { args })) => {
-            cargo::run_tool("bench", true, [vec!["rolling".into()], args].concat())
-        }
         Some(Task::Firmware(args)) => firmware::run(&args),
         Some(Task::Size(args)) => size::run(&args),
         Some(Task::Miri) => firmware::miri(),
