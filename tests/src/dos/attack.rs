@@ -25,7 +25,7 @@ pub struct AttackContext<'c> {
 impl<'c> AttackContext<'c> {
     pub(super) fn new(cluster: &'c Cluster) -> Self {
         let leader = cluster.leader();
-        let mut nodes: Vec<_> = cluster.nodes.iter().map(|node| node.address()).collect();
+        let mut nodes = cluster.addresses();
         nodes.swap(0, leader);
         Self { nodes, cluster, ends: OnceLock::new(), aborted: AtomicBool::new(false), harm: Mutex::default() }
     }

@@ -66,7 +66,7 @@ pub type Make<'m> = dyn FnMut(u64, &mut dyn FnMut(Request<'_>)) + 'm;
 /// # Panics
 /// When a request cannot be encoded.
 pub fn flood(ctx: &AttackContext<'_>, client: Client, window: u64, make: &mut Make<'_>) -> Answers {
-    Flood::new(client, window, false).run(ctx, make)
+    Flood::run(ctx, client, window, false, make)
 }
 
 /// Sends requests like [`flood`], with the numbers that writes of a new device need. They begin at 1, and a refused
@@ -75,7 +75,7 @@ pub fn flood(ctx: &AttackContext<'_>, client: Client, window: u64, make: &mut Ma
 /// # Panics
 /// When a request cannot be encoded.
 pub fn flood_writes(ctx: &AttackContext<'_>, client: Client, window: u64, make: &mut Make<'_>) -> Answers {
-    Flood::new(client, window, true).run(ctx, make)
+    Flood::run(ctx, client, window, true, make)
 }
 
 /// Runs a flood for each client at the same time, and adds up their answers.
@@ -107,9 +107,9 @@ struct Flood {
 }
 
 impl Flood {
-    fn new(client: Client, window: u64, are_writes: bool) -> Self {
+    fn run(ctx: &AttackContext<'_>, client: Client, window: u64, are_writes: bool, make: &mut Make<'_>) -> Answers {
         let (stream, next_id, _) = client.into_stream();
-        Self {
+        let mut flood = Self {
             stream,
             window,
             next_id,
@@ -120,14 +120,11 @@ impl Flood {
             output: Vec::new(),
             input: Vec::new(),
             answers: Answers::default(),
-        }
-    }
-
-    fn run(mut self, ctx: &AttackContext<'_>, make: &mut Make<'_>) -> Answers {
+        };
         // An error means that the node ended the connection, which is counted. The connection may also last until the
         // attack is over.
-        self.answers.ended = u64::from(self.go_on(ctx, make).is_err());
-        self.answers
+        flood.answers.ended = u64::from(flood.go_on(ctx, make).is_err());
+        flood.answers
     }
 
     fn go_on(&mut self, ctx: &AttackContext<'_>, make: &mut Make<'_>) -> Result<()> {

@@ -35,7 +35,14 @@ pub enum Action {
 }
 
 impl Action {
-    const ALL: [Self; 5] = [Self::Send, Self::Read, Self::LogIn, Self::SendBeside, Self::ReadBeside];
+    /// All actions, each with its name in the results.
+    pub(super) const ALL: [(Self, &str); 5] = [
+        (Self::Send, "send"),
+        (Self::Read, "read"),
+        (Self::LogIn, "login"),
+        (Self::SendBeside, "send_beside"),
+        (Self::ReadBeside, "read_beside"),
+    ];
 
     /// Maximum p99 latency of the action.
     pub(super) const fn bound(self) -> Duration {
@@ -122,7 +129,8 @@ impl Record {
         let seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let late = seen.iter().rev().take_while(|seen| seen.began + seen.took >= from);
         let calm = late.filter(|seen| !seen.is_good()).map(|seen| seen.began + seen.took).max().unwrap_or(from);
-        let has_done = |action| seen.iter().any(|seen| seen.action == action && seen.began >= calm && seen.is_good());
+        let has_done =
+            |(action, _)| seen.iter().any(|seen| seen.action == action && seen.began >= calm && seen.is_good());
         (now() - calm >= RECOVERED_AFTER && Action::ALL.into_iter().all(has_done)).then_some(calm)
     }
 }

@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::bounds::{BACK_MAX, RSS_BYTES_MAX};
 use super::memory::Memory;
 use super::record::{Action, Record};
-use crate::bench::usage::round;
+use crate::bench::usage::{milliseconds, round};
 
 /// Effects of one attack on others. Scripts rely on the names of the fields.
 #[derive(Debug, Serialize)]
@@ -21,16 +21,9 @@ pub struct AttackRow {
     pub did: String,
     /// Highest resident memory of a node above its idle memory, in megabytes.
     pub rss_mb: f64,
-    /// Times of messages from another address than the attacker's.
-    pub send: Quantiles,
-    /// Times of reading history from another address.
-    pub read: Quantiles,
-    /// Times of logins from another address.
-    pub login: Quantiles,
-    /// Times of messages from the attacker's address, by a user who was logged in before.
-    pub send_beside: Quantiles,
-    /// Times of reading history from the attacker's address.
-    pub read_beside: Quantiles,
+    /// Latency of each [`Action`], by its name.
+    #[serde(flatten)]
+    pub times: BTreeMap<&'static str, Quantiles>,
     /// Connections of others that were ended or could not be made.
     pub cut_off: Vec<String>,
     /// Requests of others that were refused.
@@ -66,17 +59,12 @@ impl AttackRow {
         let mut broken = Vec::new();
         let mut expect = |name, holds: bool| broken.extend((!holds).then_some(name));
         expect("memory", memory.peak() <= RSS_BYTES_MAX);
-        let mut quantiles = |name, action: Action| {
+        let times = BTreeMap::from(Action::ALL.map(|(action, name)| {
             let times = record.times(action, lasted);
             expect(name, times.is_some_and(|[_, p99]| p99 <= action.bound()));
-            let ms = |time: Duration| round(time.as_secs_f64() * 1e3, 1);
-            Quantiles { p50_ms: times.map(|[p50, _]| ms(p50)), p99_ms: times.map(|[_, p99]| ms(p99)) }
-        };
-        let send = quantiles("send", Action::Send);
-        let read = quantiles("read", Action::Read);
-        let login = quantiles("login", Action::LogIn);
-        let send_beside = quantiles("send beside", Action::SendBeside);
-        let read_beside = quantiles("read beside", Action::ReadBeside);
+            let [p50_ms, p99_ms] = [0, 1].map(|index| times.map(|times| milliseconds(times[index], 1)));
+            (name, Quantiles { p50_ms, p99_ms })
+        }));
         let (refused, mut cut_off) = record.failures(lasted.start);
         cut_off.extend(harm);
         let victims: Vec<_> = memory.victims().into_iter().map(str::to_owned).collect();
@@ -86,35 +74,13 @@ impl AttackRow {
         expect("back", back.is_some_and(|back| back <= BACK_MAX));
         let rss_mb = round(memory.peak() as f64 / f64::from(1 << 20), 1);
         let back_s = back.map(|back| round(back.as_secs_f64(), 1));
-        Self {
-            attack,
-            did,
-            rss_mb,
-            send,
-            read,
-            login,
-            send_beside,
-            read_beside,
-            cut_off,
-            refused,
-            victims,
-            back_s,
-            broken,
-        }
+        Self { attack, did, rss_mb, times, cut_off, refused, victims, back_s, broken }
     }
 
     /// Heading of the columns.
     pub fn heading() -> String {
-        let columns = ["send", "read", "login", "send beside", "read beside"].map(|name| format!("  {name:>12}"));
-        format!(
-            "{:<20} {:>8}{}  {:>7}  {:>7}  {:>6}",
-            "attack",
-            "memory",
-            columns.concat(),
-            "cut off",
-            "refused",
-            "back"
-        )
+        let columns = Action::ALL.map(|(_, name)| format!("  {name:>12}")).concat();
+        format!("{:<20} {:>8}{columns}  cut off  refused    back", "attack", "memory")
     }
 
     /// Descriptions of all harm to others, each with its number of occurrences.
@@ -140,8 +106,8 @@ impl fmt::Display for Quantiles {
 impl fmt::Display for AttackRow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:<20} {:>8.1}", self.attack, self.rss_mb)?;
-        for quantiles in [&self.send, &self.read, &self.login, &self.send_beside, &self.read_beside] {
-            write!(f, "  {quantiles:>12}")?;
+        for (_, name) in Action::ALL {
+            write!(f, "  {:>12}", self.times[name])?;
         }
         let back = self.back_s.map_or_else(|| "never".into(), |back| format!("{back:.1}"));
         write!(f, "  {:>7}  {:>7}  {back:>6}", self.cut_off.len(), self.refused.len())?;

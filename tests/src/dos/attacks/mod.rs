@@ -8,7 +8,6 @@ pub mod handshakes;
 pub mod joins;
 mod passwords;
 mod request_floods;
-mod searches;
 mod typing;
 mod unread_events;
 mod unread_replies;
@@ -38,7 +37,7 @@ pub const ALL: &[Attack] = &[
     closed_window::ATTACK,
     half_calls::ATTACK,
     unread_events::ATTACK,
-    searches::ATTACK,
+    request_floods::SEARCHES,
     passwords::CHANGES,
     passwords::GUESSES,
     passwords::ONE_ACCOUNT,

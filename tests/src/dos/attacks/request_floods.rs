@@ -1,13 +1,13 @@
-//! Floods of cheap requests from logged-in users.
+//! Floods of requests from logged-in users.
 
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 use std::thread;
 
 use anyhow::Result;
-use wire::limits::WATCHED_MAX;
+use wire::limits::{PIPELINE_MAX, WATCHED_MAX};
 use wire::v2::Request;
-use wire::v2::request::{Open, Send, Watch};
+use wire::v2::request::{Open, Send, Users, Watch};
 
 use super::{Attack, AttackFn};
 use crate::dos::attack::AttackContext;
@@ -15,11 +15,18 @@ use crate::dos::clients::{ATTACKER, greet};
 use crate::dos::flood::{CODEC, flood, flood_writes, together};
 use crate::dos::people;
 
+pub(super) const SEARCHES: Attack = Attack {
+    name: "searches",
+    about: "one connection keeps 500 searches open among 30 000 people",
+    accounts: 30_000,
+    prepare: |ctx| one_connection(ctx, "searcher", search),
+};
+
 pub(super) const WATCHING: Attack = Attack {
     name: "watching",
     about: "one connection keeps replacing its list of 512 watched users",
     accounts: 1_000,
-    prepare: prepare_watching,
+    prepare: |ctx| one_connection(ctx, "spotter", watch),
 };
 
 pub(super) const SIGN_UPS: Attack = Attack {
@@ -33,7 +40,7 @@ pub(super) const CONVERSATIONS: Attack = Attack {
     name: "conversations",
     about: "one connection opens conversations with 20 000 people",
     accounts: PEOPLE,
-    prepare: prepare_conversations,
+    prepare: |ctx| one_connection(ctx, "networker", open),
 };
 
 pub(super) const MESSAGES: Attack = Attack {
@@ -45,6 +52,8 @@ pub(super) const MESSAGES: Attack = Attack {
 
 /// Requests in flight on one connection.
 const OPEN: u64 = 500;
+
+const _: () = assert!(OPEN <= PIPELINE_MAX as u64, "all of them are taken at once");
 
 const PEOPLE: usize = 20_000;
 
@@ -58,15 +67,28 @@ const SENDING: usize = 4;
 /// Bytes of one message. Longer messages would load the disk most, shorter ones the processor.
 const TEXT_BYTES: usize = 1_000;
 
-fn prepare_watching(ctx: &AttackContext<'_>) -> Result<AttackFn> {
-    let client = ctx.attacker(CODEC, "spotter")?;
-    Ok(Box::new(|ctx| {
-        flood(ctx, client, OPEN, &mut |number, say| {
-            let users = (number..number + WATCHED_MAX as u64).map(|user| user % 1_000 + 1).collect();
-            say(Request::Watch(Watch { users }));
-        })
-        .to_string()
-    }))
+/// Receiver of one request of a flood.
+type Sink<'s> = &'s mut dyn FnMut(Request<'_>);
+
+/// Prepares a flood on one connection of the account `name`. `make` builds the request with a given number.
+fn one_connection(ctx: &AttackContext<'_>, name: &str, mut make: fn(u64, Sink<'_>)) -> Result<AttackFn> {
+    let client = ctx.attacker(CODEC, name)?;
+    Ok(Box::new(move |ctx| flood(ctx, client, OPEN, &mut make).to_string()))
+}
+
+/// A search, which scans all accounts. Its pattern has two letters that many names contain, and differs from the last.
+fn search(number: u64, send: Sink<'_>) {
+    let pattern = String::from_iter([number, number / 26].map(|digit| char::from(b'a' + (digit % 26) as u8)));
+    send(Request::Users(Users { pattern: &pattern, skip: number % 7, limit: 200 }));
+}
+
+fn watch(number: u64, send: Sink<'_>) {
+    let users = (number..number + WATCHED_MAX as u64).map(|user| user % 1_000 + 1).collect();
+    send(Request::Watch(Watch { users }));
+}
+
+fn open(number: u64, send: Sink<'_>) {
+    send(Request::Open(Open { username: &people::name(usize::try_from(number).unwrap_or(0) % PEOPLE) }));
 }
 
 fn sign_up(ctx: &AttackContext<'_>) -> String {
@@ -87,17 +109,6 @@ fn sign_up(ctx: &AttackContext<'_>) -> String {
         }
     });
     format!("{} accounts made, {} tried", made.into_inner(), next.into_inner())
-}
-
-fn prepare_conversations(ctx: &AttackContext<'_>) -> Result<AttackFn> {
-    let client = ctx.attacker(CODEC, "networker")?;
-    Ok(Box::new(|ctx| {
-        flood(ctx, client, OPEN, &mut |number, say| {
-            let name = people::name(usize::try_from(number).unwrap_or(0) % PEOPLE);
-            say(Request::Open(Open { username: &name }));
-        })
-        .to_string()
-    }))
 }
 
 fn prepare_messages(ctx: &AttackContext<'_>) -> Result<AttackFn> {
