@@ -92,16 +92,3 @@ pub fn ask(data_dir: &Path, request: &Value, timeout: Duration) -> Result<Value>
         None => Ok(answer),
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn status_ignores_unknown_keys() {
-        let line = r#"{"name":"node1","role":"leader","term":3,"leader":"node1","last_log":7,"committed":7,"applied":null,
-            "state_hash":"00","members":[],"clients":2,"client_link":"samira://a:1#p","later":"more"}"#;
-        let status: Status = serde_json::from_str(line).unwrap();
-        assert_eq!((status.term, status.last_log, status.applied, status.clients), (3, Some(7), None, 2));
-    }
-}

@@ -10,20 +10,14 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use serde::Serialize;
 
-use super::Protocol;
 use super::closed_loop::{self, LoadRow, Plan};
 use super::usage::round;
+use super::{Protocol, growth};
 use crate::cluster::{Cluster, program, run_within};
 use crate::now;
 
-/// Messages in flight while the state is filled.
-const FILLING: usize = 512;
-
 /// Messages in flight during the measurements, some 10 000 a second on two cores.
 const MEASURED: usize = 64;
-
-/// Time of each step in which the state is filled.
-const STEP: Duration = Duration::from_secs(10);
 
 /// Longest time for a backup. It takes a tenth of the disk's time, so a gigabyte takes minutes.
 const BACKUP_MAX: Duration = Duration::from_secs(1200);
@@ -52,15 +46,10 @@ pub struct BackedUp {
 pub fn run(messages: u64, measure: Duration) -> Result<BackedUp> {
     let cluster = Cluster::start(3);
     let leader = &cluster.nodes[cluster.leader()];
-    let load = |window, measure| {
-        let plan = Plan { connections: 1, window, warm: Duration::from_secs(1), measure };
-        closed_loop::run(Protocol::Samira1, leader.address(), &cluster.nodes, plan)
-    };
-    let mut stored = 0.0;
-    while stored < messages as f64 {
-        stored += load(FILLING, STEP)?.ops_per_s * STEP.as_secs_f64();
-    }
-    let before = load(MEASURED, measure)?;
+    let messages = growth::fill(leader, messages, drop)?;
+    let plan = Plan { connections: 1, window: MEASURED, warm: Duration::from_secs(1), measure };
+    let load = || closed_loop::run(Protocol::Samira1, leader.address(), &cluster.nodes, plan);
+    let before = load()?;
     let elsewhere = tempfile::tempdir()?;
     let file = elsewhere.path().join("samira.backup");
     let is_over = AtomicBool::new(false);
@@ -72,14 +61,14 @@ pub fn run(messages: u64, measure: Duration) -> Result<BackedUp> {
             }
             anyhow::Ok(times)
         });
-        let during = load(MEASURED, measure);
+        let during = load();
         is_over.store(true, Relaxed);
         (during, backups.join().expect("a backup does not panic"))
     });
     cluster.stop();
     let restore_s = node("restore", &file, &elsewhere.path().join("restored"))?;
     Ok(BackedUp {
-        messages: stored as u64,
+        messages,
         backup_mb: round(std::fs::metadata(&file)?.len() as f64 / 1e6, 0),
         before,
         during: during?,

@@ -100,8 +100,8 @@ pub fn run(cluster: &Cluster, messages: u64, progress: impl Fn(u64)) -> Result<G
     })
 }
 
-/// Returns the number of messages, which is a little above the wanted one.
-fn fill(leader: &Node, wanted: u64, progress: impl Fn(u64)) -> Result<u64> {
+/// Sends messages until the state has `wanted` of them. Returns their number, which is a little higher.
+pub(super) fn fill(leader: &Node, wanted: u64, progress: impl Fn(u64)) -> Result<u64> {
     chat_producer::accounts(leader.address(), Protocol::Samira1, 1)?;
     log_in(leader, &receiver(0))?.open(&sender(0))?;
     loop {

@@ -3,9 +3,10 @@
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr};
+use std::ops::Range;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use hdrhistogram::Histogram;
@@ -153,34 +154,23 @@ fn pairs(codec: Codec, at: (SocketAddr, SocketAddr), measure: Duration) -> Resul
             }
             let sender = thread::spawn(move || send_loop(codec, sending, conversation, &receipts));
             Ok(thread::spawn(move || -> Result<u64> {
-                let counted =
-                    listen(&mut listening, received, || begun.elapsed() >= warm, || begun.elapsed() >= warm + measure);
-                match sender.join() {
-                    Ok(sent) => sent.and(counted),
-                    Err(_) => bail!("a sender panicked"),
-                }
+                let counted = listen(&mut listening, received, begun + warm..begun + warm + measure);
+                sender.join().expect("a sender does not panic").and(counted)
             }))
         })
         .collect::<Result<_>>()?;
-    let mut delivered = 0;
-    for worker in workers {
-        delivered += worker.join().unwrap_or_else(|_| bail!("a listener panicked"))?;
-    }
+    let counts = workers.into_iter().map(|worker| worker.join().expect("a listener does not panic"));
+    let delivered = counts.sum::<Result<u64>>()?;
     Ok(round(delivered as f64 / measure.as_secs_f64(), 0))
 }
 
-/// Receives messages until `over`, and returns the number of those received while `counts` is true. Each receipt lets
+/// Receives messages until the end of `measured`, and returns the number of those received within it. Each receipt lets
 /// the sender send another message.
-fn listen(
-    client: &mut Client,
-    received: Sender<()>,
-    counts: impl Fn() -> bool,
-    over: impl Fn() -> bool,
-) -> Result<u64> {
+fn listen(client: &mut Client, received: Sender<()>, measured: Range<Instant>) -> Result<u64> {
     let mut count = 0;
-    while !over() {
+    while now() < measured.end {
         client.wait_event(is_message)?;
-        count += u64::from(counts());
+        count += u64::from(now() >= measured.start);
         // The sender has failed, and its thread returns the reason.
         if received.send(()).is_err() {
             break;

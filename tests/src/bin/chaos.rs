@@ -25,7 +25,6 @@ fn main() -> Result<()> {
     let outcome = campaign::run(settings, &|line| println!("{line}"));
     println!("\nseed {seed}\n{}", outcome.report);
     if let Some(evidence) = outcome.evidence {
-        println!("\nthe last events:\n{}", outcome.last_events.join("\n"));
         println!("\ndatabases and logs: {}", evidence.display());
         let only = only.as_ref().map(|only| format!(" --only '{only}'")).unwrap_or_default();
         println!(

@@ -1,6 +1,5 @@
 //! Runs a campaign: injects one fault after another into a cluster under continuous write load.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering::Relaxed;
@@ -37,9 +36,6 @@ const WHILE_RECOVERING: &str = "any of them, while recovering";
 
 /// Threads that compete for the processors.
 const HOGS: usize = 4;
-
-/// Number of events that are shown when something is wrong.
-const EVENTS_SHOWN: usize = 30;
 
 /// Log length of the nodes, far shorter than usual. A node that is away for some seconds then needs a snapshot, so
 /// there are many.
@@ -82,8 +78,6 @@ pub struct Outcome {
     pub report: Report,
     /// Directory with the nodes' data, which is kept only if something is wrong.
     pub evidence: Option<PathBuf>,
-    /// The last events, oldest first.
-    pub last_events: Vec<String>,
 }
 
 /// Runs a campaign. `progress` receives a line for each event. If this process may make network namespaces, every
@@ -108,8 +102,7 @@ fn run_on(lan: Option<&Lan>, settings: &Settings, progress: &dyn Fn(&str)) -> Ou
     let mut network = lan.map_or_else(Network::default, |lan| Network::on_machines(lan.machines.clone()));
     network.node_env.push(("SAMIRA_TEST_LOG_ENTRIES".into(), settings.log_entries.clone().into()));
     let (cluster, network) = proxy::start_in(network, settings.nodes);
-    let addresses = cluster.nodes.iter().map(Node::address).collect();
-    let mut workload = Workload::start(addresses, settings.clients, settings.rate, &mut rng, &found);
+    let mut workload = Workload::start(cluster.addresses(), settings.clients, settings.rate, &mut rng, &found);
     devices::start(&mut workload, &cluster, &mut rng);
     let mut watch = Watch::new(found.clone());
     cluster.nodes.iter().for_each(|node| watch.add(node));
@@ -124,7 +117,6 @@ fn run_on(lan: Option<&Lan>, settings: &Settings, progress: &dyn Fn(&str)) -> Ou
         watch,
         began,
         progress,
-        events: RefCell::default(),
         gaps: BTreeMap::new(),
         recovering: false,
         entries: 0,
@@ -145,7 +137,6 @@ pub(super) struct Campaign<'a> {
     pub(super) watch: Watch,
     began: Instant,
     progress: &'a dyn Fn(&str),
-    events: RefCell<Vec<String>>,
     gaps: BTreeMap<String, Vec<Duration>>,
     /// Whether the cluster may still be recovering from the last fault.
     recovering: bool,
@@ -389,9 +380,7 @@ impl Campaign<'_> {
     }
 
     pub(super) fn event(&self, what: &dyn fmt::Display) {
-        let event = format!("{:>7.1} s  {what}", self.began.elapsed().as_secs_f64());
-        (self.progress)(&event);
-        self.events.borrow_mut().push(event);
+        (self.progress)(&format!("{:>7.1} s  {what}", self.began.elapsed().as_secs_f64()));
     }
 
     fn finish(mut self) -> Outcome {
@@ -436,8 +425,6 @@ impl Campaign<'_> {
             violations: found.list(),
         };
         let evidence = (!report.violations.is_empty()).then(|| self.cluster.keep().to_owned());
-        let mut events = self.events.into_inner();
-        let skip = events.len().saturating_sub(EVENTS_SHOWN);
-        Outcome { report, evidence, last_events: events.split_off(skip) }
+        Outcome { report, evidence }
     }
 }

@@ -71,7 +71,7 @@ impl Campaign<'_> {
                 pass(Duration::from_millis(rng.u64(1..=JOINING_KILL_MS_MAX)));
             }
             let node = &self.cluster.nodes[index];
-            assert!(node.is_running(), "{} ended by itself while it joined: {}", node.name, last_line(node));
+            assert!(node.is_running(), "{} ended by itself while it joined; its log has the reason", node.name);
             drop(ready);
             self.network.close(node.address());
             if rng.bool() {
@@ -126,7 +126,7 @@ impl Campaign<'_> {
     fn remove(&mut self, victim: usize) {
         let gone = self.cluster.nodes.remove(victim);
         self.watch.remove(&gone);
-        self.workload.set_addresses(self.cluster.nodes.iter().map(Node::address).collect());
+        self.workload.set_addresses(self.cluster.addresses());
         let remove = json!({ "command": "remove-member", "member": gone.name });
         wait_until("a removal to be committed", || {
             let other = &self.cluster.nodes[victim % self.cluster.nodes.len()];
@@ -147,7 +147,7 @@ impl Campaign<'_> {
         if let Some(new) = self.cluster.nodes.last() {
             self.watch.add(new);
         }
-        self.workload.set_addresses(self.cluster.nodes.iter().map(Node::address).collect());
+        self.workload.set_addresses(self.cluster.addresses());
     }
 }
 
@@ -155,8 +155,4 @@ impl Campaign<'_> {
 fn invite(member: &Node) -> Join {
     let code = wait_for("a join code", || Some(member.admin("join-code").ok()?["code"].as_str()?.to_owned()));
     Join { peer: member.address().to_string(), code }
-}
-
-fn last_line(node: &Node) -> String {
-    node.printed().lines().last().unwrap_or_default().to_owned()
 }
