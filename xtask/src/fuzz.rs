@@ -52,7 +52,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     }
     ensure!(
         failed.is_empty(),
-        "{}\nAbove, cargo-fuzz shows each failing input and the command that repeats it, which needs RUSTC_BOOTSTRAP=1. \
+        "{}\nAbove, cargo-fuzz shows each failing input and how to repeat it, which needs RUSTC_BOOTSTRAP=1. \
          After the fix, keep the input as tests/fuzz/regressions/TARGET/WHAT-WAS-WRONG.",
         failed.join("\n")
     );
