@@ -1,6 +1,5 @@
 //! Runs a campaign: injects one fault after another into a cluster under continuous write load.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering::Relaxed;
@@ -14,7 +13,7 @@ use super::report::Report;
 use super::schedule::{Cut, Fault, FaultStep, ProcessFault, Schedule, Victims};
 use super::watch::Watch;
 use super::workload::Workload;
-use super::{Hogs, Violations, devices, pass};
+use super::{Violations, devices, pass};
 use crate::cluster::{Cluster, Node};
 use crate::faults::clock::true_time;
 use crate::faults::proxy::{self, Network};
@@ -39,9 +38,6 @@ const WHILE_RECOVERING: &str = "any of them, while recovering";
 /// Threads that compete for the processors.
 const HOGS: usize = 4;
 
-/// Number of events that are shown when something is wrong.
-const EVENTS_SHOWN: usize = 30;
-
 /// Log length of the nodes, far shorter than usual. A node that is away for some seconds then needs a snapshot, so
 /// there are many.
 pub const LOG_ENTRIES: &str = "512,1024";
@@ -52,22 +48,22 @@ pub struct Settings {
     /// Determines the schedule of faults; the default comes from the clock
     #[arg(long, default_value_t = seed_from_clock(), hide_default_value = true)]
     pub seed: u64,
-    /// Duration, with --check faults or elections
+    /// Duration of the campaign
     #[arg(long, default_value_t = 60)]
     pub seconds: u64,
     /// Nodes of the cluster
     #[arg(long, default_value_t = 3, value_parser = RangedU64ValueParser::<usize>::new().range(3..=9))]
     pub nodes: usize,
-    /// Connections that write, with --check faults
+    /// Connections that write
     #[arg(long, default_value_t = 12, value_parser = RangedU64ValueParser::<usize>::new().range(1..=200))]
     pub clients: usize,
-    /// Messages per second that they send together, with --check faults
+    /// Messages per second that they send together
     #[arg(long, default_value_t = 800, value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
     pub rate: usize,
-    /// Only faults that have this in their names, with --check faults; any other text lists them
+    /// Only faults that have this in their names; any other text lists them
     #[arg(long, value_name = "TEXT")]
     pub only: Option<String>,
-    /// Entries between two checkpoints, and entries kept, with --check faults; real nodes have 4096,8192
+    /// Entries between two checkpoints, and entries kept; real nodes have 4096,8192
     #[arg(long, value_name = "N,N", default_value = LOG_ENTRIES)]
     pub log_entries: String,
 }
@@ -83,8 +79,6 @@ pub struct Outcome {
     pub report: Report,
     /// Directory with the nodes' data, which is kept only if something is wrong.
     pub evidence: Option<PathBuf>,
-    /// The last events, oldest first.
-    pub last_events: Vec<String>,
 }
 
 /// Runs a campaign. `progress` receives a line for each event. If this process may make network namespaces, every
@@ -109,8 +103,7 @@ fn run_on(lan: Option<&Lan>, settings: &Settings, progress: &dyn Fn(&str)) -> Ou
     let mut network = lan.map_or_else(Network::default, |lan| Network::on_machines(lan.machines.clone()));
     network.node_env.push(short_log(&settings.log_entries));
     let (cluster, network) = proxy::start_in(network, settings.nodes);
-    let addresses = cluster.nodes.iter().map(Node::address).collect();
-    let mut workload = Workload::start(addresses, settings.clients, settings.rate, &mut rng, &found);
+    let mut workload = Workload::start(cluster.addresses(), settings.clients, settings.rate, &mut rng, &found);
     devices::start(&mut workload, &cluster, &mut rng);
     let mut watch = Watch::new(found.clone());
     cluster.nodes.iter().for_each(|node| watch.add(node));
@@ -125,7 +118,6 @@ fn run_on(lan: Option<&Lan>, settings: &Settings, progress: &dyn Fn(&str)) -> Ou
         watch,
         began,
         progress,
-        events: RefCell::default(),
         gaps: BTreeMap::new(),
         recovering: false,
         entries: 0,
@@ -146,7 +138,6 @@ pub(super) struct Campaign<'a> {
     pub(super) watch: Watch,
     began: Instant,
     progress: &'a dyn Fn(&str),
-    events: RefCell<Vec<String>>,
     gaps: BTreeMap<String, Vec<Duration>>,
     /// Whether the cluster may still be recovering from the last fault.
     recovering: bool,
@@ -204,7 +195,7 @@ impl Campaign<'_> {
         let goal = acks.total() + RECOVERY_ACKS * self.settings.clients;
         wait_until("writes to succeed again after a fault", || acks.total() >= goal);
         self.cluster.wait_voters(self.cluster.nodes.len());
-        let gap = acks.longest_gap();
+        let gap = acks.take_longest_gap();
         assert!(gap < GAP_MAX, "nobody could write for {gap:?}, though a majority was alive and connected");
         gap
     }
@@ -274,9 +265,8 @@ impl Campaign<'_> {
             }
             Fault::Hogs => {
                 self.event(&format_args!("{} for {:?}", step.fault, step.hold));
-                let hogs = Hogs::start(HOGS);
-                pass(step.hold);
-                drop(hogs);
+                let end = now() + step.hold;
+                thread::scope(|scope| (0..HOGS).for_each(|_| _ = scope.spawn(|| while now() < end {})));
                 Since::Fault
             }
         };
@@ -391,9 +381,7 @@ impl Campaign<'_> {
     }
 
     pub(super) fn event(&self, what: &dyn fmt::Display) {
-        let event = format!("{:>7.1} s  {what}", self.began.elapsed().as_secs_f64());
-        (self.progress)(&event);
-        self.events.borrow_mut().push(event);
+        (self.progress)(&format!("{:>7.1} s  {what}", self.began.elapsed().as_secs_f64()));
     }
 
     fn finish(mut self) -> Outcome {
@@ -416,8 +404,7 @@ impl Campaign<'_> {
             }
             self.workload.stop();
         }
-        let elections = self.watch.elections();
-        let (ran, snapshots) = (self.began.elapsed(), self.snapshots_sent());
+        let (term, snapshots) = (self.cluster.term(), self.snapshots_sent());
         drop(self.watch);
         if found.is_empty() {
             found.guard(|| self.cluster.stop());
@@ -429,9 +416,6 @@ impl Campaign<'_> {
         found.guard(|| shared.ledger.check(&self.cluster.nodes));
         found.guard(|| shared.accounts.check(&self.cluster.nodes));
         let report = Report {
-            seed: self.settings.seed,
-            nodes: self.settings.nodes,
-            ran,
             faults: self.gaps,
             stored: shared.ledger.count(WriteOutcome::Stored),
             refused: shared.ledger.count(WriteOutcome::Refused),
@@ -441,12 +425,10 @@ impl Campaign<'_> {
             accounts: shared.accounts.count(),
             entries: self.entries,
             snapshots,
-            elections,
+            term,
             violations: found.list(),
         };
         let evidence = (!report.violations.is_empty()).then(|| self.cluster.keep().to_owned());
-        let mut events = self.events.into_inner();
-        let skip = events.len().saturating_sub(EVENTS_SHOWN);
-        Outcome { report, evidence, last_events: events.split_off(skip) }
+        Outcome { report, evidence }
     }
 }
