@@ -159,7 +159,9 @@ impl<C: Cluster> V2<C> {
                 }
                 let Some(session) = sessions.v2(conn) else { return };
                 // A request that is wrong has only used up its sequence number, with a write that apply calls
-                // malformed. The reply is then the refusal that was found first.
+                // malformed. The reply is then the refusal that was found first. Under a used number that write gets
+                // the first outcome, and wire.md gives each cause its own reply: an invalid write repeats the outcome,
+                // a message without space may be a retry, and a write that the cluster does not support yet is none.
                 let answer = match (answer, wrong) {
                     (Err(rejection), Some(wrong)) if rejection.code == Code::Malformed => Err(wrong),
                     (Ok(_), Some(Rejection { code: Code::DiskFull | Code::QuotaReached, .. })) => {
