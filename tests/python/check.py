@@ -75,8 +75,8 @@ def exchange_messages(alice, bob):
     read = []
     while not read:
         name, content = alice.client.wait_event()
-        marks = [content["mark"]] if name == "mark" else content.get("marks", [])
-        read = [mark for mark in marks if mark.get("read")]
+        receipts = [content["mark"]] if name == "mark" else content.get("marks", [])
+        read = [mark for mark in receipts if mark.get("read")]
     assert read == [{"conversation": conversation, "user": bob.user, "delivered": 1, "read": 1}], read
     say("a first message over two nodes, and its mark back")
 

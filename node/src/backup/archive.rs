@@ -34,7 +34,7 @@ use crate::host::valid_name;
 use crate::storage::fault::{self, DAMAGED};
 use crate::storage::import;
 use crate::storage::inspect::{Inspector, MessageStamp};
-use crate::storage::machine::state::{OpenError, StateFileError, copy_throttled};
+use crate::storage::machine::state::{OpenError, StateFileError, write_snapshot_throttled};
 use crate::trust::ca::CaError;
 use crate::trust::fingerprint::Pin;
 
@@ -205,17 +205,17 @@ fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Tempora
     let keys = options.passphrase.map(|_| Keys::read(data, &exported)).transpose()?;
     let mut part = Temporary::for_backup(directory, data, identity.node)?;
     destination::check_space(&state, directory)?;
-    copy_throttled(&state, &part.path).map_err(|error| match error {
+    write_snapshot_throttled(&state, &part.path).map_err(|error| match error {
         error if matches!(error, StateFileError::Unusable(_)) || fault::remedy(&error) == Some(DAMAGED) => error.into(),
         error => BackupError::write(directory)(error),
     })?;
     let unreadable =
         |error: OpenError| BackupError::Write { path: directory.to_owned(), cause: without_advice(&error) };
-    let copy = Inspector::of_copy(&part.path).map_err(unreadable)?;
-    let progress = copy.progress().map_err(unreadable)?;
+    let snapshot = Inspector::of_snapshot(&part.path).map_err(unreadable)?;
+    let progress = snapshot.progress().map_err(unreadable)?;
     let applied = progress.applied().ok_or(BackupError::Empty { path: state })?;
     if let Some(keys) = &keys {
-        keys.check_complete(&copy)?;
+        keys.check_complete(&snapshot)?;
     }
     let (bytes, sha256) = digest(&part.path, u64::MAX, |_| Ok(()))?;
     let sealed = keys.zip(options.passphrase).map(|(keys, passphrase)| {
@@ -234,14 +234,14 @@ fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Tempora
         term: applied.term,
         state_hash: HEXLOWER.encode(&progress.state_hash()),
         members: names(&progress.membership().nodes),
-        messages: Some(copy.messages().map_err(unreadable)?),
-        last_message: copy.last_message().map_err(unreadable)?,
+        messages: Some(snapshot.messages().map_err(unreadable)?),
+        last_message: snapshot.last_message().map_err(unreadable)?,
         stale: options.stale,
         bytes,
         sha256,
         keys: sealed.transpose()?,
     };
-    drop(copy);
+    drop(snapshot);
     let mut finish = || -> io::Result<()> {
         let mut text = serde_json::to_vec(&manifest)?;
         text.extend_from_slice(&Sha256::digest(&text));
@@ -332,9 +332,9 @@ impl Keys {
         Ok(())
     }
 
-    /// Checks that the key of every active CA in `copy` is included. The key files lag behind the log.
-    fn check_complete(&self, copy: &Inspector) -> Result<(), BackupError> {
-        let known = copy.known_cas()?;
+    /// Checks that the key of every active CA in `snapshot` is included. The key files lag behind the log.
+    fn check_complete(&self, snapshot: &Inspector) -> Result<(), BackupError> {
+        let known = snapshot.known_cas()?;
         let mut in_force = known.iter().filter(|ca| ca.stage != CaStage::Offered);
         let is_complete = in_force.all(|ca| pin_of(ca).is_some_and(|pin| self.pins.contains(&pin)));
         if is_complete { Ok(()) } else { Err(BackupError::CaKey(KEYS_CHANGING)) }
@@ -446,10 +446,11 @@ fn check_state(file: &Path, manifest: &Manifest, sha256: &str, state: &Path) -> 
     if sha256 != manifest.sha256 {
         return Err(unusable("its content has changed since it was made: use another backup"));
     }
-    let copy = Inspector::of_copy(state).and_then(|copy| copy.check());
-    let copy = copy.map_err(|error| unusable(&without_advice(&error)))?;
-    let place = copy.applied().map(|applied| (applied.term, applied.index));
-    if place != Some((manifest.term, manifest.index)) || HEXLOWER.encode(&copy.state_hash()) != manifest.state_hash {
+    let snapshot = Inspector::of_snapshot(state).and_then(|snapshot| snapshot.check());
+    let snapshot = snapshot.map_err(|error| unusable(&without_advice(&error)))?;
+    let place = snapshot.applied().map(|applied| (applied.term, applied.index));
+    if place != Some((manifest.term, manifest.index)) || HEXLOWER.encode(&snapshot.state_hash()) != manifest.state_hash
+    {
         return Err(unusable("its state does not match its manifest: use another backup"));
     }
     Ok(())

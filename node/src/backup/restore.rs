@@ -106,7 +106,7 @@ pub fn restore(
     let takeover = Takeover {
         cluster: manifest.cluster.clone(),
         cluster_id: manifest.cluster_id.clone(),
-        membership: Inspector::of_copy(&staged)?.progress()?.membership().clone(),
+        membership: Inspector::of_snapshot(&staged)?.progress()?.membership().clone(),
         survivor: None,
         index: manifest.index,
         complete_until_ms: Some(manifest.time_ms),

@@ -38,17 +38,17 @@ impl DiskFull {
     }
 }
 
-/// Bytes needed to receive a snapshot of `copy` bytes, and to install it into the database at `state`.
-pub(super) fn to_receive(copy: u64, state: &Path) -> u64 {
-    to_install(copy, state).saturating_add(copy)
+/// Bytes needed to receive a snapshot of `snapshot` bytes, and to install it into the database at `state`.
+pub(super) fn to_receive(snapshot: u64, state: &Path) -> u64 {
+    to_install(snapshot, state).saturating_add(snapshot)
 }
 
-/// Bytes needed to install a received snapshot of `copy` bytes into the database at `state`.
-pub(super) fn to_install(copy: u64, state: &Path) -> u64 {
+/// Bytes needed to install a received snapshot of `snapshot` bytes into the database at `state`.
+pub(super) fn to_install(snapshot: u64, state: &Path) -> u64 {
     let length = |path: &Path| std::fs::metadata(path).map_or(0, |file| file.len());
     // Each page has a small header in the write-ahead log.
-    let wal = (copy + copy / 32).saturating_sub(length(&wal_path(state)));
-    let growth = copy.saturating_sub(length(state));
+    let wal = (snapshot + snapshot / 32).saturating_sub(length(&wal_path(state)));
+    let growth = snapshot.saturating_sub(length(state));
     wal + growth + SNAPSHOT_RESERVE_BYTES
 }
 

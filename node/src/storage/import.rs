@@ -100,8 +100,8 @@ mod tests {
     #[test]
     fn import_keeps_every_row_and_resets_the_cluster_version() {
         let (_directory, state) = imported("");
-        let previewed = Inspector::of_copy(Path::new(BACKUP)).unwrap().check().unwrap();
-        assert_eq!(Inspector::of_copy(&state).unwrap().check().unwrap(), previewed);
+        let previewed = Inspector::of_snapshot(Path::new(BACKUP)).unwrap().check().unwrap();
+        assert_eq!(Inspector::of_snapshot(&state).unwrap().check().unwrap(), previewed);
         assert_eq!(previewed.cluster_version, 1);
 
         let connection = Connection::open(&state).unwrap();

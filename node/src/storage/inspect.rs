@@ -37,7 +37,7 @@ impl Inspector {
 
     /// Opens an immutable backup or snapshot. This takes no locks and writes nothing, so it works on read-only media
     /// and on network file systems without locking. A pre-release state is accepted if it can be imported.
-    pub fn of_copy(path: &Path) -> Result<Inspector, OpenError> {
+    pub fn of_snapshot(path: &Path) -> Result<Inspector, OpenError> {
         let connection = schema::open_any_version(path, Path::new(&schema::uri(path, "immutable=1")))?;
         match schema::check_version(path, &connection) {
             Err(OpenError::PreRelease { found: import::IMPORTED_VERSION, .. }) => {

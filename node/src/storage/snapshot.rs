@@ -142,14 +142,14 @@ impl StateFiles {
     ///
     /// # Errors
     /// [`StateFileError`] if the database cannot be read, or the snapshot cannot be written.
-    pub fn copy(&self) -> Result<SnapshotFile, StateFileError> {
-        self.try_copy().inspect_err(|error| {
+    pub fn create(&self) -> Result<SnapshotFile, StateFileError> {
+        self.try_create().inspect_err(|error| {
             let error = crate::causes::causes(error);
             tracing::error!(error, "cannot create a snapshot of state.db for a follower");
         })
     }
 
-    fn try_copy(&self) -> Result<SnapshotFile, StateFileError> {
+    fn try_create(&self) -> Result<SnapshotFile, StateFileError> {
         let path = self.directory.join(format!("{PREFIX}{}.tmp", self.counter.fetch_add(1, Ordering::Relaxed)));
         let removed = RemoveOnDrop(path.clone());
         let progress = write_snapshot(&self.state, &path)?.into();
@@ -374,7 +374,7 @@ pub fn finish_received(state: &mut StateDb, path: &Path, log: &LogStore) -> Resu
     let removed = RemoveOnDrop(kept.clone());
     let bytes = fs::metadata(&kept).map_or(0, |file| file.len());
     match state_snapshot::check(&kept) {
-        Ok(copy) if copy.applied.map(|id| id.index) > state.applied().map(|id| id.index) => {
+        Ok(snapshot) if snapshot.applied.map(|id| id.index) > state.applied().map(|id| id.index) => {
             let installed = state.install_checked(&kept);
             if let Err(error) = installed {
                 // The next start needs the file again.
@@ -384,7 +384,10 @@ pub fn finish_received(state: &mut StateDb, path: &Path, log: &LogStore) -> Resu
                     false => error,
                 });
             }
-            tracing::info!(index = copy.applied.map(|id| id.index), "installed a snapshot received before the restart");
+            tracing::info!(
+                index = snapshot.applied.map(|id| id.index),
+                "installed a snapshot received before the restart"
+            );
         }
         Ok(_) => {}
         Err(error @ (OpenError::Newer { .. } | OpenError::Io { .. } | OpenError::Sqlite { .. })) => {

@@ -110,7 +110,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Send(request::Send { conversation: 3, username: "bob", user: 0, text: "Hello, Bob!", seq: 70 }),
         Request::Delete(request::Delete { conversation: 3, numbers: list([7, 64, 5000]), seq: 71 }),
         Request::Clear(request::Clear { conversation: 3, upto: 9, seq: 72 }),
-        Request::Mark(request::Marks {
+        Request::Mark(request::Receipts {
             marks: list([
                 Mark { conversation: 3, user: 0, delivered: 9, read: 8 },
                 Mark { conversation: 70_000, user: 0, delivered: 300, read: 0 },

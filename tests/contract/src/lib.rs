@@ -177,8 +177,8 @@ fn pushes(ann: &mut Client, bob: &mut Client) -> Result<()> {
         })?;
         ensure!(seq == expected, "the message came with the write number {seq}");
     }
-    let marks = vec![wire::v2::item::Mark { conversation, user: 0, delivered: number, read: number }];
-    bob.ask(Request::Mark(request::Marks { marks }), expect_reply!(Done(_) => ()))?;
+    let receipts = vec![wire::v2::item::Mark { conversation, user: 0, delivered: number, read: number }];
+    bob.ask(Request::Mark(request::Receipts { marks: receipts }), expect_reply!(Done(_) => ()))?;
     let read = ann.wait_event(|event| match event {
         Event::Mark(moved) if moved.mark.read > 0 => Some((moved.mark.conversation, moved.mark.read)),
         Event::Update(changes) => {

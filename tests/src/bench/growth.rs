@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 use serde::Serialize;
 use wire::codec::Codec;
 use wire::v2::item::Mark;
-use wire::v2::request::{History, Marks, Page, Sync, Users};
+use wire::v2::request::{History, Page, Receipts, Sync, Users};
 use wire::v2::{Reply, Request};
 
 use super::closed_loop::{self, Plan};
@@ -83,7 +83,7 @@ pub fn run(cluster: &Cluster, messages: u64, progress: impl Fn(u64)) -> Result<G
     cluster.settle();
     let (mut reader, mut absentee) = (log_in(leader, &receiver(0))?, log_in(leader, &receiver(1))?);
     let (conversation, read) = only_conversation(&mut reader)?;
-    ask(&mut reader, Request::Mark(Marks { marks: vec![Mark { conversation, read, ..Mark::default() }] }))?;
+    ask(&mut reader, Request::Mark(Receipts { marks: vec![Mark { conversation, read, ..Mark::default() }] }))?;
     Ok(GrowthRow {
         messages,
         history_ms: median_ms(|| ask(&mut reader, Request::History(History { conversation, ..History::default() })))?,

@@ -145,8 +145,8 @@ fn every_call_takes_effect_across_nodes() {
         bob.calls.set_marks(bob.with(pb::SetMarksRequest { marks: vec![mark] })).await.unwrap();
         let opened = pb::OpenConversationRequest { username: "bob".into() };
         let opened = alice.calls.open_conversation(alice.with(opened)).await.unwrap().into_inner();
-        let marks = opened.members.iter().find(|member| member.person.as_ref().unwrap().username == "bob").unwrap();
-        assert_eq!((opened.conversation, marks.delivered, marks.read), (conversation, 3, 2));
+        let member = opened.members.iter().find(|member| member.person.as_ref().unwrap().username == "bob").unwrap();
+        assert_eq!((opened.conversation, member.delivered, member.read), (conversation, 3, 2));
 
         // History, a deletion, and a view that is cleared for one person only.
         let history = pb::GetHistoryRequest { conversation, before: 3, limit: 1, ..Default::default() };

@@ -10,8 +10,8 @@ use tests::v2_client::{self, Client};
 use wire::codec::Codec;
 use wire::v2::item::{Mark, Token};
 use wire::v2::request::{
-    Clear, Delete, DeleteAccount, History, Login, Marks, Next, Nickname, Nothing, Page, Password, Resume, Revoke, Send,
-    Signup, Sync, Typing, Users, ViewLimit, Watch,
+    Clear, Delete, DeleteAccount, History, Login, Next, Nickname, Nothing, Page, Password, Receipts, Resume, Revoke,
+    Send, Signup, Sync, Typing, Users, ViewLimit, Watch,
 };
 use wire::v2::{Code, Event, Reply, Request};
 
@@ -105,7 +105,7 @@ fn chat_scenario(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec
 
     // Receipts, deletions and nicknames are pushed to both users.
     let mark = Mark { conversation: chat, user: 0, delivered: 0, read: 1 };
-    done(&mut b, Request::Mark(Marks { marks: vec![mark] }));
+    done(&mut b, Request::Mark(Receipts { marks: vec![mark] }));
     assert_eq!((pushed(&mut a), pushed(&mut b)), ("mark 1 1".into(), "mark 1 1".into()));
     let not_ones_own = Delete { conversation: chat, numbers: vec![1], seq: b.take_seq() };
     assert_eq!(refusal(&mut b, Request::Delete(not_ones_own)), Code::NotYours);

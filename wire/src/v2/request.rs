@@ -154,7 +154,7 @@ requests! {
     /// Empties the user's own view of a conversation. Messages that disappear count as read.
     clear: Clear(Clear) => done, LoggedIn open IdempotentWrite, ClearView, log 7 since 1;
     /// Advances the user's own receipts. It needs no sequence number, because receipts never decrease.
-    mark: Mark(listing!(Marks, 'a)) => done, LoggedIn open Write, SetMarks, log 8 since 1;
+    mark: Mark(listing!(Receipts, 'a)) => done, LoggedIn open Write, SetMarks, log 8 since 1;
     /// Shows the other members that the user has begun or stopped typing. Never stored.
     typing: Typing(Typing) => done, LoggedIn open None, SetTyping;
     /// Chooses the people whose presence the client receives, instead of those chosen before. Never stored.
@@ -431,7 +431,7 @@ macro_rules! listings {
             }
 
             /// Content of [`Request::Mark`].
-            Marks $(<$life>)? {
+            Receipts $(<$life>)? {
                 /// New receipts, each with its conversation.
                 marks: List<$list, Mark>,
             }

@@ -64,13 +64,13 @@ impl SyncState {
     pub(super) fn poll_receipts(&mut self, model: &Model, now: Millis) -> Option<(Request<'static>, Purpose)> {
         self.receipts_deadline(model).filter(|&from| now >= from)?;
         let due: Vec<_> = model.receipts_due().take(ITEMS_PER_REQUEST_MAX).collect();
-        let marks = due
+        let receipts = due
             .iter()
             .map(|&(conversation, Receipts { delivered, read })| Mark { conversation, user: 0, delivered, read })
             .collect();
         self.receipts_in_flight = true;
         self.next_receipts_at = now.after(RECEIPT_BATCH_MS);
-        Some((Request::Mark(request::Marks { marks }), Purpose::Receipts(due)))
+        Some((Request::Mark(request::Receipts { marks: receipts }), Purpose::Receipts(due)))
     }
 
     /// Handles the reply to receipts. Refused ones, which have a `retry_ms`, stay due and are sent later.

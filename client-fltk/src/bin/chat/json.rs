@@ -81,8 +81,9 @@ pub(crate) fn device(device: &ListedDevice) -> Value {
 }
 
 pub(crate) fn conversation(model: &Model, conversation: &Conversation) -> Value {
-    let members = conversation.members.iter().map(|(&user, marks)| {
-        json!({"user_id": user, "username": username(model, user), "delivered": marks.delivered, "read": marks.read})
+    let members = conversation.members.iter().map(|(&user, receipts)| {
+        let username = username(model, user);
+        json!({"user_id": user, "username": username, "delivered": receipts.delivered, "read": receipts.read})
     });
     json!({
         "type": "conversation",

@@ -555,8 +555,8 @@ impl ClusterState {
                 }
                 Reply::Removed(reply::Count { count: delete.numbers.len() as u64 })
             }
-            Request::Mark(marks) => {
-                for mark in marks.marks.iter() {
+            Request::Mark(receipts) => {
+                for mark in receipts.marks.iter() {
                     let members = &mut self.conversations[mark.conversation as usize - 1].members;
                     let member = members.iter_mut().find(|member| member.user == identity.user).unwrap();
                     member.read = member.read.max(mark.read);

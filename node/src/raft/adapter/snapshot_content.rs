@@ -20,7 +20,7 @@ impl SnapshotContent {
     /// The snapshot could not be created.
     pub fn into_file(self) -> Result<SnapshotFile, StateFileError> {
         match self {
-            SnapshotContent::Live(files) => files.copy(),
+            SnapshotContent::Live(files) => files.create(),
             SnapshotContent::File(file) => Ok(file),
         }
     }

@@ -108,9 +108,9 @@ macro_rules! define_plan {
                 Request::Next(next) => Ok(Plan::Job(V2Job::Next(next.clone()))),
                 Request::History(history) => Ok(Plan::Job(V2Job::History(history.clone()))),
                 $(Request::$variant(write) => Ok(Plan::Write(IdempotentWrite::new(write.seq, write))),)+
-                Request::Mark(marks) => {
-                    check_list(&marks.marks, ITEMS_PER_REQUEST_MAX)?;
-                    Ok(if marks.marks.is_empty() { Plan::Done } else { Plan::Mark(&marks.marks) })
+                Request::Mark(request::Receipts { marks: receipts }) => {
+                    check_list(receipts, ITEMS_PER_REQUEST_MAX)?;
+                    Ok(if receipts.is_empty() { Plan::Done } else { Plan::Mark(receipts) })
                 }
                 Request::Typing(typing) => {
                     Ok(Plan::Job(V2Job::Typing { conversation: typing.conversation, on: typing.on }))

@@ -35,12 +35,12 @@ pub(super) struct Due {
 
 impl ReceiptBatch {
     /// Adds the receipts of request `id`. Returns `false` if the batch would exceed [`ITEMS_PER_REQUEST_MAX`].
-    pub(super) fn add(&mut self, id: u64, marks: &[Mark]) -> bool {
-        let new = marks.iter().filter(|mark| !self.receipts.contains_key(&mark.conversation)).count();
+    pub(super) fn add(&mut self, id: u64, receipts: &[Mark]) -> bool {
+        let new = receipts.iter().filter(|mark| !self.receipts.contains_key(&mark.conversation)).count();
         if self.receipts.len() + new > ITEMS_PER_REQUEST_MAX {
             return false;
         }
-        for mark in marks {
+        for mark in receipts {
             let (delivered, read) = self.receipts.entry(mark.conversation).or_default();
             *delivered = mark.delivered.max(*delivered);
             *read = mark.read.max(*read);

@@ -47,7 +47,7 @@ pub(super) fn changes(chunk: &SyncChunk, device: u64, stale: bool) -> Changes<'_
             .map(|&Deletion { id, conversation, number }| Deleted { id, conversation, number })
             .collect(),
         marks: chunk
-            .marks
+            .receipts
             .iter()
             .map(|&ChangedReceipts { conversation, user, delivered, read }| Mark {
                 conversation,

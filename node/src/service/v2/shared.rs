@@ -167,9 +167,9 @@ impl<C: Cluster> V2<C> {
             }
             Plan::Done => self.answer(session, id, &Ok(answer::done())),
             Plan::Write(write) => self.write(session, id, write),
-            Plan::Mark(marks) => {
+            Plan::Mark(receipts) => {
                 let batch = session.receipts.get_or_insert_with(|| Box::new(ReceiptBatch::default()));
-                if batch.add(id, marks) {
+                if batch.add(id, receipts) {
                     self.flush_receipts(session);
                 } else {
                     let rejection = Rejection::from(&ProposeError::Overloaded);

@@ -31,7 +31,7 @@ use crate::storage::tables::usage::{Quota, Usage};
 use crate::trace_hooks::{self, Step};
 use crate::tunables::cluster_version;
 
-pub use super::state_snapshot::{Checkpointer, StateFileError, check, copy_throttled, write_snapshot};
+pub use super::state_snapshot::{Checkpointer, StateFileError, check, write_snapshot, write_snapshot_throttled};
 pub use crate::storage::schema::OpenError;
 pub use chat_state::apply::AppliedEntry;
 
@@ -254,17 +254,17 @@ impl StateDb {
     /// # Errors
     /// [`StateFileError`] if the disk fails, or if the snapshot is corrupt, newer or unreadable. An unusable snapshot
     /// changes nothing.
-    pub fn install(&mut self, copy: &Path) -> Result<(), StateFileError> {
-        state_snapshot::check(copy).map_err(StateFileError::Unusable)?;
-        self.install_checked(copy)
+    pub fn install(&mut self, snapshot: &Path) -> Result<(), StateFileError> {
+        state_snapshot::check(snapshot).map_err(StateFileError::Unusable)?;
+        self.install_checked(snapshot)
     }
 
     /// Installs a snapshot like [`StateDb::install`], but without verifying it.
     ///
     /// # Errors
     /// [`StateFileError`], as for [`StateDb::install`].
-    pub fn install_checked(&mut self, copy: &Path) -> Result<(), StateFileError> {
-        state_snapshot::install(&mut self.connection, &self.path, copy)?;
+    pub fn install_checked(&mut self, snapshot: &Path) -> Result<(), StateFileError> {
+        state_snapshot::install(&mut self.connection, &self.path, snapshot)?;
         self.progress = Progress::load_or_begin(&self.connection).map_err(StateFileError::Sqlite)?;
         trace_hooks::emit(Step::Installed(self.progress.applied, self.progress.state_hash));
         self.watchers.hashes.replaced(applied_hash(&self.progress));

@@ -25,14 +25,14 @@ use crate::storage::sqlite::wal::wal_path;
 /// Time that an operation on its own connection waits for the apply thread's lock.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a throttled copy works before it sleeps.
-const COPY_SLICE: Duration = Duration::from_millis(5);
+/// How long a throttled snapshot is written before it sleeps.
+const THROTTLE_SLICE: Duration = Duration::from_millis(5);
 
 /// How long it sleeps, as a multiple of the time that it has worked.
-const COPY_SLEEP_FACTOR: u32 = 9;
+const THROTTLE_SLEEP_FACTOR: u32 = 9;
 
 /// SQLite VM instructions between two clock checks. They take some microseconds.
-const COPY_STEPS: i32 = 1000;
+const THROTTLE_STEPS: i32 = 1000;
 
 /// Errors of a checkpoint, or of creating or installing a snapshot.
 #[derive(Debug, thiserror::Error)]
@@ -127,59 +127,59 @@ pub(in crate::storage) fn checkpoint(connection: &Connection, path: &Path) -> Re
     File::open(&path).and_then(|wal| wal.sync_data()).map_err(|source| StateFileError::Io { path, source })
 }
 
-/// Writes a snapshot of the database at `path` to the new file `copy`, and returns its progress.
+/// Writes a snapshot of the database at `path` to the new file `snapshot`, and returns its progress.
 ///
 /// This runs concurrently with the apply thread, over another connection. The snapshot is compact and durable, and has
 /// no deleted content.
 ///
 /// # Errors
-/// [`StateFileError`] if the database cannot be read, or the copy cannot be written. The file at `copy` must not be used
-/// then.
-pub fn write_snapshot(path: &Path, copy: &Path) -> Result<Progress, StateFileError> {
-    copy_over(&schema::open_reader(path).map_err(StateFileError::Unusable)?, copy)
+/// [`StateFileError`] if the database cannot be read, or the snapshot cannot be written. The file at `snapshot` must
+/// not be used then.
+pub fn write_snapshot(path: &Path, snapshot: &Path) -> Result<Progress, StateFileError> {
+    vacuum_into(&schema::open_reader(path).map_err(StateFileError::Unusable)?, snapshot)
 }
 
-/// Like [`write_snapshot`], but throttled to a tenth of the disk's time, so that it hardly slows a server on the same disk. It
-/// takes no locks on `copy`, which may be on a network share, and leaves the last fsync to the caller.
+/// Like [`write_snapshot`], but throttled to a tenth of the disk's time, so that it hardly slows a server on the same
+/// disk. It takes no locks on `snapshot`, which may be on a network share, and leaves the last fsync to the caller.
 ///
 /// # Errors
 /// As [`write_snapshot`].
-pub fn copy_throttled(path: &Path, copy: &Path) -> Result<(), StateFileError> {
-    let io = |source| StateFileError::Io { path: copy.to_owned(), source };
+pub fn write_snapshot_throttled(path: &Path, snapshot: &Path) -> Result<(), StateFileError> {
+    let io = |source| StateFileError::Io { path: snapshot.to_owned(), source };
     let mut source = schema::open_reader(path).map_err(StateFileError::Unusable)?;
-    schema::make_private(copy).map_err(io)?;
-    let (clock, written) = (Clock::system(), File::open(copy).map_err(io)?);
+    schema::make_private(snapshot).map_err(io)?;
+    let (clock, written) = (Clock::system(), File::open(snapshot).map_err(io)?);
     let mut began = clock.monotonic();
     let throttle = move || {
-        if clock.monotonic() - began >= COPY_SLICE {
+        if clock.monotonic() - began >= THROTTLE_SLICE {
             // Fsync incrementally. One large fsync at the end would stall every other one.
             let _ = written.sync_data();
-            thread::park_timeout((clock.monotonic() - began) * COPY_SLEEP_FACTOR);
+            thread::park_timeout((clock.monotonic() - began) * THROTTLE_SLEEP_FACTOR);
             began = clock.monotonic();
         }
         false
     };
-    source.progress_handler(COPY_STEPS, Some(throttle)).map_err(StateFileError::Sqlite)?;
+    source.progress_handler(THROTTLE_STEPS, Some(throttle)).map_err(StateFileError::Sqlite)?;
     source.busy_timeout(LOCK_TIMEOUT).map_err(StateFileError::Sqlite)?;
-    source.execute("VACUUM INTO ?1", [schema::uri(copy, "nolock=1")]).map(drop).map_err(StateFileError::Sqlite)
+    source.execute("VACUUM INTO ?1", [schema::uri(snapshot, "nolock=1")]).map(drop).map_err(StateFileError::Sqlite)
 }
 
-fn copy_over(source: &Connection, copy: &Path) -> Result<Progress, StateFileError> {
-    let io = |source| StateFileError::Io { path: copy.to_owned(), source };
+fn vacuum_into(source: &Connection, snapshot: &Path) -> Result<Progress, StateFileError> {
+    let io = |source| StateFileError::Io { path: snapshot.to_owned(), source };
     source.busy_timeout(LOCK_TIMEOUT).map_err(StateFileError::Sqlite)?;
     // `VACUUM INTO` accepts an empty file and keeps its mode, so the snapshot stays private.
-    schema::make_private(copy).map_err(io)?;
-    source.execute("VACUUM INTO ?1", [copy.to_string_lossy()]).map_err(StateFileError::Sqlite)?;
-    File::open(copy).and_then(|file| file.sync_all()).map_err(io)?;
-    schema::sync_directory(copy).map_err(io)?;
-    let (_, progress) = open_copy(copy).map_err(StateFileError::Unusable)?;
+    schema::make_private(snapshot).map_err(io)?;
+    source.execute("VACUUM INTO ?1", [snapshot.to_string_lossy()]).map_err(StateFileError::Sqlite)?;
+    File::open(snapshot).and_then(|file| file.sync_all()).map_err(io)?;
+    schema::sync_directory(snapshot).map_err(io)?;
+    let (_, progress) = open_snapshot(snapshot).map_err(StateFileError::Unusable)?;
     Ok(progress)
 }
 
 /// Opens a snapshot and reads its progress, without checking for corruption.
-fn open_copy(copy: &Path) -> Result<(Connection, Progress), OpenError> {
-    let connection = schema::open_reader(copy)?;
-    let progress = read_progress(copy, &connection)?;
+fn open_snapshot(snapshot: &Path) -> Result<(Connection, Progress), OpenError> {
+    let connection = schema::open_reader(snapshot)?;
+    let progress = read_progress(snapshot, &connection)?;
     Ok((connection, progress))
 }
 
@@ -194,34 +194,34 @@ pub(in crate::storage) fn read_progress(path: &Path, connection: &Connection) ->
 ///
 /// # Errors
 /// [`OpenError`] if the snapshot is incomplete, has a format that this build does not know, or cannot be read.
-pub fn check(copy: &Path) -> Result<Progress, OpenError> {
-    check_open(copy, &schema::open_reader(copy)?)
+pub fn check(snapshot: &Path) -> Result<Progress, OpenError> {
+    check_open(snapshot, &schema::open_reader(snapshot)?)
 }
 
 /// As [`check`], over an open connection.
-pub(in crate::storage) fn check_open(copy: &Path, source: &Connection) -> Result<Progress, OpenError> {
-    let progress = read_progress(copy, source)?;
-    progress.check_cluster_version(copy)?;
+pub(in crate::storage) fn check_open(snapshot: &Path, source: &Connection) -> Result<Progress, OpenError> {
+    let progress = read_progress(snapshot, source)?;
+    progress.check_cluster_version(snapshot)?;
     // The state hash does not cover triggers and views, and they would run with every write.
     let foreign = "SELECT count(*) FROM sqlite_schema WHERE type IN ('trigger', 'view')";
     let foreign: u32 =
-        source.query_row(foreign, [], |row| row.get(0)).map_err(|error| OpenError::from_sqlite(copy, error))?;
+        source.query_row(foreign, [], |row| row.get(0)).map_err(|error| OpenError::from_sqlite(snapshot, error))?;
     if foreign > 0 {
         let detail = "it holds a trigger or a view, which no release makes".to_owned();
-        return Err(OpenError::Damaged { path: copy.to_owned(), detail });
+        return Err(OpenError::Damaged { path: snapshot.to_owned(), detail });
     }
     let report: String = source
         .query_row("PRAGMA quick_check(1)", [], |row| row.get(0))
-        .map_err(|error| OpenError::from_sqlite(copy, error))?;
+        .map_err(|error| OpenError::from_sqlite(snapshot, error))?;
     match report.as_str() {
         "ok" => Ok(progress),
-        _ => Err(OpenError::Damaged { path: copy.to_owned(), detail: report }),
+        _ => Err(OpenError::Damaged { path: snapshot.to_owned(), detail: report }),
     }
 }
 
-/// Replaces the content of `live` by that of `copy`, which must have been checked.
-pub(in crate::storage) fn install(live: &mut Connection, path: &Path, copy: &Path) -> Result<(), StateFileError> {
-    let (source, _) = open_copy(copy).map_err(StateFileError::Unusable)?;
+/// Replaces the content of `live` by that of `snapshot`, which must have been checked.
+pub(in crate::storage) fn install(live: &mut Connection, path: &Path, snapshot: &Path) -> Result<(), StateFileError> {
+    let (source, _) = open_snapshot(snapshot).map_err(StateFileError::Unusable)?;
     live.busy_timeout(LOCK_TIMEOUT).map_err(StateFileError::Sqlite)?;
     {
         let backup = Backup::new(&source, live).map_err(StateFileError::Sqlite)?;

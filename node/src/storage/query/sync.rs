@@ -99,7 +99,7 @@ pub struct SyncChunk {
     /// Tombstones by ascending change number, including those of messages that the device never received.
     pub deleted: Vec<Deletion>,
     /// Receipts that have advanced.
-    pub marks: Vec<ChangedReceipts>,
+    pub receipts: Vec<ChangedReceipts>,
     /// Other people with a new nickname or a deleted account.
     pub people: Vec<Person>,
     /// The user's own account, if it may have changed.
@@ -278,8 +278,9 @@ impl StateReader {
             params![sql(user), sql(above)],
             |row| {
                 let (conversation, user) = (u64_at(row, 1)?, u64_at(row, 2)?);
-                let marks = ChangedReceipts { conversation, user, delivered: u64_at(row, 3)?, read: u64_at(row, 4)? };
-                Ok((u64_at(row, 0)?, Item::Receipts(marks)))
+                let receipts =
+                    ChangedReceipts { conversation, user, delivered: u64_at(row, 3)?, read: u64_at(row, 4)? };
+                Ok((u64_at(row, 0)?, Item::Receipts(receipts)))
             },
         )
     }
@@ -351,7 +352,7 @@ impl SyncChunk {
             conversations: Vec::new(),
             messages: Vec::new(),
             deleted: Vec::new(),
-            marks: Vec::new(),
+            receipts: Vec::new(),
             people: Vec::new(),
             account: None,
             records: Vec::new(),
@@ -405,7 +406,7 @@ impl Chunk {
             Item::Deleted { conversation, number } => {
                 self.out.deleted.push(Deletion { id: change, conversation, number });
             }
-            Item::Receipts(marks) => self.out.marks.push(marks),
+            Item::Receipts(receipts) => self.out.receipts.push(receipts),
             Item::Person(user) => {
                 if let Some(person) = reader.person(user)? {
                     self.content += person.username.len() + person.nickname.len();

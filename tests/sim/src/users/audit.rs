@@ -116,7 +116,7 @@ impl AccountState {
             let receipts = summary.members.iter().map(|(person, receipts)| (person.user, *receipts)).collect();
             let (here, there) =
                 ((talk.last_number, shown.unread(id), &talk.members), (summary.last_number, summary.unread, &receipts));
-            ensure!(here == there, "last number, unread count and marks of {id} are {here:?}, not {there:?}");
+            ensure!(here == there, "last number, unread count and receipts of {id} are {here:?}, not {there:?}");
             for number in 1..=summary.last_number {
                 let here = talk.messages.get(&number).filter(|message| !message.deleted);
                 let may_lack = here.is_none() && !talk.spans.covers(number, number);

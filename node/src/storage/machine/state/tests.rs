@@ -96,8 +96,8 @@ fn checkpoint_is_durable_despite_a_concurrent_reader() {
 #[test]
 fn snapshot_is_consistent_and_installs_over_another_state() {
     let (directory, path, source) = with_messages();
-    let copy = directory.path().join("copy.db");
-    assert_eq!(write_snapshot(&path, &copy).unwrap(), source.db.progress);
+    let snapshot = directory.path().join("snapshot.db");
+    assert_eq!(write_snapshot(&path, &snapshot).unwrap(), source.db.progress);
 
     let other_path = directory.path().join("other.db");
     let mut other = Machine::on(StateDb::open(&other_path).unwrap());
@@ -106,9 +106,9 @@ fn snapshot_is_consistent_and_installs_over_another_state() {
     let mut checkpointer = Checkpointer::open(&other_path).unwrap();
     assert!(reader.account("zoe").unwrap().is_some());
 
-    let copied = std::fs::read(&copy).unwrap();
-    other.db.install(&copy).unwrap();
-    assert_eq!(std::fs::read(&copy).unwrap(), copied);
+    let written = std::fs::read(&snapshot).unwrap();
+    other.db.install(&snapshot).unwrap();
+    assert_eq!(std::fs::read(&snapshot).unwrap(), written);
     assert_eq!(other.db.applied(), source.db.applied());
     assert_eq!(other.db.membership(), source.db.membership());
     assert_eq!(other.db.state_hash(), source.db.state_hash());
@@ -131,8 +131,8 @@ fn snapshot_is_consistent_and_installs_over_another_state() {
 #[test]
 fn read_transaction_is_isolated_from_a_snapshot_install() {
     let (directory, path, _) = with_messages();
-    let copy = directory.path().join("copy.db");
-    write_snapshot(&path, &copy).unwrap();
+    let snapshot = directory.path().join("snapshot.db");
+    write_snapshot(&path, &snapshot).unwrap();
     let other_path = directory.path().join("other.db");
     let mut other = Machine::on(StateDb::open(&other_path).unwrap());
     other.signup("zoe");
@@ -140,7 +140,7 @@ fn read_transaction_is_isolated_from_a_snapshot_install() {
     reader
         .snapshot(|reader| {
             assert!(reader.account("zoe")?.is_some());
-            other.db.install(&copy).unwrap();
+            other.db.install(&snapshot).unwrap();
             assert!(reader.account("zoe")?.is_some());
             Ok(())
         })
@@ -155,9 +155,9 @@ fn snapshot_contains_no_deleted_text() {
     let secret = "a text that shall be gone";
     machine.write(1, ops::send(Chat::Legacy("alice_bob"), secret));
     machine.write(1, ops::delete(Chat::Legacy("alice_bob"), vec![4]));
-    let copy = directory.path().join("copy.db");
-    write_snapshot(&path, &copy).unwrap();
-    let bytes = std::fs::read(&copy).unwrap();
+    let snapshot = directory.path().join("snapshot.db");
+    write_snapshot(&path, &snapshot).unwrap();
+    let bytes = std::fs::read(&snapshot).unwrap();
     assert!(!bytes.windows(secret.len()).any(|window| window == secret.as_bytes()));
     assert!(bytes.windows(5).any(|window| window == b"three"));
 }
@@ -166,9 +166,9 @@ fn snapshot_contains_no_deleted_text() {
 fn invalid_snapshot_is_rejected_and_changes_nothing() {
     let (directory, path, mut machine) = with_messages();
     let before = machine.db.state_hash();
-    let copy = directory.path().join("copy.db");
-    write_snapshot(&path, &copy).unwrap();
-    let bytes = std::fs::read(&copy).unwrap();
+    let snapshot = directory.path().join("snapshot.db");
+    write_snapshot(&path, &snapshot).unwrap();
+    let bytes = std::fs::read(&snapshot).unwrap();
     let bad = directory.path().join("bad.db");
 
     let mut damaged = bytes.clone();

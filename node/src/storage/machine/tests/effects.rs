@@ -44,7 +44,7 @@ fn every_change_is_reported_to_its_audience() {
     let (mut m, reports, audience) = watched(StateDb::in_memory());
     [ALICE, BOB, CAROL].iter().for_each(|user| audience.enter(*user));
     let both = vec![ALICE, BOB];
-    let marks = |delivered, read| EffectKind::Receipts { conversation: 1, user: BOB, delivered, read };
+    let receipts = |delivered, read| EffectKind::Receipts { conversation: 1, user: BOB, delivered, read };
     let text = |text: &str, number, seq, time_ms| EffectKind::Message {
         conversation: 1,
         number,
@@ -75,9 +75,9 @@ fn every_change_is_reported_to_its_audience() {
             ops::delete(Chat::Id(1), vec![1]),
             vec![(4, both.clone(), EffectKind::Deleted { conversation: 1, number: 1 })],
         ),
-        (BOB, ops::mark(1, 1, 1), vec![(5, both.clone(), marks(1, 1))]),
-        (BOB, ops::mark(1, 2, 0), vec![(6, both.clone(), marks(2, 1))]),
-        (BOB, ops::clear(1, 2), vec![(7, both.clone(), marks(2, 2)), (8, vec![BOB], cleared)]),
+        (BOB, ops::mark(1, 1, 1), vec![(5, both.clone(), receipts(1, 1))]),
+        (BOB, ops::mark(1, 2, 0), vec![(6, both.clone(), receipts(2, 1))]),
+        (BOB, ops::clear(1, 2), vec![(7, both.clone(), receipts(2, 2)), (8, vec![BOB], cleared)]),
         (BOB, ops::nickname("Bobby"), vec![(9, both.clone(), EffectKind::Person { user: BOB })]),
         (BOB, ops::view_limit(3), vec![(10, vec![BOB], EffectKind::Account { user: BOB })]),
         (
@@ -141,9 +141,9 @@ fn snapshot_install_is_reported() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name);
     let source = Machine::on(StateDb::open(&path("source.db")).unwrap());
-    write_snapshot(&path("source.db"), &path("copy.db")).unwrap();
+    write_snapshot(&path("source.db"), &path("snapshot.db")).unwrap();
     drop(source);
     let (mut m, reports, _audience) = watched(StateDb::open(&path("state.db")).unwrap());
-    m.db.install(&path("copy.db")).unwrap();
+    m.db.install(&path("snapshot.db")).unwrap();
     assert_eq!(*reports.lock().unwrap(), [Applied::Replaced]);
 }

@@ -48,8 +48,8 @@ impl DeviceData {
         let cleared = view.cleared;
         view.messages.retain(|number, _| *number > cleared);
         for member in &summary.members {
-            let marks = view.members.entry(member.person.user).or_default();
-            *marks = (marks.0.max(member.delivered), marks.1.max(member.read));
+            let receipts = view.members.entry(member.person.user).or_default();
+            *receipts = (receipts.0.max(member.delivered), receipts.1.max(member.read));
         }
         summary.members.iter().for_each(|member| self.person(&member.person));
     }
@@ -60,10 +60,10 @@ impl DeviceData {
         }
     }
 
-    fn marks(&mut self, conversation: u64, user: u64, delivered: u64, read: u64) {
+    fn receipts(&mut self, conversation: u64, user: u64, delivered: u64, read: u64) {
         let view = self.conversations.get_mut(&conversation).expect("a conversation is sent before its receipts");
-        let marks = view.members.entry(user).or_default();
-        *marks = (marks.0.max(delivered), marks.1.max(read));
+        let receipts = view.members.entry(user).or_default();
+        *receipts = (receipts.0.max(delivered), receipts.1.max(read));
     }
 
     fn message(&mut self, conversation: u64, number: u64, stored: (u64, u64, String)) {
@@ -95,8 +95,8 @@ impl DeviceData {
         for deletion in &chunk.deleted {
             self.deleted(deletion.conversation, deletion.number);
         }
-        for marks in &chunk.marks {
-            self.marks(marks.conversation, marks.user, marks.delivered, marks.read);
+        for receipts in &chunk.receipts {
+            self.receipts(receipts.conversation, receipts.user, receipts.delivered, receipts.read);
         }
         for person in &chunk.people {
             self.person(person);
@@ -122,7 +122,7 @@ impl DeviceData {
             }
             EffectKind::Deleted { conversation, number } => self.deleted(*conversation, *number),
             EffectKind::Receipts { conversation, user, delivered, read } => {
-                self.marks(*conversation, *user, *delivered, *read);
+                self.receipts(*conversation, *user, *delivered, *read);
             }
             EffectKind::Cleared { conversation, user, upto } => {
                 assert_eq!(*user, ME, "only the user's own view is sent");
