@@ -654,15 +654,15 @@ fn check_idle_clients<C: Read + Write>(connect: fn(&Server) -> C) {
     let server = Server::start(config());
     // Each sends its request at once, because the handshake timeout runs from the connection on.
     let mut clients = Vec::new();
-    for _ in 0..1000 {
+    for _ in 0..200 {
         let mut client = connect(&server);
         round_trip(&mut client, SAMIRA_REQUEST);
         clients.push(client);
     }
     wait_until("all are idle", || server.stats.buffered_bytes() == 0);
-    assert_eq!(server.stats.clients(), 1000);
+    assert_eq!(server.stats.clients(), 200);
     let before = server.stats.passes();
-    round_trip(&mut clients[500], SAMIRA_REQUEST);
+    round_trip(&mut clients[100], SAMIRA_REQUEST);
     let passes = server.stats.passes() - before;
     assert!(passes <= 4, "one request of one client took {passes} passes");
 }

@@ -33,7 +33,6 @@ use crate::fairness::network::Network;
 use crate::limits::{AUTH_FAILURE_DELAY, PASSWORD_WAIT_MAX};
 use crate::service::auth::login_throttle::LoginAttempt;
 use crate::storage::lower_thread_priority;
-use crate::tunables::tunables;
 
 /// Passwords that wait to be hashed, at a few KiB each. [`PASSWORD_WAIT_MAX`] is the usual limit: this one is far
 /// higher, so that a flood from one address cannot refuse others at that address a place in the queue.
@@ -46,8 +45,11 @@ const PASSWORDS_PER_CONNECTION_MAX: usize = 8;
 /// Niceness of the thread that hashes passwords. Somebody who logs in waits a tenth of a second in any case.
 const PASSWORD_NICE: i32 = 7;
 
-/// Highest cost of a stored hash, in the same units. No release has made a more expensive one.
-const COST_MAX: (u32, u32, u32) = (64 * 1024, 16, 4);
+/// Cost of an Argon2id hash: memory in KiB, passes, and lanes.
+type Cost = (u32, u32, u32);
+
+/// Highest cost of a stored hash. No release has made a more expensive one.
+const COST_MAX: Cost = (64 * 1024, 16, 4);
 
 /// Blocks of 1 KiB that are reserved for a hash, more than it needs. Unused blocks are never touched and cost no
 /// memory.
@@ -55,11 +57,6 @@ const COST_MAX: (u32, u32, u32) = (64 * 1024, 16, 4);
 /// Allocators map an area of this size separately (glibc: always above 32 MiB), and return it to the system when it is
 /// dropped. A smaller area would stay with the process for good.
 const RESERVED_BLOCKS: usize = 33 * 1024;
-
-/// Hash that fits no password, with the same cost as real ones. An unknown name is checked against it, so that the time
-/// does not reveal that the name is unknown.
-const DUMMY_HASH: &str =
-    "$argon2id$v=19$m=9216,t=4,p=1$bm9ib2R5IGlzIG5hbWVk$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 
 /// Error text for a password that [`is_digest`] refuses.
 pub(in crate::service) const NO_DIGEST: &str = "a password is sent as 64 lowercase hexadecimal digits: the SHA-256 of its UTF-8 text in \
@@ -227,14 +224,14 @@ impl fmt::Debug for Passwords {
 }
 
 impl Passwords {
-    /// Starts the thread. An idle thread sleeps in the kernel and holds no memory for hashing.
+    /// Starts the thread, which makes new hashes at `cost`. While idle it holds no memory for hashing.
     ///
     /// # Errors
     /// The thread cannot be started.
-    pub(in crate::service) fn start(clock: Clock, entropy: Entropy) -> io::Result<Passwords> {
+    pub(in crate::service) fn start(clock: Clock, entropy: Entropy, cost: Cost) -> io::Result<Passwords> {
         let queue = Arc::new(Queue::default());
         let served = Arc::clone(&queue);
-        thread::Builder::new().name("password".into()).spawn(move || serve(&served, entropy))?;
+        thread::Builder::new().name("password".into()).spawn(move || serve(&served, entropy, cost))?;
         Ok(Passwords { clock, handle: Arc::new(Handle(queue)), requester: Requester::NODE })
     }
 
@@ -329,9 +326,9 @@ impl Passwords {
     }
 }
 
-fn serve(queue: &Queue, entropy: Entropy) {
+fn serve(queue: &Queue, entropy: Entropy, cost: Cost) {
     lower_thread_priority(PASSWORD_NICE);
-    let mut hasher = Hasher { entropy, memory: Vec::new() };
+    let mut hasher = Hasher { entropy, cost, memory: Vec::new() };
     let mut state = queue.lock();
     loop {
         if let Some(job) = state.next() {
@@ -350,13 +347,18 @@ fn serve(queue: &Queue, entropy: Entropy) {
 /// Argon2id with its working memory, which is kept from one hash to the next while jobs wait.
 struct Hasher {
     entropy: Entropy,
+    cost: Cost,
     memory: Vec<Block>,
 }
 
 impl Hasher {
+    fn params(&self) -> Option<Params> {
+        let (memory, passes, lanes) = self.cost;
+        Params::new(memory, passes, lanes, None).ok()
+    }
+
     fn hash(&mut self, password: &str) -> Option<String> {
-        let (memory, passes, lanes) = tunables().password_cost;
-        let params = Params::new(memory, passes, lanes, None).ok()?;
+        let params = self.params()?;
         let salt = self.entropy.bytes::<16>().ok()?;
         let output = self.derive(&params, password, &salt)?;
         let hash = PasswordHash {
@@ -379,8 +381,12 @@ impl Hasher {
         if !attempt.delay().is_zero() {
             return Ok(None);
         }
-        let fits = self.verify(password, hash.unwrap_or(DUMMY_HASH)).ok_or(PasswordError::Failed)?;
-        let right = fits && hash.is_some();
+        let right = match hash {
+            Some(hash) => self.verify(password, hash),
+            // The password is hashed anyway, so that the time does not reveal that the name is unknown.
+            None => self.params().and_then(|params| self.derive(&params, password, &[0; 16])).map(|_| false),
+        };
+        let right = right.ok_or(PasswordError::Failed)?;
         if !right {
             attempt.was_wrong();
         }
@@ -424,6 +430,12 @@ mod tests {
     use super::*;
     use crate::service::auth::login_throttle::{AccountHash, AttemptSource, LoginThrottle};
 
+    const COST: Cost = crate::tunables::Tunables::DEFAULT.password_cost;
+
+    fn start() -> Passwords {
+        Passwords::start(Clock::system(), Entropy::system(), COST).unwrap()
+    }
+
     fn attempt() -> LoginAttempt {
         LoginThrottle::new(Clock::system(), Entropy::system())
             .attempt(AccountHash::of("alice"), AttemptSource { origin: Origin::NODE, device: 0 })
@@ -444,7 +456,7 @@ mod tests {
 
     #[tokio::test]
     async fn passwords_are_zeroized() {
-        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        let passwords = start();
         let digest = "0123456789abcdef".repeat(4);
         let at = digest.as_ptr().addr() as u64;
         let memory = std::fs::File::open("/proc/self/mem").unwrap();
@@ -460,7 +472,7 @@ mod tests {
 
     #[tokio::test]
     async fn only_the_right_password_verifies() {
-        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        let passwords = start();
         let hash = passwords.hash("secret".into()).await.unwrap();
         assert!(hash.starts_with("$argon2id$v=19$m=9216,t=4,p=1$"), "{hash}");
         assert_ne!(hash, passwords.hash("secret".into()).await.unwrap(), "salts differ");
@@ -480,7 +492,7 @@ mod tests {
 
     /// Returns the order in which the thread does jobs that were queued while it was busy.
     fn order(ask: impl FnOnce(&dyn Fn(u64, Requester))) -> Vec<u64> {
-        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        let passwords = start();
         let queue = &passwords.handle.0;
         let free = kept_busy(queue);
         let (order, done) = std::sync::mpsc::channel();
@@ -552,7 +564,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_job_that_has_not_begun_by_its_deadline_is_dropped() {
-        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        let passwords = start();
         let _free = kept_busy(&passwords.handle.0);
         let answer = passwords.run(&Requester::NODE, passwords.clock.now(), |_| Ok(())).await;
         assert_eq!(answer, Err(PasswordError::Busy));
@@ -561,7 +573,7 @@ mod tests {
 
     #[test]
     fn hashes_are_compatible_with_the_argon2_crate() {
-        let mut hasher = Hasher { entropy: Entropy::system(), memory: Vec::new() };
+        let mut hasher = Hasher { entropy: Entropy::system(), cost: COST, memory: Vec::new() };
         let ours = hasher.hash("secret").unwrap();
         let library = Argon2::default();
         assert_eq!(library.verify_password(b"secret", &PasswordHash::new(&ours).unwrap()), Ok(()));
@@ -577,20 +589,15 @@ mod tests {
     }
 
     #[test]
-    fn dummy_hash_costs_as_much_as_a_real_one() {
-        let parsed = PasswordHash::new(DUMMY_HASH).unwrap();
-        let params = Params::try_from(&parsed).unwrap();
-        assert_eq!((params.m_cost(), params.t_cost(), params.p_cost()), tunables().password_cost);
-        assert_eq!(parsed.hash.unwrap().len(), Params::DEFAULT_OUTPUT_LEN);
-        assert_eq!(
-            Hasher { entropy: Entropy::system(), memory: Vec::new() }.verify("anything", DUMMY_HASH),
-            Some(false)
-        );
+    fn unknown_name_costs_as_much_as_a_real_one() {
+        let mut hasher = Hasher { entropy: Entropy::system(), cost: COST, memory: Vec::new() };
+        assert_eq!(hasher.check(&attempt(), "anything", None), Ok(Some(false)));
+        assert_eq!(hasher.memory.len(), COST.0 as usize, "one block for each KiB");
     }
 
     #[tokio::test]
     async fn concurrent_attempts_do_not_bypass_login_throttling() {
-        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        let passwords = start();
         // The clock of the throttle stands still, and clients that have left do not wait for it.
         let (login_throttle, passwords) =
             (LoginThrottle::new(Clock::manual(0), Entropy::system()), passwords.while_connected(&Arc::new(())));
@@ -608,7 +615,7 @@ mod tests {
 
     #[tokio::test]
     async fn full_queue_returns_busy() {
-        let passwords = Passwords::start(Clock::system(), Entropy::system()).unwrap();
+        let passwords = start();
         let queue = &passwords.handle.0;
         let _free = kept_busy(queue);
         for _ in 0..PASSWORDS_PER_CONNECTION_MAX {

@@ -183,7 +183,8 @@ mod tests {
         let per_transaction = frames / TRANSACTIONS;
         // The last transaction looks like a torn one. Damage in the one before it is found.
         let durable = HEADER_BYTES + (frames - 2 * per_transaction - 1) * frame;
-        for at in (0..HEADER_BYTES).chain((HEADER_BYTES..durable).step_by(31)) {
+        let headers = (HEADER_BYTES..durable).step_by(frame).flat_map(|at| (at..at + FRAME_HEADER_BYTES).step_by(4));
+        for at in (0..HEADER_BYTES).chain(headers).chain((HEADER_BYTES..durable).step_by(509)) {
             let mut damaged = wal.clone();
             damaged[at] ^= 0x10;
             assert!(scan(&damaged[..]).unwrap().is_some(), "bit {at} of {durable} was flipped");

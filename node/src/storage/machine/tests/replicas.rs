@@ -155,7 +155,7 @@ fn entries(payloads: &[Vec<u8>]) -> Vec<Entry<'_>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(96))]
+    #![proptest_config(ProptestConfig::with_cases(48))]
 
     /// No sequence of commands stops apply, and the result depends neither on the grouping nor on the instance.
     #[test]

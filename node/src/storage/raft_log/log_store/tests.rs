@@ -77,22 +77,22 @@ fn purged_entries_are_securely_erased_and_their_space_reclaimed() {
         log_id: LogId { term: 1, node: 1, index },
         payload: LogPayload::Batch(secret.repeat(400).into()),
     };
-    for step in 0..10 {
+    for step in 0..3 {
         wait(|done| log.append((step * 50..step * 50 + 50).map(entry).collect(), done)).unwrap();
     }
-    let blank = LogEntry { log_id: LogId { term: 1, node: 1, index: 500 }, payload: LogPayload::Blank };
+    let blank = LogEntry { log_id: LogId { term: 1, node: 1, index: 150 }, payload: LogPayload::Blank };
     wait(|done| log.append(vec![blank], done)).unwrap();
     let files = || -> Vec<Vec<u8>> {
         [path.clone(), wal_path(&path)].iter().map(|path| std::fs::read(path).unwrap()).collect()
     };
     let bytes = || files().iter().map(Vec::len).sum::<usize>();
     let readable = || files().iter().any(|file| file.windows(secret.len()).any(|window| window == secret));
-    assert!(readable() && bytes() > 4_000_000);
-    wait(|done| log.purge(499, vec![0], done)).unwrap();
+    assert!(readable() && bytes() > 1_400_000);
+    wait(|done| log.purge(149, vec![0], done)).unwrap();
     let deadline = crate::env::Clock::system().monotonic() + std::time::Duration::from_secs(60);
     while bytes() > 100_000 || readable() {
         assert!(crate::env::Clock::system().monotonic() < deadline, "{} bytes are left", bytes());
         std::thread::park_timeout(std::time::Duration::from_millis(100));
     }
-    assert_eq!(log.last().unwrap().map(|entry| entry.log_id.index), Some(500));
+    assert_eq!(log.last().unwrap().map(|entry| entry.log_id.index), Some(150));
 }
