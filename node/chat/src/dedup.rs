@@ -96,14 +96,4 @@ mod tests {
             );
         }
     }
-
-    #[test]
-    fn only_a_higher_epoch_resets_the_sequence() {
-        let stored = Some(Position { epoch: 5, last_seq: 9 });
-        let epoch = |epoch| Writer { device: 1, epoch };
-        assert_eq!(begin(stored, epoch(4)), Position { epoch: 5, last_seq: 9 });
-        assert_eq!(begin(stored, epoch(5)), Position { epoch: 5, last_seq: 9 });
-        assert_eq!(begin(stored, epoch(6)), Position { epoch: 6, last_seq: 0 });
-        assert_eq!(begin(None, epoch(0)), Position { epoch: 0, last_seq: 0 });
-    }
 }

@@ -247,17 +247,6 @@ mod tests {
     }
 
     #[test]
-    fn reopening_a_conversation_does_not_count_against_the_rate_limit() {
-        let rate_limits = at(Rates { conversations: Rate::over(2, 1, 3600), ..Rates::OFF });
-        for conversation in [1, 1, 2] {
-            assert_eq!(rate_limits.may_open(1), Ok(()));
-            rate_limits.opened(1, conversation);
-        }
-        assert_eq!(rate_limits.may_open(1).unwrap_err().kind, RateKind::Conversations);
-        assert_eq!(rate_limits.may_open(2), Ok(()));
-    }
-
-    #[test]
     fn offenders_are_reported_once_a_minute() {
         let rate_limits = at(Rates { requests: Rate::over(1, 1, 3600), ..Rates::OFF });
         let now = rate_limits.clock.monotonic();

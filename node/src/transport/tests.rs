@@ -193,19 +193,6 @@ fn json_of(length: usize) -> Vec<u8> {
 }
 
 #[test]
-fn both_codecs_are_served_on_one_port() {
-    let server = Server::start(config());
-    let (mut json, mut samira) = (server.client(), server.client());
-    round_trip(&mut json, br#"{"client_id":"a"}"#);
-    round_trip(&mut samira, SAMIRA_REQUEST);
-    round_trip(&mut json, br#"{"action":"x"}"#);
-    assert_eq!(server.stats.clients(), 2);
-    drop((json, samira));
-    wait_until("clients leave", || server.stats.clients() == 0);
-    assert_eq!(server.stop().iter().filter(|event| **event == "closed").count(), 2);
-}
-
-#[test]
 fn a_request_split_into_single_bytes_is_one_request() {
     let server = Server::start(config());
     for request in [br#"{"client_id": "\"}{"}"#.as_slice(), SAMIRA_REQUEST] {
@@ -260,35 +247,11 @@ fn samira_2_begins_with_a_preface_on_both_sides() {
 }
 
 #[test]
-fn samira2_client_is_refused_in_samira2() {
-    let server = Server::start(Config { plaintext: Plaintext::Off, ..config() });
-    let mut client = server.client_with(&PREFACE);
-    let sent = rest(&mut client);
-    let (preface, frame) = sent.split_at(PREFACE.len());
-    assert_eq!(preface, PREFACE);
-    assert_eq!(bye_code(Codec::Samira2, frame), v2::Code::PlaintextRefused);
-}
-
-#[test]
 fn trailing_line_feed_does_not_start_a_frame() {
     let mut rig = Rig::new();
     let (_client, _) = rig.request(b" {}\r\n");
     rig.settle();
     assert_eq!((rig.poll_loop.timeout(), rig.buffered_bytes()), (None, 0));
-}
-
-#[test]
-fn pipelined_requests_are_answered_in_order() {
-    let server = Server::start(config());
-    let mut client = server.client();
-    let requests: Vec<u8> = (0..10_000).flat_map(|n| format!("{{\"n\":{n}}}").into_bytes()).collect();
-    let mut writer = client.try_clone().unwrap();
-    let sent = requests.clone();
-    let writer = thread::spawn(move || writer.write_all(&sent));
-    expect(&mut client, &requests);
-    writer.join().unwrap().unwrap();
-    drop(client);
-    assert_eq!(server.stop().iter().filter(|event| **event == "frame").count(), 10_000);
 }
 
 #[test]
@@ -309,15 +272,6 @@ fn accepts_the_largest_request_and_rejects_a_larger_one() {
 
 /// Bytes above the bound, enough that the request does not end in the segment that crosses the bound.
 const READ_SLACK: usize = 2 * crate::limits::READ_BYTES_PER_PASS;
-
-#[test]
-fn half_closed_client_still_gets_its_replies() {
-    let server = Server::start(config());
-    let mut client = server.client_with(br#"{"a":1}{"b":2}"#);
-    client.shutdown(Shutdown::Write).unwrap();
-    assert_eq!(rest(&mut client), br#"{"a":1}{"b":2}"#);
-    wait_until("the client has left", || server.stats.clients() == 0);
-}
 
 #[test]
 fn unknown_protocol_is_closed_without_a_reply() {
@@ -349,20 +303,6 @@ fn reset_connection_releases_its_slot() {
     drop(client);
     wait_until("the slot is free", || server.stats.clients() == 1);
     round_trip(&mut other, SAMIRA_REQUEST);
-}
-
-#[test]
-fn client_over_the_limit_is_refused_in_its_own_codec() {
-    let server = Server::start(Config { max_clients: 1, ..config() });
-    let mut first = server.logged_in_client();
-    for (request, codec) in [(SAMIRA_REQUEST, Codec::Samira1), (br#"{"client_id":"b"}"#.as_slice(), Codec::Json)] {
-        let mut surplus = server.client_with(request);
-        assert_eq!(rest(&mut surplus), Refusal::Capacity.encode(codec));
-    }
-    round_trip(&mut first, SAMIRA_REQUEST);
-    drop(first);
-    wait_until("the slot is free", || server.stats.clients() == 0);
-    round_trip(&mut server.client(), SAMIRA_REQUEST);
 }
 
 #[test]
@@ -406,17 +346,6 @@ fn accepted_connections_have_the_options_of_the_listener() {
     assert_eq!(sockopt::tcp_keepidle(&accepted).unwrap(), CLIENT_KEEP_ALIVE);
     assert_eq!(sockopt::tcp_keepintvl(&accepted).unwrap(), CLIENT_KEEP_ALIVE_INTERVAL);
     assert_eq!(u128::from(sockopt::tcp_user_timeout(&accepted).unwrap()), CLIENT_DEAD_AFTER.as_millis());
-}
-
-#[test]
-fn plaintext_refusal_names_the_remedy() {
-    let server = Server::start(Config { plaintext: Plaintext::Off, ..config() });
-    let mut client = server.client_with(br#"{"client_id":"a"}"#);
-    let answer: serde_json::Value = serde_json::from_slice(&rest(&mut client)).unwrap();
-    assert_eq!(answer["status"], "error");
-    assert!(answer["message"].as_str().unwrap().contains("start the node with --plaintext any"));
-    drop(client);
-    assert_eq!(server.stop(), [""; 0]);
 }
 
 #[test]

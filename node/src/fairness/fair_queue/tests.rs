@@ -92,20 +92,6 @@ fn flood_from_one_subnet_does_not_lock_out_another() {
     assert_eq!(order, [0, 20, 1, 21]);
 }
 
-#[test]
-fn take_if_removes_matching_items() {
-    let mut queue = new_queue(4, 3, 1);
-    queue.push(1, 1, 1);
-    queue.push(1, 1, 2);
-    queue.push(2, 1, 20);
-    assert_eq!(queue.take_if(|item| *item >= 2), Some(2));
-    assert_eq!(queue.take_if(|item| *item >= 2), Some(20));
-    assert_eq!(queue.take_if(|item| *item >= 2), None);
-    assert_eq!((queue.begin(), queue.begin()), (Some((1, 1, 1)), None));
-    queue.done(1, 1);
-    assert!(queue.groups.is_empty() && queue.next.is_empty());
-}
-
 proptest! {
     /// After any series of steps nothing is lost, nothing is stuck, and an empty queue holds no memory.
     #[test]

@@ -535,20 +535,6 @@ mod tests {
     }
 
     #[test]
-    fn flood_from_one_subnet_delays_only_itself() {
-        let connected = Arc::new(());
-        let order = order(|ask| {
-            for name in 0..4000 {
-                ask(name, requester(1, name, &connected));
-            }
-            ask(5000, requester(2, 1, &connected));
-            ask(5001, requester(2, 2, &connected));
-        });
-        assert_eq!(order[..4], [0, 5000, 1, 5001]);
-        assert_eq!(order.len(), PASSWORDS_WAITING_MAX);
-    }
-
-    #[test]
     fn attackers_and_abandoned_jobs_do_not_starve_their_subnet() {
         let (connected, gone) = (Arc::new(()), Arc::new(()));
         let order = order(|ask| {

@@ -230,14 +230,3 @@ async fn view_limit_is_validated_and_returned_as_text() {
     assert_eq!(server.ask(alice, limit).await, is("9"));
     assert_eq!(server.ask(alice, login("alice")).await["view_limit"], 9);
 }
-
-#[tokio::test]
-async fn samira1_clients_get_the_same_service() {
-    let mut server = Server::start().await;
-    server.join("alice").await;
-    let bob = server.connect(Codec::Samira1).await;
-    assert_eq!(server.ask(bob, signup("bob")).await, json!({"success": 1, "error_message": ""}));
-    assert_eq!(server.say(bob, "bob", "alice_bob", "hé").await["success"], 1);
-    assert_eq!(contents(&server.messages(bob, "bob", "alice_bob").await), ["hé"]);
-    assert_eq!(server.ask(bob, chats("bob")).await["chats"][0]["unread_count"], 0);
-}

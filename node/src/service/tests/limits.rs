@@ -137,6 +137,7 @@ async fn oversized_text_is_truncated_at_a_character_boundary() {
     let samira = server.connect(Codec::Samira1).await;
     server.ask(samira, login("bob")).await;
     assert!(check(&server.messages(samira, "bob", "alice_bob").await) > 300);
+    assert_eq!(unread(&mut server, samira, "bob").await, 0);
 }
 
 #[tokio::test]

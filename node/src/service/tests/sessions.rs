@@ -29,7 +29,8 @@ async fn a_new_password_ends_every_session_with_its_next_request() {
         assert_eq!(server.ask(client, login("alice")).await["error_message"], "");
         sessions.push(client);
     }
-    assert_eq!(server.reader().devices(1).unwrap().len(), 1, "one device for all that are here");
+    let devices: Vec<_> = server.reader().devices(1).unwrap().into_iter().map(|device| device.name).collect();
+    assert_eq!(devices, ["legacy client at 127.0.0.1"], "one device for all that are here");
     server.elsewhere(&as_operator(1, ops::set_password("other")));
     let requests = [
         chats("alice"),
@@ -60,14 +61,6 @@ async fn in_flight_write_of_a_revoked_session_is_refused_on_apply() {
     server.release();
     assert_eq!(server.reply(alice).await, refused(ENDED));
     assert_eq!(server.say(alice, "alice", "alice_alice", "x").await, refused("Please log in first."));
-}
-
-#[tokio::test]
-async fn a_session_is_listed_with_its_address() {
-    let mut server = Server::start().await;
-    server.join("alice").await;
-    let devices = server.reader().devices(1).unwrap();
-    assert_eq!(devices.iter().map(|device| &*device.name).collect::<Vec<_>>(), ["legacy client at 127.0.0.1"]);
 }
 
 #[tokio::test]

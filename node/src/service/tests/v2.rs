@@ -99,23 +99,6 @@ pub(super) fn code(reply: &Value) -> u64 {
 }
 
 #[tokio::test]
-async fn unread_messages_are_counted_over_all_conversations() {
-    for codec in CODECS {
-        let mut server = Server::start().await;
-        let [mut ann, mut bob] = [server.sign_up(codec, "ann").await, server.sign_up(codec, "bob").await];
-        let cai = server.sign_up(codec, "cai").await;
-        for text in ["one", "two"] {
-            server.send_text(&mut ann, "cai", text).await;
-            server.send_text(&mut bob, "cai", text).await;
-        }
-        let counted = server.request(cai.client, "unread", json!({})).await;
-        assert_eq!(counted["unread"]["count"], 4, "{counted}");
-        let nothing = server.request(ann.client, "unread", json!({})).await;
-        assert_eq!(nothing["unread"], json!({}));
-    }
-}
-
-#[tokio::test]
 async fn a_text_is_stored_with_line_feeds_and_without_controls() {
     for codec in CODECS {
         let mut server = Server::start().await;

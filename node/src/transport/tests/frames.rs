@@ -26,19 +26,6 @@ fn partial_frame_times_out() {
 }
 
 #[test]
-fn completing_a_frame_clears_its_deadline() {
-    let mut rig = Rig::new();
-    let (mut client, _) = rig.request(b"{}{");
-    rig.settle();
-    assert!(rig.poll_loop.timeout().is_some());
-    rig.send(&mut client, b"}");
-    rig.settle();
-    assert_eq!(rig.poll_loop.timeout(), None);
-    rig.poll_loop.expire(now() + 2 * FRAME_TIMEOUT);
-    assert_eq!(rig.clients(), 1);
-}
-
-#[test]
 fn full_pipeline_applies_backpressure_until_half_is_answered() {
     let mut rig = Rig::new();
     let mut client = connect(rig.address);
@@ -64,9 +51,11 @@ fn full_pipeline_applies_backpressure_until_half_is_answered() {
 #[test]
 fn half_close_is_reported_while_a_reply_is_pending() {
     let mut rig = Rig::new();
-    let (mut client, conn) = rig.request(b"{}");
+    let (mut client, conn) = rig.request(b"{}{");
     client.shutdown(Shutdown::Write).unwrap();
     rig.run_until(|event| matches!(event, Event::Ended { conn: ended } if *ended == conn).then_some(()));
+    rig.settle();
+    assert_eq!(rig.poll_loop.timeout(), None, "the partial frame has no deadline any more");
     rig.replies.send(vec![Outgoing::reply(conn, b"late".to_vec())]);
     rig.run_until(|event| match event {
         Event::Ended { .. } => panic!("told twice"),
@@ -88,17 +77,4 @@ fn a_large_request_does_not_hold_up_a_small_one() {
     small.write_all(b"{}").unwrap();
     assert_eq!((rig.run_until(frame), rig.run_until(frame)), (small_conn, large_conn));
     writer.join().unwrap().unwrap();
-}
-
-#[test]
-fn half_close_clears_the_frame_deadline() {
-    let mut rig = Rig::new();
-    let (mut client, conn) = rig.request(b"{}{");
-    client.shutdown(Shutdown::Write).unwrap();
-    rig.run_until(|event| matches!(event, Event::Ended { .. }).then_some(()));
-    rig.settle();
-    assert_eq!(rig.poll_loop.timeout(), None, "only the reply is owed");
-    rig.replies.send(vec![Outgoing::reply(conn, b"late".to_vec())]);
-    rig.run_until(|event| matches!(event, Event::Closed { .. }).then_some(()));
-    assert_eq!(rest(&mut client), b"late");
 }

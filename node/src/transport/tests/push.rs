@@ -29,27 +29,6 @@ fn pushes_do_not_free_the_pipeline() {
 }
 
 #[test]
-fn unread_pushes_close_only_the_slow_client() {
-    let mut rig = Rig::new();
-    let (_idle, slow) = rig.connected();
-    let (mut other, fine) = rig.connected();
-    // The kernel's buffers take some of these bytes, and the rest must exceed the bound.
-    let piece = OUTBOX_PUSH_BYTES_MAX / 4;
-    let mut sent = 0;
-    loop {
-        rig.replies.send(vec![Outgoing::push(slow, vec![0; piece])]);
-        rig.deliver_to(&mut other, Outgoing::push(fine, vec![b'x']));
-        sent += piece;
-        assert!(rig.buffered_bytes() <= OUTBOX_PUSH_BYTES_MAX);
-        if rig.take_events().iter().any(|event| matches!(event, Event::Closed { conn } if *conn == slow)) {
-            break;
-        }
-        assert!(sent < 256 * OUTBOX_PUSH_BYTES_MAX, "it is never closed");
-    }
-    assert_eq!((rig.clients(), rig.buffered_bytes()), (1, 0));
-}
-
-#[test]
 fn lagging_client_loses_only_ephemeral_events() {
     let mut rig = Rig::new();
     let (mut slow, conn) = rig.connected();

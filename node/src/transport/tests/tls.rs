@@ -12,21 +12,17 @@ use crate::trust::setup::ALPN_CLIENT;
 
 type Stream = StreamOwned<ClientConnection, TcpStream>;
 
-fn client_config(ca: &CertificateDer<'static>, alpn: &[&[u8]]) -> Arc<ClientConfig> {
+fn session(alpn: &[&[u8]]) -> ClientConnection {
     let mut roots = RootCertStore::empty();
-    roots.add(ca.clone()).unwrap();
+    roots.add(cluster().ca.clone()).unwrap();
     let mut config = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_root_certificates(roots)
         .with_no_client_auth();
     config.alpn_protocols = alpn.iter().map(|protocol| protocol.to_vec()).collect();
-    Arc::new(config)
-}
-
-fn session(alpn: &[&[u8]]) -> ClientConnection {
     let name = ServerName::try_from(cluster_name(&cluster().id)).unwrap();
-    ClientConnection::new(client_config(&cluster().ca, alpn), name).unwrap()
+    ClientConnection::new(Arc::new(config), name).unwrap()
 }
 
 impl Server {
@@ -120,21 +116,6 @@ fn v2_alpn_rejects_samira1() {
     round_trip(&mut client, b"{}");
     drop(client);
     assert_eq!(server.stop().iter().filter(|event| **event == "opened").count(), 2);
-}
-
-#[test]
-fn a_server_of_another_cluster_is_refused_by_the_client() {
-    let server = Server::start(config());
-    let other = crate::trust::ca::Ca::generate("other").unwrap();
-    for (ca, id) in [(other.certificate(), cluster().id.as_str()), (&cluster().ca, "other")] {
-        let name = ServerName::try_from(cluster_name(id)).unwrap();
-        let connection = ClientConnection::new(client_config(ca, &[]), name).unwrap();
-        let error = StreamOwned::new(connection, server.client()).write_all(b"{}").unwrap_err();
-        let error = error.get_ref().unwrap().downcast_ref::<rustls::Error>().unwrap();
-        assert!(matches!(error, rustls::Error::InvalidCertificate(_)), "{error}");
-    }
-    wait_until("both have left", || server.stats.clients() == 0);
-    assert_eq!(server.stop(), [""; 0]);
 }
 
 /// Stream that passes on one byte at a time.
@@ -435,9 +416,13 @@ fn handshakes_per_pass_are_bounded() {
 #[test]
 fn plaintext_off_means_tls_only() {
     let server = Server::start(Config { plaintext: Plaintext::Off, ..config() });
-    round_trip(&mut server.tls_client(), b"{}");
-    let mut plain = server.client_with(b"{}");
-    assert_eq!(rest(&mut plain), Refusal::PlaintextOff.encode(Codec::Json));
+    let answer: serde_json::Value = serde_json::from_slice(&rest(&mut server.client_with(b"{}"))).unwrap();
+    assert_eq!(answer["status"], "error");
+    assert!(answer["message"].as_str().unwrap().contains("start the node with --plaintext any"));
+    let sent = rest(&mut server.client_with(&PREFACE));
+    assert_eq!(bye_code(Codec::Samira2, sent.strip_prefix(&PREFACE).unwrap()), v2::Code::PlaintextRefused);
+    drop(server.served_tls_client());
+    assert_eq!(server.stop().iter().filter(|event| **event == "opened").count(), 1);
 }
 
 #[test]

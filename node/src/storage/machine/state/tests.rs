@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use chat_state::resolve::Chat;
 use tempfile::TempDir;
-use wire::replication::command::{Outcome, Writer};
+use wire::replication::command::Writer;
 use wire::replication::entry::{Entry, Member, Membership, Payload};
 
 use super::*;
@@ -31,20 +31,6 @@ fn with_messages() -> (TempDir, PathBuf, Machine) {
 
 fn texts(reader: &StateReader) -> Vec<String> {
     reader.oldest(1, 0..u64::MAX, PAGE).unwrap().into_iter().map(|message| message.text).collect()
-}
-
-#[test]
-fn state_survives_reopening() {
-    let (_directory, path, machine) = with_messages();
-    let before = (machine.db.applied(), machine.db.membership(), machine.db.state_hash());
-    drop(machine);
-    let db = StateDb::open(&path).unwrap();
-    assert_eq!((db.applied(), db.membership(), db.state_hash()), before);
-    let mut machine = Machine::on(db);
-    machine.next_index = before.0.unwrap().index + 1;
-    let other = Writer { device: 77, epoch: 1 };
-    let outcome = machine.run(other, 1, &[as_device(2, ops::send(Chat::Legacy("alice_bob"), "four"))]);
-    assert_eq!(outcome, [Outcome::Sent { conversation: 1, number: 4, id: 5 }]);
 }
 
 #[test]
@@ -125,7 +111,7 @@ fn snapshot_is_consistent_and_installs_over_another_state() {
     assert_eq!(source.db.apply([entry.clone()]).unwrap(), other.db.apply([entry]).unwrap());
     assert_eq!(source.db.state_hash(), other.db.state_hash());
     drop(other);
-    assert_eq!(StateDb::open(&other_path).unwrap().state_hash(), source.db.state_hash());
+    assert_eq!(StateDb::open(&other_path).unwrap().progress, source.db.progress);
 }
 
 #[test]

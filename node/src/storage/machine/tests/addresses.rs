@@ -19,6 +19,7 @@ fn address_binding_lasts_until_it_expires() {
     assert_eq!(bind(&mut m, ALICE, HERE, 5000), Outcome::Done);
     assert_eq!(bind(&mut m, BOB, HERE, 1_000_000), Outcome::Done);
     assert_eq!(reader.bound_until(ALICE, &HERE).unwrap(), Some(until));
+    assert_eq!(bind(&mut m, ALICE, THERE, u64::MAX), Outcome::Refused(Refusal::Malformed), "its end overflows");
     assert_eq!(reader.bound_until(ALICE, &THERE).unwrap(), None);
 
     // A later login extends the permission, but one with an earlier end does not shorten it.
@@ -68,10 +69,4 @@ fn binding_that_expires_first_is_evicted() {
     // Renewing an existing binding evicts nothing.
     bind(&mut m, ALICE, address(0), 2_000_000);
     assert!(reader.bound_until(ALICE, &address(2)).unwrap().is_some());
-}
-
-#[test]
-fn rejects_a_duration_that_overflows() {
-    let (_directory, mut m, _) = two_accounts();
-    assert_eq!(bind(&mut m, ALICE, HERE, u64::MAX), Outcome::Refused(Refusal::Malformed));
 }

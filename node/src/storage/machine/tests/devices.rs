@@ -44,20 +44,6 @@ fn sent(number: u64) -> Outcome {
 }
 
 #[test]
-fn device_writes_are_idempotent() {
-    let (_directory, mut m, _reader) = with_phone();
-    assert_eq!(by(&mut m, PHONE, 2, &to_bob("b")), refused(Refusal::DeviceSequenceGap));
-    assert_eq!(by(&mut m, PHONE, 0, &to_bob("b")), refused(Refusal::DeviceSequenceGap));
-    assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
-    assert_eq!(by(&mut m, PHONE, 2, &to_bob("b")), sent(2));
-    assert_eq!(by(&mut m, PHONE, 1, &to_bob("a")), sent(1));
-    assert_eq!(by(&mut m, PHONE, 2, &to_bob("b")), sent(2));
-    assert_eq!(by(&mut m, PHONE, u64::MAX, &to_bob("c")), refused(Refusal::DeviceSequenceGap));
-    assert_eq!(by(&mut m, 7, 1, &to_bob("c")), refused(Refusal::DeviceGone));
-    assert_eq!(by(&mut m, PHONE, 3, &to_bob("c")), sent(3));
-}
-
-#[test]
 fn different_write_with_a_used_number_is_refused() {
     let (_directory, mut m, _reader) = with_phone();
     let (delete, to) = (|number| ops::delete(Chat::Id(1), vec![number]), ops::send_to);

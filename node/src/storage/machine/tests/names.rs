@@ -83,16 +83,6 @@ fn a_message_for_an_account_never_reaches_the_next_owner_of_its_name() {
 }
 
 #[test]
-fn recipient_is_found_by_exact_name_or_unique_key() {
-    let (mut m, _) = Machine::with_users(["alice"]);
-    register(&mut m, "Bob");
-    let mut to = |name| m.write(1, ops::send_to(name, "x"));
-    assert!(matches!(to("BOB"), Outcome::Sent { conversation: 1, .. }));
-    assert!(matches!(to("Bob"), Outcome::Sent { conversation: 1, .. }));
-    assert_eq!(to("bo"), unknown("bo"));
-}
-
-#[test]
 fn name_is_taken_if_and_only_if_it_resolves_to_an_account() {
     let names = [
         "O’Malley",

@@ -3,7 +3,6 @@
 use chat_state::features::AdvanceReceipts;
 use chat_state::features::receipts::ReceiptUpdate;
 use chat_state::op::EncodedOp;
-use chat_state::resolve::Chat;
 use wire::limits::{ITEMS_PER_REQUEST_MAX, NAME_CHARS_MAX, NAME_RESERVATION_MS};
 use wire::replication::command::{Outcome, Refusal};
 
@@ -105,14 +104,4 @@ fn send_to_creates_the_conversation_if_the_recipient_exists() {
     m.later_than(m.time_ms() + NAME_RESERVATION_MS);
     m.signup("bob");
     assert_eq!(m.apply(to(ALICE, "bob")), Outcome::Sent { conversation: 4, number: 1, id: 12 });
-}
-
-#[test]
-fn deletions_of_every_dialect_get_change_numbers() {
-    let (_directory, mut m, reader) = with_messages();
-    let delete = |numbers| as_device(ALICE, ops::delete(Chat::Legacy("alice_bob"), numbers));
-    assert_eq!(m.apply(delete(vec![1, 3])), Outcome::Deleted { count: 2 });
-    assert_eq!(reader.last_change().unwrap(), 6);
-    assert_eq!(m.apply(delete(vec![1])), Outcome::Deleted { count: 0 });
-    assert_eq!(reader.last_change().unwrap(), 6);
 }

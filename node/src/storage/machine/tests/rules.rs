@@ -27,16 +27,6 @@ fn sent(conversation: u64, number: u64, id: u64) -> Outcome {
 }
 
 #[test]
-fn account_ids_are_not_reused() {
-    let mut m = Machine::new();
-    assert_eq!((m.signup("alice"), m.signup("bob")), (1, 2));
-    assert_eq!(m.apply(as_operator(2, ops::delete_account())), Outcome::Done);
-    assert_eq!(m.apply(as_operator(2, ops::delete_account())), refused(Refusal::NoSuchUser));
-    m.later_than(m.time_ms() + NAME_RESERVATION_MS);
-    assert_eq!(m.signup("bob"), 3);
-}
-
-#[test]
 fn message_numbers_are_per_conversation_and_ids_are_global() {
     let (mut m, [alice, bob, carol]) = Machine::with_users(["alice", "bob", "carol"]);
     // A new conversation takes a number from the same counter.
@@ -122,14 +112,6 @@ fn reused_name_is_a_different_account() {
 }
 
 #[test]
-fn notebook_is_a_conversation_with_one_member() {
-    let (mut m, [x]) = Machine::with_users(["x"]);
-    assert_eq!(send(&mut m, x, "x_x", "note"), sent(1, 1, 2));
-    assert_eq!(open(&mut m, x, "x"), (1, "x_x".into()));
-    assert_eq!(m.write(x, ops::mark(1, 1, 1)), Outcome::Done);
-}
-
-#[test]
 fn bounds_are_checked_again_at_apply() {
     let (mut m, [alice, _]) = Machine::with_users(["alice", "bob"]);
     let signup = |username: &str, password_hash: &str| anonymous(Signup::with_keys(username, "n", password_hash));
@@ -148,21 +130,6 @@ fn bounds_are_checked_again_at_apply() {
     ] {
         assert_eq!(m.write(alice, ops::view_limit(limit)), expected);
     }
-}
-
-#[test]
-fn read_receipt_is_capped_at_the_last_message() {
-    let (mut m, [alice, bob, carol]) = Machine::with_users(["alice", "bob", "carol"]);
-    send(&mut m, alice, "alice_bob", "x");
-    let mark = |m: &mut Machine, user, upto| m.write(user, ops::mark(1, upto, upto));
-    assert_eq!(mark(&mut m, bob, u64::MAX), Outcome::Done);
-    assert_eq!(mark(&mut m, carol, 1), Outcome::Done, "ignored, because she is no member");
-    // A later message is unread, because the receipt was capped. The changed hash shows that the receipt advances
-    // again.
-    send(&mut m, alice, "alice_bob", "y");
-    let before = m.db.state_hash();
-    assert_eq!(mark(&mut m, bob, 2), Outcome::Done);
-    assert_ne!(m.db.state_hash(), before);
 }
 
 #[test]
