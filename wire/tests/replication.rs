@@ -116,6 +116,7 @@ impl Parts {
             Command::SetNodeKey { node: self.number, key: self.hash },
             Command::SkipNumbers { gap_id: [self.hash[0]; 16] },
             Command::SetCaStage { certificate: &self.bytes, stage: CaStage::Sole },
+            Command::Void,
             Command::ExpireDevices { devices: self.numbers.clone(), unused_ms: self.number },
         ]
     }

@@ -23,6 +23,7 @@ const EPOCH: u64 = 1;
 pub(crate) fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>) -> Result<Outcome, S::Error> {
     into_outcome(match *command {
         Command::Write { auth, op } => write(state, at, auth, op),
+        Command::Void => Err(Rejection::Refused(Refusal::Malformed)),
         Command::AddJoinCode { ref hash, expires_ms } => join_codes::add(state, at, hash, expires_ms),
         Command::ConsumeJoinCode { ref hash, node } => join_codes::consume(state, at, hash, node),
         Command::RemoveNode { node, name, by } => nodes::remove(state, at, node, name, by),

@@ -119,6 +119,7 @@ fn commands_match_the_goldens() {
         ("write_password", write(Auth::Password { user: 1, digest: HASH })),
         ("write_operator", write(Auth::Operator { user: 1 })),
         ("write_anonymous", write(Auth::Anonymous)),
+        ("void", Command::Void),
         ("add_join_code", Command::AddJoinCode { hash: HASH, expires_ms: 1_795_348_800_000 }),
         ("consume_join_code", Command::ConsumeJoinCode { hash: HASH, node: u64::MAX }),
         ("remove_node", Command::RemoveNode { node: 0x1122_3344_5566_7788, name: "gamma", by: "alpha" }),

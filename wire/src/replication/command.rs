@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 pub use super::op::CLUSTER_VERSION;
-use super::op::{Auth, RawOp, tag_of};
+use super::op::{Auth, RawOp};
 
 /// Content of one log entry: the runs of several writers, applied in order under one timestamp.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,6 +60,9 @@ pub enum Command<'a> {
         #[serde(borrow)]
         op: RawOp<'a>,
     },
+    /// A no-op that is refused as malformed. It tests the write path, and replaces a command that its sender may not
+    /// give.
+    Void,
     /// Registers a one-time join code.
     AddJoinCode {
         /// SHA-256 of the code's secret.
@@ -141,17 +144,13 @@ pub enum CaStage {
 }
 
 impl Command<'_> {
-    /// The op `void` without a credential: a no-op that is refused as malformed. It tests the write path, and replaces
-    /// a command that its sender may not give.
-    pub const VOID: Command<'static> =
-        Command::Write { auth: Auth::Anonymous, op: RawOp { tag: tag_of("void"), bytes: &[] } };
-
     /// Lowest cluster version at which the command can take effect. In an entry of a lower version it is refused.
     #[must_use]
     pub fn since(&self) -> u16 {
         match self {
             Command::Write { op, .. } => op.since(),
-            Command::AddJoinCode { .. }
+            Command::Void
+            | Command::AddJoinCode { .. }
             | Command::ConsumeJoinCode { .. }
             | Command::RemoveNode { .. }
             | Command::SetNodeKey { .. }

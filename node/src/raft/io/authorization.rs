@@ -10,7 +10,7 @@ use super::batcher::OwnedRun;
 
 /// Returns a run that the member `from` has forwarded, as it may be proposed. `None` if it names another writer.
 ///
-/// Commands that only a leader decides become [`Command::VOID`], which apply refuses as malformed. The run is not
+/// Commands that only a leader decides become [`Command::Void`], which apply refuses as malformed. The run is not
 /// refused as a whole, because a leader that was just deposed forwards such commands among the writes of its clients.
 pub(in crate::raft) fn authorize(from: u64, run: &Run<'_>) -> Option<OwnedRun> {
     if run.writer.device != from {
@@ -19,7 +19,7 @@ pub(in crate::raft) fn authorize(from: u64, run: &Run<'_>) -> Option<OwnedRun> {
     let (mut commands, mut rest) = (Vec::with_capacity(run.commands.len()), run.commands);
     while let Ok((command, after)) = postcard::take_from_bytes::<Command<'_>>(rest) {
         if is_leader_only(&command) {
-            commands = postcard::to_extend(&Command::VOID, commands).expect("a growing buffer has space");
+            commands = postcard::to_extend(&Command::Void, commands).expect("a growing buffer has space");
         } else {
             commands.extend_from_slice(&rest[..rest.len() - after.len()]);
         }
@@ -35,6 +35,7 @@ fn is_leader_only(command: &Command<'_>) -> bool {
         Command::ConsumeJoinCode { .. } | Command::SetNodeKey { .. } | Command::RemoveNode { .. } => true,
         Command::SetCaStage { stage, .. } => *stage == CaStage::Adopted,
         Command::Write { .. }
+        | Command::Void
         | Command::AddJoinCode { .. }
         | Command::DevicesSeen { .. }
         | Command::ExpireDevices { .. }
@@ -67,7 +68,7 @@ mod tests {
             Command::RemoveNode { node: 2, name: "b", by: "a" },
             ca(CaStage::Adopted),
         ] {
-            assert_eq!(forward(1, &between(&command)), Some(between(&Command::VOID)), "{command:?}");
+            assert_eq!(forward(1, &between(&command)), Some(between(&Command::Void)), "{command:?}");
         }
         // An operator may ask any member for these.
         let add_code = Command::AddJoinCode { hash: [1; 32], expires_ms: 1 };
@@ -78,7 +79,7 @@ mod tests {
 
     #[test]
     fn rejects_run_of_another_writer() {
-        assert_eq!(forward(2, &encode_commands(&[Command::VOID])), None);
+        assert_eq!(forward(2, &encode_commands(&[Command::Void])), None);
     }
 
     #[test]

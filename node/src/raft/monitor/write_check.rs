@@ -25,7 +25,7 @@ impl Consensus {
     pub async fn check_write(&self) -> Result<Vec<u64>, String> {
         let deadline = self.leadership.clock().now() + WRITE_CHECK_TIMEOUT;
         let write = async {
-            self.proposer.propose(&Command::VOID).await.ok()?;
+            self.proposer.propose(&Command::Void).await.ok()?;
             let is_applied = self.is_current().await;
             self.hashes.recent().last().map(|&(index, _)| index).filter(|_| is_applied)
         };

@@ -128,7 +128,7 @@ fn forbidden_write_consumes_its_sequence_number() {
         let write = Command::Write { auth: Auth::Sequenced { device: PHONE, seq: next }, op: RawOp { tag, bytes } };
         assert_eq!(m.apply(write), refused(Refusal::Malformed));
     }
-    assert_eq!(m.apply(Command::VOID), refused(Refusal::Malformed));
+    assert_eq!(m.apply(Command::Void), refused(Refusal::Malformed));
     let allowed = [
         (to_bob("1"), sent(1)),
         (ops::send(Chat::Id(1), "2"), sent(2)),

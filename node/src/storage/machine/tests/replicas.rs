@@ -80,7 +80,7 @@ fn cluster_commands() -> impl Strategy<Value = Command<'static>> {
         (ids(), 0..3u8).prop_map(|(node, key)| Command::SetNodeKey { node, key: [key; 32] }),
         (0..3u8).prop_map(|byte| Command::SkipNumbers { gap_id: [byte; 16] }),
         (certificates, stages).prop_map(|(certificate, stage)| Command::SetCaStage { certificate, stage }),
-        Just(Command::VOID),
+        Just(Command::Void),
         Just(Command::LogOutAll),
     ]
 }
