@@ -55,86 +55,89 @@ impl IdempotentWrite {
     }
 }
 
-/// Defines [`plan`], with one arm for each idempotent write. A new one needs no change here.
-macro_rules! define_plan {
+/// The pattern that matches every idempotent write, for use with [`wire::with_idempotent_writes`].
+macro_rules! any_write {
+    ($($name:ident: $variant:ident => $call:ident,)+) => { $(Request::$variant(_))|+ };
+}
+
+macro_rules! idempotent_write {
     ($($name:ident: $variant:ident => $call:ident,)+) => {
-        /// Plans a request.
-        ///
-        /// # Errors
-        /// [`Rejection`] when the request breaks a bound or is not permitted on this connection.
-        pub(super) fn plan<'r>(
-            request: &'r Request<'_>,
-            secure: bool,
-            signup_open: bool,
-        ) -> Result<Plan<'r>, Rejection> {
-            let enter = |enter| Ok(Plan::Job(V2Job::Authenticate { enter, secure }));
-            let account = |job| Ok(Plan::Job(V2Job::Account(job)));
+        /// Prepares a request if it is an idempotent write.
+        fn idempotent_write(request: &Request<'_>) -> Option<IdempotentWrite> {
             match request {
-                Request::Hello(hello) => {
-                    Ok(Plan::Welcome { frame_max: hello.frame_max, all: hello.all, lean: hello.lean })
-                }
-                Request::Ping(_) => Ok(Plan::Done),
-                Request::Signup(signup) => enter(Authenticate::SignUp {
-                    username: signup.username.to_owned(),
-                    nickname: signup.nickname.to_owned(),
-                    password: signup.password.to_owned(),
-                    device_name: signup.device_name.to_owned(),
-                    open: signup_open,
-                }),
-                Request::Login(login) => enter(Authenticate::LogIn {
-                    username: login.username.to_owned(),
-                    password: login.password.to_owned(),
-                    device: login.device,
-                    device_name: login.device_name.to_owned(),
-                }),
-                Request::Resume(_) if !secure => Err(Rejection::new(
-                    Code::PlaintextRefused,
-                    "tokens do not travel in the clear: log in with the password",
-                )),
-                Request::Resume(resume) => {
-                    enter(Authenticate::Resume { device: resume.device, token: resume.token, incarnation: resume.life })
-                }
-                Request::Logout(_) => account(AccountJob::LogOut),
-                Request::Sync(sync) => {
-                    check_list(&sync.behind, WATCHED_MAX)?;
-                    Ok(Plan::Sync(sync))
-                }
-                Request::Unread(_) => Ok(Plan::Job(V2Job::Unread)),
-                Request::Conversations(page) => Ok(Plan::Job(V2Job::Conversations(page.clone()))),
-                Request::Open(open) => {
-                    check_peer_name(open.username)?;
-                    Ok(Plan::Job(V2Job::Open { username: open.username.to_owned() }))
-                }
-                Request::Next(next) => Ok(Plan::Job(V2Job::Next(next.clone()))),
-                Request::History(history) => Ok(Plan::Job(V2Job::History(history.clone()))),
-                $(Request::$variant(write) => Ok(Plan::Write(IdempotentWrite::new(write.seq, write))),)+
-                Request::Mark(request::Receipts { marks: receipts }) => {
-                    check_list(receipts, ITEMS_PER_REQUEST_MAX)?;
-                    Ok(if receipts.is_empty() { Plan::Done } else { Plan::Mark(receipts) })
-                }
-                Request::Typing(typing) => {
-                    Ok(Plan::Job(V2Job::Typing { conversation: typing.conversation, on: typing.on }))
-                }
-                Request::Watch(watch) => {
-                    check_list(&watch.users, WATCHED_MAX)?;
-                    Ok(Plan::Watch(&watch.users))
-                }
-                Request::Users(users) => {
-                    let pattern = users.pattern.to_owned();
-                    Ok(Plan::Job(V2Job::Users { pattern, skip: users.skip, limit: users.limit }))
-                }
-                Request::Account(_) => account(AccountJob::Show),
-                Request::Password(password) => account(AccountJob::Password {
-                    old: password.password.to_owned(),
-                    new: password.new_password.to_owned(),
-                }),
-                Request::Devices(page) => account(AccountJob::Devices { skip: page.skip }),
-                Request::Revoke(revoke) => account(AccountJob::Revoke { device: revoke.device }),
-                Request::DeleteAccount(delete) => {
-                    account(AccountJob::Delete { password: delete.password.to_owned(), confirm: delete.confirm })
-                }
+                $(Request::$variant(write) => Some(IdempotentWrite::new(write.seq, write)),)+
+                _ => None,
             }
         }
     };
 }
-wire::with_idempotent_writes!(define_plan);
+wire::with_idempotent_writes!(idempotent_write);
+
+/// Plans a request.
+///
+/// # Errors
+/// [`Rejection`] when the request breaks a bound or is not permitted on this connection.
+pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool, signup_open: bool) -> Result<Plan<'r>, Rejection> {
+    let enter = |enter| Ok(Plan::Job(V2Job::Authenticate { enter, secure }));
+    let account = |job| Ok(Plan::Job(V2Job::Account(job)));
+    match request {
+        Request::Hello(hello) => Ok(Plan::Welcome { frame_max: hello.frame_max, all: hello.all, lean: hello.lean }),
+        Request::Ping(_) => Ok(Plan::Done),
+        Request::Signup(signup) => enter(Authenticate::SignUp {
+            username: signup.username.to_owned(),
+            nickname: signup.nickname.to_owned(),
+            password: signup.password.to_owned(),
+            device_name: signup.device_name.to_owned(),
+            open: signup_open,
+        }),
+        Request::Login(login) => enter(Authenticate::LogIn {
+            username: login.username.to_owned(),
+            password: login.password.to_owned(),
+            device: login.device,
+            device_name: login.device_name.to_owned(),
+        }),
+        Request::Resume(_) if !secure => {
+            Err(Rejection::new(Code::PlaintextRefused, "tokens do not travel in the clear: log in with the password"))
+        }
+        Request::Resume(resume) => {
+            enter(Authenticate::Resume { device: resume.device, token: resume.token, incarnation: resume.life })
+        }
+        Request::Logout(_) => account(AccountJob::LogOut),
+        Request::Sync(sync) => {
+            check_list(&sync.behind, WATCHED_MAX)?;
+            Ok(Plan::Sync(sync))
+        }
+        Request::Unread(_) => Ok(Plan::Job(V2Job::Unread)),
+        Request::Conversations(page) => Ok(Plan::Job(V2Job::Conversations(page.clone()))),
+        Request::Open(open) => {
+            check_peer_name(open.username)?;
+            Ok(Plan::Job(V2Job::Open { username: open.username.to_owned() }))
+        }
+        Request::Next(next) => Ok(Plan::Job(V2Job::Next(next.clone()))),
+        Request::History(history) => Ok(Plan::Job(V2Job::History(history.clone()))),
+        wire::with_idempotent_writes!(any_write) => {
+            Ok(Plan::Write(idempotent_write(request).expect("the pattern and the function come from one list")))
+        }
+        Request::Mark(request::Receipts { marks: receipts }) => {
+            check_list(receipts, ITEMS_PER_REQUEST_MAX)?;
+            Ok(if receipts.is_empty() { Plan::Done } else { Plan::Mark(receipts) })
+        }
+        Request::Typing(typing) => Ok(Plan::Job(V2Job::Typing { conversation: typing.conversation, on: typing.on })),
+        Request::Watch(watch) => {
+            check_list(&watch.users, WATCHED_MAX)?;
+            Ok(Plan::Watch(&watch.users))
+        }
+        Request::Users(users) => {
+            Ok(Plan::Job(V2Job::Users { pattern: users.pattern.to_owned(), skip: users.skip, limit: users.limit }))
+        }
+        Request::Account(_) => account(AccountJob::Show),
+        Request::Password(password) => {
+            account(AccountJob::Password { old: password.password.to_owned(), new: password.new_password.to_owned() })
+        }
+        Request::Devices(page) => account(AccountJob::Devices { skip: page.skip }),
+        Request::Revoke(revoke) => account(AccountJob::Revoke { device: revoke.device }),
+        Request::DeleteAccount(delete) => {
+            account(AccountJob::Delete { password: delete.password.to_owned(), confirm: delete.confirm })
+        }
+    }
+}
