@@ -134,7 +134,7 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
         entropy: parts.entropy,
         cluster: RealCluster { consensus: parts.consensus, pin: parts.pin },
         queries: parts.queries,
-        passwords: Passwords::start(parts.clock, parts.entropy, crate::tunables::tunables().password_cost)?,
+        passwords: Passwords::start(parts.clock, parts.entropy)?,
         rate_limits: RateLimits::new(parts.policy, parts.clock),
         quota: parts.quota,
         login_throttle: LoginThrottle::new(parts.clock, parts.entropy),

@@ -33,6 +33,7 @@ use crate::fairness::network::Network;
 use crate::limits::{AUTH_FAILURE_DELAY, PASSWORD_WAIT_MAX};
 use crate::service::auth::login_throttle::LoginAttempt;
 use crate::storage::lower_thread_priority;
+use crate::tunables::tunables;
 
 /// Passwords that wait to be hashed, at a few KiB each. [`PASSWORD_WAIT_MAX`] is the usual limit: this one is far
 /// higher, so that a flood from one address cannot refuse others at that address a place in the queue.
@@ -45,11 +46,8 @@ const PASSWORDS_PER_CONNECTION_MAX: usize = 8;
 /// Niceness of the thread that hashes passwords. Somebody who logs in waits a tenth of a second in any case.
 const PASSWORD_NICE: i32 = 7;
 
-/// Cost of an Argon2id hash: memory in KiB, passes, and lanes.
-type Cost = (u32, u32, u32);
-
-/// Highest cost of a stored hash. No release has made a more expensive one.
-const COST_MAX: Cost = (64 * 1024, 16, 4);
+/// Highest cost of a stored hash: memory in KiB, passes, and lanes. No release has made a more expensive one.
+const COST_MAX: (u32, u32, u32) = (64 * 1024, 16, 4);
 
 /// Blocks of 1 KiB that are reserved for a hash, more than it needs. Unused blocks are never touched and cost no
 /// memory.
@@ -224,14 +222,14 @@ impl fmt::Debug for Passwords {
 }
 
 impl Passwords {
-    /// Starts the thread, which makes new hashes at `cost`. While idle it holds no memory for hashing.
+    /// Starts the thread. While idle it holds no memory for hashing.
     ///
     /// # Errors
     /// The thread cannot be started.
-    pub(in crate::service) fn start(clock: Clock, entropy: Entropy, cost: Cost) -> io::Result<Passwords> {
+    pub(in crate::service) fn start(clock: Clock, entropy: Entropy) -> io::Result<Passwords> {
         let queue = Arc::new(Queue::default());
         let served = Arc::clone(&queue);
-        thread::Builder::new().name("password".into()).spawn(move || serve(&served, entropy, cost))?;
+        thread::Builder::new().name("password".into()).spawn(move || serve(&served, entropy))?;
         Ok(Passwords { clock, handle: Arc::new(Handle(queue)), requester: Requester::NODE })
     }
 
@@ -326,9 +324,9 @@ impl Passwords {
     }
 }
 
-fn serve(queue: &Queue, entropy: Entropy, cost: Cost) {
+fn serve(queue: &Queue, entropy: Entropy) {
     lower_thread_priority(PASSWORD_NICE);
-    let mut hasher = Hasher { entropy, cost, memory: Vec::new() };
+    let mut hasher = Hasher { entropy, memory: Vec::new() };
     let mut state = queue.lock();
     loop {
         if let Some(job) = state.next() {
@@ -347,18 +345,17 @@ fn serve(queue: &Queue, entropy: Entropy, cost: Cost) {
 /// Argon2id with its working memory, which is kept from one hash to the next while jobs wait.
 struct Hasher {
     entropy: Entropy,
-    cost: Cost,
     memory: Vec<Block>,
 }
 
 impl Hasher {
-    fn params(&self) -> Option<Params> {
-        let (memory, passes, lanes) = self.cost;
+    fn params() -> Option<Params> {
+        let (memory, passes, lanes) = tunables().password_cost;
         Params::new(memory, passes, lanes, None).ok()
     }
 
     fn hash(&mut self, password: &str) -> Option<String> {
-        let params = self.params()?;
+        let params = Hasher::params()?;
         let salt = self.entropy.bytes::<16>().ok()?;
         let output = self.derive(&params, password, &salt)?;
         let hash = PasswordHash {
@@ -384,7 +381,7 @@ impl Hasher {
         let right = match hash {
             Some(hash) => self.verify(password, hash),
             // The password is hashed anyway, so that the time does not reveal that the name is unknown.
-            None => self.params().and_then(|params| self.derive(&params, password, &[0; 16])).map(|_| false),
+            None => Hasher::params().and_then(|params| self.derive(&params, password, &[0; 16])).map(|_| false),
         };
         let right = right.ok_or(PasswordError::Failed)?;
         if !right {
@@ -430,10 +427,8 @@ mod tests {
     use super::*;
     use crate::service::auth::login_throttle::{AccountHash, AttemptSource, LoginThrottle};
 
-    const COST: Cost = crate::tunables::Tunables::DEFAULT.password_cost;
-
     fn start() -> Passwords {
-        Passwords::start(Clock::system(), Entropy::system(), COST).unwrap()
+        Passwords::start(Clock::system(), Entropy::system()).unwrap()
     }
 
     fn attempt() -> LoginAttempt {
@@ -559,7 +554,7 @@ mod tests {
 
     #[test]
     fn hashes_are_compatible_with_the_argon2_crate() {
-        let mut hasher = Hasher { entropy: Entropy::system(), cost: COST, memory: Vec::new() };
+        let mut hasher = Hasher { entropy: Entropy::system(), memory: Vec::new() };
         let ours = hasher.hash("secret").unwrap();
         let library = Argon2::default();
         assert_eq!(library.verify_password(b"secret", &PasswordHash::new(&ours).unwrap()), Ok(()));
@@ -576,9 +571,9 @@ mod tests {
 
     #[test]
     fn unknown_name_costs_as_much_as_a_real_one() {
-        let mut hasher = Hasher { entropy: Entropy::system(), cost: COST, memory: Vec::new() };
+        let mut hasher = Hasher { entropy: Entropy::system(), memory: Vec::new() };
         assert_eq!(hasher.check(&attempt(), "anything", None), Ok(Some(false)));
-        assert_eq!(hasher.memory.len(), COST.0 as usize, "one block for each KiB");
+        assert_eq!(hasher.memory.len(), tunables().password_cost.0 as usize, "one block for each KiB");
     }
 
     #[tokio::test]

@@ -38,9 +38,6 @@ use crate::storage::query::{Page, StateReader};
 /// Digest that the tests send in place of a password.
 const PASSWORD: &str = "03ac674216f3e15c761ee1a5e255f067953623c8b388b4459e13f978d7c846f4";
 
-/// Lowest cost that Argon2 allows. Real hashes would take most of the time of these tests.
-const PASSWORD_COST: (u32, u32, u32) = (8, 1, 1);
-
 /// Creates the event of a new connection from this machine.
 fn opened(conn: ConnId, codec: Codec) -> Event {
     opened_from(Ipv4Addr::LOCALHOST, conn, codec)
@@ -353,7 +350,7 @@ fn backend(cluster: &FakeCluster, path: &Path, clock: Clock, entropy: Entropy) -
         entropy,
         cluster: cluster.clone(),
         queries: Queries::start(path, 2, FaultLatch::default()).unwrap(),
-        passwords: Passwords::start(clock, entropy, PASSWORD_COST).unwrap(),
+        passwords: Passwords::start(clock, entropy).unwrap(),
         login_throttle: LoginThrottle::new(clock, entropy),
         answers: crate::bridge::answers(),
         origin: Origin::NODE,
