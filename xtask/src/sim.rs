@@ -1,11 +1,11 @@
 //! `cargo xtask sim`: builds the simulator with optimisation, and runs it.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Child, Command, Stdio};
 
 use anyhow::Result;
 
-use crate::cargo::{ForwardedArgs, built, cargo, files_in, root};
+use crate::cargo::{ForwardedArgs, built, cargo, files_in, in_workspace, root};
 use crate::steps::{self, heading, step};
 
 /// Seeds that `cargo xtask test` tries for the first time on each commit.
@@ -17,13 +17,36 @@ const REPEATED_SEEDS: &str = "50";
 /// Seeds under which a kept plan runs, from its own on. A change of the code may move the times, so one is not enough.
 pub(crate) const REGRESSION_SEEDS: u64 = 40;
 
+const BUILD: [&str; 8] = ["build", "--package", "sim", "--features", "sealed", "--profile", "sim", "--locked"];
+
 pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     steps::run("the simulator", Command::new(build(cargo())?).args(&args.args))
 }
 
 /// Builds the simulator with this call of cargo, and returns its path.
 pub(crate) fn build(mut cargo: Command) -> Result<PathBuf> {
-    built(cargo.args(["build", "--package", "sim", "--features", "sealed", "--profile", "sim", "--locked"]), "sim")
+    built(cargo.args(BUILD), "sim")
+}
+
+/// Builds the simulator at the lowest priority until it is dropped, to use the CPU time that waiting tests leave idle.
+/// Its errors are ignored: [`build`] waits for it, and then reports them.
+pub(crate) struct BackgroundBuild(Option<Child>);
+
+impl BackgroundBuild {
+    pub(crate) fn start() -> BackgroundBuild {
+        let mut nice = in_workspace(Command::new("nice"));
+        nice.args(["-n", "19"]).arg(cargo().get_program()).args(BUILD);
+        BackgroundBuild(nice.stderr(Stdio::null()).spawn().ok())
+    }
+}
+
+impl Drop for BackgroundBuild {
+    fn drop(&mut self) {
+        if let Some(cargo) = &mut self.0 {
+            // An error means that it has ended already.
+            let _ = cargo.kill().and_then(|()| cargo.wait());
+        }
+    }
 }
 
 /// Runs the regression plans, checks that the simulator is deterministic, and tries new seeds.

@@ -22,12 +22,13 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> Result<()> {
     set_up()?;
-    nextest(args, &[])?;
-    if args.filter.is_empty() {
-        step("doctests", cargo().args(["test", "--workspace", "--doc", "--locked"]))?;
-        sim::test()?;
+    if !args.filter.is_empty() {
+        return nextest(args, &[]);
     }
-    Ok(())
+    let _early_build = sim::BackgroundBuild::start();
+    nextest(args, &[])?;
+    step("doctests", cargo().args(["test", "--workspace", "--doc", "--locked"]))?;
+    sim::test()
 }
 
 /// Builds the tests and the programs that they start, then runs the tests. `env` is added to the environment of both steps.
