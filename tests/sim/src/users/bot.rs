@@ -126,7 +126,7 @@ pub(crate) fn visit_to_read(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     loop {
         match rng.u8(..4) {
             0 | 1 => _ = sync(&mut client, pick(rng, &[0, 0, 2]))?,
-            2 => next(&mut client, rng)?,
+            2 => page_to_the_end(&mut client, rng)?,
             _ => {}
         }
         if rng.u8(..3) == 0 || !think_and_continue(rng) {
@@ -156,9 +156,16 @@ fn sync(client: &mut Client, limit: u64) -> Result<bool> {
     Ok(is_behind)
 }
 
-fn next(client: &mut Client, rng: &mut Rng) -> Result<()> {
+/// Sends `next` for one conversation until the node has no further message.
+fn page_to_the_end(client: &mut Client, rng: &mut Rng) -> Result<()> {
     let newest: BTreeMap<u64, u64> = lock(&RECORD).acknowledged.keys().copied().collect();
     let Some((conversation, newest)) = rng.choice(newest) else { return Ok(()) };
+    while next(client, conversation, newest)? {}
+    Ok(())
+}
+
+/// Fetches a page of a conversation whose number `newest` is acknowledged. Returns whether to ask again.
+fn next(client: &mut Client, conversation: u64, newest: u64) -> Result<bool> {
     let after = lock(&RECORD).last_received(conversation);
     client.ask(Request::Next(Next { conversation, after }), |reply| {
         let Reply::Messages(page) = reply else { bail!("to next: {reply:?}") };
@@ -170,7 +177,7 @@ fn next(client: &mut Client, rng: &mut Rng) -> Result<()> {
         if !page.more && last < newest {
             fail(format_args!("next reports that there is more: it ends at {last} of {newest}"));
         }
-        Ok(())
+        Ok(page.more && last > after)
     })
 }
 
