@@ -31,7 +31,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no leader"
           action: "Run `node status` to see why."
-      - alert: SamiraNoRoom
+      - alert: SamiraDiskFull
         expr: samira_has_free_space == 0
         for: 1m
         labels: { severity: critical }

@@ -1,6 +1,6 @@
 //! Channels between the poll thread (mio) and the async threads (tokio), which communicate nowhere else.
 //!
-//! An [`InputBatch`] carries everything that one iteration of the poll loop has read to the service, in one allocation.
+//! An [`InputBatch`] passes all input from one iteration of the poll loop to the service, in one allocation.
 //! Batches of replies and events go back to the transport, with one wake-up per batch.
 
 use std::collections::{HashMap, HashSet};

@@ -1,5 +1,5 @@
-//! Tunables that tests shrink, so that log purges, snapshots and pruning happen within seconds, and the
-//! supported cluster version, which tests lower.
+//! Tunables. Tests shrink them so that log purges, snapshots and pruning happen within seconds. Tests can also lower
+//! the supported cluster version.
 //!
 //! They are process-wide. Operators cannot change them: replicas that keep different numbers of outcomes would diverge.
 

@@ -1,4 +1,4 @@
-//! Builds histories: many or long messages, and logs that are purged, so that a node without them needs a snapshot.
+//! Fills a cluster with many or long messages, or until its log is purged and a lagging node needs a snapshot.
 
 use std::ffi::OsString;
 

@@ -20,15 +20,15 @@ use crate::{wait_for, wait_until};
 /// Messages that are sent at full speed after the start, and after each [`Load::wait_for_more`].
 const BURST: usize = 100;
 
-/// Pause of a client before each message outside of a burst.
-const PAUSE: Duration = Duration::from_millis(50);
+/// Interval between a client's messages outside of a burst.
+const SEND_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Running clients and the replies they received.
 pub struct Load {
     /// Every message the clients tried to send, with its outcome.
     pub ledger: Arc<Ledger>,
     stop: Arc<AtomicBool>,
-    /// Messages that may still be sent without a pause.
+    /// Messages that may still be sent without delay.
     burst: Arc<AtomicUsize>,
     clients: Vec<JoinHandle<()>>,
 }
@@ -119,7 +119,7 @@ fn send_loop(client: usize, addresses: &[SocketAddr], ledger: &Ledger, stop: &At
     let Some(mut at) = connect() else { return };
     for number in 0.. {
         if burst.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_err() {
-            thread::park_timeout(PAUSE);
+            thread::park_timeout(SEND_INTERVAL);
         }
         if stop.load(Relaxed) {
             return;

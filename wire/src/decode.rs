@@ -1,4 +1,4 @@
-//! The part of decoding that several formats share: keys, and the reader of both SAMIRA formats.
+//! Decoding shared by several formats: keys, and the reader of both SAMIRA formats.
 
 use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
 use serde::forward_to_deserialize_any;

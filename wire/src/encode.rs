@@ -1,4 +1,4 @@
-//! The part of encoding that is the same in every format. Serde has thirty methods for a value and seven kinds of
+//! Encoding shared by all formats. Serde has thirty methods for a value and seven kinds of
 //! containers. A [`Format`] has one method for each form that it writes, and [`Serde`] translates.
 
 use core::fmt::{self, Display, Write as _};
@@ -57,7 +57,7 @@ pub(crate) trait Format: Sized {
     /// Begins an array or dictionary of `len` items, or of 0 if serde does not know their number.
     fn open(self, kind: Kind, len: usize) -> Result<Self::Container, EncodeError>;
 
-    /// Begins an array or dictionary that is the content of an enum variant. Around it stands a dictionary of one pair.
+    /// Begins an array or dictionary that is the content of an enum variant. It is wrapped in a one-pair dictionary.
     fn open_variant(self, variant: &str, kind: Kind, len: usize) -> Result<Self::Container, EncodeError>;
 }
 

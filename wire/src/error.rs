@@ -1,4 +1,4 @@
-//! Errors of decoding, each with its offset, and errors of encoding.
+//! Decode errors, each with its offset, and encode errors.
 //!
 //! A splitter that needs more bytes returns `None`, which is no error. A decoder receives a whole frame; if the frame
 //! ends too early, the error is [`DecodeErrorKind::Truncated`].
@@ -44,7 +44,7 @@ pub enum DecodeErrorKind {
     /// A required key is missing. The text names the key.
     #[error("missing key {0}")]
     MissingKey(&'static str),
-    /// A key or a message stands twice where one is allowed. The text names it.
+    /// A key or a message appears twice where one is allowed. The text names it.
     #[error("more than one {0}")]
     Repeated(&'static str),
     /// The target type refused the value for a reason of its own.

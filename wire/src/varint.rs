@@ -1,5 +1,5 @@
-//! Unsigned numbers in as few bytes as they need (LEB128). Each byte holds seven bits, the lowest first; its highest
-//! bit announces another byte. Only the shortest form of a number is valid.
+//! Variable-length unsigned integers (LEB128). Each byte holds seven bits, the lowest first; its highest bit is the
+//! continuation bit. Only the shortest form of a number is valid.
 
 /// Bytes of the longest number, one of 64 bits.
 pub(crate) const BYTES_MAX: usize = 10;

@@ -1,4 +1,4 @@
-//! `cargo xtask chaos`: builds the program that causes random faults in a cluster, and runs it.
+//! `cargo xtask chaos`: builds and runs the chaos tests, which inject random faults into a cluster.
 
 use anyhow::Result;
 

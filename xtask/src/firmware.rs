@@ -57,7 +57,7 @@ pub(crate) fn miri() -> Result<()> {
     let mut test = Command::new("rustup");
     test.args(["run", "nightly", "cargo", "miri", "test", "--locked", "--package", "wire", "--lib", "--"]);
     // The first takes Miri too long, and proptest in the second needs the file system.
-    test.args(["--skip", "every_input_in_every_phase", "--skip", "writes_are_applied_once_and_in_order"]);
+    test.args(["--skip", "handles_every_input_in_every_phase", "--skip", "writes_are_applied_once_and_in_order"]);
     step(
         "codec and sessions in Miri",
         test.args(["samira2::table::", "v2::", "varint::", "session::"]).current_dir(root()),

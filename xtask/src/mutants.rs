@@ -3,7 +3,7 @@
 //!
 //! Each patch in `tests/mutants` acts only if the variable `PLANTED` has its name, so one build serves all. A bug with the
 //! name of a plan in `tests/sim/regressions` has to be found by that plan, which shows that the plan still tests something.
-//! A change of the code can move the bug out of the seeds that the tests run. The plan then gets the next seed that shows it.
+//! After a code change the plan's seed may no longer trigger the bug. The plan then gets the next seed that does.
 
 use std::fs;
 use std::path::{Path, PathBuf};

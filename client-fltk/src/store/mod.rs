@@ -146,7 +146,7 @@ impl Store {
         Ok(transaction.commit()?)
     }
 
-    /// Writes everything that `deltas` have changed, as it stands in `model`, which must have applied them. It is on
+    /// Writes everything that `deltas` have changed, with its value in `model`, which must have applied them. It is on
     /// disk when this returns.
     ///
     /// # Errors

@@ -1,4 +1,4 @@
-//! Applies log entries. Runs of commands go in, outcomes come out, and every changed row enters the chained hash.
+//! Applies log entries: executes their commands, returns the outcomes, and adds every changed row to the chained hash.
 
 use std::ops::Deref;
 

@@ -1,8 +1,8 @@
 //! Deduplication, which makes writes idempotent (exactly-once).
 //!
 //! A writer numbers its commands from 1 within an epoch, without gaps. Only the next number is ever applied. So a run
-//! that reaches the log twice, after a lost reply or through a second leader, takes effect once. A retry is answered
-//! from the cached outcomes of the last [`wire::limits::OUTCOMES_KEPT`] numbers.
+//! (consecutive commands of one writer) that reaches the log twice, after a lost reply or through a second leader,
+//! takes effect once. A retry is answered from the cached outcomes of the last [`wire::limits::OUTCOMES_KEPT`] numbers.
 
 use wire::replication::command::{Outcome, Refusal, Writer};
 
@@ -19,7 +19,7 @@ pub enum SeqCheck {
     Forgotten,
     /// The number is neither the next one nor an earlier one.
     Gap,
-    /// The command is fenced off, because the writer has begun a newer epoch.
+    /// The writer has begun a newer epoch. The epoch is a fencing token, so the command is rejected.
     Stale,
 }
 

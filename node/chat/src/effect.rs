@@ -3,7 +3,7 @@
 //! An [`Effect`] describes one changed row. It is derived from the [`Change`], here and nowhere else, so the writes of
 //! all dialects are reported alike.
 //!
-//! The effect of a numbered change carries the change number, so these numbers increase. A session that has processed
+//! An effect carries the number of its change, if there is one. These numbers increase. A session that has processed
 //! an effect may use its number as a cursor (docs/adr/0012).
 //!
 //! Users without a session on this node get no effects, see [`Audience`].

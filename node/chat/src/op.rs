@@ -167,11 +167,11 @@ pub fn check_list<T>(items: &[T], max: usize) -> Result<(), Invalid> {
 
 /// Declares the list of ops. It exports each, gives it the tag of its name, and generates `AnyOp` for dispatch by tag.
 macro_rules! ops {
-    ($($name:ident: $feature:ident::$op:ident $(<$life:lifetime>)?,)+) => {
+    ($($name:ident: $feature:ident::$op:ident $(<$lt:lifetime>)?,)+) => {
         $(
             pub use $feature::$op;
 
-            impl $(<$life>)? $crate::op::Tagged for $op $(<$life>)? {
+            impl $(<$lt>)? $crate::op::Tagged for $op $(<$lt>)? {
                 const TAG: u16 = wire::replication::op::tag_of(stringify!($name));
             }
         )+
@@ -191,13 +191,13 @@ macro_rules! ops {
 
         /// Any decoded op. Its methods call those of [`Op`](crate::op::Op).
         pub(crate) enum AnyOp<'a> {
-            $($op($op $(<$life>)?),)+
+            $($op($op $(<$lt>)?),)+
         }
 
         impl<'a> AnyOp<'a> {
             /// `None` if the tag is unknown, or if the bytes are not exactly one such op.
             pub(crate) fn decode(raw: wire::replication::op::RawOp<'a>) -> Option<AnyOp<'a>> {
-                $(if raw.tag == <$op $(<$life>)? as $crate::op::Tagged>::TAG {
+                $(if raw.tag == <$op $(<$lt>)? as $crate::op::Tagged>::TAG {
                     return $crate::op::decode(raw).map(AnyOp::$op);
                 })+
                 None

@@ -65,9 +65,9 @@ pub fn resolve<L: Lookup>(state: &L, user: u64, name: &str, chat: Chat<'_>) -> R
 
     // There are at most two readings, with the user's name first or last. An id in canonical order wins over one that
     // fits only if the order is ignored.
-    let behind = text.strip_prefix(name).and_then(|rest| rest.strip_prefix('_'));
+    let after = text.strip_prefix(name).and_then(|rest| rest.strip_prefix('_'));
     let before = text.strip_suffix(name).and_then(|rest| rest.strip_suffix('_'));
-    let mut others: Vec<&str> = behind.into_iter().chain(before).filter(|other| !other.is_empty()).collect();
+    let mut others: Vec<&str> = after.into_iter().chain(before).filter(|other| !other.is_empty()).collect();
     others.sort_by_key(|other| canonical_id(name, other) != text);
     for other in &others {
         if let Some(other) = state.user_named(other)? {

@@ -4,8 +4,8 @@
 //! state.db, as SQLite writes it | manifest, JSON | its SHA-256 | length of both, 8 bytes, big endian | "SAMIRA BACKUP 2\n"
 //! ```
 //!
-//! SQLite ignores what follows its last page, so its tools can read a backup too. The process that asks for a backup makes
-//! the copy, over a connection of its own. The node need not run.
+//! SQLite ignores what follows its last page, so its tools can read a backup too. The backup command takes the snapshot
+//! over its own SQLite connection. The node need not run.
 //!
 //! A backup is written to a temporary file, read back and checked, and only then renamed. It replaces an existing backup
 //! only if it has everything that the existing one has ([`Manifest::loss`]).
@@ -168,7 +168,7 @@ pub struct Options<'p> {
 pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, BackupError> {
     let (source, directory) = (Source::open(data, options.passphrase.is_some())?, parent(file));
     destination::check(directory, data)?;
-    // Checked before the copy, to refuse early, and after it, because another backup may have finished meanwhile.
+    // Checked before the snapshot, to refuse early, and after it, because another backup may have finished meanwhile.
     check_replaceable(file, &source, source.index()?, options)?;
     let (part, manifest) = write(data, directory, options)?;
     check_replaceable(file, &source, manifest.index, options)?;

@@ -1,4 +1,4 @@
-//! The two log entries that force a server to be the only member of its cluster, whatever the others have decided.
+//! Forced reconfiguration: two log entries that make a server the only member of its cluster, without a quorum.
 //!
 //! They follow the last applied entry, in a new term, and go through the same rules as all others. The first sets the
 //! membership. The second permanently removes the former members, which fences them off. It also skips numbers, because

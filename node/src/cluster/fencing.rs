@@ -1,4 +1,4 @@
-//! Persistent fencing state that prevents or detects a split brain: the stale mark of a data directory, and the
+//! Persistent fencing state that prevents or detects a split brain: the marker of a stale data directory, and the
 //! addresses to probe for a fork.
 
 use wire::limits::ADDRESSES_MAX;

@@ -7,7 +7,7 @@
 //! * [`export`]: export of the CA certificate, for programs without pins.
 //! * [`addresses`]: this node's advertised address.
 //! * [`rejoin`]: automatic rejoin after data loss.
-//! * [`fencing`]: the stale mark of a data directory, and the addresses to probe for a fork.
+//! * [`fencing`]: the marker of a stale data directory, and the addresses to probe for a fork.
 //! * [`bootstrap`]: bootstrap, join or restart.
 
 use wire::replication::entry::Member;

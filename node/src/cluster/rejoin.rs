@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn databases_on_another_disk_move_with_their_links() {
+    fn symlinked_databases_are_moved_as_symlinks() {
         let (directory, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let (data, lost_dir) = (directory.path().join("data"), directory.path().join("lost"));
         fs::create_dir(&data).unwrap();

@@ -1,7 +1,7 @@
 //! The retention that an operator has confirmed on this node, in the file `retention` of the data directory.
 //!
 //! A flag or a configuration file can change without anybody seeing what the new value deletes. So `message-days` takes
-//! effect only when `node reload` has shown that and was confirmed, or when the cluster was bootstrapped with it.
+//! effect only after the operator has confirmed that loss in `node reload`, or if it was set at bootstrap.
 
 use std::fs;
 

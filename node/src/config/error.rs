@@ -1,4 +1,4 @@
-//! Errors in the configuration. Each message names the setting, and a value that works.
+//! Errors in the configuration. Each message names the setting and suggests a valid value.
 
 use std::io;
 use std::path::PathBuf;

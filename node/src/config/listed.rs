@@ -144,7 +144,7 @@ mod tests {
     use crate::config::args::{RunArgs, Signup};
 
     #[test]
-    fn settings_have_the_names_of_options() {
+    fn setting_names_match_command_line_flags() {
         let command = Cli::command();
         for Setting { name, .. } in settings(&Config::resolve(RunArgs::default()).unwrap()) {
             assert!(command.get_arguments().any(|option| option.get_long() == Some(&name)), "{name}");

@@ -1,9 +1,9 @@
-//! Configuration. A flag overrides the environment, the environment the file, and the file the default.
+//! Configuration. Precedence, highest first: flags, environment variables, the file, defaults.
 //!
 //! * [`args`]: the command line, as clap parses it, and the keys of the configuration file.
-//! * [`size`], [`time`]: amounts of bytes and lengths of time as operators write them.
+//! * [`size`], [`time`]: parsing and formatting of byte sizes and durations.
 //! * [`resolved`]: the checked [`Config`](resolved::Config), in which every setting with a default has a value.
-//! * [`listed`]: the settings as a list, with their values in words.
+//! * [`listed`]: the settings as a list, with formatted values.
 //! * [`error`]: errors in any of these.
 
 pub mod args;

@@ -1,4 +1,4 @@
-//! The values of `--serial`.
+//! Parsing of `--serial`: a serial port with its baud rate, or a TCP address.
 
 use std::fmt;
 use std::net::SocketAddr;

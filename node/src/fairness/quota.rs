@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_group_leaves_capacity_for_others() {
+    fn one_subnet_leaves_capacity_for_others() {
         let quota = FairQuota::new(100);
         let first: Vec<_> = std::iter::from_fn(|| quota.take(1, 1)).collect();
         assert_eq!(first.len(), 50);

@@ -70,7 +70,7 @@ mod tests {
     use crate::env::Clock;
 
     #[test]
-    fn only_a_report_restarts_the_interval() {
+    fn refusals_are_reported_at_most_once_per_interval() {
         let (mut timer, now) = (ReportTimer::default(), Clock::system().monotonic());
         assert!(!timer.poll(0, now));
         assert!(timer.poll(1, now));
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn names_top_offenders_and_counts_the_rest() {
+    fn reports_top_offenders_and_the_total_count() {
         let mut refused = RefusalCounts::default();
         (0..1000).for_each(|key| refused.note(key));
         refused.note(7);

@@ -99,9 +99,9 @@ mod tests {
 
     #[test]
     fn long_events_are_chunked_within_the_quota() {
-        let shares = FairQuota::new(10 * GRPC_PIECE_BYTES);
+        let quota = FairQuota::new(10 * GRPC_PIECE_BYTES);
         let network = Origin::NODE.network;
-        let body = |length| LongEvents::new(Body::new(One(Some(length))), shares.take(network, 0).unwrap());
+        let body = |length| LongEvents::new(Body::new(One(Some(length))), quota.take(network, 0).unwrap());
         let next = |events: &mut LongEvents| match http_body::Body::poll_frame(
             Pin::new(events),
             &mut Context::from_waker(Waker::noop()),

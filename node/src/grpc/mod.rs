@@ -7,8 +7,8 @@
 //!
 //! * [`socket`]: handed-over connections and their timeouts.
 //! * [`gate`]: admission control for every call.
-//! * [`answers`]: memory for the answers to calls.
-//! * [`long_events`]: memory for streams of events.
+//! * [`answers`]: backpressure and memory reservations for replies.
+//! * [`long_events`]: the memory quota for event streams.
 //! * [`caller`]: what a call's connection and metadata reveal about its caller.
 //! * [`status`]: refusals as gRPC statuses.
 //! * [`legacy`]: packages `chat` and `replication`, for legacy clients.

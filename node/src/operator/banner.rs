@@ -162,7 +162,7 @@ The code lets one server in, within 15 minutes; `node join-code` makes another.
     }
 
     #[test]
-    fn a_warning_is_shown_and_a_missing_code_is_not_printed() {
+    fn banner_shows_warnings_and_omits_a_missing_join_code() {
         let warning = Some("two servers survive no failure at all".to_owned());
         let text = Banner { warning, join_code: None, leader: None, ..banner() }.text();
         assert!(text.contains("WARNING       two") && text.contains("none yet"), "{text}");

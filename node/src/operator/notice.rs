@@ -1,5 +1,4 @@
-//! Messages of a node to its operator on standard output. They are text, or JSON objects with the key `event`, one per
-//! line.
+//! Operator notices on standard output, as text or as JSON lines with the key `event`.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

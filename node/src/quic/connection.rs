@@ -1,4 +1,4 @@
-//! Shared by all QUIC connections: transport settings, the peer's key, and close codes.
+//! Helpers for all QUIC connections: transport settings, the peer's key, and close codes.
 
 use std::io;
 use std::sync::Arc;

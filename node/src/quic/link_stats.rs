@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn one_late_answer_does_not_make_appends_tiny() {
+    fn one_late_reply_does_not_collapse_the_append_size() {
         let stats = LinkStats::default();
         let before = stats.append_bytes();
         stats.took(100, Duration::from_secs(2));
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn newer_sender_replaces_the_older() {
+    fn newer_append_sender_supersedes_the_older() {
         let stats = LinkStats::default();
         stats.send_as(3);
         assert!(!stats.has_newer_sender(3));

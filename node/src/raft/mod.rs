@@ -13,7 +13,7 @@
 //!
 //! * [`io::propose`], [`io::batcher`], [`io::authorization`]: idempotent writes, group commit, and checks on
 //!   forwarded writes.
-//! * [`io::gaps`]: skipped numbers, by which a cursor identifies its history.
+//! * [`io::gaps`]: rollback detection for client cursors, by gaps in the change numbers.
 //! * [`io::read`]: linearizable reads on any node.
 //! * [`election::leader`], [`election::leader_term`]: leader tracking, and waits that end with the leadership term.
 //! * [`election::pre_vote`], [`election::failover`]: pre-vote and elections, leader transfer and the failure detector.

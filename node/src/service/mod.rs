@@ -7,8 +7,8 @@
 //! Reading order:
 //!
 //! * [`sessions`]: the table of all connections, which decides the dialect of each.
-//! * [`work`]: clients, writes and jobs, as both dialects have them.
-//! * [`backend`]: cluster, state and password thread, as both dialects use them.
+//! * [`work`]: clients, writes and jobs, shared by both dialects.
+//! * [`backend`]: access to the cluster, the state and the password thread.
 //! * [`applied`]: the queue by which applied changes reach the sessions.
 //! * [`v2`]: the v2 dialect, in SAMIRA/2 and JSON/2, with pipelined requests and pushed events.
 //! * [`legacy`]: the dialect of the original system, for legacy clients.

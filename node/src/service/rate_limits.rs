@@ -1,7 +1,7 @@
 //! Per-account and per-subnet rate limits, and the other service settings that can be reloaded at runtime.
 //!
-//! A token bucket holds as much as one person does in a busy hour. It refills faster than any person works, so only a
-//! program that runs for seconds finds it empty. Each refusal includes a retry delay. Reasons and figures are in [ADR
+//! A token bucket's burst covers one person's busy hour, and it refills faster than a person can act. So only a program
+//! can empty it. Each refusal includes a retry delay. Reasons and figures are in [ADR
 //! 26](../../../docs/adr/0026-rate-limits-disk-reserve-and-quotas.md). Each node counts separately.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

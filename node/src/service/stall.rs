@@ -1,5 +1,5 @@
 //! Detection of process stalls, caused by a stop signal or a suspension of the whole machine. Requests that sat in
-//! socket buffers meanwhile may be older than any client's timeout, and nothing shows their age.
+//! socket buffers meanwhile may be older than any client's timeout, and carry no timestamp that would show it.
 
 use std::time::{Duration, Instant};
 

@@ -1,7 +1,7 @@
 //! Free disk space, and how much of it an incoming snapshot needs.
 //!
-//! A snapshot occupies up to three times its size before its own file can be deleted: in that file, in the write-ahead
-//! log of `state.db`, and in `state.db`, as far as that grows.
+//! A snapshot occupies up to three times its size during installation: the received file, the write-ahead log of
+//! `state.db`, and the growth of `state.db` itself.
 
 use std::path::{Path, PathBuf};
 

@@ -9,7 +9,7 @@
 //! Invariants:
 //!
 //! * An idle connection holds no buffer.
-//! * `receiving` and `writable` keep readiness that is not used up, because the poller reports each edge once.
+//! * `receiving` and `writable` remember unconsumed readiness, because the poller is edge-triggered.
 
 use std::borrow::Cow;
 use std::io::{self, Read, Write};

@@ -1,8 +1,8 @@
 //! Fair queue of pending TLS handshakes.
 //!
-//! The answer costs a key exchange and a signature, while a client can replay one ClientHello for free. So subnets are
-//! served round-robin, and each has a rate limit. One above its rate is delayed and not refused, because it may be a
-//! whole school behind one NAT address. The connection limit bounds the queue.
+//! Answering a ClientHello costs a key exchange and a signature, while a client can replay one for free. So
+//! subnets are served round-robin, and each has a rate limit. One above its rate is delayed and not refused, because it
+//! may be a whole school behind one NAT address. The connection limit bounds the queue.
 
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};

@@ -9,7 +9,7 @@
 //! * `sniff`: recognises the protocol by the first bytes.
 //! * `listener`: accepts connections and decides which are served.
 //! * `handshake_queue`: a fair queue for TLS handshakes.
-//! * `refusal`: last messages to connections that are refused or closed.
+//! * `refusal`: error frames for connections that are refused or closed.
 //! * `outbox`: bounded queue of bytes to one client.
 //! * `close_reason`: reasons for which a connection is closed.
 //! * `table`: finds a connection by slot and generation.

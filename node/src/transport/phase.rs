@@ -12,8 +12,8 @@
 //! Lingering ──end of input, or one second──▶ closed
 //! ```
 //!
-//! A reset or a passed deadline closes the connection in any phase, and so does a client that leaves while nothing is
-//! owed to it.
+//! A reset or a passed deadline closes the connection in any phase, and so does a client that disconnects with no reply
+//! pending.
 //!
 //! TLS lies below these phases. A connection with TLS stays in Sniffing until its handshake is complete and the first
 //! bytes inside have shown the protocol.

@@ -1,4 +1,4 @@
-//! One-time join codes: the pin of the CA and a secret. Their text, `PIN-SECRET`, can be read out.
+//! One-time join codes: the pin of the CA and a secret. Their text, `PIN-SECRET`, can be read aloud.
 
 use std::fmt;
 use std::str::FromStr;

@@ -43,7 +43,7 @@ fn range(cell: &str) -> (u8, u8) {
 }
 
 #[test]
-fn every_first_byte_of_a_value_is_described() {
+fn every_value_tag_is_documented() {
     let mut described = BTreeMap::new();
     for row in table(&["first byte", "value", "further bytes", "counts from"]) {
         let (first, last) = range(&row[0]);
@@ -102,7 +102,7 @@ fn value<T: serde::Serialize + ?Sized>(value: &T) -> Vec<u8> {
 }
 
 #[test]
-fn every_key_with_an_index_is_described() {
+fn every_indexed_key_is_documented() {
     let rows = table(&["index", "+0", "+1"]);
     for (row, number) in rows.iter().zip((0..).step_by(8)) {
         assert_eq!(byte(&row[0]), number);
@@ -112,7 +112,7 @@ fn every_key_with_an_index_is_described() {
 }
 
 #[test]
-fn every_error_is_described() {
+fn every_error_is_documented() {
     let rows = table(&["number", "code", "remedy"]);
     assert_eq!(rows.len(), Code::ALL.len());
     for (row, code) in rows.iter().zip(Code::ALL) {
@@ -137,7 +137,7 @@ fn snake_case(name: &str) -> String {
 }
 
 #[test]
-fn every_request_is_described_with_its_rule() {
+fn every_request_is_documented_with_its_preconditions() {
     let rows = table(&["request", "when", "secret", "write"]);
     assert_eq!(rows.len(), REQUESTS.len());
     for (row, request) in rows.iter().zip(REQUESTS) {
@@ -192,7 +192,7 @@ fn gather(shape: &Shape, items: &mut BTreeMap<String, Vec<(String, String)>>) {
 }
 
 #[test]
-fn every_key_of_every_message_is_described() {
+fn every_key_of_every_message_is_documented() {
     let items: BTreeMap<_, _> = described_keys("item").into_iter().collect();
     let mut used = BTreeMap::new();
     let mut check = |what: &str, names: &[&'static str], shape: fn(&'static str) -> Shape| {

@@ -3,8 +3,8 @@
 //! A test uses it to compute the files that power loss at any call would have left. Each record is one line:
 //!
 //! * `write NAME OFFSET COUNT`, followed by the bytes and a line feed.
-//! * `truncate NAME LENGTH`, `flush NAME` (an fsync), `rename OLD NEW`, `remove NAME`.
-//! * `flush-directory NAME...`, with all files at that moment. An empty file appears in no other record.
+//! * `truncate NAME LENGTH`, `fsync NAME`, `rename OLD NEW`, `remove NAME`.
+//! * `fsync-directory NAME...`, with all files at that moment. An empty file appears in no other record.
 
 use std::ffi::{OsStr, c_int, c_void};
 use std::os::unix::ffi::OsStrExt;
@@ -49,7 +49,7 @@ pub(crate) fn record_call(file: &Watched, effect: Effect, result: ssize_t) {
             record(&[b"write", &file.name, &[place.as_bytes(), bytes].concat()]);
         }
         Effect::Truncate(length) => record(&[b"truncate", &file.name, length.to_string().as_bytes()]),
-        Effect::Fsync => record(&[b"flush", &file.name]),
+        Effect::Fsync => record(&[b"fsync", &file.name]),
     }
 }
 
@@ -60,6 +60,6 @@ pub(crate) fn record_directory_fsync(fd: c_int, directory: &[u8]) {
         let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
         let files = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file()));
         let names: Vec<_> = files.map(|file| file.file_name().as_bytes().to_vec()).collect();
-        record(&[b"flush-directory", &names.join(&b' ')]);
+        record(&[b"fsync-directory", &names.join(&b' ')]);
     }
 }

@@ -4,7 +4,7 @@
 //!
 //! * `FILE`: a name in the watched directory, or `*` for all files.
 //! * `OPERATION`: `write` (including calls that change the length), `grow` (only writes that make the file longer)
-//!   or `flush` (fsync and fdatasync).
+//!   or `fsync` (including fdatasync).
 //! * `WHEN`: `3` for the third such call since the rules were last changed, `3+` for that and all later ones.
 //! * `ACTION`: one of these failures.
 //!   - `eio`, `enospc`: the call has no effect and returns this error.
@@ -14,7 +14,7 @@
 //!   - `tear`: half of the write is done, and the process is killed.
 //!   - `slow:MS`: the call takes this many milliseconds longer.
 //!
-//! A line of another form ends the process, so that no test passes because of a typing error in its rules.
+//! A malformed line ends the process, so that no test passes because of a typo in its rules.
 
 use std::ffi::c_int;
 
@@ -110,7 +110,7 @@ fn parse(line: &str) -> Option<Rule> {
     let (operation, growing_only) = match operation {
         "write" => (Operation::Write, false),
         "grow" => (Operation::Write, true),
-        "flush" => (Operation::Fsync, false),
+        "fsync" => (Operation::Fsync, false),
         _ => return None,
     };
     let (at, and_later) = match when.strip_suffix('+') {
@@ -143,7 +143,7 @@ mod tests {
     #[test]
     fn rules_count_only_matching_calls() {
         let mut rules = Rules::none();
-        rules.read(b"log.db-wal flush 2 kill-before\n* grow 1+ enospc\n");
+        rules.read(b"log.db-wal fsync 2 kill-before\n* grow 1+ enospc\n");
         let mut match_call = |file: &str, operation, grows| {
             rules.match_call(file.as_bytes(), operation, grows).map(|(_, action)| action)
         };
@@ -163,16 +163,16 @@ mod tests {
             rules.read(text.as_bytes());
             rules.match_call(b"log.db", Operation::Fsync, false)
         };
-        assert_eq!(match_call("* flush 2 eio"), None);
-        assert_eq!(match_call("* flush 2 eio"), Some(("* flush 2 eio at log.db".into(), Action::Fail(libc::EIO))));
-        assert_eq!(match_call("* flush 2 cut-after:7"), None);
-        assert_eq!(match_call("* flush 2 cut-after:7").map(|(_, action)| action), Some(Action::CutAfter(7)));
+        assert_eq!(match_call("* fsync 2 eio"), None);
+        assert_eq!(match_call("* fsync 2 eio"), Some(("* fsync 2 eio at log.db".into(), Action::Fail(libc::EIO))));
+        assert_eq!(match_call("* fsync 2 cut-after:7"), None);
+        assert_eq!(match_call("* fsync 2 cut-after:7").map(|(_, action)| action), Some(Action::CutAfter(7)));
     }
 
     #[test]
     fn rejects_malformed_rules() {
         for invalid in
-            ["", "log.db", "* flush 1", "* flush x eio", "* sync 1 eio", "* flush 1 explode", "* flush 1 eio now"]
+            ["", "log.db", "* fsync 1", "* fsync x eio", "* sync 1 eio", "* fsync 1 explode", "* fsync 1 eio now"]
         {
             assert!(parse(invalid).is_none(), "{invalid}");
         }

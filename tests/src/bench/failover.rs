@@ -82,7 +82,7 @@ pub fn run(
             .map(|_| {
                 acks.run_for(AROUND);
                 if !fsync.is_zero() {
-                    disks.iter().for_each(|disk| disk.set(&format!("* flush 1+ slow:{}", fsync.as_millis())));
+                    disks.iter().for_each(|disk| disk.set(&format!("* fsync 1+ slow:{}", fsync.as_millis())));
                     acks.run_for(AROUND);
                 }
                 let leader = &cluster.nodes[cluster.leader()];

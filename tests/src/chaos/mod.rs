@@ -5,7 +5,7 @@
 //!   `members` (blank nodes that join) and `rollback` (rolled-back data directories).
 //! * [`workload`], [`pace`]: clients that write continuously and record the replies.
 //! * `devices`: clients on the client library, which must never be logged out.
-//! * [`watch`]: checks that the term and the indexes in the live status of a node never go back.
+//! * [`watch`]: checks that the term and the indexes in the live status of a node never decrease.
 //! * [`accounts`] and [`crate::oracle`]: compare the recorded replies with every database at the end.
 //! * [`report`]: the results of a campaign.
 

@@ -1,4 +1,4 @@
-//! Polls the status of all nodes during faults, and checks that their positions never go back:
+//! Polls the status of all nodes during faults, and checks that terms and indexes are monotonic:
 //!
 //! * A node's term never decreases, even across a crash. A vote is durable before another node receives it.
 //! * A node's applied index never decreases, even across a crash. It is reported only after the transaction.
@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_committed_index_may_go_back_at_a_restart() {
+    fn only_the_committed_index_may_decrease_at_a_restart() {
         let before = Position { incarnation: 0, term: 3, committed: Some(12), applied: Some(11) };
         for (incarnation, restarted) in [(0, false), (2, true)] {
             let same = Position { incarnation, ..before };

@@ -64,10 +64,10 @@ pub(super) fn parse(journal: &[u8]) -> Vec<(u64, DiskCall)> {
                 DiskCall::Change(name.into(), Change::Write { offset: number(offset), bytes })
             }
             ["truncate", name, length] => DiskCall::Change(name.into(), Change::Truncate { length: number(length) }),
-            ["flush", name] => DiskCall::Fsync(name.into()),
+            ["fsync", name] => DiskCall::Fsync(name.into()),
             ["rename", old, new] => DiskCall::Rename(old.into(), new.into()),
             ["remove", name] => DiskCall::Remove(name.into()),
-            ["flush-directory", ref names @ ..] => DiskCall::FsyncDirectory(
+            ["fsync-directory", ref names @ ..] => DiskCall::FsyncDirectory(
                 names.iter().filter(|name| is_persistent(name)).map(|&name| name.into()).collect(),
             ),
             _ => panic!("not a record: {line}"),

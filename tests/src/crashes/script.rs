@@ -204,7 +204,7 @@ impl Script {
     /// Records the disk of a node that has not started yet.
     fn watch(&mut self, node: &mut Node, acked: Acked) {
         // Slow fsyncs make sure that an acknowledgement sent too early arrives before its fsync is recorded.
-        BadDisk::under(node).set("log.db-wal flush 1+ slow:10");
+        BadDisk::under(node).set("log.db-wal fsync 1+ slow:10");
         node.env.push(("DISKFAULTS_JOURNAL".into(), journal_path(node).into()));
         let (name, before) = (node.name.clone(), read_image(&node.dir));
         self.recordings.push(Recording { name, before, calls: Vec::new(), acks: vec![(0, acked)] });

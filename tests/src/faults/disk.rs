@@ -13,7 +13,7 @@ use crate::cluster::{Cluster, Node, built_library};
 use crate::{not_run, rerun_unshared, succeeds};
 
 /// Rule that never fires, but makes the library track unsynced writes from the start. A later power loss needs them.
-const TRACK_UNSYNCED: &str = "* flush 1000000000 cut-before";
+const TRACK_UNSYNCED: &str = "* fsync 1000000000 cut-before";
 
 /// Starts a cluster and gives every node a disk that can fail. The disks are in the order of the nodes.
 ///

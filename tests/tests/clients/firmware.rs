@@ -25,7 +25,7 @@ fn say(alice: &mut Device, text: &str) {
 }
 
 #[test]
-fn a_program_in_c_chats_through_a_reset() {
+fn c_firmware_chats_across_a_reset() {
     let (program, cluster) = (firmware::example("echo"), emulated::cluster(1));
     let mut board = Board::provisioned(&cluster.nodes[0]);
     let mut alice = Device::signed_up(&board.directory.path().join("alice"), &cluster.nodes[0], "alice");

@@ -1,4 +1,4 @@
-//! Pasted texts in the client library. Line breaks and tabs are accepted, and other control characters are refused.
+//! Pasted text in the client library: line breaks and tabs are accepted, and other control characters are refused.
 
 use client_core::command::{Answer, Command, Failure};
 use client_core::model::Target;

@@ -120,7 +120,7 @@ fn part_of_a_message_can_be_selected_and_copied() {
 
 /// The clipboard may hold more than fits into a message. Nothing of it is lost, and it can be sent in parts.
 #[test]
-fn a_text_that_is_longer_than_a_message_is_kept_and_sent_in_parts() {
+fn oversized_text_is_kept_and_sent_in_parts() {
     let Some(screen) = &Screen::for_test(ONE) else { return };
     let mut two = Two::with(&["hello"]);
     let line = format!("{}\n", "a long line of a log ".repeat(20).trim_end());

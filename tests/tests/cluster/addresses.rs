@@ -102,7 +102,7 @@ fn renumbered_cluster_reconnects_from_one_peer_address() {
 }
 
 #[test]
-fn an_address_that_changes_while_the_node_runs_is_noticed_and_announced() {
+fn address_change_at_runtime_is_detected_and_announced() {
     let Some(lan) = Lan::for_test(3) else { return };
     let cluster = cluster_on(&lan, 3);
     let mut expected: Vec<String> = lan.machines.iter().map(|machine| at(machine).to_string()).collect();

@@ -36,7 +36,7 @@ fn lose(cluster: &mut Cluster) -> (Node, String) {
 }
 
 #[test]
-fn a_disk_lost_three_times_leaves_three_voters_that_survive_one_more_failure() {
+fn replacing_a_lost_disk_three_times_keeps_three_voters_and_fault_tolerance() {
     let mut cluster = Cluster::start(3);
     // The new node has the same name at another address, then the same name and address, then another name at the same
     // address.

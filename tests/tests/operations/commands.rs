@@ -162,7 +162,7 @@ fn growth_benchmark_fills_the_state_and_measures_a_join() {
 }
 
 #[test]
-fn a_comparison_has_a_result_and_a_bar_for_each_load() {
+fn comparison_benchmark_reports_and_plots_each_load() {
     let systems = [System::Samira(Protocol::Samira2)];
     let results = comparison::run(&systems, 1, Duration::from_millis(250), |_, _| {}).unwrap();
     let in_flight: Vec<_> = results.iter().map(|load| load.systems[0].runs[0].in_flight).collect();

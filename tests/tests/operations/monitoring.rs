@@ -151,7 +151,7 @@ fn doctor_reports_a_hung_disk_on_another_node() {
     let other = (0..3).find(|&node| node != hung && node != cluster.leader()).unwrap();
     let (asked, name) = (&cluster.nodes[other], format!("{} at", cluster.nodes[hung].name));
     wait_until("a healthy cluster", || problems(asked, &name).is_empty());
-    disks[hung].set("* flush 1+ slow:600000");
+    disks[hung].set("* fsync 1+ slow:600000");
     let found = problems(asked, &name).concat();
     assert!(found.contains("did not store a test write"), "{found}");
 }

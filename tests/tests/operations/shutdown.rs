@@ -90,7 +90,7 @@ fn leader_transfers_leadership_before_shutdown() {
 }
 
 #[test]
-fn clients_of_a_removed_node_are_told_to_go_to_another() {
+fn clients_of_a_removed_node_get_bye_with_code_stopping() {
     let cluster = Cluster::start(2);
     let gone = &cluster.nodes[cluster.follower()];
     let mut client = Client::connect(gone.address(), Codec::Samira2).unwrap();

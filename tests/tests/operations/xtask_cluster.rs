@@ -88,7 +88,7 @@ fn taken_ports() -> HashSet<u16> {
 }
 
 #[test]
-fn a_local_cluster_survives_a_kill_and_stops_as_a_whole() {
+fn local_cluster_survives_a_node_kill_and_stops_all_nodes() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let mut xtask = Xtask::start(dir.path(), free_ports(18_000));
     for node in ["node1", "node2", "node3"] {

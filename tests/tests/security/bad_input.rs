@@ -144,7 +144,7 @@ fn requests() -> Vec<Value> {
 }
 
 #[test]
-fn every_action_is_in_the_table() {
+fn test_requests_cover_every_legacy_action() {
     let requests = requests();
     let mut actions: Vec<_> = requests.iter().map(|request| request["action"].as_str().unwrap()).collect();
     actions.sort_unstable();

@@ -215,7 +215,7 @@ fn failed_logins_are_shared_between_nodes_and_reported_to_the_owner() {
 }
 
 #[test]
-fn invented_tokens_are_logged_and_write_no_entry() {
+fn forged_tokens_are_logged_and_write_no_raft_entry() {
     let cluster = Cluster::start(1);
     let node = &cluster.nodes[0];
     sign_up(node, &["alice"]);

@@ -12,7 +12,7 @@ use tests::cluster::{Cluster, Join, bare_command, program};
 use tests::{Running, wait_until};
 
 #[test]
-fn the_list_of_processes_does_not_show_a_join_code() {
+fn process_list_does_not_show_the_join_code() {
     let mut cluster = Cluster::start(1);
     for (name, given) in [("n2", "--join-code CODE"), ("n3", "--join-code=CODE")] {
         let Join { peer, code } = cluster.nodes[0].invite();

@@ -199,7 +199,7 @@ fn a_node_without_a_majority_makes_no_scheduled_backup() {
 }
 
 #[test]
-fn no_backup_is_written_below_an_unmounted_disk() {
+fn no_backup_is_written_if_the_backup_disk_is_unmounted() {
     on_small_disks(|| {
         let place = tempfile::tempdir().unwrap();
         let usb = place.path();

@@ -20,7 +20,7 @@ fn megabytes(node: &Node) -> u64 {
 }
 
 #[test]
-fn each_node_compacts_its_database_in_its_own_hour() {
+fn each_node_compacts_its_database_in_its_own_maintenance_window() {
     let (cluster, clocks) = cluster_with_clocks(3);
     let mut ann = Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "ann").unwrap();
     let conversation = ann.open("ann").unwrap();

@@ -240,7 +240,7 @@ fn corrupt_backup_is_detected() {
 }
 
 #[test]
-fn a_backup_of_a_server_that_may_be_behind_comes_with_a_warning() {
+fn backup_of_a_possibly_stale_server_prints_a_warning() {
     let cluster = Cluster::start(2);
     let [first, second] = &cluster.nodes[..] else { unreachable!() };
     let warning = || {

@@ -1,4 +1,4 @@
-//! Disks that are full, fail, or return other data than was written. The node stops and reports a remedy, and the
+//! Disks that are full, fail, or return corrupt data. The node stops and reports a remedy, and the
 //! others continue.
 
 use std::fs;
@@ -67,7 +67,7 @@ fn failed_fsync_is_never_retried() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 6);
     // These are the fsyncs of the log and of its checkpoint. A retry would count as a second fault.
-    for (rule, of_leader) in [("log.db-wal flush 3+ eio", true), ("log.db flush 1+ eio", false)] {
+    for (rule, of_leader) in [("log.db-wal fsync 3+ eio", true), ("log.db fsync 1+ eio", false)] {
         load.wait_for_more(50);
         let index = if of_leader { cluster.leader() } else { cluster.follower() };
         let node = &cluster.nodes[index];
@@ -80,7 +80,7 @@ fn failed_fsync_is_never_retried() {
         // The kernel may have dropped data after the failed fsync, so the next start fsyncs everything again, and
         // refuses to run if that fails.
         for database in ["log.db", "state.db"] {
-            disks[index].set(&format!("{database} flush 1+ eio"));
+            disks[index].set(&format!("{database} fsync 1+ eio"));
             let printed = refuses(node);
             assert!(printed.contains(database) && printed.contains("the disk has failed"), "{printed}");
             assert_eq!(disks[index].fired().len(), 1);
@@ -114,7 +114,7 @@ fn slow_fsyncs_are_reported_and_do_not_prevent_an_election() {
     load.wait_for_more(10);
     let (leader, slow) = (cluster.leader(), cluster.follower());
     let other = 3 - leader - slow;
-    disks[slow].set("* flush 1+ slow:300");
+    disks[slow].set("* fsync 1+ slow:300");
     cluster.nodes[leader].kill();
     cluster.wait_new_leader(leader);
     load.wait_for_more(5);
@@ -131,7 +131,7 @@ fn a_leader_whose_fsync_hangs_is_replaced() {
     let load = Load::start(&cluster, 3);
     load.wait_for_more(10);
     let leader = cluster.leader();
-    disks[leader].set("log.db-wal flush 1 slow:600000");
+    disks[leader].set("log.db-wal fsync 1 slow:600000");
     wait_until("another leader", || (0..3).any(|index| index != leader && cluster.nodes[index].leads()));
     cluster.nodes[leader].kill();
     disks[leader].clear_faults();

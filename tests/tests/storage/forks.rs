@@ -68,7 +68,7 @@ fn recover_and_restore_are_refused_while_a_majority_answers() {
 }
 
 #[test]
-fn a_live_majority_outlasts_the_recovery_of_a_server_that_was_cut_off() {
+fn majority_keeps_serving_after_recover_on_a_partitioned_server() {
     let (cluster, network) = proxy::start(3);
     let [a, b, c] = &cluster.nodes[..] else { unreachable!() };
     let chat = Client::signed_up(a.address(), Codec::Json, "ann").unwrap().start_chat("ann", "ann").unwrap();
@@ -88,7 +88,7 @@ fn a_live_majority_outlasts_the_recovery_of_a_server_that_was_cut_off() {
 }
 
 #[test]
-fn a_live_majority_outlasts_a_restore_at_the_address_of_a_member() {
+fn majority_survives_a_restore_at_a_member_address() {
     let cluster = Cluster::start(3);
     cluster.settle();
     let [a, b, c] = &cluster.nodes[..] else { unreachable!() };

@@ -15,9 +15,9 @@ use tests::wait_until;
 
 /// Rules that crash the node at an fsync or a write of its log.
 const CRASH_RULES: [&str; 4] = [
-    "log.db-wal flush 1 kill-after",
-    "log.db-wal flush 2 cut-before",
-    "log.db-wal flush 2 cut-after",
+    "log.db-wal fsync 1 kill-after",
+    "log.db-wal fsync 2 cut-before",
+    "log.db-wal fsync 2 cut-after",
     "log.db-wal write 2 tear",
 ];
 
@@ -65,7 +65,7 @@ fn crash_at_any_startup_fsync_is_recoverable() {
     let mut crashes = 0;
     for number in 1..=START_FSYNCS_MAX {
         let cut = ["cut-before", "cut-after:7"][number % 2];
-        disks[index].set(&format!("* flush {number} {cut}"));
+        disks[index].set(&format!("* fsync {number} {cut}"));
         let ready = node.spawn(None);
         // Under load the node fsyncs constantly, so it always dies. With the first numbers it dies during startup.
         wait_until("it to crash", || !node.is_running());
@@ -83,7 +83,7 @@ fn crash_at_any_startup_fsync_is_recoverable() {
 fn whole_cluster_power_loss_keeps_acked_writes() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 6);
-    for cut in ["flush 3 cut-before", "write 4 cut-after:2"] {
+    for cut in ["fsync 3 cut-before", "write 4 cut-after:2"] {
         load.wait_for_more(100);
         // Each node dies at one of its own calls. The second dies at the latest when it becomes a candidate, because it
         // fsyncs its vote.
@@ -120,7 +120,7 @@ fn fault_injector_loses_exactly_the_unsynced_writes() {
             .unwrap()
     };
     let content = || fs::read_to_string(dir.join("data/file")).unwrap();
-    assert!(run("* flush 1 cut-before\n").success());
+    assert!(run("* fsync 1 cut-before\n").success());
     assert_eq!(content(), "new and longer than before");
     assert_eq!(run("file write 2 kill-before\n").signal(), Some(9));
     assert_eq!(content(), "new content");

@@ -453,7 +453,7 @@ fn single_node_starts_from_a_moved_directory_with_a_warning() {
 }
 
 #[test]
-fn a_follower_that_differs_from_the_only_other_replica_stops() {
+fn diverged_follower_of_a_two_node_cluster_stops() {
     let cluster = Cluster::start(2);
     cluster.settle();
     let follower = cluster.follower();

@@ -20,7 +20,7 @@ const LOG_ENTRIES: &str = "32,32";
 const KILLS: [&str; 5] = [
     // These apply while the snapshot arrives, and when it is complete.
     "received.part write 3 kill-before",
-    "received.part flush 1 cut-after",
+    "received.part fsync 1 cut-after",
     // These apply while it is written into the database, and during its fsync.
     "state.db-wal write 400 cut-after:7",
     "state.db-wal write 2000 tear",

@@ -1,5 +1,5 @@
-//! Annotation of replication messages. Postcard does not describe itself, so the value is serialised a second time, and
-//! its own structure names the bytes.
+//! Annotation of replication messages. Postcard is not self-describing, so the value is serialised a second time to
+//! find the field of each byte.
 
 use alloc::format;
 use core::fmt::Display;

@@ -1,4 +1,4 @@
-//! Finds the end of a JSON object. It follows brackets and quotes, and checks what may stand between them.
+//! Finds the end of a JSON object. It follows brackets and quotes, and validates the bytes between them.
 
 use super::{Progress, too_long};
 use crate::error::{DecodeError, DecodeErrorKind};

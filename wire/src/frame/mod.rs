@@ -2,10 +2,10 @@
 //!
 //! Neither JSON nor SAMIRA/1 puts a length before a message, so only the structure shows its end. A [`Splitter`]
 //! follows that structure as bytes arrive. It looks at each byte once, however the stream is cut, and needs a few words
-//! of memory. It stops at the first byte that no message could have. SAMIRA/2 does have a length, which [`body`]
+//! of memory. It fails at the first invalid byte. SAMIRA/2 does have a length, which [`body`]
 //! removes; the splitter does not look at the message.
 //!
-//! Splitting does not replace decoding. A message from a splitter keeps the bounds, and has balanced brackets or
+//! Splitting does not replace decoding. A message from a splitter is within the limits, and has balanced brackets or
 //! matching counts. It may still hold bad numbers, bad UTF-8 or bad escapes, and in SAMIRA/2 any bytes.
 
 mod json;

@@ -3,9 +3,9 @@
 //!
 //! * [`Hello`] and [`HelloReply`](reply::HelloReply): the first message of a connection, and its answer.
 //! * [`request`]: the fourteen actions, read as leniently as the original system reads them.
-//! * [`field`]: the values of a request's keys, right or wrong.
+//! * [`field`]: lenient decoding of request values.
 //! * [`reply`]: the answers, with their keys in the original order.
-//! * [`text`]: every sentence that a legacy client may receive.
+//! * [`text`]: every status and error text that a legacy client may receive.
 //! * [`owned`]: copies of messages that outlive the receive buffer, for devices without an allocator.
 
 pub mod field;

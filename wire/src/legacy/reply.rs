@@ -224,7 +224,7 @@ impl Placeholder<&'static str> {
     /// The message was sent in an earlier reply, and its sender has deleted it since.
     pub const DELETED: Self = Self { sender: "", content: "(deleted)" };
 
-    /// Stands before the last message for which an open page is known to have a place.
+    /// Precedes the last message for which an open page is known to have a place.
     pub const PAGE_FULL: Self = Self {
         sender: "",
         content: "This page is almost full. If nothing new appears after the next message, leave this chat and open it again.",

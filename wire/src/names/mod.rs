@@ -11,7 +11,7 @@
 //! it collides, so a name that is refused as taken always leads to its owner.
 //!
 //! Sources: Unicode Standard Annex #15 (normal forms), chapter 3.13 (case folding), Unicode Technical Standard #39
-//! (scripts, similar looks), RFC 5892 appendix A (joiners). `docs/user/names.md` has a table of accepted and
+//! (scripts, confusables), RFC 5892 appendix A (joiners). `docs/user/names.md` has a table of accepted and
 //! refused names, which a test checks.
 
 mod chars;

@@ -1,7 +1,7 @@
 //! Search patterns for names.
 //!
-//! `*` stands for any text, and `?` for one character. A pattern with a wildcard describes the whole name; without one
-//! it is a piece of the name. All other characters stand for themselves, `%` and `_` included. Case, accents and
+//! `*` stands for any text, and `?` for one character. A pattern with a wildcard must match the whole name; without one
+//! it matches a substring. All other characters stand for themselves, `%` and `_` included. Case, accents and
 //! compatibility forms make no difference in any script, because the pattern is compared with the [`search_key`] of a
 //! name. Neither does the kind of apostrophe or hyphen. A pattern also matches a name with which it collides.
 
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn patterns_match() {
+    fn patterns_match_by_substring_or_wildcard() {
         let table = [
             ("", "alice", true),
             ("", "", true),

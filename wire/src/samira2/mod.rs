@@ -15,11 +15,11 @@
 //! | structs, maps | dictionary; keys must be text |
 //! | other enum variants | a dictionary of one pair, variant name to content |
 //!
-//! Every value has exactly one form, and any other form is refused with its offset. Only a key may come as text
-//! although it has an index. Text is borrowed from the frame, and a name with an index from the table. The reader
-//! trusts counts and lengths only as far as bytes follow.
+//! Every value has exactly one form, and any other form is refused with its offset. The one exception is an indexed
+//! key, which may also come as text. Text is borrowed from the frame or the key table. The reader trusts counts and
+//! lengths only as far as bytes follow.
 //!
-//! *Counts* stand before their items. Serde mostly knows them beforehand. If a count is missing or wrong, the items are
+//! *Counts* precede their items. Serde mostly knows them beforehand. If a count is missing or wrong, the items are
 //! written first, and moved once the right count is known. Each container moves a byte at most once.
 //!
 //! The messages of the v2 dialect have a reader and a writer without serde as well, in [`table`].

@@ -1,8 +1,8 @@
 //! Tags, the first byte of every SAMIRA/2 value. A number is never reused. Numbers that are not listed are refused, so
 //! that a later version may give them a meaning.
 //!
-//! Every value has exactly one form, the shortest. A longer form therefore counts from the first number that no shorter
-//! one has.
+//! Every value has exactly one form, the shortest. Each longer form therefore starts where the range of the shorter one
+//! ends.
 
 /// `00` to `3f`: the integer itself.
 pub const SMALL_INTEGER_MAX: u8 = 0x3f;

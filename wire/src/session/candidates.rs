@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn every_input_in_every_state() {
+    fn handles_every_input_in_every_state() {
         let states: [fn(&mut Few); 5] = [
             |_| {},
             |candidates| assert_eq!(candidates.add("a"), Ok(())),

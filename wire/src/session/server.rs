@@ -1,5 +1,5 @@
-//! The node's side of one connection. It decides which requests are executed, which are refused at once, and when the
-//! connection ends.
+//! Sans-IO state machine of the node's side of one connection. It decides which requests are executed, which are
+//! refused at once, and when the connection ends.
 //!
 //! ```text
 //!              hello           signup, login, resume
@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn every_request_in_every_state() {
+    fn handles_every_request_in_every_state() {
         let hello = Request::Hello(request::Hello { samira: PROTOCOL_VERSION, client: "test", ..Default::default() });
         for request in [hello].into_iter().chain(Request::one_of_each().into_iter().skip(1)) {
             let rule = request.rule();
@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn every_other_input_in_every_state() {
+    fn handles_every_other_input_in_every_state() {
         let states = [Server::new(true), greeted(true), logging_in(), logged_in(USER), logged_in(READER), ending()];
         for state in states {
             let fresh = || state.clone();

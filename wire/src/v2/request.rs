@@ -62,7 +62,7 @@ macro_rules! requests {
         impl<'a> Request<'a> {
             /// One request of each kind, in which idempotent writes have the number 9.
             pub(crate) fn one_of_each() -> [Self; REQUESTS.len()] {
-                [$(Self::$variant(requests!(numbered $effect <$type>::default())),)+]
+                [$(Self::$variant(requests!(with_seq $effect <$type>::default())),)+]
             }
         }
     };
@@ -96,24 +96,24 @@ macro_rules! requests {
     (set_seq $effect:ident $body:ident $seq:ident) => {{
         let _ = $body;
     }};
-    (numbered IdempotentWrite $body:expr) => {{
+    (with_seq IdempotentWrite $body:expr) => {{
         let mut body = $body;
         body.seq = 9;
         body
     }};
-    (numbered $effect:ident $body:expr) => { $body };
+    (with_seq $effect:ident $body:expr) => { $body };
 }
 
 /// Names a content that borrows nothing but a list. With an allocator it owns the list, and so has no lifetime.
 #[cfg(feature = "alloc")]
 macro_rules! listing {
-    ($name:ident, $life:lifetime) => {
+    ($name:ident, $lt:lifetime) => {
         $name
     };
 }
 #[cfg(not(feature = "alloc"))]
 macro_rules! listing {
-    ($name:ident, $life:lifetime) => { $name<$life> };
+    ($name:ident, $lt:lifetime) => { $name<$lt> };
 }
 
 // A row has the name, the content, the reply, the stage, `secret` or `open`, the effect, and the equivalent call of
@@ -401,10 +401,10 @@ impl Pin {
 
 /// Declares the contents that `listing!` names.
 macro_rules! listings {
-    ($list:lifetime $(, $life:lifetime)?) => {
+    ($list:lifetime $(, $lt:lifetime)?) => {
         messages! {
             /// Content of [`Request::Sync`].
-            Sync $(<$life>)? {
+            Sync $(<$lt>)? {
                 /// Change number up to which the device has stored everything; 0 for nothing.
                 cursor: u64,
                 /// Maximum number of changes in the reply; 0 lets the node choose.
@@ -421,7 +421,7 @@ macro_rules! listings {
             }
 
             /// Content of [`Request::Delete`].
-            Delete $(<$life>)? {
+            Delete $(<$lt>)? {
                 /// Id of the conversation.
                 conversation: u64,
                 /// Numbers of the messages to delete.
@@ -431,13 +431,13 @@ macro_rules! listings {
             }
 
             /// Content of [`Request::Mark`].
-            Receipts $(<$life>)? {
+            Receipts $(<$lt>)? {
                 /// New receipts, each with its conversation.
                 marks: List<$list, Mark>,
             }
 
             /// Content of [`Request::Watch`].
-            Watch $(<$life>)? {
+            Watch $(<$lt>)? {
                 /// Ids of the users to watch.
                 users: List<$list, u64>,
             }

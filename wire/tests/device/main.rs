@@ -137,7 +137,7 @@ fn backlog_larger_than_the_record_is_answered_once_despite_power_loss() {
 }
 
 #[test]
-fn note_survives_a_key_change() {
+fn application_value_survives_a_key_change() {
     let mut board = online(Device::new, &mut Node::default());
     board.endpoint.set_note(134);
     let ([mut receive, mut transmit], mut record) = ([[0; 512]; 2], board.endpoint.record().to_vec());
@@ -284,7 +284,7 @@ fn waking_device_catches_up_and_detects_a_rollback() {
 }
 
 #[test]
-fn the_async_loop_sends_and_keeps_its_deadline() {
+fn async_driver_sends_and_returns_at_its_deadline() {
     struct Jumping(Millis);
     impl asynch::Timer for Jumping {
         fn now(&self) -> Millis {

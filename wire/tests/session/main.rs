@@ -38,7 +38,7 @@ fn assert_done(sim: &Sim) {
 }
 
 #[test]
-fn hello_login_and_writes() {
+fn client_logs_in_and_completes_its_writes_on_one_connection() {
     for seed in 0..20 {
         let sim = check(seed, |sim| {
             sim.wanted = 30;

@@ -85,7 +85,7 @@ pub(super) fn too_long(bytes: usize) -> String {
     format!("That would be {kib} KiB. At most {kib_max} fit here, so nothing was added; it is still on the clipboard.")
 }
 
-/// Divides a text into messages. It ends them between lines or else between words, and never within a letter.
+/// Splits a text into messages at line breaks, or else between words, and never within a character.
 fn parts(text: &str) -> Vec<&str> {
     let (mut rest, mut parts) = (text.trim(), Vec::new());
     while rest.len() > MESSAGE_TEXT_BYTES_MAX {

@@ -10,8 +10,8 @@
 //! The order of the addresses and the backoff between rounds are those of [`wire::session::Candidates`].
 //!
 //! In each turn, the caller passes on the results of its I/O (`handle_*`), ends the engine's turn and sends its bytes
-//! on [`Dialler::connection`], calls [`Dialler::handle_timeout`], and drains [`Dialler::poll_action`]. In this order,
-//! an answer that has arrived wins over its timeout, and the last bytes leave before a connection is closed.
+//! on [`Dialler::connection`], calls [`Dialler::handle_timeout`], and drains [`Dialler::poll_action`]. This order
+//! handles a received reply before its timeout, and sends pending bytes before a close.
 
 mod action;
 mod dns_cache;

@@ -9,7 +9,7 @@
 //! * [`item`]: people, messages, receipts and records.
 //! * [`conversation`]: state of one conversation, with its [`spans`].
 //! * [`orphaned`]: orphaned conversations, which the servers have lost.
-//! * [`outgoing`]: writes of this device on their way to the cluster.
+//! * [`outgoing`]: outbox entries, this device's pending writes.
 //! * [`records`]: small synced tables, with the pending writes to them.
 //! * [`link`]: state of the connection.
 //! * [`delta`]: changes, and how they come from the node's frames.

@@ -1,4 +1,4 @@
-//! Sets of message numbers. They show which messages are known, and where a window has to show a gap.
+//! Range sets of message numbers. They record which messages are known, and so where the timeline has gaps.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,7 @@
 //! `chat`: a client for terminals, scripts and bots, on the same library as the desktop client.
 //!
 //! `main` reads the command line and sets the exit code. `client` waits for the driver, `commands` runs the commands,
-//! and `tail` follows conversations. `show` prints for people, `json` for programs. `secret` reads passwords,
+//! and `tail` follows conversations. `show` prints for people, `json` for programs. `password` reads passwords,
 //! `input` reads messages, and `output` owns standard output and standard error.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]

@@ -1,4 +1,4 @@
-//! Passwords from standard input, the environment, or a person at the terminal.
+//! Reads passwords from standard input, the environment or a terminal prompt.
 
 use std::io::{self, BufRead, IsTerminal};
 

@@ -85,8 +85,8 @@ fn message_text(
     wrap(&head, &format!("{}{delivery_icon}", for_terminal(&message.text)), width)
 }
 
-/// A name as it stands before a colon. A name with a colon in it is quoted, or its owner could write lines that seem to be
-/// somebody else's.
+/// A name as printed before a colon. A name with a colon in it is quoted, or its owner could write lines that seem to
+/// be somebody else's.
 fn quoted(name: &str) -> String {
     if name.contains(':') { format!("{name:?}") } else { name.to_owned() }
 }

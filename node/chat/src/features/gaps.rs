@@ -1,4 +1,4 @@
-//! Rollback detection: gaps in the change numbers and ids tie a cursor to one history.
+//! Rollback detection: skips a random range of change numbers and ids, so that a cursor is valid in one history only.
 
 use wire::replication::command::Outcome;
 

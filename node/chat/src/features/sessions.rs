@@ -1,4 +1,4 @@
-//! The devices of legacy sessions, and device expiry.
+//! Device records for legacy sessions, and expiry of idle devices.
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{DEVICE_NAME_BYTES_MAX, DEVICE_SEEN_MS, DEVICES_PER_COMMAND_MAX};

@@ -1,4 +1,4 @@
-//! Package `replication`: calls by which legacy clients find all servers, and by which the original servers replicated.
+//! Package `replication`: server discovery for legacy clients, and the original servers' replication calls.
 //! The replies report the current state, and no call changes anything.
 
 use std::collections::HashMap;

@@ -1,5 +1,5 @@
-//! Calls of `samira.v2` as connections to the service. Such a connection speaks SAMIRA/2 and lives for one request or
-//! one stream.
+//! Runs each `samira.v2` call as an in-process connection to the service. Such a connection speaks SAMIRA/2 and lives
+//! for one request or one stream.
 
 use std::convert::Infallible;
 use std::sync::Arc;

@@ -56,17 +56,17 @@ mod tests {
     }
 
     #[test]
-    fn isolated_writes_delay_under_one_percent_of_notifications() {
+    fn backoff_delays_under_one_percent_of_notifications_for_sparse_writes() {
         assert!(held(&mut CommitNotifications::default(), 2000, |_| false) < 20);
     }
 
     #[test]
-    fn gap_in_a_stream_costs_one_notification() {
+    fn gap_between_writes_sends_only_one_notification_without_delay() {
         assert_eq!(held(&mut CommitNotifications::default(), 1000, |number| number % 100 != 0), 990);
     }
 
     #[test]
-    fn backoff_ends_when_a_stream_starts() {
+    fn backoff_ends_when_writes_become_continuous() {
         let mut notifications = CommitNotifications::default();
         held(&mut notifications, 100_000, |_| false);
         assert!(held(&mut notifications, COMMIT_NOTIFICATION_BACKOFF_MAX + 10, |_| true) >= 10);

@@ -141,7 +141,7 @@ struct Extent {
 }
 
 impl RaftLog {
-    /// Opens the log as it stands on disk, for this node.
+    /// Opens this node's log on disk.
     ///
     /// # Errors
     /// The log cannot be read, or is damaged.

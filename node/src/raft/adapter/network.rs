@@ -4,7 +4,7 @@
 //! a few round trips. Appends with entries and snapshots continue as long as they make progress.
 //!
 //! While a call takes longer than a heartbeat, the follower receives heartbeats as datagrams ahead of the data. So it
-//! does not take a busy leader for a lost one. docs/adr/0018 has the reasons.
+//! does not mistake a busy leader for a failed one. docs/adr/0018 has the reasons.
 
 use std::fmt;
 use std::future::Future;

@@ -1,9 +1,8 @@
 //! openraft's async runtime: tokio, with two timeouts disabled.
 //!
 //! openraft allows a peer one heartbeat to answer an append, and the shortest election timeout to answer a vote. It
-//! then cancels the call and sends everything again. That never ends over a link with a longer round trip, or with
-//! entries that take longer. A [`super::network::Link`] knows its link and ends its waits by itself, so these two
-//! timeouts do not fire here. All others do.
+//! then cancels the call and sends everything again. On a slow link, or with large entries, it would retry forever. A
+//! [`super::network::Link`] applies its own adaptive timeouts, so these two timeouts do not fire here. All others do.
 
 use std::future::Future;
 use std::time::Duration;

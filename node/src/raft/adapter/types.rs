@@ -1,4 +1,4 @@
-//! Types with which openraft is configured, and conversions between its types and [`wire::replication`].
+//! openraft's type configuration, and conversions between its types and [`wire::replication`].
 //!
 //! openraft's types never reach a disk or a link. Functions that end in `_in` convert to openraft, those that end in
 //! `_out` from it.

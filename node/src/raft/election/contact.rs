@@ -1,4 +1,4 @@
-//! Times of the last messages from a leader, and of the last votes.
+//! Timestamps for the election timer: the last message from a leader, and the last votes.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

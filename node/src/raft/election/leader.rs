@@ -1,7 +1,7 @@
 //! Tracks the current leader, and explains why there is none.
 //!
-//! No other place decides who leads. openraft remembers the last leader until something contradicts it, so it is
-//! believed only with recent proof:
+//! Only this module decides who leads. openraft reports the last known leader indefinitely, so a leader counts only
+//! with recent proof:
 //!
 //! * Another node leads if a message of a leader has arrived within [`LEADER_SILENCE`].
 //! * This node leads if a majority has acknowledged it within [`LEADER_SILENCE`], or has elected it in that time.

@@ -1,7 +1,7 @@
 //! The leader's authorization of writes that other nodes forward.
 //!
 //! A member may forward any write of a user, so whoever has its key can act for every user until it is removed. These
-//! checks keep such a thief from leaving anything behind that the removal would miss: a key for another node id, or an
+//! checks keep such an attacker from creating anything that outlasts the removal: a key for another node id, or an
 //! epoch that blocks another node's writes.
 
 use wire::replication::command::{CaStage, Command, Run};

@@ -1,8 +1,8 @@
 //! Rollback detection: proposes gaps in the change numbers, which tie a cursor to one history (docs/adr/0045).
 //!
 //! No server can tell that all data directories were rolled back to one snapshot. So every leader assumes it: its first
-//! batch begins with [`Command::SkipNumbers`], of a random length. Two histories that part anywhere then give out
-//! different numbers, even under the same terms, and each answers the other's cursors with `resync`.
+//! batch begins with [`Command::SkipNumbers`], of a random length. Two histories that diverge then assign different
+//! numbers, even under the same terms, and each answers the other's cursors with `resync`.
 
 use std::time::Instant;
 
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn every_later_term_begins_with_a_gap_until_one_is_applied() {
+    fn each_term_after_the_first_proposes_a_gap_until_one_is_applied() {
         let mut gaps = gaps();
         assert_eq!(gaps.due(FIRST_TERM).unwrap(), None);
         let [first, second] = [(); 2].map(|()| gaps.due(2).unwrap().unwrap());

@@ -1,5 +1,5 @@
-//! Address changes. A node tracks and announces its own address, and members report to each other where they reach the
-//! rest.
+//! Address changes. A node tracks and announces its own address, and members share the addresses at which they reach
+//! their peers.
 //!
 //! The membership holds one address per member, and changing it needs a majority. So a member that has moved is first
 //! found by other means: the source address of its links, reports from members that reach it, and `--peers`. The

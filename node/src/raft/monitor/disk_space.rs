@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn free_pages_count_up_to_half_the_reserve() {
+    fn free_pages_count_as_free_space_up_to_half_the_reserve() {
         assert_eq!(left(100, 20, 100), 120);
         assert_eq!(left(100, 1000, 100), 150);
     }

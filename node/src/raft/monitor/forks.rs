@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn refusal_confirms_a_fork_immediately_and_fork_records_are_bounded() {
+    fn refused_link_confirms_a_fork_immediately_and_fork_records_are_bounded() {
         let (mut sightings, now) = (Sightings::default(), Clock::system().now());
         let address = "192.0.2.1:5555".parse().unwrap();
         assert_eq!((0..100).filter(|&node| sightings.record(node, address, true, now)).count(), SIGHTINGS_MAX);

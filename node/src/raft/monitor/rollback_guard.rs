@@ -6,13 +6,13 @@
 //! whose identity another process has used, fences itself ([`SelfFence`]) before it answers any request on that link.
 //! `docs/adr/0017-rollback-and-clone-detection.md` lists which cases can be detected.
 //!
-//! A wrong vote does its damage before it is detected. So after a start a node neither votes nor stands for election
+//! A vote from a rolled-back node cannot be undone. So after a start a node neither votes nor stands for election
 //! until every other voter has sent its hello, or a timeout has passed.
 //!
 //! If the data directory is a copy, there is no timeout. The node waits for all voters, or for a leader that was
 //! elected without it and has sent it everything committed. While another log is longer than its own, it votes only for
-//! candidates whose log is as long. Acknowledged indexes are persisted once a second, so after a power loss no member
-//! may have the latest ones.
+//! candidates whose log is as long. Acknowledged indexes are persisted once a second, so after a power loss the latest
+//! ones may be lost on every member.
 //!
 //! Acknowledging an append needs no such wait. The leader was elected by valid votes, so its log has everything that is
 //! committed.

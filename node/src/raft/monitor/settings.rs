@@ -1,8 +1,8 @@
 //! Settings that affect the whole cluster but are configured on each node.
 //!
-//! Nodes exchange them when they connect and after a reload, and warn while they differ. A setting that deletes
-//! something applies only as far as every voter allows it. So each deletion asks all voters again, and none happens
-//! while a voter does not answer. A release that does not know the request counts as not answering.
+//! Nodes exchange them when they connect and after a reload, and warn while they differ. A setting that deletes data,
+//! such as retention, takes the most conservative value among the voters. So each deletion asks all voters again, and
+//! none happens while a voter does not answer. A release that does not know the request counts as not answering.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_warning_about_message_days_is_a_retention_difference() {
+    fn retention_mismatch_is_told_apart_from_other_setting_warnings() {
         let other = ClusterSettings { device_days: 7, ..settings(3, 0) };
         let found = differences(&[("a".to_owned(), settings(30, 0)), ("b".to_owned(), other)]);
         let recognised: Vec<bool> = found.iter().map(|warning| is_retention_difference(warning)).collect();

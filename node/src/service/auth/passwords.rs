@@ -544,7 +544,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_job_that_has_not_begun_by_its_deadline_is_dropped() {
+    async fn queued_job_is_dropped_at_its_deadline() {
         let passwords = start();
         let _free = kept_busy(&passwords.handle.0);
         let answer = passwords.run(&Requester::NODE, passwords.clock.now(), |_| Ok(())).await;

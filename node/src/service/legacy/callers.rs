@@ -1,6 +1,6 @@
 //! Authentication of legacy gRPC calls (package `chat`).
 //!
-//! Such a call carries no login, and after a change of the connection nothing else that identifies its client.
+//! Such a call carries no credentials, and nothing in it identifies its client across connections.
 //! Therefore a login is tied to its origin ([`CallOrigin`]). The origin is either the connection, or the client's
 //! address, which is committed and so known to every node. A call may instead carry a device's token ([`bearer`]).
 //!
@@ -11,8 +11,7 @@
 //! process lives, no other connection can (`docs/adr/0030-session-revocation.md`). When the client closes its
 //! last connection with the login, another commit ends it.
 //!
-//! In each case the login acts as the device that stands for the user's legacy clients at that address, and ends with
-//! this device.
+//! In each case the login acts as the device shared by the user's legacy clients at that address, and ends with it.
 
 use std::collections::HashMap;
 use std::net::IpAddr;

@@ -158,7 +158,7 @@ impl ListBuilder<'_> {
         let mut rows = fill(&mut budget, &slots, &mut shown);
         let last = new.len().saturating_sub(1);
         for (position, message_row) in new.into_iter().enumerate() {
-            // The notice stands before the last message, so that the newest message always ends the list.
+            // The notice goes before the last message, so that the newest message always ends the list.
             if notice && position == last {
                 page.append_notice();
                 rows.push(PageRow::Placeholder(Placeholder::PAGE_FULL));

@@ -1,8 +1,8 @@
 //! Retention: deletion of old messages, as far as the settings of all voters allow it ([`Settings`]).
 //!
-//! The log entry carries the leader's time, and a message is deleted only if it has expired by that time too. So the
-//! other nodes scan for expired messages, not the leader: one wrong clock deletes nothing. A single-node cluster has
-//! only its own clock.
+//! The log entry carries the leader's time, and a message is deleted only if it has expired by that time too. Followers
+//! do the scanning, so two clocks must agree and one wrong clock deletes nothing. A single-node cluster has only its
+//! own clock.
 
 use std::time::Duration;
 

@@ -155,7 +155,7 @@ async fn owner_deletes_an_account_and_its_name_stays_reserved() {
 }
 
 #[tokio::test]
-async fn a_write_of_a_deleted_account_logs_out_too() {
+async fn write_after_account_deletion_is_refused_and_ends_the_session() {
     let mut server = Server::start().await;
     let (first, second) = (server.join("bob").await, server.connect(Codec::Json).await);
     server.ask(second, login("bob")).await;

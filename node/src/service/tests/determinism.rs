@@ -38,7 +38,7 @@ async fn scenario(seed: u64) -> Sent {
 }
 
 #[tokio::test]
-async fn the_same_requests_give_the_same_bytes() {
+async fn replies_are_deterministic() {
     let (first, again, other) = (scenario(1).await, scenario(1).await, scenario(2).await);
     assert!(first.0.len() > 40, "{}", first.0.len());
     for (at, ((conn, bytes), same)) in first.0.iter().zip(&again.0).enumerate() {

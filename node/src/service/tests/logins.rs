@@ -1,4 +1,4 @@
-//! Tests of unauthenticated requests: many people behind one address, password guessing, and what reaches the log.
+//! Tests of unauthenticated requests: many people behind one address, password guessing, and Raft log growth.
 
 use std::time::Duration;
 
@@ -79,7 +79,7 @@ async fn refused_signup_costs_neither_rate_limit_nor_a_log_entry() {
 }
 
 #[tokio::test]
-async fn a_signup_under_the_name_of_a_deleted_account_does_not_reach_the_log() {
+async fn signup_with_a_deleted_accounts_name_writes_no_raft_entry() {
     // With a seed the clock of the service agrees with the times in the log.
     let mut server = Server::start_from(Some(1), true, Rates::OFF, Quota::default()).await;
     let alice = server.sign_up(Codec::Json2, "alice").await;
@@ -139,7 +139,7 @@ async fn throttling_is_the_same_for_a_name_without_an_account() {
 }
 
 #[tokio::test]
-async fn an_invalid_token_does_not_reach_the_log() {
+async fn invalid_token_writes_no_raft_entry() {
     let mut server = Server::start().await;
     let [alice, bob] = [server.token_of_new_account("alice").await, server.token_of_new_account("bob").await];
     let before = server.proposals();

@@ -1,4 +1,4 @@
-//! Tests of pushes whose read ends late, or whose effect was dropped.
+//! Tests of pushed events after a delayed database read or a dropped effect.
 
 use chat_state::effect::Listener;
 

@@ -341,7 +341,7 @@ async fn closed_connection_cancels_its_queued_reads() {
 }
 
 #[tokio::test]
-async fn empty_clear_returns_the_outcome_of_a_sequence_number() {
+async fn no_op_write_returns_the_cached_outcome_of_its_sequence_number() {
     for codec in CODECS {
         let mut server = Server::start().await;
         let mut alice = server.sign_up(codec, "alice").await;

@@ -70,7 +70,7 @@ async fn session_without_a_device_ends_when_quorum_returns() {
 }
 
 #[tokio::test]
-async fn an_account_that_was_deleted_meanwhile_does_not_get_its_session_back() {
+async fn session_is_not_restored_if_its_account_was_deleted_meanwhile() {
     let mut server = Server::start().await;
     let elsewhere = server.join("bob").await;
     server.set_freshness(Freshness::Stale);

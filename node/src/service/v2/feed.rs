@@ -128,7 +128,7 @@ pub(super) struct Feed {
     newest: u64,
     /// Conversations with a backlog, each with a change number up to which it may have messages. New messages wait
     /// until the client has fetched the old ones.
-    behind: BTreeMap<u64, u64>,
+    backlogs: BTreeMap<u64, u64>,
     /// These three fields are handed to each read, see [`From`].
     withheld: BTreeMap<u64, u64>,
     seen: u64,
@@ -150,7 +150,7 @@ impl Feed {
             since: 0,
             unread_left: None,
             newest: 0,
-            behind: BTreeMap::new(),
+            backlogs: BTreeMap::new(),
             withheld: BTreeMap::new(),
             seen: 0,
             stores_behind: false,
@@ -174,7 +174,7 @@ impl Feed {
             first: self.cursor == 0 && self.phase != Phase::Reading { request: None },
             since: self.since,
             unread_left: self.unread_left,
-            behind: self.behind.keys().copied().collect(),
+            behind: self.backlogs.keys().copied().collect(),
             withheld: self.withheld.clone(),
             seen: self.seen,
             stores_behind: self.stores_behind,
@@ -201,7 +201,7 @@ impl Feed {
         // parts.
         if self.phase != Phase::Waiting || self.client_cursor() != cursor {
             (self.cursor, self.since, self.unread_left) = (cursor, 0, None);
-            self.behind.clear();
+            self.backlogs.clear();
             self.withheld.clear();
         }
         self.begin(Some(request));
@@ -210,7 +210,7 @@ impl Feed {
         self.seen = if cursor == 0 { 0 } else { seen };
         for &conversation in behind {
             // A node that lacks changes up to the cursor cannot know that it has handed over everything.
-            self.behind.entry(conversation).or_insert(cursor);
+            self.backlogs.entry(conversation).or_insert(cursor);
         }
         true
     }
@@ -220,7 +220,7 @@ impl Feed {
         self.newest = self.newest.max(effect.id);
         let conversation = match effect.kind {
             EffectKind::Message { conversation, .. } => {
-                if let Some(newest) = self.behind.get_mut(&conversation) {
+                if let Some(newest) = self.backlogs.get_mut(&conversation) {
                     *newest = effect.id;
                 }
                 Some(conversation)
@@ -232,7 +232,7 @@ impl Feed {
             return PushAction::Nothing;
         }
         match conversation {
-            Some(conversation) if self.withheld.is_empty() && !self.behind.contains_key(&conversation) => {
+            Some(conversation) if self.withheld.is_empty() && !self.backlogs.contains_key(&conversation) => {
                 self.cursor = effect.id;
                 PushAction::Event
             }
@@ -286,9 +286,9 @@ impl Feed {
         (self.cursor, self.seen) = (*cursor, 0);
         self.withheld.clone_from(withheld);
         // Earlier conversations that are missing here were read on another device.
-        self.behind.retain(|conversation, _| !found.resync && behind.contains(conversation));
+        self.backlogs.retain(|conversation, _| !found.resync && behind.contains(conversation));
         for &conversation in behind {
-            self.behind.entry(conversation).or_insert(*cursor);
+            self.backlogs.entry(conversation).or_insert(*cursor);
         }
         (self.since, self.unread_left) = if found.more { (*since, Some(*unread_left)) } else { (0, None) };
         if found.more && request.is_some() {
@@ -327,10 +327,10 @@ impl Feed {
     /// Records that unread messages of a conversation were handed over as of change number `change`, and that `left`
     /// remain. Returns whether the conversation still has a backlog.
     pub(super) fn handed_over(&mut self, conversation: u64, change: u64, left: u64) -> bool {
-        match self.behind.get(&conversation) {
+        match self.backlogs.get(&conversation) {
             Some(&newest) if left > 0 || newest > change => true,
             Some(_) => {
-                self.behind.remove(&conversation);
+                self.backlogs.remove(&conversation);
                 self.withheld.remove(&conversation);
                 self.is_overtaken |= matches!(self.phase, Phase::Reading { .. });
                 false

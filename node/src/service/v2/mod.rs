@@ -12,8 +12,8 @@
 //! * [`retries`]: retried messages while the disk or quota is full.
 //! * [`presence`]: who is online, over all nodes; never stored.
 //! * [`job`], [`accounts`]: requests that run as tasks of their own.
-//! * [`render`], [`answer`]: rows and outcomes become messages.
-//! * [`form`]: messages become frames that their client can take.
+//! * [`render`], [`answer`]: convert rows and outcomes to messages.
+//! * [`form`]: encodes messages within the client's maximum frame size.
 //! * [`rejection`]: error codes and texts for failed requests.
 //!
 //! Writes go to the cluster in the order in which a connection sends them, each under its device's own sequence number;

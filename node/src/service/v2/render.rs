@@ -9,8 +9,8 @@ use crate::storage::query::people::{self, Profile};
 use crate::storage::query::sync::{ChangedReceipts, Deletion, SyncChunk, client_cursor};
 use crate::storage::query::timeline::{HistoryPage, StoredMessage};
 
-/// Converts a conversation. `behind` is set if it has a backlog of unread messages that were not sent yet.
-pub(super) fn summary(summary: &Summary, behind: bool, device: u64) -> Conversation<'_> {
+/// Converts a conversation. `has_backlog` is set if it has unread messages that were not sent yet.
+pub(super) fn summary(summary: &Summary, has_backlog: bool, device: u64) -> Conversation<'_> {
     Conversation {
         conversation: summary.conversation,
         members: summary
@@ -21,7 +21,7 @@ pub(super) fn summary(summary: &Summary, behind: bool, device: u64) -> Conversat
         last_number: summary.last_number,
         unread: summary.unread,
         cleared: summary.cleared,
-        behind,
+        behind: has_backlog,
         newest: summary.newest.as_ref().map(|newest| message(newest, device)),
         // The whole reply has its own `stale` flag.
         stale: false,
@@ -37,9 +37,9 @@ pub(super) fn conversations(summaries: &[Summary], device: u64, more: bool, stal
 
 /// Converts one part of the changes after a cursor.
 pub(super) fn changes(chunk: &SyncChunk, device: u64, stale: bool) -> Changes<'_> {
-    let behind = |conversation| chunk.next.behind.contains(&conversation);
+    let backlog = |conversation| chunk.next.behind.contains(&conversation);
     Changes {
-        conversations: chunk.conversations.iter().map(|one| summary(one, behind(one.conversation), device)).collect(),
+        conversations: chunk.conversations.iter().map(|one| summary(one, backlog(one.conversation), device)).collect(),
         messages: chunk.messages.iter().map(|one| message(one, device)).collect(),
         deleted: chunk
             .deleted

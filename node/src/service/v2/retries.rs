@@ -1,9 +1,9 @@
 //! Idempotent retries while the disk or the quota is full.
 //!
-//! A message that cannot be stored goes to the log as an op without content, which only uses up its sequence
-//! number. If the number was used before, that yields the first write's outcome, and nothing shows whether it was the
-//! same message. So the client is asked to send it again, and then it goes to the log in full. The state machine
-//! compares it, and stores nothing either way.
+//! A message that cannot be stored goes to the log as a no-op, which only consumes its sequence number. If the number
+//! was used before, that yields the first write's outcome, and nothing shows whether it was the same message. So the
+//! client is asked to send it again, and then it goes to the log in full. The state machine compares it, and stores
+//! nothing either way.
 
 use std::collections::BTreeMap;
 

@@ -603,6 +603,7 @@ impl Tx<'_> {
         Ok(())
     }
 
+    /// Replaces a message with a tombstone: the row stays, without its text, so that sync can report the deletion.
     fn delete_message(&mut self, conversation: u64, number: u64, changed: u64) -> rusqlite::Result<()> {
         self.deleted = true;
         let db = self.messages()?;

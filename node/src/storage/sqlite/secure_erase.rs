@@ -6,7 +6,7 @@
 //! The work is done in bounded steps. A step runs after one idle second, or else once every few minutes. It truncates
 //! free pages off the end of the file. When none is left, the write-ahead log is checkpointed and truncated.
 //!
-//! Steps are no more frequent because fsync is faster on a log of constant length than on a growing one. Under load
+//! Steps are infrequent because fsync is faster on a log of constant length than on a growing one. Under load
 //! both files are overwritten anyway.
 
 use std::time::{Duration, Instant};

@@ -1,6 +1,6 @@
 //! Transactions of the two writing threads, with statements that are prepared once.
 //!
-//! Parsing `BEGIN` and `COMMIT` takes as long as writing a row. A lone message waits for one of each in two databases.
+//! Parsing `BEGIN` and `COMMIT` takes as long as writing a row. An unbatched message pays for both, in two databases.
 
 use std::ops::Deref;
 

@@ -66,7 +66,7 @@ fn half_close_is_reported_while_a_reply_is_pending() {
 }
 
 #[test]
-fn a_large_request_does_not_hold_up_a_small_one() {
+fn large_request_does_not_delay_a_small_one() {
     let mut rig = Rig::new();
     let (mut large, large_conn) = rig.connected();
     let (mut small, small_conn) = rig.connected();

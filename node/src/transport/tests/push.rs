@@ -13,7 +13,7 @@ fn connected_v2(rig: &mut Rig, codec: Codec) -> (TcpStream, ConnId) {
 }
 
 #[test]
-fn pushes_do_not_free_the_pipeline() {
+fn pushes_do_not_release_pipeline_backpressure() {
     let mut rig = Rig::new();
     let (mut client, conn) = rig.connected();
     rig.send(&mut client, &b"{}".repeat(2 * PIPELINE_FRAMES_MAX));

@@ -13,7 +13,7 @@ impl Flash {
 
     /// Opens the file, or makes an erased one. Returns `None` if the host refuses.
     pub fn open() -> Option<Self> {
-        let open = |anew| File::options().read(true).write(true).create(anew).truncate(anew).open(c"flash.bin");
+        let open = |fresh| File::options().read(true).write(true).create(fresh).truncate(fresh).open(c"flash.bin");
         let mut flash = Self(open(false).or_else(|_| open(true)).ok()?);
         if flash.0.metadata().ok()?.len() < Self::BYTES.into() {
             flash.erase(0, Self::BYTES).ok()?;

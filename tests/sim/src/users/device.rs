@@ -210,7 +210,7 @@ impl Device {
         }
         person.shown.apply(delta);
         match delta {
-            Delta::OrphanHistory if has_counted("fault Rollback") => count("histories set aside", 1),
+            Delta::OrphanHistory if has_counted("fault Rollback") => count("histories orphaned", 1),
             Delta::Wipe | Delta::OrphanHistory => ensure!(was_empty, "a client keeps what it has shown: {delta:?}"),
             Delta::Message { conversation, message, .. } if message.deleted => {
                 messages().missed((*conversation, message.number))?

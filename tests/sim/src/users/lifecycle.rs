@@ -1,5 +1,5 @@
 //! A client that takes a new account through every step from sign-up to deletion, and checks that each acknowledged
-//! step has its effect on a random node.
+//! step is visible on a random node.
 
 use std::net::SocketAddr;
 

@@ -1,4 +1,4 @@
-//! The five messages of the size study that came with the original system, in the types that each kind of codec needs.
+//! The five messages of the size study that came with the original system, as the Rust types that each codec needs.
 
 /// Types for prost, generated from the schemas. They own their texts.
 pub(super) mod proto {

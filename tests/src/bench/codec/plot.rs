@@ -1,4 +1,4 @@
-//! A plot of one message in all codecs.
+//! Plots the benchmark results of all codecs for one message.
 
 use super::{CodecRow, MEDIUM};
 use crate::bench::plot::{self, Bar, Panel};

@@ -55,11 +55,11 @@ fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
 }
 
 fn listen_slowly(ctx: &AttackContext<'_>, mut stream: TcpStream) {
-    let (bytes, pause) = READ_RATE;
+    let (bytes, interval) = READ_RATE;
     let mut chunk = vec![0; bytes];
-    let listens = stream.set_read_timeout(Some(pause)).is_ok();
+    let listens = stream.set_read_timeout(Some(interval)).is_ok();
     while listens && !ctx.is_over() {
-        ctx.pause(pause);
+        ctx.pause(interval);
         match read_some(&mut stream.by_ref(), &mut chunk) {
             Ok(0) => return ctx.harm("the slow listener was cut off"),
             Err(error) if error.kind() != std::io::ErrorKind::WouldBlock => {

@@ -307,7 +307,7 @@ fn tolerates_a_clock_going_backwards() {
 }
 
 #[test]
-fn every_input_in_every_state() {
+fn handles_every_input_in_every_state() {
     let replies: Vec<Option<Reply<'static>>> = std::vec![
         None,
         Some(Reply::Done(Nothing {})),

@@ -199,7 +199,7 @@ fn unanswered_writes_are_restored_from_disk() {
 }
 
 #[test]
-fn every_input_in_every_phase() {
+fn handles_every_input_in_every_phase() {
     let phases: [fn() -> Small; 6] = [
         Small::new,
         || writes(0),

@@ -1,4 +1,4 @@
-//! Shapes and text, drawn on the current surface of FLTK.
+//! Draws shapes and text on FLTK's current surface.
 
 use client_core::app::strings::initial;
 use client_core::model::Delivery;

@@ -1,4 +1,4 @@
-//! Distances and sizes in pixels at 100 %, on a grid of four.
+//! Distances and sizes in pixels at 100 % scale, on a four-pixel grid.
 
 /// Distance between the edge of a panel and its contents.
 pub(crate) const PAD: i32 = 16;

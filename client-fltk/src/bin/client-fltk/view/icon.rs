@@ -1,4 +1,4 @@
-//! Icon of the program, a speech bubble with three dots. It is painted here, so that no file has to be shipped.
+//! Application icon: a speech bubble with three dots. It is drawn in code, so no image file has to be shipped.
 
 use fltk::enums::ColorDepth;
 use fltk::image::RgbImage;

@@ -34,7 +34,7 @@ fn texts(reader: &StateReader) -> Vec<String> {
 }
 
 #[test]
-fn a_message_can_be_deleted_before_it_has_a_row() {
+fn message_can_be_deleted_while_in_the_insert_buffer() {
     let (_directory, path, mut machine) = with_messages();
     let chat = Chat::Legacy("alice_bob");
     let send = |text| as_device(1, ops::send(chat, text));

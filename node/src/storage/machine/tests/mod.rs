@@ -1,4 +1,4 @@
-//! Tests of the chat machine, on a database in memory unless a test needs a second reader.
+//! Tests of the state machine, on an in-memory database unless a test needs a second reader.
 
 mod addresses;
 mod devices;

@@ -185,7 +185,7 @@ proptest! {
 
     /// Runs that reach the state a second time under higher indices change nothing, and have the same outcomes.
     #[test]
-    fn runs_applied_again_give_the_same_outcomes(
+    fn reapplying_runs_is_idempotent(
         drawn in prop::collection::vec(commands(), 1..20)
     ) {
         let commands = [three_users(), drawn].concat();

@@ -36,7 +36,7 @@ struct DeviceData {
     people: BTreeMap<u64, (String, String, bool)>,
     account: Option<Profile>,
     records: BTreeMap<(String, u64), u64>,
-    behind: BTreeSet<u64>,
+    backlogs: BTreeSet<u64>,
     cursor: u64,
 }
 
@@ -107,7 +107,7 @@ impl DeviceData {
         chunk.records.iter().for_each(|record| self.record(record));
         assert!(chunk.next.cursor >= self.cursor);
         self.cursor = chunk.next.cursor;
-        self.behind = chunk.next.behind.clone();
+        self.backlogs = chunk.next.behind.clone();
     }
 
     fn effect(&mut self, reader: &StateReader, effect: &Effect) {
@@ -316,7 +316,7 @@ proptest! {
     }
 
     #[test]
-    fn the_view_limit_holds_over_all_chunks(
+    fn view_limit_applies_across_all_chunks(
         before in steps(20..80), view_limit in 0..12u32, limits in prop::collection::vec(1..9usize, 1..4),
     ) {
         let fixture = Fixture::after(&before);
@@ -333,7 +333,7 @@ proptest! {
         prop_assert_eq!(handed, total.min(u64::from(view_limit)), "an initial sync delivers only unread messages");
         for (conversation, view) in &mut at_once.conversations {
             let unread = reader.summary(ME, *conversation).unwrap().unwrap().unread;
-            prop_assert_eq!(at_once.behind.contains(conversation), others(view) < unread);
+            prop_assert_eq!(at_once.backlogs.contains(conversation), others(view) < unread);
             // The missing messages come with `next`, in as many steps as it takes.
             let mut after = view.messages.keys().next_back().copied().unwrap_or(0);
             let read = view.members[&ME].1;
