@@ -113,6 +113,7 @@ impl RunningNode {
         let pin = self.pin()?;
         // The status must stay available while the disk hangs, so that the operator can diagnose it.
         let is_published = self.consensus.apply.publish().await;
+        let disk = if is_published { self.open_files.warnings(self.data.path()) } else { vec![DISK_HANGS.to_owned()] };
         let state = self.queries.without_commit_wait().run(|reader| reader.state_hash()).await;
         let (hash_at, hash) = state.map_err(|error| error.to_string())?;
         let faults = members.iter().filter_map(MemberStatus::warning).collect::<Vec<_>>();
@@ -159,8 +160,7 @@ impl RunningNode {
                 .chain(self.clock.warning())
                 .chain(faults)
                 .chain(forks.iter().map(Fork::warning))
-                .chain((!is_published).then(|| DISK_HANGS.to_owned()))
-                .chain(self.open_files.warnings(self.data.path()))
+                .chain(disk)
                 .chain(self.consensus.space.warnings(leadership))
                 .chain(self.consensus.rollback_guard.older_releases())
                 .chain(self.ca_rotation_warning())

@@ -45,6 +45,7 @@ pub use schema::refuse_pre_release;
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::{fs, io};
 
 use wire::replication::entry::LogId;
 
@@ -76,24 +77,28 @@ pub fn check_files(log: &Path, state: &Path) -> Result<(), Damage> {
 ///
 /// A process keeps a deleted file open and sees no error, but everything that it writes there is gone when it ends.
 #[derive(Debug)]
-pub struct OpenFiles([(&'static str, Option<u64>); 4]);
+pub struct OpenFiles(Vec<(&'static str, u64)>);
 
 impl OpenFiles {
     /// Records the files in the data `directory`. Both databases must be open.
     pub fn record(directory: &Path) -> OpenFiles {
-        let inode = |name| std::fs::metadata(directory.join(name)).ok().map(|file| file.ino());
-        OpenFiles(["log.db", "log.db-wal", "state.db", "state.db-wal"].map(|name| (name, inode(name))))
+        let inode = |name| Some((name, fs::metadata(directory.join(name)).ok()?.ino()));
+        OpenFiles(["log.db", "log.db-wal", "state.db", "state.db-wal"].into_iter().filter_map(inode).collect())
     }
 
     /// A warning for each file that is no longer in `directory`.
-    pub fn warnings(&self, directory: &Path) -> impl Iterator<Item = String> {
-        let changed = self.0.into_iter().zip(OpenFiles::record(directory).0).filter(|(held, found)| held != found);
-        changed.map(|((name, _), _)| {
+    pub fn warnings(&self, directory: &Path) -> Vec<String> {
+        let is_gone = |&&(name, inode): &&(&str, u64)| match fs::metadata(directory.join(name)) {
+            Ok(file) => file.ino() != inode,
+            Err(error) => error.kind() == io::ErrorKind::NotFound,
+        };
+        let warnings = self.0.iter().filter(is_gone).map(|(name, _)| {
             format!(
                 "{name} was deleted or replaced while this server ran, so what it stores is lost when it stops. If the \
                  file was moved, put it back. Otherwise replace this server, or restore a backup if it is the only one"
             )
-        })
+        });
+        warnings.collect()
     }
 }
 
