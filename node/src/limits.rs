@@ -28,7 +28,7 @@ pub const CALL_BACKSTOP: Duration = Duration::from_secs(120);
 
 /// Longest round trip at which writes work as they should. Above it operators are warned.
 ///
-/// A write is held for [`WRITE_HOLD`] at most. It takes one round trip at the leader and two elsewhere, and one more
+/// A write times out after [`WRITE_HOLD`]. It takes one round trip at the leader and two elsewhere, and one more
 /// while a link recovers from a loss.
 pub const ROUND_TRIP_MAX: Duration = Duration::from_millis(1500);
 

@@ -521,6 +521,7 @@ impl Leadership {
         }
         let members = self.members();
         let Quorum { voters: all, needed, reached: here, away, .. } = self.quorum();
+        let not_reached = if away.is_empty() { String::new() } else { format!("; not reached: {}", away.join(", ")) };
         if let Some(fault) = self.rollback_guard.fault(self.node) {
             fault
         } else if self.is_paused() {
@@ -528,17 +529,15 @@ impl Leadership {
         } else if all == 0 {
             "this server has not heard from its cluster yet".to_owned()
         } else if here < needed {
-            format!("{here} of {all} servers can be reached, {needed} are needed; not reached: {}", away.join(", "))
+            format!("{here} of {all} servers can be reached, {needed} are needed{not_reached}")
         } else if !self.reached_by_majority() && self.slow_disks().is_empty() {
             let me = members.iter().find(|(member, _)| member.id == self.node).map(|(member, _)| &member.address);
             let at = me.map_or("the address that they know", String::as_str);
             format!("this server reaches {here} of {all} servers, but too few of them reach it at {at}, UDP and TCP")
         } else if self.leader().is_some() {
-            "the leader has not answered in time".to_owned()
-        } else if away.is_empty() {
-            format!("the {all} servers have not agreed on a leader yet")
+            format!("there is a leader, but no majority has answered it in time{not_reached}")
         } else {
-            format!("the servers have not agreed on a leader yet; not reached: {}", away.join(", "))
+            format!("the {all} servers have not agreed on a leader yet{not_reached}")
         }
     }
 }
