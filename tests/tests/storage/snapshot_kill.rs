@@ -85,11 +85,12 @@ fn node_restarts_after_a_crash_during_snapshot_install() {
 #[test]
 fn node_restarts_after_a_signal_during_snapshot_install() {
     let mut cluster = long_history();
-    let (cluster, node, _disk, invitation) = joiner(&mut cluster);
+    let (cluster, node, disk, invitation) = joiner(&mut cluster);
+    disk.set("state.db-wal write 400 slow:2000");
     drop(node.spawn(Some(&invitation)));
-    let is_large = |name: &&str| fs::metadata(node.dir.join(name)).is_ok_and(|file| file.len() > 1_000_000);
-    wait_until("the snapshot install to be under way", || ["state.db-wal", "state.db"].iter().any(is_large));
+    wait_until("the snapshot install to be under way", || !disk.fired().is_empty());
     node.interrupt();
+    disk.clear_faults();
     node.start(None);
     cluster.wait_voters(2);
     assert_eq!(leftovers(node), [""; 0]);

@@ -310,11 +310,14 @@ async fn backpressure_blocks_only_the_slow_connection() {
         let other = server.sign_up(codec, "other").await.client;
         let asked: Vec<Value> = (0..20).map(|id| json!({"id": 100 + id, "account": {}})).collect();
         server.send_frames(slow, &asked).await;
-        for _ in 0..20 {
+        let waiting = |server: &Server| server.received.get(&slow.conn).map_or(0, VecDeque::len);
+        // One query thread can answer the other client many times while the second is not scheduled.
+        let mut rounds_at_the_limit = 0;
+        while rounds_at_the_limit < 20 {
             assert_eq!(server.request(other, "account", json!({})).await["profile"]["username"], "other");
+            rounds_at_the_limit += usize::from(waiting(&server) >= ANSWERS_PER_CONNECTION_MAX);
         }
-        let waiting = &server.received[&slow.conn];
-        assert_eq!(waiting.len(), ANSWERS_PER_CONNECTION_MAX);
+        assert_eq!(waiting(&server), ANSWERS_PER_CONNECTION_MAX);
         // A client that reads its answers receives all of them.
         for _ in 0..20 {
             assert_eq!(server.frame(slow).await["profile"]["username"], "slow");
