@@ -52,7 +52,7 @@ pub struct Record {
 /// If all threads block forever.
 pub fn run(seed: u64, observer: fn(Observation<'_>), main: impl FnOnce() + 'static) -> Record {
     let mut kernel = Kernel::new(seed, Rc::new(move |path| observer(Observation::Fsynced(path))));
-    let host = kernel.add_host("world");
+    let host = kernel.add_host("sim");
     kernel.start(host, as_process(main));
     let shared: &RefCell<Kernel> = Box::leak(Box::new(RefCell::new(kernel)));
     let (mut stacks, mut hash) = (BTreeMap::new(), DefaultHasher::new());

@@ -161,7 +161,7 @@ impl Campaign<'_> {
             if self.began.elapsed().as_secs() >= self.settings.seconds || !self.found.is_empty() {
                 return;
             }
-            pass(step.pause);
+            pass(step.delay);
             if self.lan.is_none() && matches!(step.fault, Fault::Unplug(_)) {
                 continue;
             }

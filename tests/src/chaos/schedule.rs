@@ -157,7 +157,7 @@ pub struct FaultStep {
     /// Kind of the fault.
     pub fault: Fault,
     /// Time without a fault before this one.
-    pub pause: Duration,
+    pub delay: Duration,
     /// Time for which the victims are away.
     pub hold: Duration,
     /// Second duration of faults that have two: the time until a frozen node, or one that catches up, is killed.
@@ -275,7 +275,7 @@ impl Iterator for Schedule {
         };
         Some(FaultStep {
             fault,
-            pause: Duration::from_millis(rng.u64(50..=1500 / times)),
+            delay: Duration::from_millis(rng.u64(50..=1500 / times)),
             hold: Duration::from_millis(hold_ms),
             then: Duration::from_millis(rng.u64(10..=1500 / times)),
             recover: rng.usize(..3) != 0 || fault.is_exclusive(),

@@ -46,7 +46,7 @@ impl<'c> AttackContext<'c> {
     }
 
     /// Waits for `length`, or until the attack is over.
-    pub fn pause(&self, length: Duration) {
+    pub fn sleep(&self, length: Duration) {
         let until = now() + length;
         while !self.is_over() && now() < until {
             thread::park_timeout(POLL_INTERVAL.min(length));

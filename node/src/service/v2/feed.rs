@@ -90,7 +90,7 @@ pub(super) struct From {
     pub(super) since: u64,
     /// Unread messages that the read may hand over; `None` for the user's view limit.
     pub(super) unread_left: Option<u32>,
-    pub(super) behind: BTreeSet<u64>,
+    pub(super) backlogs: BTreeSet<u64>,
     /// Id of the first withheld message, by conversation, as in [`SyncFrom::withheld`].
     pub(super) withheld: BTreeMap<u64, u64>,
     /// Change number above the cursor that must be of this history too; 0 for none.
@@ -174,7 +174,7 @@ impl Feed {
             first: self.cursor == 0 && self.phase != Phase::Reading { request: None },
             since: self.since,
             unread_left: self.unread_left,
-            behind: self.backlogs.keys().copied().collect(),
+            backlogs: self.backlogs.keys().copied().collect(),
             withheld: self.withheld.clone(),
             seen: self.seen,
             stores_behind: self.stores_behind,
@@ -282,12 +282,12 @@ impl Feed {
             self.read();
             return Some(Next::Read);
         }
-        let SyncFrom { cursor, since, unread_left, behind, withheld, .. } = &found.next;
+        let SyncFrom { cursor, since, unread_left, backlogs, withheld, .. } = &found.next;
         (self.cursor, self.seen) = (*cursor, 0);
         self.withheld.clone_from(withheld);
         // Earlier conversations that are missing here were read on another device.
-        self.backlogs.retain(|conversation, _| !found.resync && behind.contains(conversation));
-        for &conversation in behind {
+        self.backlogs.retain(|conversation, _| !found.resync && backlogs.contains(conversation));
+        for &conversation in backlogs {
             self.backlogs.entry(conversation).or_insert(*cursor);
         }
         (self.since, self.unread_left) = if found.more { (*since, Some(*unread_left)) } else { (0, None) };
@@ -354,28 +354,28 @@ mod tests {
         Effect { id, audience: vec![1].into(), kind: EffectKind::Person { user: 2 } }
     }
 
-    fn found(read: ReadNumber, cursor: u64, more: bool, behind: &[u64]) -> Found {
-        let behind = behind.iter().copied().collect();
-        let next = SyncFrom { first: false, behind, ..SyncFrom::cursor(cursor, 3) };
+    fn found(read: ReadNumber, cursor: u64, more: bool, backlogs: &[u64]) -> Found {
+        let backlogs = backlogs.iter().copied().collect();
+        let next = SyncFrom { first: false, backlogs, ..SyncFrom::cursor(cursor, 3) };
         Found { read, next, more, resync: false, is_undecided: false }
     }
 
     impl Feed {
-        fn asks(&mut self, request: u64, (cursor, limit): (u64, u64), behind: &[u64]) -> bool {
-            self.ask(request, &request::Sync { cursor, limit, behind: behind.to_vec(), ..Default::default() })
+        fn asks(&mut self, request: u64, (cursor, limit): (u64, u64), backlogs: &[u64]) -> bool {
+            self.ask(request, &request::Sync { cursor, limit, behind: backlogs.to_vec(), ..Default::default() })
         }
 
         /// Ends the newest read.
-        fn finds(&mut self, request: Option<u64>, cursor: u64, more: bool, behind: &[u64]) -> Option<Next> {
-            self.found(request, &found(self.read, cursor, more, behind))
+        fn finds(&mut self, request: Option<u64>, cursor: u64, more: bool, backlogs: &[u64]) -> Option<Next> {
+            self.found(request, &found(self.read, cursor, more, backlogs))
         }
     }
 
     /// Creates a feed whose client has received all changes up to `cursor`.
-    fn live(cursor: u64, behind: &[u64]) -> Feed {
+    fn live(cursor: u64, backlogs: &[u64]) -> Feed {
         let mut feed = Feed::new();
-        assert!(feed.asks(1, (0, 0), behind));
-        assert_eq!(feed.finds(Some(1), cursor, false, behind), Some(Next::Nothing));
+        assert!(feed.asks(1, (0, 0), backlogs));
+        assert_eq!(feed.finds(Some(1), cursor, false, backlogs), Some(Next::Nothing));
         feed
     }
 
@@ -396,12 +396,12 @@ mod tests {
         assert!(feed.asks(1, (0, 0), &[]));
         assert_eq!(feed.finds(Some(1), 4, true, &[9]), Some(Next::Nothing));
         assert!(feed.asks(2, (4, 0), &[8]));
-        assert_eq!(feed.from().behind, [8, 9].into());
+        assert_eq!(feed.from().backlogs, [8, 9].into());
         assert_eq!(feed.finds(Some(2), 5, false, &[8, 9]), Some(Next::Nothing));
         assert_eq!(feed.applied(&message(6, 9)), PushAction::Read, "its older messages were not handed over");
         // A different cursor starts a new sync, in which the device names its backlogs.
         assert!(feed.asks(3, (0, 0), &[]));
-        assert_eq!(feed.from().behind, [].into());
+        assert_eq!(feed.from().backlogs, [].into());
     }
 
     #[test]
@@ -482,7 +482,7 @@ mod tests {
         assert_eq!(feed.applied(&person(6)), PushAction::Read);
         assert!(!feed.handed_over(9, 6, 0));
         assert_eq!(feed.finds(None, 6, false, &[9]), Some(Next::Again));
-        assert_eq!((feed.from().cursor, feed.from().behind.len()), (5, 0));
+        assert_eq!((feed.from().cursor, feed.from().backlogs.len()), (5, 0));
         assert_eq!(feed.finds(None, 6, false, &[]), Some(Next::Nothing));
         assert_eq!(feed.applied(&message(7, 9)), PushAction::Event, "its backlog is gone");
         // The same happens when a client requests a sync and unread messages at once.
@@ -491,7 +491,7 @@ mod tests {
         assert!(feed.handed_over(8, 6, 1), "this one keeps its backlog");
         assert!(!feed.handed_over(9, 6, 0));
         assert_eq!(feed.finds(Some(1), 6, true, &[8, 9]), Some(Next::Again));
-        assert_eq!((feed.limit(Some(1)), feed.from().behind), (7, BTreeSet::from([8])));
+        assert_eq!((feed.limit(Some(1)), feed.from().backlogs), (7, BTreeSet::from([8])));
         assert_eq!(feed.finds(Some(1), 6, false, &[8]), Some(Next::Nothing));
         assert_eq!(feed.applied(&message(7, 9)), PushAction::Event);
         // Messages that are handed over between two reads make no result void.
@@ -510,7 +510,7 @@ mod tests {
         assert_eq!(feed.applied(&message(8, 8)), PushAction::Read);
         assert_eq!(feed.applied(&message(9, 8)), PushAction::Nothing);
         assert_eq!(feed.finds(None, 8, false, &[]), Some(Next::Read));
-        assert_eq!((feed.from().cursor, feed.from().behind.len()), (8, 0));
+        assert_eq!((feed.from().cursor, feed.from().backlogs.len()), (8, 0));
     }
 
     #[test]
@@ -533,7 +533,7 @@ mod tests {
         feed.applied(&message(6, 9));
         assert!(feed.handed_over(9, 5, 0), "one came meanwhile");
         assert!(!feed.handed_over(9, 6, 0));
-        assert_eq!(feed.from().behind.len(), 0);
+        assert_eq!(feed.from().backlogs.len(), 0);
         assert!(!feed.handed_over(7, 6, 0));
     }
 }

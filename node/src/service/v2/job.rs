@@ -162,12 +162,12 @@ async fn sync<C: Cluster>(
     let (Requester { form, who, .. }, limit) = (requester, at_most(limit, MESSAGES_PER_REPLY_MAX));
     let read = backend.read(who, move |reader, stale| {
         // The answer is encoded here, on the query thread, because all other clients wait for the main thread.
-        let From { read, cursor, first, since, unread_left, behind, withheld, seen, stores_behind } = from;
+        let From { read, cursor, first, since, unread_left, backlogs, withheld, seen, stores_behind } = from;
         let unread_left = match unread_left {
             Some(left) => left,
             None => view_limit(reader, who)?,
         };
-        let from = SyncFrom { cursor, first, since, unread_left, behind, withheld, seen };
+        let from = SyncFrom { cursor, first, since, unread_left, backlogs, withheld, seen };
         let read_chunk = |limit| {
             let mut chunk = reader.sync(who.user, &from, limit, stale)?;
             if stores_behind {

@@ -37,7 +37,7 @@ pub(super) fn conversations(summaries: &[Summary], device: u64, more: bool, stal
 
 /// Converts one part of the changes after a cursor.
 pub(super) fn changes(chunk: &SyncChunk, device: u64, stale: bool) -> Changes<'_> {
-    let backlog = |conversation| chunk.next.behind.contains(&conversation);
+    let backlog = |conversation| chunk.next.backlogs.contains(&conversation);
     Changes {
         conversations: chunk.conversations.iter().map(|one| summary(one, backlog(one.conversation), device)).collect(),
         messages: chunk.messages.iter().map(|one| message(one, device)).collect(),

@@ -41,7 +41,7 @@ pub struct SyncFrom {
     /// Number of unread messages that may still be delivered.
     pub unread_left: u32,
     /// Conversations with a backlog; see the module documentation.
-    pub behind: BTreeSet<u64>,
+    pub backlogs: BTreeSet<u64>,
     /// Id of the first withheld message, for each conversation with a backlog that the client did not report itself.
     pub withheld: BTreeMap<u64, u64>,
     /// Highest change number that the device has seen above its cursor, until a chunk has checked it. Otherwise 0.
@@ -57,8 +57,8 @@ pub fn client_cursor(position: u64, withheld: &BTreeMap<u64, u64>) -> u64 {
 impl SyncFrom {
     /// Begins a sync after `cursor`. `view_limit` bounds the unread messages in all chunks together.
     pub fn cursor(cursor: u64, view_limit: u32) -> SyncFrom {
-        let (behind, withheld) = Default::default();
-        SyncFrom { cursor, first: cursor == 0, since: 0, unread_left: view_limit, behind, withheld, seen: 0 }
+        let (backlogs, withheld) = Default::default();
+        SyncFrom { cursor, first: cursor == 0, since: 0, unread_left: view_limit, backlogs, withheld, seen: 0 }
     }
 }
 
@@ -107,7 +107,7 @@ pub struct SyncChunk {
     /// The user's records that have changed, tombstones included, by ascending change number.
     pub records: Vec<Record>,
     /// Conversations whose backlog starts in this chunk. Each is also in `conversations`.
-    pub behind: Vec<u64>,
+    pub new_backlogs: Vec<u64>,
     /// Position at which the next chunk begins.
     pub next: SyncFrom,
     /// Whether there are more changes.
@@ -211,7 +211,7 @@ impl StateReader {
                 params![sql(conversation), sql(known), enough],
                 |row| Ok((u64_at(row, 0)?, Item::Deleted { conversation, number: u64_at(row, 1)? })),
             )?);
-            if from.behind.contains(&conversation) {
+            if from.backlogs.contains(&conversation) {
                 // Its messages are withheld, but the device gets a new summary when their number changes.
                 if let Some(change) = self.last_change_of(user, &own, from.cursor)? {
                     items.push((change, Item::Conversation(conversation)));
@@ -356,7 +356,7 @@ impl SyncChunk {
             people: Vec::new(),
             account: None,
             records: Vec::new(),
-            behind: Vec::new(),
+            new_backlogs: Vec::new(),
             next,
             more: false,
             resync,
@@ -384,13 +384,13 @@ impl Chunk {
         match *item {
             Item::Conversation(conversation) => return self.take_conversation(reader, conversation),
             Item::Message { conversation, number, unread } => {
-                if self.out.next.behind.contains(&conversation) {
+                if self.out.next.backlogs.contains(&conversation) {
                     return Ok(());
                 }
                 if unread && self.out.next.unread_left == 0 {
-                    self.out.next.behind.insert(conversation);
+                    self.out.next.backlogs.insert(conversation);
                     self.out.next.withheld.insert(conversation, change);
-                    self.out.behind.push(conversation);
+                    self.out.new_backlogs.push(conversation);
                     return self.take_conversation(reader, conversation);
                 }
                 self.out.next.unread_left -= u32::from(unread);
@@ -433,7 +433,7 @@ impl Chunk {
                 summary.newest = None;
             } else {
                 // The user has read all of it, perhaps on another device, so the backlog is gone.
-                self.out.next.behind.remove(&conversation);
+                self.out.next.backlogs.remove(&conversation);
                 self.out.next.withheld.remove(&conversation);
             }
             let names = summary

@@ -89,6 +89,6 @@ fn connect_meanwhile(ctx: &AttackContext<'_>, from: Ipv4Addr, pin: Pin) {
         if let Err(error) = connect() {
             ctx.harm(&format!("a TLS handshake from {from} failed: {error:#}"));
         }
-        ctx.pause(INTERVAL);
+        ctx.sleep(INTERVAL);
     }
 }

@@ -99,7 +99,7 @@ fn run_attack(ctx: &AttackContext<'_>, kinds: &[Kind]) -> String {
         // Connections that the node has ended are given up.
         held.retain_mut(|(stream, kind)| is_open(stream) && stream.write_all(&kinds[*kind].again).is_ok());
         most = most.max(held.len());
-        ctx.pause(POLL_INTERVAL);
+        ctx.sleep(POLL_INTERVAL);
     }
     format!("{made} connections made, {most} held at once, {} at the end", held.len())
 }

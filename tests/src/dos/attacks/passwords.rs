@@ -47,7 +47,7 @@ fn prepare_changes(ctx: &AttackContext<'_>) -> Result<AttackFn> {
         // Each change that succeeds ends the connection.
         while !ctx.is_over() {
             let Ok(client) = ctx.attacker(CODEC, "undecided") else {
-                ctx.pause(POLL_INTERVAL);
+                ctx.sleep(POLL_INTERVAL);
                 continue;
             };
             answers = answers.and(flood(ctx, client, OPEN, &mut |_, say| {

@@ -59,7 +59,7 @@ fn listen_slowly(ctx: &AttackContext<'_>, mut stream: TcpStream) {
     let mut chunk = vec![0; bytes];
     let listens = stream.set_read_timeout(Some(interval)).is_ok();
     while listens && !ctx.is_over() {
-        ctx.pause(interval);
+        ctx.sleep(interval);
         match read_some(&mut stream.by_ref(), &mut chunk) {
             Ok(0) => return ctx.harm("the slow listener was cut off"),
             Err(error) if error.kind() != std::io::ErrorKind::WouldBlock => {

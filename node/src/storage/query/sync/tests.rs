@@ -107,7 +107,7 @@ impl DeviceData {
         chunk.records.iter().for_each(|record| self.record(record));
         assert!(chunk.next.cursor >= self.cursor);
         self.cursor = chunk.next.cursor;
-        self.backlogs = chunk.next.behind.clone();
+        self.backlogs = chunk.next.backlogs.clone();
     }
 
     fn effect(&mut self, reader: &StateReader, effect: &Effect) {
