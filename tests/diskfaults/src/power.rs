@@ -66,7 +66,8 @@ impl Power {
 
     /// Undoes the unsynced writes and kills the process. With a non-zero `seed` it undoes only some of them.
     pub(crate) fn cut(&mut self, seed: u64) -> ! {
-        for file in self.files.iter().flat_map(HashMap::values) {
+        // SQLite rebuilds its WAL index at startup. Truncating that mapped file would end another thread with SIGBUS.
+        for file in self.files.iter().flat_map(HashMap::values).filter(|file| !file.path.ends_with(b"-shm")) {
             for (number, write) in file.writes.iter().enumerate().rev() {
                 let mut offset = write.offset;
                 let lost: Vec<(off_t, &[u8])> = write
