@@ -608,16 +608,3 @@ fn pinned_conversation_is_listed_first_on_every_device() {
     assert_eq!(list(&ann), ["cay false", "bob false"]);
     ann.chat(&["pin", "dan"]).failed(REFUSED, "no conversation with dan");
 }
-
-/// Each pin makes the profile's owner start a `sync`, so the next command attaches while one is open.
-#[test]
-fn command_that_attaches_during_a_sync_does_not_hang() {
-    let (_cluster, [ann]) = signed_up(1, ["ann"]);
-    ann.chat(&["send", "ann", "note"]).done();
-    let tail = Tail::start(&ann, &["tail", "--json"]);
-    wait_until("the tail to own the profile", || ann.profile.join("driver.sock").exists());
-    for command in ["pin", "unpin"].repeat(30) {
-        ann.chat(&[command, "ann"]).done();
-    }
-    drop(tail);
-}

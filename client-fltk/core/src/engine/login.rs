@@ -124,6 +124,8 @@ impl Login {
     /// Handles the refusal of a login. Returns true if another attempt may succeed.
     pub(super) fn refused(&mut self, code: Code) -> bool {
         match &mut self.wanted {
+            // The refusal is for an earlier request, usually the `resume` that was in flight when the user asked.
+            Some(LoginRequest { attempt: Attempt::None, .. }) => true,
             // The attempt whose answer was lost may have made the account. A login shows whether the password is the
             // same.
             Some(LoginRequest { signup: signup @ Some(_), attempt: Attempt::Unanswered, .. })

@@ -20,6 +20,8 @@ mod login;
 mod outbox;
 mod pending;
 mod sync;
+#[cfg(test)]
+mod tests;
 mod wire;
 
 use ::wire::codec::Codec;

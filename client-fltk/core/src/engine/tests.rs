@@ -1,0 +1,60 @@
+//! Commands that arrive while a request is in flight. The tests play the node, one reply at a time.
+
+use ::wire::frame::{self, Splitter};
+use ::wire::samira2::PREFACE;
+use ::wire::v2::item::Token;
+use ::wire::v2::{FromClient, FromNode};
+
+use super::*;
+
+const CODEC: Codec = Codec::Samira2;
+
+/// Returns the id and name of the one request that the engine sends now.
+fn request_of(engine: &mut Engine) -> (u64, &'static str) {
+    engine.poll_batch(Now::default());
+    let bytes = engine.persisted(Now::default()).bytes;
+    let mut bytes = bytes.strip_prefix(&PREFACE).unwrap_or(&bytes).to_vec();
+    assert_eq!(Splitter::new(CODEC).push(&bytes).unwrap(), Some(bytes.len()), "expected one request");
+    let FromClient { id, request } = CODEC.decode(frame::body(CODEC, &mut bytes)).unwrap();
+    (id, request.unwrap().name())
+}
+
+fn answer(engine: &mut Engine, re: u64, reply: Reply<'_>) {
+    let mut bytes = if engine.is_greeting() { PREFACE.to_vec() } else { Vec::new() };
+    CODEC.encode_frame_to_vec(&FromNode::Reply { re, reply: Some(reply) }, &mut bytes).unwrap();
+    engine.received(&mut bytes, Now::default());
+}
+
+/// Returns an engine whose `resume` is in flight, and the id of that request.
+fn resuming() -> (Engine, u64) {
+    let addresses = "localhost".parse::<crate::link::Link>().unwrap().addresses;
+    let options = Options { codec: CODEC, device_name: String::new(), plaintext_any: false, addresses, incarnation: 1 };
+    let identity = Identity { cluster: "c".into(), device: 1, token: Some(Token([1; 24])), ..Identity::default() };
+    let mut engine = Engine::new(options, identity, &[], Model::default(), Now::default());
+    engine.connected(false, None, Now::default());
+    let (hello, _) = request_of(&mut engine);
+    answer(&mut engine, hello, Reply::Welcome(Welcome { samira: 2, cluster: "c", ..Welcome::default() }));
+    let (resume, name) = request_of(&mut engine);
+    assert_eq!(name, "resume");
+    (engine, resume)
+}
+
+#[test]
+fn refused_resume_does_not_fail_a_later_password_login() {
+    let (mut engine, resume) = resuming();
+    let login = Command::LogIn { username: "ann".into(), password: Password::of("secret") };
+    engine.command(Ticket(1), login, Now::default());
+    answer(&mut engine, resume, Reply::Error(Error { code: Code::BadToken, text: "", retry_ms: 0 }));
+    assert_eq!(request_of(&mut engine).1, "login");
+}
+
+#[test]
+fn program_that_attaches_during_a_sync_gets_another_sync() {
+    let (mut engine, resume) = resuming();
+    let session = Session { user: 7, device: 1, token: Some(Token([2; 24])), ..Session::default() };
+    answer(&mut engine, resume, Reply::Session(session));
+    let (sync, _) = request_of(&mut engine);
+    engine.catch_up();
+    answer(&mut engine, sync, Reply::Changes(Changes::default()));
+    assert_eq!(request_of(&mut engine).1, "sync");
+}
