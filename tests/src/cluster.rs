@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::io::{ErrorKind, Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Output, Stdio};
 use std::sync::{Mutex, PoisonError};
@@ -264,8 +264,19 @@ impl Node {
     /// # Panics
     /// As [`Node::spawn`] and [`Node::wait_ready`].
     pub fn start(&self, join: Option<&Join>) -> BTreeMap<String, String> {
+        self.wait_for_own_port();
         let ready = self.spawn(join);
         self.wait_ready(&ready)
+    }
+
+    /// While a node is down, the system may assign its port to a socket of another test.
+    fn wait_for_own_port(&self) {
+        let address = *self.address.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(address) = address.filter(|_| self.machine.is_none() && self.typed.is_none()) else { return };
+        let binds = || UdpSocket::bind(address).and_then(|_| TcpListener::bind(address));
+        wait_until(&format!("the port of {} to be free", self.name), || {
+            !binds().is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
+        });
     }
 
     /// Starts the node and waits until it ends by itself.
@@ -707,6 +718,7 @@ impl Cluster {
     /// # Panics
     /// When one of the nodes does not serve in time.
     pub fn start_together(&self, indices: &[usize]) {
+        indices.iter().for_each(|&i| self.nodes[i].wait_for_own_port());
         let starting: Vec<_> = indices.iter().map(|&i| (&self.nodes[i], self.nodes[i].spawn(None))).collect();
         for (node, ready) in &starting {
             node.wait_ready(ready);
