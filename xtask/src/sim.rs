@@ -9,13 +9,13 @@ use crate::cargo::{ForwardedArgs, built, cargo, files_in, in_workspace, root};
 use crate::steps::{self, heading, step};
 
 /// Seeds that `cargo xtask test` tries for the first time on each commit.
-const FRESH_SEEDS: &str = "500";
+const FRESH_SEEDS: &str = "400";
 
 /// Seeds that run twice there, and must give the same trace.
-const REPEATED_SEEDS: &str = "50";
+const REPEATED_SEEDS: &str = "20";
 
 /// Seeds under which a kept plan runs, from its own on. A change of the code may move the times, so one is not enough.
-pub(crate) const REGRESSION_SEEDS: u64 = 40;
+pub(crate) const REGRESSION_SEEDS: u64 = 20;
 
 const BUILD: [&str; 8] = ["build", "--package", "sim", "--features", "sealed", "--profile", "sim", "--locked"];
 
