@@ -80,20 +80,30 @@ fn imports(module: &Module, text: &str, files: &BTreeMap<Module, &str>) -> BTree
 
 /// Code of a file without comments, string literals, tests and `pub use`.
 fn code_of(text: &str) -> String {
-    let (mut code, mut in_pub_use) = (String::new(), false);
-    // By convention the tests are the last item in a file.
-    for line in text.lines().take_while(|line| !line.ends_with("mod tests {")) {
-        let line = line.split("//").next().unwrap_or_default();
-        let mut words = line.split_whitespace();
-        in_pub_use |= words.next().is_some_and(|word| word.starts_with("pub")) && words.next() == Some("use");
-        if !in_pub_use {
-            // Every second part is inside quotation marks.
-            code.extend(line.split('"').step_by(2));
-            code.push('\n');
+    let mut code = String::new();
+    for line in text.lines() {
+        // By convention the tests are the last item in a file.
+        if line.ends_with("mod tests {") {
+            break;
         }
-        in_pub_use &= !line.contains(';');
+        let line = line.split("//").next().unwrap_or_default();
+        // Every second part is inside quotation marks.
+        code.extend(line.split('"').step_by(2));
+        code.push('\n');
     }
-    code
+    let mut kept = String::new();
+    let mut rest = code.as_str();
+    while let Some(at) = rest.find("pub") {
+        let (before, from) = rest.split_at(at);
+        kept.push_str(before);
+        let visibility = if from.starts_with("pub(") { from.find(')').map_or(3, |end| end + 1) } else { 3 };
+        let after = &from[visibility..];
+        rest = match after.trim_start().strip_prefix("use ") {
+            Some(handed_on) => handed_on.split_once(';').map_or("", |(_, rest)| rest),
+            None => after,
+        };
+    }
+    kept + rest
 }
 
 /// All paths in the code. A grouped import counts as several paths.
