@@ -181,8 +181,10 @@ fn node_joins_while_a_stalled_voter_delays_ca_rotation() {
         (joiner, rotation.join().unwrap())
     });
     let printed = String::from_utf8_lossy(&done.stderr);
-    let reason = format!("waiting: not every server has the new key yet: {} (", cluster.nodes[frozen].name);
-    assert!(done.status.success() && printed.contains(&reason), "{printed}");
+    // A healthy server that is still receiving the key may be listed too.
+    let stalled = format!(" {} (", cluster.nodes[frozen].name);
+    let mut reasons = printed.lines().filter(|line| line.contains("waiting: not every server has the new key yet:"));
+    assert!(done.status.success() && reasons.any(|line| line.contains(&stalled)), "{printed}");
     cluster.nodes[frozen].thaw();
     cluster.nodes.push(joiner);
     wait_until("all to show the same new pin", || {
