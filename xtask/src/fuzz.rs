@@ -5,11 +5,10 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use fuzz_targets::{TARGETS, Target, seeds};
 
-use crate::cargo::{empty_directory, root};
+use crate::cargo::{cargo, empty_directory, root};
 use crate::set_up::tool;
-use crate::steps::step;
+use crate::steps::{output, step};
 
 /// Version of cargo-fuzz, which builds and runs the targets.
 const CARGO_FUZZ: &str = "0.13.2";
@@ -33,20 +32,20 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    println!("Targets:");
-    for Target { name, about, .. } in TARGETS {
-        println!("  {name:<12} {about}");
-    }
+    let seeds = root().join("target/fuzz-seeds");
+    empty_directory(&seeds)?;
+    let list = output(cargo().args(["run", "--package", "fuzz-targets", "--example", "write_seeds"]).arg(&seeds))?;
+    print!("{list}");
     if args.list {
         return Ok(());
     }
-    let chosen: Vec<&Target> =
-        TARGETS.iter().filter(|target| args.target.as_deref().is_none_or(|name| name == target.name)).collect();
+    let targets = list.lines().filter_map(|line| line.split_whitespace().next());
+    let chosen: Vec<_> = targets.filter(|target| args.target.as_deref().is_none_or(|name| name == *target)).collect();
     ensure!(!chosen.is_empty(), "no such target; the list is above");
     let cargo_fuzz = tool("cargo-fuzz", CARGO_FUZZ, &["fuzz", "--version"])?;
     let mut failed = Vec::new();
     for target in chosen {
-        if let Err(error) = fuzz(&cargo_fuzz, target, args.seconds) {
+        if let Err(error) = fuzz(&cargo_fuzz, target, &seeds.join(target), args.seconds) {
             failed.push(format!("{error:#}"));
         }
     }
@@ -60,44 +59,17 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 }
 
 /// Runs one target. libFuzzer prints its coverage as it goes, and its statistics at the end.
-fn fuzz(cargo_fuzz: &Path, target: &Target, seconds: u32) -> Result<()> {
+fn fuzz(cargo_fuzz: &Path, target: &str, seeds: &Path, seconds: u32) -> Result<()> {
     let fuzz_dir = root().join("tests").join("fuzz");
-    let corpus = fuzz_dir.join("corpus").join(target.name);
-    let written = corpus.with_extension("seeds");
-    seeds_into(&written, target)?;
+    let corpus = fuzz_dir.join("corpus").join(target);
     fs::create_dir_all(&corpus).with_context(|| format!("cannot make {}", corpus.display()))?;
     let mut command = Command::new(cargo_fuzz);
-    command.args(["fuzz", "run", "--fuzz-dir"]).arg(&fuzz_dir).arg(target.name).arg(&corpus).arg(&written);
+    command.args(["fuzz", "run", "--fuzz-dir"]).arg(&fuzz_dir).arg(target).arg(&corpus).arg(seeds);
     command.args(["--", "-print_final_stats=1", "-timeout=10"]);
     command.arg(format!("-max_total_time={seconds}"));
     command.arg(format!("-max_len={INPUT_BYTES_MAX}"));
     command.arg(format!("-malloc_limit_mb={ALLOCATION_MAX_MB}"));
     // The compiler is a stable one, and this variable unlocks its unstable flags for sanitizers and coverage.
     command.env("RUSTC_BOOTSTRAP", "1").current_dir(root());
-    step(target.name, &mut command)
-}
-
-/// Writes the initial inputs of a target into an empty folder.
-fn seeds_into(folder: &Path, target: &Target) -> Result<()> {
-    empty_directory(folder)?;
-    let regressions = seeds::regressions(target.name).into_iter().map(|(_, input)| input);
-    for (number, seed) in (target.seeds)().into_iter().chain(regressions).enumerate() {
-        fs::write(folder.join(format!("{number:05}")), seed).context("cannot write a seed")?;
-    }
-    Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Every target has a program, and every program has a target.
-    #[test]
-    fn fuzz_targets_match_their_binaries() {
-        let programs = crate::cargo::files_in(&root().join("tests/fuzz/fuzz_targets")).unwrap();
-        let programs: Vec<_> = programs.iter().map(|path| path.file_stem().unwrap().to_str().unwrap()).collect();
-        let mut targets: Vec<_> = TARGETS.iter().map(|target| target.name).collect();
-        targets.sort_unstable();
-        assert_eq!(programs, targets);
-    }
+    step(target, &mut command)
 }

@@ -9,11 +9,8 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use rig::firmware::{self, TARGETS};
 use rig::wait::{now, wait_for};
-use serde_json::json;
-use wire::codec::Codec;
-use wire::limits::DEPTH_MAX;
 
-use crate::cargo::root;
+use crate::cargo::{cargo, root};
 use crate::set_up::{BARE_METAL, boards};
 use crate::steps::output;
 
@@ -75,7 +72,8 @@ impl Memory {
 pub(crate) fn run(args: &Args) -> Result<()> {
     boards()?;
     fs::create_dir_all(firmware::output())?;
-    fs::write(firmware::output().join("script.bin"), script()?)?;
+    let script = ["run", "--package", "wire", "--example", "probe_script", "--features", "std", "--locked"];
+    output(cargo().args(script).arg(firmware::output().join("script.bin")))?;
     let path = root().join("docs/embedded.md");
     let page = fs::read_to_string(&path).context("cannot read docs/embedded.md")?;
     let (before, rest) = page.split_once(HEAD).context("docs/embedded.md has no table of sizes")?;
@@ -168,25 +166,6 @@ fn stack(machine: Option<&str>, program: &Path) -> Result<Option<u64>> {
         Some(steps @ 2..FAILED) => Ok(Some(u64::from(steps.unsigned_abs()) * STACK_STEP_BYTES)),
         code => bail!("{} has not understood the script, or needs a large stack: code {code:?}", program.display()),
     }
-}
-
-/// A node's side of a session, with the deepest nesting that a frame may have.
-fn script() -> Result<Vec<u8>> {
-    let nested = |around| (around..DEPTH_MAX).fold(json!("é"), |inner, _| json!({ "future": inner }));
-    let message = json!({"id": 9, "conversation": 1, "number": 2, "text": "hello", "future": nested(4)});
-    let summary = json!({"conversation": 1, "members": [{"person": {"username": "alice", "future": nested(7)}}]});
-    let mut bytes = wire::samira2::PREFACE.to_vec();
-    for frame in [
-        json!({"re": 1, "welcome": {"samira": 2, "cluster": "1".repeat(16), "nodes": [{"address": "a:1"}]}}),
-        json!({"re": 2, "session": {"user": 2, "device": 3}}),
-        json!({"re": 3, "changes": {"conversations": [summary], "cursor": 7}}),
-        json!({"re": 4, "sent": {"conversation": 1, "number": 1}}),
-        json!({ "message": message }),
-        json!({"re": 5, "messages": {"messages": [message]}}),
-    ] {
-        Codec::Samira2.encode_frame_to_vec(&frame, &mut bytes)?;
-    }
-    Ok(bytes)
 }
 
 /// A command for one of the LLVM tools that rustup installs beside the compiler.

@@ -1,6 +1,8 @@
 //! Runs every target on all seeds, whole, truncated and corrupted, so that `cargo test` finds what libFuzzer would find
 //! in its first second.
 
+use std::collections::BTreeSet;
+
 use fuzz_targets::{TARGETS, Target, seeds};
 use proptest::prelude::*;
 
@@ -70,4 +72,11 @@ proptest! {
             check(target, "noise", input.as_bytes());
         }
     }
+}
+
+#[test]
+fn every_target_has_a_libfuzzer_program() {
+    let programs = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../fuzz_targets")).unwrap();
+    let programs: BTreeSet<_> = programs.map(|file| file.unwrap().file_name().into_string().unwrap()).collect();
+    assert_eq!(programs, TARGETS.iter().map(|target| format!("{}.rs", target.name)).collect());
 }
