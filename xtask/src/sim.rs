@@ -36,6 +36,7 @@ impl BackgroundBuild {
     pub(crate) fn start() -> BackgroundBuild {
         let mut nice = in_workspace(Command::new("nice"));
         nice.args(["-n", "19"]).arg(cargo().get_program()).args(BUILD);
+        rig::child::die_with_parent(&mut nice);
         BackgroundBuild(nice.stderr(Stdio::null()).spawn().ok())
     }
 }
