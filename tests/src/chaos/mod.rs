@@ -3,7 +3,7 @@
 //! * [`schedule`]: the faults with their victims and times, derived from the seed alone.
 //! * [`campaign`]: injects the faults and measures the write gaps. The longer faults have their own files: `absence`,
 //!   `members` (blank nodes that join) and `rollback` (rolled-back data directories).
-//! * [`workload`], [`pace`]: clients that write continuously and record the replies.
+//! * [`workload`], [`gate`]: clients that write continuously and record the replies.
 //! * `devices`: clients on the client library, which must never be logged out.
 //! * [`watch`]: checks that the term and the indexes in the live status of a node never decrease.
 //! * [`accounts`] and [`crate::oracle`]: compare the recorded replies with every database at the end.
@@ -13,8 +13,8 @@ mod absence;
 pub mod accounts;
 pub mod campaign;
 mod devices;
+pub mod gate;
 mod members;
-pub mod pace;
 pub mod report;
 mod rollback;
 pub mod schedule;

@@ -21,7 +21,7 @@ use wire::codec::Codec;
 use wire::legacy::reply::ListedMessage;
 
 use super::accounts::Accounts;
-use super::pace::Gate;
+use super::gate::Gate;
 use super::{Violations, pass};
 use crate::bench::acks::AckTracker;
 use crate::legacy_client::{CallError, Client};
