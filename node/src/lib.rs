@@ -17,7 +17,7 @@
 //! * [`os::terminal`], [`os::signals`], [`os::systemd`], [`os::arguments`]: standard streams, signals, systemd and re-execution.
 //! * [`listen`], [`host`], [`origin`], [`causes`]: listening sockets, address validation, request origins, error
 //!   chains.
-//! * [`limits`], [`env`](mod@env): shared limits and timeouts; the clock and the random source.
+//! * [`limits`], [`env`](mod@env), [`task`]: shared limits and timeouts; the clock and the random source; spawning.
 //! * [`tunables`], [`trace_hooks`]: tunables that tests shrink; trace hooks for the simulator.
 //!
 //! Its threads, and the queues between them, are in docs/ARCHITECTURE.md.
@@ -47,6 +47,7 @@ pub mod serial;
 pub mod service;
 pub mod slot_pool;
 pub mod storage;
+mod task;
 pub mod telemetry;
 pub mod trace_hooks;
 pub mod transport;

@@ -38,7 +38,7 @@ use crate::storage::tables::usage::Quota;
 use crate::storage::{OpenFiles, Queries};
 use crate::trust::chains::{Chains, TlsError};
 use crate::trust::setup;
-use crate::{grpc, serial, service, transport, tunables};
+use crate::{grpc, serial, service, task, transport, tunables};
 
 /// Interval between checks that the data directory is still in place.
 const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -478,8 +478,8 @@ async fn supervise(
 ) -> Result<Next, RunError> {
     let admin_error = |source| RunError::Admin { directory: running.data.path().to_owned(), source };
     let administered = admin::serve(running.data.path(), running.clone()).map_err(admin_error)?;
-    let banner = tokio::spawn(running.clone().print_banner(listen));
-    tokio::spawn(running.clone().ping_watchdog());
+    let banner = task::spawn(running.clone().print_banner(listen));
+    task::spawn(running.clone().ping_watchdog());
 
     let end = wait_for_end(&running, fault_latch, &mut service, signals).await;
     banner.abort();

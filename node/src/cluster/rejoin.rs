@@ -25,6 +25,7 @@ use crate::env::Entropy;
 use crate::limits::LOSSES_MAX;
 use crate::listen::{self, Bound};
 use crate::storage::fault::Damage;
+use crate::task;
 use crate::trust::join_code::JoinCode;
 
 /// Directory for the new identity, inside the data directory.
@@ -157,7 +158,7 @@ fn reject_clients(listener: &TcpListener) -> Option<AbortHandle> {
     let listener = listener.try_clone().ok()?;
     listener.set_nonblocking(true).ok()?;
     let listener = tokio::net::TcpListener::from_std(listener).ok()?;
-    Some(tokio::spawn(async move { while listener.accept().await.is_ok() {} }).abort_handle())
+    Some(task::spawn(async move { while listener.accept().await.is_ok() {} }).abort_handle())
 }
 
 fn losses(data: &DataDir) -> usize {

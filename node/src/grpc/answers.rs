@@ -19,6 +19,7 @@ use wire::limits::{MESSAGE_TEXT_BYTES_MAX, REPLY_CONTENT_BYTES_MAX};
 use crate::bridge::AnswerMemory;
 use crate::env::Clock;
 use crate::limits::{GRPC_LIST_BYTES_MAX, GRPC_PIECE_BYTES, STALL_TIMEOUT, STALL_TIMEOUT_TIGHT};
+use crate::task;
 
 /// Returns the bytes to reserve for the answer to a call; `None` for small answers and streams.
 pub(super) fn bytes_of(path: &str) -> Option<usize> {
@@ -69,7 +70,7 @@ impl Flow {
             sent: Vec::new(),
         });
         let flow = Arc::new(Flow { clock, state });
-        tokio::spawn(watch(Arc::downgrade(&flow)));
+        task::spawn(watch(Arc::downgrade(&flow)));
         flow
     }
 

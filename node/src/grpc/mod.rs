@@ -49,6 +49,7 @@ use crate::env::Clock;
 use crate::limits::{DRAIN_TIMEOUT, GRPC_HANDED_OVER_MAX, GRPC_REQUEST_BYTES_MAX};
 use crate::raft::election::leader::Leadership;
 use crate::service::{LegacyCalls, NodeNames, Verifier};
+use crate::task;
 
 pub use self::v2::call::CallPort;
 
@@ -131,10 +132,10 @@ async fn serve(parts: Parts, stopped: watch::Receiver<bool>) -> Result<(), tonic
         parts;
     let calls = Calls::new(calls, verifier, stopped.clone());
     let (ready, incoming) = mpsc::channel(GRPC_HANDED_OVER_MAX);
-    tokio::spawn(socket::accept(clock, stopped.clone(), handed_over, tls, ready));
+    task::spawn(socket::accept(clock, stopped.clone(), handed_over, tls, ready));
 
     let (health, health_service) = tonic_health::server::health_reporter();
-    tokio::spawn(report_health(health, leadership.clone()));
+    task::spawn(report_health(health, leadership.clone()));
     let reflection = || {
         tonic_reflection::server::Builder::configure()
             .register_encoded_file_descriptor_set(proto::DESCRIPTORS)

@@ -23,6 +23,7 @@ use crate::env::Clock;
 use crate::limits::{GRPC_CONNECTIONS_MAX, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, REFUSED_WAITING_MAX};
 use crate::service::legacy::calls::Connection;
 use crate::slot_pool::HeldSlots;
+use crate::task;
 
 /// Time for a gRPC connection to make its first call, the beginning of HTTP/2 included. A client that needs a
 /// connection later opens another one.
@@ -105,7 +106,7 @@ pub(super) async fn accept(
             continue;
         }
         let handshake = tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(socket));
-        tokio::spawn(async move {
+        task::spawn(async move {
             let result = tokio::select! {
                 result = handshake => result,
                 () = peer.lease.slots.displaced() => return,

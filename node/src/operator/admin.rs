@@ -31,6 +31,7 @@ use crate::raft::election::leader::Quorum;
 use crate::raft::monitor::clocks::is_skewed;
 use crate::raft::monitor::forks::Fork;
 use crate::service::LoginFailureCounts;
+use crate::task;
 
 /// Administrators served at once. Further ones wait.
 const ADMIN_CONNECTIONS_MAX: usize = 8;
@@ -425,12 +426,12 @@ pub fn serve<A: Administration>(directory: &Path, administration: Arc<A>) -> io:
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o600))?;
     let slots = Arc::new(Semaphore::new(ADMIN_CONNECTIONS_MAX));
     let served = Served { slots: slots.clone() };
-    tokio::spawn(async move {
+    task::spawn(async move {
         while let Ok(slot) = slots.clone().acquire_owned().await {
             match listener.accept().await {
                 Ok((stream, _)) => {
                     let administration = administration.clone();
-                    tokio::spawn(async move {
+                    task::spawn(async move {
                         // An error means that the administrator has hung up, which concerns nobody else.
                         let _ = answer(stream, &*administration).await;
                         drop(slot);

@@ -20,6 +20,8 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 
+use crate::task;
+
 /// Connections for monitoring that are served at once. Further ones wait.
 const MONITORING_CONNECTIONS_MAX: usize = 64;
 
@@ -70,7 +72,7 @@ pub fn bind(address: SocketAddr) -> io::Result<TcpListener> {
 
 /// Serves monitoring from a task of its own.
 pub fn serve(listener: TcpListener, node: Arc<impl Monitored>) {
-    tokio::spawn(async move {
+    task::spawn(async move {
         let slots = Arc::new(Semaphore::new(MONITORING_CONNECTIONS_MAX));
         // The semaphore is never closed.
         while let Ok(slot) = slots.clone().acquire_owned().await {
@@ -80,7 +82,7 @@ pub fn serve(listener: TcpListener, node: Arc<impl Monitored>) {
                 continue;
             };
             let node = node.clone();
-            tokio::spawn(async move {
+            task::spawn(async move {
                 // Timeouts and aborted connections are ignored.
                 let _ = tokio::time::timeout(MONITORING_TIMEOUT, converse(socket, node)).await;
                 drop(slot);

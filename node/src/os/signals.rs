@@ -14,6 +14,8 @@ use std::io;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
+use crate::task;
+
 /// Receiver of the signals that stop the server. Signals count from the moment it is created.
 #[derive(Debug)]
 pub struct Signals {
@@ -29,7 +31,7 @@ impl Signals {
     pub fn receive() -> io::Result<Self> {
         for (kind, name) in ignored_signals() {
             let mut received = signal(kind)?;
-            tokio::spawn(async move {
+            task::spawn(async move {
                 while received.recv().await.is_some() {
                     tracing::info!(signal = name, "signal ignored");
                 }
@@ -44,7 +46,7 @@ impl Signals {
             [(SignalKind::terminate(), "SIGTERM"), (SignalKind::interrupt(), "SIGINT")].into_iter().chain(hangup)
         {
             let (mut received, stop) = (signal(kind)?, stop.clone());
-            tokio::spawn(async move { while received.recv().await.is_some() && stop.send(name).await.is_ok() {} });
+            task::spawn(async move { while received.recv().await.is_some() && stop.send(name).await.is_ok() {} });
         }
         Ok(signals)
     }

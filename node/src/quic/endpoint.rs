@@ -34,6 +34,7 @@ use crate::host::{is_link_local, unmapped};
 use crate::limits::{
     DIAL_TIMEOUT, FATAL_EXIT_DELAY, HANDSHAKES_MAX, JOIN_CONNECTIONS_MAX, JOIN_TIMEOUT, PEER_STREAMS_MAX,
 };
+use crate::task;
 use crate::trust::certificate;
 use crate::trust::chains::{Chains, Credentials, TlsError};
 use crate::trust::setup;
@@ -339,7 +340,7 @@ pub fn start<H: Handler>(
     };
     let peers =
         Arc::new(Peers { dialler: Arc::new(dialler), peers: Mutex::default(), reached_before: OnceLock::new() });
-    tokio::spawn(accept(peers.clone(), handler));
+    task::spawn(accept(peers.clone(), handler));
     Ok(peers)
 }
 
@@ -365,7 +366,7 @@ async fn accept<H: Handler>(peers: Arc<Peers>, handler: Arc<H>) {
             continue;
         };
         let (handler, us, join_permits) = (handler.clone(), peers.dialler.clone(), join_permits.clone());
-        tokio::spawn(async move {
+        task::spawn(async move {
             let ended = unless_displaced(displaced, serve(incoming, slot, &us, handler, &join_permits)).await;
             let ended = ended.unwrap_or_else(|| Err(io::Error::other("evicted to free a handshake slot")));
             if let Err(reason) = ended {
@@ -450,7 +451,7 @@ async fn serve<H: Handler>(
     write_frame(&mut send, &answer).await?;
     let _arrived = us.arrivals.arrive(hello.node, &connection);
     handler.arrived(hello.node);
-    tokio::spawn(answer_datagrams(handler.clone(), connection.clone(), hello.node));
+    task::spawn(answer_datagrams(handler.clone(), connection.clone(), hello.node));
     let mut revoked = std::pin::pin!(handler.revoked(hello.node, certificate, cross_signers));
     loop {
         let (send, recv) = tokio::select! {
@@ -463,7 +464,7 @@ async fn serve<H: Handler>(
             stream = connection.accept_bi() => stream?,
         };
         let handler = handler.clone();
-        tokio::spawn(async move {
+        task::spawn(async move {
             // An error here is a cancelled call or a lost connection, which the other side knows of.
             let _ = serve_stream(send, recv, hello.node, &*handler).await;
         });

@@ -28,6 +28,7 @@ use super::link_stats::LinkStats;
 use crate::env::Clock;
 use crate::host::unmapped;
 use crate::limits::DIAL_TIMEOUT;
+use crate::task;
 use crate::trust::WRONG_SERVER;
 use crate::trust::fingerprint::Fingerprint;
 
@@ -136,7 +137,7 @@ impl Peer {
         let (clock, addresses) = (dialler.clock, watch::Sender::new(addresses));
         let lost = Mutex::new(clock.now());
         let shared = Arc::new(Shared { addresses, stats: LinkStats::default(), lost, arrived: Notify::new() });
-        let dialling = tokio::spawn(keep_connected(dialler, id, shared.clone(), connected)).abort_handle();
+        let dialling = task::spawn(keep_connected(dialler, id, shared.clone(), connected)).abort_handle();
         Peer { clock, id, shared, connection, streams: Mutex::default(), dialling }
     }
 

@@ -24,6 +24,7 @@ use super::endpoint::{EndpointError, Peers};
 use super::frame::{encode_frame, expect_message, write_frame};
 use super::join_client::reach;
 use crate::limits::{JOIN_CONNECTIONS_MAX, PROBE_BACK_TIMEOUT, PROBE_TIMEOUT};
+use crate::task;
 use crate::trust::fingerprint::Pin;
 use crate::trust::setup;
 
@@ -103,7 +104,7 @@ impl ProbeResponder {
         socket.set_nonblocking(true)?;
         let runtime = Arc::new(quinn::TokioRuntime);
         let endpoint = quinn::Endpoint::new(EndpointConfig::default(), Some(server), socket, runtime)?;
-        let task = tokio::spawn(answer_all(endpoint.clone(), ca_pin)).abort_handle();
+        let task = task::spawn(answer_all(endpoint.clone(), ca_pin)).abort_handle();
         Ok(ProbeResponder { endpoint, task })
     }
 

@@ -63,6 +63,7 @@ use crate::storage::raft_log::log_store::{self, LogStore};
 use crate::storage::snapshot::{StateFiles, finish_received};
 use crate::storage::tables::roster::Roster;
 use crate::storage::tables::usage::Quota;
+use crate::task;
 use crate::trace_hooks::{self, Step};
 use crate::trust::chains::{Chains, Credentials};
 use crate::trust::fingerprint::Pin;
@@ -307,7 +308,7 @@ fn track_own_address(
     fault_latch: &FaultLatch,
 ) -> watch::Sender<Member> {
     if let Some(listed) = listed {
-        tokio::spawn(membership::addresses::visit_own(leadership.clone(), listed.address, me.address.clone()));
+        task::spawn(membership::addresses::visit_own(leadership.clone(), listed.address, me.address.clone()));
     }
     let own = watch::Sender::new(me);
     // An address that an operator has chosen is not followed.
@@ -339,17 +340,13 @@ fn spawn_membership_tasks(
         "recording the members' keys",
         membership::key_distribution::note(leadership.clone(), proposer.clone(), roster.clone()),
     );
-    tokio::spawn(membership::key_distribution::gather(
-        leadership.clone(),
-        data.clone(),
-        credentials.cluster_id.clone(),
-    ));
+    task::spawn(membership::key_distribution::gather(leadership.clone(), data.clone(), credentials.cluster_id.clone()));
     let announce = membership::addresses::announce(candidate.raft.clone(), leadership.clone(), own.subscribe());
     fault_latch.guard("announcing this server's address", announce);
     fault_latch.guard("reporting addresses", membership::addresses::report(leadership.clone(), own.subscribe()));
-    tokio::spawn(membership::addresses::remember(leadership.clone(), data.clone()));
-    tokio::spawn(membership::addresses::remember_reached(leadership.clone(), data.clone()));
-    tokio::spawn(membership::addresses::visit(leadership.clone(), given));
+    task::spawn(membership::addresses::remember(leadership.clone(), data.clone()));
+    task::spawn(membership::addresses::remember_reached(leadership.clone(), data.clone()));
+    task::spawn(membership::addresses::visit(leadership.clone(), given));
 }
 
 impl Consensus {
@@ -476,7 +473,7 @@ impl Consensus {
         fault_latch.guard("monitoring disk space", space.clone().monitor(raft.clone(), leadership.clone()));
         let (compared, failed) = (leadership.clone(), fault_latch.clone());
         let (ours, theirs) = (hashes.clone(), received_hashes.clone());
-        tokio::spawn(async move {
+        task::spawn(async move {
             monitor::divergence::run_divergence_check(compared, ours, theirs, &state_path, failed).await;
         });
         let gossip = Gossip::start(leadership.clone());

@@ -25,6 +25,7 @@ use crate::config::serial::Serial;
 use crate::fairness::network::Network;
 use crate::fairness::quota::FairQuota;
 use crate::limits::SERIAL_CALL_INTERVAL;
+use crate::task;
 
 /// Maximum serial links over TCP; one network gets half of the free slots. They use half of `FILES_RESERVED`.
 const SERIAL_LINKS_MAX: usize = 64;
@@ -129,7 +130,7 @@ async fn accept(listener: TcpListener, slots: FairQuota<Network>, parts: Arc<Par
             tracing::debug!(%peer, "serial link refused: connection limit reached");
             continue;
         };
-        tokio::spawn(async move {
+        task::spawn(async move {
             let Err(error) = link::serve(port, network, Some(SERIAL_UNUSED_MAX), &parts).await;
             tracing::debug!(%peer, %error, "serial link closed");
             // A new link gets its first key lookup at once, so reconnecting must not bypass the rate limit.

@@ -22,6 +22,7 @@ use crate::storage::Queries;
 use crate::storage::query::people::{Person, Search};
 use crate::storage::query::{Account, QueryError, StateReader};
 use crate::storage::tables::usage::Quota;
+use crate::task;
 
 /// The cluster interface that the service uses. Tests replace consensus with a fake.
 pub(crate) trait Cluster: Clone + Send + Sync + 'static {
@@ -174,7 +175,7 @@ impl<C: Cluster> Backend<C> {
         self.login_throttle.report(now);
         let Some(Offenders { refused, users, networks }) = self.rate_limits.report(now) else { return };
         let queries = self.queries.clone();
-        tokio::spawn(async move {
+        task::spawn(async move {
             let names = queries.run(move |reader| users.into_iter().map(|user| reader.person(user)).collect());
             let people: Vec<Option<Person>> = names.await.unwrap_or_default();
             let accounts: Vec<String> = people.into_iter().flatten().map(|person| person.username).collect();

@@ -68,6 +68,7 @@ use crate::raft::io::propose::{Completion, ProposeError, Ticket};
 use crate::raft::io::read::Freshness;
 use crate::storage::Queries;
 use crate::storage::tables::usage::Quota;
+use crate::task;
 pub use admin::AdminHandle;
 pub use auth::login_throttle::Counts as LoginFailureCounts;
 use auth::login_throttle::LoginThrottle;
@@ -141,8 +142,8 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
         answers: parts.answers,
         origin: Origin::NODE,
     };
-    tokio::spawn(maintenance::device_expiry::expire_idle_devices(backend.clone(), settings.clone()));
-    tokio::spawn(maintenance::retention::enforce_retention(backend.clone(), settings));
+    task::spawn(maintenance::device_expiry::expire_idle_devices(backend.clone(), settings.clone()));
+    task::spawn(maintenance::retention::enforce_retention(backend.clone(), settings));
     let legacy_calls = LegacyCalls(legacy::calls::Calls::new(backend.clone()));
     let verifier = Verifier(backend.clone());
     let managed = AdminHandle(backend.clone());
@@ -151,7 +152,7 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
         parts.replies.send(batch);
     };
     let service = Service::new(backend, parts.node_names, inputs.applied.audience.clone(), send);
-    Ok(Started { task: tokio::spawn(service.run(inputs, Some(leadership))), legacy_calls, verifier, managed })
+    Ok(Started { task: task::spawn(service.run(inputs, Some(leadership))), legacy_calls, verifier, managed })
 }
 
 /// Running service, with its handles for other parts of the node.

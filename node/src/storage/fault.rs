@@ -15,6 +15,8 @@ use rusqlite::ErrorCode;
 use rusqlite::ffi::{SQLITE_ERROR, SQLITE_IOERR_SHMSIZE};
 use tokio::sync::watch;
 
+use crate::task;
+
 /// Advice for corrupt data.
 pub const DAMAGED: &str = "restart this server: it rejoins its cluster automatically if the other servers have a majority. \
                            If it does not, move this data directory away, and start with the command that `node join-code` prints \
@@ -201,8 +203,8 @@ impl FaultLatch {
 
     /// Spawns a critical task. A panic raises a fault, because other tasks would otherwise wait for it forever.
     pub fn guard(&self, what: &'static str, task: impl Future<Output = ()> + Send + 'static) {
-        let (fault_latch, task) = (self.clone(), tokio::spawn(task));
-        tokio::spawn(async move {
+        let (fault_latch, task) = (self.clone(), task::spawn(task));
+        task::spawn(async move {
             if let Err(error) = task.await
                 && error.is_panic()
             {

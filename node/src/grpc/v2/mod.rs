@@ -17,6 +17,7 @@ use crate::fairness::network::Network;
 use crate::fairness::quota::QuotaPermit;
 use crate::grpc::caller::Caller;
 use crate::service::auth::bearer::Bearer;
+use crate::task;
 
 /// Events that a stream sends before the caller has to take the first. Each may hold a long message.
 const EVENTS_AHEAD: usize = 1;
@@ -83,7 +84,7 @@ impl Service {
     {
         let (to, stream) = mpsc::channel(ahead);
         let (calls, filled) = (self.calls.clone(), fill(to.clone()));
-        tokio::spawn(async move {
+        task::spawn(async move {
             let _permit = permit;
             let ended = tokio::select! {
                 () = to.closed() => return,

@@ -10,6 +10,7 @@ use std::time::Duration;
 use openraft::{AsyncRuntime, OptionalSend, TokioInstant, TokioRuntime};
 
 use crate::limits::{CALL_BACKSTOP, ELECTION_TIMEOUT_MIN, HEARTBEAT};
+use crate::task;
 
 /// Type of the runtime; see the module.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -39,7 +40,7 @@ impl AsyncRuntime for Runtime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        TokioRuntime::spawn(future)
+        task::spawn(future)
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {

@@ -29,6 +29,7 @@ use super::pre_vote::Candidate;
 use crate::limits::LEADER_TRANSFER_TIMEOUT;
 use crate::quic::peer::{Lane, Peer};
 use crate::raft::adapter::types::Raft;
+use crate::task;
 
 /// Connect timeout of the failure detector, both to watch a peer and to confirm that it is gone.
 const WATCH_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -79,7 +80,7 @@ impl FailureDetector {
     /// Watches a member from now on, at the address of its link.
     pub(in crate::raft) fn keep(&mut self, peer: u64) {
         let candidate = &self.candidate;
-        self.watched.entry(peer).or_insert_with(|| tokio::spawn(watch(candidate.clone(), peer)).abort_handle());
+        self.watched.entry(peer).or_insert_with(|| task::spawn(watch(candidate.clone(), peer)).abort_handle());
     }
 }
 
@@ -120,7 +121,7 @@ async fn watch(candidate: Candidate, peer: u64) {
                     if broken == Some(address) {
                         broken = None;
                         if let (Some(dead), Some(link)) = (leadership.peers().find(peer), link.take()) {
-                            tokio::spawn(async move { dead.end_unless_answered(link).await });
+                            task::spawn(async move { dead.end_unless_answered(link).await });
                         }
                         if leadership.leader() == Some(peer) {
                             tracing::info!(peer = format_args!("{peer:016x}"), %address, "the leader is gone");
@@ -226,7 +227,7 @@ async fn hand_over(raft: &Raft, leadership: &Leadership, timeout: Duration) {
 
 /// Stands for election because the leader is resigning.
 pub(in crate::raft) fn take_over(candidate: Candidate, leader: u64) {
-    tokio::spawn(async move { campaign(&candidate, leader).await });
+    task::spawn(async move { campaign(&candidate, leader).await });
 }
 
 /// Stands for election until another node leads, or [`FAST_ELECTION_ROUNDS`] are over.

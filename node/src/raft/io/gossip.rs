@@ -11,6 +11,7 @@ use wire::replication::rpc::{GossipEvent, PeerRequest};
 use crate::limits::GOSSIP_BATCHES_MAX;
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
+use crate::task;
 
 /// Timeout for sending one gossip batch to a peer.
 const GOSSIP_TIMEOUT: Duration = Duration::from_secs(1);
@@ -28,7 +29,7 @@ impl Gossip {
     /// Starts the task that sends gossip to the other nodes.
     pub(in crate::raft) fn start(leadership: Leadership) -> Gossip {
         let (queue, batches) = mpsc::channel(GOSSIP_BATCHES_MAX);
-        tokio::spawn(send_batches(leadership, batches));
+        task::spawn(send_batches(leadership, batches));
         Gossip { queue }
     }
 

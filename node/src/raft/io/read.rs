@@ -20,6 +20,7 @@ use crate::quic::peer::Lane;
 use crate::raft::adapter::types::Raft;
 use crate::raft::election::leader::Leadership;
 use crate::storage::fault::FaultLatch;
+use crate::task;
 
 /// Replaces [`STALE_AFTER`] while the last quorum check went unanswered, so that clients that poll a minority once a
 /// second do not wait two seconds each time.
@@ -92,7 +93,7 @@ async fn serve(reads: Reads, raft: Raft, leadership: Leadership, applied: watch:
             Ok(index) => {
                 // A task of its own waits for apply, so that the next readers can ask meanwhile.
                 let mut applied = applied.clone();
-                tokio::spawn(async move {
+                task::spawn(async move {
                     let wait = applied.wait_for(|applied| reached(*applied, index));
                     let freshness = match tokio::time::timeout_at(deadline, wait).await {
                         Ok(Ok(_)) => Freshness::Linearizable,

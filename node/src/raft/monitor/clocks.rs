@@ -15,6 +15,7 @@ use crate::env::ClusterTime;
 use crate::limits::{CALL_TIMEOUT, LEADER_RETRY_INTERVAL, WRITE_HOLD};
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
+use crate::task;
 
 /// Difference between the clocks of two servers above which an operator is warned.
 const CLOCK_SKEW_MAX: Duration = Duration::from_secs(2);
@@ -79,7 +80,7 @@ impl Clocks {
     /// Asks one member for its time, in the background.
     pub(in crate::raft) fn measure(&self, member: u64) {
         let clocks = self.clone();
-        tokio::spawn(async move {
+        task::spawn(async move {
             let Some(answer) = clocks.ask(member).await else { return };
             let ahead_ms = difference(answer.time_ms, clocks.leadership.clock().unix_ms());
             let before = clocks.lock().ahead_ms.insert(member, ahead_ms);

@@ -29,6 +29,7 @@ use crate::raft::election::failover::transfer_leadership;
 use crate::raft::election::leader::Leadership;
 use crate::storage::fault::FaultLatch;
 use crate::storage::free_space::{self, Disk};
+use crate::task;
 
 /// Assumed maximum rate at which a disk fills, in bytes per second. It determines the time of the next disk check.
 const DISK_FILLED_PER_S_MAX: u64 = 1 << 30;
@@ -116,7 +117,7 @@ impl Reports {
                 !has_changed && sent_over == link && repeat_after.is_none_or(|interval| now - at < interval)
             };
             let sent = before.sent.get(&member.id).copied().filter(is_current).unwrap_or_else(|| {
-                tokio::spawn(report(peer, low, fsync_ms));
+                task::spawn(report(peer, low, fsync_ms));
                 (link, now)
             });
             self.sent.insert(member.id, sent);

@@ -18,6 +18,7 @@ use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
 use crate::storage::fault::{Damage, FaultLatch};
 use crate::storage::machine::hashes::{Hashes, StateHash};
+use crate::task;
 
 /// Interval between divergence checks, in which replicas exchange less than a kilobyte.
 const DIVERGENCE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -129,7 +130,7 @@ pub(in crate::raft) async fn run_divergence_check(
                     continue;
                 };
                 let hashes = mine.clone();
-                tokio::spawn(async move {
+                task::spawn(async move {
                     // If the request is lost, the next one contains the same hashes and newer ones.
                     let _ = peer.call(Lane::Control, &PeerRequest::StateHashes { hashes }, CALL_TIMEOUT).await;
                 });

@@ -15,6 +15,7 @@ use wire::replication::rpc::{ClusterSettings, PeerReply, PeerRequest};
 use crate::limits::CALL_TIMEOUT;
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
+use crate::task;
 
 /// Characters of another node's value that a warning shows. Valid values are single words.
 const VALUE_CHARS_MAX: usize = 32;
@@ -105,7 +106,7 @@ impl Settings {
 
     /// Sends this node's settings to a member and records the answer.
     pub(in crate::raft) fn exchange_in_background(&self, member: u64) {
-        tokio::spawn(self.clone().exchange(member));
+        task::spawn(self.clone().exchange(member));
     }
 
     async fn exchange(self, member: u64) -> Option<ClusterSettings> {

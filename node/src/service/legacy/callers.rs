@@ -35,6 +35,7 @@ use crate::raft::io::read::Freshness;
 use crate::service::auth::bearer::{self, AuthError, Bearer};
 use crate::service::backend::{Backend, Cluster};
 use crate::storage::query::QueryError;
+use crate::task;
 
 /// Time for which a login over the legacy package lets its address act for the account.
 const ADDRESS_BOUND_FOR: Duration = Duration::from_secs(24 * 60 * 60);
@@ -308,7 +309,7 @@ impl<C: Cluster> Callers<C> {
                 (login_ref, Some(others))
             }
         };
-        tokio::spawn(async move {
+        task::spawn(async move {
             if let Err(error) = bind(&callers.backend, &who, address, FAILOVER_BOUND_FOR).await {
                 tracing::debug!(%error, "could not commit a login for failover");
             }

@@ -15,6 +15,7 @@ use wire::replication::command::{Command, Outcome};
 use crate::limits::DEVICE_EXPIRY_INTERVAL;
 use crate::raft::monitor::settings::Settings;
 use crate::service::backend::{Backend, Cluster};
+use crate::task;
 
 /// Delay between batches of expired devices, so that other writes proceed.
 const DEVICE_EXPIRY_BATCH_INTERVAL: Duration = Duration::from_secs(1);
@@ -34,7 +35,7 @@ impl<C: Cluster> Backend<C> {
             return;
         }
         let backend = self.clone();
-        tokio::spawn(async move {
+        task::spawn(async move {
             for devices in devices.chunks(DEVICES_PER_COMMAND_MAX) {
                 if let Err(error) = backend.propose(&Command::DevicesSeen { devices: devices.to_vec() }).await {
                     // The next run, half a day later, records it again.
