@@ -15,7 +15,8 @@ const FRESH_SEEDS: &str = "400";
 const REPEATED_SEEDS: &str = "20";
 
 /// Seeds under which a kept plan runs, from its own on. A change of the code may move the times, so one is not enough.
-pub(crate) const REGRESSION_SEEDS: u64 = 20;
+/// `cargo xtask mutants` moves the seed of a plan that no longer finds its bug within so many.
+pub(crate) const REGRESSION_SEEDS: u64 = 4;
 
 const BUILD: [&str; 8] = ["build", "--package", "sim", "--features", "sealed", "--profile", "sim", "--locked"];
 
