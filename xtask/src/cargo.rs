@@ -23,6 +23,8 @@ pub(crate) fn cargo() -> Command {
 /// Prepares cargo, or a tool that calls it, to run in the root of the workspace.
 pub(crate) fn in_workspace(mut command: Command) -> Command {
     command.current_dir(root());
+    // With huge pages in its allocator, rustc is about 8 % faster.
+    command.env("MALLOC_CONF", "thp:always,metadata_thp:always");
     // Cargo sets these variables for the package xtask. Some build scripts watch them, and would run again whenever
     // cargo is called in the other way.
     for (name, _) in std::env::vars_os() {
