@@ -1,12 +1,13 @@
 //! `cargo xtask sim`: builds the simulator with optimisation, and runs it.
 
+use std::fmt::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 use anyhow::Result;
 
-use crate::cargo::{ForwardedArgs, built, cargo, files_in, in_workspace, root};
-use crate::steps::{self, heading, step};
+use crate::cargo::{ForwardedArgs, built, cargo, files_in, root};
+use crate::steps;
 
 /// Seeds that `cargo xtask test` tries for the first time on each commit.
 const FRESH_SEEDS: &str = "400";
@@ -18,48 +19,34 @@ const REPEATED_SEEDS: &str = "20";
 /// `cargo xtask mutants` moves the seed of a plan that no longer finds its bug within so many.
 pub(crate) const REGRESSION_SEEDS: u64 = 4;
 
-const BUILD: [&str; 8] = ["build", "--package", "sim", "--features", "sealed", "--profile", "sim", "--locked"];
-
 pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     steps::run("the simulator", Command::new(build(cargo())?).args(&args.args))
 }
 
 /// Builds the simulator with this call of cargo, and returns its path.
 pub(crate) fn build(mut cargo: Command) -> Result<PathBuf> {
-    built(cargo.args(BUILD), "sim")
+    built(cargo.args(["build", "--package", "sim", "--features", "sealed", "--profile", "sim", "--locked"]), "sim")
 }
 
-/// Builds the simulator at the lowest priority until it is dropped, to use the CPU time that waiting tests leave idle.
-/// Its errors are ignored: [`build`] waits for it, and then reports them.
-pub(crate) struct BackgroundBuild(Option<Child>);
-
-impl BackgroundBuild {
-    pub(crate) fn start() -> BackgroundBuild {
-        let mut nice = in_workspace(Command::new("nice"));
-        nice.args(["-n", "19"]).arg(cargo().get_program()).args(BUILD);
-        rig::child::die_with_parent(&mut nice);
-        BackgroundBuild(nice.stderr(Stdio::null()).spawn().ok())
-    }
-}
-
-impl Drop for BackgroundBuild {
-    fn drop(&mut self) {
-        if let Some(cargo) = &mut self.0 {
-            // An error means that it has ended already.
-            let _ = cargo.kill().and_then(|()| cargo.wait());
-        }
-    }
-}
-
-/// Runs the regression plans, checks that the simulator is deterministic, and tries new seeds.
-pub(crate) fn test() -> Result<()> {
-    heading("simulator");
-    let sim = build(cargo())?;
+/// Runs the regression plans, checks that the simulator is deterministic, and tries new seeds. Returns the last line of
+/// each run's report.
+///
+/// The runs have the lowest priority and print nothing, so they can use the CPU time that waiting tests leave idle.
+///
+/// # Errors
+/// When a run fails. The error contains its report.
+pub(crate) fn test(sim: &Path) -> Result<String> {
+    let mut summary = String::new();
+    let mut run = |name: &str, args: &[&str]| {
+        let report = steps::output(Command::new("nice").args(["-n", "19"]).arg(sim).args(args))?;
+        Ok::<_, anyhow::Error>(writeln!(summary, "{name}: {}", report.lines().last().unwrap_or_default())?)
+    };
     for plan in files_in(&regressions())? {
-        step(&title(&plan), Command::new(&sim).args(["--seeds", &REGRESSION_SEEDS.to_string(), "--plan"]).arg(&plan))?;
+        run(&title(&plan), &["--seeds", &REGRESSION_SEEDS.to_string(), "--plan", &plan.to_string_lossy()])?;
     }
-    step("a seed gives one trace", Command::new(&sim).args(["--seed", "0", "--seeds", REPEATED_SEEDS, "--twice"]))?;
-    step("fresh seeds", Command::new(&sim).args(["--seed", &first_seed().to_string(), "--seeds", FRESH_SEEDS]))
+    run("a seed gives one trace", &["--seed", "0", "--seeds", REPEATED_SEEDS, "--twice"])?;
+    run("fresh seeds", &["--seed", &first_seed().to_string(), "--seeds", FRESH_SEEDS])?;
+    Ok(summary)
 }
 
 /// A seed from the hash of the committed files; 0 outside a repository. So each change meets new seeds, and a second run of

@@ -28,14 +28,15 @@ pub(crate) fn run(name: &str, command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// Runs a command, and returns its standard output. Its standard error is shown only if it fails.
+/// Runs a command, and returns its standard output. If it fails, the error contains all that it printed.
 pub(crate) fn output(command: &mut Command) -> Result<String> {
     let output = command.output().with_context(|| format!("cannot run {}", line(command)))?;
     ensure!(
         output.status.success(),
-        "{} failed ({}): {}",
+        "{} failed ({}): {}{}",
         line(command),
         output.status,
+        String::from_utf8_lossy(&output.stdout),
         String::from_utf8_lossy(&output.stderr).trim()
     );
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
