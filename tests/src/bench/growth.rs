@@ -29,8 +29,8 @@ const STEP_S: (f64, f64) = (0.05, 20.0);
 /// Repetitions of a request, of which the median counts.
 const SAMPLES: usize = 21;
 
-/// Number of sequential messages from which the p99 is taken.
-const SENDS: usize = 2000;
+/// Number of sequential messages from which the p99 is taken, unless the state has fewer.
+const SENDS: u64 = 2000;
 
 /// Largest state with which a new server is measured. With more it could outlast [`crate::WAIT_TIMEOUT`].
 const JOIN_MESSAGES_MAX: u64 = 2_000_000;
@@ -92,7 +92,7 @@ pub fn run(cluster: &Cluster, messages: u64, progress: impl Fn(u64)) -> Result<G
         search_ms: median_ms(|| ask(&mut reader, Request::Users(Users { pattern: "*er1*", ..Users::default() })))?,
         sync_ms: median_ms(|| ask(&mut reader, Request::Sync(Sync::default())))?,
         login_ms: median_ms(|| log_in(leader, &receiver(2)).map(drop))?,
-        send_p99_ms: send_p99_ms(leader, |sent| sent == SENDS)?,
+        send_p99_ms: send_p99_ms(leader, |sent| sent as u64 >= SENDS.min(messages))?,
         start_ms: start_ms(&cluster.nodes[cluster.follower()]),
         rss_mb: round(resident_bytes(leader.pid()) as f64 / 1e6, 1),
         state_mb: round(std::fs::metadata(leader.dir.join("state.db"))?.len() as f64 / 1e6, 1),
