@@ -12,7 +12,7 @@ use super::{Protocol, TEXT_BYTES};
 use crate::cluster::Cluster;
 
 /// Connections, and messages in flight on each.
-const LOADS: [(usize, usize); 4] = [(1, 1), (1, 64), (1, 512), (64, 1)];
+pub const LOADS: [(usize, usize); 4] = [(1, 1), (1, 64), (1, 512), (64, 1)];
 
 /// Time of full load before each measurement, unless that is shorter.
 const WARM: Duration = Duration::from_secs(1);
@@ -86,25 +86,28 @@ impl Runs {
     }
 }
 
-/// Measures each system in each of `runs`, so that a slow hour of the machine hits all alike. `begins` receives the
-/// number of the run and the system that is next.
+/// Measures each system under `loads` (see [`LOADS`]) in each of `runs`, so that a slow hour of the machine hits all
+/// alike. `begins` receives the number of the run and the system that is next.
 ///
 /// # Errors
 /// When a system does not start, or refuses a message.
 pub fn run(
     systems: &[System],
+    loads: &[(usize, usize)],
     runs: usize,
     measure: Duration,
     begins: impl Fn(usize, System),
 ) -> Result<Vec<Compared>> {
-    let plans = LOADS.map(|(connections, window)| Plan { connections, window, warm: WARM.min(measure), measure });
-    let mut results = LOADS.map(|load| Compared {
+    let plan = |&(connections, window)| Plan { connections, window, warm: WARM.min(measure), measure };
+    let plans: Vec<_> = loads.iter().map(plan).collect();
+    let no_results = |&load| Compared {
         load: match load {
             (1, window) => format!("{window} in flight"),
             (connections, window) => format!("{connections} connections with {window} in flight each"),
         },
         systems: systems.iter().map(|system| Runs { system: system.name(), runs: Vec::new() }).collect(),
-    });
+    };
+    let mut results: Vec<_> = loads.iter().map(no_results).collect();
     for run in 1..=runs {
         for (index, &system) in systems.iter().enumerate() {
             begins(run, system);
@@ -114,7 +117,7 @@ pub fn run(
             }
         }
     }
-    Ok(results.into())
+    Ok(results)
 }
 
 /// Draws the medians as an SVG file, with one panel for each load. The first system stands out.

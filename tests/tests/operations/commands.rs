@@ -164,10 +164,10 @@ fn growth_benchmark_fills_the_state_and_measures_a_join() {
 #[test]
 fn comparison_benchmark_reports_and_plots_each_load() {
     let systems = [System::Samira(Protocol::Samira2)];
-    let results = comparison::run(&systems, 1, Duration::from_millis(250), |_, _| {}).unwrap();
+    let results = comparison::run(&systems, &[(1, 64), (4, 1)], 1, Duration::from_millis(250), |_, _| {}).unwrap();
     let in_flight: Vec<_> = results.iter().map(|load| load.systems[0].runs[0].in_flight).collect();
-    assert_eq!(in_flight, [1, 64, 512, 64]);
-    assert_eq!(comparison::svg(&results).matches(">Samira<").count(), 4);
+    assert_eq!(in_flight, [64, 4]);
+    assert_eq!(comparison::svg(&results).matches(">Samira<").count(), 2);
 }
 
 #[test]

@@ -40,7 +40,8 @@ pub(crate) fn run(args: &Args) -> Result<Value> {
         }
     }
     let begins = |run, system: System| eprintln!("run {run} of {}: {}", args.runs, system.name());
-    let results = comparison::run(&systems, args.runs.into(), Duration::from_secs(args.seconds), begins)?;
+    let results =
+        comparison::run(&systems, &comparison::LOADS, args.runs.into(), Duration::from_secs(args.seconds), begins)?;
     results.iter().for_each(print);
     println!(
         "\nMedians. The factor is Samira's rate over that of the row.\n\"other\" is the most cores that other work took in any run. Well above 0.1, it was disturbed."
