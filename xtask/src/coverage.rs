@@ -32,7 +32,6 @@ pub(crate) fn run(args: &test::Args) -> Result<()> {
     let env: Vec<_> = lines.map(|(name, value)| (name, value.trim_matches('\''))).collect();
 
     step("remove old results", llvm_cov(&["clean", "--workspace"]).envs(env.iter().copied()))?;
-    test::build(&env)?;
     test::nextest(args, &env)?;
     // A process that a test kills while it writes its profile damages that file.
     let report = ["report", "--failure-mode", "all", "--ignore-filename-regex", IGNORED];

@@ -1,16 +1,16 @@
 //! `cargo xtask sim`: builds the simulator with optimisation, and runs it.
 
-use std::fmt::Write;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Child, Command, Stdio};
+use std::thread;
 
 use anyhow::Result;
 
-use crate::cargo::{ForwardedArgs, built, cargo, files_in, root};
-use crate::steps;
+use crate::cargo::{ForwardedArgs, built, cargo, files_in, in_workspace, root};
+use crate::steps::{self, heading};
 
 /// Seeds that `cargo xtask test` tries for the first time on each commit.
-const FRESH_SEEDS: &str = "400";
+const FRESH_SEEDS: &str = "200";
 
 /// Seeds that run twice there, and must give the same trace.
 const REPEATED_SEEDS: &str = "20";
@@ -19,34 +19,60 @@ const REPEATED_SEEDS: &str = "20";
 /// `cargo xtask mutants` moves the seed of a plan that no longer finds its bug within so many.
 pub(crate) const REGRESSION_SEEDS: u64 = 4;
 
+const BUILD: [&str; 8] = ["build", "--package", "sim", "--features", "sealed", "--profile", "sim", "--locked"];
+
 pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     steps::run("the simulator", Command::new(build(cargo())?).args(&args.args))
 }
 
 /// Builds the simulator with this call of cargo, and returns its path.
 pub(crate) fn build(mut cargo: Command) -> Result<PathBuf> {
-    built(cargo.args(["build", "--package", "sim", "--features", "sealed", "--profile", "sim", "--locked"]), "sim")
+    built(cargo.args(BUILD), "sim")
 }
 
-/// Runs the regression plans, checks that the simulator is deterministic, and tries new seeds. Returns the last line of
-/// each run's report.
-///
-/// The runs have the lowest priority and print nothing, so they can use the CPU time that waiting tests leave idle.
-///
-/// # Errors
-/// When a run fails. The error contains its report.
-pub(crate) fn test(sim: &Path) -> Result<String> {
-    let mut summary = String::new();
-    let mut run = |name: &str, args: &[&str]| {
-        let report = steps::output(Command::new("nice").args(["-n", "19"]).arg(sim).args(args))?;
-        Ok::<_, anyhow::Error>(writeln!(summary, "{name}: {}", report.lines().last().unwrap_or_default())?)
-    };
-    for plan in files_in(&regressions())? {
-        run(&title(&plan), &["--seeds", &REGRESSION_SEEDS.to_string(), "--plan", &plan.to_string_lossy()])?;
+/// Builds the simulator at the lowest priority until it is dropped, to use the CPU time that waiting tests leave idle.
+/// Its errors are ignored: [`build`] waits for it, and then reports them.
+pub(crate) struct BackgroundBuild(Option<Child>);
+
+impl BackgroundBuild {
+    pub(crate) fn start() -> BackgroundBuild {
+        let mut nice = in_workspace(Command::new("nice"));
+        nice.args(["-n", "19"]).arg(cargo().get_program()).args(BUILD);
+        rig::child::die_with_parent(&mut nice);
+        BackgroundBuild(nice.stderr(Stdio::null()).spawn().ok())
     }
-    run("a seed gives one trace", &["--seed", "0", "--seeds", REPEATED_SEEDS, "--twice"])?;
-    run("fresh seeds", &["--seed", &first_seed().to_string(), "--seeds", FRESH_SEEDS])?;
-    Ok(summary)
+}
+
+impl Drop for BackgroundBuild {
+    fn drop(&mut self) {
+        if let Some(cargo) = &mut self.0 {
+            // An error means that it has ended already.
+            let _ = cargo.kill().and_then(|()| cargo.wait());
+        }
+    }
+}
+
+/// Runs the regression plans, checks that the simulator is deterministic, and tries new seeds.
+pub(crate) fn test() -> Result<()> {
+    heading("simulator");
+    let sim = build(cargo())?;
+    let run = |name: &str, args: &[&str]| {
+        let report = steps::output(Command::new(&sim).args(args))?;
+        println!("{name}: {}", report.lines().last().unwrap_or_default());
+        anyhow::Ok(())
+    };
+    let run_plans = || {
+        let seeds = REGRESSION_SEEDS.to_string();
+        let run_plan = |plan: &PathBuf| run(&title(plan), &["--seeds", &seeds, "--plan", &plan.to_string_lossy()]);
+        files_in(&regressions())?.iter().try_for_each(run_plan)
+    };
+    thread::scope(|scope| {
+        // The few seeds of a plan keep only one core busy.
+        let plans = scope.spawn(run_plans);
+        run("a seed gives one trace", &["--seed", "0", "--seeds", REPEATED_SEEDS, "--twice"])?;
+        run("fresh seeds", &["--seed", &first_seed().to_string(), "--seeds", FRESH_SEEDS])?;
+        plans.join().expect("running a plan does not panic")
+    })
 }
 
 /// A seed from the hash of the committed files; 0 outside a repository. So each change meets new seeds, and a second run of

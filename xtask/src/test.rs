@@ -1,15 +1,13 @@
 //! `cargo xtask test`: every test, on a machine that has only Rust and a C compiler.
 
-use std::panic::resume_unwind;
 use std::process::Command;
-use std::thread;
 
 use anyhow::Result;
 
 use crate::cargo::{cargo, in_workspace};
 use crate::set_up::{set_up, tool};
 use crate::sim;
-use crate::steps::{heading, step};
+use crate::steps::step;
 
 const CARGO_NEXTEST: &str = "0.9.143";
 
@@ -23,43 +21,22 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    set_up()?;
     if !args.filter.is_empty() {
-        build(&[])?;
+        set_up()?;
         return nextest(args, &[]);
     }
-    // Each build has long stretches that use one core, so the two together end sooner than one after the other.
-    let (sim, built) = in_parallel(|| sim::build(cargo()), || build(&[]));
-    let sim = built.and(sim)?;
-    let (simulated, tested) = in_parallel(
-        || sim::test(&sim),
-        || {
-            nextest(args, &[])?;
-            step("doctests", cargo().args(["test", "--workspace", "--doc", "--locked"]))?;
-            heading("simulator");
-            Ok(())
-        },
-    );
-    print!("{}", tested.and(simulated)?);
-    Ok(())
+    let _early_build = sim::BackgroundBuild::start();
+    set_up()?;
+    nextest(args, &[])?;
+    step("doctests", cargo().args(["test", "--workspace", "--doc", "--locked"]))?;
+    sim::test()
 }
 
-/// Builds the tests and the programs that they start. `env` is added to cargo's environment.
-pub(crate) fn build(env: &[(&str, &str)]) -> Result<()> {
-    step("build", cargo().arg("build").args(TARGETS).envs(env.iter().copied()))?;
-    rig::firmware::build_examples()
-}
-
-/// Runs the tests that [`build`] has built with the same `env`.
+/// Builds the tests and the programs that they start, then runs the tests. `env` is added to the environment of both steps.
 pub(crate) fn nextest(args: &Args, env: &[(&str, &str)]) -> Result<()> {
     let mut nextest = in_workspace(Command::new(tool("cargo-nextest", CARGO_NEXTEST, &["nextest", "--version"])?));
+    step("build", cargo().arg("build").args(TARGETS).envs(env.iter().copied()))?;
+    rig::firmware::build_examples()?;
     nextest.args(["nextest", "run"]).args(TARGETS).args(&args.filter);
     step("tests", nextest.envs(env.iter().copied()).env("INSTA_UPDATE", "no"))
-}
-
-fn in_parallel<A: Send, B>(a: impl FnOnce() -> A + Send, b: impl FnOnce() -> B) -> (A, B) {
-    thread::scope(|scope| {
-        let (a, b) = (scope.spawn(a), b());
-        (a.join().unwrap_or_else(|panic| resume_unwind(panic)), b)
-    })
 }
