@@ -12,8 +12,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -41,6 +41,9 @@ pub struct Leadership {
     metrics: watch::Receiver<RaftServerMetrics<u64, Peer>>,
     /// Number of changes of leader or members so far.
     changes: watch::Receiver<u64>,
+    /// Whether a caller has been told that no node leads. The gap may end before [`Leadership::observe`] sees it, and
+    /// that caller must still be woken.
+    reported_none: Arc<AtomicBool>,
     peers: Arc<Peers>,
     contact: LeaderContact,
     rollback_guard: RollbackGuard,
@@ -95,6 +98,7 @@ impl Leadership {
             node,
             metrics,
             changes,
+            reported_none: Arc::default(),
             peers,
             contact,
             rollback_guard,
@@ -137,7 +141,8 @@ impl Leadership {
                 () = expired => false,
             };
             let leader = self.leader();
-            if metrics_changed || leader != shown {
+            let is_back = leader.is_some() && self.reported_none.swap(false, Relaxed);
+            if metrics_changed || leader != shown || is_back {
                 shown = leader;
                 changed.send_modify(|changes| *changes = changes.wrapping_add(1));
             }
@@ -209,6 +214,14 @@ impl Leadership {
 
     /// Id of the leader, if there is recent proof that it leads; see the module.
     pub fn leader(&self) -> Option<u64> {
+        let leader = self.proven_leader();
+        if leader.is_none() {
+            self.reported_none.store(true, Relaxed);
+        }
+        leader
+    }
+
+    fn proven_leader(&self) -> Option<u64> {
         let leader = self.metrics.borrow().current_leader?;
         if leader == self.node && self.has_resigned() {
             return None;
