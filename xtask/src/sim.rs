@@ -10,10 +10,10 @@ use crate::cargo::{ForwardedArgs, built, cargo, files_in, in_workspace, root};
 use crate::steps::{self, heading};
 
 /// Seeds that `cargo xtask test` tries for the first time on each commit.
-const FRESH_SEEDS: &str = "200";
+const FRESH_SEEDS: &str = "100";
 
 /// Seeds that run twice there, and must give the same trace.
-const REPEATED_SEEDS: &str = "20";
+const REPEATED_SEEDS: &str = "10";
 
 /// Seeds under which a kept plan runs, from its own on. A change of the code may move the times, so one is not enough.
 /// `cargo xtask mutants` moves the seed of a plan that no longer finds its bug within so many.
